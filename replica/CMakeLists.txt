@@ -13,7 +13,7 @@ add_library(tally_replica STATIC ${sources})
 target_link_libraries(tally_replica PUBLIC tally_common nng::nng PkgConfig::JANSSON
     PRIVATE tally_etcd PkgConfig::UV Threads::Threads)
 
-file(GLOB sources CONFIGURE_DEPENDS warden/*.c)
+file(GLOB sources CONFIGURE_DEPENDS etcd_warden/*.c)
 add_library(tally_warden STATIC ${sources})
 target_link_libraries(tally_warden PUBLIC tally_replica PRIVATE tally_etcd)
 

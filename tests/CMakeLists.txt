@@ -8,8 +8,8 @@ target_link_libraries(tally_criterion INTERFACE PkgConfig::CRITERION
     -Wl,--no-as-needed -lnanomsg -Wl,--as-needed)
 
 # What tests of replica/ share.
-add_library(tests_lib STATIC lib/cluster.c lib/golden.c lib/history.c lib/kv_lines.c lib/memory_disk.c lib/node_pair.c lib/snapshot.c lib/temp_dir.c
-    lib/frozen_workers.c lib/http_server.c)
+add_library(tests_lib STATIC lib/cluster.c lib/golden.c lib/history.c lib/kv_text_format.c lib/memory_disk.c lib/node_pair.c lib/snapshot.c lib/temp_dir.c
+    lib/released_worker_codecs.c lib/http_server.c)
 target_link_libraries(tests_lib PUBLIC tally_replica PkgConfig::UV)
 
 # Each runs for a second: to optimise it takes longer than it saves. gcc warns of more where it optimises a little.
@@ -39,7 +39,7 @@ if(TALLY_FUZZ)
         target_link_libraries(${name} PRIVATE tests_lib tally_fake tally_agi tally_greeting tally_ctl tally_warden tally_etcd tally_replica
             tally_common)
     endforeach()
-    target_sources(fuzz_handover_msg PRIVATE ${CMAKE_SOURCE_DIR}/server/worker/handover_msg.c)
+    target_sources(fuzz_handover_msg PRIVATE ${CMAKE_SOURCE_DIR}/server/worker/master_handover_msg.c)
 endif()
 
 # Baselines and instruments of the benchmark.

@@ -51,11 +51,11 @@ LAYERS = {
     **dict.fromkeys(CORE_PLUGINS + ("replica/etcd",), COMMON + CORE),
     "replica/disk": COMMON,
     "replica/output": COMMON,
-    "replica/warden": REPLICA,
+    "replica/etcd_warden": REPLICA,
     **stack(REPLICA + SCRIPT, CTL + ("replica/ctl",)),
     **dict.fromkeys(COMMANDS, REPLICA + SCRIPT + CTL),
     "replica/ctl/cmd/doctor": (*REPLICA, *SCRIPT, *CTL, "replica/ctl/cmd/top"),
-    **stack((*REPLICA, *STATE, "replica/warden", *SCRIPT, "server/call"), SERVER),
+    **stack((*REPLICA, *STATE, "replica/etcd_warden", *SCRIPT, "server/call"), SERVER),
     **stack(COMMON, ("server/agicall/fake", "server/agicall")),
     "server/relay": COMMON,
 }
@@ -67,7 +67,7 @@ PRIVATE_HEADERS = {
     "replica/state/internal.h": ("replica/state",),
     "server/worker/internal.h": ("server/worker",),
     "replica/core/internal.h": ("replica/core", *CORE_PLUGINS),
-    "replica/core/final_hooks.h": ("replica/core", *CORE_PLUGINS[:2]),
+    "replica/core/final_number_hooks.h": ("replica/core", *CORE_PLUGINS[:2]),
     "replica/core/vote_hooks.h": ("replica/core", *CORE_PLUGINS[:2]),
 }
 INCLUDE = re.compile(r'^#include "([^"]+)"', re.MULTILINE)

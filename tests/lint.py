@@ -21,7 +21,7 @@ MOVED = "5e975539801c93ce1cd49b098689788d1d3cb53c"
 # The analyzer follows 225,000 steps in a function by default: with the macros of uthash 20 s. 10,000 find as much.
 LESS = [f"--extra-arg={word}" for word in ("-Xclang", "-analyzer-config", "-Xclang", "max-nodes=10000")]
 # tests/component/add.sh gives this one its line in the table.
-MORE = {"tests/component/core_names.c": ["--extra-arg=-DCOMPONENT_NAMES=COMPONENT_END"]}
+MORE = {"tests/component/example_component.c": ["--extra-arg=-DCOMPONENT_NAMES=COMPONENT_END"]}
 KINDS = (".c", ".sh", ".py")
 FINDING = re.compile(r"(?P<file>[^:\s][^:]*):(?P<line>\d+):")
 

@@ -20,7 +20,7 @@
  *  - A released version is kept for two years after the release that replaced it. Only then may MSG_OLDEST pass it.
  *  - A new verb needs no new version, nor does a member or flag that only new workers set or get. A worker refuses flags and
  *    statuses that it does not know. Any other change bumps MSG_VERSION. HELLO, and WELCOME's first member, never change.
- *  - tests/lib/frozen_workers.c has a frozen copy of each version, which the state process is tested against.
+ *  - tests/lib/released_worker_codecs.c has a frozen copy of each version, which the state process is tested against.
  * A number is never given out twice, even when retired. */
 #ifndef COMMON_REQUEST_MSG_H
 #define COMMON_REQUEST_MSG_H
@@ -31,7 +31,7 @@
 #include "common/base/byte.h"
 #include "common/base/err.h"
 #include "common/base/id.h"
-#include "common/request/voter.h"
+#include "common/request/voter_identity.h"
 #include "common/text/name.h"
 
 #define MSG_TYPES(X)   \

@@ -6,7 +6,7 @@
 
 #include "common/conf/conf.h"
 #include "common/conf/value.h"
-#include "common/request/note.h"
+#include "common/request/note_validation.h"
 #include "common/text/name.h"
 
 /* ---- Option and verb tables ---- */

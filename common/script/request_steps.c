@@ -2,7 +2,7 @@
 
 #include <string.h>
 
-#include "common/request/note.h"
+#include "common/request/note_validation.h"
 #include "common/script/rules.h"
 #include "common/script/variable.h"
 

@@ -18,7 +18,7 @@ enum op_kind {
      * reason. */
     OP_RETIRE = 2,
     OP_SHOW = 3,
-    /* Counter, epoch only: an assignment (op_text.h), which records that earlier counts
+    /* Counter, epoch only: an assignment (op_payload.h), which records that earlier counts
      * got FINAL numbers (NUMBERED) or never will (UNNUMBERED). id: the stream of
      * assignment.until. value: the last number. text: the other fields. */
     OP_NUMBERED = 4,
@@ -40,7 +40,7 @@ enum op_kind {
     /* Counter, epoch only: voter `id` got a number from etcd. value: that number. text:
      * see vote_text_read(). */
     OP_VOTED = 10,
-    /* Voting: a secret (secrets.h) encrypted for one node. key: that node's public key.
+    /* Voting: a secret (hash_secrets.h) encrypted for one node. key: that node's public key.
      * id: the secret's id. text: the ciphertext. */
     OP_SECRET = 11,
     /* Voting: close the vote that `key` identifies (value 0), or forget its voters (value
@@ -88,8 +88,8 @@ enum { FORMAT_VOTES = 4, FORMAT_ENTRIES = 5 };
  * Each level includes all lower ones. */
 enum {
     READS_VOTES = FORMAT_VOTES,
-    /* Adds alternative spellings of voters (common/request/voter.h), shared requests in
-     * checkpoints (tables/shared_requests.h) and amounts in etcd (final/registers.h). */
+    /* Adds alternative spellings of voters (common/request/voter_identity.h), shared requests in
+     * checkpoints (tables/shared_request_ids.h) and amounts in etcd (final/etcd_registers.h). */
     READS_SPELLINGS = 5,
     READS_ENTRIES = 6, /* adds notes (entries/entries.h) */
     READS_LIMITS = 7,  /* adds limits (entries/limit_index.h) */

@@ -9,7 +9,7 @@
 #include "common/base/clock.h"
 #include "common/base/log.h"
 #include "replica/cluster/files.h"
-#include "replica/core/final.h"
+#include "replica/core/final_numbers.h"
 #include "replica/core/peers.h"
 #include "replica/membership/etcd_bootstrap.h"
 

@@ -10,7 +10,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "replica/dir/dir.h"
+#include "replica/dir/state_dir.h"
 #include "replica/membership/certificate.h"
 
 enum { ROOTS_MAX = ROSTER_MAX * CERTIFICATE_MAX };

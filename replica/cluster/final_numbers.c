@@ -5,7 +5,7 @@
 
 #include "common/base/clock.h"
 #include "common/base/log.h"
-#include "replica/core/final.h"
+#include "replica/core/final_numbers.h"
 #include "replica/node/node_time.h"
 
 /* Timeout of an etcd request: long enough to give up on one dead member and get a

@@ -8,8 +8,8 @@
 
 #include "common/base/log.h"
 #include "replica/cluster/files.h"
-#include "replica/dir/dir.h"
 #include "replica/dir/key.h"
+#include "replica/dir/state_dir.h"
 
 static const char *const stage_files[CLUSTER_JOIN_MODES] = {
     [CLUSTER_JOIN_KEEP] = "entry.keep",

@@ -1,5 +1,5 @@
 /* replica/cluster/warden_status.h: Shared memory through which the warden (the process
- * that supervises etcd, see warden/warden.h) publishes the status of this node's etcd
+ * that supervises etcd, see etcd_warden/warden.h) publishes the status of this node's etcd
  * member to the state process. The master maps it before forking. */
 #ifndef REPLICA_CLUSTER_WARDEN_STATUS_H
 #define REPLICA_CLUSTER_WARDEN_STATUS_H

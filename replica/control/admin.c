@@ -3,8 +3,8 @@
 #include <string.h>
 
 #include "common/text/name.h"
-#include "replica/control/request.h"
-#include "replica/core/final.h"
+#include "replica/control/request_handler.h"
+#include "replica/core/final_numbers.h"
 
 static json_t *do_close(const struct control_view *view, const json_t *json)
 {

@@ -7,7 +7,7 @@
 #include "common/base/clock.h"
 #include "replica/cluster/cluster.h"
 #include "replica/cluster/join.h"
-#include "replica/control/request.h"
+#include "replica/control/request_handler.h"
 #include "replica/dir/key.h"
 
 static const char manual_cluster_message[] =

@@ -4,8 +4,8 @@
 #include <string.h>
 
 #include "common/base/clock.h"
-#include "replica/control/options.h"
-#include "replica/control/request.h"
+#include "replica/control/request_handler.h"
+#include "replica/control/verb_options.h"
 
 /* ---- responses ---- */
 

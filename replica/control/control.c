@@ -5,7 +5,7 @@
 
 #include "common/text/nearest.h"
 #include "replica/control/component_requests.h"
-#include "replica/control/request.h"
+#include "replica/control/request_handler.h"
 
 #define REQUESTS(X) \
     X(count)        \

@@ -4,8 +4,8 @@
 #include <jansson.h>
 #include <stdio.h>
 
-#include "replica/control/options.h"
-#include "replica/control/request.h"
+#include "replica/control/request_handler.h"
+#include "replica/control/verb_options.h"
 
 /* ---- response ---- */
 

@@ -5,8 +5,8 @@
 #include "common/base/clock.h"
 #include "common/text/name.h"
 #include "common/text/nearest.h"
-#include "replica/control/options.h"
-#include "replica/control/request.h"
+#include "replica/control/request_handler.h"
+#include "replica/control/verb_options.h"
 
 /* Returns the first counter whose name is >= `name`, or > `name` if `exclusive` is
  * true. */

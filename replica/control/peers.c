@@ -1,5 +1,5 @@
 /* replica/control/peers.c: The "peers" request: this node's view of the other nodes. */
-#include "replica/control/request.h"
+#include "replica/control/request_handler.h"
 
 /* `uses_etcd` is true if this node is configured to get FINAL numbers from etcd. */
 static json_t *json_peer(const struct network_peer *peer, uint64_t now_ms, bool uses_etcd)

@@ -7,10 +7,10 @@
 #include <unistd.h>
 
 #include "common/base/log.h"
-#include "replica/control/request.h"
-#include "replica/control/settings.h"
+#include "replica/control/request_handler.h"
+#include "replica/control/settings_shm.h"
 #include "replica/control/status_nodes.h"
-#include "replica/core/final.h"
+#include "replica/core/final_numbers.h"
 #include "replica/core/peers.h"
 #include "replica/dir/key.h"
 #include "replica/disk/archiver.h"

@@ -1,7 +1,7 @@
 #include "replica/control/status_calls.h"
 
 #include "common/conf/value.h"
-#include "replica/control/request.h"
+#include "replica/control/request_handler.h"
 
 json_t *control_json_times(const struct times *times)
 {

@@ -49,7 +49,7 @@ enum err core_set_checkpoint_owner(struct core *core, const struct public_key *n
 /* ---- installing a peer's snapshot ----
  *
  * A node that is far behind builds a new core from a peer's state and its own log, while
- * the old core keeps serving requests. replica/node/adoption.h drives the five steps
+ * the old core keeps serving requests. replica/node/checkpoint_adoption.h drives the five steps
  * below. Steps 1, 2 and 4 are incremental. */
 
 /* Step 1: decodes the peer's state. That state may contain more of this run's stream than

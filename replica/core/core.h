@@ -19,7 +19,7 @@
  *   4. core_respond() responds later if the count must wait for peers or for etcd.
  * A change is therefore neither acknowledged nor readable before it is durable.
  *
- * This header has what a single node needs. See also peers.h (replication), final.h
+ * This header has what a single node needs. See also peers.h (replication), final_numbers.h
  * (cluster-wide numbers from etcd), checkpoint.h, and block/component.h (the parts of the
  * state). */
 #ifndef REPLICA_CORE_CORE_H
@@ -32,7 +32,7 @@
 #include "replica/block/block.h"
 #include "replica/block/component.h"
 #include "replica/block/crypto.h"
-#include "replica/core/giver.h"
+#include "replica/core/number_giver.h"
 #include "replica/tables/counters.h"
 
 enum {

@@ -5,7 +5,7 @@
 #define REPLICA_CORE_INTERNAL_H
 #include "replica/block/streams.h"
 #include "replica/core/checkpoint.h"
-#include "replica/core/final.h"
+#include "replica/core/final_numbers.h"
 #include "replica/core/peers.h"
 #include "replica/tables/requests.h"
 
@@ -40,7 +40,7 @@ struct counters *core_counters(const struct core *core);
 /* Returns the object that the component's store created. */
 void *core_component_state(const struct core *core, uint8_t component);
 /* Return the deduplication tables: one for this node's own requests, and one for shared
- * requests, built from the blocks of all nodes (tables/shared_requests.h). */
+ * requests, built from the blocks of all nodes (tables/shared_request_ids.h). */
 struct requests *core_requests(const struct core *core);
 struct requests *core_shared_requests(const struct core *core);
 /* Includes the table of shared requests in all future checkpoints. Call it once every

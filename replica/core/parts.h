@@ -2,7 +2,7 @@
  * names are for everybody else.
  *
  * Each file calls only functions of files above it in this list, so there is no circle:
- *   numbering.c, op_text.c, tables/counters.c, crypto.c, tables/requests.c, tables/shared_requests.c, waits.c
+ *   number_assignments.c, op_payload.c, tables/counters.c, crypto.c, tables/requests.c, tables/shared_request_ids.c, waits.c
  *   block.c, then forks.c, then streams.c
  *   internal.c       what FINAL numbers, votes and entries may see
  *   entries/         limits and notes
@@ -22,10 +22,10 @@
 #ifndef REPLICA_CORE_PARTS_H
 #define REPLICA_CORE_PARTS_H
 #include "replica/block/forks.h"
-#include "replica/core/final_hooks.h"
+#include "replica/core/final_number_hooks.h"
 #include "replica/core/internal.h"
 #include "replica/core/vote_hooks.h"
-#include "replica/tables/shared_requests.h"
+#include "replica/tables/shared_request_ids.h"
 #include "replica/tables/waits.h"
 
 /* Ops of one block, at most. */
@@ -70,7 +70,7 @@ struct core {
     void *state[COMPONENT_END]; /* by their numbers */
     struct streams streams;
     struct requests *requests;
-    struct requests *known; /* by all nodes' blocks (tables/shared_requests.h) */
+    struct requests *known; /* by all nodes' blocks (tables/shared_request_ids.h) */
     bool
         saves_known; /* checkpoints have it for good: all members have said once that they can read that */
     uint64_t blocks, ops;

@@ -11,7 +11,7 @@
 
 #include "common/base/log.h"
 #include "common/text/lenient.h"
-#include "replica/dir/dir.h"
+#include "replica/dir/state_dir.h"
 
 static const char prefix[] = "tally-key-1 ", any_prefix[] = "tally-key-";
 

@@ -1,5 +1,5 @@
 /* replica/etcd/etcd.h: An asynchronous etcd client. Sends the requests defined in
- * replica/core/kv.h to etcd's JSON gateway from a libuv loop.
+ * replica/core/etcd_kv.h to etcd's JSON gateway from a libuv loop.
  *
  * One endpoint is used until it fails or times out, then the next. A member whose
  * revisions are lower than the others' is avoided while another is available
@@ -18,7 +18,7 @@
 #include <uv.h>
 
 #include "common/base/err.h"
-#include "replica/core/kv.h"
+#include "replica/core/etcd_kv.h"
 #include "replica/etcd/errors.h"
 
 enum { ETCD_ENDPOINTS_MAX = 16 };

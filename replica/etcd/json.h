@@ -9,7 +9,7 @@
 #include <stddef.h>
 #include <stdint.h>
 
-#include "replica/core/kv.h"
+#include "replica/core/etcd_kv.h"
 #include "replica/etcd/errors.h"
 
 /* The part of a request that is kept to validate its response: each result must match the

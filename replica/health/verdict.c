@@ -6,7 +6,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "replica/core/giver.h"
+#include "replica/core/number_giver.h"
 #include "replica/health/verdict_nodes.h"
 #include "replica/output/json_get.h"
 #include "replica/output/out.h"

@@ -11,7 +11,7 @@
 #include "common/base/array.h"
 #include "common/base/log.h"
 #include "replica/disk/archive.h"
-#include "replica/disk/snapshot.h"
+#include "replica/disk/dir_snapshot.h"
 #include "replica/disk/timeout.h"
 #include "replica/log/retention.h"
 #include "replica/log/wal_internal.h"

@@ -13,7 +13,7 @@
 #include "common/base/err.h"
 #include "replica/disk/disk.h"
 
-/* Opens a point-in-time snapshot (disk/snapshot.h) of the log directory at path `log`,
+/* Opens a point-in-time snapshot (disk/dir_snapshot.h) of the log directory at path `log`,
  * without any old segments yet.
  * Errors: as disk_snapshot_open() */
 enum err with_archive_open(const char *log, struct disk **disk);

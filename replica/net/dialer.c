@@ -10,7 +10,7 @@
 #include "common/base/clock.h"
 #include "common/conf/conf.h"
 #include "replica/link/link.h"
-#include "replica/net/connection.h"
+#include "replica/net/peer_connection.h"
 
 /* Size of the receive buffer, which always fits one message. Untouched pages use no
  * physical memory. */

@@ -5,7 +5,7 @@
 #include <unistd.h>
 
 #include "common/base/log.h"
-#include "replica/net/connection.h"
+#include "replica/net/peer_connection.h"
 #include "replica/net/sockets.h"
 #include "replica/peers/peers.h"
 

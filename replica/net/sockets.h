@@ -22,7 +22,7 @@ void sockets_limit_listener(const char *address);
 /* A copy of the connection's descriptor, which the caller closes; -1: it has ended, or there is no room for one. */
 int sockets_copy(nng_pipe pipe);
 
-/* Write one message (connection.h) to a connection on which nothing else is sent. If it does not fit at once, the connection ends. */
+/* Write one message (peer_connection.h) to a connection on which nothing else is sent. If it does not fit at once, the connection ends. */
 void sockets_answer(nng_pipe pipe, const uint8_t *bytes, size_t len);
 
 #endif

@@ -8,7 +8,7 @@
 #include "replica/block/forks.h"
 #include "replica/block/mutant.h"
 #include "replica/block/streams.h"
-#include "replica/core/final.h"
+#include "replica/core/final_numbers.h"
 #include "replica/core/peers.h"
 
 /* ---- joining ---- */

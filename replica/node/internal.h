@@ -6,7 +6,7 @@
 #define REPLICA_NODE_INTERNAL_H
 #include "replica/block/mutant.h"
 #include "replica/log/holes.h"
-#include "replica/node/adoption.h"
+#include "replica/node/checkpoint_adoption.h"
 #include "replica/node/compaction.h"
 #include "replica/node/node.h"
 #include "replica/node/preallocation.h"

@@ -8,7 +8,7 @@
 #include "common/base/minmax.h"
 #include "replica/block/mutant.h"
 #include "replica/core/checkpoint.h"
-#include "replica/core/final.h"
+#include "replica/core/final_numbers.h"
 #include "replica/core/peers.h"
 
 /* ---- checkpoints ---- */

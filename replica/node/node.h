@@ -9,7 +9,7 @@
 
 #include "common/base/err.h"
 #include "common/request/msg.h"
-#include "replica/core/kv.h"
+#include "replica/core/etcd_kv.h"
 #include "replica/core/peers.h"
 #include "replica/disk/disk.h"
 #include "replica/log/retention.h"

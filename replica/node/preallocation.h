@@ -36,7 +36,7 @@ enum preallocation_state {
      * end in PREALLOCATION_IDLE or PREALLOCATION_FAILED. */
     PREALLOCATION_CHECKPOINT,
     PREALLOCATION_EMERGENCY,
-    /* checkpoint of a peer's snapshot being installed (adoption.h) */
+    /* checkpoint of a peer's snapshot being installed (checkpoint_adoption.h) */
     PREALLOCATION_ADOPTED,
 };
 

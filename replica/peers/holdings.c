@@ -5,7 +5,7 @@
 #include "common/base/log.h"
 #include "replica/block/mutant.h"
 #include "replica/block/streams.h"
-#include "replica/core/final.h"
+#include "replica/core/final_numbers.h"
 #include "replica/core/peers.h"
 #include "replica/peers/agreement.h"
 #include "replica/peers/copies.h"

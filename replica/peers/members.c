@@ -3,7 +3,7 @@
 #include <string.h>
 
 #include "replica/block/streams.h"
-#include "replica/core/final.h"
+#include "replica/core/final_numbers.h"
 #include "replica/core/peers.h"
 #include "replica/peers/peer.h"
 

@@ -7,7 +7,7 @@
 
 #include "common/base/log.h"
 #include "common/ipc/shmem.h"
-#include "replica/core/final.h"
+#include "replica/core/final_numbers.h"
 #include "replica/core/peers.h"
 
 struct gauges {

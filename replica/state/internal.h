@@ -13,9 +13,9 @@
 #include "replica/disk/archiver.h"
 #include "replica/net/network.h"
 #include "replica/node/node.h"
-#include "replica/state/group_socket.h"
-#include "replica/state/programs.h"
+#include "replica/state/api_clients.h"
 #include "replica/state/state.h"
+#include "replica/state/unix_group_socket.h"
 #include "replica/state/workers.h"
 
 enum {

@@ -8,8 +8,8 @@
 #include "replica/cluster/warden_status.h"
 #include "replica/control/control.h"
 #include "replica/shm/gauges.h"
-#include "replica/shm/pages.h"
 #include "replica/shm/status.h"
+#include "replica/shm/web_pages.h"
 
 /* Workers that may be connected to the state process at once: all that the master may have, replaced ones that finish
  * their calls included, and the old ones of earlier masters. */

@@ -9,7 +9,7 @@
 #include "common/ipc/ipc.h"
 #include "common/ipc/sp_framing.h"
 #include "common/request/msg.h"
-#include "replica/control/settings.h"
+#include "replica/control/settings_shm.h"
 #include "replica/node/node_time.h"
 #include "replica/state/completion.h"
 #include "replica/state/doors.h"

@@ -11,7 +11,7 @@
 
 #include "common/text/name.h"
 #include "replica/block/mutant.h"
-#include "replica/block/op_text.h"
+#include "replica/block/op_payload.h"
 #include "replica/tables/digest.h"
 
 enum {

@@ -4,7 +4,7 @@
 #define REPLICA_TABLES_COUNTERS_H
 #include "common/request/msg.h"
 #include "replica/block/component.h"
-#include "replica/tables/numbering.h"
+#include "replica/tables/number_assignments.h"
 
 /* Whether a counter is hidden from listings: the merged result of its OP_RETIRE and
  * OP_SHOW ops. The op with the highest generation wins, regardless of arrival order; ties
@@ -32,7 +32,7 @@ struct item {
     const char *key;
     struct retirement retirement;
     struct numbering numbering;
-    /* Counts for which this node must claim FINAL numbers (claims.h), or NULL. Managed by
+    /* Counts for which this node must claim FINAL numbers (number_claims.h), or NULL. Managed by
      * the core. */
     struct claim *claim;
 };

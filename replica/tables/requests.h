@@ -16,7 +16,7 @@ struct request {
     int64_t value;
     int64_t number; /* the total just after it: what was said */
     struct own_position place;
-    /* What the number is. OPEN: the present epoch is to give a FINAL one instead (claims.h). */
+    /* What the number is. OPEN: the present epoch is to give a FINAL one instead (number_claims.h). */
     enum request_number {
         NUMBER_OF_STREAM, /* what the stream says */
         NUMBER_OPEN,

@@ -3,8 +3,8 @@
 #include <limits.h>
 #include <string.h>
 
-#include "server/call/command.h"
-#include "server/call/error.h"
+#include "server/call/agi_command.h"
+#include "server/call/error_text.h"
 #include "server/call/interpolate.h"
 
 static bool keys_allowed(const struct script_step *step, const struct agi_text *keys)

@@ -4,13 +4,13 @@
 #include <limits.h>
 #include <stdlib.h>
 
+#include "server/call/agi_command.h"
 #include "server/call/agi_result.h"
-#include "server/call/command.h"
 #include "server/call/count_step.h"
-#include "server/call/dialplan.h"
-#include "server/call/error.h"
-#include "server/call/input.h"
+#include "server/call/dialplan_step.h"
+#include "server/call/error_text.h"
 #include "server/call/internal.h"
+#include "server/call/line_reader.h"
 #include "server/call/note_step.h"
 #include "server/call/select_script.h"
 

@@ -3,10 +3,10 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "common/request/note.h"
-#include "server/call/error.h"
+#include "common/request/note_validation.h"
+#include "server/call/error_text.h"
 #include "server/call/interpolate.h"
-#include "server/call/voter.h"
+#include "server/call/voter_args.h"
 
 /* A name that contains an empty variable is rejected: "vote-${digit}" was not meant to
  * count "vote-". */

@@ -9,8 +9,8 @@
 
 #include "common/agi/arguments.h"
 #include "common/agi/variables.h"
-#include "common/request/voter.h"
-#include "server/call/error.h"
+#include "common/request/voter_identity.h"
+#include "server/call/error_text.h"
 
 static char *variable_values(const struct call *call)
 {

@@ -4,8 +4,8 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "server/call/command.h"
-#include "server/call/error.h"
+#include "server/call/agi_command.h"
+#include "server/call/error_text.h"
 
 static uint8_t copy_truncated(char *to, size_t size, const struct agi_text *text)
 {

@@ -1,7 +1,7 @@
 /* server/call/limit_step.h: The `limit` and `free` steps. No I/O.
  *
  * A call's leases on limit slots belong to one FastAGI connection, and the worker
- * releases them when it closes. The `dialplan` step (dialplan.h) keeps that connection
+ * releases them when it closes. The `dialplan` step (dialplan_step.h) keeps that connection
  * open, and stores its lease id in a channel variable. A later AGI() of the same call
  * finds the id there and *joins*: it sends its requests under that id, then disconnects.
  * So a call keeps only one connection open to a node, however many limits it passes. */
@@ -22,7 +22,7 @@ struct limit_step {
     bool unsafe_for_gosub; /* the extension or context cannot safely be passed to GOSUB */
     /* why the dialplan step cannot run at this position; NULL if it can */
     const char *unsupported;
-    /* State of the dialplan step (dialplan.c). */
+    /* State of the dialplan step (dialplan_step.c). */
     uint8_t stage;
     int64_t priority, argc;
     char *command; /* AGI command saved for a later stage, or NULL */

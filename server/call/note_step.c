@@ -4,8 +4,8 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "server/call/command.h"
-#include "server/call/error.h"
+#include "server/call/agi_command.h"
+#include "server/call/error_text.h"
 #include "server/call/interpolate.h"
 
 /* Sets the script variable ${note.NAME} for the current note. */

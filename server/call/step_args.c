@@ -5,9 +5,9 @@
 
 #include "common/agi/arguments.h"
 #include "common/agi/variables.h"
-#include "common/request/note.h"
+#include "common/request/note_validation.h"
 #include "server/call/count_step.h"
-#include "server/call/error.h"
+#include "server/call/error_text.h"
 #include "server/call/interpolate.h"
 
 /* ---- values and options ---- */

@@ -1,7 +1,7 @@
 /* server/master/master.h: what the master process knows. Its modules share it, and no other process's: master.c (the start,
  * signals, the loop), spawn.c (forks), tree.c (who runs, and who shall), reload.c (a new configuration). One thread.
  * Under a unit that says so (service_keeps()), a restart replaces only the master, the state process and the sites. Workers
- * keep their calls (worker/handover.h), and the next master adopts them (old_workers.h). The service manager keeps the sockets meanwhile. */
+ * keep their calls (worker/master_handover.h), and the next master adopts them (old_workers.h). The service manager keeps the sockets meanwhile. */
 #ifndef SERVER_MASTER_MASTER_H
 #define SERVER_MASTER_MASTER_H
 #include <assert.h>

@@ -1,6 +1,6 @@
 /* server/master/old_workers.h: The master's side of a restart: tracks old workers, which
  * an earlier master forked and which still have calls in progress. They are not children
- * of this process. Each one connects on its own (worker/handover.h), and its connection
+ * of this process. Each one connects on its own (worker/master_handover.h), and its connection
  * closes when it exits. A master therefore finds them whatever has happened since their
  * own master exited, including failed starts. */
 #ifndef SERVER_MASTER_OLD_WORKERS_H
@@ -10,7 +10,7 @@
 
 #include "common/base/err.h"
 #include "server/process/figures.h"
-#include "server/worker/handover_msg.h"
+#include "server/worker/master_handover_msg.h"
 
 /* Every function except old_workers_open() accepts NULL, for a master that does not track
  * old workers. */

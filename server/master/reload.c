@@ -9,10 +9,10 @@
 
 #include "common/base/log.h"
 #include "replica/cluster/files.h"
-#include "replica/control/settings.h"
+#include "replica/control/settings_shm.h"
 #include "replica/dir/socket_dir.h"
-#include "replica/state/group_socket.h"
 #include "replica/state/state.h"
+#include "replica/state/unix_group_socket.h"
 #include "server/master/service.h"
 #include "server/master/tree.h"
 #include "server/process/sandbox.h"

@@ -11,5 +11,5 @@ foreach(name path type IN ZIP_LISTS names paths types)
     string(APPEND arrays "static const unsigned char ${array}[] = {${bytes}};\n")
     string(APPEND rows "    {\"${path}\", \"${type}; charset=utf-8\", ${array}, sizeof ${array}},\n")
 endforeach()
-file(WRITE ${OUT} "#include \"server/web/files.h\"\n\n${arrays}\nconst struct web_file web_files[] = {\n${rows}};\n"
+file(WRITE ${OUT} "#include \"server/web/embedded_files.h\"\n\n${arrays}\nconst struct web_file web_files[] = {\n${rows}};\n"
     "const size_t web_files_count = sizeof web_files / sizeof web_files[0];\n")

@@ -15,7 +15,7 @@
 #include <stdint.h>
 
 #include "common/conf/section_page.h"
-#include "replica/shm/pages.h"
+#include "replica/shm/web_pages.h"
 
 enum {
     PAGE_JSON_SHARE_SCALE = 10000,

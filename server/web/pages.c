@@ -4,7 +4,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "server/web/files.h"
+#include "server/web/embedded_files.h"
 #include "server/web/page_json.h"
 #include "server/web/response.h"
 #include "server/web/security.h"

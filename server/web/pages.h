@@ -8,8 +8,8 @@
 #include <stdint.h>
 
 #include "common/conf/conf.h"
-#include "replica/shm/pages.h"
 #include "replica/shm/status.h"
+#include "replica/shm/web_pages.h"
 
 struct web_pages;
 

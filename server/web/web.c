@@ -17,7 +17,7 @@
 #include "common/base/log.h"
 #include "server/process/http_connections.h"
 #include "server/process/sandbox.h"
-#include "server/web/files.h"
+#include "server/web/embedded_files.h"
 #include "server/web/overview_json.h"
 #include "server/web/pages.h"
 #include "server/web/response.h"

@@ -7,8 +7,8 @@
 #ifndef SERVER_WEB_WEB_H
 #define SERVER_WEB_WEB_H
 #include "common/conf/conf.h"
-#include "replica/shm/pages.h"
 #include "replica/shm/status.h"
+#include "replica/shm/web_pages.h"
 #include "server/process/figures.h"
 #include "server/web/call_rates.h"
 

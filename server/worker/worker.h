@@ -17,7 +17,7 @@
  * CUT: take no more calls, and do not wait for those here. If it comes before the worker has blocked it, it ends a
  * process without calls.
  * STOP: as RETIRE, for at most drain-time. Only others send it (killall), and it may come again.
- * ORPHAN: as RETIRE, and look for the next master (handover.h). The kernel sends it when the master has ended. Blocked since
+ * ORPHAN: as RETIRE, and look for the next master (master_handover.h). The kernel sends it when the master has ended. Blocked since
  * before the fork.
  * Masters of later versions send CUT, so its number stays for ever. */
 enum {

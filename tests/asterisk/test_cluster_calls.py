@@ -3,7 +3,7 @@
 import re
 import unittest
 
-from callers import SORRY, SiteCalls, classic, digits
+from three_asterisks import SORRY, SiteCalls, classic, digits
 from harness import eventually
 from site_of_nodes import NAMES
 

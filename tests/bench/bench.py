@@ -24,7 +24,7 @@ from replication import replication
 from rivals import BENCH, WORK, Redis
 from sizes import sizes
 from soak import soak
-from viewers import viewers
+from page_viewers import viewers
 
 PARTS = {"calls": closed_loop, "arrivals": arrivals, "memory": memory, "counts": durable, "counters": counters,
          "recovery": recovery, "growth": growth, "past": past, "cluster": replication, "finals": finals,

@@ -4,7 +4,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "server/worker/handover_msg.h"
+#include "server/worker/master_handover_msg.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 

@@ -5,7 +5,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "replica/warden/plan.h"
+#include "replica/etcd_warden/plan.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 

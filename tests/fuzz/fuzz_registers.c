@@ -7,7 +7,7 @@
 #include <string.h>
 
 #include "replica/core/final/etcd_members.h"
-#include "replica/core/final/registers.h"
+#include "replica/core/final/etcd_registers.h"
 
 enum { PAIRS_MAX = 8 };
 static_assert((int)ETCD_MEMBERS_VALUE_MAX >= (int)REGISTER_VALUE_MAX, "each value fits");

@@ -4,7 +4,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "common/request/voter.h"
+#include "common/request/voter_identity.h"
 #include "common/text/phone.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);

@@ -7,7 +7,7 @@
 #include <stdint.h>
 
 #include "replica/core/checkpoint.h"
-#include "replica/core/final.h"
+#include "replica/core/final_numbers.h"
 #include "replica/core/peers.h"
 #include "tests/lib/history.h"
 #include "tests/simulation/etcd/store.h"

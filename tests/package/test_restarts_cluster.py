@@ -12,7 +12,7 @@ import threading
 import time
 import unittest
 
-from callers import DIRECTORY, RIG, Rig
+from three_asterisks import DIRECTORY, RIG, Rig
 from harness import LONG, ROOT, TMP, die_with_parent, eventually, run
 from machines import Lan
 from restarts import COUNTERS, DEB, DRAIN, EVENTS, HANGUP_SPREAD, HELD_CALLS, RATE, RestartTest, node_status, restart

@@ -18,12 +18,12 @@ TALLY_BIN=$(build_folder release)/bin TALLY_TMP=$TALLY_LOGS/tmp TALLY_JOBS=$(job
     test_ctl_doctor \
     test_ctl_commands \
     test_manual \
-    test_programs \
-    test_programs_page \
+    test_client_api \
+    test_client_api_docs \
     test_add \
     test_import \
-    test_moving_page \
-    test_recipes_page \
+    test_migration_docs \
+    test_recipes_docs \
     test_notes \
     test_ipc \
     test_retire \
@@ -44,15 +44,15 @@ TALLY_BIN=$(build_folder release)/bin TALLY_TMP=$TALLY_LOGS/tmp TALLY_JOBS=$(job
     test_metrics \
     test_web \
     test_browser \
-    test_pages \
+    test_web_pages \
     test_screenshots \
-    test_proxied \
+    test_web_proxy \
     test_service \
     test_restart \
     test_listen \
     test_readiness \
-    test_when \
+    test_ctl_when_total_reached \
     test_reload \
-    test_released \
+    test_released_data \
     test_etcd_settings \
     test_documents

@@ -8,7 +8,7 @@ for preset in asan tsan; do
     # Under a sanitizer everything takes its time; what is looked for here is its reports.
     TALLY_BIN=$(build_folder "$preset")/bin TALLY_TMP=$TALLY_LOGS/tmp TALLY_SLOW=4 TALLY_LABEL="$preset: " \
         TALLY_TREE_KILLS=15 python_tests "$preset" \
-        test_calls.Calls test_calls.Operation test_calls.Dialogue test_hostile test_metrics test_web test_pages.Served test_deadlines test_call_stress \
+        test_calls.Calls test_calls.Operation test_calls.Dialogue test_hostile test_metrics test_web test_web_pages.Served test_deadlines test_call_stress \
         test_limits.Quotas test_limits.Places.test_a_later_step_of_the_call_joins_its_connection_and_may_give_a_place_back test_restart \
         test_cluster.Loopback.test_three_nodes_under_load_come_to_the_same_totals \
         test_cluster.Loopback.test_garbage_on_the_peer_port_does_no_harm \

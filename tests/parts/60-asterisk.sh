@@ -16,4 +16,4 @@ if ! bash tests/asterisk/rig.sh install "$ASTERISK_DIR" >"$log" 2>&1; then
 fi
 # What takes longest comes first.
 ASTERISK_DIR=$ASTERISK_DIR TALLY_BIN=$(build_folder release)/bin TALLY_TMP=$TALLY_LOGS/tmp TALLY_JOBS=$(jobs_that_wait) \
-    python_tests asterisk test_cluster_calls test_final_calls test_asterisk test_recipes test_limit_calls
+    python_tests asterisk test_cluster_calls test_final_number_calls test_asterisk test_recipes test_limit_calls

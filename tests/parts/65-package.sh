@@ -148,7 +148,7 @@ if [ "$(id -u)" -ne 0 ]; then
 fi
 # What takes longest comes first.
 test_machines machines bookworm "$TALLY_BUILD/debian" "$deb" "$newer" "etcd-server etcd-client" \
-    test_by_hand_page test_cluster_page test_package test_restarts test_restarts_cluster test_multiple_instances test_screens test_install
+    test_static_cluster_docs test_cluster_page test_package test_restarts test_restarts_cluster test_multiple_instances test_display_recipes test_install
 [ "$TALLY_LONG" = 1 ] || exit 0
 test_release trixie
 test_container

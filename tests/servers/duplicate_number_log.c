@@ -6,7 +6,7 @@
 
 #include "replica/block/block.h"
 #include "replica/log/wal.h"
-#include "replica/tables/numbering.h"
+#include "replica/tables/number_assignments.h"
 #include "tests/lib/history.h"
 #include "tests/lib/memory_disk.h"
 

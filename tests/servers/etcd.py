@@ -1,4 +1,4 @@
-"""Runs a real etcd on loopback, and kv_client, which sends etcd the same requests as a node. tests/lib/kv_lines.h
+"""Runs a real etcd on loopback, and kv_client, which sends etcd the same requests as a node. tests/lib/kv_text_format.h
 describes kv_client's line protocol."""
 
 import http.client

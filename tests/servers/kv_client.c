@@ -4,7 +4,7 @@
  *   kv_client [OPTION...] ENDPOINT...     (usage() lists the options)
  *
  * Reads one request per line from standard input, and writes its response as one line to
- * standard output before reading the next. tests/lib/kv_lines.h defines both formats. Two
+ * standard output before reading the next. tests/lib/kv_text_format.h defines both formats. Two
  * more requests are specific to this program:
  *   about   prints "about CLUSTER TERM", from the last successful response
  *   health  prints "yes" or "no" (whether etcd is reachable), the endpoint, the latency
@@ -21,7 +21,7 @@
 
 #include "common/base/log.h"
 #include "replica/etcd/etcd.h"
-#include "tests/lib/kv_lines.h"
+#include "tests/lib/kv_text_format.h"
 
 static struct kv_lines lines;
 static uint64_t cluster, term;

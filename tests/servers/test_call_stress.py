@@ -13,7 +13,7 @@ import unittest
 import urllib.error
 import urllib.request
 
-from crowd import SCRIPT, Crowd
+from unreliable_callers import SCRIPT, Crowd
 from harness import LONG, SLOW, TALLYCTL, ServerTest, call, eventually, free_port, run, seconds
 
 MINUTES = float(os.environ.get("TALLY_MINUTES", "5" if LONG else "0"))

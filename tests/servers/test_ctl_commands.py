@@ -25,7 +25,7 @@ WORDS = {"get": ["votes"], "config": ["show"], "count": ["votes"], "add": ["vote
 ONLINE = {"cluster", "peers", "checkpoint", "count", "add", "set", "retire", "close", "remember", "forget"}
 # doctor's verdict is the machine's, too.
 ANY = {"doctor"}
-# Those that go on until somebody ends them, or something happens: test_watch.py, test_top.py, test_when.py.
+# Those that go on until somebody ends them, or something happens: test_watch.py, test_top.py, test_ctl_when_total_reached.py.
 LIVE = {"watch", "top", "when"}
 
 
@@ -40,7 +40,7 @@ class Commands(Cluster):
         """Run each as text and as JSON; wanted(name) is the exit code."""
         for name in commands():
             # restore is of no node that is there: test_backup; etcd is of a file with [etcd]: test_etcd_settings;
-            # epoch is of a node with an etcd: test_final
+            # epoch is of a node with an etcd: test_final_numbers
             if name in ("help", "restore", "etcd", "epoch") or name in LIVE:
                 continue
             for json_too in ((), ("--json",)):

@@ -18,7 +18,7 @@ import harness
 from harness import BIN, LONG, die_with_parent, eventually, free_port, seconds
 
 REQUESTS = 50000 if LONG else 4000
-OPS_MAX, BYTES_MAX = 128, 2**20  # the transaction limits in replica/core/kv.h
+OPS_MAX, BYTES_MAX = 128, 2**20  # the transaction limits in replica/core/etcd_kv.h
 # Keys in hex. There are few, so that requests collide; some are prefixes of others or contain non-text bytes.
 KEYS = ("61", "6100", "6162", "616263", "61ff", "62", "6262", "ff", "ff61")
 VALUES = ("-", "31", "32", "00ff")
@@ -74,7 +74,7 @@ class Etcd:
 
 
 class LineClient:
-    """A child process that speaks the line protocol of tests/lib/kv_lines.h."""
+    """A child process that speaks the line protocol of tests/lib/kv_text_format.h."""
 
     def __init__(self, test, *command):
         self._process = subprocess.Popen([os.path.join(BIN, command[0]), *command[1:]], stdin=subprocess.PIPE,

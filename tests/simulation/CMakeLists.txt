@@ -13,7 +13,7 @@ target_link_libraries(tally_replica_mutants PUBLIC tally_common PkgConfig::SODIU
 file(GLOB sources CONFIGURE_DEPENDS etcd/*.c)
 list(FILTER sources EXCLUDE REGEX "/store_client\\.c$")
 add_library(sim_store STATIC ${sources} rng.c schedule.c)
-foreach(test test_final test_dedupe test_phone_spellings test_store test_store_net test_votes test_votes_golden)
+foreach(test test_final_numbers test_dedupe test_phone_spellings test_store test_store_net test_votes test_votes_golden)
     target_link_libraries(${test} PRIVATE sim_store)
 endforeach()
 
@@ -23,7 +23,7 @@ target_link_libraries(store_client PRIVATE sim_store tests_lib)
 file(GLOB sources CONFIGURE_DEPENDS node/*.c cluster/*.c models/*.c joins/*.c)
 add_executable(sim main.c pool.c ${sources}
     history.c idmap.c format.c simdisk.c fastcrypto.c mutants.c trace.c ${CMAKE_SOURCE_DIR}/server/worker/asks.c
-    ${CMAKE_SOURCE_DIR}/tests/lib/snapshot.c ${CMAKE_SOURCE_DIR}/tests/lib/frozen_workers.c)
+    ${CMAKE_SOURCE_DIR}/tests/lib/snapshot.c ${CMAKE_SOURCE_DIR}/tests/lib/released_worker_codecs.c)
 target_link_libraries(sim PRIVATE sim_store tally_replica_mutants tally_common PkgConfig::SODIUM)
 
 # What no tallyd does, for tests of servers.

@@ -5,7 +5,7 @@
 #include <string.h>
 
 #include "replica/block/mutant.h"
-#include "replica/core/entries/key_counts.h"
+#include "replica/core/entries/key_counts_by_name.h"
 #include "replica/core/internal.h"
 
 /* Maximum encoded size of an entry, in bytes. */

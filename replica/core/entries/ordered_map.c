@@ -7,7 +7,7 @@
 
 #include "common/text/name.h"
 #include "replica/block/mutant.h"
-#include "replica/core/entries/key_counts.h"
+#include "replica/core/entries/key_counts_by_name.h"
 #include "replica/tables/digest.h"
 
 enum {

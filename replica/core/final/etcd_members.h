@@ -14,7 +14,7 @@
 
 #include "common/base/byte.h"
 #include "common/base/err.h"
-#include "replica/core/kv.h"
+#include "replica/core/etcd_kv.h"
 
 enum {
     ETCD_MEMBERS_MAX = 32,

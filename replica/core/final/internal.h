@@ -1,6 +1,6 @@
 /* replica/core/final/internal.h: The protocol that gets FINAL numbers for a cluster's
- * counts from etcd (kv.h). request.c chooses the next request, response.c interprets the
- * response, and registers.h describes the keys.
+ * counts from etcd (etcd_kv.h). etcd_request.c chooses the next request, etcd_response.c interprets the
+ * response, and etcd_registers.h describes the keys.
  *
  * A count goes through three steps, in this order:
  *   1. Its block becomes durable. So etcd never numbers a count that a crash could undo.
@@ -53,14 +53,14 @@
 #include <stdint.h>
 
 #include "replica/block/block.h"
-#include "replica/core/final/claims.h"
+#include "replica/core/etcd_kv.h"
 #include "replica/core/final/etcd_members.h"
-#include "replica/core/final/registers.h"
-#include "replica/core/final_hooks.h"
+#include "replica/core/final/etcd_registers.h"
+#include "replica/core/final/number_claims.h"
+#include "replica/core/final_number_hooks.h"
 #include "replica/core/internal.h"
-#include "replica/core/kv.h"
 #include "replica/core/vote_hooks.h"
-#include "replica/tables/shared_requests.h"
+#include "replica/tables/shared_request_ids.h"
 
 enum {
     /* Maximum counters per request. Each takes up to three ops of the transaction. */

@@ -1,7 +1,7 @@
 /* replica/core/votes/internal.h: Declarations private to the files in votes/. */
 #ifndef REPLICA_CORE_VOTES_INTERNAL_H
 #define REPLICA_CORE_VOTES_INTERNAL_H
-#include "replica/core/final_hooks.h"
+#include "replica/core/final_number_hooks.h"
 #include "replica/core/internal.h"
 #include "replica/core/vote_hooks.h"
 #include "replica/core/votes/store.h"

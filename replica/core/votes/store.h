@@ -5,7 +5,7 @@
 #define REPLICA_CORE_VOTES_STORE_H
 #include "replica/block/component.h"
 #include "replica/core/votes/closed_votes.h"
-#include "replica/core/votes/secrets.h"
+#include "replica/core/votes/hash_secrets.h"
 #include "replica/core/votes/voters.h"
 
 extern const struct store voting_store;

@@ -13,7 +13,7 @@
 #include "common/base/id.h"
 #include "replica/block/component.h"
 #include "replica/block/crypto.h"
-#include "replica/block/op_text.h"
+#include "replica/block/op_payload.h"
 
 /* One count by a voter. */
 struct vote {

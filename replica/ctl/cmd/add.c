@@ -8,7 +8,7 @@
 #include <string.h>
 
 #include "common/text/name.h"
-#include "replica/ctl/lib/client/correction.h"
+#include "replica/ctl/lib/client/total_correction.h"
 #include "replica/ctl/lib/client/unknown_name.h"
 
 /* ---- arguments ---- */

@@ -13,7 +13,7 @@
 #include "replica/ctl/lib/history/history.h"
 #include "replica/ctl/lib/history/progress.h"
 #include "replica/ctl/lib/history/verify_report.h"
-#include "replica/ctl/lib/move_aside.h"
+#include "replica/ctl/lib/move_aside_state_dir.h"
 #include "replica/dir/key.h"
 #include "replica/node/checkpoint.h"
 #include "replica/node/look.h"

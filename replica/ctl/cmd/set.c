@@ -8,7 +8,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "replica/ctl/lib/client/correction.h"
+#include "replica/ctl/lib/client/total_correction.h"
 #include "replica/ctl/lib/client/unknown_name.h"
 
 /* the node's limit on a total's magnitude */

@@ -9,8 +9,8 @@
 
 #include "common/conf/conf.h"
 #include "common/request/verb.h"
-#include "replica/ctl/lib/ask.h"
-#include "replica/ctl/lib/words.h"
+#include "replica/ctl/lib/cmdline.h"
+#include "replica/ctl/lib/node_client.h"
 #include "replica/output/json_get.h"
 #include "replica/output/out.h"
 

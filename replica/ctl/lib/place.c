@@ -12,9 +12,9 @@
 #include <unistd.h>
 
 #include "common/base/log.h"
-#include "replica/ctl/lib/move_aside.h"
-#include "replica/dir/dir.h"
+#include "replica/ctl/lib/move_aside_state_dir.h"
 #include "replica/dir/key.h"
+#include "replica/dir/state_dir.h"
 #include "replica/output/out.h"
 
 enum { NAME_SIZE = 64 };

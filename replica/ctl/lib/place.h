@@ -25,7 +25,7 @@ struct place {
  * cleared away. Then make `log`. What is wrong is told. aside: it gets its name, in a rename, only once all is in it; it
  * has the sticky bit until place_named(), so that what is whole but was never named is known from a backup that
  * somebody gave this name.
- * Without `aside` the folder may be a link or a mount, and may hold what was set aside as move_aside.h has it.
+ * Without `aside` the folder may be a link or a mount, and may hold what was set aside as move_aside_state_dir.h has it.
  * Errors: ERR_REFUSED  it holds something else, or another process works in it; told
  *         ERR_FULL, not told; ERR_IO, ERR_NOT_FOUND: logged */
 enum err place_open(struct place *p, const char *path, bool aside);

@@ -5,7 +5,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "replica/dir/dir.h"
+#include "replica/dir/state_dir.h"
 
 /* The file's beginning as a text; "" where it cannot be read. */
 static void read_text(const char *path, char *text, size_t size)

@@ -6,7 +6,7 @@
 
 #include "replica/block/streams.h"
 #include "replica/core/checkpoint.h"
-#include "replica/core/final.h"
+#include "replica/core/final_numbers.h"
 #include "replica/core/peers.h"
 #include "tests/simulation/broken.h"
 #include "tests/simulation/cluster/cluster.h"

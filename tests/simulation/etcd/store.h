@@ -12,7 +12,7 @@
 #include <stddef.h>
 #include <stdint.h>
 
-#include "replica/core/kv.h"
+#include "replica/core/etcd_kv.h"
 #include "tests/simulation/etcd/revisions.h"
 
 enum {

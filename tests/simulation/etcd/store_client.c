@@ -4,7 +4,7 @@
  *   store_client
  *
  * Reads one request per line from standard input, and prints one response per line, in
- * the formats of tests/lib/kv_lines.h. The store starts with one member. Three more
+ * the formats of tests/lib/kv_text_format.h. The store starts with one member. Three more
  * commands exist only in this program:
  *   time MS           sets the clock; prints "time REVISION"
  *   compact REVISION  prints "done" or "refused"
@@ -15,7 +15,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "tests/lib/kv_lines.h"
+#include "tests/lib/kv_text_format.h"
 #include "tests/simulation/etcd/store.h"
 
 /* Parses the number that follows `word`. Returns false if the line does not start with

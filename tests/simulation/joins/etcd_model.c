@@ -1,7 +1,7 @@
 /* tests/simulation/joins/etcd_model.c: Model of etcd and of the warden, its supervisor,
  * for the membership simulation (joins.h). A member works while it can reach a majority
  * of the voters. Only a working member can change the set of voters, following the rules
- * of warden/plan.h. Learners are not modelled. */
+ * of etcd_warden/plan.h. Learners are not modelled. */
 #include "tests/simulation/broken.h"
 #include "tests/simulation/joins/joins.h"
 #include "tests/simulation/trace.h"

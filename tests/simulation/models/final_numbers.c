@@ -4,8 +4,8 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "replica/core/final.h"
-#include "replica/core/final/registers.h"
+#include "replica/core/final/etcd_registers.h"
+#include "replica/core/final_numbers.h"
 #include "tests/simulation/broken.h"
 #include "tests/simulation/cluster/cluster.h"
 #include "tests/simulation/cluster/sim_etcd.h"

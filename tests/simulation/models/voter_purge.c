@@ -2,8 +2,8 @@
  * forgotten vote from etcd. */
 #include <string.h>
 
-#include "replica/core/final.h"
-#include "replica/core/final/registers.h"
+#include "replica/core/final/etcd_registers.h"
+#include "replica/core/final_numbers.h"
 #include "tests/simulation/broken.h"
 #include "tests/simulation/cluster/cluster.h"
 #include "tests/simulation/cluster/sim_etcd.h"

@@ -4,7 +4,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "tests/lib/frozen_workers.h"
+#include "tests/lib/released_worker_codecs.h"
 #include "tests/simulation/broken.h"
 #include "tests/simulation/node/sim.h"
 #include "tests/simulation/trace.h"

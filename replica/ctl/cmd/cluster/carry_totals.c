@@ -11,8 +11,8 @@
 #include "replica/cluster/join.h"
 #include "replica/ctl/cmd/cluster/cluster.h"
 #include "replica/ctl/lib/client/batch.h"
-#include "replica/ctl/lib/client/correction.h"
-#include "replica/dir/dir.h"
+#include "replica/ctl/lib/client/total_correction.h"
+#include "replica/dir/state_dir.h"
 
 enum { BATCH_SIZE = CONTROL_NAMES_MAX }; /* counters or corrections per request */
 

@@ -13,7 +13,7 @@
 #include "replica/ctl/cmd/import/import.h"
 #include "replica/ctl/cmd/set.h"
 #include "replica/ctl/lib/client/batch.h"
-#include "replica/ctl/lib/client/correction.h"
+#include "replica/ctl/lib/client/total_correction.h"
 #include "replica/ctl/lib/history/progress.h"
 #include "replica/ctl/lib/interrupt.h"
 

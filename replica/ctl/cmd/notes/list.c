@@ -4,7 +4,7 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "common/request/note.h"
+#include "common/request/note_validation.h"
 #include "replica/ctl/cmd/notes/import.h"
 #include "replica/ctl/cmd/notes/notes_file.h"
 #include "replica/ctl/lib/client/listing.h"

@@ -4,10 +4,10 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "common/request/note.h"
+#include "common/request/note_validation.h"
 #include "replica/ctl/cmd/commands.h"
 #include "replica/ctl/cmd/notes/forget.h"
-#include "replica/ctl/lib/client/component.h"
+#include "replica/ctl/lib/client/component_request.h"
 #include "replica/ctl/lib/client/listing.h"
 
 static void print_value(const struct ctl *ctl, const char *name, const json_t *response,

@@ -13,17 +13,17 @@
 #include <unistd.h>
 
 #include "replica/block/streams.h"
-#include "replica/ctl/cmd/restore/restored.h"
+#include "replica/ctl/cmd/restore/restored_log.h"
 #include "replica/ctl/lib/backup/copy.h"
 #include "replica/ctl/lib/backup/manifest.h"
 #include "replica/ctl/lib/backup/nodes.h"
 #include "replica/ctl/lib/ctl.h"
 #include "replica/ctl/lib/history/verify_report.h"
 #include "replica/ctl/lib/interrupt.h"
-#include "replica/ctl/lib/move_aside.h"
-#include "replica/dir/dir.h"
+#include "replica/ctl/lib/move_aside_state_dir.h"
 #include "replica/dir/key.h"
-#include "replica/disk/snapshot.h"
+#include "replica/dir/state_dir.h"
+#include "replica/disk/dir_snapshot.h"
 
 struct restore {
     struct ctl *ctl;

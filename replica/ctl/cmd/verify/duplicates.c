@@ -5,9 +5,9 @@
 
 #include "replica/block/block.h"
 #include "replica/block/streams.h"
-#include "replica/ctl/cmd/verify/ranges.h"
+#include "replica/ctl/cmd/verify/number_ranges.h"
 #include "replica/log/wal.h"
-#include "replica/tables/numbering.h"
+#include "replica/tables/number_assignments.h"
 
 struct counter {
     /* zero-padded, because the whole array is the hash key */

@@ -1,7 +1,7 @@
 /* replica/ctl/cmd/verify/duplicates.h: Scans a log, read-only, for a FINAL number from
  * etcd that was issued twice.
  *
- * The log's assignment records (numbering.h) say which numbers each claim issued. In a
+ * The log's assignment records (number_assignments.h) say which numbers each claim issued. In a
  * new epoch, a counter's numbers continue above those of all earlier epochs, so all
  * epochs are checked together. A negative correction takes numbers back; issuing those
  * again is not an error.

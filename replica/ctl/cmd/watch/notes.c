@@ -15,7 +15,7 @@
 #include "common/base/clock.h"
 #include "replica/ctl/lib/client/listing.h"
 #include "replica/ctl/lib/client/live.h"
-#include "replica/ctl/lib/exec.h"
+#include "replica/ctl/lib/exec_user_command.h"
 #include "replica/ctl/lib/interrupt.h"
 
 enum {

@@ -7,7 +7,7 @@
 #include <unistd.h>
 
 #include "common/base/clock.h"
-#include "common/request/note.h"
+#include "common/request/note_validation.h"
 #include "replica/ctl/cmd/watch/events.h"
 #include "replica/ctl/cmd/watch/notes.h"
 #include "replica/ctl/lib/client/live.h"

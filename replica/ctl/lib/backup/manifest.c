@@ -10,7 +10,7 @@
 
 #include "replica/block/crypto.h"
 #include "replica/ctl/lib/history/history.h"
-#include "replica/dir/dir.h"
+#include "replica/dir/state_dir.h"
 #include "replica/output/out.h"
 
 enum { MANIFEST_MAX = 64 * 1024 };

@@ -4,7 +4,7 @@
 #include <jansson.h>
 #include <stdbool.h>
 
-#include "replica/ctl/lib/ask.h"
+#include "replica/ctl/lib/node_client.h"
 
 /* Zero-initialised but for the first two. */
 struct live {

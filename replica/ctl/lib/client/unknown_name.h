@@ -5,7 +5,7 @@
 #include <stdbool.h>
 
 #include "common/text/name.h"
-#include "replica/ctl/lib/ask.h"
+#include "replica/ctl/lib/node_client.h"
 
 struct unknown_name {
     /* no such counter exists; false if the node did not respond within a second */

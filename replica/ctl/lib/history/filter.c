@@ -4,7 +4,7 @@
 #include <string.h>
 
 #include "common/base/clock.h"
-#include "replica/ctl/lib/history/record.h"
+#include "replica/ctl/lib/history/count_record.h"
 #include "replica/ctl/lib/input/datetime.h"
 
 static bool parse_time_option(const struct ctl *ctl, enum ctl_option option, bool *given,

@@ -14,7 +14,7 @@
 #include "replica/ctl/lib/history/seek.h"
 #include "replica/ctl/lib/interrupt.h"
 #include "replica/dir/key.h"
-#include "replica/disk/snapshot.h"
+#include "replica/disk/dir_snapshot.h"
 #include "replica/log/with_archive.h"
 #include "replica/node/checkpoint.h"
 

@@ -8,8 +8,8 @@
 #include "replica/block/block.h"
 #include "replica/block/streams.h"
 #include "replica/ctl/lib/ctl.h"
+#include "replica/ctl/lib/history/count_record.h"
 #include "replica/ctl/lib/history/filter.h"
-#include "replica/ctl/lib/history/record.h"
 #include "replica/disk/disk.h"
 #include "replica/log/wal.h"
 

@@ -4,7 +4,7 @@
 #include <string.h>
 #include <utlist.h>
 
-#include "replica/block/op_text.h"
+#include "replica/block/op_payload.h"
 
 enum {
     BUFFER_BYTES_MAX = 64 << 20, /* memory limit for buffered blocks */
@@ -100,7 +100,7 @@ struct assignment_walk {
     int64_t remaining; /* total amount of the counts not visited yet */
 };
 
-/* Returns a - b, wrapping on overflow as numbering.c does. */
+/* Returns a - b, wrapping on overflow as number_assignments.c does. */
 static int64_t wrapping_sub(int64_t a, int64_t b)
 {
     return (int64_t)((uint64_t)a - (uint64_t)b);

@@ -2,7 +2,7 @@
  * numbers. No I/O.
  *
  * A block does not contain the FINAL numbers of its counts: an assignment in a later
- * block of the same node does (numbering.h). Blocks are therefore buffered here, in log
+ * block of the same node does (number_assignments.h). Blocks are therefore buffered here, in log
  * order, until the assignments for their counts have been read. Memory is bounded: at the
  * limit, the oldest block is released without the missing numbers. */
 #ifndef REPLICA_CTL_LIB_HISTORY_NUMBER_LOOKUP_H

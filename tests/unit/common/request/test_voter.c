@@ -1,6 +1,6 @@
 /* tests/unit/common/request/test_voter.c: Tests classifying the values of once= and id=
  * as known, anonymous or constant, and the ids derived from them. */
-#include "common/request/voter.h"
+#include "common/request/voter_identity.h"
 
 #include <criterion/criterion.h>
 #include <string.h>

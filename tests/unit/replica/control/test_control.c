@@ -4,7 +4,7 @@
 #include <sys/stat.h>
 
 #include "replica/control/control.h"
-#include "replica/control/settings.h"
+#include "replica/control/settings_shm.h"
 #include "replica/dir/key.h"
 #include "tests/unit/node_folder.h"
 

@@ -10,7 +10,7 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
-#include "replica/dir/dir.h"
+#include "replica/dir/state_dir.h"
 #include "tests/lib/temp_dir.h"
 
 static char folder[TEMP_DIR_MAX];

@@ -6,7 +6,7 @@
 #include <string.h>
 
 #include "replica/core/checkpoint.h"
-#include "replica/core/final.h"
+#include "replica/core/final_numbers.h"
 #include "replica/core/peers.h"
 #include "replica/node/checkpoint.h"
 #include "tests/lib/golden.h"

@@ -6,7 +6,7 @@
 
 #include "replica/block/forks.h"
 #include "replica/block/streams.h"
-#include "replica/disk/snapshot.h"
+#include "replica/disk/dir_snapshot.h"
 #include "replica/node/checkpoint.h"
 #include "replica/node/look.h"
 #include "replica/node/verify.h"

@@ -2,7 +2,7 @@
  * every protocol version since MSG_OLDEST, which it must because workers outlive an
  * upgrade. Each version's recorded requests go through a real socket to a real node, and
  * a frozen copy of that version's decoder reads the responses. */
-#include "tests/lib/frozen_workers.h"
+#include "tests/lib/released_worker_codecs.h"
 
 #include <criterion/criterion.h>
 #include <stdio.h>

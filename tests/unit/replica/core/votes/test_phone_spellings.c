@@ -5,7 +5,7 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "common/request/voter.h"
+#include "common/request/voter_identity.h"
 #include "replica/core/peers.h"
 #include "tests/lib/node_pair.h"
 

@@ -6,7 +6,7 @@
 #include <string.h>
 
 #include "replica/core/checkpoint.h"
-#include "replica/core/final.h"
+#include "replica/core/final_numbers.h"
 #include "replica/core/peers.h"
 #include "tests/lib/node_pair.h"
 

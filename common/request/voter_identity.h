@@ -1,0 +1,71 @@
+/* common/request/voter_identity.h: Identifies callers and requests. This is the only module that
+ * turns the values of once= (who is voting) and id= (an idempotency key) into ids. All
+ * spellings of one phone number yield the same id. No I/O. */
+#ifndef COMMON_REQUEST_VOTER_IDENTITY_H
+#define COMMON_REQUEST_VOTER_IDENTITY_H
+#include <stdbool.h>
+#include <stddef.h>
+#include <stdint.h>
+
+#include "common/base/id.h"
+
+enum voter_kind {
+    VOTER_KNOWN,     /* identifies one caller or request */
+    VOTER_ANONYMOUS, /* the caller ID is missing or withheld */
+    /* The text would be the same for all callers, so it is probably a typo: "UNIQUEID"
+     * instead of "${UNIQUEID}", or "yes". */
+    VOTER_CONSTANT,
+};
+
+enum voter_source {
+    VOTER_FROM_CALLER, /* caller data sent by Asterisk; never treated as a typo */
+    VOTER_FROM_USER,   /* from AGI() arguments, the JSON API or tallyctl */
+};
+
+struct voter_text {
+    const char *at;
+    size_t len;
+    enum voter_source from;
+    unsigned country; /* the node's country calling code; 0 if unknown */
+};
+
+enum { VOTER_SPELLINGS = 4 };
+
+/* The ids under which a request or a voter may be recorded. */
+struct voter_ids {
+    struct id id;
+    /* Number of alternative ids in spelling[]; 0 if the text has only one spelling. Older
+     * releases hashed the text without normalizing it, so an existing record may use any
+     * of these ids. spelling[0] is the id of the text exactly as supplied. */
+    uint8_t count;
+    struct id spelling[VOTER_SPELLINGS];
+};
+
+enum voter_use {
+    VOTER_ONCE, /* once=: ids come from id_of_voter(); `name` names the vote */
+    /* id=: ids come from id_of_text(), and `name` names the counter. The text is treated
+     * as a phone number only if it is caller data or starts with "+", because an order
+     * number such as 0012 must not be normalized. */
+    VOTER_ID,
+};
+
+/* Classifies `text` and derives its ids. *ids is written only if the result is
+ * VOTER_KNOWN. */
+enum voter_kind voter_parse(enum voter_use use, const char *name, uint8_t name_len,
+                            const struct voter_text *text, struct voter_ids *ids);
+
+/* Derives the ids of a text that is already normalized. `text` is the normalized form and
+ * `original` the text as it was received. */
+struct voter_ids voter_make_ids(enum voter_use use, const char *name, uint8_t name_len,
+                                const struct voter_text *text,
+                                const struct voter_text *original);
+
+enum { VOTER_KEY_MAX = 128 }; /* maximum key length, in bytes */
+
+/* Normalizes `text` into a lookup key for notes: the canonical form of a phone number, or
+ * any other text with surrounding whitespace removed. `key` and *len are written only if
+ * the result is VOTER_KNOWN. A text longer than VOTER_KEY_MAX yields VOTER_ANONYMOUS. */
+enum voter_kind voter_parse_key(const struct voter_text *text, char key[VOTER_KEY_MAX],
+                                uint8_t *len);
+
+#endif

@@ -1,0 +1,26 @@
+#include "replica/control/request_handler.h"
+
+json_t *control_error(const char *text)
+{
+    return json_pack("{s:s}", "error", text);
+}
+
+json_t *control_invalid(const char *text)
+{
+    return json_pack("{s:s, s:s}", "status", status_name(STATUS_ERROR), "error", text);
+}
+
+json_t *control_json_u64(uint64_t v)
+{
+    return json_integer((json_int_t)v);
+}
+
+json_t *control_refused(const struct control_view *view, enum status status)
+{
+    if (status == STATUS_UNKNOWN)
+        return control_error("the node stops to recover: ask again");
+    if (node_short(view->node))
+        return json_pack("{s:s, s:b}", "error", "the log gets a new file: ask again",
+                         "again", 1);
+    return control_error("the node takes no requests now: tallyctl status tells why");
+}

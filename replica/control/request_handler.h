@@ -1,0 +1,38 @@
+/* replica/control/request_handler.h: Describes one type of control request to the state process
+ * (replica/control/control.h). Each type's descriptor is at the end of the file that
+ * implements it, and replica/control/control.c lists them all. component_requests.h generates the
+ * descriptors for components. */
+#ifndef REPLICA_CONTROL_REQUEST_HANDLER_HANDLER_H
+#define REPLICA_CONTROL_REQUEST_HANDLER_HANDLER_H
+#include <jansson.h>
+
+#include "common/request/verb.h"
+#include "replica/control/control.h"
+
+/* Handles a request. Returns the response, or NULL if out of memory or if the response is
+ * sent later, once a write has completed. */
+typedef json_t *control_handler_fn(const struct control_view *view, const json_t *json);
+
+enum { CONTROL_MEMBERS_MAX = 5 };
+
+struct control_request {
+    const char *name; /* the value of the request's "do" member */
+    /* Handlers for the control socket and for the API clients' socket ([programs]).
+     * `group_handler` is NULL if API clients may not make this request. */
+    control_handler_fn *handler, *group_handler;
+    /* the verb whose options the request accepts, or NULL */
+    const struct verb_spec *verb;
+    /* JSON members accepted in addition to "do" and the verb's options. */
+    const char *members[CONTROL_MEMBERS_MAX + 1];
+};
+
+/* Returns the response {"error": text}. */
+json_t *control_error(const char *text);
+/* Returns the response to an invalid request: {"status": "ERROR", "error": text}. */
+json_t *control_invalid(const char *text);
+/* Returns the error response for a change that the node refused, or whose outcome is
+ * unknown. */
+json_t *control_refused(const struct control_view *view, enum status status);
+json_t *control_json_u64(uint64_t v);
+
+#endif

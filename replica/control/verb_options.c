@@ -1,0 +1,88 @@
+#include "replica/control/verb_options.h"
+
+#include <jansson.h>
+#include <stdio.h>
+
+#include "replica/control/count.h"
+#include "replica/control/settings_shm.h"
+
+/* Converts an option's JSON value to the text it would have on tallyctl's command line.
+ * Returns false if the value has the wrong JSON type. */
+static bool read_member(const json_t *value, enum verb_option option,
+                        struct control_options *options, struct voter_text *text)
+{
+    const struct verb_option_spec *row = &verb_options[option];
+    char *digits = options->digits[option];
+
+    if (value == NULL)
+        return true;
+    if (json_is_string(value) && !row->is_number) {
+        text->at = json_string_value(value);
+        text->len = json_string_length(value);
+        return true;
+    }
+    if (!json_is_integer(value) || !row->is_number)
+        return false;
+    text->at = digits;
+    text->len = (size_t)snprintf(digits, sizeof options->digits[option],
+                                 "%" JSON_INTEGER_FORMAT, json_integer_value(value));
+    return true;
+}
+
+static struct voter_text string_member(const json_t *json, const char *member)
+{
+    const json_t *value = json_object_get(json, member);
+
+    return (struct voter_text){.at = json_string_value(value),
+                               .len = json_string_length(value)};
+}
+
+static bool read_options(const json_t *json, const struct verb_spec *verb,
+                         struct control_options *options, char error[VERB_ERROR_SIZE])
+{
+    struct control_settings settings = {.country = 0};
+
+    *options =
+        (struct control_options){.given = {.name = string_member(json, verb->name_member),
+                                           .value = string_member(json, "value")}};
+    (void)control_settings_read(&settings);
+    for (enum verb_option o = 0; o < VERB_OPTIONS; o++) {
+        const struct verb_option_spec *row = &verb_options[o];
+        struct voter_text *text = &options->given.option[o];
+
+        if (!verb_accepts(verb, VERB_IN_API, o))
+            continue;
+        text->from = VOTER_FROM_USER;
+        text->country = settings.country;
+        if (read_member(json_object_get(json, row->name), o, options, text))
+            continue;
+        snprintf(error, VERB_ERROR_SIZE, "\"%s\": write %s quotation marks; %s",
+                 row->name, row->is_number ? "a whole number, without" : "it in",
+                 row->expected);
+        return false;
+    }
+    return true;
+}
+
+static bool read_wait(const json_t *json, unsigned *wait_ms, char error[VERB_ERROR_SIZE])
+{
+    const json_t *value = json_object_get(json, "wait");
+    json_int_t wait = value != NULL ? json_integer_value(value) : CONTROL_WAIT_MS;
+
+    *wait_ms = (unsigned)wait;
+    if ((value == NULL || json_is_integer(value)) && wait >= CONTROL_WAIT_MIN_MS &&
+        wait <= CONTROL_WAIT_MAX_MS)
+        return true;
+    snprintf(error, VERB_ERROR_SIZE,
+             "\"wait\": expected milliseconds, a whole number from 100 to 50000");
+    return false;
+}
+
+bool control_options_parse(const json_t *json, const struct verb_spec *verb,
+                           struct control_options *options, struct msg_request *request,
+                           char error[VERB_ERROR_SIZE])
+{
+    return read_options(json, verb, options, error) &&
+           (!verb->writes || read_wait(json, &options->wait_ms, error)) &&
+           verb_parse_request(verb, VERB_IN_API, &options->given, request, error);
+}

@@ -1,0 +1,23 @@
+/* replica/control/verb_options.h: Extracts a verb's arguments and options
+ * (common/request/verb.h) from a JSON control request (control.h). No I/O. */
+#ifndef REPLICA_CONTROL_VERB_OPTIONS_H
+#define REPLICA_CONTROL_VERB_OPTIONS_H
+#include "common/request/verb.h"
+
+struct json_t;
+
+struct control_options {
+    /* its strings point into the JSON request or into `digits` */
+    struct verb_args given;
+    char digits[VERB_OPTIONS][24]; /* decimal text of the numeric options */
+    unsigned wait_ms;              /* the client's timeout; 0 if the verb only reads */
+};
+
+/* Parses a JSON request for `verb` into *request, except for request->heard. *request may
+ * point into `json` and *options. Returns false if the request is invalid; `error` then
+ * says what is wrong and what was expected. */
+bool control_options_parse(const struct json_t *json, const struct verb_spec *verb,
+                           struct control_options *options, struct msg_request *request,
+                           char error[VERB_ERROR_SIZE]);
+
+#endif

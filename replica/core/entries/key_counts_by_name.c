@@ -1,0 +1,96 @@
+#include "replica/core/entries/key_counts_by_name.h"
+
+#include <assert.h>
+#include <stdlib.h>
+#include <string.h>
+#define HASH_NONFATAL_OOM 1
+#include <uthash.h>
+
+struct key_count {
+    size_t count;
+    UT_hash_handle hh;
+    char name[]; /* NUL-terminated */
+};
+
+/* Returns the count for the name that ends at `nul`, or NULL if there is no such count or
+ * `nul` is NULL. */
+static struct key_count *find_name(const struct key_counts *c, const char *key,
+                                   const char *nul)
+{
+    struct key_count *found = NULL;
+
+    if (nul != NULL)
+        HASH_FIND(hh, c->names, key, (size_t)(nul - key), found);
+    return found;
+}
+
+static struct key_count *add_name(struct key_counts *c, const char *key, size_t len)
+{
+    struct key_count *new = calloc(1, sizeof *new + len + 1);
+
+    if (new == NULL)
+        return NULL;
+    memcpy(new->name, key, len);
+    HASH_ADD_KEYPTR(hh, c->names, new->name, len, new);
+    if (new->hh.tbl != NULL)
+        return new;
+    free(new);
+    return NULL;
+}
+
+void key_counts_change(struct key_counts *c, const char *key, uint8_t key_len, int delta)
+{
+    const char *nul = memchr(key, '\0', key_len);
+    struct key_count *found = find_name(c, key, nul);
+
+    assert(delta == 1 || delta == -1);
+    if (nul == NULL) {
+        assert(delta > 0 || c->plain_keys > 0);
+        c->plain_keys += (size_t)delta;
+        return;
+    }
+    if (found == NULL && delta > 0)
+        found = add_name(c, key, (size_t)(nul - key));
+    if (found == NULL)
+        return;
+    found->count += (size_t)delta;
+    if (found->count == 0) {
+        HASH_DEL(c->names, found);
+        free(found);
+    }
+}
+
+size_t key_counts_of(const struct key_counts *c, const char *key, uint8_t key_len)
+{
+    const char *nul = memchr(key, '\0', key_len);
+    const struct key_count *found = find_name(c, key, nul);
+
+    if (nul == NULL)
+        return c->plain_keys;
+    return found != NULL ? found->count : 0;
+}
+
+const char *key_counts_largest(const struct key_counts *c, size_t *count)
+{
+    const struct key_count *entry, *next, *largest = NULL;
+
+    for (entry = c->names; entry != NULL; entry = next) {
+        next = entry->hh.next;
+        if (largest == NULL || entry->count > largest->count)
+            largest = entry;
+    }
+    *count = largest != NULL ? largest->count : 0;
+    return largest != NULL ? largest->name : "";
+}
+
+void key_counts_clear(struct key_counts *c)
+{
+    struct key_count *entry, *next;
+
+    HASH_ITER(hh, c->names, entry, next)
+    {
+        HASH_DEL(c->names, entry);
+        free(entry);
+    }
+    c->plain_keys = 0;
+}

@@ -1,0 +1,129 @@
+/* replica/core/final/etcd_registers.h: The etcd keys and values from which a counter's FINAL
+ * numbers are derived. No I/O.
+ *
+ * Each node has one register per counter, holding the sum of the amounts that it has
+ * claimed in the current epoch. No other node writes it, so nodes never conflict. One
+ * more key holds the counter's start value. The start plus all registers is the counter's
+ * total, and etcd serializes all transactions. So a claim that raises the total to T owns
+ * the numbers in (T - amount, T].
+ *
+ *   PREFIX/NAME/epoch              the open epoch
+ *   PREFIX/NAME/members            etcd's member list (etcd_members.h)
+ *   PREFIX/NAME/here/KEY           a node's heartbeat, put with each claim and every few
+ *                                  seconds
+ *   PREFIX/NAME/n/COUNTER NUL      the counter's start value
+ *   PREFIX/NAME/n/COUNTER NUL KEY  a node's register
+ *   PREFIX/NAME/id/ID              a counted request (kept for at least a day) or voter
+ *                                  (kept until the vote is forgotten)
+ *   PREFIX/NAME/forgot/KEY         a node's purge marker: the forgotten votes whose
+ *                                  voters it has deleted. A claim that may add such
+ *                                  voters again deletes the marker
+ *
+ * KEY is the first REGISTER_NODE_BYTES of the node's public key. NAME is the cluster's
+ * name in etcd, 8 hexadecimal digits, so that several clusters can share one etcd.
+ * Counter names contain no NUL, so one counter's prefix never matches another's keys. */
+#ifndef REPLICA_CORE_FINAL_ETCD_REGISTERS_H
+#define REPLICA_CORE_FINAL_ETCD_REGISTERS_H
+#include <stdbool.h>
+#include <stddef.h>
+#include <stdint.h>
+
+#include "common/base/byte.h"
+#include "common/base/err.h"
+#include "common/base/id.h"
+#include "common/text/name.h"
+#include "replica/block/crypto.h"
+#include "replica/core/etcd_kv.h"
+
+enum {
+    REGISTER_PREFIX_MAX = 64, /* maximum bytes of the configured PREFIX */
+    REGISTER_NODE_BYTES = 16,
+    REGISTER_NAME_HEX = 8,
+    REGISTER_KEY_MAX = REGISTER_PREFIX_MAX + 1 + REGISTER_NAME_HEX + sizeof "/epoch" +
+                       NAME_MAX_BYTES + 1 + REGISTER_NODE_BYTES,
+    REGISTER_ID_KEY_MAX =
+        REGISTER_PREFIX_MAX + 1 + REGISTER_NAME_HEX + sizeof "/id/" + ID_BYTES,
+    REGISTER_ID_VALUE_MAX = 1 + ID_BYTES + 10 + 10 + 1 + NAME_MAX_BYTES + 10,
+    REGISTER_VALUE_MAX = 1 + 10 + 10 + 10 + ID_BYTES + 10 + HASH_BYTES,
+};
+
+/* The common prefix of all of a cluster's keys. */
+struct registers_prefix {
+    char text[REGISTER_PREFIX_MAX + 1 + REGISTER_NAME_HEX + 1]; /* "PREFIX/NAME" */
+};
+/* `prefix` has at most REGISTER_PREFIX_MAX bytes and no trailing slash. */
+struct registers_prefix registers_prefix(const char *prefix, uint32_t name);
+
+/* Each of these writes a key to `w`. If `node` is NULL, registers_key() writes the key of
+ * the counter's start value, which is the prefix of all its registers. */
+void registers_epoch_key(const struct registers_prefix *prefix, struct writer *w);
+void registers_members_key(const struct registers_prefix *prefix, struct writer *w);
+void registers_heartbeat_key(const struct registers_prefix *prefix,
+                             const struct public_key *node, struct writer *w);
+void registers_key(const struct registers_prefix *prefix, const char *counter,
+                   uint8_t counter_len, const struct public_key *node, struct writer *w);
+
+/* The value of a register: a node's last claim on a counter, and its running sum. */
+struct register_value {
+    uint64_t epoch;
+    int64_t sum;    /* total amount that the node has claimed in this epoch */
+    int64_t amount; /* amount of the last claim, included in `sum` */
+    /* The last of the node's own blocks that the claim covered. */
+    struct position until;
+    struct hash hash; /* hash of that block, to tell it from a cloned machine's block */
+};
+void registers_encode(const struct register_value *reg, struct writer *w);
+/* Errors: ERR_MALFORMED. */
+enum err registers_decode(const struct kv_bytes *value, struct register_value *reg);
+
+/* A counter's start value and the epoch to which it applies. */
+struct start_value {
+    uint64_t epoch;
+    int64_t start;
+};
+void registers_encode_start(const struct start_value *start, struct writer *w);
+enum err registers_decode_start(const struct kv_bytes *value, struct start_value *start);
+
+/* The value of an id key: where a shared request was counted. The claim that counted the
+ * request also put the key, so the request's number is the counter's total at the key's
+ * mod revision, minus amount_after. */
+struct id_record {
+    struct position position; /* block that contains the count */
+    int64_t amount_after;     /* amount that the same claim counted after this request */
+    /* Name of the counter on which the request was counted. Empty if an older version
+     * wrote the record. */
+    uint8_t name_len;
+    char name[NAME_MAX_BYTES];
+    int64_t amount; /* the request's amount; 0 if unknown, or for a voter */
+};
+/* Writes the key for a request id, or the prefix of all id keys if `request` is NULL. */
+void registers_id_key(const struct registers_prefix *prefix, const struct id *request,
+                      struct writer *w);
+/* Extracts the request id from an id key. Errors: ERR_MALFORMED. */
+enum err registers_parse_id_key(const struct kv_bytes *key, struct id *request);
+void registers_purge_marker_key(const struct registers_prefix *prefix,
+                                const struct public_key *node, struct writer *w);
+void registers_encode_id(const struct id_record *record, struct writer *w);
+enum err registers_decode_id(const struct kv_bytes *value, struct id_record *record);
+
+/* Summary of all keys of one counter, as returned by one KV_GET_PREFIX. */
+struct registers_sum {
+    bool has_start; /* the start key exists */
+    /* The start value. Only registers of the same epoch count towards `total`. */
+    struct start_value start;
+    uint64_t start_version; /* version of the start key; 0 if it is missing */
+    int64_t total;
+    uint64_t max_revision; /* highest mod revision of any of the keys */
+    uint64_t
+        max_other_revision; /* highest mod revision, ignoring this node's last claim */
+    bool has_own;           /* this node has a register, whose value is `own` */
+    struct register_value own;
+    uint64_t own_revision; /* mod revision of this node's register; 0 if it has none */
+    uint64_t own_version;  /* version of this node's register */
+};
+/* Sums up a counter's keys. `node` selects the register that is reported as `own`.
+ * Returns ERR_MALFORMED for a key or value that no node of this cluster would write. */
+enum err registers_sum(const struct kv_result *found, const struct public_key *node,
+                       struct registers_sum *sum);
+
+#endif

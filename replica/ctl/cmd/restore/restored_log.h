@@ -1,0 +1,34 @@
+/* replica/ctl/cmd/restore/restored_log.h: Writes the blocks that tallyctl restore appends to
+ * the restored log. It acts as the node itself, without a state process. */
+#ifndef REPLICA_CTL_CMD_RESTORE_RESTORED_LOG_H
+#define REPLICA_CTL_CMD_RESTORE_RESTORED_LOG_H
+#include <stdint.h>
+
+#include "common/base/err.h"
+#include "replica/block/crypto.h"
+
+/* The reason logged with the corrections that --skip makes. */
+#define SKIP_REASON "restore --skip"
+
+struct restored {
+    const struct key_pair *key;
+    /* If the node gets a new key: its previous key, which it needs to recognize who has
+     * already voted. NULL if there is none. */
+    const struct key_pair *former_key;
+    const char *name; /* the node's name */
+    uint64_t segment_bytes;
+    /* Amount to add to each counter (--skip), to skip numbers that callers may have heard
+     * after the backup was made. */
+    int32_t skip;
+    /* skip numbers only on counters that match this pattern; NULL for all */
+    const char *pattern;
+};
+
+/* Writes the blocks in a new stream. The working directory must be the state directory,
+ * and no tallyd may be using it. On ERR_OK everything is durable, and *counters is the
+ * number of counters corrected.
+ * Errors: ERR_RANGE  a total would exceed 2^62
+ *         ERR_FULL, and those of node_open() */
+enum err restored_write(const struct restored *restored, uint64_t *counters);
+
+#endif

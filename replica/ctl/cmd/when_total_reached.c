@@ -1,0 +1,160 @@
+/* replica/ctl/cmd/when_total_reached.c: The command tallyctl when, which waits until a counter reaches
+ * a given total and then runs a command, retrying until it succeeds. */
+#include <inttypes.h>
+#include <poll.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "replica/ctl/lib/client/live.h"
+#include "replica/ctl/lib/client/unknown_name.h"
+#include "replica/ctl/lib/ctl.h"
+#include "replica/ctl/lib/exec_user_command.h"
+#include "replica/ctl/lib/interrupt.h"
+
+enum {
+    POLL_MS = 1000,    /* interval between polls of the counter */
+    TIMEOUT_MS = 3000, /* timeout for a response from the node */
+    /* Exponential backoff before a failed command is run again: the first delay and the
+     * maximum. */
+    RETRY_FIRST_S = 1,
+    RETRY_MAX_S = 60,
+};
+
+struct when {
+    const char *name;
+    int64_t target;       /* the total to wait for */
+    char *const *command; /* NULL-terminated argv of the command */
+    const char *cwd;      /* the directory to run the command in; "" if unknown */
+    struct live live;
+    bool reported_lost;
+};
+
+/* Returns early if a signal arrives. */
+static void sleep_ms(unsigned ms)
+{
+    (void)poll(NULL, 0, (int)ms);
+}
+
+/* ---- polling ---- */
+
+static void warn_if_unknown(struct when *w)
+{
+    const struct unknown_name lookup = unknown_name_check(w->live.node, w->name);
+    const bool has_suggestion = lookup.suggestion[0] != '\0';
+
+    if (lookup.is_new)
+        ctl_complain("nothing was counted on %s yet: waiting for it%s%s%s", w->name,
+                     has_suggestion ? ". Did you mean " : "", lookup.suggestion,
+                     has_suggestion ? "?" : "");
+}
+
+static void report_lost_node(struct when *w)
+{
+    if (!w->reported_lost)
+        ctl_complain("the node %s; waiting for it", live_why(&w->live));
+    w->reported_lost = true;
+}
+
+/* Returns the counter's current total, or 0 if it does not exist yet or the node does not
+ * respond. */
+static int64_t poll_total(struct when *w)
+{
+    json_t *status = w->live.lost ? live_status(&w->live) : NULL, *counter = NULL;
+    int64_t total = 0;
+
+    json_decref(status);
+    if (!w->live.lost)
+        counter =
+            live_ask(&w->live, json_pack("{s:s, s:s}", "do", "get", "name", w->name));
+    if (counter != NULL)
+        total = json_get_number(counter, "total");
+    json_decref(counter);
+    if (w->live.lost)
+        report_lost_node(w);
+    else
+        w->reported_lost = false;
+    return total;
+}
+
+/* ---- running the command ---- */
+
+static void setenv_number(const char *name, int64_t number)
+{
+    char text[24];
+
+    snprintf(text, sizeof text, "%" PRId64, number);
+    setenv(name, text, 1);
+}
+
+static enum ctl_exit run_until_success(const struct when *w, int64_t total)
+{
+    unsigned backoff_s = RETRY_FIRST_S;
+    char error[EXEC_ERROR_SIZE];
+
+    setenv("TALLY_COUNTER", w->name, 1);
+    setenv_number("TALLY_TOTAL", total);
+    while (!exec_command(w->command, w->cwd, error)) {
+        if (interrupt_seen())
+            return CTL_FAILED;
+        ctl_complain("%.64s %s: trying again in %u s", w->command[0], error, backoff_s);
+        for (unsigned s = 0; s < backoff_s && !interrupt_seen(); s++)
+            sleep_ms(1000);
+        if (interrupt_seen())
+            return CTL_FAILED;
+        backoff_s = 2 * backoff_s < RETRY_MAX_S ? 2 * backoff_s : RETRY_MAX_S;
+    }
+    return CTL_OK;
+}
+
+/* ---- main loop ---- */
+
+static enum ctl_exit wait_and_run(struct when *w)
+{
+    int64_t total = poll_total(w);
+
+    if (total == 0 && !w->live.lost)
+        warn_if_unknown(w);
+    while (total < w->target) {
+        sleep_ms(w->live.lost ? w->live.pause_ms : POLL_MS);
+        if (interrupt_seen())
+            return CTL_FAILED;
+        total = poll_total(w);
+    }
+    return run_until_success(w, total);
+}
+
+static enum ctl_exit when_run(struct ctl *ctl)
+{
+    char *const *arg = ctl->cmdline->arg;
+    unsigned long long total;
+    struct when w = {.name = arg[0],
+                     .command = arg + 2,
+                     .cwd = ctl->cwd,
+                     .live = {.node = &ctl->node, .wait_ms = TIMEOUT_MS}};
+
+    if (!ctl_check_names(arg, 1))
+        return CTL_USAGE;
+    if (!ctl_parse_number(arg[1], &total))
+        return ctl_usage_error("%.64s: expected a total from 1 on, such as 1000", arg[1]);
+    w.target = (int64_t)total;
+    interrupt_catch();
+    return wait_and_run(&w);
+}
+
+const struct ctl_command ctl_when_command = {
+    .name = "when",
+    .args = "NAME N -- COMMAND...",
+    .min_args = 3,
+    .max_args = CTL_MANY_ARGS,
+    .summary = "run a command once a counter has reached a total",
+    .description =
+        "It waits until the counter NAME has N or more, also while the node restarts. If\n"
+        "the command fails, as where a server is away, it is run again until it ends with\n"
+        "0. It finds the counter in $TALLY_COUNTER, and its total in $TALLY_TOTAL.\n"
+        "\n"
+        "Example: tell somebody that there were 1000 calls\n"
+        "  tallyctl when hits 1000 -- curl -f https://radio.example.org/full\n",
+    .allows_api_socket = true,
+    .run = when_run,
+};

@@ -1,0 +1,79 @@
+#include "replica/ctl/lib/client/total_correction.h"
+
+#include <sodium.h>
+#include <stdio.h>
+#include <string.h>
+
+#include "replica/ctl/lib/client/batch.h"
+
+/* Maximum wait for a FINAL number. It is short because a correction changes the total
+ * whether or not it gets one. */
+enum { FINAL_WAIT_MS = 1000 };
+
+void correction_skip_final_wait(struct msg_request *request)
+{
+    request->wait_ms = 0;
+}
+
+struct msg_request correction_request(const char *name, int32_t amount,
+                                      const char *reason)
+{
+    struct msg_request request = {.verb = VERB_COUNT,
+                                  .max = -1,
+                                  .amount = amount,
+                                  .waits = true,
+                                  .wait_ms = FINAL_WAIT_MS,
+                                  /* on timeout, accept a PROVISIONAL number, regardless
+                                   * of the policy for calls in tally.conf */
+                                  .late_provisional = true,
+                                  .name_len = (uint8_t)strlen(name)};
+
+    randombytes_buf(&request.id, sizeof request.id);
+    id_mark_correction(&request.id);
+    randombytes_buf(&request.correlation_id, sizeof request.correlation_id);
+    memcpy(request.name, name, request.name_len);
+    request.tag_len = tag_write(reason, strlen(reason), request.tag);
+    return request;
+}
+
+enum ctl_exit correction_submit(const struct msg_request *request,
+                                struct msg_response *response)
+{
+    struct ctl_batch_item item = {.request = *request};
+    enum ctl_exit code = ctl_batch_submit(&item, 1);
+
+    *response = item.response;
+    response->text = (struct msg_text){.len = 0};
+    return code;
+}
+
+const char *correction_strerror(enum status status)
+{
+    switch (status) {
+    case STATUS_UNAVAILABLE:
+        return "nothing was counted: the node takes no counts now; tallyctl status tells "
+               "why";
+    case STATUS_UNKNOWN:
+        return "the node did not say whether it counted this";
+    case STATUS_DENIED:
+        return "nothing was counted: the total would pass 2^62, or the node has as many "
+               "counters as [log] counters in tally.conf allows";
+    default:
+        return "nothing was counted: the id was used for another count";
+    }
+}
+
+enum ctl_exit correction_read_total(struct ctl *ctl, const char *name, int64_t *total)
+{
+    json_t *response;
+    enum ctl_exit code = ctl_request(
+        ctl, json_pack("{s:s, s:[s], s:b}", "do", "counters", "names", name, "all", 1),
+        &response);
+
+    if (code != CTL_OK)
+        return code;
+    *total = json_get_number(json_array_get(json_object_get(response, "counters"), 0),
+                             "total");
+    json_decref(response);
+    return CTL_OK;
+}

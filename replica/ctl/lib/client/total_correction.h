@@ -1,0 +1,32 @@
+/* replica/ctl/lib/client/total_correction.h: Submits a correction (a manual adjustment of a
+ * counter) to a running node, the same way that workers submit counts. Once acknowledged,
+ * it is signed and durable in the log. A retry with the same id is counted only once. */
+#ifndef REPLICA_CTL_LIB_CLIENT_TOTAL_CORRECTION_H
+#define REPLICA_CTL_LIB_CLIENT_TOTAL_CORRECTION_H
+#include "common/request/msg.h"
+#include "replica/ctl/lib/ctl.h"
+
+/* Builds a correction with a random id. `name` must be a valid counter name. `reason`
+ * becomes the tag, truncated if necessary. */
+struct msg_request correction_request(const char *name, int32_t amount,
+                                      const char *reason);
+/* Makes the node respond as soon as the correction is durable. By default, a node that
+ * uses etcd waits up to one second for a FINAL number. */
+void correction_skip_final_wait(struct msg_request *request);
+
+/* Submits the correction. Returns CTL_OK if *response is filled in; its status may still
+ * be a rejection, or STATUS_UNKNOWN if no response arrived.
+ * Errors: CTL_UNREACHABLE  nothing was counted; the reason is printed to standard
+ *                          error */
+enum ctl_exit correction_submit(const struct msg_request *request,
+                                struct msg_response *response);
+
+/* Returns a static error message for a correction that failed with `status`. */
+const char *correction_strerror(enum status status);
+
+/* Reads a counter's total, which is 0 if the counter does not exist. If the node is not
+ * running, the total comes from its files.
+ * Errors: as ctl_request() */
+enum ctl_exit correction_read_total(struct ctl *ctl, const char *name, int64_t *total);
+
+#endif

@@ -1,0 +1,211 @@
+#include "replica/ctl/lib/cmdline.h"
+
+#include <getopt.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "common/text/nearest.h"
+
+#define ROW(number, name, letter, value, values) {name, letter, value, values},
+const struct ctl_option_row ctl_option_rows[CTL_OPTIONS] = {CTL_OPTION_ROWS(ROW)};
+
+/* ---- getopt's tables, made from ours ---- */
+
+/* getopt_long() returns an option's letter, or for a long name this plus the option's number. */
+enum { LONG_BASE = 256 };
+
+static void make_tables(struct option longs[CTL_OPTIONS + 1],
+                        char letters[2 * CTL_OPTIONS + 2])
+{
+    *letters++ = ':'; /* a missing value is told apart from an unknown option */
+    for (int i = 0; i < CTL_OPTIONS; i++) {
+        const struct ctl_option_row *row = &ctl_option_rows[i];
+
+        longs[i] = (struct option){
+            row->name, row->value_name != NULL ? required_argument : no_argument, NULL,
+            LONG_BASE + i};
+        if (row->letter == 0)
+            continue;
+        *letters++ = row->letter;
+        if (row->value_name != NULL)
+            *letters++ = ':';
+    }
+    longs[CTL_OPTIONS] = (struct option){NULL, 0, NULL, 0};
+    *letters = '\0';
+}
+
+/* got: what getopt_long() returned. Returns -1 if no option has that letter. */
+static int option_of(int got)
+{
+    if (got >= LONG_BASE)
+        return got - LONG_BASE;
+    for (int i = 0; i < CTL_OPTIONS; i++)
+        if (ctl_option_rows[i].letter == got)
+            return i;
+    return -1;
+}
+
+/* ---- one option ---- */
+
+/* Write that there is no such option, and which one may be meant. Returns false. */
+static bool refuse_unknown(const char *word, int letter, char *error, size_t size)
+{
+    char name[NEAREST_WORD_MAX + 1];
+    struct nearest near;
+
+    if (letter != 0) {
+        snprintf(error, size, "-%c is no option", letter);
+        return false;
+    }
+    snprintf(name, sizeof name, "%.*s", (int)strcspn(word + 2, "="), word + 2);
+    near = nearest_to(name);
+    for (int i = 0; i < CTL_OPTIONS; i++)
+        nearest_try(&near, ctl_option_rows[i].name);
+    if (near.best != NULL)
+        snprintf(error, size, "%s is no option: did you mean --%s?", word, near.best);
+    else
+        snprintf(error, size, "%s is no option", word);
+    return false;
+}
+
+/* Write what getopt_long() found wrong. got: ':' if a value is missing, else '?'. Returns false. */
+static bool refuse(int got, char **argv, char *error, size_t size)
+{
+    const char *word = argv[optind - 1];
+    int option = option_of(optopt);
+
+    if (got == ':')
+        snprintf(error, size, "--%s needs a value: %s", ctl_option_rows[option].name,
+                 ctl_option_rows[option].value_name);
+    else if (optopt >= LONG_BASE)
+        snprintf(error, size, "--%s takes no value", ctl_option_rows[option].name);
+    else
+        return refuse_unknown(word, optopt, error, size);
+    return false;
+}
+
+/* True if the value is one of these words, which have blanks between them. */
+static bool one_of(const char *value, const char *values)
+{
+    size_t len = strlen(value);
+
+    for (const char *at = values; *at != '\0'; at += strspn(at, " ")) {
+        size_t word = strcspn(at, " ");
+
+        if (word == len && memcmp(at, value, len) == 0)
+            return true;
+        at += word;
+    }
+    return false;
+}
+
+/* Keep an option and its value. Returns false if that makes no sense, and writes why. */
+static bool take(struct ctl_cmdline *cmdline, int option, const char *value, char *error,
+                 size_t size)
+{
+    const struct ctl_option_row *row = &ctl_option_rows[option];
+
+    if (cmdline->option[option] != NULL && row->value_name != NULL)
+        snprintf(error, size, "--%s is given twice", row->name);
+    else if (value != NULL && strlen(value) > CTL_ARG_MAX)
+        snprintf(error, size, "--%s: expected at most %d bytes", row->name, CTL_ARG_MAX);
+    else if (row->choices != NULL && !one_of(value, row->choices))
+        snprintf(error, size, "--%s %.64s: expected one of: %s", row->name, value,
+                 row->choices);
+    else
+        cmdline->option[option] = value != NULL ? value : "";
+    return *error == '\0';
+}
+
+/* ---- a negative number, which getopt would take for options ---- */
+
+static bool is_negative(const char *word)
+{
+    return word[0] == '-' && word[1] != '\0' &&
+           strspn(word + 1, "0123456789") == strlen(word + 1);
+}
+
+/* True if the word is an option whose value is the next word. */
+static bool takes_value(const char *word)
+{
+    for (int i = 0; i < CTL_OPTIONS; i++) {
+        const struct ctl_option_row *row = &ctl_option_rows[i];
+        bool named = strncmp(word, "--", 2) == 0 && strcmp(word + 2, row->name) == 0;
+        bool lettered = row->letter != 0 && word[0] == '-' && word[1] == row->letter &&
+                        word[2] == '\0';
+
+        if (row->value_name != NULL && (named || lettered))
+            return true;
+    }
+    return false;
+}
+
+/* Move the first negative number to the end of argv. Returns false if there is none. */
+static bool move_negative(int argc, char **argv)
+{
+    for (int i = 1; i < argc && strcmp(argv[i], "--") != 0; i++) {
+        char *word = argv[i];
+
+        if (!is_negative(word) || takes_value(argv[i - 1]))
+            continue;
+        memmove(argv + i, argv + i + 1, (size_t)(argc - i - 1) * sizeof *argv);
+        argv[argc - 1] = word;
+        return true;
+    }
+    return false;
+}
+
+/* ---- the whole line ---- */
+
+bool ctl_cmdline_parse(int argc, char **argv, struct ctl_cmdline *cmdline, char *error,
+                       size_t size)
+{
+    struct option longs[CTL_OPTIONS + 1];
+    char letters[2 * CTL_OPTIONS + 2];
+    bool negative = move_negative(argc, argv);
+    int got;
+
+    argc -= negative; /* getopt does not see it */
+    *cmdline = (struct ctl_cmdline){.command = NULL};
+    *error = '\0';
+    make_tables(longs, letters);
+    opterr = 0;
+    optind = 0; /* begin anew: a test calls this several times */
+    while ((got = getopt_long(argc, argv, letters, longs, NULL)) != -1) {
+        if (got == '?' || got == ':')
+            return refuse(got, argv, error, size);
+        if (!take(cmdline, option_of(got), optarg, error, size))
+            return false;
+    }
+    for (int i = optind; i < argc; i++) {
+        if (strlen(argv[i]) <= CTL_ARG_MAX)
+            continue;
+        snprintf(error, size, "%.32s...: expected at most %d bytes", argv[i],
+                 CTL_ARG_MAX);
+        return false;
+    }
+    if (optind < argc)
+        cmdline->command = argv[optind++];
+    cmdline->arg = argv + optind;
+    cmdline->arg_count = argc - optind + negative;
+    return true;
+}
+
+const char *ctl_cmdline_option(const struct ctl_cmdline *cmdline, const char *name)
+{
+    for (int i = 0; i < CTL_OPTIONS; i++)
+        if (strcmp(ctl_option_rows[i].name, name) == 0)
+            return cmdline->option[i];
+    return NULL;
+}
+
+bool ctl_parse_number(const char *text, unsigned long long *number)
+{
+    size_t len = strlen(text);
+
+    if (len == 0 || len > 15 || strspn(text, "0123456789") != len)
+        return false;
+    *number = strtoull(text, NULL, 10);
+    return *number > 0;
+}

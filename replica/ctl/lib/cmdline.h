@@ -1,0 +1,97 @@
+/* replica/ctl/lib/cmdline.h: Parses tallyctl's command line into options, a command and its
+ * arguments. No I/O. */
+#ifndef REPLICA_CTL_LIB_CMDLINE_H
+#define REPLICA_CTL_LIB_CMDLINE_H
+#include <stdbool.h>
+#include <stddef.h>
+
+/* The syntax of an option, which is parsed before the command is known. Its help text is
+ * in the definition of each command that accepts it. */
+struct ctl_option_row {
+    const char *name; /* long name without the dashes, such as "limit" */
+    char letter;      /* short option, such as 'c'; 0 if there is none */
+    /* placeholder for the value in the help, such as "N"; NULL if the option takes no
+     * value */
+    const char *value_name;
+    /* space-separated list of the allowed values; NULL if any is allowed */
+    const char *choices;
+};
+
+/* The table of all options. The first column is the suffix of the CTL_OPT_ constant; the
+ * others initialize a struct ctl_option_row. */
+#define CTL_OPTION_ROWS(X)                             \
+    X(CONF, "conf", 'c', "FILE", NULL)                 \
+    X(DIR, "dir", 'd', "DIR", NULL)                    \
+    X(JSON, "json", 0, NULL, NULL)                     \
+    X(UTC, "utc", 0, NULL, NULL)                       \
+    X(COLOR, "color", 0, "WHEN", "auto always never")  \
+    X(HELP, "help", 'h', NULL, NULL)                   \
+    X(VERSION, "version", 'V', NULL, NULL)             \
+    X(SORT, "sort", 0, "BY", "name total")             \
+    X(REVERSE, "reverse", 0, NULL, NULL)               \
+    X(LIMIT, "limit", 0, "N", NULL)                    \
+    X(FINGERPRINT, "fingerprint", 0, NULL, NULL)       \
+    X(COUNTER, "counter", 0, "PATTERN", NULL)          \
+    X(NODE, "node", 0, "PATTERN", NULL)                \
+    X(TAG, "tag", 0, "TEXT", NULL)                     \
+    X(SINCE, "since", 0, "TIME", NULL)                 \
+    X(UNTIL, "until", 0, "TIME", NULL)                 \
+    X(FOLLOW, "follow", 'f', NULL, NULL)               \
+    X(FROM, "from", 0, "POSITION", NULL)               \
+    X(FORMAT, "format", 0, "FORMAT", "csv excel json") \
+    X(REASON, "reason", 0, "TEXT", NULL)               \
+    X(ID, "id", 0, "ID", NULL)                         \
+    X(EVENTS, "events", 0, NULL, NULL)                 \
+    X(WITH_KEY, "with-key", 0, NULL, NULL)             \
+    X(KEY, "key", 0, "FILE", NULL)                     \
+    X(NEW_KEY, "new-key", 0, NULL, NULL)               \
+    X(SKIP, "skip", 0, "N", NULL)                      \
+    X(ALL, "all", 0, NULL, NULL)                       \
+    X(FORGET, "forget", 0, NULL, NULL)                 \
+    X(UNDO, "undo", 0, NULL, NULL)                     \
+    X(BY, "by", 0, "N", NULL)                          \
+    X(MAX, "max", 0, "N", NULL)                        \
+    X(ONCE, "once", 0, "KEY", NULL)                    \
+    X(VOTE, "vote", 0, "NAME", NULL)                   \
+    X(OF, "of", 0, "KEY", NULL)                        \
+    X(FOR, "for", 0, "DURATION", NULL)                 \
+    X(IF, "if", 0, "OLD", NULL)                        \
+    X(IMPORT, "import", 0, "FILE", NULL)               \
+    X(NOTES, "notes", 0, "NOTE", NULL)                 \
+    X(RUN, "run", 0, "COMMAND", NULL)                  \
+    X(YES, "yes", 0, NULL, NULL)                       \
+    X(ADDRESS, "address", 0, "HOST", NULL)             \
+    X(ADD, "add", 0, NULL, NULL)                       \
+    X(DROP, "drop", 0, NULL, NULL)                     \
+    X(NO_INSTALL, "no-install", 0, NULL, NULL)
+#define CTL_OPTION_NUMBER(number, name, letter, value, values) CTL_OPT_##number,
+enum ctl_option { CTL_OPTION_ROWS(CTL_OPTION_NUMBER) CTL_OPTIONS };
+
+extern const struct ctl_option_row ctl_option_rows[CTL_OPTIONS];
+
+/* A parsed command line. All strings point into argv. */
+struct ctl_cmdline {
+    /* The value of each option: NULL if it was not given, "" if it was given and takes no
+     * value. */
+    const char *option[CTL_OPTIONS];
+    const char *command; /* NULL if no command was given */
+    char **arg;          /* the command's arguments */
+    int arg_count;
+};
+
+/* maximum length of an argument or option value, in bytes */
+enum { CTL_ARG_MAX = 4096 };
+
+/* Parses argv, possibly reordering it. A negative number such as -3 is not an option: it
+ * becomes the command's last argument. On a syntax error, returns false and writes a
+ * message of at most `size` bytes to `error`. */
+bool ctl_cmdline_parse(int argc, char **argv, struct ctl_cmdline *cmdline, char *error,
+                       size_t size);
+/* Returns the value of the option with the long name `name`, or NULL if it was not given
+ * or does not exist. */
+const char *ctl_cmdline_option(const struct ctl_cmdline *cmdline, const char *name);
+/* Parses a positive decimal number of at most 15 digits. Returns false for any other
+ * text. */
+bool ctl_parse_number(const char *text, unsigned long long *number);
+
+#endif

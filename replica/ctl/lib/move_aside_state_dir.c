@@ -1,0 +1,127 @@
+#include "replica/ctl/lib/move_aside_state_dir.h"
+
+#include <dirent.h>
+#include <fcntl.h>
+#include <stdio.h>
+#include <string.h>
+#include <sys/stat.h>
+
+enum { DESTINATION_SIZE = PATH_MAX + 32 };
+
+static const char old_prefix[] = "old";
+
+bool move_aside_is_destination(const char *name)
+{
+    size_t len = sizeof old_prefix - 1;
+
+    return strncmp(name, old_prefix, len) == 0 &&
+           name[len + strspn(name + len, "0123456789")] == '\0';
+}
+
+/* Appends `text` to the string `to`, truncating it if it does not fit. */
+static void append(char *to, size_t size, const char *text)
+{
+    size_t at = strlen(to);
+
+    snprintf(to + at, size - at, "%s", text);
+}
+
+/* Appends `word`, quoted for the shell if necessary. */
+static void append_quoted(char *to, size_t size, const char *word)
+{
+    static const char plain[] = "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ"
+                                "0123456789/._-+:@%,=";
+
+    if (word[strspn(word, plain)] == '\0') {
+        append(to, size, word);
+        return;
+    }
+    append(to, size, "'");
+    for (; *word != '\0'; word++)
+        append(to, size, *word == '\'' ? "'\\''" : (char[]){*word, '\0'});
+    append(to, size, "'");
+}
+
+static bool is_symlink_or_mount(const char *dir)
+{
+    struct stat own;
+    struct statx mount;
+
+    return (lstat(dir, &own) == 0 && S_ISLNK(own.st_mode)) ||
+           (statx(AT_FDCWD, dir, 0, STATX_TYPE, &mount) == 0 &&
+            (mount.stx_attributes & STATX_ATTR_MOUNT_ROOT) != 0);
+}
+
+/* Picks the first unused name among path+suffix, path+suffix+"2", and so on. If the
+ * destination existed, `mv` would move the directory into it. */
+static void choose_destination(const char *path, const char *suffix,
+                               char destination[DESTINATION_SIZE])
+{
+    struct stat st;
+
+    snprintf(destination, DESTINATION_SIZE, "%s%s", path, suffix);
+    for (int i = 2; lstat(destination, &st) == 0 && i < 1000; i++)
+        snprintf(destination, DESTINATION_SIZE, "%s%s%d", path, suffix, i);
+}
+
+/* Appends the names of all entries of `dir` that have to be moved before it can hold a
+ * new state directory. */
+static void append_entries(const char *dir, char *to, size_t size)
+{
+    DIR *stream = opendir(dir);
+    const struct dirent *entry;
+
+    while (stream != NULL && (entry = readdir(stream)) != NULL) {
+        const char *name = entry->d_name;
+
+        if (strcmp(name, ".") == 0 || strcmp(name, "..") == 0 ||
+            strcmp(name, "lost+found") == 0 || move_aside_is_destination(name))
+            continue;
+        append_quoted(to, size, name);
+        append(to, size, " ");
+    }
+    if (stream != NULL)
+        closedir(stream);
+}
+
+void move_aside_plan(const char *state_dir, struct move_aside *plan)
+{
+    char dir[PATH_MAX], destination[DESTINATION_SIZE], *to = plan->commands;
+    const size_t size = sizeof plan->commands;
+    const char *name;
+    bool stays;
+
+    snprintf(dir, sizeof dir, "%s", state_dir);
+    /* With a trailing slash, lstat() would follow a symlink. */
+    for (size_t len = strlen(dir); len > 1 && dir[len - 1] == '/'; len--)
+        dir[len - 1] = '\0';
+    stays = is_symlink_or_mount(dir);
+    choose_destination(dir, stays ? "/old" : ".old", destination);
+    name = strrchr(destination, '/') + 1;
+    plan->destination[0] = to[0] = '\0';
+    append_quoted(plan->destination, sizeof plan->destination, destination);
+    append(to, size, stays ? "(cd " : "mv ");
+    append_quoted(to, size, dir);
+    append(to, size, stays ? " && mkdir " : " ");
+    append(to, size, stays ? name : plan->destination);
+    if (!stays)
+        return;
+    append(to, size, " && mv ");
+    append_entries(dir, to, size);
+    append(to, size, name);
+    append(to, size, ")");
+}
+
+void move_aside_plan_log(const char *state_dir, struct move_aside *plan)
+{
+    char log[PATH_MAX + 8], destination[DESTINATION_SIZE];
+
+    snprintf(log, sizeof log, "%s/log", state_dir);
+    choose_destination(log, ".damaged", destination);
+    plan->destination[0] = '\0';
+    append_quoted(plan->destination, sizeof plan->destination, destination);
+    snprintf(plan->commands, sizeof plan->commands, "mv ");
+    append_quoted(plan->commands, sizeof plan->commands, log);
+    append(plan->commands, sizeof plan->commands, " ");
+    append(plan->commands, sizeof plan->commands, plan->destination);
+}

@@ -1,0 +1,413 @@
+#include "replica/ctl/lib/node_client.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <grp.h>
+#include <poll.h>
+#include <signal.h>
+#include <sodium.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/file.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include "common/base/clock.h"
+#include "common/conf/conf.h"
+#include "common/ipc/ipc.h"
+#include "replica/block/streams.h"
+#include "replica/ctl/lib/place.h"
+#include "replica/dir/key.h"
+#include "replica/dir/state_dir.h"
+#include "replica/disk/dir_snapshot.h"
+#include "replica/output/json_get.h"
+#include "replica/output/out.h"
+
+enum {
+    AGAIN_MS = 50, /* from an answer that there is no place to the next request */
+    LAST_MS =
+        500, /* is left for that one: with less it could end as if nobody answered */
+};
+
+/* Not ctl_complain(): a path is written as it was given, however long. */
+static enum err complain(const char *what, const char *path)
+{
+    fprintf(stderr, "tallyctl: cannot %s %s: %s\n", what, path, strerror(errno));
+    return errno == ENOENT ? ERR_NOT_FOUND : ERR_IO;
+}
+
+static enum err complain_of_folder(const char *state_dir)
+{
+    bool denied = errno == EACCES;
+    enum err err = complain("enter", state_dir);
+
+    if (denied)
+        ctl_complain("run it as root. To let the members of a group count and read "
+                     "counters, set group in [programs] of tally.conf");
+    return err;
+}
+
+/* A tallyd holds the lock as long as any of its processes lives. To try it takes a moment only, and
+ * a tallyd that starts in just that moment tries again. What is left of one that was killed needs a moment to
+ * let go of it. */
+static enum err see_lock(bool *held)
+{
+    enum { TRIES = 100, TRY_MS = 10 };
+    int fd = open("lock", O_RDONLY | O_CLOEXEC | O_NOFOLLOW);
+
+    *held = false;
+    if (fd < 0)
+        return errno == ENOENT ? ERR_OK : complain("open", "lock");
+    for (int i = 0; i < TRIES; i++) {
+        *held = flock(fd, LOCK_SH | LOCK_NB) != 0 && errno == EWOULDBLOCK;
+        if (!*held || state_dir_master() > 0)
+            break;
+        poll(NULL, 0, TRY_MS);
+    }
+    close(fd);
+    return ERR_OK;
+}
+
+enum err ctl_node_open(struct ctl_node *node, const char *state_dir, const char *name)
+{
+    *node = (struct ctl_node){.running = false};
+    snprintf(node->name, sizeof node->name, "%s", name);
+    if (chdir(state_dir) != 0)
+        return complain_of_folder(state_dir);
+    if (access("FORMAT", F_OK) != 0 && errno == ENOENT) {
+        fprintf(stderr, "tallyctl: %s is no state directory: it has no file FORMAT\n",
+                state_dir);
+        return ERR_NOT_FOUND;
+    }
+    if (place_has_format(AT_FDCWD, UNFINISHED_FORMAT)) {
+        fprintf(
+            stderr,
+            "tallyctl: %s holds a restore or a backup that was not finished: run that "
+            "command again\n",
+            state_dir);
+        return ERR_NOT_FOUND;
+    }
+    return ctl_node_refresh(node);
+}
+
+void ctl_node_open_socket(struct ctl_node *node, const char *socket)
+{
+    *node = (struct ctl_node){.running = true, .socket = socket};
+}
+
+enum err ctl_node_refresh(struct ctl_node *node)
+{
+    node->is_backup = place_has_format(AT_FDCWD, BACKUP_FORMAT);
+    return see_lock(&node->running);
+}
+
+void ctl_node_close(struct ctl_node *node)
+{
+    if (node->dial_ready)
+        dial_free(&node->dial);
+    node->dial_ready = false;
+    if (node->files_loaded)
+        look_close(&node->look);
+}
+
+/* ---- requests and replies ---- */
+
+json_t *ctl_plain_request(const char *what)
+{
+    return json_pack("{s:s}", "do", what);
+}
+
+/* ERR_REFUSED: the reply was an "error", and is freed. */
+static enum err check_reply(json_t **reply, bool tell)
+{
+    const char *error = json_get_text(*reply, "error", NULL);
+
+    if (error == NULL)
+        return ERR_OK;
+    if (tell)
+        ctl_complain("%s", error);
+    json_decref(*reply);
+    *reply = NULL;
+    return ERR_REFUSED;
+}
+
+/* ---- from the state process ---- */
+
+/* Errors: ERR_MALFORMED; ERR_FULL: nothing was done. */
+static enum err read_reply(const uint8_t *bytes, size_t len, json_t **reply)
+{
+    *reply = json_loadb((const char *)bytes, len, JSON_REJECT_DUPLICATES, NULL);
+    if (!json_is_object(*reply))
+        return ERR_MALFORMED;
+    if (!json_is_true(json_object_get(*reply, "again")))
+        return ERR_OK;
+    json_decref(*reply);
+    *reply = NULL;
+    return ERR_FULL;
+}
+
+static enum err exchange_once(struct ctl_node *node, const char *text, uint64_t end_ms,
+                              json_t **reply)
+{
+    const uint8_t *bytes;
+    size_t len;
+    enum err err = dial_connect(&node->dial, end_ms);
+
+    if (err != ERR_OK)
+        return err;
+    err = dial_send(&node->dial, text, strlen(text), end_ms);
+    if (err == ERR_TOO_LONG)
+        return err; /* Nothing was sent. */
+    if (err == ERR_OK)
+        err = dial_receive(&node->dial, &bytes, &len, end_ms);
+    if (err == ERR_OK)
+        err = read_reply(bytes, len, reply);
+    /* Even if sending failed, the whole request may have arrived. */
+    node->outcome_unknown = node->outcome_unknown || (err != ERR_OK && err != ERR_FULL);
+    return err;
+}
+
+/* A process that is stopped, or just ending, still takes connections. So what bounds the wait is the reply's limit;
+ * where the connection is lost in the middle, the next process is asked: every request may be made twice. */
+static enum err exchange(struct ctl_node *node, const char *text, uint64_t end_ms,
+                         json_t **reply)
+{
+    enum err err;
+
+    do
+        err = exchange_once(node, text, end_ms, reply);
+    while (err == ERR_NOT_FOUND);
+    /* A command that asks again later, such as tallyctl top, does not hold a place in between. */
+    dial_close(&node->dial);
+    return err;
+}
+
+static enum err ready_dial(struct ctl_node *node)
+{
+    if (!node->dial_ready)
+        node->dial_ready =
+            dial_init(&node->dial, node->socket != NULL ? node->socket : IPC_CONTROL_PATH,
+                      SP_REQ, CONTROL_REQUEST_MAX, CONTROL_REPLY_MAX) == ERR_OK;
+    return node->dial_ready ? ERR_OK : ERR_MEMORY;
+}
+
+/* Errors: as in common/ipc/dial.h; ERR_MALFORMED; ERR_FULL: it said all the time that it could not yet. */
+static enum err ask_within(struct ctl_node *node, const json_t *request, unsigned wait_ms,
+                           json_t **reply)
+{
+    const uint64_t end_ms = clock_mono_ms() + wait_ms;
+    char *text = json_dumps(request, JSON_COMPACT);
+    enum err err = text == NULL ? ERR_MEMORY : ready_dial(node);
+
+    node->outcome_unknown = false;
+    if (err == ERR_OK)
+        err = exchange(node, text, end_ms, reply);
+    while (err == ERR_FULL && clock_mono_ms() + AGAIN_MS + LAST_MS < end_ms) {
+        poll(NULL, 0, AGAIN_MS);
+        err = exchange(node, text, end_ms, reply);
+    }
+    free(text);
+    return err;
+}
+
+/* Errors: as ask_within(). The request is freed. */
+static enum err get_reply(struct ctl_node *node, json_t *request, unsigned wait_ms,
+                          json_t **reply)
+{
+    enum err err;
+
+    *reply = NULL;
+    if (request == NULL)
+        return ERR_MEMORY;
+    err = ask_within(node, request, wait_ms, reply);
+    json_decref(request);
+    if (err == ERR_OK)
+        return ERR_OK;
+    json_decref(*reply);
+    *reply = NULL;
+    return err;
+}
+
+enum err ctl_node_request_raw(struct ctl_node *node, json_t *request, json_t **response)
+{
+    return get_reply(node, request, CTL_TIMEOUT_MS, response);
+}
+
+enum err ctl_node_try_request(struct ctl_node *node, json_t *request, unsigned wait_ms,
+                              json_t **response)
+{
+    enum err err = get_reply(node, request, wait_ms, response);
+
+    if (err == ERR_OK)
+        return check_reply(response, false);
+    return err == ERR_MEMORY ? ERR_MEMORY : ERR_AGAIN;
+}
+
+/* The socket of a process that hangs is there, and the kernel takes connections for it until its queue is full. */
+void ctl_node_diagnose(struct readiness *readiness)
+{
+    struct readiness_facts facts = {.down = false};
+    int fd = ipc_connect(IPC_CONTROL_PATH);
+
+    facts.hung = fd >= 0 || errno == EAGAIN;
+    facts.down = !facts.hung;
+    if (fd >= 0)
+        close(fd);
+    readiness_evaluate(&facts, readiness);
+}
+
+const char *ctl_node_strerror(enum err err)
+{
+    switch (err) {
+    case ERR_AGAIN:
+        return "Timed out";
+    case ERR_REFUSED:
+        return "Permission denied";
+    case ERR_MEMORY:
+        return "Out of memory";
+    case ERR_FULL:
+        return "Too many programs are connected to it, or its log waits for the disk";
+    default:
+        return err_name(err);
+    }
+}
+
+/* The socket's folder belongs to the group whose programs may use it (replica/dir/socket_dir.h). Returns NULL if this
+ * user cannot see that, or if the group has no name. */
+static const char *group_of(const char *socket)
+{
+    char folder[CONF_SOCKET_MAX + 1];
+    const struct group *group;
+    struct stat st;
+
+    snprintf(folder, sizeof folder, "%.*s", (int)(strrchr(socket, '/') - socket), socket);
+    group = stat(folder, &st) == 0 ? getgrgid(st.st_gid) : NULL;
+    return group != NULL ? group->gr_name : NULL;
+}
+
+/* Errors at the socket of [programs]. Returns false if the cause is not there. */
+static bool complain_of_socket(const char *socket, enum err err, const char *before)
+{
+    const char *group = group_of(socket);
+
+    if (err == ERR_REFUSED)
+        ctl_complain("%sonly members of the group %s may count and read counters here. "
+                     "After joining it, log in again",
+                     before,
+                     group != NULL ? group : "that [programs] in tally.conf names");
+    else if (err == ERR_AGAIN)
+        ctl_complain("%sno node answers at %s: does tallyd run? Its log says more",
+                     before, socket);
+    else
+        return false;
+    return true;
+}
+
+void ctl_node_print_error(const struct ctl_node *node, enum err err, const char *prefix)
+{
+    if (node->socket != NULL && complain_of_socket(node->socket, err, prefix))
+        return;
+    ctl_complain("%stallyd runs, but its state process does not answer: %s; "
+                 "tallyd's log says more",
+                 prefix, ctl_node_strerror(err));
+}
+
+static enum err ask_process(struct ctl_node *node, const json_t *request, json_t **reply)
+{
+    enum err err = ask_within(node, request, CTL_TIMEOUT_MS, reply);
+
+    if (err == ERR_OK)
+        return ERR_OK;
+    ctl_node_print_error(node, err, "");
+    return ERR_AGAIN;
+}
+
+/* ---- from the files ---- */
+
+static void take_name(struct ctl_node *node)
+{
+    const struct stream *own = streams_last_own(core_streams(node->look.core));
+
+    if (node->name[0] == '\0' && own != NULL) {
+        memcpy(node->name, own->name, own->name_len);
+        node->name[own->name_len] = '\0';
+    }
+}
+
+static enum err read_files(struct ctl_node *node)
+{
+    struct disk *disk;
+    enum err err = ctl_read_public_key(&node->view.about.key);
+
+    if (err != ERR_OK && err != ERR_NOT_FOUND)
+        return err;
+    node->view.about.key_known = err == ERR_OK;
+    err = disk_snapshot_open("log", &disk);
+    if (err != ERR_OK)
+        return err;
+    err = look_open(disk, &node->view.about.key, &node->look);
+    disk_snapshot_close(disk);
+    if (err != ERR_OK)
+        return err;
+    node->files_loaded = true;
+    take_name(node);
+    node->view.about.node_name = node->name;
+    node->view.core = node->look.core;
+    node->view.figures = node->look.figures;
+    return ERR_OK;
+}
+
+static enum err ask_files(struct ctl_node *node, const json_t *request, json_t **reply)
+{
+    enum err err = node->files_loaded ? ERR_OK : read_files(node);
+
+    if (err != ERR_OK) {
+        ctl_complain("the state directory cannot be read: %s; tallyctl fsck tells what "
+                     "that means, and what to do",
+                     err_name(err));
+        return err;
+    }
+    *reply = control_do(&node->view, request);
+    return *reply != NULL ? ERR_OK : ERR_MEMORY;
+}
+
+enum err ctl_node_request(struct ctl_node *node, json_t *request, json_t **response)
+{
+    enum err err;
+
+    *response = NULL;
+    if (request == NULL)
+        return ERR_MEMORY;
+    err = node->running ? ask_process(node, request, response)
+                        : ask_files(node, request, response);
+    json_decref(request);
+    if (err == ERR_OK)
+        return check_reply(response, true);
+    json_decref(*response);
+    *response = NULL;
+    return err;
+}
+
+/* ---- the node's key ---- */
+
+enum err ctl_read_public_key(struct public_key *key)
+{
+    struct key_pair pair = {0};
+    enum err err = key_read(false, &pair);
+
+    *key = pair.public;
+    sodium_memzero(&pair, sizeof pair);
+    return err;
+}
+
+bool ctl_status_key(const json_t *status, struct public_key *key)
+{
+    const char *hex = json_get_text(status, "key", NULL);
+    size_t len;
+
+    return hex != NULL &&
+           sodium_hex2bin(key->byte, sizeof key->byte, hex, strlen(hex), NULL, &len,
+                          NULL) == 0 &&
+           len == sizeof key->byte;
+}

@@ -1,0 +1,93 @@
+/* replica/ctl/lib/node_client.h: Sends tallyctl's requests to a node. If tallyd is running, its
+ * state process serves them; otherwise they are served from the node's files, read-only.
+ * ctl_node_open() makes the state directory the working directory. */
+#ifndef REPLICA_CTL_LIB_NODE_CLIENT_H
+#define REPLICA_CTL_LIB_NODE_CLIENT_H
+#include <jansson.h>
+#include <stdbool.h>
+
+#include "common/base/err.h"
+#include "common/ipc/dial.h"
+#include "replica/control/control.h"
+#include "replica/health/readiness.h"
+#include "replica/node/look.h"
+
+/* Timeout for a response. It is long enough to wait out a restart of the state
+ * process. */
+enum { CTL_TIMEOUT_MS = 10000 };
+
+struct ctl_node {
+    bool running;
+    /* the directory is a backup made by tallyctl backup, not a live state directory */
+    bool is_backup;
+    bool dial_ready;    /* `dial` has been initialized */
+    const char *socket; /* path of the socket to connect to; NULL for IPC_CONTROL_PATH */
+    struct dial dial;
+    /* the last request got no response, but the node may have executed it */
+    bool outcome_unknown;
+    bool files_loaded; /* the node's files have been read into `look` and `view` */
+    struct look look;
+    struct control_view view;
+    char name[NODE_NAME_MAX + 1];
+};
+
+/* Changes into the state directory and checks whether a tallyd is using it. `name` is the
+ * node's name, or "" if unknown. Errors are printed to standard error.
+ * Errors: ERR_NOT_FOUND  the directory does not exist or is not a state directory
+ *         ERR_IO */
+enum err ctl_node_open(struct ctl_node *node, const char *state_dir, const char *name);
+void ctl_node_close(struct ctl_node *node);
+/* Alternative to ctl_node_open() for users without access to the state directory:
+ * requests go to the API socket configured in [programs]. The path `socket` is not
+ * copied. */
+void ctl_node_open_socket(struct ctl_node *node, const char *socket);
+
+/* Checks again whether a tallyd is using the state directory, for commands that wait for
+ * one to start. Errors: ERR_IO. */
+enum err ctl_node_refresh(struct ctl_node *node);
+
+/* Builds the control request {"do": what}, without arguments (see
+ * replica/control/control.h). The caller owns it. Returns NULL if out of memory. */
+json_t *ctl_plain_request(const char *what);
+
+/* Sends `request` and frees it. On ERR_OK the caller owns *response; otherwise it is
+ * NULL. Failures, including the node's reason for a rejection, are printed to standard
+ * error.
+ * Errors: ERR_AGAIN  the node is running but does not respond
+ *         others     the response has an "error" member, or the node's files cannot be
+ *                    read */
+enum err ctl_node_request(struct ctl_node *node, json_t *request, json_t **response);
+
+/* Sends `request` to a running node and frees it. Prints nothing. A rejection counts as
+ * success: *response then has "error" and any other members that the node sent. On
+ * failure *response is NULL, and node->outcome_unknown is set if the node may still have
+ * executed the request.
+ * Errors: those that ctl_node_print_error() describes */
+enum err ctl_node_request_raw(struct ctl_node *node, json_t *request, json_t **response);
+/* Prints to standard error why a running node did not respond. `prefix` starts the
+ * message, for example "nothing was counted: "; it may be "". */
+void ctl_node_print_error(const struct ctl_node *node, enum err err, const char *prefix);
+
+/* Like ctl_node_request(), but for polling: it only contacts a running node, times out
+ * after wait_ms, and prints nothing.
+ * Errors: ERR_AGAIN    the node does not respond
+ *         ERR_REFUSED  the response has an "error" member
+ *         ERR_MEMORY */
+enum err ctl_node_try_request(struct ctl_node *node, json_t *request, unsigned wait_ms,
+                              json_t **response);
+
+/* Reads the node's public key from the state directory. On error (see key_read()), *key
+ * is all zeros. */
+enum err ctl_read_public_key(struct public_key *key);
+/* Extracts the node's public key from a "status" response. Returns false if it has
+ * none. */
+bool ctl_status_key(const json_t *status, struct public_key *key);
+
+/* For a running node that did not respond: determines whether its state process is hung
+ * or has not finished recovery yet, and stores the result in *readiness. */
+void ctl_node_diagnose(struct readiness *readiness);
+
+/* Returns a static, human-readable description of why a request to the node failed. */
+const char *ctl_node_strerror(enum err err);
+
+#endif

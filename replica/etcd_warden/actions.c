@@ -1,0 +1,305 @@
+/* replica/etcd_warden/actions.c: Executes the steps that plan_next() chooses. A failed step is
+ * not retried here: a later iteration of the warden's loop plans it again. */
+#include <arpa/inet.h>
+#include <errno.h>
+#include <inttypes.h>
+#include <stdio.h>
+#include <string.h>
+
+#include "common/base/clock.h"
+#include "common/base/log.h"
+#include "replica/cluster/files.h"
+#include "replica/dir/state_dir.h"
+#include "replica/etcd_warden/internal.h"
+
+enum {
+    RESTART_LOCK_TTL_S = 30, /* the restart lock expires after this time */
+    /* After its data is wiped, a member waits this long before rejoining, so that another
+     * learner can go first. */
+    REJOIN_DELAY_MS = 1000,
+    BODY_SIZE = 2 * ROSTER_URL_SIZE,
+};
+
+#define RESTART_LOCK_KEY "L3RhbGx5LXR1cm4=" /* "/tally-turn" in base64 */
+#define VOTERS_FILE      "voters"
+
+static const struct member_status *status_of(const struct warden *w,
+                                             const struct roster_node *node)
+{
+    return &w->probe.status[node - w->roster.node];
+}
+
+/* Posts {"<name>":"<id>"} to `path` on the etcd leader. `id` is a member id, a lease id
+ * or a revision. Returns true on success. */
+static bool post_to_leader(struct warden *w, const char *path, const char *name,
+                           uint64_t id)
+{
+    char body[BODY_SIZE];
+    json_t *response;
+
+    snprintf(body, sizeof body, "{\"%s\":\"%" PRIu64 "\"}", name, id);
+    response = warden_probe_request(w->requests, w->probe.leader, path, body);
+    json_decref(response);
+    return response != NULL;
+}
+
+/* ---- restart lock: one node at a time ---- */
+
+void warden_release_restart_lock(struct warden *w)
+{
+    /* If the revocation fails, the lease expires by itself. */
+    if (w->restart_lease != 0 && w->probe.leader != NULL)
+        (void)post_to_leader(w, "/v3/lease/revoke", "ID", w->restart_lease);
+    w->restart_lease = 0;
+}
+
+static bool acquire_restart_lock(struct warden *w)
+{
+    char body[BODY_SIZE];
+    json_t *response;
+    bool acquired;
+
+    warden_release_restart_lock(w);
+    snprintf(body, sizeof body, "{\"TTL\":\"%d\"}", RESTART_LOCK_TTL_S);
+    response =
+        warden_probe_request(w->requests, w->probe.leader, "/v3/lease/grant", body);
+    w->restart_lease = member_status_number(response, "ID");
+    json_decref(response);
+    if (w->restart_lease == 0)
+        return false;
+    snprintf(body, sizeof body,
+             "{\"compare\":[{\"key\":\"" RESTART_LOCK_KEY
+             "\",\"target\":\"VERSION\",\"version\":\"0\"}],"
+             "\"success\":[{\"requestPut\":{\"key\":\"" RESTART_LOCK_KEY
+             "\",\"lease\":\"%" PRIu64 "\"}}]}",
+             w->restart_lease);
+    response = warden_probe_request(w->requests, w->probe.leader, "/v3/kv/txn", body);
+    acquired = json_is_true(json_object_get(response, "succeeded"));
+    json_decref(response);
+    if (!acquired)
+        warden_release_restart_lock(w);
+    return acquired;
+}
+
+/* ---- the member's process and data ---- */
+
+void warden_save_voters(struct warden *w, uint8_t voters)
+{
+    char path[ERA_PATH_SIZE], text[8];
+
+    if (voters == w->voters)
+        return;
+    cluster_files_era_path(w->era, VOTERS_FILE, path);
+    w->voters = voters;
+    /* A failed write is tolerated: at worst, the missing file causes an unnecessary
+     * bootstrap of etcd. */
+    (void)state_dir_put(path, text, (size_t)snprintf(text, sizeof text, "%u\n", voters));
+}
+
+void warden_load_voters(struct warden *w)
+{
+    char path[ERA_PATH_SIZE], text[8] = "";
+    uint64_t voters = 0;
+    size_t len;
+
+    cluster_files_era_path(w->era, VOTERS_FILE, path);
+    w->voters = 0;
+    if (cluster_files_read(path, text, sizeof text - 1, &len) != ERR_OK)
+        return;
+    text[strcspn(text, "\n")] = '\0';
+    if (line_fields_parse_number(text, UINT8_MAX, &voters))
+        w->voters = (uint8_t)voters;
+}
+
+/* Returns true if `host` is a specific IP address, as opposed to a DNS name or a wildcard
+ * (0.0.0.0 or ::). */
+static bool is_specific_ip(const char *host)
+{
+    struct in6_addr address = IN6ADDR_ANY_INIT;
+
+    return (inet_pton(AF_INET, host, &address) == 1 ||
+            inet_pton(AF_INET6, host, &address) == 1) &&
+           !IN6_IS_ADDR_UNSPECIFIED(&address);
+}
+
+/* Returns the configuration for starting this node's etcd member. The result points into
+ * `bind_host`, a buffer that the caller provides.
+ *
+ * The member binds to its node's address where possible, so that it cannot start on a
+ * clone of the machine: two processes voting as one member would corrupt etcd. Behind
+ * NAT, peer-listen supplies the machine's local address. */
+static struct warden_process_config make_config(const struct warden *w,
+                                                char bind_host[ROSTER_ADDRESS_SIZE])
+{
+    roster_host(w->conf->peer_listen[0] != '\0' ? w->conf->peer_listen : w->self->address,
+                bind_host);
+    if (!is_specific_ip(bind_host))
+        roster_host(w->self->address, bind_host);
+    if (!is_specific_ip(bind_host))
+        snprintf(bind_host, ROSTER_ADDRESS_SIZE, "0.0.0.0");
+    return (struct warden_process_config){.state_dir = w->conf->state_dir,
+                                          .bind_host = bind_host,
+                                          .self = w->self,
+                                          .era = w->era};
+}
+
+void warden_check_startable(struct warden *w)
+{
+    char bind_host[ROSTER_ADDRESS_SIZE];
+    const struct warden_process_config config = make_config(w, bind_host);
+
+    w->blocked = w->pid == 0 && !warden_process_can_start(&config, w->reason);
+}
+
+/* Starts this node's etcd member. `others` is the leader's status if the member is
+ * joining an existing cluster, else NULL. etcd needs the URLs of the other members but
+ * not their real names, so they get placeholder names. */
+static void start_member(struct warden *w, const struct step *step,
+                         const struct member_status *others)
+{
+    char bind_host[ROSTER_ADDRESS_SIZE], url[ROSTER_URL_SIZE], name[MEMBER_NAME_SIZE];
+    char members[(MEMBER_STATUS_MEMBERS_MAX + 1) * (ROSTER_URL_SIZE + 24)],
+        dir[ERA_PATH_SIZE];
+    struct writer list = writer_of(members, sizeof members);
+    struct warden_process_config config = make_config(w, bind_host);
+    pid_t pid;
+
+    member_status_name_of(&w->self->key, name);
+    roster_url(w->self->address, PORT_ETCD_MEMBERS, url);
+    line_fields_printf(&list, "%s=%s", name, url);
+    for (size_t i = 0; others != NULL && i < others->count; i++)
+        if (!member_status_belongs_to(&others->members[i], w->self))
+            line_fields_printf(&list, ",other-%zu=%.*s", i,
+                               (int)strcspn(others->members[i].url, ",\n"),
+                               others->members[i].url);
+    write_u8(&list, '\0');
+    config.members = members;
+    config.bootstrap = step->kind == STEP_BOOTSTRAP;
+    cluster_files_era_path(w->era, "", dir);
+    if (mkdir(dir, 0700) != 0 && errno != EEXIST) {
+        err_errno("make", dir);
+        return;
+    }
+    if (config.bootstrap)
+        warden_save_voters(w, 1);
+    pid = warden_process_start(&w->binary, &config);
+    if (pid < 0)
+        return;
+    w->pid = pid;
+    w->loaded = w->current;
+    log_write(w->failures > 0 ? LOG_LEVEL_DEBUG : LOG_LEVEL_INFO,
+              "%s starts as process %d: %s", w->binary.path, (int)pid, step->reason);
+}
+
+static void transfer_leadership(struct warden *w)
+{
+    for (size_t i = 0; i < w->roster.count; i++) {
+        const struct member_status *other = &w->probe.status[i];
+
+        if (other->leader == 0 || other->learner || &w->roster.node[i] == w->self)
+            continue;
+        (void)post_to_leader(w, "/v3/maintenance/transfer-leadership", "targetID",
+                             other->id);
+        return;
+    }
+}
+
+void warden_stop_member(struct warden *w)
+{
+    if (w->pid == 0)
+        return;
+    if (w->self != NULL && w->probe.leader == w->self)
+        transfer_leadership(w);
+    warden_process_stop(w->pid);
+    w->pid = 0;
+}
+
+static void wipe(struct warden *w, const char *why)
+{
+    char dir[ERA_PATH_SIZE];
+
+    log_warn("this node's member of etcd gives up its data: %s", why);
+    warden_stop_member(w);
+    cluster_files_era_path(w->era, "", dir);
+    (void)cluster_files_remove_tree(dir);
+    w->voters = 0;
+    w->next_start_ms = clock_mono_ms() + REJOIN_DELAY_MS;
+}
+
+/* ---- etcd membership changes ---- */
+
+static void add_self_as_learner(struct warden *w)
+{
+    char url[ROSTER_URL_SIZE], body[BODY_SIZE];
+
+    roster_url(w->self->address, PORT_ETCD_MEMBERS, url);
+    snprintf(body, sizeof body, "{\"peerURLs\":[\"%s\"],\"isLearner\":true}", url);
+    json_decref(warden_probe_request(w->requests, w->probe.leader,
+                                     "/v3/cluster/member/add", body));
+}
+
+static void change_member(struct warden *w, const struct step *step, const char *path,
+                          const char *outcome)
+{
+    const struct member_status *leader = status_of(w, w->probe.leader);
+
+    if (!post_to_leader(w, path, "ID", step->member))
+        return;
+    for (size_t i = 0; i < leader->count; i++)
+        if (leader->members[i].id == step->member)
+            log_info("the member of etcd at %s %s: %s", leader->members[i].url, outcome,
+                     step->reason);
+}
+
+static bool may_start(const struct warden *w)
+{
+    return w->binary.version > 0 && clock_mono_ms() >= w->next_start_ms;
+}
+
+void warden_execute_step(struct warden *w, const struct step *step)
+{
+    /* Without a usable binary, the member could not start again. */
+    if (step->kind == STEP_RESTART && w->binary.version == 0)
+        return;
+    if (step->needs_lock && !acquire_restart_lock(w))
+        return;
+    switch (step->kind) {
+    case STEP_NONE:
+        break;
+    case STEP_ADD:
+        if (may_start(w))
+            add_self_as_learner(w);
+        break;
+    case STEP_BOOTSTRAP:
+    case STEP_JOIN:
+    case STEP_RESUME:
+        if (may_start(w))
+            start_member(w, step,
+                         step->kind == STEP_JOIN ? status_of(w, w->probe.leader) : NULL);
+        break;
+    case STEP_RESTART:
+        warden_stop_member(w);
+        start_member(w, step, NULL);
+        break;
+    case STEP_LEAVE:
+        if (post_to_leader(w, "/v3/cluster/member/remove", "ID", step->member))
+            wipe(w, step->reason);
+        break;
+    case STEP_WIPE:
+        wipe(w, step->reason);
+        break;
+    case STEP_REMOVE:
+        change_member(w, step, "/v3/cluster/member/remove", "is removed");
+        break;
+    case STEP_COMPACT:
+        w->compacted_ms = clock_mono_ms();
+        /* Failure is harmless: etcd may already have auto-compacted past this
+         * revision. */
+        (void)post_to_leader(w, "/v3/kv/compaction", "revision",
+                             status_of(w, w->probe.leader)->revision - PLAN_HISTORY);
+        break;
+    case STEP_PROMOTE:
+        change_member(w, step, "/v3/cluster/member/promote", "has a vote now");
+        break;
+    }
+}

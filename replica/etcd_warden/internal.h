@@ -1,0 +1,52 @@
+/* replica/etcd_warden/internal.h: The warden's state, shared by warden.c, which observes etcd
+ * and plans the next step, and actions.c, which executes the step. */
+#ifndef REPLICA_ETCD_WARDEN_INTERNAL_H
+#define REPLICA_ETCD_WARDEN_INTERNAL_H
+#include "replica/etcd_warden/plan.h"
+#include "replica/etcd_warden/probe.h"
+#include "replica/etcd_warden/process.h"
+
+/* The inputs that etcd reads only at startup. A change in either requires a restart. */
+struct startup_inputs {
+    struct hash roots;
+    unsigned binary_generation; /* warden_binary.generation */
+};
+
+struct warden {
+    const struct conf *conf;
+    struct warden_requests *requests;
+    struct roster roster;
+    const struct roster_node *self; /* this node's roster entry; NULL if not live */
+    struct warden_probe probe;
+    struct warden_binary binary;
+    struct startup_inputs current; /* as they are on disk */
+
+    /* The remaining fields describe this node's etcd member. */
+    uint64_t era;
+    pid_t pid; /* 0 if the member is not running */
+    struct startup_inputs loaded;
+    uint64_t next_start_ms; /* earliest time for the next start */
+    unsigned failures;      /* consecutive unexpected exits */
+    uint8_t voters;         /* last known number of voting members; 0 if unknown */
+    bool blocked;           /* the member cannot start; `reason` says why */
+    char reason[WARDEN_REASON_SIZE];
+    uint64_t compacted_ms; /* when this node last compacted etcd's history; 0 if never */
+    /* Id of the etcd lease with which this node holds the restart lock, which lets only
+     * one member restart or leave at a time; 0 if the lock is not held. */
+    uint64_t restart_lease;
+};
+
+void warden_execute_step(struct warden *w, const struct step *step);
+/* Stops this node's etcd member if it is running. A leader first transfers its
+ * leadership, so that callers do not have to wait for an election. */
+void warden_stop_member(struct warden *w);
+/* Releases the restart lock, if held, so that the next node can restart its member. */
+void warden_release_restart_lock(struct warden *w);
+/* Checks whether this node's etcd member could start, and sets w->blocked accordingly. */
+void warden_check_startable(struct warden *w);
+/* Sets w->voters and saves the value in the era's `voters` file. */
+void warden_save_voters(struct warden *w, uint8_t voters);
+/* Loads w->voters from the era's `voters` file; 0 if the file is missing or invalid. */
+void warden_load_voters(struct warden *w);
+
+#endif

@@ -1,0 +1,13 @@
+/* replica/etcd_warden/landlock.h: Sandboxes etcd, which runs as the node's user, so that it
+ * cannot access the node's key or log. Source: landlock(7). */
+#ifndef REPLICA_ETCD_WARDEN_LANDLOCK_H
+#define REPLICA_ETCD_WARDEN_LANDLOCK_H
+#include <stdbool.h>
+
+/* Restricts this process to reading `program` and the system directories (/usr, /etc,
+ * /run and the like), and to writing beneath `dir`. Requires no_new_privs. Does nothing
+ * on a kernel without Landlock. Returns false, with errno set, if the kernel has Landlock
+ * but rejects the rules. */
+bool landlock_enter(const char *program, const char *dir);
+
+#endif

@@ -1,0 +1,56 @@
+/* replica/etcd_warden/member_status.h: Parses an etcd member's responses about its own status
+ * and the member list. No I/O.
+ * Source: etcd's api/etcdserverpb/rpc.proto, StatusResponse and MemberListResponse.
+ * etcd's JSON gateway encodes 64-bit integers as strings, and omits fields that are zero,
+ * false or empty. */
+#ifndef REPLICA_ETCD_WARDEN_MEMBER_STATUS_H
+#define REPLICA_ETCD_WARDEN_MEMBER_STATUS_H
+#include <jansson.h>
+
+#include "replica/membership/roster.h"
+
+enum { MEMBER_STATUS_MEMBERS_MAX = 16, MEMBER_NAME_SIZE = 17 };
+
+struct member {
+    uint64_t id;
+    char name[MEMBER_NAME_SIZE]; /* "" until the member has first started */
+    char url[ROSTER_URL_SIZE];   /* the member's peer URL */
+    bool learner;                /* not yet a voting member */
+};
+
+/* The status of one etcd member. All zero if the member did not respond. */
+struct member_status {
+    uint64_t id;
+    uint64_t leader; /* the leader's id; 0 if the member knows no leader */
+    /* The database's current revision, and its size in bytes without free pages. */
+    uint64_t revision, db_bytes;
+    bool learner;
+    bool full;    /* some member's database has reached its quota (NOSPACE alarm) */
+    size_t count; /* of `members`; 0 if no list was returned, as by a learner */
+    struct member members[MEMBER_STATUS_MEMBERS_MAX];
+};
+
+/* Fills *status from the responses to a status request and a member list request. Either
+ * response may be NULL. */
+void member_status_parse(const json_t *status_json, const json_t *members_json,
+                         struct member_status *status);
+/* Returns the 64-bit integer field `name` of an etcd response, or 0 if it is missing or
+ * invalid. */
+uint64_t member_status_number(const json_t *object, const char *name);
+/* Parses a version as 100 * major + minor: 304 for "3.4.23". Returns 0 if the text does
+ * not start with a version. */
+uint16_t member_status_version(const char *text);
+
+/* Writes the name of a node's etcd member: the first bytes of the node's key, in hex. */
+void member_status_name_of(const struct public_key *node, char name[MEMBER_NAME_SIZE]);
+/* Returns true if `member` is the etcd member of `node`. Compares names, because a
+ * replacement machine may reuse an address. Only a member that has no name yet is matched
+ * by URL. */
+bool member_status_belongs_to(const struct member *member,
+                              const struct roster_node *node);
+/* Returns the entry for `node` in the member list, or NULL. */
+const struct member *member_status_find(const struct member_status *status,
+                                        const struct roster_node *node);
+unsigned member_status_voters(const struct member_status *status);
+
+#endif

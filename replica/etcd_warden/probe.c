@@ -1,0 +1,134 @@
+#include "replica/etcd_warden/probe.h"
+
+#include <string.h>
+
+json_t *warden_probe_request(struct warden_requests *requests,
+                             const struct roster_node *node, const char *path,
+                             const char *body)
+{
+    struct member_request request = {node->address, path, body, NULL};
+
+    warden_requests_send(requests, &request, 1);
+    return request.response;
+}
+
+void warden_probe_members(struct warden_requests *requests, const struct roster *roster,
+                          struct warden_probe *probe)
+{
+    struct member_request list[WARDEN_REQUESTS_MAX];
+    size_t count = 0;
+
+    for (size_t i = 0; i < roster->count; i++) {
+        const char *address = roster->node[i].address;
+
+        if (roster->node[i].removed)
+            continue;
+        list[count++] =
+            (struct member_request){address, "/v3/maintenance/status", "{}", NULL};
+        list[count++] =
+            (struct member_request){address, "/v3/cluster/member/list", "{}", NULL};
+    }
+    warden_requests_send(requests, list, count);
+    memset(probe, 0, sizeof *probe);
+    for (size_t i = 0, at = 0; i < roster->count; i++) {
+        struct member_status *status = &probe->status[i];
+
+        if (roster->node[i].removed)
+            continue;
+        member_status_parse(list[at].response, list[at + 1].response, status);
+        json_decref(list[at++].response);
+        json_decref(list[at++].response);
+        if (status->id != 0 && status->id == status->leader && status->count > 0)
+            probe->leader = &roster->node[i];
+    }
+}
+
+static bool is_healthy(const struct warden_probe *probe, const struct roster *roster,
+                       uint64_t id)
+{
+    for (size_t i = 0; i < roster->count; i++)
+        if (probe->status[i].id == id && probe->status[i].leader != 0)
+            return true;
+    return false;
+}
+
+bool warden_probe_others_healthy(const struct warden_probe *probe,
+                                 const struct roster *roster,
+                                 const struct roster_node *self)
+{
+    const struct member_status *leader = &probe->status[probe->leader - roster->node];
+
+    for (const struct member *m = leader->members; m < leader->members + leader->count;
+         m++)
+        if (!m->learner && !member_status_belongs_to(m, self) &&
+            !is_healthy(probe, roster, m->id))
+            return false;
+    return true;
+}
+
+void warden_probe_ports(struct warden_requests *requests, const struct roster *roster,
+                        const struct roster_node *self, struct node_report *report)
+{
+    const struct roster_node *members[ROSTER_ETCD_MEMBERS];
+    struct port_check list[2 * ROSTER_ETCD_MEMBERS];
+    size_t count = 0;
+
+    for (size_t i = roster_etcd_members(roster, members); i > 0; i--) {
+        if (members[i - 1] == self)
+            continue;
+        list[count++] =
+            (struct port_check){.node = members[i - 1], .port = PORT_ETCD_CLIENTS};
+        if (roster_is_etcd_member(roster, &self->key))
+            list[count++] =
+                (struct port_check){.node = members[i - 1], .port = PORT_ETCD_MEMBERS};
+    }
+    warden_requests_check_ports(requests, list, count);
+    for (size_t i = 0; i < count; i++)
+        if (list[i].result != CHECK_OPEN)
+            node_report_add_unreachable(report, &list[i].node->key, list[i].port,
+                                        list[i].result == CHECK_REFUSED);
+}
+
+uint16_t warden_probe_cluster_version(struct warden_requests *requests,
+                                      const struct roster_node *node)
+{
+    json_t *response = warden_probe_request(requests, node, "/version", NULL);
+    const char *text = json_string_value(json_object_get(response, "etcdcluster"));
+    const uint16_t version = text != NULL ? member_status_version(text) : 0;
+
+    json_decref(response);
+    return version;
+}
+
+/* Returns the revision of a node's etcd member, or 0 if it does not respond. The read is
+ * linearizable: it reflects every write that completed before it began. */
+static uint64_t read_revision(struct warden_requests *requests,
+                              const struct roster_node *node)
+{
+    json_t *response =
+        warden_probe_request(requests, node, "/v3/kv/range", "{\"key\":\"AA==\"}");
+    const uint64_t revision =
+        member_status_number(json_object_get(response, "header"), "revision");
+
+    json_decref(response);
+    return revision;
+}
+
+bool warden_probe_revision_lags(struct warden_requests *requests,
+                                const struct warden_probe *probe,
+                                const struct roster *roster,
+                                const struct roster_node *self)
+{
+    for (size_t i = 0; i < roster->count; i++) {
+        uint64_t other, own;
+
+        if (&roster->node[i] == self || probe->status[i].leader == 0 ||
+            probe->status[i].learner)
+            continue;
+        other = read_revision(requests, &roster->node[i]);
+        own = read_revision(requests, self);
+        if (own > 0 && own < other)
+            return true;
+    }
+    return false;
+}

@@ -1,0 +1,48 @@
+/* replica/etcd_warden/probe.h: The warden's probes of the etcd members: their status, version
+ * and revision, and whether their ports are reachable. */
+#ifndef REPLICA_ETCD_WARDEN_PROBE_H
+#define REPLICA_ETCD_WARDEN_PROBE_H
+#include "replica/etcd_warden/client.h"
+#include "replica/etcd_warden/member_status.h"
+#include "replica/membership/node_report.h"
+
+/* The result of probing all etcd members. Valid only until the roster changes. */
+struct warden_probe {
+    /* The status of each node's member, by the node's index in the roster. */
+    struct member_status status[ROSTER_MAX];
+    /* The node whose member is the leader and returned its member list; NULL if there is
+     * none. */
+    const struct roster_node *leader;
+};
+
+/* Requests the status and the member list from the etcd member of every live node. */
+void warden_probe_members(struct warden_requests *requests, const struct roster *roster,
+                          struct warden_probe *probe);
+/* Returns true if every voting member, except that of `self`, responded and knows a
+ * leader. probe->leader must not be NULL. */
+bool warden_probe_others_healthy(const struct warden_probe *probe,
+                                 const struct roster *roster,
+                                 const struct roster_node *self);
+
+/* Connects to the etcd ports that this node needs on each node that should run a member,
+ * and records the unreachable ones in *report. */
+void warden_probe_ports(struct warden_requests *requests, const struct roster *roster,
+                        const struct roster_node *self, struct node_report *report);
+/* Returns the etcd cluster version that the member of `node` reports, which is the oldest
+ * version that can join. Returns 0 if the member reports none. */
+uint16_t warden_probe_cluster_version(struct warden_requests *requests,
+                                      const struct roster_node *node);
+/* Returns true if the member of `self` definitely has lower revisions than another member
+ * (see etcd/revision_skew.h). */
+bool warden_probe_revision_lags(struct warden_requests *requests,
+                                const struct warden_probe *probe,
+                                const struct roster *roster,
+                                const struct roster_node *self);
+
+/* Sends one request to the etcd member of `node`: a POST of `body`, or a GET if `body` is
+ * NULL. Returns the response, which the caller must release, or NULL on failure. */
+json_t *warden_probe_request(struct warden_requests *requests,
+                             const struct roster_node *node, const char *path,
+                             const char *body);
+
+#endif

@@ -1,0 +1,145 @@
+#include "replica/net/peer_connection.h"
+
+#include <assert.h>
+#include <netinet/in.h>
+#include <netinet/tcp.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/socket.h>
+
+#include "common/base/err.h"
+#include "common/base/tcp_mss.h"
+#include "replica/link/pace.h"
+
+static_assert(CONNECTION_QUEUE_MAX > 3 * PACE_MAX, "the windows of peers.c fit");
+
+enum { KEEPALIVE_S = 60 };
+
+struct connection *connection_new(uv_loop_t *loop, int family, void *owner)
+{
+    struct connection *connection = calloc(1, sizeof *connection);
+    int fd;
+
+    if (connection == NULL)
+        return NULL;
+    if (uv_tcp_init_ex(loop, &connection->tcp, (unsigned)family) != 0) {
+        free(connection);
+        return NULL;
+    }
+    if (uv_fileno((uv_handle_t *)&connection->tcp, &fd) == 0)
+        tcp_mss_clamp(fd);
+    connection->tcp.data = connection->connecting.data = connection;
+    connection->owner = owner;
+    return connection;
+}
+
+static void on_closed(uv_handle_t *handle)
+{
+    free(handle->data);
+}
+
+void connection_close(struct connection *connection)
+{
+    if (connection == NULL)
+        return;
+    connection->owner = NULL;
+    uv_close((uv_handle_t *)&connection->tcp, on_closed);
+}
+
+void connection_set_options(struct connection *connection)
+{
+    const unsigned timeout_ms = CONNECTION_TIMEOUT_MS;
+    int fd;
+
+    uv_tcp_nodelay(&connection->tcp, 1);
+    uv_tcp_keepalive(&connection->tcp, 1, KEEPALIVE_S);
+    if (uv_fileno((uv_handle_t *)&connection->tcp, &fd) == 0 &&
+        setsockopt(fd, IPPROTO_TCP, TCP_USER_TIMEOUT, &timeout_ms, sizeof timeout_ms) !=
+            0)
+        err_errno("set the time limit of", "a connection to a peer");
+}
+
+/* ---- sending ---- */
+
+struct queued_write {
+    uv_write_t write; /* must be first: on_written() frees the struct through it */
+    uint8_t bytes[];
+};
+
+static void on_written(uv_write_t *write, int status)
+{
+    struct connection *connection = write->handle->data;
+
+    if (status < 0)
+        connection->broken = true;
+    free(write);
+}
+
+/* Queues a copy of the bytes that the socket did not accept. The first `written` bytes of
+ * the two buffers have already been sent. */
+static void queue_remainder(struct connection *connection, const uv_buf_t buf[2],
+                            size_t written)
+{
+    size_t len = buf[0].len + buf[1].len,
+           head = written < buf[0].len ? buf[0].len - written : 0;
+    struct queued_write *w = malloc(sizeof *w + len - written);
+    uv_buf_t rest;
+
+    /* Part of the message may have been sent, so dropping the rest would corrupt the
+     * framing. */
+    if (w == NULL) {
+        connection->broken = true;
+        return;
+    }
+    memcpy(w->bytes, buf[0].base + buf[0].len - head, head);
+    memcpy(w->bytes + head, buf[1].base + (written + head - buf[0].len),
+           len - written - head);
+    rest = uv_buf_init((char *)w->bytes, (unsigned)(len - written));
+    if (uv_write(&w->write, (uv_stream_t *)&connection->tcp, &rest, 1, on_written) != 0) {
+        connection->broken = true;
+        free(w);
+    }
+}
+
+static void send_frame(struct connection *connection, const uint8_t *head,
+                       size_t head_len, const uint8_t *bytes, size_t len)
+{
+    uv_stream_t *stream = (uv_stream_t *)&connection->tcp;
+    size_t queued = uv_stream_get_write_queue_size(stream);
+    uv_buf_t buf[2] = {uv_buf_init((char *)head, (unsigned)head_len),
+                       uv_buf_init((char *)bytes, (unsigned)len)};
+    int written;
+
+    if (connection->broken || queued + len > CONNECTION_QUEUE_MAX)
+        return;
+    written = queued > 0 ? 0 : uv_try_write(stream, buf, len > 0 ? 2 : 1);
+    if (written < 0 && written != UV_EAGAIN)
+        connection->broken = true;
+    else if (written < 0 || (size_t)written < head_len + len)
+        queue_remainder(connection, buf, written < 0 ? 0 : (size_t)written);
+}
+
+void connection_greet(struct connection *connection)
+{
+    static const uint8_t greeting[CONNECTION_GREETING_SIZE] = {
+        0, 'S', 'P', 0, 0, CONNECTION_PUSH, 0, 0};
+
+    send_frame(connection, greeting, sizeof greeting, greeting, 0);
+}
+
+bool connection_is_greeting(const uint8_t bytes[CONNECTION_GREETING_SIZE])
+{
+    static const uint8_t expected[CONNECTION_GREETING_SIZE] = {
+        0, 'S', 'P', 0, 0, CONNECTION_PULL, 0, 0};
+
+    return memcmp(bytes, expected, sizeof expected) == 0;
+}
+
+void connection_send(struct connection *connection, const uint8_t *bytes, size_t len)
+{
+    uint8_t head[CONNECTION_HEADER_SIZE];
+
+    for (size_t i = 0; i < CONNECTION_HEADER_SIZE; i++)
+        head[i] = (uint8_t)((uint64_t)len >> 8 * (CONNECTION_HEADER_SIZE - 1 - i));
+    send_frame(connection, head, sizeof head, bytes, len);
+}

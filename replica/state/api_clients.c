@@ -1,0 +1,319 @@
+#include "replica/state/api_clients.h"
+
+#include <sodium.h>
+#include <stdlib.h>
+#include <string.h>
+#include <utlist.h>
+
+#include "common/base/log.h"
+#include "replica/control/component_requests.h"
+#include "replica/control/count.h"
+#include "replica/core/final_numbers.h"
+#include "replica/state/completion.h"
+#include "replica/state/doors.h"
+
+/* Maximum requests per programs_receive() call, so that the next commit is not
+ * delayed. */
+enum { BATCH_MAX = 64 };
+
+/* A write request that has not completed yet. */
+struct waiting_request {
+    struct completion completion;
+    struct programs *programs;
+    /* Client id from doors.h, or 0 once the client has been sent STATUS_UNKNOWN after a
+     * timeout. */
+    uint64_t client;
+    uint64_t deadline_ms;
+    bool submitted; /* true once passed to node_count() */
+    uint8_t verb;
+    struct msg_request *request; /* owned copy; NULL once submitted */
+    struct waiting_request *prev, *next;
+};
+
+struct programs {
+    /* NULL after programs_close(). The struct is then freed when its last request
+     * completes. */
+    struct door *listener;
+    struct node *node;
+    struct control_about about;
+    /* copied into `about` on each programs_receive() call */
+    const struct control_about *about_source;
+    /* Requests passed to the node, and requests waiting for programs_submit_queued(). */
+    struct waiting_request *submitted, *queued;
+    unsigned count;       /* total length of both lists */
+    uint64_t deadline_ms; /* No request times out before this time. */
+
+    /* Context of the request being handled. */
+    uint64_t client;
+    struct node_time now;
+    bool ready;    /* the node accepts writes */
+    bool accepted; /* the request was passed to accept_request() */
+    enum err err;  /* After a node error, no more requests may be submitted. */
+};
+
+/* ---- responses ---- */
+
+static void respond_component(struct programs *p, uint64_t client, uint8_t verb,
+                              const struct msg_response *response)
+{
+    char *text = control_component_format_response(verb, response);
+
+    if (text != NULL)
+        door_send(p->listener, client, text, strlen(text));
+    else
+        log_error("cannot answer a program: %s", err_name(ERR_MEMORY));
+    free(text);
+}
+
+static void respond(struct programs *p, uint64_t client, uint8_t verb,
+                    const struct msg_response *response)
+{
+    char text[CONTROL_COUNT_RESPONSE_SIZE];
+
+    if (p->listener == NULL || client == 0)
+        return;
+    if (verb == VERB_COUNT)
+        door_send(p->listener, client, text,
+                  control_count_format_response(response, text));
+    else
+        respond_component(p, client, verb, response);
+}
+
+static void respond_status(struct programs *p, uint64_t client, uint8_t verb,
+                           enum status status)
+{
+    respond(p, client, verb, &(struct msg_response){.status = status});
+}
+
+static void free_request(struct waiting_request *w)
+{
+    struct programs *p = w->programs;
+
+    if (w->submitted)
+        DL_DELETE(p->submitted, w);
+    else
+        DL_DELETE(p->queued, w);
+    p->count--;
+    free(w->request);
+    free(w);
+    if (p->listener == NULL && p->count == 0)
+        free(p);
+}
+
+static void on_complete(struct completion *completion,
+                        const struct msg_response *response)
+{
+    struct waiting_request *w = (struct waiting_request *)completion;
+
+    respond(w->programs, w->client, w->verb, response);
+    free_request(w);
+}
+
+/* ---- write requests ---- */
+
+/* Limits the wait for a FINAL number to three quarters of the client's remaining timeout.
+ * The client then gets the number as it stands instead of timing out with
+ * STATUS_UNKNOWN. */
+static void limit_number_wait(const struct waiting_request *w, struct node_time now,
+                              struct msg_request *request)
+{
+    uint64_t remaining_ms =
+                 w->deadline_ms > now.mono_ms ? w->deadline_ms - now.mono_ms : 0,
+             max_wait_ms = remaining_ms / 4 * 3;
+
+    if (core_number_wait(node_core(w->programs->node)) <= max_wait_ms)
+        return;
+    request->waits = true;
+    request->wait_ms = (uint32_t)max_wait_ms;
+}
+
+/* Submits a queued request to the node. API clients do not track a log position between
+ * requests, so `heard` is set to the node's current position. */
+static enum err submit(struct waiting_request *w, struct node_time now)
+{
+    struct programs *p = w->programs;
+    /* Saved here because node_count() may complete the request and free w. */
+    struct msg_request *request = w->request;
+    enum err err;
+
+    DL_DELETE(p->queued, w);
+    DL_APPEND(p->submitted, w);
+    w->submitted = true;
+    w->request = NULL;
+    request->heard = node_position(p->node);
+    limit_number_wait(w, now, request);
+    err = node_count(p->node, request, completion_to_id(&w->completion), now);
+    free(request);
+    return err;
+}
+
+/* Callback through which control_answer() hands over a request for the node. Queues it,
+ * and submits it at once if the node is ready. */
+static void accept_request(void *arg, const struct msg_request *request, unsigned wait_ms)
+{
+    struct programs *p = arg;
+    struct waiting_request *w = p->count < PROGRAMS_COUNTS_MAX ? malloc(sizeof *w) : NULL;
+    struct msg_request *copy = w != NULL ? msg_copy_request(request) : NULL;
+
+    p->accepted = true;
+    if (copy == NULL) {
+        free(w);
+        respond_status(p, p->client, request->verb, STATUS_UNAVAILABLE);
+        return;
+    }
+    if (id_is_zero(&copy->id))
+        randombytes_buf(&copy->id, sizeof copy->id);
+    *w = (struct waiting_request){.completion = {on_complete},
+                                  .programs = p,
+                                  .client = p->client,
+                                  .deadline_ms = p->now.mono_ms + wait_ms,
+                                  .verb = request->verb,
+                                  .request = copy};
+    DL_APPEND(p->queued, w);
+    p->count++;
+    if (w->deadline_ms < p->deadline_ms)
+        p->deadline_ms = w->deadline_ms;
+    if (p->ready)
+        p->err = submit(w, p->now);
+}
+
+enum err programs_submit_queued(struct programs *p, struct node_time now)
+{
+    enum err err = ERR_OK;
+
+    while (err == ERR_OK && p->queued != NULL)
+        err = submit(p->queued, now);
+    return err;
+}
+
+bool programs_has_queued(const struct programs *p)
+{
+    return p->queued != NULL;
+}
+
+/* A submitted request that times out stays in its list: the node may still count it and
+ * will complete it, but that response is discarded. A queued request was never counted,
+ * so it fails with STATUS_UNAVAILABLE. */
+uint64_t programs_expire(struct programs *p, uint64_t now_ms)
+{
+    struct waiting_request *w, *next;
+
+    if (now_ms < p->deadline_ms)
+        return p->deadline_ms;
+    p->deadline_ms = UINT64_MAX;
+    DL_FOREACH_SAFE(p->submitted, w, next)
+    {
+        if (w->client != 0 && w->deadline_ms <= now_ms) {
+            respond_status(p, w->client, w->verb, STATUS_UNKNOWN);
+            w->client = 0;
+        }
+        if (w->client != 0 && w->deadline_ms < p->deadline_ms)
+            p->deadline_ms = w->deadline_ms;
+    }
+    DL_FOREACH_SAFE(p->queued, w, next)
+    {
+        if (w->deadline_ms > now_ms) {
+            p->deadline_ms =
+                w->deadline_ms < p->deadline_ms ? w->deadline_ms : p->deadline_ms;
+            continue;
+        }
+        respond_status(p, w->client, w->verb, STATUS_UNAVAILABLE);
+        free_request(w);
+    }
+    return p->deadline_ms;
+}
+
+/* ---- receiving ---- */
+
+/* Handles one message from a client. Returns false to end the batch: after a node error,
+ * or after a request that was handled inline, since those can be slow. */
+static bool on_message(void *arg, uint64_t client, const uint8_t *bytes, size_t len)
+{
+    struct programs *p = arg;
+    char *reply;
+
+    p->client = client;
+    p->accepted = false;
+    reply = control_answer(p->node, &p->about, (const char *)bytes, len);
+    if (reply != NULL)
+        door_send(p->listener, client, reply, strlen(reply));
+    else if (!p->accepted)
+        log_error("cannot answer a program: %s", err_name(ERR_MEMORY));
+    free(reply);
+    return p->accepted && p->err == ERR_OK;
+}
+
+enum err programs_receive(struct programs *p, bool ready, struct node_time now)
+{
+    const bool for_group = p->about.for_group;
+    const enum conf_notes notes = p->about.notes;
+
+    p->about = *p->about_source;
+    p->about.for_group = for_group;
+    p->about.notes = notes;
+    p->about.ask = (struct control_ask){accept_request, p};
+    p->about.now_ms = now.mono_ms;
+    p->ready = ready;
+    p->now = now;
+    door_take(p->listener, BATCH_MAX, on_message, p);
+    return p->err;
+}
+
+/* ---- open and close ---- */
+
+enum err programs_open(const struct programs_config *config, struct programs **programs)
+{
+    const struct door_config listener_config = {.path = config->path,
+                                                .mode = config->mode,
+                                                .guest = config->client_label,
+                                                .own = SP_REP,
+                                                .guests = config->max_clients,
+                                                .yields = config->evict_idle,
+                                                .receive_max = CONTROL_REQUEST_MAX,
+                                                .send_max = (size_t)2 * CONTROL_REPLY_MAX,
+                                                .no_place = CONTROL_NO_PLACE,
+                                                .too_long = CONTROL_TOO_LONG};
+    struct programs *p = calloc(1, sizeof *p);
+    enum err err;
+
+    if (p == NULL)
+        return err_errno("open", config->path);
+    p->node = config->node;
+    p->about_source = config->about;
+    p->about.for_group = config->for_group;
+    p->about.notes = config->notes;
+    p->deadline_ms = UINT64_MAX;
+    err = door_open(&listener_config, &p->listener);
+    if (err != ERR_OK)
+        free(p);
+    else
+        *programs = p;
+    return err;
+}
+
+void programs_close(struct programs *p)
+{
+    struct door *listener = p != NULL ? p->listener : NULL;
+    struct waiting_request *w, *next;
+
+    if (p == NULL)
+        return;
+    DL_FOREACH_SAFE(p->queued, w, next)
+    {
+        free_request(w);
+    }
+    p->listener = NULL;
+    door_close(listener);
+    if (p->count == 0)
+        free(p);
+}
+
+void programs_set_notes(struct programs *p, enum conf_notes notes)
+{
+    p->about.notes = notes;
+}
+
+int programs_fd(const struct programs *p)
+{
+    return door_fd(p->listener);
+}

@@ -1,0 +1,63 @@
+/* replica/state/api_clients.h: Serves API clients on one socket of the state process:
+ * receives requests (control.h), submits counts to the node, and sends the responses. One
+ * instance serves tallyctl, and another the Unix group named in [programs] in tally.conf.
+ * A count gets its response when it is durable or when its timeout expires. Other
+ * requests are served in the meantime. */
+#ifndef REPLICA_STATE_API_CLIENTS_H
+#define REPLICA_STATE_API_CLIENTS_H
+#include <stdbool.h>
+#include <stdint.h>
+#include <sys/types.h>
+
+#include "common/base/err.h"
+#include "replica/control/control.h"
+#include "replica/node/node.h"
+#include "replica/node/node_time.h"
+
+/* Maximum outstanding counts per socket; further ones fail with UNAVAILABLE. The core can
+ * hold many more, so waiting API clients never cause a phone call to be refused. */
+enum { PROGRAMS_COUNTS_MAX = 4096 };
+
+struct programs_config {
+    const char *path;         /* socket path; not copied */
+    mode_t mode;              /* permissions of the socket file */
+    const char *client_label; /* describes a client in log messages; not copied */
+    unsigned max_clients;     /* maximum number of connected clients */
+    bool evict_idle; /* Idle clients give up their slots to others (see door_config). */
+    struct node *node;
+    /* Node information for responses. Not copied: it is reread for each batch of
+     * requests. Its for_group, notes and ask members are overridden. */
+    const struct control_about *about;
+    bool for_group;
+    enum conf_notes notes; /* the group's access rights to notes */
+};
+
+struct programs;
+
+/* Starts listening. The node must deliver its responses through completion_deliver().
+ * Errors: as door_open(). */
+enum err programs_open(const struct programs_config *config, struct programs **programs);
+/* Closes the socket and drops queued requests. Requests already submitted are still
+ * counted, but get no response. Accepts NULL. */
+void programs_close(struct programs *p);
+/* Changes the group's access rights to notes. */
+void programs_set_notes(struct programs *p, enum conf_notes notes);
+/* Returns a descriptor that is readable while programs_receive() has work to do. */
+int programs_fd(const struct programs *p);
+
+/* Handles incoming requests: a batch of counts, or a single other request, which may be
+ * slow. Counts are added to the pending block, which the caller must then commit. If the
+ * node is not `ready`, they are queued for programs_submit_queued().
+ * Errors: as node_count() */
+enum err programs_receive(struct programs *p, bool ready, struct node_time now);
+/* Submits the queued counts once the node is ready. The caller must then commit them.
+ * Errors: as node_count(). */
+enum err programs_submit_queued(struct programs *p, struct node_time now);
+
+/* Responds to the requests that have timed out. Returns the time of the next timeout
+ * (node_time.mono_ms), or UINT64_MAX if there is none. */
+uint64_t programs_expire(struct programs *p, uint64_t now_ms);
+/* Returns true if counts are waiting for programs_submit_queued(). */
+bool programs_has_queued(const struct programs *p);
+
+#endif

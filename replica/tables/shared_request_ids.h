@@ -1,0 +1,33 @@
+/* replica/tables/shared_request_ids.h: The deduplication table for shared requests, whose id
+ * may reach several nodes. It is built from the blocks of all nodes, and records where
+ * each request was counted, its amount and its number. A retry therefore counts nothing
+ * on any node, even if etcd has lost its data. The table is node-local, not part of the
+ * replicated state. No I/O.
+ *
+ * It reuses struct requests (requests.h), but three members of struct request differ:
+ *   place      vote_origin() of the stream that contains the count, and the epoch
+ *   elsewhere  the count was reverted, because another count came first
+ *   next       an older count of the same request */
+#ifndef REPLICA_TABLES_SHARED_REQUEST_IDS_H
+#define REPLICA_TABLES_SHARED_REQUEST_IDS_H
+#include "replica/tables/requests.h"
+
+/* Updates the table after an op from any node has been applied to `item`. `origin` is the
+ * vote_origin() of the op's stream. */
+void shared_requests_apply(struct requests *table, const struct op *op, struct item *item,
+                           uint64_t origin);
+/* Inserts a count from a checkpoint or from another table. Ignores count->next. */
+void shared_requests_add(struct requests *table, const struct request *count);
+/* Returns the count that is in effect for request `id`, or NULL if the id is unknown. If
+ * that count has not arrived yet, returns a reverted count, whose item and value may
+ * differ. The result is valid until the table changes. */
+const struct request *shared_requests_first(const struct requests *table,
+                                            const struct id *id);
+
+/* Checkpoint encoding of one count. The counter is stored as its item.rank, which
+ * decoding returns in *item. Errors: ERR_MALFORMED */
+enum { SHARED_REQUESTS_BYTES_MAX = ID_BYTES + 3 * 10 + 8 + 10 + 1 };
+void shared_requests_encode(const struct request *count, struct writer *w);
+enum err shared_requests_decode(struct request *count, uint64_t *item, struct reader *r);
+
+#endif

@@ -1,0 +1,63 @@
+#include "server/call/error_text.h"
+
+#include <stdarg.h>
+#include <stdio.h>
+#include <stdlib.h>
+
+/* The message may contain untrusted input, and goes to a console and into a channel
+ * variable. So control characters are replaced, and so is `"`, which would end the string
+ * in a dialplan expression such as $["${TALLY_ERROR}" = ""]. */
+void call_error_set(struct call *call, const char *format, ...)
+{
+    va_list args;
+
+    if (call->error == NULL)
+        call->error = malloc(CALL_ERROR_SIZE);
+    if (call->error == NULL)
+        return;
+    va_start(args, format);
+    vsnprintf(call->error, CALL_ERROR_SIZE, format, args);
+    va_end(args);
+    for (char *at = call->error; *at != '\0'; at++) {
+        if (*at == '"')
+            *at = '\'';
+        else if ((unsigned char)*at < 0x20 || *at == 0x7f)
+            *at = '?';
+    }
+    call->error_script = call->script != NULL ? call->script->name : "";
+    call->error_cleared = false;
+}
+
+void call_error_set_option(struct call *call, enum verb_option option, const char *text,
+                           size_t len, const char *expected)
+{
+    const struct voter_text given = {.at = text, .len = len};
+    char error[VERB_ERROR_SIZE];
+
+    verb_format_error(VERB_IN_CALL, option, &given, expected, error);
+    call_error_set(call, "%s", error);
+}
+
+bool call_error_is_needed(const struct call *call)
+{
+    return call->script->on_error.count > 0 && !call->on_error && !call->refused;
+}
+
+void call_error_clear(struct call *call)
+{
+    call->error_cleared = true;
+}
+
+const char *call_error_text(const struct call *call)
+{
+    return call->error != NULL && !call->error_cleared ? call->error : "";
+}
+
+void call_error_report(struct call *call, struct call_todo *todo)
+{
+    if (!call->error_to_log || call->error == NULL)
+        return;
+    call->error_to_log = false;
+    todo->script = call->error_script;
+    todo->why = call->error;
+}

@@ -1,0 +1,43 @@
+/* tests/unit/replica/ctl/lib/test_ctl_cmdline.c: Tests tallyctl's error messages for
+ * invalid command lines. */
+#include <criterion/criterion.h>
+#include <string.h>
+
+#include "replica/ctl/lib/cmdline.h"
+
+/* Fills the unused stack with nonzero bytes. An uninitialized string buffer then has no
+ * NUL terminator, so a sanitizer catches code that reads it. */
+__attribute__((noinline)) static void fill_stack(void)
+{
+    volatile char garbage[8192];
+
+    for (size_t i = 0; i < sizeof garbage; i++)
+        garbage[i] = 'x';
+}
+
+static void expect_error(const char *arg, const char *expected)
+{
+    char program[] = "tallyctl", command[] = "status", option[128], error[256];
+    char *argv[] = {program, command, option, NULL};
+    struct ctl_cmdline cmdline;
+
+    memccpy(option, arg, '\0', sizeof option);
+    fill_stack();
+    cr_expect_not(ctl_cmdline_parse(3, argv, &cmdline, error, sizeof error), "%s", arg);
+    cr_expect_str_eq(error, expected);
+}
+
+Test(ctl_cmdline, an_unknown_option_is_reported_with_a_suggestion)
+{
+    expect_error("--nosuch", "--nosuch is no option");
+    expect_error("--jsn", "--jsn is no option: did you mean --json?");
+    expect_error("--limt=3", "--limt=3 is no option: did you mean --limit?");
+    expect_error("-x", "-x is no option");
+}
+
+Test(ctl_cmdline, an_unexpected_missing_or_invalid_option_value_is_rejected)
+{
+    expect_error("--json=1", "--json takes no value");
+    expect_error("--limit", "--limit needs a value: N");
+    expect_error("--sort=size", "--sort size: expected one of: name total");
+}

@@ -1,0 +1,197 @@
+/* tests/unit/replica/state/test_api_clients.c: Tests the responses to API clients, their
+ * timing, and what happens to the counts of a client that has disconnected. */
+#include "replica/state/api_clients.h"
+
+#include <criterion/criterion.h>
+#include <string.h>
+
+#include "common/base/clock.h"
+#include "common/base/log.h"
+#include "common/ipc/dial.h"
+#include "replica/state/completion.h"
+#include "tests/unit/node_folder.h"
+
+enum { TIMEOUT_MS = 10000, SHORT_TIMEOUT_MS = 1 };
+
+static struct node_folder folder;
+static struct control_about about = {.node_name = "one"};
+static char path[96];
+static struct programs *programs;
+static struct dial client, other_client;
+
+static struct node_time now(void)
+{
+    return (struct node_time){folder.now_ms, folder.now_ms};
+}
+
+static void init_client(struct dial *dial)
+{
+    cr_assert_eq(dial_init(dial, path, SP_REQ, CONTROL_REQUEST_MAX, CONTROL_REPLY_MAX),
+                 ERR_OK);
+}
+
+static void set_up(void)
+{
+    struct programs_config config = {.path = path,
+                                     .mode = 0600,
+                                     .client_label = "a program",
+                                     .max_clients = 4,
+                                     .about = &about};
+
+    log_init("test", LOG_LEVEL_NONE);
+    node_folder_open(&folder);
+    node_folder_stop(&folder);
+    folder.config.reply = completion_deliver;
+    node_folder_start(&folder);
+    snprintf(path, sizeof path, "%s/socket", folder.path);
+    config.node = folder.node;
+    cr_assert_eq(programs_open(&config, &programs), ERR_OK);
+    init_client(&client);
+    init_client(&other_client);
+}
+
+static void tear_down(void)
+{
+    dial_free(&client);
+    dial_free(&other_client);
+    programs_close(programs);
+    node_folder_stop(&folder);
+    node_folder_remove(&folder);
+}
+
+TestSuite(programs, .init = set_up, .fini = tear_down);
+
+static void send_from(struct dial *from, const char *text)
+{
+    const uint64_t deadline_ms = clock_mono_ms() + TIMEOUT_MS;
+
+    cr_assert_eq(dial_connect(from, deadline_ms), ERR_OK);
+    cr_assert_eq(dial_send(from, text, strlen(text), deadline_ms), ERR_OK);
+}
+
+static void send_request(const char *text)
+{
+    send_from(&client, text);
+}
+
+/* Runs enough event loop iterations to receive a request. Accepting the connection takes
+ * an iteration of its own. */
+static void run_loop(bool ready)
+{
+    for (int i = 0; i < 3; i++)
+        cr_assert_eq(programs_receive(programs, ready, now()), ERR_OK);
+}
+
+static void expect_response_to(struct dial *to, const char *expected)
+{
+    const uint8_t *bytes;
+    size_t len;
+
+    cr_assert_eq(dial_receive(to, &bytes, &len, clock_mono_ms() + TIMEOUT_MS), ERR_OK);
+    cr_expect_eq(len, strlen(expected), "%.*s", (int)len, (const char *)bytes);
+    cr_expect_arr_eq(bytes, expected, strlen(expected), "%.*s", (int)len,
+                     (const char *)bytes);
+}
+
+static void expect_response(const char *expected)
+{
+    expect_response_to(&client, expected);
+}
+
+static void expect_no_response(void)
+{
+    const uint8_t *bytes;
+    size_t len;
+
+    cr_expect_eq(dial_receive(&client, &bytes, &len, clock_mono_ms() + SHORT_TIMEOUT_MS),
+                 ERR_AGAIN);
+}
+
+static int64_t total(void)
+{
+    struct msg_request request = {.verb = VERB_GET, .name_len = 4, .name = "hits"};
+    struct msg_response response;
+
+    node_get(folder.node, &request, &response);
+    return response.total;
+}
+
+#define COUNT(id) \
+    "{\"do\": \"count\", \"counter\": \"hits\", \"wait\": 1000, \"id\": \"" id "\"}"
+
+Test(programs, a_count_completes_once_durable_and_a_retry_returns_the_original_number)
+{
+    send_request(COUNT("a"));
+    run_loop(true);
+    expect_no_response();
+    cr_assert_eq(node_commit(folder.node, now()), ERR_OK);
+    expect_response("{\"number\":1,\"total\":1,\"status\":\"FINAL\"}");
+    send_request(COUNT("b"));
+    run_loop(true);
+    cr_assert_eq(node_commit(folder.node, now()), ERR_OK);
+    expect_response("{\"number\":2,\"total\":2,\"status\":\"FINAL\"}");
+    send_request(COUNT("a"));
+    run_loop(true);
+    expect_response("{\"number\":1,\"total\":2,\"status\":\"FINAL\",\"repeat\":true}");
+}
+
+Test(programs, counts_are_queued_while_the_node_is_not_ready_but_reads_are_served)
+{
+    send_request(COUNT("a"));
+    run_loop(false);
+    cr_expect(programs_has_queued(programs));
+    send_from(&other_client, "{\"do\": \"counters\"}");
+    run_loop(false);
+    expect_response_to(&other_client, "{\"counters\":[],\"more\":false}");
+    cr_assert_eq(programs_submit_queued(programs, now()), ERR_OK);
+    cr_expect_not(programs_has_queued(programs));
+    cr_assert_eq(node_commit(folder.node, now()), ERR_OK);
+    expect_response("{\"number\":1,\"total\":1,\"status\":\"FINAL\"}");
+}
+
+Test(programs, a_timeout_gives_unavailable_if_queued_and_unknown_if_submitted)
+{
+    cr_expect_eq(programs_expire(programs, folder.now_ms), UINT64_MAX);
+    send_request(COUNT("a"));
+    run_loop(false);
+    cr_expect_eq(programs_expire(programs, folder.now_ms), folder.now_ms + 1000);
+    folder.now_ms += 1000;
+    cr_expect_eq(programs_expire(programs, folder.now_ms), UINT64_MAX);
+    expect_response(
+        "{\"status\":\"UNAVAILABLE\",\"error\":\"nothing was counted: the node takes "
+        "no counts now, and tallyctl status tells why; ask again\"}");
+    cr_expect_not(programs_has_queued(programs));
+    send_request(COUNT("a"));
+    run_loop(true);
+    folder.now_ms += 1000;
+    cr_expect_eq(programs_expire(programs, folder.now_ms), UINT64_MAX);
+    expect_response(
+        "{\"status\":\"UNKNOWN\",\"error\":\"it cannot be told yet whether it was "
+        "counted: ask again with the same id, which counts at most once\"}");
+    cr_assert_eq(node_commit(folder.node, now()), ERR_OK);
+    expect_no_response();
+    cr_expect_eq(total(), 1);
+}
+
+Test(programs, a_count_is_committed_even_if_its_client_disconnects)
+{
+    send_request(COUNT("a"));
+    run_loop(true);
+    dial_close(&client);
+    run_loop(true);
+    cr_assert_eq(node_commit(folder.node, now()), ERR_OK);
+    cr_expect_eq(total(), 1);
+    send_request(COUNT("a"));
+    run_loop(true);
+    expect_response("{\"number\":1,\"total\":1,\"status\":\"FINAL\",\"repeat\":true}");
+}
+
+Test(programs, closing_the_socket_loses_no_submitted_count)
+{
+    send_request(COUNT("a"));
+    run_loop(true);
+    programs_close(programs);
+    programs = NULL;
+    cr_assert_eq(node_commit(folder.node, now()), ERR_OK);
+    cr_expect_eq(total(), 1);
+}
