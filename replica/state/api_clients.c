@@ -12,14 +12,14 @@
 #include "replica/state/completion.h"
 #include "replica/state/doors.h"
 
-/* Maximum requests per programs_receive() call, so that the next commit is not
+/* Maximum requests per api_clients_receive() call, so that the next commit is not
  * delayed. */
 enum { BATCH_MAX = 64 };
 
 /* A write request that has not completed yet. */
 struct waiting_request {
     struct completion completion;
-    struct programs *programs;
+    struct api_clients *clients;
     /* Client id from doors.h, or 0 once the client has been sent STATUS_UNKNOWN after a
      * timeout. */
     uint64_t client;
@@ -30,15 +30,15 @@ struct waiting_request {
     struct waiting_request *prev, *next;
 };
 
-struct programs {
-    /* NULL after programs_close(). The struct is then freed when its last request
+struct api_clients {
+    /* NULL after api_clients_close(). The struct is then freed when its last request
      * completes. */
     struct door *listener;
     struct node *node;
     struct control_about about;
-    /* copied into `about` on each programs_receive() call */
+    /* copied into `about` on each api_clients_receive() call */
     const struct control_about *about_source;
-    /* Requests passed to the node, and requests waiting for programs_submit_queued(). */
+    /* Requests passed to the node, and requests waiting for api_clients_submit_queued(). */
     struct waiting_request *submitted, *queued;
     unsigned count;       /* total length of both lists */
     uint64_t deadline_ms; /* No request times out before this time. */
@@ -53,7 +53,7 @@ struct programs {
 
 /* ---- responses ---- */
 
-static void respond_component(struct programs *p, uint64_t client, uint8_t verb,
+static void respond_component(struct api_clients *p, uint64_t client, uint8_t verb,
                               const struct msg_response *response)
 {
     char *text = control_component_format_response(verb, response);
@@ -65,7 +65,7 @@ static void respond_component(struct programs *p, uint64_t client, uint8_t verb,
     free(text);
 }
 
-static void respond(struct programs *p, uint64_t client, uint8_t verb,
+static void respond(struct api_clients *p, uint64_t client, uint8_t verb,
                     const struct msg_response *response)
 {
     char text[CONTROL_COUNT_RESPONSE_SIZE];
@@ -79,7 +79,7 @@ static void respond(struct programs *p, uint64_t client, uint8_t verb,
         respond_component(p, client, verb, response);
 }
 
-static void respond_status(struct programs *p, uint64_t client, uint8_t verb,
+static void respond_status(struct api_clients *p, uint64_t client, uint8_t verb,
                            enum status status)
 {
     respond(p, client, verb, &(struct msg_response){.status = status});
@@ -87,7 +87,7 @@ static void respond_status(struct programs *p, uint64_t client, uint8_t verb,
 
 static void free_request(struct waiting_request *w)
 {
-    struct programs *p = w->programs;
+    struct api_clients *p = w->clients;
 
     if (w->submitted)
         DL_DELETE(p->submitted, w);
@@ -105,7 +105,7 @@ static void on_complete(struct completion *completion,
 {
     struct waiting_request *w = (struct waiting_request *)completion;
 
-    respond(w->programs, w->client, w->verb, response);
+    respond(w->clients, w->client, w->verb, response);
     free_request(w);
 }
 
@@ -121,7 +121,7 @@ static void limit_number_wait(const struct waiting_request *w, struct node_time 
                  w->deadline_ms > now.mono_ms ? w->deadline_ms - now.mono_ms : 0,
              max_wait_ms = remaining_ms / 4 * 3;
 
-    if (core_number_wait(node_core(w->programs->node)) <= max_wait_ms)
+    if (core_number_wait(node_core(w->clients->node)) <= max_wait_ms)
         return;
     request->waits = true;
     request->wait_ms = (uint32_t)max_wait_ms;
@@ -131,7 +131,7 @@ static void limit_number_wait(const struct waiting_request *w, struct node_time 
  * requests, so `heard` is set to the node's current position. */
 static enum err submit(struct waiting_request *w, struct node_time now)
 {
-    struct programs *p = w->programs;
+    struct api_clients *p = w->clients;
     /* Saved here because node_count() may complete the request and free w. */
     struct msg_request *request = w->request;
     enum err err;
@@ -151,8 +151,9 @@ static enum err submit(struct waiting_request *w, struct node_time now)
  * and submits it at once if the node is ready. */
 static void accept_request(void *arg, const struct msg_request *request, unsigned wait_ms)
 {
-    struct programs *p = arg;
-    struct waiting_request *w = p->count < PROGRAMS_COUNTS_MAX ? malloc(sizeof *w) : NULL;
+    struct api_clients *p = arg;
+    struct waiting_request *w =
+        p->count < API_CLIENTS_COUNTS_MAX ? malloc(sizeof *w) : NULL;
     struct msg_request *copy = w != NULL ? msg_copy_request(request) : NULL;
 
     p->accepted = true;
@@ -164,7 +165,7 @@ static void accept_request(void *arg, const struct msg_request *request, unsigne
     if (id_is_zero(&copy->id))
         randombytes_buf(&copy->id, sizeof copy->id);
     *w = (struct waiting_request){.completion = {on_complete},
-                                  .programs = p,
+                                  .clients = p,
                                   .client = p->client,
                                   .deadline_ms = p->now.mono_ms + wait_ms,
                                   .verb = request->verb,
@@ -177,7 +178,7 @@ static void accept_request(void *arg, const struct msg_request *request, unsigne
         p->err = submit(w, p->now);
 }
 
-enum err programs_submit_queued(struct programs *p, struct node_time now)
+enum err api_clients_submit_queued(struct api_clients *p, struct node_time now)
 {
     enum err err = ERR_OK;
 
@@ -186,7 +187,7 @@ enum err programs_submit_queued(struct programs *p, struct node_time now)
     return err;
 }
 
-bool programs_has_queued(const struct programs *p)
+bool api_clients_has_queued(const struct api_clients *p)
 {
     return p->queued != NULL;
 }
@@ -194,7 +195,7 @@ bool programs_has_queued(const struct programs *p)
 /* A submitted request that times out stays in its list: the node may still count it and
  * will complete it, but that response is discarded. A queued request was never counted,
  * so it fails with STATUS_UNAVAILABLE. */
-uint64_t programs_expire(struct programs *p, uint64_t now_ms)
+uint64_t api_clients_expire(struct api_clients *p, uint64_t now_ms)
 {
     struct waiting_request *w, *next;
 
@@ -229,7 +230,7 @@ uint64_t programs_expire(struct programs *p, uint64_t now_ms)
  * or after a request that was handled inline, since those can be slow. */
 static bool on_message(void *arg, uint64_t client, const uint8_t *bytes, size_t len)
 {
-    struct programs *p = arg;
+    struct api_clients *p = arg;
     char *reply;
 
     p->client = client;
@@ -243,7 +244,7 @@ static bool on_message(void *arg, uint64_t client, const uint8_t *bytes, size_t 
     return p->accepted && p->err == ERR_OK;
 }
 
-enum err programs_receive(struct programs *p, bool ready, struct node_time now)
+enum err api_clients_receive(struct api_clients *p, bool ready, struct node_time now)
 {
     const bool for_group = p->about.for_group;
     const enum conf_notes notes = p->about.notes;
@@ -261,7 +262,8 @@ enum err programs_receive(struct programs *p, bool ready, struct node_time now)
 
 /* ---- open and close ---- */
 
-enum err programs_open(const struct programs_config *config, struct programs **programs)
+enum err api_clients_open(const struct api_clients_config *config,
+                          struct api_clients **clients)
 {
     const struct door_config listener_config = {.path = config->path,
                                                 .mode = config->mode,
@@ -273,7 +275,7 @@ enum err programs_open(const struct programs_config *config, struct programs **p
                                                 .send_max = (size_t)2 * CONTROL_REPLY_MAX,
                                                 .no_place = CONTROL_NO_PLACE,
                                                 .too_long = CONTROL_TOO_LONG};
-    struct programs *p = calloc(1, sizeof *p);
+    struct api_clients *p = calloc(1, sizeof *p);
     enum err err;
 
     if (p == NULL)
@@ -287,11 +289,11 @@ enum err programs_open(const struct programs_config *config, struct programs **p
     if (err != ERR_OK)
         free(p);
     else
-        *programs = p;
+        *clients = p;
     return err;
 }
 
-void programs_close(struct programs *p)
+void api_clients_close(struct api_clients *p)
 {
     struct door *listener = p != NULL ? p->listener : NULL;
     struct waiting_request *w, *next;
@@ -308,12 +310,12 @@ void programs_close(struct programs *p)
         free(p);
 }
 
-void programs_set_notes(struct programs *p, enum conf_notes notes)
+void api_clients_set_notes(struct api_clients *p, enum conf_notes notes)
 {
     p->about.notes = notes;
 }
 
-int programs_fd(const struct programs *p)
+int api_clients_fd(const struct api_clients *p)
 {
     return door_fd(p->listener);
 }

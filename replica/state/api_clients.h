@@ -16,9 +16,9 @@
 
 /* Maximum outstanding counts per socket; further ones fail with UNAVAILABLE. The core can
  * hold many more, so waiting API clients never cause a phone call to be refused. */
-enum { PROGRAMS_COUNTS_MAX = 4096 };
+enum { API_CLIENTS_COUNTS_MAX = 4096 };
 
-struct programs_config {
+struct api_clients_config {
     const char *path;         /* socket path; not copied */
     mode_t mode;              /* permissions of the socket file */
     const char *client_label; /* describes a client in log messages; not copied */
@@ -32,32 +32,33 @@ struct programs_config {
     enum conf_notes notes; /* the group's access rights to notes */
 };
 
-struct programs;
+struct api_clients;
 
 /* Starts listening. The node must deliver its responses through completion_deliver().
  * Errors: as door_open(). */
-enum err programs_open(const struct programs_config *config, struct programs **programs);
+enum err api_clients_open(const struct api_clients_config *config,
+                          struct api_clients **clients);
 /* Closes the socket and drops queued requests. Requests already submitted are still
  * counted, but get no response. Accepts NULL. */
-void programs_close(struct programs *p);
+void api_clients_close(struct api_clients *p);
 /* Changes the group's access rights to notes. */
-void programs_set_notes(struct programs *p, enum conf_notes notes);
-/* Returns a descriptor that is readable while programs_receive() has work to do. */
-int programs_fd(const struct programs *p);
+void api_clients_set_notes(struct api_clients *p, enum conf_notes notes);
+/* Returns a descriptor that is readable while api_clients_receive() has work to do. */
+int api_clients_fd(const struct api_clients *p);
 
 /* Handles incoming requests: a batch of counts, or a single other request, which may be
  * slow. Counts are added to the pending block, which the caller must then commit. If the
- * node is not `ready`, they are queued for programs_submit_queued().
+ * node is not `ready`, they are queued for api_clients_submit_queued().
  * Errors: as node_count() */
-enum err programs_receive(struct programs *p, bool ready, struct node_time now);
+enum err api_clients_receive(struct api_clients *p, bool ready, struct node_time now);
 /* Submits the queued counts once the node is ready. The caller must then commit them.
  * Errors: as node_count(). */
-enum err programs_submit_queued(struct programs *p, struct node_time now);
+enum err api_clients_submit_queued(struct api_clients *p, struct node_time now);
 
 /* Responds to the requests that have timed out. Returns the time of the next timeout
  * (node_time.mono_ms), or UINT64_MAX if there is none. */
-uint64_t programs_expire(struct programs *p, uint64_t now_ms);
-/* Returns true if counts are waiting for programs_submit_queued(). */
-bool programs_has_queued(const struct programs *p);
+uint64_t api_clients_expire(struct api_clients *p, uint64_t now_ms);
+/* Returns true if counts are waiting for api_clients_submit_queued(). */
+bool api_clients_has_queued(const struct api_clients *p);
 
 #endif

@@ -60,7 +60,7 @@ struct state {
     uv_idle_t slices; /* while the node has any to be done */
     uv_signal_t term;
     struct workers *workers;
-    struct programs *control; /* tallyctl's socket */
+    struct api_clients *control; /* tallyctl's socket */
     struct group_socket *group;
     struct final_numbers *final_numbers;
     bool stopping;

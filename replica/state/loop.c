@@ -82,13 +82,13 @@ static void watch_slices(struct state *s)
 /* When there is something to do for programs, or for counts that were kept, though nothing happens. */
 static uint64_t asked_due(struct state *s, uint64_t now_ms)
 {
-    struct programs *group = group_socket_programs(s->group);
-    uint64_t due_ms = programs_expire(s->control, now_ms);
-    bool kept = programs_has_queued(s->control) || workers_has_queued(s->workers);
+    struct api_clients *group = group_socket_programs(s->group);
+    uint64_t due_ms = api_clients_expire(s->control, now_ms);
+    bool kept = api_clients_has_queued(s->control) || workers_has_queued(s->workers);
 
     if (group != NULL) {
-        due_ms = min_u64(due_ms, programs_expire(group, now_ms));
-        kept = kept || programs_has_queued(group);
+        due_ms = min_u64(due_ms, api_clients_expire(group, now_ms));
+        kept = kept || api_clients_has_queued(group);
     }
     return kept && !s->waiting ? now_ms : due_ms;
 }
@@ -209,11 +209,11 @@ static bool is_ready(const struct state *s)
     return !node_short(s->node) && !awaits_peers(s, now_ms) && !awaits_etcd(s, now_ms);
 }
 
-static enum err ask_kept(struct state *s, struct programs *programs)
+static enum err ask_kept(struct state *s, struct api_clients *programs)
 {
-    if (programs == NULL || !programs_has_queued(programs) || !is_ready(s))
+    if (programs == NULL || !api_clients_has_queued(programs) || !is_ready(s))
         return ERR_OK;
-    return programs_submit_queued(programs, node_time_now());
+    return api_clients_submit_queued(programs, node_time_now());
 }
 
 static void begin_to_stop(struct state *s)
@@ -250,11 +250,11 @@ static void commit_and_settle(struct state *s)
 static void turn(void *arg)
 {
     struct state *s = arg;
-    struct programs *group = group_socket_programs(s->group);
+    struct api_clients *group = group_socket_programs(s->group);
     enum err err = s->end_ms == 0 ? workers_receive(s->workers, is_ready(s)) : ERR_OK;
 
     if (err == ERR_OK && group != NULL)
-        err = programs_receive(group, is_ready(s), node_time_now());
+        err = api_clients_receive(group, is_ready(s), node_time_now());
     if (err == ERR_OK && s->network != NULL && !node_short(s->node))
         err = network_take(s->network);
     if (err != ERR_OK)
@@ -313,7 +313,7 @@ static void on_control_readable(uv_poll_t *poll, int status, int events)
 {
     struct state *s = poll->data;
 
-    enum err err = programs_receive(s->control, is_ready(s), node_time_now());
+    enum err err = api_clients_receive(s->control, is_ready(s), node_time_now());
 
     (void)status;
     (void)events;
@@ -370,7 +370,7 @@ static enum err open_final_numbers(struct state *s)
 
 enum err state_open_doors(struct state *s)
 {
-    const struct programs_config control = {
+    const struct api_clients_config control = {
         .path = IPC_CONTROL_PATH,
         .mode = 0600,
         .client_label = "a program at " IPC_CONTROL_PATH,
@@ -386,14 +386,14 @@ enum err state_open_doors(struct state *s)
     enum err err = workers_open(s->node, &s->workers);
 
     if (err == ERR_OK)
-        err = programs_open(&control, &s->control);
+        err = api_clients_open(&control, &s->control);
     if (err == ERR_OK)
         err = group_socket_new(&group, &s->group);
     if (err == ERR_OK)
         err = watch(s, workers_fd(s->workers), &s->workers_readable, on_workers_readable);
     if (err == ERR_OK)
-        err =
-            watch(s, programs_fd(s->control), &s->control_readable, on_control_readable);
+        err = watch(s, api_clients_fd(s->control), &s->control_readable,
+                    on_control_readable);
     if (err != ERR_OK)
         return err;
     group_socket_configure(s->group, &s->conf->programs);

@@ -13,8 +13,8 @@ struct group_socket {
     struct group_socket_config config;
     /* Settings at the time of opening. The listener points to the path in here. */
     struct conf_programs conf;
-    struct programs *programs; /* NULL while the socket is closed */
-    uv_poll_t *poll;           /* freed by the uv_close() callback */
+    struct api_clients *programs; /* NULL while the socket is closed */
+    uv_poll_t *poll;              /* freed by the uv_close() callback */
 };
 
 static void on_readable(uv_poll_t *poll, int status, int events)
@@ -38,7 +38,7 @@ static enum err start_polling(struct group_socket *g)
     g->poll = malloc(sizeof *g->poll);
     if (g->poll == NULL)
         return ERR_MEMORY;
-    failed = uv_poll_init(g->config.loop, g->poll, programs_fd(g->programs));
+    failed = uv_poll_init(g->config.loop, g->poll, api_clients_fd(g->programs));
     if (failed != 0) {
         log_error("cannot watch %s: %s", g->conf.socket, uv_strerror(failed));
         free(g->poll);
@@ -59,7 +59,7 @@ static void close_socket(struct group_socket *g)
     if (g->poll != NULL)
         uv_close((uv_handle_t *)g->poll, free_poll);
     g->poll = NULL;
-    programs_close(g->programs);
+    api_clients_close(g->programs);
     g->programs = NULL;
     unlink(g->conf.socket);
 }
@@ -100,21 +100,21 @@ enum err group_socket_prepare(const struct conf_programs *current,
  * or already logged. */
 static enum err open_socket(struct group_socket *g, struct conf_error *error)
 {
-    const struct programs_config config = {.path = g->conf.socket,
-                                           .mode = 0660,
-                                           .client_label = "a program of the group",
-                                           .max_clients = GROUP_SOCKET_CLIENTS_MAX,
-                                           .node = g->config.node,
-                                           .about = g->config.about,
-                                           .for_group = true,
-                                           .notes = g->conf.notes};
+    const struct api_clients_config config = {.path = g->conf.socket,
+                                              .mode = 0660,
+                                              .client_label = "a program of the group",
+                                              .max_clients = GROUP_SOCKET_CLIENTS_MAX,
+                                              .node = g->config.node,
+                                              .about = g->config.about,
+                                              .for_group = true,
+                                              .notes = g->conf.notes};
     enum err err = socket_dir_create(&g->conf, "", error);
 
     if (err != ERR_OK)
         return err;
     if (is_in_use(g->conf.socket))
         return refuse_in_use(g->conf.socket, error);
-    err = programs_open(&config, &g->programs);
+    err = api_clients_open(&config, &g->programs);
     if (err == ERR_OK)
         err = socket_dir_check_socket(&g->conf, error);
     return err == ERR_OK ? start_polling(g) : err;
@@ -126,7 +126,7 @@ void group_socket_configure(struct group_socket *g, const struct conf_programs *
 
     if (g->programs != NULL && g->conf.gid == conf->gid &&
         strcmp(g->conf.socket, conf->socket) == 0 && access(conf->socket, F_OK) == 0) {
-        programs_set_notes(g->programs, conf->notes);
+        api_clients_set_notes(g->programs, conf->notes);
         return;
     }
     close_socket(g);
@@ -152,7 +152,7 @@ enum err group_socket_new(const struct group_socket_config *config,
     return ERR_OK;
 }
 
-struct programs *group_socket_programs(const struct group_socket *g)
+struct api_clients *group_socket_programs(const struct group_socket *g)
 {
     return g->programs;
 }

@@ -15,8 +15,8 @@ enum { GROUP_SOCKET_CLIENTS_MAX = 256 }; /* maximum number of connected clients 
 struct group_socket_config {
     uv_loop_t *loop;
     struct node *node;
-    const struct control_about *about; /* see programs_config.about */
-    void (*readable)(void *arg);       /* called when programs_receive() has work to do */
+    const struct control_about *about; /* see api_clients_config.about */
+    void (*readable)(void *arg); /* called when api_clients_receive() has work to do */
     void *arg;
 };
 
@@ -37,7 +37,7 @@ enum err group_socket_new(const struct group_socket_config *config,
  * exists. */
 void group_socket_configure(struct group_socket *g, const struct conf_programs *conf);
 /* Returns the server behind the socket, or NULL while the socket is closed. */
-struct programs *group_socket_programs(const struct group_socket *g);
+struct api_clients *group_socket_programs(const struct group_socket *g);
 /* Returns true if a group is configured but its socket could not be opened. */
 bool group_socket_failed(const struct group_socket *g);
 

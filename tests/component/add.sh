@@ -22,8 +22,8 @@ find "$copy" -mindepth 1 -maxdepth 1 ! -name build -exec rm -rf {} +
 git -C "$copy" init -q
 commit 'without names'
 
-cp -p "$here/core_names.c" "$copy/replica/core/entries/names.c"
-cp -p "$here/ctl_names.c" "$copy/replica/ctl/cmd/names.c"
+cp -p "$here/example_component.c" "$copy/replica/core/entries/names.c"
+cp -p "$here/example_commands.c" "$copy/replica/ctl/cmd/names.c"
 cp -p "$here/NAMES.md" "$copy/deploy/NAMES.md"
 table=replica/block/component.h
 sed -i 's|^\( *\)/\* the next one goes here \*/|\1X(NAMES, 5, names)      \\\n&|' "$copy/$table"

@@ -138,18 +138,18 @@ static bool receive_6(struct reader *r, struct writer *out)
 static const struct {
     void (*send)(struct reader *r, struct writer *out);
     bool (*receive)(struct reader *r, struct writer *out);
-} versions[FROZEN_WORKERS_NEWEST + 1] = {[6] = {send_6, receive_6}};
+} versions[WORKER_CODECS_NEWEST + 1] = {[6] = {send_6, receive_6}};
 
-void frozen_workers_send(unsigned version, const void *bytes, size_t len,
-                         struct writer *out)
+void worker_codecs_send(unsigned version, const void *bytes, size_t len,
+                        struct writer *out)
 {
     struct reader r = reader_of(bytes, len);
 
     versions[version].send(&r, out);
 }
 
-bool frozen_workers_receive(unsigned version, const void *bytes, size_t len,
-                            struct writer *out)
+bool worker_codecs_receive(unsigned version, const void *bytes, size_t len,
+                           struct writer *out)
 {
     struct reader r = reader_of(bytes, len);
 

@@ -12,20 +12,20 @@
 
 #include "common/request/msg.h"
 
-enum { FROZEN_WORKERS_OLDEST = 6, FROZEN_WORKERS_NEWEST = 6 };
-static_assert((int)FROZEN_WORKERS_OLDEST == (int)MSG_OLDEST &&
-                  (int)FROZEN_WORKERS_NEWEST == (int)MSG_VERSION,
+enum { WORKER_CODECS_OLDEST = 6, WORKER_CODECS_NEWEST = 6 };
+static_assert((int)WORKER_CODECS_OLDEST == (int)MSG_OLDEST &&
+                  (int)WORKER_CODECS_NEWEST == (int)MSG_VERSION,
               "each version that is spoken has its frozen copy");
 
 /* Translates one message from a current worker, bytes[0..len), into the encoding of
  * protocol `version`, and writes it to `out`. */
-void frozen_workers_send(unsigned version, const void *bytes, size_t len,
-                         struct writer *out);
+void worker_codecs_send(unsigned version, const void *bytes, size_t len,
+                        struct writer *out);
 
 /* Translates the messages in bytes[0..len), which the state process sent to a worker of
  * protocol `version`, into the current encoding, and writes them to `out`. Returns false
  * if a worker of that version would reject them. */
-bool frozen_workers_receive(unsigned version, const void *bytes, size_t len,
-                            struct writer *out);
+bool worker_codecs_receive(unsigned version, const void *bytes, size_t len,
+                           struct writer *out);
 
 #endif

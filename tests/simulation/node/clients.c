@@ -70,8 +70,8 @@ static void on_answered(void *owner, const struct msg_response *rep)
 /* Workers outlive upgrades, so each has one of the versions that the state process has to speak. */
 static unsigned version_of(unsigned worker)
 {
-    return FROZEN_WORKERS_OLDEST +
-           worker % (FROZEN_WORKERS_NEWEST - FROZEN_WORKERS_OLDEST + 1);
+    return WORKER_CODECS_OLDEST +
+           worker % (WORKER_CODECS_NEWEST - WORKER_CODECS_OLDEST + 1);
 }
 
 static void send_message(struct sim *s, unsigned worker, const struct writer *today)
@@ -81,7 +81,7 @@ static void send_message(struct sim *s, unsigned worker, const struct writer *to
     struct worker *from = &s->workers[worker];
     struct message *m;
 
-    frozen_workers_send(version_of(worker), today->start, today->len, w);
+    worker_codecs_send(version_of(worker), today->start, today->len, w);
     m = calloc(1, sizeof *m + w->len);
     if (m == NULL)
         abort();
@@ -247,7 +247,7 @@ void clients_to_worker(struct sim *s, struct message *m)
     if (is_readable(s, m)) {
         if (m->welcome)
             w->run = m->run;
-        if (!frozen_workers_receive(version_of(m->worker), m->bytes, m->len, &today) ||
+        if (!worker_codecs_receive(version_of(m->worker), m->bytes, m->len, &today) ||
             asks_answer(w->asks, today.start, today.len) != ERR_OK)
             broken("a worker cannot read what it is sent");
         pump(s, m->worker);

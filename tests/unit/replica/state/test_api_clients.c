@@ -16,7 +16,7 @@ enum { TIMEOUT_MS = 10000, SHORT_TIMEOUT_MS = 1 };
 static struct node_folder folder;
 static struct control_about about = {.node_name = "one"};
 static char path[96];
-static struct programs *programs;
+static struct api_clients *programs;
 static struct dial client, other_client;
 
 static struct node_time now(void)
@@ -32,11 +32,11 @@ static void init_client(struct dial *dial)
 
 static void set_up(void)
 {
-    struct programs_config config = {.path = path,
-                                     .mode = 0600,
-                                     .client_label = "a program",
-                                     .max_clients = 4,
-                                     .about = &about};
+    struct api_clients_config config = {.path = path,
+                                        .mode = 0600,
+                                        .client_label = "a program",
+                                        .max_clients = 4,
+                                        .about = &about};
 
     log_init("test", LOG_LEVEL_NONE);
     node_folder_open(&folder);
@@ -45,7 +45,7 @@ static void set_up(void)
     node_folder_start(&folder);
     snprintf(path, sizeof path, "%s/socket", folder.path);
     config.node = folder.node;
-    cr_assert_eq(programs_open(&config, &programs), ERR_OK);
+    cr_assert_eq(api_clients_open(&config, &programs), ERR_OK);
     init_client(&client);
     init_client(&other_client);
 }
@@ -54,7 +54,7 @@ static void tear_down(void)
 {
     dial_free(&client);
     dial_free(&other_client);
-    programs_close(programs);
+    api_clients_close(programs);
     node_folder_stop(&folder);
     node_folder_remove(&folder);
 }
@@ -79,7 +79,7 @@ static void send_request(const char *text)
 static void run_loop(bool ready)
 {
     for (int i = 0; i < 3; i++)
-        cr_assert_eq(programs_receive(programs, ready, now()), ERR_OK);
+        cr_assert_eq(api_clients_receive(programs, ready, now()), ERR_OK);
 }
 
 static void expect_response_to(struct dial *to, const char *expected)
@@ -139,32 +139,32 @@ Test(programs, counts_are_queued_while_the_node_is_not_ready_but_reads_are_serve
 {
     send_request(COUNT("a"));
     run_loop(false);
-    cr_expect(programs_has_queued(programs));
+    cr_expect(api_clients_has_queued(programs));
     send_from(&other_client, "{\"do\": \"counters\"}");
     run_loop(false);
     expect_response_to(&other_client, "{\"counters\":[],\"more\":false}");
-    cr_assert_eq(programs_submit_queued(programs, now()), ERR_OK);
-    cr_expect_not(programs_has_queued(programs));
+    cr_assert_eq(api_clients_submit_queued(programs, now()), ERR_OK);
+    cr_expect_not(api_clients_has_queued(programs));
     cr_assert_eq(node_commit(folder.node, now()), ERR_OK);
     expect_response("{\"number\":1,\"total\":1,\"status\":\"FINAL\"}");
 }
 
 Test(programs, a_timeout_gives_unavailable_if_queued_and_unknown_if_submitted)
 {
-    cr_expect_eq(programs_expire(programs, folder.now_ms), UINT64_MAX);
+    cr_expect_eq(api_clients_expire(programs, folder.now_ms), UINT64_MAX);
     send_request(COUNT("a"));
     run_loop(false);
-    cr_expect_eq(programs_expire(programs, folder.now_ms), folder.now_ms + 1000);
+    cr_expect_eq(api_clients_expire(programs, folder.now_ms), folder.now_ms + 1000);
     folder.now_ms += 1000;
-    cr_expect_eq(programs_expire(programs, folder.now_ms), UINT64_MAX);
+    cr_expect_eq(api_clients_expire(programs, folder.now_ms), UINT64_MAX);
     expect_response(
         "{\"status\":\"UNAVAILABLE\",\"error\":\"nothing was counted: the node takes "
         "no counts now, and tallyctl status tells why; ask again\"}");
-    cr_expect_not(programs_has_queued(programs));
+    cr_expect_not(api_clients_has_queued(programs));
     send_request(COUNT("a"));
     run_loop(true);
     folder.now_ms += 1000;
-    cr_expect_eq(programs_expire(programs, folder.now_ms), UINT64_MAX);
+    cr_expect_eq(api_clients_expire(programs, folder.now_ms), UINT64_MAX);
     expect_response(
         "{\"status\":\"UNKNOWN\",\"error\":\"it cannot be told yet whether it was "
         "counted: ask again with the same id, which counts at most once\"}");
@@ -190,7 +190,7 @@ Test(programs, closing_the_socket_loses_no_submitted_count)
 {
     send_request(COUNT("a"));
     run_loop(true);
-    programs_close(programs);
+    api_clients_close(programs);
     programs = NULL;
     cr_assert_eq(node_commit(folder.node, now()), ERR_OK);
     cr_expect_eq(total(), 1);

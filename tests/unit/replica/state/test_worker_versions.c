@@ -194,12 +194,12 @@ static struct reader exchange_in_version(unsigned version, const char *what,
     struct reader response;
     char name[64];
 
-    frozen_workers_send(version, current->start, current->len, &sent);
+    worker_codecs_send(version, current->start, current->len, &sent);
     snprintf(name, sizeof name, "worker-%u-%s", version, what);
     cr_assert_eq(golden_differs(TESTS_DIR, name, sent.start, sent.len), -1, "%s", name);
     response = exchange(sent.start, sent.len);
-    cr_assert(frozen_workers_receive(version, response.at, response.left, &received),
-              "%s", name);
+    cr_assert(worker_codecs_receive(version, response.at, response.left, &received), "%s",
+              name);
     return reader_of(received.start, received.len);
 }
 
@@ -263,7 +263,7 @@ static void check_exchange(unsigned version, const struct exchange *e,
 
 Test(worker_versions, every_supported_version_is_welcomed_and_can_use_all_its_verbs)
 {
-    for (unsigned version = FROZEN_WORKERS_OLDEST; version <= FROZEN_WORKERS_NEWEST;
+    for (unsigned version = WORKER_CODECS_OLDEST; version <= WORKER_CODECS_NEWEST;
          version++) {
         start_node();
         handshake(version);
