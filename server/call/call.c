@@ -370,7 +370,7 @@ static enum err parse_greeting(struct call *call, const char *bytes, size_t len,
 static enum err process_input(struct call *call, const char *bytes, size_t len,
                               int64_t unix_s, size_t *used, struct call_todo *todo)
 {
-    struct call_input_lines lines = {0};
+    struct line_reader_lines lines = {0};
     bool starting = call->state == CALL_STATE_GREETING;
 
     *used = 0;
@@ -379,7 +379,7 @@ static enum err process_input(struct call *call, const char *bytes, size_t len,
         if (err != ERR_OK)
             return err;
     }
-    *used += call_input_parse_lines(call, bytes + *used, len - *used, &lines);
+    *used += line_reader_parse_lines(call, bytes + *used, len - *used, &lines);
     if (len - *used > AGI_LINE_MAX)
         return ERR_TOO_LONG;
     if (lines.hangup)
@@ -407,7 +407,7 @@ void call_received(struct call *call, const char *bytes, size_t len, int64_t uni
     if (len == 0)
         return;
     if (call->pending_len > 0) {
-        if (!call_input_append(call, bytes, len)) {
+        if (!line_reader_append(call, bytes, len)) {
             close_out_of_memory(call, todo);
             return;
         }
@@ -416,7 +416,7 @@ void call_received(struct call *call, const char *bytes, size_t len, int64_t uni
     }
     err = process_input(call, bytes, len, unix_s, &used, todo);
     if (err == ERR_OK || err == ERR_AGAIN)
-        err = call_input_keep_rest(call, bytes + used, len - used) ? ERR_OK : ERR_MEMORY;
+        err = line_reader_keep_rest(call, bytes + used, len - used) ? ERR_OK : ERR_MEMORY;
     if (err == ERR_MEMORY)
         close_out_of_memory(call, todo);
     else if (err != ERR_OK)

@@ -6,8 +6,8 @@
 /* initial size of the buffer for incomplete input, in bytes */
 enum { PENDING_MIN = 1024 };
 
-size_t call_input_parse_lines(struct call *call, const char *bytes, size_t len,
-                              struct call_input_lines *lines)
+size_t line_reader_parse_lines(struct call *call, const char *bytes, size_t len,
+                               struct line_reader_lines *lines)
 {
     const char *at = bytes, *end = bytes + len, *newline;
 
@@ -35,7 +35,7 @@ size_t call_input_parse_lines(struct call *call, const char *bytes, size_t len,
     return (size_t)(at - bytes);
 }
 
-bool call_input_append(struct call *call, const char *bytes, size_t len)
+bool line_reader_append(struct call *call, const char *bytes, size_t len)
 {
     size_t size = call->pending_size > 0 ? call->pending_size : PENDING_MIN;
     char *grown;
@@ -54,7 +54,7 @@ bool call_input_append(struct call *call, const char *bytes, size_t len)
     return true;
 }
 
-bool call_input_keep_rest(struct call *call, const char *rest, size_t len)
+bool line_reader_keep_rest(struct call *call, const char *rest, size_t len)
 {
     if (len == 0) {
         free(call->pending);
@@ -63,7 +63,7 @@ bool call_input_keep_rest(struct call *call, const char *rest, size_t len)
         return true;
     }
     if (call->pending_len == 0)
-        return call_input_append(call, rest, len);
+        return line_reader_append(call, rest, len);
     memmove(call->pending, rest, len);
     call->pending_len = len;
     return true;

@@ -4,7 +4,7 @@
 #include "server/call/internal.h"
 
 /* Summary of the complete lines received in one read. */
-struct call_input_lines {
+struct line_reader_lines {
     struct agi_response response;
     bool has_response; /* `response` is the reply to the outstanding command */
     bool hangup;
@@ -13,14 +13,14 @@ struct call_input_lines {
 /* Parses every complete line before the call acts on any: a HANGUP that directly follows
  * a response must prevent the next command from being sent. Returns the number of bytes
  * consumed. */
-size_t call_input_parse_lines(struct call *call, const char *bytes, size_t len,
-                              struct call_input_lines *lines);
+size_t line_reader_parse_lines(struct call *call, const char *bytes, size_t len,
+                               struct line_reader_lines *lines);
 
 /* Appends the bytes to call->pending. Returns false if out of memory. */
-bool call_input_append(struct call *call, const char *bytes, size_t len);
+bool line_reader_append(struct call *call, const char *bytes, size_t len);
 
 /* Keeps the unconsumed input in call->pending, or frees that buffer if there is none.
  * Returns false if out of memory. */
-bool call_input_keep_rest(struct call *call, const char *rest, size_t len);
+bool line_reader_keep_rest(struct call *call, const char *rest, size_t len);
 
 #endif
