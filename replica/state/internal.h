@@ -13,9 +13,9 @@
 #include "replica/disk/archiver.h"
 #include "replica/net/network.h"
 #include "replica/node/node.h"
-#include "replica/state/group_socket.h"
-#include "replica/state/programs.h"
+#include "replica/state/api_clients.h"
 #include "replica/state/state.h"
+#include "replica/state/unix_group_socket.h"
 #include "replica/state/workers.h"
 
 enum {
@@ -60,7 +60,7 @@ struct state {
     uv_idle_t slices; /* while the node has any to be done */
     uv_signal_t term;
     struct workers *workers;
-    struct programs *control; /* tallyctl's socket */
+    struct api_clients *control; /* tallyctl's socket */
     struct group_socket *group;
     struct final_numbers *final_numbers;
     bool stopping;

@@ -13,16 +13,17 @@
 #include <unistd.h>
 
 #include "replica/block/streams.h"
-#include "replica/ctl/cmd/restore/restored.h"
+#include "replica/ctl/cmd/restore/restored_log.h"
 #include "replica/ctl/lib/backup/copy.h"
 #include "replica/ctl/lib/backup/manifest.h"
 #include "replica/ctl/lib/backup/nodes.h"
 #include "replica/ctl/lib/ctl.h"
 #include "replica/ctl/lib/history/verify_report.h"
 #include "replica/ctl/lib/interrupt.h"
-#include "replica/ctl/lib/move_aside.h"
-#include "replica/dir/dir.h"
+#include "replica/ctl/lib/move_aside_state_dir.h"
 #include "replica/dir/key.h"
+#include "replica/dir/state_dir.h"
+#include "replica/disk/dir_snapshot.h"
 
 struct restore {
     struct ctl *ctl;
@@ -150,11 +151,11 @@ static enum err see_shared(struct restore *r)
     enum err err;
 
     snprintf(path, sizeof path, "%s/log", r->backup);
-    err = look_disk_open(path, &disk);
+    err = disk_snapshot_open(path, &disk);
     if (err != ERR_OK)
         return err;
     err = look_open(disk, &nobody, &look);
-    look_disk_close(disk);
+    disk_snapshot_close(disk);
     if (err != ERR_OK)
         return err;
     r->shared = core_streams(look.core)->provisional;

@@ -1,0 +1,64 @@
+/* replica/state/api_clients.h: Serves API clients on one socket of the state process:
+ * receives requests (control.h), submits counts to the node, and sends the responses. One
+ * instance serves tallyctl, and another the Unix group named in [programs] in tally.conf.
+ * A count gets its response when it is durable or when its timeout expires. Other
+ * requests are served in the meantime. */
+#ifndef REPLICA_STATE_API_CLIENTS_H
+#define REPLICA_STATE_API_CLIENTS_H
+#include <stdbool.h>
+#include <stdint.h>
+#include <sys/types.h>
+
+#include "common/base/err.h"
+#include "replica/control/control.h"
+#include "replica/node/node.h"
+#include "replica/node/node_time.h"
+
+/* Maximum outstanding counts per socket; further ones fail with UNAVAILABLE. The core can
+ * hold many more, so waiting API clients never cause a phone call to be refused. */
+enum { API_CLIENTS_COUNTS_MAX = 4096 };
+
+struct api_clients_config {
+    const char *path;         /* socket path; not copied */
+    mode_t mode;              /* permissions of the socket file */
+    const char *client_label; /* describes a client in log messages; not copied */
+    unsigned max_clients;     /* maximum number of connected clients */
+    bool evict_idle; /* Idle clients give up their slots to others (see door_config). */
+    struct node *node;
+    /* Node information for responses. Not copied: it is reread for each batch of
+     * requests. Its for_group, notes and ask members are overridden. */
+    const struct control_about *about;
+    bool for_group;
+    enum conf_notes notes; /* the group's access rights to notes */
+};
+
+struct api_clients;
+
+/* Starts listening. The node must deliver its responses through completion_deliver().
+ * Errors: as door_open(). */
+enum err api_clients_open(const struct api_clients_config *config,
+                          struct api_clients **clients);
+/* Closes the socket and drops queued requests. Requests already submitted are still
+ * counted, but get no response. Accepts NULL. */
+void api_clients_close(struct api_clients *p);
+/* Changes the group's access rights to notes. */
+void api_clients_set_notes(struct api_clients *p, enum conf_notes notes);
+/* Returns a descriptor that is readable while api_clients_receive() has work to do. */
+int api_clients_fd(const struct api_clients *p);
+
+/* Handles incoming requests: a batch of counts, or a single other request, which may be
+ * slow. Counts are added to the pending block, which the caller must then commit. If the
+ * node is not `ready`, they are queued for api_clients_submit_queued().
+ * Errors: as node_count() */
+enum err api_clients_receive(struct api_clients *p, bool ready, struct node_time now);
+/* Submits the queued counts once the node is ready. The caller must then commit them.
+ * Errors: as node_count(). */
+enum err api_clients_submit_queued(struct api_clients *p, struct node_time now);
+
+/* Responds to the requests that have timed out. Returns the time of the next timeout
+ * (node_time.mono_ms), or UINT64_MAX if there is none. */
+uint64_t api_clients_expire(struct api_clients *p, uint64_t now_ms);
+/* Returns true if counts are waiting for api_clients_submit_queued(). */
+bool api_clients_has_queued(const struct api_clients *p);
+
+#endif
