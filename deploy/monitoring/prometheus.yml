@@ -1,6 +1,6 @@
-# What a Prometheus needs to know of Tally: paste the job into its prometheus.yml and name your nodes. Each serves
-# figures where [metrics] listen= in its tally.conf says: a Prometheus on another machine needs an address that it
-# reaches there, and a firewall that lets only it in.
+# Prometheus configuration for Tally. Paste the job into your prometheus.yml and list your nodes. Each node exposes its
+# metrics at the listen address in [metrics] of its tally.conf. For a remote Prometheus, choose an address that it can
+# reach, and firewall the port against everyone else.
 rule_files:
   - tally.rules.yml
 

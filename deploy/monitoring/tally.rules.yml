@@ -1,5 +1,5 @@
-# Alerts for what should wake somebody (severity page) or be looked at by day (severity ticket). Each says what to do
-# first; `tallyctl status` on the node says more.
+# Alerting rules for Tally. Severity page should wake someone; severity ticket can wait for working hours. The todo
+# annotation gives the first step, and `tallyctl status` on the node has the details.
 groups:
   - name: tally
     rules:
@@ -11,7 +11,7 @@ groups:
           summary: Tally on {{ $labels.instance }} gives no figures
           todo: Is the machine up? systemctl status tally; journalctl -u tally -n 50
 
-      # tally_not_serving is what tallyctl status and /healthz say, too. Each reason has one alert.
+      # tally_not_serving reports the same reason as tallyctl status and /healthz. Each reason has exactly one alert.
       - alert: TallyCountsNothing
         expr: tally_not_serving{reason!~"stopping|joining|disk-full|copies|refused"} == 1
         for: 30s
@@ -20,7 +20,7 @@ groups:
           summary: "{{ $labels.instance }} serves no callers: {{ $labels.reason }}"
           todo: tallyctl status there says why, and what to do. So does /healthz
 
-      # Both are part of planned work, as a rule.
+      # Stopping and joining are usually planned maintenance.
       - alert: TallyNotBack
         expr: tally_not_serving{reason=~"stopping|joining"} == 1
         for: 15m

@@ -307,7 +307,7 @@ class Package(unittest.TestCase):
                 key=$(tallyd -c /srv/$node.conf -k | sed -n 's/^key  *\\([0-9a-f]*\\)$/\\1/p')
                 sed -i "s/KEY-OF-$node/$key/" tally.conf
             done
-            sed -i '/^# ==== Set-up: a witness/,$ s/^#\\([a-z[]\\)/\\1/' tally.conf
+            sed -i '/^# ==== Setup: a witness/,$ s/^#\\([a-z[]\\)/\\1/' tally.conf
             systemctl restart tally''')
         self.assertEqual(self.property("StatusText"), "A witness, which takes no calls")
         self.assertNotEqual(machine.run("agicall", URL, check=False).returncode, 0)

@@ -24,9 +24,9 @@ class TallyConf(ServerTest):
         os.chmod(self.folder, 0o755)
         # The package makes the user tally, which this machine need not have.
         self.text = read("deploy", "tally.conf").replace("\nuser = tally\n", "\nuser = nobody\n")
-        begin, *parts = re.split(r"(?m)^# ==== (?:Set-up: )?(.*)\n", self.text)
+        begin, *parts = re.split(r"(?m)^# ==== (?:Setup: )?(.*)\n", self.text)
         self.begin, self.set_ups = begin, dict(zip(parts[::2], parts[1::2]))
-        name = next(name for name in self.set_ups if name.startswith("The nodes of a cluster"))
+        name = next(name for name in self.set_ups if name.startswith("The peer list"))
         self.below = self.set_ups.pop(name)
 
     def check(self, text):
@@ -74,7 +74,7 @@ class TallyConf(ServerTest):
             with self.subTest(set_up=name):
                 lines = lines.replace("192.0.2.1:4573", "127.0.0.2:4573")  # an address that this machine has
                 text = self.begin + uncomment(lines)
-                if "the nodes, below" in lines:
+                if "the peer list below" in lines:
                     done, _ = self.check(text + nodes)
                     self.assertEqual(done.returncode, 2)
                     self.assertRegex(done.stderr, r"tally\.conf:\d+: key = KEY-OF-tally-1: expected the 64 "
