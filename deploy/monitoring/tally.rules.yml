@@ -8,8 +8,8 @@ groups:
         for: 1m
         labels: {severity: page}
         annotations:
-          summary: Tally on {{ $labels.instance }} gives no figures
-          todo: Is the machine up? systemctl status tally; journalctl -u tally -n 50
+          summary: Tally on {{ $labels.instance }} cannot be scraped
+          todo: Check that the machine is up, then run systemctl status tally and journalctl -u tally -n 50
 
       # tally_not_serving reports the same reason as tallyctl status and /healthz. Each reason has exactly one alert.
       - alert: TallyCountsNothing
@@ -17,8 +17,8 @@ groups:
         for: 30s
         labels: {severity: page}
         annotations:
-          summary: "{{ $labels.instance }} serves no callers: {{ $labels.reason }}"
-          todo: tallyctl status there says why, and what to do. So does /healthz
+          summary: "{{ $labels.instance }} is not serving callers: {{ $labels.reason }}"
+          todo: Run tallyctl status on the node, or read /healthz, for the cause and the remedy
 
       # Stopping and joining are usually planned maintenance.
       - alert: TallyNotBack
@@ -26,37 +26,37 @@ groups:
         for: 15m
         labels: {severity: ticket}
         annotations:
-          summary: "{{ $labels.instance }} has served no callers for 15 minutes: {{ $labels.reason }}"
-          todo: tallyctl status there says what it waits for - calls in progress, or a peer
+          summary: "{{ $labels.instance }} has not served callers for 15 minutes: {{ $labels.reason }}"
+          todo: Run tallyctl status on the node to see whether it is waiting for calls to end or for a peer
 
       - alert: TallyAllCallersRefused
         expr: tally_not_serving{reason="refused"} == 1
         for: 1m
         labels: {severity: ticket}
         annotations:
-          summary: "{{ $labels.instance }} has refused all callers since its start: allow= does not have their address"
-          todo: tallyctl status there names the address and the line to add
+          summary: "{{ $labels.instance }} has refused every caller since it started, because allow= does not list their address"
+          todo: Run tallyctl status on the node for the address and the line to add
 
       - alert: TallyStateRestarts
         expr: increase(tally_process_starts_total{process="state"}[10m]) > 2
         labels: {severity: page}
         annotations:
-          summary: The state process on {{ $labels.instance }} ends and is started again and again
-          todo: journalctl -u tally -p err says why it ended
+          summary: The state process on {{ $labels.instance }} keeps restarting
+          todo: Run journalctl -u tally -p err for the cause
 
       - alert: TallyWorkersRestart
         expr: increase(tally_process_starts_total{process="worker"}[10m]) > 50
         labels: {severity: ticket}
         annotations:
-          summary: Workers on {{ $labels.instance }} end and are started again and again
-          todo: journalctl -u tally -p err says why. Calls of an ended worker are lost
+          summary: Workers on {{ $labels.instance }} keep restarting
+          todo: Run journalctl -u tally -p err for the cause. A worker that dies drops its calls
 
       - alert: TallyDiskFull
         expr: tally_not_serving{reason="disk-full"} == 1
         labels: {severity: page}
         annotations:
-          summary: No room for the log on {{ $labels.instance }}, so new counts are refused or soon will be
-          todo: Make room on the file system of the state directory. Counting goes on by itself
+          summary: "{{ $labels.instance }} has no space for its log, so new counts are refused or soon will be"
+          todo: Free space on the file system of the state directory. Counting resumes automatically
 
       - alert: TallyDiskFilling
         expr: >-
@@ -67,14 +67,14 @@ groups:
         labels: {severity: ticket}
         annotations:
           summary: The state directory's file system on {{ $labels.instance }} has {{ $value | humanize1024 }}B left
-          todo: Make room, or move archived segments (archive= in tally.conf)
+          todo: Free space, or move archived segments (archive= in tally.conf)
 
       - alert: TallyNoCheckpoint
         expr: changes(tally_checkpoint_number[6h]) == 0 and increase(tally_log_written_bytes_total[6h]) > 2e8
         for: 15m
         labels: {severity: ticket}
         annotations:
-          summary: No checkpoint for hours on {{ $labels.instance }}, so the log grows and a start takes longer
+          summary: No checkpoint for hours on {{ $labels.instance }}, so the log is growing and recovery will take longer
           todo: journalctl -u tally -p warning; tallyctl checkpoint
 
       - alert: TallyPeerAway
@@ -83,50 +83,50 @@ groups:
         labels: {severity: ticket}
         annotations:
           summary: "{{ $labels.instance }} has not heard from {{ $labels.peer }} for five minutes"
-          todo: tallyctl peers on both. Each goes on counting, and they meet when they are connected again
+          todo: Run tallyctl peers on both nodes. Each keeps counting, and totals converge when they reconnect
 
       - alert: TallyAlone
         expr: tally_peers > 0 and on (instance) sum by (instance) (tally_peer_connected) == 0
         for: 2m
         labels: {severity: page}
         annotations:
-          summary: "{{ $labels.instance }} is connected to no other node, so nobody else has what it counts"
-          todo: tallyctl peers; is peer-listen reached from the others (firewall)?
+          summary: "{{ $labels.instance }} is not connected to any peer, so its counts are not replicated"
+          todo: Run tallyctl peers, and check that no firewall blocks peer-listen
 
       - alert: TallyPeerBehind
         expr: min_over_time(tally_peer_behind_blocks[5m]) > 1000 and on (instance, peer) tally_peer_connected == 1
         labels: {severity: ticket}
         annotations:
-          summary: "{{ $labels.peer }} is {{ $value }} blocks behind {{ $labels.instance }}, though connected"
-          todo: tallyctl peers. Is its disk slow (tallyctl doctor there), or the link?
+          summary: "{{ $labels.peer }} is connected but {{ $value }} blocks behind {{ $labels.instance }}"
+          todo: Run tallyctl peers. Check the peer's disk with tallyctl doctor, and the network link
 
       - alert: TallyFork
         expr: tally_forked_streams > 0
         labels: {severity: page}
         annotations:
-          summary: A stream forks, as {{ $labels.instance }} knows. One key has signed two histories
-          todo: Was a snapshot of a running machine resumed, or one copied? tallyctl status names the stream
+          summary: "{{ $labels.instance }} has detected a forked stream. One key has signed two histories"
+          todo: Check whether a machine was cloned or resumed from a snapshot. tallyctl status names the stream
 
       - alert: TallyCopiedMachine
         expr: tally_peer_rivals > 0
         labels: {severity: page}
         annotations:
-          summary: Two machines run with the key of {{ $labels.peer }}
-          todo: End the one that should not be there. What both counted stands
+          summary: Two machines are running with the key of {{ $labels.peer }}
+          todo: Stop the clone. The counts of both machines remain valid
 
       - alert: TallyStatesDiffer
         expr: tally_peer_differs > 0
         labels: {severity: page}
         annotations:
           summary: "{{ $labels.instance }} and {{ $labels.peer }} hold the same blocks and have different totals"
-          todo: tallyctl verify on both. The one that fails is to be set aside and to join again
+          todo: Run tallyctl verify on both nodes. Where it fails, move the state aside and rejoin the cluster
 
       - alert: TallyCopiesMissing
         expr: tally_not_serving{reason="copies"} == 1
         for: 30s
         labels: {severity: page}
         annotations:
-          summary: Fewer nodes than copies= asks for hold what was counted, so {{ $labels.instance }} refuses new counts
+          summary: "{{ $labels.instance }} is refusing new counts, because fewer nodes than copies= requires can store them"
           todo: Bring nodes back (tallyctl peers), or lower copies= and reload
 
       - alert: TallyEtcdTroubled
@@ -134,23 +134,23 @@ groups:
         for: 1m
         labels: {severity: page}
         annotations:
-          summary: "{{ $labels.instance }} is not served by etcd, so its callers hear PROVISIONAL numbers, or none"
-          todo: tallyctl status names the cause. More than half of the members of etcd have to run - journalctl -u etcd
+          summary: "{{ $labels.instance }} cannot use etcd, so its callers hear PROVISIONAL numbers or none"
+          todo: Run tallyctl status for the cause. etcd needs a quorum of its members; see journalctl -u etcd
 
       - alert: TallyEtcdAdvice
         expr: tally_etcd_advised == 1
         for: 15m
         labels: {severity: ticket}
         annotations:
-          summary: The etcd of {{ $labels.instance }} has a database that fills up, a version that can lose data, or a damaged member
-          todo: tallyctl doctor says which, and what to do before etcd fails
+          summary: The etcd used by {{ $labels.instance }} has a nearly full database, a version that can lose data, or a corrupt member
+          todo: Run tallyctl doctor to see which, and fix it before etcd fails
 
       - alert: TallyEtcdLost
         expr: tally_etcd_epoch_doubted == 1
         labels: {severity: page}
         annotations:
-          summary: Etcd was emptied or restored from an old copy, so {{ $labels.instance }} gives no FINAL numbers
-          todo: Put etcd in order, then run tallyctl epoch on one node. No number is given twice
+          summary: etcd has lost its data or was restored from an old snapshot, so {{ $labels.instance }} gives no FINAL numbers
+          todo: Repair etcd, then run tallyctl epoch on one node. No number is repeated
 
       - alert: TallyNumbersNotFinal
         expr: >-
@@ -159,21 +159,21 @@ groups:
         for: 10m
         labels: {severity: page}
         annotations:
-          summary: "{{ $labels.instance }} waits for other nodes before it gives FINAL numbers"
-          todo: tallyctl peers names the node that is away or runs an old version. If it is gone for good, see tallyctl status
+          summary: "{{ $labels.instance }} is waiting for other nodes before it gives FINAL numbers"
+          todo: Run tallyctl peers to find the node that is unreachable or outdated. If it is permanently lost, see tallyctl status
 
       - alert: TallySlow
         expr: histogram_quantile(0.99, rate(tally_count_seconds_bucket[5m])) > 0.25
         for: 10m
         labels: {severity: ticket}
         annotations:
-          summary: One count in a hundred takes {{ $value | humanizeDuration }} on {{ $labels.instance }}
-          todo: tallyctl doctor measures the disk's syncs; tally_commit_seconds_bucket shows their time
+          summary: The 99th percentile of count latency on {{ $labels.instance }} is {{ $value | humanizeDuration }}
+          todo: Measure fsync latency with tallyctl doctor, or see tally_commit_seconds_bucket
 
       - alert: TallyStrangers
         expr: rate(tally_peer_strangers_total[5m]) > 1 or on (instance) rate(tally_calls_refused_total[5m]) > 1
         for: 10m
         labels: {severity: ticket}
         annotations:
-          summary: Somebody who may not keeps connecting to {{ $labels.instance }}
-          todo: journalctl -u tally names addresses. Close the port to them, or complete allow= and the peers
+          summary: Unauthorized clients keep connecting to {{ $labels.instance }}
+          todo: Find their addresses with journalctl -u tally. Block them, or add them to allow= or the peers

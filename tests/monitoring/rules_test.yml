@@ -116,9 +116,9 @@ tests:
         exp_alerts:
           - exp_labels: {severity: ticket, instance: a}
             exp_annotations:
-              summary: No checkpoint for hours on a, so the log grows and a start takes longer
+              summary: No checkpoint for hours on a, so the log is growing and recovery will take longer
               todo: journalctl -u tally -p warning; tallyctl checkpoint
           - exp_labels: {severity: ticket, instance: new}
             exp_annotations:
-              summary: No checkpoint for hours on new, so the log grows and a start takes longer
+              summary: No checkpoint for hours on new, so the log is growing and recovery will take longer
               todo: journalctl -u tally -p warning; tallyctl checkpoint
