@@ -31,7 +31,7 @@ static enum err log_if_disk_full(enum err err)
     uint64_t suppressed;
 
     if (err == ERR_FULL && log_limit_pass(&limit, clock_mono_ms(), &suppressed))
-        log_error("the disk is full: this node cannot follow a change of the cluster");
+        log_error("the disk is full: this node cannot save a cluster membership change");
     return err;
 }
 
@@ -93,13 +93,16 @@ static enum err load_roster(struct cluster *c)
         return ERR_OK;
     }
     if (err == ERR_VERSION)
-        log_error("the file " ROSTER_FILE
-                  " in the state directory is of a newer version: run that version");
+        log_error(
+            "the file " ROSTER_FILE
+            " in the state directory was written by a newer version: run that version");
     else
-        log_error("the file " ROSTER_FILE " in the state directory %s%s: copy it from "
-                  "another node of the cluster, for the same user as the other files",
-                  err == ERR_IO ? "cannot be read: " : "is damaged",
-                  err == ERR_IO ? strerror(errno) : "");
+        log_error(
+            "the file " ROSTER_FILE
+            " in the state directory %s%s: copy it from another node of the cluster, "
+            "with the same owner as the other files",
+            err == ERR_IO ? "cannot be read: " : "is damaged",
+            err == ERR_IO ? strerror(errno) : "");
     return ERR_MALFORMED;
 }
 
@@ -122,9 +125,9 @@ enum err cluster_open(struct cluster *c, const struct key_pair *key, const char 
     c->non_members = (struct non_members){
         .membership = &c->membership, .crypto = &crypto_real, .key = &c->key};
     if (err != ERR_OK && err != ERR_NOT_FOUND) {
-        log_warn("the file " INVITATIONS_FILE
-                 " in the state directory cannot be read: no "
-                 "invitation that was made so far is good");
+        log_warn(
+            "the file " INVITATIONS_FILE
+            " in the state directory cannot be read: existing invitations are invalid");
         c->membership.invitations.count = 0;
     }
     return load_roster(c);
@@ -276,7 +279,7 @@ void cluster_receive_nodes(void *arg, const struct public_key *from,
 
     if ((err == ERR_MALFORMED || err == ERR_VERSION) &&
         log_limit_pass(&limit, now_ms, &suppressed))
-        log_warn("peer %s sent a list of nodes that this version cannot read",
+        log_warn("peer %s sent a member list that this version cannot read",
                  roster_find(&c->membership.roster, from)->name);
 }
 
@@ -345,7 +348,7 @@ static bool start_epoch_if_needed(struct cluster *c, uint64_t now_ms)
     if (now_ms - c->distrust_since_ms < live_nodes_before_self(c) * EPOCH_STAGGER_MS ||
         (c->last_epoch_ms != 0 && now_ms - c->last_epoch_ms < EPOCH_BACKOFF_MS))
         return false;
-    log_info("%s: FINAL numbers begin anew, above all that the nodes know",
+    log_info("%s: FINAL numbers resume in a new epoch, above all known numbers",
              giver_row(core_giver(c->core))->reason);
     c->last_epoch_ms = now_ms;
     core_new_epoch(c->core);

@@ -77,7 +77,7 @@ enum err cluster_files_write_invitations(const struct invitations *list)
 
 static enum err make_dir(const char *path)
 {
-    return mkdir(path, 0700) == 0 || errno == EEXIST ? ERR_OK : err_errno("make", path);
+    return mkdir(path, 0700) == 0 || errno == EEXIST ? ERR_OK : err_errno("create", path);
 }
 
 /* Writes the contents of `w` to the file unless the file already has them, so that a node

@@ -127,7 +127,7 @@ static void log_status_change(struct final_numbers *f)
     if (is_final)
         log_info("numbers are FINAL from now on");
     else
-        log_warn("numbers are PROVISIONAL from now on: tallyctl status says why");
+        log_warn("numbers are PROVISIONAL from now on: tallyctl status shows why");
 }
 
 void final_numbers_tick(struct final_numbers *f, struct node_time now, uint64_t *next_ms)

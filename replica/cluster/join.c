@@ -96,7 +96,7 @@ static enum err make_archive_dir(char dir[CLUSTER_JOIN_ARCHIVE_SIZE])
         if (access(join_path(dir, "log", path), F_OK) != 0)
             break;
     }
-    return mkdir(dir, 0700) == 0 || errno == EEXIST ? ERR_OK : err_errno("make", dir);
+    return mkdir(dir, 0700) == 0 || errno == EEXIST ? ERR_OK : err_errno("create", dir);
 }
 
 static enum err archive_log(bool add_totals)
@@ -111,16 +111,14 @@ static enum err archive_log(bool add_totals)
         err = state_dir_put(join_path(dir, CLUSTER_JOIN_MARKER, path), "", 0);
     if (err == ERR_OK && link(KEY_FILE, join_path(dir, KEY_FILE, path)) != 0 &&
         errno != EEXIST)
-        err = err_errno("make", path);
+        err = err_errno("create", path);
     if (err == ERR_OK)
         err = state_dir_sync(dir, dir);
     if (err == ERR_OK && rename("log", join_path(dir, "log", path)) != 0)
-        err = err_errno("move the folder log to", path);
+        err = err_errno("move the log directory to", path);
     if (err != ERR_OK)
         return err;
-    log_info(
-        "what this node has counted so far is set aside in %s of the state directory",
-        dir);
+    log_info("moved this node's existing counts to %s in the state directory", dir);
     return state_dir_sync(dir, dir);
 }
 
@@ -132,7 +130,7 @@ static enum err reset_log(bool has_blocks, bool add_totals)
     enum err err = has_blocks ? archive_log(add_totals) : delete_log();
 
     if (err == ERR_OK && mkdir("log", 0700) != 0)
-        err = err_errno("make", "log");
+        err = err_errno("create", "log");
     if (err == ERR_OK)
         err = cluster_files_remove_tree(ETCD_DIR);
     return err == ERR_OK ? cluster_files_remove_tree(STATE_RESTORED) : err;
@@ -149,7 +147,7 @@ static enum err switch_to_next_key(const struct public_key *self)
     sodium_memzero(&next, sizeof next);
     if (!is_self)
         return cluster_files_remove_tree(CLUSTER_JOIN_NEXT_KEY);
-    log_info("this node has a new key from now on");
+    log_info("this node now has a new key");
     return rename(CLUSTER_JOIN_NEXT_KEY, KEY_FILE) == 0 ? ERR_OK
                                                         : err_errno("replace", KEY_FILE);
 }
@@ -180,6 +178,6 @@ enum err cluster_join_finish(bool has_blocks)
     if (err == ERR_OK)
         err = state_dir_sync(".", ".");
     if (err == ERR_OK && rename(stage_files[mode], ROSTER_FILE) != 0)
-        err = err_errno("make", ROSTER_FILE);
+        err = err_errno("create", ROSTER_FILE);
     return err == ERR_OK ? state_dir_sync(".", ".") : err;
 }

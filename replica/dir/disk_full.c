@@ -22,10 +22,9 @@ void disk_full_wait(void)
 {
     /* The event loop, which normally handles SIGTERM, is not running. */
     signal(SIGTERM, SIG_DFL);
-    log_error(
-        "the disk is full, and this file system needs room for a start: counting goes on by itself once %d MiB are free. "
-        "Nothing that was counted is lost",
-        DISK_FULL_MIN_FREE / (1024 * 1024));
+    log_error("the disk is full, and startup needs free space on this file system: "
+              "counting resumes automatically once %d MiB are free. No counts are lost",
+              DISK_FULL_MIN_FREE / (1024 * 1024));
     poll(NULL, 0, FIRST_CHECK_MS);
     while (!has_free_space())
         poll(NULL, 0, CHECK_INTERVAL_MS);

@@ -27,10 +27,10 @@ static enum err check_owner(int fd, const char *file)
     if (fstat(fd, &st) != 0)
         return err_errno("stat", file);
     if ((st.st_mode & 077) != 0 || (st.st_uid != geteuid() && geteuid() != 0)) {
-        log_error(
-            "%s may be read by others: make it 0600 and this user's own (chmod 600), or, "
-            "if it may have been read already, set the state directory aside",
-            file);
+        log_error("%s is accessible by other users: it must be owned by this user with "
+                  "mode 0600 (chmod 600). If the key may have leaked, move the state "
+                  "directory aside",
+                  file);
         return ERR_REFUSED;
     }
     return ERR_OK;
@@ -65,10 +65,10 @@ static enum err parse(const char *file, const char *line, size_t len,
     if (len < sizeof prefix - 1 || memcmp(line, prefix, sizeof prefix - 1) != 0) {
         if (len > sizeof prefix - 1 &&
             memcmp(line, any_prefix, sizeof any_prefix - 1) == 0) {
-            log_error("%s is of a newer version: run that version", file);
+            log_error("%s was written by a newer version: run that version", file);
             return ERR_VERSION;
         }
-        log_error("%s holds no key: restore it from a backup", file);
+        log_error("%s contains no key: restore it from a backup", file);
         return ERR_MALFORMED;
     }
     bad = len != LINE || line[LINE - 1] != '\n' ||

@@ -26,14 +26,14 @@ struct path_walk {
 static const char *check_mode(const struct stat *st, bool last)
 {
     if (last && (st->st_mode & (S_IWGRP | S_IWOTH)) != 0)
-        return "others than its owner may write to it, and could put a socket of their "
-               "own in the place of this one: chmod go-w, or choose another folder";
+        return "writable by group or others, who could replace the socket: chmod go-w, or "
+               "choose another directory";
     if ((st->st_mode & (S_IWOTH | S_ISVTX)) == S_IWOTH)
-        return "everybody may write to it, and could put a folder of their own in the "
-               "place of the next one: chmod o-w, or choose another folder";
+        return "world-writable, so any user could replace its subdirectory: chmod o-w, or "
+               "choose another directory";
     if ((st->st_mode & (S_IXGRP | S_IXOTH)) == 0)
-        return "only its owner may enter it, so no program of the group would reach the "
-               "socket: choose another folder, such as one below /run";
+        return "accessible only by its owner, so clients in the group cannot reach the "
+               "socket: choose another directory, such as one under /run";
     return NULL;
 }
 
@@ -50,10 +50,10 @@ static int make_dir(int parent, const char *name)
 static const char *describe_error(int error, bool creating)
 {
     if (creating && (error == EACCES || error == EROFS))
-        return "this user may not make it: run as root: tallyd -p -c FILE, or choose "
-               "another socket= in [programs]";
+        return "this user cannot create it: run tallyd -p -c FILE as root, or change "
+               "socket= in [programs]";
     if (error == ENOTDIR)
-        return "it is no folder, or a symbolic link, which is not followed";
+        return "not a directory (symbolic links are not followed)";
     return strerror(error);
 }
 
@@ -82,7 +82,7 @@ static struct path_walk walk_path(const char *socket, bool create)
 {
     struct path_walk w = {.socket = socket,
                           .fd = open("/", O_PATH | O_DIRECTORY | O_CLOEXEC),
-                          .problem = "it holds no folder for the socket alone"};
+                          .problem = "the socket needs a directory of its own"};
     const char *at = socket, *end = strrchr(socket, '/');
     char name[CONF_SOCKET_MAX + 1];
     bool more = w.fd >= 0;
@@ -111,8 +111,7 @@ static void check_socket_path(struct path_walk *w)
         fstatat(w->fd, name, &st, AT_SYMLINK_NOFOLLOW) != 0 || S_ISSOCK(st.st_mode))
         return;
     w->len = strlen(w->socket);
-    w->problem = "there is something else than a socket: remove it, or choose another "
-                 "path";
+    w->problem = "exists and is not a socket: remove it, or choose another path";
 }
 
 static void end_walk(const struct path_walk *w)
@@ -180,8 +179,8 @@ enum err socket_dir_check(struct conf *conf, struct conf_error *error)
     group = getgrnam(programs->group);
     if (group == NULL) {
         conf_error_set(error, conf->path, conf_line_of(conf, "programs", "group"),
-                       "group = %s: there is no such group: make it (addgroup --system "
-                       "%s), or name another",
+                       "group = %s: no such group: create it (addgroup --system "
+                       "%s), or choose another",
                        programs->group, programs->group);
         return ERR_NOT_FOUND;
     }
@@ -214,14 +213,13 @@ enum err socket_dir_create(const struct conf_programs *programs, const char *use
     check_socket_path(&w);
     problem = w.problem;
     if (problem == NULL && w.created && !set_ownership(&w, programs->gid, user))
-        problem =
-            "this user cannot give it to the group: remove it, and run as root: tallyd "
-            "-p -c FILE";
+        problem = "this user cannot change its group: remove it, then run tallyd -p -c "
+                  "FILE as root";
     else if (problem == NULL && !w.created &&
              ((w.st.st_mode & S_ISGID) == 0 || !belongs_to_group(&w.st, programs->gid)))
         problem =
-            "it was there before, and is not the group's: remove it, or chgrp it to the "
-            "group and chmod 2750";
+            "already exists with the wrong group or mode: remove it, or chgrp it to "
+            "the group and chmod 2750";
     end_walk(&w);
     return problem == NULL ? ERR_OK : refuse(programs, w.len, problem, error);
 }
@@ -235,6 +233,6 @@ enum err socket_dir_check_socket(const struct conf_programs *programs,
     if (lstat(programs->socket, &st) != 0)
         return refuse(programs, len, strerror(errno), error);
     if (!belongs_to_group(&st, programs->gid))
-        return refuse(programs, len, "it is of another group", error);
+        return refuse(programs, len, "belongs to another group", error);
     return ERR_OK;
 }

@@ -48,7 +48,7 @@ enum err state_dir_replace(int dir, const char *name, const void *bytes, size_t 
     snprintf(new, sizeof new, "%s.new", name);
     fd = openat(dir, new, O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC | O_NOFOLLOW, 0600);
     if (fd < 0)
-        return err_errno("make", new);
+        return err_errno("create", new);
     written = write(fd, bytes, len);
     if (written >= 0 && written != (ssize_t)len)
         errno = ENOSPC; /* A short write does not set errno. */
@@ -77,7 +77,7 @@ static enum err make_folder(const char *path)
 {
     if (mkdir(path, 0700) == 0 || errno == EEXIST)
         return ERR_OK;
-    return err_errno("make", path);
+    return err_errno("create", path);
 }
 
 static enum err check_owner(const char *path)
@@ -88,10 +88,9 @@ static enum err check_owner(const char *path)
         return err_errno("stat", path);
     if ((st.st_mode & 022) == 0 && (st.st_uid == geteuid() || geteuid() == 0))
         return ERR_OK;
-    log_error(
-        "the state directory %s can be written by others or belongs to somebody else: make "
-        "it 0700 and this user's own (user id %u)",
-        path, (unsigned)geteuid());
+    log_error("the state directory %s is writable by others or owned by another user: it "
+              "must be owned by this user (uid %u) with mode 0700",
+              path, (unsigned)geteuid());
     return ERR_REFUSED;
 }
 
@@ -117,10 +116,9 @@ static enum err check_empty(const char *path)
     while (err == ERR_OK && (entry = readdir(stream)) != NULL) {
         if (harmless(entry->d_name))
             continue;
-        log_error(
-            "%s is not a state directory of Tally's: it holds %s and no file FORMAT; name "
-            "an empty or a new folder in tally.conf (state =)",
-            path, entry->d_name);
+        log_error("%s is not a Tally state directory: it contains %s but no FORMAT file; "
+                  "set state = in tally.conf to an empty or new directory",
+                  path, entry->d_name);
         err = ERR_REFUSED;
     }
     closedir(stream);
@@ -155,17 +153,17 @@ static enum err check_format(const char *path)
     if (strcmp(text, STATE_FORMAT) == 0)
         return ERR_OK;
     if (is_kind(text, STATE_FORMAT))
-        log_error("%s is of a newer version: run that version of Tally", path);
+        log_error("%s was written by a newer version of Tally: run that version", path);
     else if (is_kind(text, BACKUP_FORMAT))
-        log_error("%s is a backup: tallyctl restore makes a state directory of it", path);
-    else if (is_kind(text, UNFINISHED_FORMAT))
-        log_error("%s is of a restore that was not finished: run tallyctl restore again",
-                  path);
-    else
         log_error(
-            "%s is not a state directory of Tally's: its file FORMAT says something else; "
-            "name another folder in tally.conf (state =)",
+            "%s is a backup: use tallyctl restore to create a state directory from it",
             path);
+    else if (is_kind(text, UNFINISHED_FORMAT))
+        log_error("%s contains an unfinished restore: run tallyctl restore again", path);
+    else
+        log_error("%s is not a Tally state directory: its FORMAT file is not recognized; "
+                  "set state = in tally.conf to another directory",
+                  path);
     return ERR_REFUSED;
 }
 
@@ -186,7 +184,7 @@ static void lock_sign(int fd)
 
     snprintf(text, sizeof text, "%-*ld\n", PID_WIDTH - 1, (long)getpid());
     if (pwrite(fd, text, PID_WIDTH, 0) != PID_WIDTH)
-        log_warn("cannot write the process id into the lock file: %s", strerror(errno));
+        log_warn("cannot write the pid to the lock file: %s", strerror(errno));
 }
 
 /* Children of a master that was killed still hold the lock for the moment that they need to end. */
@@ -207,7 +205,7 @@ static enum err take_lock(const char *path, int *lock_fd)
             break;
         holder = state_dir_master();
         if (holder != 0) {
-            log_error("another tallyd, process %ld, uses the state directory %s",
+            log_error("another tallyd, process %ld, is using the state directory %s",
                       (long)holder, path);
             close(fd);
             return ERR_REFUSED;
@@ -215,7 +213,7 @@ static enum err take_lock(const char *path, int *lock_fd)
         poll(NULL, 0, LOCK_TRY_MS);
     }
     log_error(
-        "cannot lock %s/lock: %s; processes of an earlier tallyd may still be ending",
+        "cannot lock %s/lock: %s; processes of an earlier tallyd may still be exiting",
         path, strerror(errno));
     close(fd);
     return ERR_REFUSED;
@@ -245,6 +243,6 @@ enum err state_dir_enter(const struct conf *conf, int *lock_fd)
     enum err err = enter(conf->state_dir, lock_fd);
 
     if (err == ERR_FULL)
-        log_error("no space left to begin a state directory in %s", conf->state_dir);
+        log_error("no space left to create a state directory in %s", conf->state_dir);
     return err;
 }

@@ -154,8 +154,8 @@ static int copy_into_new_subdir(const struct archive_job *a)
 
     if (choose_subdir(a->log, subdir) != 0 || copy_into_subdir(a, subdir) != 0)
         return -1;
-    log_warn("the archive has another log's %s already, which stays as it is: this log's "
-             "old segments go into the folder %s there from now on",
+    log_warn("the archive already has %s from another log, which is kept: this log's "
+             "segments now go to the subdirectory %s",
              a->name, subdir);
     return 0;
 }
@@ -190,7 +190,8 @@ static enum err archive_file(const struct archive_job *a)
     int result;
 
     if (archive_is_log_dir(a)) {
-        log_error("the archive is the log's own folder: %s stays there", a->name);
+        log_error("the archive is the log directory itself: leaving %s in place",
+                  a->name);
         errno = EINVAL;
         return ERR_REFUSED;
     }

@@ -80,7 +80,7 @@ enum err archiver_finish(struct archiver *a)
     pthread_join(a->thread, NULL);
     a->busy = false;
     if (a->result == ERR_OK && a->name[0] != '\0')
-        return disk_remove(a->log, a->name, "the log's folder");
+        return disk_remove(a->log, a->name, "the log directory");
     errno = a->error;
     return a->result;
 }
@@ -152,12 +152,11 @@ static void set_error(struct archiver_disk *a, int error)
         return;
     a->error = error;
     if (error != 0)
-        log_error(
-            "archive = %s in [log] of tally.conf: %s: old files of the log stay in the "
-            "state directory until this folder takes them",
-            a->archiver.dir, strerror(error));
+        log_error("archive = %s in [log] of tally.conf: %s: old log files stay in the "
+                  "state directory until they can be archived",
+                  a->archiver.dir, strerror(error));
     else
-        log_info("archive = %s takes old files of the log again", a->archiver.dir);
+        log_info("archive = %s: archiving has resumed", a->archiver.dir);
 }
 
 static bool start_job(struct archiver_disk *a, const char *name)

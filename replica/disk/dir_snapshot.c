@@ -197,7 +197,7 @@ enum err disk_snapshot_open(const char *path, struct disk **disk)
         return ERR_OK;
     }
     if (err == ERR_AGAIN)
-        log_error("the files of %s change faster than they can be opened: try again",
+        log_error("the files in %s change faster than they can be opened: try again",
                   path);
     disk_snapshot_close(&s->disk);
     return err == ERR_AGAIN ? ERR_IO : err;

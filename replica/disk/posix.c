@@ -112,10 +112,9 @@ static enum err no_room(enum err err, const struct disk_file *file)
 {
     if (err != ERR_FULL)
         return ERR_IO;
-    log_error(
-        "%s: no space left to write over bytes that it has already: this file system "
-        "copies on write",
-        ((const struct posix_file *)file)->name);
+    log_error("%s: no space left to overwrite preallocated data: this file system is "
+              "copy-on-write",
+              ((const struct posix_file *)file)->name);
     return ERR_FULL;
 }
 
@@ -268,7 +267,7 @@ static enum err make_compare(struct posix_disk *d, int fd)
             return err_errno("read back", d->make.name);
         make_piece(d, at, len);
         if ((size_t)got < len || memcmp(d->piece, d->read_back, len) != 0) {
-            log_alarm("%s: what was written reads back different", d->make.name);
+            log_alarm("%s: data read back differs from what was written", d->make.name);
             return ERR_CORRUPT;
         }
     }
@@ -301,7 +300,7 @@ static enum err make_file(struct posix_disk *d)
     fd = openat(d->folder, name, O_RDWR | O_CREAT | O_TRUNC | O_CLOEXEC | O_NOFOLLOW,
                 0600);
     if (fd < 0)
-        return err_errno("make", name);
+        return err_errno("create", name);
     err = make_write(d, fd);
     if (err == ERR_OK)
         err = make_compare(d, fd);
@@ -385,14 +384,13 @@ static void disable_cow(int dir)
         return;
     type = (unsigned)fs.f_type;
     if (type == BTRFS_SUPER_MAGIC && !set_nocow(dir))
-        log_warn(
-            "the log is on btrfs, and cannot be written in place (chattr +C): %s. When that file system is full, counting "
-            "stops at once",
-            strerror(errno));
+        log_warn("the log is on btrfs, and copy-on-write cannot be disabled (chattr +C): "
+                 "%s. If the file system fills up, counting stops immediately",
+                 strerror(errno));
     if (type == ZFS_MAGIC || type == bcachefs_magic)
-        log_warn(
-            "the log is on a file system that writes nothing in place: when it is full, counting stops at once. Reserve room "
-            "for the state directory, such as with a ZFS reservation");
+        log_warn("the log is on a copy-on-write file system: if it fills up, counting "
+                 "stops immediately. Reserve space for the state directory, for example "
+                 "with a ZFS reservation");
 }
 
 static void remove_unfinished(void *arg, const char *name)

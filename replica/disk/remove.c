@@ -11,9 +11,9 @@ static enum err report_failure(const char *name)
 {
     if (errno == ENOENT)
         return err_errno("remove", name);
-    log_warn("cannot remove %s, which nobody needs any more: %s. It stays until the "
-             "next checkpoint at least",
-             name, strerror(errno));
+    log_warn(
+        "cannot remove obsolete file %s: %s. It stays at least until the next checkpoint",
+        name, strerror(errno));
     return ERR_EXISTS;
 }
 

@@ -97,13 +97,12 @@ static void tell(struct hole *h, const struct wal *wal)
         return;
     h->told = true;
     wal_place(wal, h->from, file, &offset);
-    log_alarm(
-        "%s: damaged at offset %" PRIu64
-        ": what stood there was durable once and cannot be read any more. No count is "
-        "lost: peers that lack it are given a checkpoint, two are made that do without "
-        "it, and it goes with the old log. See to this machine's disk and memory; "
-        "tallyctl fsck tells what else is damaged, and what to do",
-        file, offset);
+    log_alarm("%s: damaged at offset %" PRIu64
+              ": previously synced data is no longer readable. No count is lost: peers "
+              "that lack it are sent a checkpoint, two new checkpoints supersede it, and "
+              "it is removed with the old log. Check this machine's disk and memory; run "
+              "tallyctl fsck to find other damage and get advice",
+              file, offset);
 }
 
 /* It reads again. */
@@ -115,7 +114,7 @@ static void told_whole(const struct hole *h, const struct wal *wal)
     if (!h->told)
         return;
     wal_place(wal, h->from, file, &offset);
-    log_warn("%s: what stands at offset %" PRIu64 " can be read again", file, offset);
+    log_warn("%s: the data at offset %" PRIu64 " is readable again", file, offset);
 }
 
 /* Nothing more can be read here: leave out more with each piece that fails. */

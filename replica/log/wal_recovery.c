@@ -42,7 +42,7 @@ static enum err rewrite(struct wal *w, struct disk_file *file, uint64_t from, ui
     if (got < len ||
         (!ends_log(w, w->batch, len, segment->base + from) && !MUTANT(believe_second))) {
         log_alarm("segment %" PRIu64 ": the log's last write, at offset %" PRIu64
-                  ", reads different the second time",
+                  ", differs between two reads",
                   segment->number, from);
         return ERR_IO;
     }
@@ -154,16 +154,16 @@ static enum err renew_unread(struct wal *w, const struct wal_end *found, uint64_
     for (size_t i = w->current; i < w->segments.count && err == ERR_OK; i++)
         err = renew_rest(w, i, i == w->current ? end : WAL_SEGMENT_HEADER);
     if (err == ERR_OK)
-        log_alarm("%s: the disk gave an error at offset %" PRIu64
-                  ", behind the log's end. No count is lost, and the place was written "
-                  "anew: see to the disk",
-                  found->unread, found->unread_offset);
-    if (err == ERR_IO)
-        log_error(
-            "%s: the disk gives an error at offset %" PRIu64
-            ", behind the log's end, and writing there does not help. All counts are "
-            "whole: tallyctl backup takes them to another disk",
+        log_alarm(
+            "%s: disk error at offset %" PRIu64
+            ", past the end of the log. No count is lost, and the area was rewritten: "
+            "check the disk",
             found->unread, found->unread_offset);
+    if (err == ERR_IO)
+        log_error("%s: disk error at offset %" PRIu64
+                  ", past the end of the log, and rewriting does not fix it. All counts "
+                  "are intact: copy them to another disk with tallyctl backup",
+                  found->unread, found->unread_offset);
     return err;
 }
 
@@ -216,7 +216,8 @@ enum err wal_open(struct disk *disk, uint64_t segment_bytes, const struct wal_ma
         return err;
     }
     if (end.torn)
-        log_info("%s: cut at offset %" PRIu64 ": the last write was torn by a crash",
+        log_info("%s: truncated at offset %" PRIu64
+                 ": the last write was torn by a crash",
                  end.file, end.offset);
     *wal = w;
     return ERR_OK;

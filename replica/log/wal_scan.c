@@ -216,7 +216,7 @@ static enum err place_damage(struct scan *s)
         scan_place(s);
     }
     log_alarm("%s: damaged at offset %" PRIu64
-              ": what stood there was durable once and is no longer whole",
+              ": previously synced data is no longer intact",
               s->end->file, s->end->offset);
     return ERR_CORRUPT;
 }
@@ -235,7 +235,7 @@ static enum err look_again(struct scan *s)
         return ERR_OK;
     if (err != ERR_OK)
         return err;
-    log_alarm("%s: what stands at offset %" PRIu64 " reads different the second time",
+    log_alarm("%s: the data at offset %" PRIu64 " differs between two reads",
               s->end->file, s->end->offset);
     s->told = true;
     return ERR_IO;
@@ -311,8 +311,7 @@ enum err wal_scan_segments(struct scan *s, struct disk *disk, const struct wal_m
     enum err err = scan_run(s, disk, from, fn, arg);
 
     if (err == ERR_IO && !s->told && s->end->file[0] != '\0')
-        log_error("%s cannot be read from offset %" PRIu64 " on", s->end->file,
-                  s->end->offset);
+        log_error("%s is unreadable from offset %" PRIu64, s->end->file, s->end->offset);
     return err;
 }
 

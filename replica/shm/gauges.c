@@ -153,9 +153,10 @@ void gauges_publish_totals(struct gauges *gauges, struct node *node,
     totals_of(node, metrics, &view.totals);
     limits_of(node_core(node), metrics, &view.totals);
     if (view.totals.left_out && !told)
-        log_warn("/metrics shows the first %d counters that counters= in [metrics] of "
-                 "tally.conf lists: to see others, list fewer",
-                 SHM_STATUS_COUNTERS_MAX);
+        log_warn(
+            "/metrics shows only the first %d counters matching counters= in [metrics] "
+            "of tally.conf: list fewer to see the others",
+            SHM_STATUS_COUNTERS_MAX);
     SHMEM_PUBLISH(gauges->view, &view, sizeof view);
 }
 

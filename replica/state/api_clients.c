@@ -61,7 +61,7 @@ static void respond_component(struct api_clients *p, uint64_t client, uint8_t ve
     if (text != NULL)
         door_send(p->listener, client, text, strlen(text));
     else
-        log_error("cannot answer a program: %s", err_name(ERR_MEMORY));
+        log_error("cannot respond to an API client: %s", err_name(ERR_MEMORY));
     free(text);
 }
 
@@ -239,7 +239,7 @@ static bool on_message(void *arg, uint64_t client, const uint8_t *bytes, size_t 
     if (reply != NULL)
         door_send(p->listener, client, reply, strlen(reply));
     else if (!p->accepted)
-        log_error("cannot answer a program: %s", err_name(ERR_MEMORY));
+        log_error("cannot respond to an API client: %s", err_name(ERR_MEMORY));
     free(reply);
     return p->accepted && p->err == ERR_OK;
 }

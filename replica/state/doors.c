@@ -102,7 +102,7 @@ static void say_why(struct door *d, const struct guest *g, const char *why)
     uint64_t more;
 
     if (log_limit_pass(&d->cut, clock_mono_ms(), &more))
-        log_warn("%s (pid %d) is cut off: %s", d->config.guest, (int)g->pid, why);
+        log_warn("disconnecting %s (pid %d): %s", d->config.guest, (int)g->pid, why);
 }
 
 /* Not freed at once: this may be called while a message of its own is being taken. */
@@ -137,9 +137,9 @@ static void send_to(struct door *d, struct guest *g, uint32_t id, const void *me
     enum err err = frames_send(&g->frames, g->fd, id, message, len);
 
     if (err == ERR_FULL)
-        say_why(d, g, "it does not read its answers");
+        say_why(d, g, "it is not reading its responses");
     else if (err == ERR_MEMORY)
-        say_why(d, g, "there is no memory for its answers");
+        say_why(d, g, "out of memory for its responses");
     if (err != ERR_OK)
         guest_breaks(g);
     else
@@ -187,8 +187,8 @@ static void refuse(struct door *d, struct guest *g, const struct frame *frame)
     uint64_t more;
 
     if (log_limit_pass(&d->refused, clock_mono_ms(), &more))
-        log_warn("%s (pid %d) is refused: all %u places are taken", d->config.guest,
-                 (int)g->pid, d->config.guests);
+        log_warn("refusing %s (pid %d): all %u connection slots are in use",
+                 d->config.guest, (int)g->pid, d->config.guests);
     if (why != NULL)
         send_to(d, g, frame->id, why, strlen(why));
     else
@@ -206,8 +206,8 @@ static void answer_bad(struct door *d, struct guest *g, enum err err,
         return;
     }
     say_why(d, g,
-            err == ERR_TOO_LONG ? "it sends a longer message than there may be"
-                                : "it speaks another protocol");
+            err == ERR_TOO_LONG ? "its message is too long"
+                                : "it uses an unknown protocol");
     guest_breaks(g);
 }
 
@@ -274,7 +274,7 @@ static unsigned make_seat(struct door *d)
             longest = &d->seat[i];
     assert(longest != NULL);
     if (log_limit_pass(&d->silent, clock_mono_ms(), &more))
-        log_warn("%s (pid %d) has to go: %u are connected, and it asks for nothing",
+        log_warn("disconnecting %s (pid %d): it is idle, and %u clients are connected",
                  d->config.guest, (int)longest->pid, d->seats);
     guest_leaves(d, longest);
     return (unsigned)(longest - d->seat);
@@ -305,7 +305,7 @@ static void let_in(struct door *d, int fd)
     if (frames_init(&g->frames, d->config.own, d->config.receive_max,
                     d->config.send_max) != ERR_OK ||
         !watch(d, EPOLL_CTL_ADD, fd, EPOLLIN, seat)) {
-        err_errno("let in", d->config.guest);
+        err_errno("accept", d->config.guest);
         frames_free(&g->frames);
         close(fd);
         return;
@@ -324,7 +324,7 @@ static void show_out(struct door *d)
     int fd;
 
     if (log_limit_pass(&d->full, clock_mono_ms(), &more))
-        err_errno("let anybody in at", d->config.path);
+        err_errno("accept connections on", d->config.path);
     close(d->spare);
     fd = accept4(d->listener, NULL, NULL, SOCK_CLOEXEC);
     if (fd >= 0)
@@ -339,7 +339,7 @@ static void say_accept(struct door *d)
 
     if (errno != EAGAIN && errno != EINTR && errno != ECONNABORTED &&
         log_limit_pass(&d->full, clock_mono_ms(), &more))
-        err_errno("accept at", d->config.path);
+        err_errno("accept a connection on", d->config.path);
 }
 
 static void accept_some(struct door *d)
@@ -487,10 +487,10 @@ static enum err open_all(struct door *d)
     d->more = eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK);
     d->spare = eventfd(0, EFD_CLOEXEC);
     if (d->epoll < 0 || d->more < 0 || d->spare < 0)
-        return err_errno("make descriptors for", d->config.path);
+        return err_errno("create descriptors for", d->config.path);
     d->listener = ipc_listen(d->config.path, d->config.mode);
     if (d->listener < 0)
-        return err_errno("listen at", d->config.path);
+        return err_errno("listen on", d->config.path);
     if (!watch(d, EPOLL_CTL_ADD, d->listener, EPOLLIN, ABOUT_LISTENER) ||
         !watch(d, EPOLL_CTL_ADD, d->more, EPOLLIN, ABOUT_MORE))
         return err_errno("watch", d->config.path);

@@ -373,7 +373,7 @@ enum err state_open_doors(struct state *s)
     const struct api_clients_config control = {
         .path = IPC_CONTROL_PATH,
         .mode = 0600,
-        .client_label = "a program at " IPC_CONTROL_PATH,
+        .client_label = "an API client on " IPC_CONTROL_PATH,
         .max_clients = CONTROLS_MAX,
         .evict_idle = true, /* Root's tools get through. */
         .node = s->node,

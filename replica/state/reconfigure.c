@@ -29,7 +29,7 @@ void state_tell_alive(struct state *s)
     if (send(s->settings_fd, &bits, 1, MSG_NOSIGNAL | MSG_DONTWAIT) == 1)
         s->told_bits = bits;
     else if (errno != EPIPE && errno != EAGAIN)
-        err_errno("answer", "the master");
+        err_errno("respond to", "the master");
 }
 
 static enum err open_network(struct state *s)

@@ -64,7 +64,7 @@ static void raise_descriptors(void)
         return;
     limit.rlim_cur = limit.rlim_max < DESCRIPTORS ? limit.rlim_max : DESCRIPTORS;
     if (setrlimit(RLIMIT_NOFILE, &limit) != 0)
-        err_errno("raise", "the limit of open files");
+        err_errno("raise", "the open file limit");
 }
 
 /* Called by the disk's thread. */
@@ -90,8 +90,8 @@ static enum err open_key(struct disk *disk, struct key_pair *key)
         err = key_read(!has_log, key);
     if (err != ERR_NOT_FOUND)
         return err;
-    log_error("there is a log, but its node's key is missing: restore " KEY_FILE
-              " from a backup, or set the state directory aside");
+    log_error("a log exists, but the node's key is missing: restore " KEY_FILE
+              " from a backup, or move the state directory aside");
     return ERR_REFUSED;
 }
 
@@ -301,6 +301,6 @@ int state_main(const struct conf *conf, int settings_fd, struct gauges *gauges,
     if (s->exit_code != STATE_EXIT_OK)
         return s->exit_code;
     close_node(s);
-    log_info("stopped, with all on disk");
+    log_info("stopped, with all data on disk");
     return s->cluster.join_staged ? STATE_EXIT_AGAIN : STATE_EXIT_OK;
 }

@@ -78,7 +78,7 @@ static bool is_in_use(const char *path)
 static enum err refuse_in_use(const char *path, struct conf_error *error)
 {
     snprintf(error->text, sizeof error->text,
-             "%s: another node serves there: change socket= in [programs]", path);
+             "%s: in use by another node: change socket= in [programs]", path);
     return ERR_REFUSED;
 }
 
@@ -102,7 +102,8 @@ static enum err open_socket(struct group_socket *g, struct conf_error *error)
 {
     const struct api_clients_config config = {.path = g->conf.socket,
                                               .mode = 0660,
-                                              .client_label = "a program of the group",
+                                              .client_label =
+                                                  "an API client on the group socket",
                                               .max_clients = GROUP_SOCKET_CLIENTS_MAX,
                                               .node = g->config.node,
                                               .about = g->config.about,
@@ -134,11 +135,12 @@ void group_socket_configure(struct group_socket *g, const struct conf_programs *
     if (conf->group[0] == '\0')
         return;
     if (open_socket(g, &error) == ERR_OK) {
-        log_info("programs of group %s count at %s", g->conf.group, g->conf.socket);
+        log_info("listening for API clients of group %s on %s", g->conf.group,
+                 g->conf.socket);
         return;
     }
-    log_error("programs of group %s cannot count: %s (a reload tries again)",
-              g->conf.group, error.text);
+    log_error("cannot serve API clients of group %s: %s (reload to retry)", g->conf.group,
+              error.text);
     close_socket(g);
 }
 

@@ -57,11 +57,11 @@ static bool log_crowded(struct workers *w, uint8_t component, const char *what)
     if (name == NULL)
         return false;
     if (log_limit_pass(&w->denied_limit, clock_mono_ms(), &suppressed))
-        log_warn(
-            "a new %s was refused: there are %zu called \"%s\", and other names need room, "
-            "too. Does \"of\" say a key that comes again, and not one of each call's own? "
-            "tallyctl %s shows them%s",
-            what, count, name, components[component]->name, log_more(suppressed, text));
+        log_warn("a new %s was refused: there are already %zu named \"%s\", and the "
+                 "remaining capacity is reserved for other names. Check that \"of\" is a "
+                 "recurring key, not unique to each call; tallyctl %s lists them%s",
+                 what, count, name, components[component]->name,
+                 log_more(suppressed, text));
     return true;
 }
 
@@ -76,17 +76,16 @@ static void log_denied(void *arg)
     uint64_t suppressed;
 
     if (log_crowded(w, COMPONENT_NOTES, "note") ||
-        log_crowded(w, COMPONENT_LIMITS, "count of a quota"))
+        log_crowded(w, COMPONENT_LIMITS, "quota count"))
         return;
     node_figures(w->node, &metrics);
     if (!control_settings_read(&settings) || metrics.core.items < settings.max_counters ||
         !log_limit_pass(&w->denied_limit, clock_mono_ms(), &suppressed))
         return;
-    log_warn(
-        "a count under a new name was refused: this node has %" PRIu64
-        " counters, which is its limit. Raise counters in section [log] of tally.conf, "
-        "and run: systemctl reload tally%s",
-        metrics.core.items, log_more(suppressed, text));
+    log_warn("a new counter was refused: this node has reached its limit of %" PRIu64
+             " counters. Raise counters in section [log] of tally.conf, and run: "
+             "systemctl reload tally%s",
+             metrics.core.items, log_more(suppressed, text));
 }
 
 static void submit_write(struct workers *w, const struct msg_request *original,
@@ -215,7 +214,7 @@ static bool on_message(void *arg, uint64_t worker, const uint8_t *bytes, size_t 
     err = handle_message(w, worker, bytes, len);
     if (err != ERR_OK &&
         log_limit_pass(&w->malformed_limit, clock_mono_ms(), &suppressed))
-        log_error("a worker's message is left out: %s", err_name(err));
+        log_error("dropped a message from a worker: %s", err_name(err));
     /* Treat lack of memory as fatal. Making the worker resend would take a new
      * connection, which needs far more memory than a request. The worker resends to the
      * restarted state process instead. */

@@ -61,7 +61,7 @@ static enum err read_header(struct copy_file *f, uint64_t number)
     if (err == ERR_OK && segment.size != f->size)
         err = ERR_CORRUPT;
     if (err != ERR_OK) {
-        log_alarm("%s: the segment's header: %s", f->name, err_name(err));
+        log_alarm("%s: bad segment header: %s", f->name, err_name(err));
         return err;
     }
     f->base = segment.base;
@@ -191,7 +191,7 @@ static enum err read_exactly(int fd, const char *name, uint64_t at, uint8_t *to,
         if (n < 0)
             return err_errno("read", name);
         if (n == 0) {
-            log_alarm("%s: shorter than it was", name);
+            log_alarm("%s: file shrank while being read", name);
             return ERR_CORRUPT;
         }
         to += n;
@@ -266,7 +266,7 @@ static enum err compare_copy(struct copying *c, const struct copy_file *f, uint6
         if (err == ERR_OK)
             err = read_exactly(to, f->name, at, c->back, len);
         if (err == ERR_OK && memcmp(c->piece, c->back, len) != 0) {
-            log_alarm("%s: what was written reads back different", f->name);
+            log_alarm("%s: data read back differs from what was written", f->name);
             err = ERR_CORRUPT;
         }
         progress_advance(&c->progress, len);
@@ -282,7 +282,7 @@ static enum err copy_one(struct copying *c, const struct copy_file *f, uint64_t 
     enum err err;
 
     if (fd < 0)
-        return err_errno("make", f->name);
+        return err_errno("create", f->name);
     err = write_copy(c, f, bytes, fd);
     if (err == ERR_OK)
         err = compare_copy(c, f, bytes, fd);

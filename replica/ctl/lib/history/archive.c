@@ -34,7 +34,7 @@ enum history_archive_status history_archive_add(struct ctl *ctl, struct disk *di
     error = with_archive_add(disk, dir[0] != '\0' ? dir : NULL, ARCHIVE_TIMEOUT_S);
     damaged = with_archive_damaged(disk);
     if (error != 0 && !quiet)
-        ctl_complain("%s%s: %s: the old log in there cannot be read",
+        ctl_complain("%s%s: %s: cannot read the old log segments there",
                      dir[0] != '\0' ? "archive = " : "log", dir[0] != '\0' ? dir : "",
                      strerror(error));
     else if (damaged != NULL && !quiet)

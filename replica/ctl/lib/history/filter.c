@@ -33,7 +33,7 @@ bool history_filter_parse(const struct ctl *ctl, struct history_filter *f)
         !parse_time_option(ctl, CTL_OPT_UNTIL, &f->has_until, &f->until_ms))
         return false;
     if (f->has_since && f->has_until && f->since_ms > f->until_ms)
-        ctl_complain("--since is later than --until, so there is nothing in between");
+        ctl_complain("--since is later than --until, so the time range is empty");
     return true;
 }
 

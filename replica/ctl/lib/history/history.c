@@ -95,13 +95,13 @@ enum ctl_exit history_open(struct history *h)
     if (err == ERR_OK)
         return CTL_OK;
     if (err == ERR_MEMORY || err == ERR_IO) {
-        ctl_complain("no checkpoint can be read: %s", err_name(err));
+        ctl_complain("cannot read any checkpoint: %s", err_name(err));
         return CTL_FAILED;
     }
     /* Continue without the checkpoint: the log may still contain the first block of each
      * stream, which names its node. */
-    ctl_complain("the newest checkpoint is damaged: some nodes' names may be missing; "
-                 "tallyctl verify tells more");
+    ctl_complain("the newest checkpoint is damaged: some node names may be missing; run "
+                 "tallyctl verify for details");
     streams_clear(&h->streams);
     return CTL_OK;
 }
@@ -312,8 +312,8 @@ static enum err read_frame(void *arg, const struct wal_frame *frame)
                                  : read_block(r, frame, &after);
     if (err != ERR_OK) {
         if (err != ERR_MEMORY)
-            ctl_complain("the block at byte %" PRIu64 " of the log: %s", frame->lsn,
-                         err_name(err));
+            ctl_complain("cannot read the block at byte %" PRIu64 " of the log: %s",
+                         frame->lsn, err_name(err));
         return err;
     }
     r->read = after;
@@ -351,7 +351,7 @@ enum ctl_exit history_lsn_range(struct ctl *ctl, uint64_t *first, uint64_t *limi
 
 static enum ctl_exit report_read_error(enum err err)
 {
-    ctl_complain("the log cannot be read to its end: %s; tallyctl fsck tells more",
+    ctl_complain("cannot read the log to the end: %s; run tallyctl fsck for details",
                  err_name(err));
     return CTL_FAILED;
 }
@@ -508,9 +508,8 @@ static void report_released(const struct history *h)
     if (read_index(h, &index) == CTL_OK && index.count > 0)
         ctl_format_clock(written_ms(&index.segments[0]) + 1, when);
     history_seek_clear(&index);
-    ctl_complain("the log no longer has this position: it was released, and the log is "
-                 "complete from %s on",
-                 when);
+    ctl_complain(
+        "the log no longer has this position: it is complete only from %s onward", when);
 }
 
 static enum ctl_exit report_position(const struct history *h,
@@ -519,7 +518,7 @@ static enum ctl_exit report_position(const struct history *h,
     if (result == HISTORY_RELEASED)
         report_released(h);
     if (result == HISTORY_OTHER_LOG)
-        ctl_complain("this position belongs to another log, not to that of this node");
+        ctl_complain("this position belongs to another log, not this node's");
     return result == HISTORY_VALID ? CTL_OK : CTL_FAILED;
 }
 
@@ -536,8 +535,9 @@ static void report_missing(struct history *h, const struct history_seek_segment 
         (h->filter.has_since && ms < h->filter.since_ms))
         return;
     ctl_format_clock(ms + 1, when);
-    ctl_complain("this is complete from %s on: the log no longer has all older counts",
-                 when);
+    ctl_complain(
+        "output is complete from %s onward: the log no longer has all older counts",
+        when);
     h->incomplete = h->incomplete || h->filter.has_since;
 }
 
@@ -610,8 +610,8 @@ static bool skip_damaged_segment(struct history_scan *r, const struct wal_end *e
     if (dir != NULL && read_index(h, &index) == CTL_OK)
         next = history_seek_lsn(&index, r->read.lsn) + 1;
     if (next > 0 && next < index.count) {
-        ctl_complain("%s/%s cannot be read from byte %" PRIu64
-                     " on: the counts behind it in this file are missing",
+        ctl_complain("%s/%s is unreadable from byte %" PRIu64
+                     ": later counts in this file are missing",
                      dir, file, end->offset);
         h->incomplete = true;
         r->read = *from = index.segments[next].mark;
@@ -741,5 +741,5 @@ void history_print_resume_hint(const struct wal_mark *mark)
     char text[HISTORY_POSITION_SIZE];
 
     history_position_format(mark, text);
-    ctl_complain("to go on from here: --from %s", text);
+    ctl_complain("to resume from here: --from %s", text);
 }
