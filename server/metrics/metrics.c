@@ -57,7 +57,7 @@ static enum MHD_Result on_request(void *arg, struct MHD_Connection *connection,
     if (strcmp(method, MHD_HTTP_METHOD_GET) != 0 &&
         strcmp(method, MHD_HTTP_METHOD_HEAD) != 0)
         return answer(connection, MHD_HTTP_METHOD_NOT_ALLOWED, plain,
-                      strdup("only GET and HEAD\n"));
+                      strdup("only GET and HEAD are allowed\n"));
     shm_status_readiness(start->shm_status, clock_mono_ms(), &served);
     if (strcmp(url, "/metrics") == 0)
         return answer(
@@ -69,7 +69,7 @@ static enum MHD_Result on_request(void *arg, struct MHD_Connection *connection,
                                                      : MHD_HTTP_SERVICE_UNAVAILABLE,
                       plain, metrics_text_health(&served));
     return answer(connection, MHD_HTTP_NOT_FOUND, plain,
-                  strdup("there are /metrics and /healthz\n"));
+                  strdup("not found: try /metrics or /healthz\n"));
 }
 
 /* What clients do wrong is theirs to know. */
@@ -117,14 +117,14 @@ int metrics_main(const struct metrics_start *start)
         (unsigned)METRICS_IDLE_S, MHD_OPTION_NOTIFY_CONNECTION, http_connections_notify,
         &connections, MHD_OPTION_END);
     if (daemon == NULL) {
-        log_error("cannot serve figures on %s", start->conf->metrics.listen.text);
+        log_error("cannot serve metrics on %s", start->conf->metrics.listen.text);
         return 1;
     }
     if (sandbox_enter(DATA_BYTES) != ERR_OK) {
         stop_serving(daemon);
         return 1;
     }
-    log_info("figures on http://%s/metrics", start->conf->metrics.listen.text);
+    log_info("serving metrics on http://%s/metrics", start->conf->metrics.listen.text);
     sigwait(&term, &number);
     stop_serving(daemon);
     return 0;

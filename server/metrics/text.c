@@ -61,33 +61,32 @@ static void put_calls(FILE *to, const struct figures *figures)
     struct figures_worker sum;
 
     figures_sum(figures, &sum);
-    put_metric(to, "calls_accepted_total", "counter", "FastAGI connections taken.",
+    put_metric(to, "calls_accepted_total", "counter", "FastAGI connections accepted.",
                figures_read(&sum.taken));
     put_metric(to, "calls_refused_total", "counter",
-               "Connections closed at once, for their address is not in allow.",
+               "Connections rejected because their address is not in allow.",
                figures_read(&sum.refused));
-    put_metric(to, "calls_open", "gauge", "Calls now.", figures_read(&sum.open));
-    put_family(to, "calls_ended_total", "counter", "Calls that ended, by how.");
+    put_metric(to, "calls_open", "gauge", "Calls in progress.", figures_read(&sum.open));
+    put_family(to, "calls_ended_total", "counter", "Calls ended, by cause.");
     for (size_t i = 0; i < CALL_ENDS; i++)
         fprintf(to, "tally_calls_ended_total{how=\"%s\"} %" PRIu64 "\n", ends[i],
                 figures_read(&sum.ended[i]));
-    put_metric(to, "calls_cut_total", "counter",
-               "Calls that a stop did not wait for any longer.", figures_read(&sum.cut));
-    put_metric(to, "counts_asked_total", "counter", "Counts that calls asked for.",
+    put_metric(to, "calls_cut_total", "counter", "Calls terminated by a shutdown.",
+               figures_read(&sum.cut));
+    put_metric(to, "counts_asked_total", "counter", "Counts requested by calls.",
                figures_read(&sum.counts));
-    put_metric(
-        to, "messages_repeated_total", "counter",
-        "Questions that workers asked again because the state process had restarted.",
-        figures_read(&sum.resends));
+    put_metric(to, "messages_repeated_total", "counter",
+               "Requests resent by workers after the state process restarted.",
+               figures_read(&sum.resends));
     put_histogram(to, "count_seconds",
-                  "From a count's being asked by its call to its durable answer.",
+                  "Latency from a call's count request to its durable response.",
                   &sum.answers);
 }
 
 static void put_processes(FILE *to, const struct figures_master *master)
 {
     put_family(to, "process_starts_total", "counter",
-               "Processes that the master started, by what they are.");
+               "Processes started by the master, by type.");
     fprintf(to,
             "tally_process_starts_total{process=\"worker\"} %" PRIu64 "\n"
             "tally_process_starts_total{process=\"state\"} %" PRIu64 "\n"
@@ -95,11 +94,10 @@ static void put_processes(FILE *to, const struct figures_master *master)
             "tally_process_starts_total{process=\"web\"} %" PRIu64 "\n",
             figures_read(&master->workers_started), figures_read(&master->states_started),
             figures_read(&master->metrics_started), figures_read(&master->webs_started));
-    put_metric(to, "reloads_total", "counter",
-               "Configurations that SIGHUP brought into force.",
+    put_metric(to, "reloads_total", "counter", "Configuration reloads applied.",
                figures_read(&master->reloads));
     put_metric(to, "reloads_refused_total", "counter",
-               "Configurations that were refused, with the old one left in force.",
+               "Reloads rejected, leaving the old configuration in force.",
                figures_read(&master->reloads_refused));
 }
 
@@ -108,14 +106,14 @@ static void put_totals(FILE *to, const struct gauges_totals *totals)
     if (totals->count == 0)
         return;
     put_family(to, "totals", "gauge",
-               "Totals of the counters that [metrics] of tally.conf lists.");
+               "Totals of the counters listed in [metrics] of tally.conf.");
     for (size_t i = 0; i < totals->count; i++) {
         fputs("tally_totals{counter=\"", to);
         put_label_value(to, totals->counter[i].name);
         fprintf(to, "\"} %" PRId64 "\n", totals->counter[i].total);
     }
     put_metric(to, "totals_left_out", "gauge",
-               "1 if more counters are listed than the 100 that are shown.",
+               "1 if more counters match than the 100 that are exported.",
                totals->left_out);
 }
 
@@ -157,53 +155,53 @@ static int64_t refused_of(const struct core_limit *limit)
 
 static void put_state(FILE *to, const struct gauges_view *v)
 {
-    put_metric(
-        to, "joining", "gauge",
-        "1 while no number is said, because the node is to catch up with a peer first.",
-        v->joining);
-    put_metric(
-        to, "numbers_provisional", "gauge",
-        "1 in a cluster, where another node may say the same number; 0: numbers are FINAL.",
-        v->provisional);
+    put_metric(to, "joining", "gauge",
+               "1 while the node must catch up with a peer before issuing numbers.",
+               v->joining);
+    put_metric(to, "numbers_provisional", "gauge",
+               "1 while numbers are PROVISIONAL (another node may issue the same one); 0 "
+               "if FINAL.",
+               v->provisional);
     put_metric(to, "disk_full", "gauge",
-               "1 while a segment or checkpoint cannot be made, mostly for want of room.",
+               "1 while a segment or checkpoint cannot be created, usually for lack "
+               "of space.",
                v->full);
     if (v->disk > 0) {
         put_metric(to, "disk_bytes", "gauge",
                    "Size of the state directory's file system.", v->disk);
         put_metric(to, "disk_free_bytes", "gauge",
-                   "What this node may still write there.", v->disk_free);
+                   "Free space available to the node on that file system.", v->disk_free);
     }
     put_metric(to, "forked_streams", "gauge",
-               "Streams that fork and are taken no further: an alarm.", v->forks);
-    put_metric(to, "counters", "gauge", "Counters that there are.", v->counters);
-    put_metric(to, "streams", "gauge",
-               "Streams of blocks that are held, ended ones included.", v->streams);
-    put_metric(
-        to, "blocks_total", "counter",
-        "Blocks applied since the state process began, its recovery's and the peers' included.",
-        v->blocks);
-    put_metric(to, "counts_total", "counter", "Counts in those blocks.", v->counts);
+               "Streams frozen because they forked; should be 0.", v->forks);
+    put_metric(to, "counters", "gauge", "Number of counters.", v->counters);
+    put_metric(to, "streams", "gauge", "Streams of blocks held, including ended ones.",
+               v->streams);
+    put_metric(to, "blocks_total", "counter",
+               "Blocks applied since the state process started, including recovered and "
+               "replicated ones.",
+               v->blocks);
+    put_metric(to, "counts_total", "counter", "Counts in the applied blocks.", v->counts);
     put_metric(to, "commits_total", "counter",
-               "Syncs of the log since the state process began.", v->commits);
-    put_metric(to, "log_bytes", "gauge", "Bytes of log that are kept.",
+               "Log syncs since the state process started.", v->commits);
+    put_metric(to, "log_bytes", "gauge", "Size of the retained log.",
                v->log_end - v->log_first);
     put_metric(to, "log_written_bytes_total", "counter", "Bytes ever written to the log.",
                v->log_end);
     put_metric(to, "copies_wanted", "gauge",
-               "Nodes that are to hold a count before it is answered.", v->copies);
+               "Nodes that must store a count before it is acknowledged.", v->copies);
     put_metric(to, "copies_nodes", "gauge",
-               "Nodes that are there to hold it, this one included.", v->nodes);
-    put_metric(to, "copies_waiting", "gauge", "Answers that wait for copies.",
+               "Nodes available to store a count, including this one.", v->nodes);
+    put_metric(to, "copies_waiting", "gauge", "Responses waiting for copies.",
                v->waiting);
     put_metric(to, "copies_late_total", "counter",
-               "Answers that were UNKNOWN because copies came too late.", v->late);
+               "Responses that were UNKNOWN because copies came too late.", v->late);
     put_metric(to, "checkpoint_number", "gauge",
-               "The last checkpoint's number; 0: none yet.", v->checkpoint);
+               "Number of the latest checkpoint, or 0 if there is none.", v->checkpoint);
     if (v->checkpoint_ms == 0)
         return;
     put_family(to, "checkpoint_timestamp_seconds", "gauge",
-               "When the last checkpoint was made, if since the state process began.");
+               "Unix time of the latest checkpoint written by this state process.");
     fprintf(to, "tally_checkpoint_timestamp_seconds %.3f\n",
             (double)v->checkpoint_ms / 1000);
 }
@@ -213,9 +211,9 @@ static void put_state(FILE *to, const struct gauges_view *v)
 static void put_readiness(FILE *to, const struct readiness *readiness)
 {
     put_metric(to, "serving", "gauge",
-               "1 if callers and programs are served, as /healthz tells.",
+               "1 while the node serves calls and API clients, as /healthz reports.",
                readiness->reason == READINESS_YES);
-    put_family(to, "not_serving", "gauge", "1 for the reason why nobody is served.");
+    put_family(to, "not_serving", "gauge", "1 for the reason why no request is served.");
     for (enum readiness_reason reason = READINESS_YES + 1;
          reason < READINESS_REASON_COUNT; reason++)
         fprintf(to, "tally_not_serving{reason=\"%s\"} %d\n", readiness_name(reason),
@@ -235,30 +233,28 @@ static void put_peer_metric(FILE *to, const struct gauges_view *v, const char *n
     }
 }
 
-#define PEER_METRICS(X)                                                                  \
-    X(connected, "gauge", "1 while there is a conversation with the peer.",              \
-      peer->connected)                                                                   \
-    X(behind_blocks, "gauge",                                                            \
-      "Blocks that are here and not yet there, as far as the peer has said.",            \
-      peer->lacks)                                                                       \
-    X(too_far, "gauge",                                                                  \
-      "1 while the peer lacks what the log no longer has, and is offered a checkpoint.", \
-      peer->too_far)                                                                     \
-    X(differs, "gauge",                                                                  \
-      "1 where the peer held the same blocks and had another state: an alarm.",          \
-      peer->differs)                                                                     \
-    X(rivals, "gauge", "1 where two processes with the peer's key are alive: an alarm.", \
-      peer->rivals)                                                                      \
-    X(blocks_sent_total, "counter", "Blocks sent to the peer.", peer->sent)              \
-    X(blocks_received_total, "counter", "New blocks that came from the peer.",           \
-      peer->received)                                                                    \
-    X(blocks_refused_total, "counter", "Blocks from the peer that were refused.",        \
-      peer->refused)                                                                     \
-    X(messages_forged_total, "counter",                                                  \
-      "Messages under the peer's name that it has not sealed for this node.",            \
-      peer->forged)                                                                      \
-    X(messages_stale_total, "counter",                                                   \
-      "Messages of the peer that were repeated, overtaken or of another run.",           \
+#define PEER_METRICS(X)                                                               \
+    X(connected, "gauge", "1 while the peer is connected.", peer->connected)          \
+    X(behind_blocks, "gauge",                                                         \
+      "Replication lag: blocks that the peer lacks, as of its last report.",          \
+      peer->lacks)                                                                    \
+    X(too_far, "gauge",                                                               \
+      "1 while the peer needs a checkpoint: the log no longer has what it lacks.",    \
+      peer->too_far)                                                                  \
+    X(differs, "gauge",                                                               \
+      "1 if the peer derived a different state from the same blocks; should be 0.",   \
+      peer->differs)                                                                  \
+    X(rivals, "gauge", "1 if two running processes use the peer's key; should be 0.", \
+      peer->rivals)                                                                   \
+    X(blocks_sent_total, "counter", "Blocks sent to the peer.", peer->sent)           \
+    X(blocks_received_total, "counter", "New blocks received from the peer.",         \
+      peer->received)                                                                 \
+    X(blocks_refused_total, "counter", "Blocks from the peer that were rejected.",    \
+      peer->refused)                                                                  \
+    X(messages_forged_total, "counter",                                               \
+      "Messages in the peer's name that failed authentication.", peer->forged)        \
+    X(messages_stale_total, "counter",                                                \
+      "Messages from the peer that were duplicated, reordered or from another run.",  \
       peer->stale)
 #define PEER_VALUE(name, type, help, expression)                 \
     static uint64_t peer_##name(const struct peer_figures *peer) \
@@ -269,12 +265,12 @@ PEER_METRICS(PEER_VALUE)
 
 static void put_peers(FILE *to, const struct gauges_view *v)
 {
-    put_metric(to, "peers", "gauge", "Other nodes that the configuration names.",
-               v->peers);
+    put_metric(to, "peers", "gauge", "Other nodes in the cluster.", v->peers);
     put_metric(to, "peer_strangers_total", "counter",
-               "Messages on peer-listen that no peer has sealed.", v->network.strangers);
+               "Unauthenticated messages received on peer-listen.", v->network.strangers);
     put_metric(to, "peer_cut_off_total", "counter",
-               "Connections closed for sending such.", v->network.cut_off);
+               "Connections closed for sending unauthenticated messages.",
+               v->network.cut_off);
     if (v->peers == 0)
         return;
 #define PEER_PUT(name, type, help, expression) \
@@ -292,24 +288,22 @@ static void put_etcd(FILE *to, const struct gauges_etcd *etcd,
                etcd->reached);
     put_metric(
         to, "etcd_troubled", "gauge",
-        "1 while etcd does not answer, or refuses what this node asks of it: an alarm.",
+        "1 while etcd is unreachable or rejects this node's requests; should be 0.",
         etcd->troubled);
-    put_metric(
-        to, "etcd_advised", "gauge",
-        "1 while etcd works, and tallyctl doctor advises to change something about it.",
-        etcd->advised);
-    put_histogram(to, "etcd_answer_seconds", "From a request to the answer of etcd.",
-                  latencies);
+    put_metric(to, "etcd_advised", "gauge",
+               "1 while etcd works, but tallyctl doctor recommends a change.",
+               etcd->advised);
+    put_histogram(to, "etcd_answer_seconds", "Latency of etcd requests.", latencies);
     put_metric(to, "etcd_requests_failed_total", "counter",
-               "Requests that etcd refused or did not answer.", etcd->failed);
-    put_metric(
-        to, "etcd_epoch", "gauge",
-        "The epoch that this node is in, the same on all nodes; 0: none was ever begun.",
-        etcd->epoch);
+               "Requests that etcd rejected or did not answer.", etcd->failed);
+    put_metric(to, "etcd_epoch", "gauge",
+               "This node's current epoch, the same on all nodes; 0 before the first.",
+               etcd->epoch);
     put_metric(to, "etcd_epoch_open", "gauge",
-               "1 while counts get FINAL numbers in that epoch.", etcd->open);
+               "1 while the current epoch issues FINAL numbers.", etcd->open);
     put_metric(to, "etcd_epoch_doubted", "gauge",
-               "1 if etcd lost what it knew of the epoch: an alarm.", etcd->doubted);
+               "1 if etcd has lost the current epoch's data; should be 0.",
+               etcd->doubted);
     put_metric(to, "etcd_waiting_counters", "gauge",
                "Counters with counts that have no FINAL number yet.", etcd->waiting);
 }
@@ -327,14 +321,15 @@ char *metrics_text(const char *node_name, const struct figures *figures,
     if (to == NULL)
         return NULL;
     up = gauges_look(gauges, &view, &times);
-    put_family(to, "info", "gauge", "1; what runs here.");
+    put_family(to, "info", "gauge",
+               "Always 1; the labels give the version and node name.");
     fputs("tally_info{version=\"" TALLY_VERSION "\",node=\"", to);
     put_label_value(to, node_name);
     fputs("\"} 1\n", to);
-    put_metric(
-        to, "state_up", "gauge",
-        "1 while the state process runs and has recovered; its figures are left out else.",
-        up);
+    put_metric(to, "state_up", "gauge",
+               "1 while the state process is running and has recovered; otherwise its "
+               "metrics are omitted.",
+               up);
     put_readiness(to, readiness);
     put_calls(to, figures);
     put_processes(to, figures_of_master(figures));
@@ -343,12 +338,12 @@ char *metrics_text(const char *node_name, const struct figures *figures,
         put_peers(to, &view);
         put_totals(to, &view.totals);
         put_limits(to, &view.totals, "limit_places", "gauge",
-                   "Places of a limit that calls have, at all nodes.", slots_used_of);
+                   "Slots of a limit in use, across all nodes.", slots_used_of);
         put_limits(to, &view.totals, "limit_max", "gauge",
-                   "The maximum that a limit without of= was last asked with.", max_of);
+                   "Most recently requested maximum of a limit without of=.", max_of);
         put_limits(to, &view.totals, "limit_refused_total", "counter",
-                   "Callers whom a limit or quota has refused at this node.", refused_of);
-        put_histogram(to, "commit_seconds", "Writing and syncing one block or more.",
+                   "Callers denied by a limit or quota on this node.", refused_of);
+        put_histogram(to, "commit_seconds", "Write and sync latency of a commit.",
                       &times.commits);
         put_etcd(to, &view.etcd, &times.etcd);
     }

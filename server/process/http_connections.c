@@ -80,7 +80,7 @@ static struct http_connection *add_connection(struct http_connections *conns,
     conns->newest = conn;
     if (bytes > 0 &&
         setsockopt(conn->fd, SOL_SOCKET, SO_SNDBUF, &bytes, sizeof bytes) != 0)
-        err_errno("bound", "what waits for a viewer");
+        err_errno("limit", "a viewer's send buffer");
     return conn;
 }
 

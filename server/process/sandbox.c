@@ -23,9 +23,9 @@ static enum err folder_give(const char *folder, const struct passwd *to)
     struct stat st;
 
     if (mkdir(folder, 0700) != 0 && errno != EEXIST)
-        return err_errno("make the state directory", folder);
+        return err_errno("create the state directory", folder);
     if (stat(folder, &st) != 0)
-        return err_errno("look at the state directory", folder);
+        return err_errno("stat the state directory", folder);
     if (st.st_uid == 0 && chown(folder, to->pw_uid, to->pw_gid) != 0)
         return err_errno("change the owner of", folder);
     return ERR_OK;
@@ -66,10 +66,10 @@ enum err sandbox_become(const char *user, const char *folder)
     if (initgroups(user, to->pw_gid) != 0 ||
         setresgid(to->pw_gid, to->pw_gid, to->pw_gid) != 0 ||
         setresuid(to->pw_uid, to->pw_uid, to->pw_uid) != 0)
-        return err_errno("become user", user);
+        return err_errno("switch to user", user);
     /* Saved ids are gone too: a way back would be one for an attacker as well. */
     if (to->pw_uid != 0 && setuid(0) == 0) {
-        log_error("user %s can become root again", user);
+        log_error("user %s can regain root privileges", user);
         return ERR_IO;
     }
     return keep_death_signal(death_signal, parent);
@@ -119,7 +119,7 @@ size_t sandbox_descriptors(size_t wanted)
 enum err sandbox_enter(size_t more_bytes)
 {
     (void)more_bytes;
-    log_warn("this is an instrumented build: the system call filter is left out");
+    log_warn("this is an instrumented build: the system call filter is disabled");
     return ERR_OK;
 }
 
@@ -220,12 +220,12 @@ enum err sandbox_enter(size_t more_bytes)
     int rv;
 
     if (now == 0)
-        log_warn("no /proc here: going on without a limit of memory");
+        log_warn("/proc is not available: continuing without a memory limit");
     else if (setrlimit(RLIMIT_DATA, &data) != 0)
         return err_errno("set", "RLIMIT_DATA");
     rv = load_filter();
     if (rv == -EINVAL || rv == -ENOSYS || rv == -EOPNOTSUPP) {
-        log_warn("this kernel has no seccomp filters: going on without one");
+        log_warn("this kernel has no seccomp filters: continuing without one");
         return ERR_OK;
     }
     if (rv != 0) {

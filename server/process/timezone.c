@@ -35,7 +35,7 @@ struct timezone_shm *timezone_new(void)
     }
     zone->fd = eventfd(0, EFD_NONBLOCK | EFD_CLOEXEC);
     if (zone->fd < 0) {
-        err_errno("make", "an eventfd");
+        err_errno("create", "an eventfd");
         munmap(zone, sizeof *zone);
         return NULL;
     }

@@ -169,7 +169,7 @@ enum MHD_Result web_pages_redirect(struct web_pages *pages,
 static enum MHD_Result respond_unavailable(const struct web_pages *pages,
                                            struct MHD_Connection *connection)
 {
-    static const char body[] = "the node starts: ask again\n";
+    static const char body[] = "the node is starting: try again\n";
     struct MHD_Response *response = web_response_new(
         pages->cache[0].policy, body, sizeof body - 1, "text/plain", "no-store");
     enum MHD_Result queued;

@@ -62,14 +62,17 @@ void web_host_refusal(const char *host, char text[WEB_REFUSAL_MAX])
 
     if (host == NULL || !parse_host(host, name) || !value_host_valid(name, strlen(name)))
         snprintf(text, WEB_REFUSAL_MAX,
-                 "this page is at localhost, or at an address such as 127.0.0.1\n"
-                 "A proxy in front of it has to send a header such as Host: localhost\n");
+                 "this page is served only at localhost or an IP address such as "
+                 "127.0.0.1\n"
+                 "A reverse proxy must send a header such as Host: localhost\n");
     else
         snprintf(
             text, WEB_REFUSAL_MAX,
-            "this page is at localhost, or at an address such as 127.0.0.1\n"
-            "If a proxy makes it public as %s, add this name to host= in section [web] of the node's "
-            "tally.conf:\n\n    host = %s\n\nThen run: systemctl reload tally\n",
+            "this page is served only at localhost or an IP address such as 127.0.0.1\n"
+            "If a proxy publishes it as %s, add that name to host= in section [web] "
+            "of the node's tally.conf:\n\n"
+            "host = %s\n\n"
+            "Then run: systemctl reload tally\n",
             name, name);
 }
 

@@ -105,9 +105,9 @@ static bool may_keep_alive(const struct web *w, struct MHD_Connection *connectio
                                        MHD_HTTP_HEADER_TRANSFER_ENCODING) == NULL;
 }
 
-#define PROXY_HINT                                                           \
-    "A proxy that shows them under a path such as /votes/ has to take this " \
-    "path away. In nginx: a / at the end of proxy_pass\n"
+#define PROXY_HINT                                                       \
+    "A proxy that serves this site under a prefix such as /votes/ must " \
+    "strip the prefix. In nginx, end proxy_pass with a /\n"
 
 static enum MHD_Result on_request(void *arg, struct MHD_Connection *connection,
                                   const char *url, const char *method,
@@ -131,7 +131,7 @@ static enum MHD_Result on_request(void *arg, struct MHD_Connection *connection,
     }
     if (!get && strcmp(method, MHD_HTTP_METHOD_HEAD) != 0)
         return respond_error(w, connection, MHD_HTTP_METHOD_NOT_ALLOWED,
-                             "only GET and HEAD\n");
+                             "only GET and HEAD are allowed\n");
     if (!web_host_allowed(host, w->on_loopback, w->start->conf->web_hosts)) {
         char message[WEB_REFUSAL_MAX];
 
@@ -150,8 +150,9 @@ static enum MHD_Result on_request(void *arg, struct MHD_Connection *connection,
         if (strcmp(url, web_files[i].path) == 0)
             return MHD_queue_response(connection, MHD_HTTP_OK, w->file[i]);
     return respond_error(w, connection, MHD_HTTP_NOT_FOUND,
-                         overview ? "there are /, /api/now and /api/events\n" PROXY_HINT
-                                  : "there is no such page\n" PROXY_HINT);
+                         overview
+                             ? "not found: try /, /api/now or /api/events\n" PROXY_HINT
+                             : "no such page\n" PROXY_HINT);
 }
 
 /* ---- the overview ---- */
@@ -302,12 +303,12 @@ int web_main(const struct web_start *start)
         err_errno("lower", "the priority");
     term_fd = signalfd(-1, &term, SFD_CLOEXEC);
     if (term_fd < 0 || !open_server(&web)) {
-        log_error("cannot serve the page on %s", start->conf->web.listen.text);
+        log_error("cannot serve web pages on %s", start->conf->web.listen.text);
         return 1;
     }
     if (sandbox_enter(DATA_BYTES) != ERR_OK)
         return 1;
-    log_info("the page is at http://%s/", start->conf->web.listen.text);
+    log_info("serving web pages on http://%s/", start->conf->web.listen.text);
     serve(&web, term_fd);
     return 0;
 }

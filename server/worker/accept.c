@@ -53,7 +53,7 @@ static void accept_pause(struct worker *w)
     uint64_t more;
 
     if (log_limit_pass(&w->limit_accept, w->now_ms, &more))
-        log_error("cannot take a call: %s; %zu calls are here", strerror(errno),
+        log_error("cannot accept a call: %s; %zu calls in progress", strerror(errno),
                   w->conn_count);
     w->lacking = true;
     w->listen_again_ms = w->now_ms + ACCEPT_PAUSE_MS;

@@ -160,10 +160,11 @@ static enum err take_message(struct client *client, const uint8_t *bytes, size_t
         client->wait_ms = RECONNECT_MIN_MS;
     }
     if (err == ERR_VERSION)
-        log_error("the state process does not speak this worker's version: calls that "
-                  "began before the restart cannot count");
+        log_error(
+            "the state process does not support this worker's protocol version: calls "
+            "that began before the restart cannot count");
     else if (err != ERR_OK && log_limit_pass(&client->malformed, now_ms, &more))
-        log_error("a %s message from the state process is left out", err_name(err));
+        log_error("dropped a message from the state process: %s", err_name(err));
     return err == ERR_VERSION ? ERR_VERSION : ERR_OK;
 }
 
@@ -195,8 +196,7 @@ enum err client_receive(struct client *client, uint64_t now_ms)
         bad = take_message(client, frame.bytes, frame.len, now_ms);
     if ((err == ERR_TOO_LONG || err == ERR_MALFORMED) &&
         log_limit_pass(&client->malformed, now_ms, &more))
-        log_error("the state process sends a %s message: connecting again",
-                  err_name(err));
+        log_error("bad message from the state process (%s): reconnecting", err_name(err));
     if (err != ERR_OK && err != ERR_AGAIN)
         disconnect(client, now_ms);
     return bad;

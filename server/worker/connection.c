@@ -43,13 +43,13 @@ static const struct {
     [CALL_END_HANGUP] = {LOG_LEVEL_DEBUG, "hung up"},
     [CALL_END_GONE] = {LOG_LEVEL_DEBUG,
                        "the connection closed in the middle of the call"},
-    [CALL_END_EMPTY] = {LOG_LEVEL_DEBUG, "the connection closed without a byte"},
+    [CALL_END_EMPTY] = {LOG_LEVEL_DEBUG, "the connection closed without sending data"},
     [CALL_END_NOT_AGI] = {LOG_LEVEL_WARN, "closed: this is not FastAGI"},
     [CALL_END_TOO_LONG] =
         {LOG_LEVEL_WARN,
-         "closed: the AGI environment or a line is too long (greeting-size "
-         "in [fastagi] bounds the first)"},
-    [CALL_END_TIME] = {LOG_LEVEL_WARN, "closed: a time limit of [fastagi] is over"},
+         "closed: the AGI environment or a line is too long (greeting-size in "
+         "[fastagi] limits the environment)"},
+    [CALL_END_TIME] = {LOG_LEVEL_WARN, "closed: a timeout in [fastagi] expired"},
     /* log_mistake() has told the reason. */
     [CALL_END_ERROR] = {LOG_LEVEL_DEBUG, "ended after an error"},
 };

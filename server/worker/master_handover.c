@@ -54,7 +54,7 @@ void handover_receive(struct handover *handover, uint64_t now_ms)
         handover_wait_on_heartbeat(&handover->wait, heartbeat.state, now_ms);
         timezone_apply_offset(&heartbeat.zone);
     } else {
-        log_error("a malformed message from the master is left out");
+        log_error("dropped a malformed message from the master");
     }
 }
 

@@ -77,7 +77,7 @@ static void cut_calls(struct worker *w)
 
     if (w->conns == NULL)
         return;
-    log_warn("%zu calls had not ended: closed", w->conn_count);
+    log_warn("closing %zu calls still in progress", w->conn_count);
     figures_add(&w->figures->cut, w->conn_count);
     DL_FOREACH_SAFE(w->conns, c, next)
     {
@@ -249,7 +249,7 @@ static enum err open_all(struct worker *w)
         return ERR_MEMORY;
     w->epoll = epoll_create1(EPOLL_CLOEXEC);
     if (w->epoll < 0)
-        return err_errno("make", "an epoll descriptor");
+        return err_errno("create", "an epoll descriptor");
     w->client_watch = (struct watch){WATCHED_CLIENT, -1};
     w->refused = (struct watch){WATCHED_REFUSED, -1};
     w->master_watch = (struct watch){WATCHED_MASTER, -1};
