@@ -23,9 +23,9 @@ CONVERGE = 60  # seconds until all are the same when all is well and nobody call
 CONNECT = 20  # seconds until all are connected when the network is well
 
 # Lines of warning that such weather brings. Others, and any error or alarm, are not expected.
-WEATHER = (r"peer \S+: nothing heard for 5 s",
-           r"join-wait is over, and no peer was (heard|caught up with): counting all the same",
-           r"master: error: (worker 1|state) \(pid \d+\) was killed by SIGKILL: starting it again",
+WEATHER = (r"peer \S+: nothing received for 5 s",
+           r"join-wait expired before this node (heard from any peer|caught up with a peer): counting anyway",
+           r"master: error: (worker 1|state) \(pid \d+\) was killed by SIGKILL: restarting it",
            r"the log ends in a torn .*")
 
 
