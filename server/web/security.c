@@ -71,7 +71,7 @@ void web_host_refusal(const char *host, char text[WEB_REFUSAL_MAX])
             "this page is served only at localhost or an IP address such as 127.0.0.1\n"
             "If a proxy publishes it as %s, add that name to host= in section [web] "
             "of the node's tally.conf:\n\n"
-            "host = %s\n\n"
+            "    host = %s\n\n"
             "Then run: systemctl reload tally\n",
             name, name);
 }
