@@ -78,7 +78,7 @@ class BrokenDisk(ServerTest):
         self.survives("pwrite", "cannot write .*: Input/output error")
 
     def test_no_space_for_bytes_that_the_file_has_already_is_an_error_like_any_other(self):
-        self.survives("pwrite", "no space left to write over bytes that it has already",
+        self.survives("pwrite", "no space left to overwrite preallocated data",
                       error=errno.ENOSPC)
 
     def test_a_checkpoint_that_cannot_be_made_is_tried_again_until_it_can(self):
@@ -89,8 +89,8 @@ class BrokenDisk(ServerTest):
         node.ctl("checkpoint", check=False)
         eventually(lambda: self.orders.left("fsync") == 0, 20, "the failures happened")
         self.load(node, 500)
-        self.assertRegex(node.log(), "cannot make .*checkpoint.*trying again every second")
-        eventually(lambda: "all is well again" in node.log(), 10, "the make succeeds")
+        self.assertRegex(node.log(), "cannot create .*checkpoint.*retrying every second")
+        eventually(lambda: "back to normal" in node.log(), 10, "the make succeeds")
         self.assertEqual(node.state_pid(), state, "nothing was restarted")
         node.kill()
         self.assertEqual(node.total("fast"), 1000)
@@ -122,13 +122,13 @@ class BrokenDisk(ServerTest):
             self.orders.spoil(path, 70)
             code, said = self.fsck(node)
             self.assertEqual(code, 1)
-            self.assertIn(os.path.basename(path) + " cannot be read: the disk gives an error", said)
-            self.assertIn("The next start goes on", said)
+            self.assertIn(os.path.basename(path) + " cannot be read: I/O error", said)
+            self.assertIn("The next start will continue", said)
             status = run(TALLYCTL, "-d", node.state, "status", check=False, env=node.env)
             self.assertIn("NOT RUNNING", status.stdout)
             node.start()
             self.assertEqual(node.total("fast"), 3)
-            node.wait_log(os.path.basename(path) + " cannot be read, and is passed over")
+            node.wait_log(os.path.basename(path) + " cannot be read and was skipped")
             eventually(lambda bad=path: not os.path.exists(bad), 10, "it is replaced")
             self.assertEqual(self.fsck(node)[0], 0)
             node.stop()
@@ -142,8 +142,8 @@ class BrokenDisk(ServerTest):
         self.orders.spoil(os.path.join(os.path.basename(node.state), "log", name), 700000)
         code, said = self.fsck(node)
         self.assertEqual(code, 0, said)
-        self.assertIn(name + ", offset 696320: the disk gives an error, where the log has nothing yet", said)
-        self.assertIn("The next start goes on", said)
+        self.assertIn(name + ", offset 696320: I/O error past the end of the log", said)
+        self.assertIn("The next start will continue", said)
         backup = os.path.join(self.folder, "backup")
         for command in (["verify"], ["log"], ["status"], ["backup", backup]):
             done = run(TALLYCTL, "-d", node.state, *command, check=False, env=node.env)
@@ -152,13 +152,13 @@ class BrokenDisk(ServerTest):
         node.start()
         alarms = [line for line in node.log()[begun:].splitlines() if "alarm" in line]
         self.assertEqual(len(alarms), 1, alarms)
-        self.assertRegex(alarms[0], name + ".* at offset 696320, .*No count is lost.*see to the disk")
+        self.assertRegex(alarms[0], name + ".* at offset 696320, .*No count is lost.*check the disk")
         self.assertEqual(call(node).number, 4)
         node.kill()
-        self.assertEqual(self.fsck(node)[1].count("disk gives an error"), 0)
+        self.assertNotRegex(self.fsck(node)[1], "I/O error|the disk returns a read error")
         node.start()
         self.assertEqual(call(node).number, 5)
-        self.assertEqual(node.log()[begun:].count("see to the disk"), 1)
+        self.assertEqual(node.log()[begun:].count("check the disk"), 1)
         node.stop()
 
     def test_a_segment_with_a_bad_sector_that_a_start_needs_is_named_until_the_disk_gives_it(self):
@@ -168,12 +168,12 @@ class BrokenDisk(ServerTest):
         self.orders.spoil("0000000000000001.log", 5000)
         code, said = self.fsck(node)
         self.assertEqual(code, 1)
-        self.assertRegex(said, r"log/0000000000000001\.log, offset \d+: the disk gives an error")
-        self.assertIn("tries again until the disk gives what it needs", said)
+        self.assertRegex(said, r"log/0000000000000001\.log, offset \d+: the disk returns a read error")
+        self.assertIn("will retry until the disk is readable", said)
         node.launch()
         for _ in range(2):
             start = len(node.log())
-            node.wait_log(r"0000000000000001\.log cannot be read from offset \d+ on[^$]*stop tallyd: then tallyctl fsck",
+            node.wait_log(r"0000000000000001\.log is unreadable from offset \d+[^$]*stop tallyd and run tallyctl fsck",
                           20, start)
         self.orders.spoil("")
         node.wait_serving()

@@ -68,7 +68,7 @@ class Final(ServerTest):
         for node in nodes:
             eventually(lambda n=node: self.verify_counts(n) == (270, 0), 20, f"{node.name}'s log has all numbers")
             self.assertTrue(node.ctl("verify").stdout.endswith(
-                "\nFINAL numbers from etcd: 270 checked, none was given twice\n"))
+                "\nFINAL numbers from etcd: 270 checked, no duplicates\n"))
 
     def test_a_count_during_a_state_process_restart_also_waits_for_the_first_etcd_response(self):
         node = self.start_cluster()[0]
@@ -100,7 +100,7 @@ class Final(ServerTest):
         self.assertEqual([int(node.count("hits")["TALLY_NUMBER"]) for node in nodes], [2, 3, 4])
         for node in nodes:
             eventually(lambda n=node: self.verify_counts(n) == (6, 2), 20, f"{node.name}'s log has all numbers")
-            self.assertIn("corrections took 2 numbers back", node.ctl("verify").stdout)
+            self.assertIn("corrections took back 2 numbers", node.ctl("verify").stdout)
 
     def test_the_same_id_sent_to_three_nodes_concurrently_counts_once_and_gets_one_number(self):
         nodes, ids = self.start_cluster(), 10000 if LONG else 200

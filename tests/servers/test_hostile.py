@@ -16,6 +16,9 @@ from harness import (Caller, ServerTest, alive, call, environment, eventually, m
 # a server that serves others first takes their time-outs, which are seconds.
 CALL_LIMIT = 1.0
 
+# Matches the log line for a client that the state process disconnects for any reason other than being idle.
+DISCONNECTED_FOR_ERROR = r"disconnecting .* \(pid \d+\): (?!it is idle)"
+
 
 class Hostile(ServerTest):
     def raw(self, node):
@@ -215,14 +218,14 @@ class Hostile(ServerTest):
         for sock in others:
             with self.assertRaises(BlockingIOError, msg="it is still connected"):
                 sock.recv(1)
-        self.assertNotIn("cut off", node.log())
+        self.assertNotRegex(node.log(), DISCONNECTED_FOR_ERROR)
 
     def test_silent_connections_to_the_state_process_keep_no_worker_out(self):
         node = self.node().start()
         self.connect(node, "workers", 1000)
         self.assertServed(node)
-        self.assertNotIn("cut off", node.log())
-        self.assertIn("has to go", node.log())
+        self.assertNotRegex(node.log(), DISCONNECTED_FOR_ERROR)
+        self.assertRegex(node.log(), r"disconnecting .*: it is idle, and \d+ clients are connected")
         killed = node.workers()[0]
         os.kill(killed, signal.SIGKILL)
         eventually(lambda: killed not in node.workers(), 10, "it has a successor")

@@ -79,7 +79,7 @@ class Set(ServerTest):
     def test_invalid_arguments_are_rejected(self):
         node = self.node(scripts="").start()
         for args, code, error in ((["tickets", "x"], 2, "expected a total"), (["tickets", ""], 2, "expected a total"),
-                                  (["a/b", "1"], 2, "counter's name"), (["tickets", str(1 << 50)], 1, "adds at most"),
+                                  (["a/b", "1"], 2, "counter name"), (["tickets", str(1 << 50)], 1, "can add at most"),
                                   (["tickets", "1", "--reason", "a\nb"], 2, "control")):
             done = node.ctl("set", *args, check=False)
             self.assertEqual((done.returncode, done.stdout), (code, ""), args)
@@ -100,7 +100,7 @@ class Import(ServerTest):
     def test_a_sum_row_is_skipped_and_reported(self):
         node = self.node(scripts="").start()
         path = self.file("name;total\nsong-1;12\nsong-2;30\nTotal;42\n")
-        left_out = ("line 4 is left out: it is the sum of other lines. "
+        left_out = ("line 4 is skipped: it is the sum of other lines. "
                     "If Total is a counter, run tallyctl set Total 42\n")
         self.assertIn(left_out, node.ctl("import", "--yes", path).stdout)
         self.assertEqual(self.totals(node), {"song-1": 12, "song-2": 30})
@@ -116,13 +116,13 @@ class Import(ServerTest):
         self.assertEqual(re.sub(" +", " ", done.stdout), """\
 counter total now total then
 tickets 0 1042
-votes 9 9 is higher already
-line 4 is refused: my hits is no counter's name: write my-hits, for example
-line 5 is refused: 1,234 may be a thousand or a fraction: write the total with digits only
-line 6 is refused: tickets is on line 2 already
-Line 1 is taken for a header.
+votes 9 9 already higher
+line 4 is refused: my hits is not a valid counter name: try my-hits
+line 5 is refused: 1,234 is ambiguous (thousands or decimals): write the total with digits only
+line 6 is refused: tickets already appears on line 2
+Line 1 was treated as a header.
 1 to change, 1 unchanged, 3 refused.
-Nothing was changed yet: run the same command with --yes.
+Nothing has been changed: to apply, run the same command with --yes.
 """)
         self.assertEqual(self.totals(node), {"votes": 9})
 
@@ -149,7 +149,7 @@ Nothing was changed yet: run the same command with --yes.
             node.ctl("set", "tickets", lower)
             done = node.ctl("import", path, "--yes", check=False)
             self.assertEqual(done.returncode, 1)
-            self.assertIn("line 1 is refused: it was imported before, and the counter was lowered since: "
+            self.assertIn("line 1 is refused: already imported, but the counter has been lowered since; run: "
                           "tallyctl set tickets 1042\n", done.stdout)
             self.assertEqual(node.total("tickets"), int(lower))
 
@@ -203,11 +203,11 @@ Nothing was changed yet: run the same command with --yes.
         for _ in range(2):
             done = node.ctl("import", path, "--yes", check=False)
             self.assertEqual(done.returncode, 1)
-            self.assertIn("line 3 is refused: one import adds at most 21474836470000", done.stdout)
+            self.assertIn("line 3 is refused: one import can add at most 21474836470000", done.stdout)
             self.assertEqual(self.totals(node), {"orders": 202612210000, "tickets": 5000000000})
         self.assertEqual(status(node)["counts"], 95 + 3)
         node.ctl("set", "tickets", "4000000000")
-        self.assertIn("was lowered since: tallyctl set tickets 5000000000\n",
+        self.assertIn("has been lowered since; run: tallyctl set tickets 5000000000\n",
                       node.ctl("import", path, "--yes", check=False).stdout)
 
     def test_ctrl_c_stops_after_a_complete_line_and_says_how_to_resume(self):
@@ -220,7 +220,7 @@ Nothing was changed yet: run the same command with --yes.
         out, error = one.communicate(timeout=60)
         self.assertEqual(one.returncode, 1)
         done = int(re.search(r"\n(\d+) changed, 0 unchanged, 0 refused", out)[1])
-        self.assertEqual(error, f"tallyctl: stopped before line {done + 1}: run the same command again to go on\n")
+        self.assertEqual(error, f"tallyctl: stopped before line {done + 1}: run the same command again to resume\n")
         self.assertEqual(len(self.totals(node)), done)
 
     def test_many_lines_share_one_disk_sync(self):
@@ -237,13 +237,13 @@ Nothing was changed yet: run the same command with --yes.
                               capture_output=True, text=True, check=False, timeout=60)
         self.assertEqual([json.loads(line) for line in done.stdout.splitlines()],
                          [{"line": 1, "name": "tickets-berlin", "was": 0, "total": 1042},
-                          {"line": 2, "error": "Ann is no total: expected a whole number from 0 to 2^62"}])
+                          {"line": 2, "error": "Ann is not a valid total: expected an integer from 0 to 2^62"}])
         self.assertEqual((done.returncode, done.stderr), (1, ""))
 
     def test_a_file_that_cannot_be_imported_is_reported_with_the_reason(self):
         node = self.node(scripts="").start()
         for path, expected in ((self.folder + "/none", "No such file"), (self.folder, "Is a directory"),
-                               (self.file("\n"), "no line with a counter")):
+                               (self.file("\n"), "no line contains a counter")):
             done = node.ctl("import", path, "--yes", check=False)
             self.assertEqual(done.returncode, 1)
             self.assertIn(expected, done.stderr)

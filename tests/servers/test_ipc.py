@@ -123,7 +123,7 @@ class Clients(ServerTest):
         done = node.ctl("get", "c0", check=False)
         self.assertEqual(done.returncode, 3)
         self.assertIn("Too many programs are connected", done.stderr)
-        self.assertIn("all 64 places are taken", node.log())
+        self.assertIn("all 64 connection slots are in use", node.log())
         for sock in socks:
             sock.setblocking(False)
             while True:
@@ -138,7 +138,7 @@ class Clients(ServerTest):
         for _ in range(3):
             self.assertEqual(self.nngcat(node)["node"], "test")
         self.assertEqual(node.ctl("get", "c0").stdout, "1\n")
-        self.assertNotIn("places are taken", node.log())
+        self.assertNotIn("connection slots are in use", node.log())
         for sock in socks:
             size, = struct.unpack(">Q", recv_exactly(sock, 8))
             recv_exactly(sock, size)
@@ -153,7 +153,7 @@ class Clients(ServerTest):
                    for _ in range(5)]
         for thread in threads:
             thread.start()
-        eventually(lambda: "is refused" in node.log(), what="there was no place")
+        eventually(lambda: "connection slots are in use" in node.log(), what="no slot was free")
         socks[0].close()
         for thread in threads:
             thread.join()

@@ -27,7 +27,7 @@ class Joining(JoinTest):
     def test_two_machines_of_one_name_join_at_the_same_moment_and_no_tally_conf_changes(self):
         nodes = [self.machine(number, "debian") for number in (1, 2, 3)]
         before = [read_text(node.conf) for node in nodes]
-        self.assertIn("in no cluster", nodes[0].cluster())
+        self.assertIn("not in a cluster", nodes[0].cluster())
         self.join_all(nodes)
         self.assertConsecutiveFinal(nodes, 1)
         self.assertEqual([read_text(node.conf) for node in nodes], before)
@@ -64,13 +64,13 @@ class Joining(JoinTest):
         adds.ctl("set", "large", "5000000000", "--reason", "test")
         invitations = first.invite(2)
         self.assertRegex(adds.join(invitations[0], code=1),
-                         "has counted 5000000002 by itself, in 2 counters.*--add.*--drop")
+                         "has already counted 5000000002 on its own, in 2 counters.*--add.*--drop")
         self.assertEqual((first.listed(), adds.hear()), ({}, (3, "FINAL")))
-        self.assertIn("It had counted 5000000003 in 2 counters: that was added.", adds.join(invitations[0], "--add"))
+        self.assertIn("Its own counts (5000000003 in 2 counters) were added.", adds.join(invitations[0], "--add"))
         # Recreate the marker file, as if the node had been killed after adding its old totals but before removing it.
         with open(adds.file("old", "to-add"), "w", encoding="ascii"):
             pass
-        adds.wait_problem("is not added yet")
+        adds.wait_problem("have not been added yet")
         adds.join(invitations[0], "--add")
         self.assertNotIn("added", drops.join(invitations[1], "--drop"))
         self.assertConsecutiveFinal([first, adds, drops], 5)
@@ -83,7 +83,8 @@ class Joining(JoinTest):
         second.hear()
         invitation, = first.invite()
         steps_reached = [lambda: "has used an invitation" in first.log(), lambda: "stopped, with all" in second.log(),
-                         lambda: "is set aside" in second.log(), lambda: "has joined" in first.log()]
+                         lambda: "moved this node's existing counts" in second.log(),
+                         lambda: "has joined" in first.log()]
         for step in range(len(steps_reached)):
             process = second.begin("join", invitation, "--add", "--no-install")
             end = time.monotonic() + 30
@@ -130,7 +131,7 @@ class Joining(JoinTest):
         self.assertEqual((first.listed(), first.hear()), ({}, (1, "FINAL")))
         os.rmdir(second.file("entry.add.new"))
         first.cluster("remove", "n2")
-        self.assertIn("this invitation has ended", second.join(invitation, code=1))
+        self.assertIn("this invitation has expired", second.join(invitation, code=1))
 
     def test_a_cloned_machine_gets_a_new_key_and_needs_drop_if_it_has_counts(self):
         first = self.machine(1)
@@ -144,7 +145,7 @@ class Joining(JoinTest):
         self.assertIn("This node has a new key.", copies[0].join(invitations[0]))
         for option in ([], ["--add"]):
             self.assertRegex(copies[1].join(invitations[1], *option, code=1),
-                             "has the key of n1 .* a copy of it.*--drop")
+                             "has the key of n1 .* a clone of it.*--drop")
         self.assertIn("This node has a new key.", copies[1].join(invitations[1], "--drop"))
         self.assertConsecutiveFinal([first, *copies], 3)
         self.assertEqual(len({node["key"] for node in first.listed().values()}), 3)
@@ -156,11 +157,11 @@ class Refusals(JoinTest):
         used, old, good = first.invite(3)
         second.join(used)
         self.assertRegex(third.join(used, code=1), r"was used by n2 \(127.0.0.2\) at \d\d:\d\d\..*cluster remove n2")
-        self.assertIn("the line is not whole", third.join(good[:-1], code=2))
-        self.assertIn("127.0.0.2 does not know this invitation", third.join(good.replace(".1:", ".2:"), code=1))
+        self.assertIn("the token is incomplete", third.join(good[:-1], code=2))
+        self.assertIn("127.0.0.2 does not recognize this invitation", third.join(good.replace(".1:", ".2:"), code=1))
         self.assertRegex(third.join(good.replace(".1:", ".9:"), code=1),
-                         f"127.0.0.9 does not answer on port {self.peer_port} .*firewall.*nft .*ufw .*firewall-cmd")
-        self.assertIn("is no node of Tally", third.join(f"127.0.0.1:{first.port}/{good.partition('/')[2]}", code=1))
+                         f"cannot connect to 127.0.0.9 port {self.peer_port} .*firewall.*nft .*ufw .*firewall-cmd")
+        self.assertIn("is not a Tally node", third.join(f"127.0.0.1:{first.port}/{good.partition('/')[2]}", code=1))
         self.assertIn("is in a cluster with n1", second.join(third.invite()[0], code=1))
         first.stop()
         lines = read_text(first.file("invitations")).splitlines(True)
@@ -168,7 +169,7 @@ class Refusals(JoinTest):
         with open(first.file("invitations"), "w", encoding="ascii") as file:
             file.writelines(lines)
         first.start()
-        self.assertIn("this invitation has ended", third.join(old, code=1))
+        self.assertIn("this invitation has expired", third.join(old, code=1))
         self.assertEqual((sorted(first.listed()), third.listed()), (["n1", "n2"], {}))
         # Pass the invitation as it was printed, on standard input, which keeps the token out of the process list.
         done = subprocess.run([TALLYCTL, "-c", third.conf, "--json", "cluster", "join"], text=True, check=True,
@@ -178,10 +179,10 @@ class Refusals(JoinTest):
     def test_invalid_arguments_are_reported(self):
         node = self.machine(1)
         for args, code, expected in ((["invit"], 2, "did you mean invite?"), (["invite", "0"], 2, "from 1 to 15"),
-                                     (["invite", "--drop"], 2, "does not take --drop"), (["join"], 2, "needs the line"),
+                                     (["invite", "--drop"], 2, "does not take --drop"), (["join"], 2, "needs a token"),
                                      (["invite", "--address", "a b"], 1, "expected an address of this machine"),
-                                     (["join", "x", "--add", "--drop"], 2, "give one"),
-                                     (["remove"], 2, "needs the names"),
+                                     (["join", "x", "--add", "--drop"], 2, "mutually exclusive"),
+                                     (["remove"], 2, "needs one or more node names"),
                                      (["remove", "n7"], 1, "has no node n7"), (["adopt"], 1, "names no other node")):
             self.assertIn(expected, node.cluster(*args, code=code))
         node.stop()
@@ -301,9 +302,9 @@ class OnHosts(JoinTest):
         invitations = nodes[0].invite(2)
         nodes[1].join(invitations[0])
         output = nodes[2].join(invitations[1], code=1)
-        self.assertRegex(output, "Numbers are FINAL.*n1 runs, but a firewall closes its port 4577 for n[23].*"
-                                 "ufw allow 4574,4576,4577/tcp firewall-cmd")
-        nodes[0].wait_problem("closes its port 4577 for n2, port 4577 for n3")
+        self.assertRegex(output, "Numbers are FINAL.*n1 is running, but a firewall blocks access to its port 4577 from "
+                                 "n[23].*ufw allow 4574,4576,4577/tcp firewall-cmd")
+        nodes[0].wait_problem("blocks access to its port 4577 from n2, port 4577 from n3")
         line = re.search(r"(?m)^ +(nft .*)$", nodes[0].ctl("status", check=False).stdout)[1]
         self.assertEqual(run_on(nodes[0], "sh", "-c", line).stderr, "")
         self.wait_well(nodes)
@@ -318,7 +319,7 @@ class OnHosts(JoinTest):
         shutil.rmtree(copy.state)
         shutil.copytree(first.state, copy.state, ignore=shutil.ignore_patterns("ipc"))
         first.start()
-        copy.start().wait_problem(f"does not have the node's address, {first.address}. It may be a copy")
+        copy.start().wait_problem(f"does not have the node's address, {first.address}, and may be a clone")
         self.assertFalse([title for title in copy.tree().values() if title.endswith("etcd")])
         invitation, = second.invite()
         self.assertIn("has the key of n1", copy.join(invitation, code=1))

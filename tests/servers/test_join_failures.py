@@ -53,7 +53,7 @@ class OneOfThree(JoinTest):
             others = nodes[:index] + nodes[index + 1:]
             with Load(others) as load:
                 nodes[index].kill()
-                others[0].wait_problem(f"If it is lost for good, run: tallyctl cluster remove n{index + 1}")
+                others[0].wait_problem(f"If it is permanently lost, run: tallyctl cluster remove n{index + 1}")
                 eventually(lambda o=others, p=index: o[0].listed()[f"n{p + 1}"]["etcd"] is None, 20, "it is silent")
                 nodes[index] = self.machine(index + 1)
                 invitation, = others[1].invite()
@@ -67,21 +67,21 @@ class OneOfThree(JoinTest):
             self.assertNotIn(None, [answer.number for answer in load.answers])
         self.assertConsecutiveFinal(nodes, 1)
         self.assertEqual(nodes[0].hear("load")[0], nodes[1].total("load"))
-        self.assertNotIn("begins anew", "".join(node.log() for node in self.nodes))
+        self.assertNotIn("bootstrapping etcd again", "".join(node.log() for node in self.nodes))
 
     def test_an_etcd_member_with_lost_or_corrupt_data_recovers_it_from_the_others(self):
         nodes = self.made()
         era = era_of(nodes[0])
         shutil.rmtree(nodes[0].file("etcd"))
         os.kill(nodes[0].etcd_pid(), signal.SIGKILL)
-        nodes[0].wait_log("gives up its data: it has lost its data", 30)
+        nodes[0].wait_log("discarding the data of this node's etcd member: it has lost its data", 30)
         self.wait_well(nodes)
         nodes[1].stop()
         with open(glob.glob(nodes[1].file("etcd", "*", "data", "member", "snap", "db"))[0], "r+b") as file:
             file.write(b"rot" * 4096)
         nodes[1].start()
         self.wait_well(nodes)
-        self.assertIn("it does not start with its data", nodes[1].log())
+        self.assertIn("it fails to start with its existing data", nodes[1].log())
         self.assertConsecutiveFinal(nodes, 1)
         self.assertEqual(era_of(nodes[0]), era)
 
@@ -134,7 +134,7 @@ class QuorumLoss(JoinTest):
         eventually(lambda: last.total("hits") == 3, 10, "it has all counts")
         for node in nodes[:2]:
             node.kill()
-        suggestion = last.wait_problem(r"NOT OK: numbers are not FINAL: nothing is heard of .*? cluster (remove n. n.)")
+        suggestion = last.wait_problem(r"NOT OK: numbers are not FINAL: no contact with .*? cluster (remove n. n.)")
         self.assertEqual(last.hear("hits", "wait=0s"), (4, "PROVISIONAL"))
         last.cluster(*suggestion[1].split())
         self.wait_well([last])
@@ -193,14 +193,14 @@ class Database(JoinTest):
         member = ManagedEtcdMember(nodes[0])
         member.ask("maintenance/alarm", action="ACTIVATE", alarm="NOSPACE",
                    memberID=member.ask("maintenance/status")["header"]["member_id"])
-        nodes[0].wait_log("etcd begins anew on this node: its database is full", 30)
+        nodes[0].wait_log("bootstrapping etcd again on this node: its database is full", 30)
         nodes[0].etcd_pid(other_than=member.pid)
         self.wait_well(nodes)
         self.assertConsecutiveFinal(nodes, 3)
         # The node must report PROVISIONAL until the new etcd responds. Otherwise status and join would report success
         # while the next caller hears a PROVISIONAL number.
-        since = nodes[0].log().partition("etcd begins anew")[2]
-        self.assertIn("numbers are PROVISIONAL", since.partition("etcd answers at")[0])
+        since = nodes[0].log().partition("bootstrapping etcd again")[2]
+        self.assertIn("numbers are PROVISIONAL", since.partition("etcd is responding at")[0])
 
     if LONG:
         def test_a_large_database_is_compacted_to_its_latest_revisions(self):
@@ -227,7 +227,7 @@ class Database(JoinTest):
             for first in range(1, 16, 3):
                 crash_in_compaction(ManagedEtcdMember(nodes[2]), ManagedEtcdMember(nodes[0]))
                 with contextlib.suppress(AssertionError):
-                    nodes[2].wait_log("gives up its data: it has lower revisions", 25)
+                    nodes[2].wait_log("discarding the data of this node's etcd member: it has lower revisions", 25)
                 self.wait_well(nodes)
                 self.assertConsecutiveFinal(nodes, first)
                 if "lower revisions than the others" in nodes[2].log():
@@ -273,7 +273,7 @@ class Adoption(JoinTest):
         masters = [node.master.pid for node in nodes]
         with Load(nodes) as load:
             nodes[0].cluster("adopt")
-            self.assertRegex(nodes[0].cluster("invite", code=1), "[bc] has not changed over")
+            self.assertRegex(nodes[0].cluster("invite", code=1), "[bc] has not switched")
             self.assertEqual(nodes[1].listed(), {}, "a node takes no list that it was not asked to")
             for node in nodes[1:]:
                 node.cluster("adopt")

@@ -39,7 +39,7 @@ class Places(LimitTest):
         first, second, third = (self.hold(node, "trunk=2") for _ in range(3))
         self.assertEqual([(h.status, h.number, h.holds) for h in (first, second, third)],
                          [("FINAL", 1, True), ("FINAL", 2, True), ("DENIED", 2, False)])
-        self.assertEqual(third.heard.variables["TALLY_ERROR"], "all places are taken")
+        self.assertEqual(third.heard.variables["TALLY_ERROR"], "all slots are in use")
         self.assertEqual((self.hold(node, "trunk=0").number, in_use(node)), (2, {"trunk": 2}), "with 0 it only looks")
         for holder, leave in ((first, LimitCall.end), (second, LimitCall.reset)):
             leave(holder)
@@ -57,10 +57,10 @@ class Places(LimitTest):
     def test_invalid_arguments_are_rejected_with_the_cause_and_take_no_slot(self):
         node = self.node().start()
         for args, cause in (((), "such as trunk1=30"), (("trunk",), "limit [LIMIT=MAX] [of=KEY]"),
-                            (("trunk=",), "a number from 0"),
-                            (("trunk=many",), "trunk=many: expected how many calls"),
-                            (("trunk=-1",), "a number from 0"),
-                            (("a b=1",), "a limit's name"), (("trunk=1", "fo=x"), "'fo=x' is no argument")):
+                            (("trunk=",), "number of calls, from 0"),
+                            (("trunk=many",), "trunk=many: expected the maximum number of calls"),
+                            (("trunk=-1",), "number of calls, from 0"),
+                            (("a b=1",), "a limit name"), (("trunk=1", "fo=x"), "unexpected argument 'fo=x'")):
             holder = self.hold(node, *args)
             self.assertEqual((holder.status, holder.holds), ("ERROR", False), args)
             self.assertIn(cause, holder.heard.variables["TALLY_ERROR"])
@@ -83,7 +83,7 @@ class Places(LimitTest):
         self.assertEqual(self.hold(node, "3", path="menu").heard.variables, {"GOT": "FINAL 1"})
         self.expect(node, {})
         self.hold(node, "lines=1")
-        self.assertEqual(self.hold(node, "3", path="menu").heard.variables, {"FAILED": "DENIED: all places are taken"})
+        self.assertEqual(self.hold(node, "3", path="menu").heard.variables, {"FAILED": "DENIED: all slots are in use"})
 
     def test_agicall_holds_a_slot_for_its_think_time(self):
         node = self.node().start()
@@ -173,19 +173,20 @@ class Quotas(LimitTest):
         again = json.loads(node.ctl("--json", "count", "minutes", "--of", "sim7", "--by", "5", "--id", "a").stdout)
         self.assertEqual((again["number"], again["repeat"]), (5, True))
         self.assertEqual(self.count(node, "minutes", "of=sim7", "max=6"), ("FINAL", "6"))
-        self.assertIn("would pass max", node.ctl("count", "minutes", "--of", "sim7", "--max", "6", check=False).stderr)
+        self.assertIn("would exceed max",
+                      node.ctl("count", "minutes", "--of", "sim7", "--max", "6", check=False).stderr)
         self.assertEqual((node.total("hourly"), call(node, "get", ["hourly"]).number), (1, 1))
         node.ctl("verify")
 
     def test_invalid_quota_arguments_are_rejected_with_the_cause(self):
         node = self.node().start()
         for args, cause in ((("of=",), "a caller without a number"), (("for=soon",), "expected a duration"),
-                            (("of=x", "tag=web"), "takes by, id and max"),
-                            (("for=1h", "once=agi_callerid"), "takes by, id and max")):
+                            (("of=x", "tag=web"), "accepts only by, id and max"),
+                            (("for=1h", "once=agi_callerid"), "accepts only by, id and max")):
             variables = call(node, "count", ["faxes", *args]).variables
             self.assertEqual(variables["TALLY_STATUS"], "ERROR", args)
             self.assertIn(cause, variables["TALLY_ERROR"])
-        self.assertIn("takes by, id and max",
+        self.assertIn("accepts only by, id and max",
                       node.ctl("count", "faxes", "--of", "x", "--tag", "web", check=False).stderr)
         self.assertEqual(in_use(node), {})
 
@@ -193,7 +194,7 @@ class Quotas(LimitTest):
         node = self.node(log="counters = 10").start()
         statuses = [self.count(node, "wrong", f"of=call-{number}")[0] for number in range(14)]
         self.assertEqual(statuses, ["FINAL"] * 10 + ["DENIED"] * 4)
-        node.wait_log('a new count of a quota was refused: there are 10 called "wrong"')
+        node.wait_log('a new quota count was refused: there are already 10 named "wrong"')
         self.assertEqual((self.count(node, "right", "of=x")[0], self.hold(node, "trunk=1").status), ("FINAL", "FINAL"))
 
 

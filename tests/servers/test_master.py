@@ -61,7 +61,7 @@ class StopDuringReload(MasterTest):
         eventually(lambda: new not in node.pids("worker"), 10, "the successor has ended")
         self.assertEqual(len(self.finish(first)), 2)
         self.assertEqual(node.master.wait(seconds(20)), 0)
-        self.assertNotIn("had not ended", node.log())
+        self.assertNotIn("calls still in progress", node.log())
 
     def test_a_new_worker_that_dies_after_the_stop_is_not_replaced_and_no_call_is_dropped(self):
         node, caller, state, old, new = self.start_stalled_reload()
@@ -104,7 +104,7 @@ class StopDuringReload(MasterTest):
     def test_a_shorter_drain_time_applies_to_the_calls_of_old_workers(self):
         node, caller = self.reload_drain_time(before="10m", after="0s")
         node.stop(limit=8)
-        self.assertIn("1 calls had not ended", node.log())
+        self.assertIn("closing 1 calls still in progress", node.log())
 
 
 class Stop(MasterTest):

@@ -199,7 +199,7 @@ class Metrics(ServerTest):
         node.write_conf(log=f"[metrics]\nlisten = {address}\n")
         begin = len(node.log())
         node.master.send_signal(signal.SIGHUP)
-        self.assertEqual(node.wait_log("is in force|configuration in force stays", 20, begin).group(), said)
+        self.assertEqual(node.wait_log("is in force|old configuration stays in force", 20, begin).group(), said)
 
     def served(self):
         """True if there are figures at self.port."""
@@ -216,7 +216,7 @@ class Metrics(ServerTest):
         self.reload(node, f"127.0.0.1:{self.port}")
         eventually(self.served, 10, "another port is served")
         with socket.create_server(("127.0.0.1", old)):
-            self.reload(node, f"127.0.0.1:{old}", "configuration in force stays")
+            self.reload(node, f"127.0.0.1:{old}", "old configuration stays in force")
         eventually(self.served, 10, "the one before a refused reload is served")
         self.reload(node, "")
         eventually(lambda: not node.pids("metrics"), 10, "nothing serves figures")

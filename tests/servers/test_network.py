@@ -145,7 +145,7 @@ class Slow(Networked):
             self.net.link(other.host, c.host, rate=200000, delay=0.02)
         c.launch()
         self.wait_counting(c)
-        self.assertRegex(c.log(), "warn: join-wait is over, and no peer was caught up with: counting all the same")
+        self.assertRegex(c.log(), "warn: join-wait expired before this node caught up with a peer: counting anyway")
         with Callers(c, threads=2) as callers:
             fetched, size = self.wait_fetched(c, 0.2)
             self.net.isolate(c.host)
@@ -155,10 +155,10 @@ class Slow(Networked):
             later, same_size = self.wait_fetched(c, 0.5)
             self.assertEqual(size, same_size, "of the same checkpoint")
             self.assertEqual(len(re.findall("fetching a checkpoint", c.log())), 1, "it went on")
-            self.assertNotIn("went over to", c.log())
+            self.assertNotIn("installed a peer's checkpoint", c.log())
             c.kill()
             c.start()
-            c.wait_log("went over to a peer's checkpoint", 40)
+            c.wait_log("installed a peer's checkpoint", 40)
             self.assertLess(len(re.findall("fetching a checkpoint", c.log())), 4)
         self.wait_same([a, b, c], 60)
         self.assertVerified([a, b, c])
@@ -211,7 +211,7 @@ class Wire(Networked):
             self.assertEqual(self.load(member, calls=1000).result()[0], 0)
         intruder.wait_serving()
         for member in members:
-            member.wait_log(r"warn: 10\.77\.0\.4:\d+ sent what no peer has sealed", 10)
+            member.wait_log(r"warn: 10\.77\.0\.4:\d+ sent a message that does not authenticate as any peer's", 10)
             eventually(lambda: member.status()["peers"]["strangers"] > 0, 10, "it is counted")
             self.assertEqual(intruder.peer(member.name)["received"], 0)
         self.wait_same(members)
@@ -320,14 +320,14 @@ class Addresses(Networked):
             a.launch()
             b.launch()
             a.wait_log(r"error: cannot listen for peers on 10\.77\.0\.1:4574 \(peer-listen\): "
-                       r"Address in use: trying again", 10)
-            self.assertIn("no peer reaches this node: it cannot listen on 10.77.0.1:4574",
+                       r"Address in use: retrying", 10)
+            self.assertIn("peers cannot connect to this node: it cannot listen on 10.77.0.1:4574",
                           " ".join(a.ctl("status", check=False).stdout.split()))
             self.wait_counting(b)
             # It takes calls, and its own counts reach others.
             self.wait_counting(a)
             self.assertEqual(a.count("load")["TALLY_STATUS"], "PROVISIONAL")
-            self.assertRegex(a.log(), "warn: join-wait is over, and no peer was heard: counting all the same")
+            self.assertRegex(a.log(), "warn: join-wait expired before this node heard from any peer: counting anyway")
         a.wait_log("listening for peers on", 10)
         self.wait_connected([a, b], 10)
         self.assertSame([a, b])

@@ -150,7 +150,7 @@ class Notes(Cluster):
                     for number in range(11)]
         self.assertEqual(statuses, 10 * ["FINAL"] + ["DENIED"])
         self.assertEqual(variables(node, "remember", "night=on")["TALLY_STATUS"], "FINAL")
-        eventually(lambda: 'there are 10 called "agent"' in node.log(), 5, "the log says so")
+        eventually(lambda: 'there are already 10 named "agent"' in node.log(), 5, "the log says so")
 
     def test_watch_runs_a_command_for_each_change_and_retries_until_it_succeeds(self):
         first, second = self.cluster(2)
@@ -187,7 +187,8 @@ class Notes(Cluster):
         first.ctl("forget", "night")
         wait_runs("night/=")
         watch.send_signal(signal.SIGTERM)
-        self.assertIn("the command for night ended with 1: trying again in 1 s", watch.communicate(timeout=20)[1])
+        self.assertIn("the command for night exited with status 1: trying again in 1 s",
+                      watch.communicate(timeout=20)[1])
         self.assertEqual(watch.returncode, 0)
 
     def test_only_the_first_of_two_conditional_writes_succeeds(self):
@@ -197,7 +198,7 @@ class Notes(Cluster):
         self.assertEqual((first["TALLY_STATUS"], second["TALLY_STATUS"]), ("FINAL", "DENIED"))
         done = node.ctl("remember", "voucher=used", "--of", "4711", "--if", "new", check=False)
         self.assertEqual(done.returncode, 1, done.stderr)
-        self.assertIn("what is stored now is not", done.stderr)
+        self.assertIn("the current value does not match", done.stderr)
 
 
 if __name__ == "__main__":

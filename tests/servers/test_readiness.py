@@ -179,7 +179,7 @@ class Served(Cluster):
 
     def assert_reports_agree(self, reason: str, provoke: Callable[["Served"], MonitoredNode]) -> None:
         node = provoke(self)
-        node.wait_log("figures on http")
+        node.wait_log("serving metrics on http")
 
         def health() -> str | None:
             status, text = node.get(node.metrics_port, "/healthz")

@@ -180,7 +180,7 @@ class Storm(ServerTest):
             with open(node.log_path, encoding="utf-8", errors="replace") as file:
                 file.seek(offset)
                 text = file.read()
-            return next((word for word in ("is in force", "in force stays") if word in text), None)
+            return next((word for word in ("is in force", "stays in force") if word in text), None)
         node.master.send_signal(signal.SIGHUP)
         return eventually(outcome, 30, "the reload ends") == "is in force"
 
@@ -323,7 +323,7 @@ class RunningProcesses(ServerTest):
         self.reload(node)
         node.wait_log(f"listening for peers on 127.0.0.1:{port}", 10)
         node.write_conf(fastagi=calls)
-        self.reload(node, "the other nodes reach this one there; change peer-listen= .*\n.*in force stays")
+        self.reload(node, "the port is in use for peers; first change only peer-listen= .*\n.*stays in force")
         for lines in "", calls:
             node.write_conf(fastagi=lines)
             self.reload(node)
@@ -359,8 +359,8 @@ class Check(ServerTest):
 
     @unittest.skipUnless(os.geteuid() == 0, "only root can tell")
     def test_a_user_that_does_not_exist_or_cannot_read_tally_conf_is_reported(self):
-        self.assertCheckFails("user = nobody-here: there is no such user here", node="user = nobody-here")
-        self.assertCheckFails("this user may not read .*tally.conf", node="user = nobody")
+        self.assertCheckFails("user = nobody-here: no such user", node="user = nobody-here")
+        self.assertCheckFails("this user cannot read .*tally.conf", node="user = nobody")
 
     def test_local_addresses_pass_even_while_the_node_is_listening_on_them(self):
         web, calls = free_port(), free_port()

@@ -47,7 +47,7 @@ class Restart(ServerTest):
         self.assertGreaterEqual(old["oldest_ms"], 1000 * at_least - 2)
         eventually(lambda: node.calls()["open"] == 2, 10, "they count as open")
         self.assertRegex(node.ctl("status").stdout,
-                         r"\nold workers  1 from before a restart; each ends with its last call\n"
+                         r"\nold workers  1 from before a restart; each exits after its last call\n"
                          rf" +process {worker}, version {version}: 2 calls, the oldest for [\d.]+ s\n")
         self.assertEqual(first.finish().number, 1)
         self.assertLess(node.old_workers(1)[0]["oldest_ms"], 1000 * (time.monotonic() - between + 0.4))
@@ -106,7 +106,7 @@ class Restart(ServerTest):
         node.leave()
         node.launch().state_pid()
         node.master.send_signal(signal.SIGTERM)
-        node.wait_log("taking no more calls")
+        node.wait_log("accepting no more calls")
         eventually(lambda: not node.sockets(), 10, "the sockets are not kept")
         self.assertEqual(quick.finish().number, 1)
         self.assertIsNone(node.master.poll())
@@ -184,7 +184,7 @@ class Restart(ServerTest):
             listener.listen()
             with listener.accept()[0] as worker:
                 worker.sendall(WELCOME_5)
-                node.wait_log("does not speak this worker's version")
+                node.wait_log("does not support this worker's protocol version")
         node.start()
         self.assertEqual(talker.finish().number, 1)
 

@@ -22,8 +22,8 @@ class Retire(ServerTest):
     def test_it_is_left_out_of_lists_and_nothing_else(self):
         node = self.counted()
         self.assertEqual(node.ctl("retire", "old-1", "old-2").stdout,
-                         "old-1 is now retired at 2: counted again, it shows again\n"
-                         "old-2 is now retired at 1: counted again, it shows again\n")
+                         "old-1 is now retired at 2: it reappears if counted again\n"
+                         "old-2 is now retired at 1: it reappears if counted again\n")
         self.assertEqual(self.names(node), ["hits"])
         self.assertEqual(self.names(node, "--all"), ["hits", "old-1", "old-2"])
         self.assertRegex(node.ctl("counters", "--all", "old*").stdout, r"(?m)^old-1 +2 retired$")
@@ -69,7 +69,7 @@ class Retire(ServerTest):
         self.assertIn("hits is shown at 1", node.ctl("retire", "--undo", "hits").stdout)
         self.assertEqual(re.search(r"blocks (\d+)", node.ctl("verify").stdout).group(1), blocks, "nothing was logged")
         for words, code, said in ((["none"], 1, "nothing was ever counted"), (["old-3"], 1, "did you mean old-"),
-                                  ([], 2, "needs more"), (["a/b"], 2, "counter's name"),
+                                  ([], 2, "needs more"), (["a/b"], 2, "counter name"),
                                   (["hits", "--reason", "x" * 65], 2, "at most 64 bytes"),
                                   (["hits", "--limit", "1"], 2, "does not take")):
             done = node.ctl("retire", *words, check=False)
@@ -78,7 +78,7 @@ class Retire(ServerTest):
         node.stop()
         done = node.ctl("retire", "hits", check=False)
         self.assertEqual((done.returncode, done.stdout), (3, ""))
-        self.assertIn("does not run", done.stderr)
+        self.assertIn("is not running", done.stderr)
 
     def test_more_that_are_retired_than_one_answer_looks_at_hide_none_behind_them(self):
         node = self.counted()

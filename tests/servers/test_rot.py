@@ -69,7 +69,7 @@ class Rot(Cluster):
             done = a.ctl("fsck", check=False)
             self.assertEqual(done.returncode, 1)
             self.assertIn(place, done.stdout)
-            self.assertIn("no\nstart reads it", done.stdout)
+            self.assertIn("recovery does not read it", done.stdout)
             if running:
                 a.kill()
         a.start()  # No start reads it.

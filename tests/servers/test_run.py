@@ -91,7 +91,7 @@ class FirstCommand(ServerTest):
             process = self.begin(port, stdin=subprocess.DEVNULL)
             self.assertIn(f"SAY NUMBER {number}", self.said)
             self.assertIn(f"AGI(agi://127.0.0.1:{port}/hits)", self.said)
-            self.assertIn(f"The page for browsers:   http://127.0.0.1:{port + 16}/\n", self.said)
+            self.assertIn(f"The web display:         http://127.0.0.1:{port + 16}/\n", self.said)
             eventually(lambda total=number: self.shown(port + 16) == [{"name": "hits", "total": total}], 10,
                        "the page shows the call")
             if ending == signal.SIGINT:
@@ -217,7 +217,7 @@ class FirstCommand(ServerTest):
         os.chmod(file.name, 0o755)
         with unittest.mock.patch.dict(os.environ, PATH=f"{self.folder}:{os.environ['PATH']}"):
             process = self.begin(free_port(PORTS), "--nodes", "2", stdin=subprocess.DEVNULL)
-        self.assertIn("--version says: no etcd today", " ".join(self.said.split()))
+        self.assertIn("--version printed: no etcd today", " ".join(self.said.split()))
         self.assertIn("without etcd, numbers are PROVISIONAL", self.said)
         self.assertIn("    node-2  2  PROVISIONAL\n", self.said)
         process.send_signal(signal.SIGTERM)
@@ -237,7 +237,7 @@ class FirstCommand(ServerTest):
         killed, member = self.lock(3), min(self.members())
         self.assertIn(f"    kill {killed}\n", self.said)
         os.kill(killed, signal.SIGTERM)
-        eventually(lambda: "node-3 ended by itself with exit code 0; the end of its log:\n" in self.output(), 10,
+        eventually(lambda: "node-3 exited unexpectedly with code 0; the end of its log:\n" in self.output(), 10,
                    "it is told")
         os.kill(member, signal.SIGKILL)
         eventually(lambda: "TALLY_STATUS=FINAL" in run(AGICALL, f"agi://127.0.0.1:{port}/count", "hits").stdout, 20,
@@ -254,7 +254,7 @@ class FirstCommand(ServerTest):
         done = run("sh", RUN, "--no-install", "--no-build", "--port", str(node.port), "--dir",
                    os.path.join(self.folder, "run"), check=False)
         self.assertEqual(done.returncode, 1)
-        self.assertIn(f"port {node.port} is taken", done.stderr)
+        self.assertIn(f"port {node.port} is in use", done.stderr)
         again = re.search(r"sh deploy/run\.sh --nodes 1 --port (\d+)$", done.stderr.strip())
         self.assertNotEqual(int(again.group(1)), node.port)
         self.assertFalse(os.path.exists(os.path.join(self.folder, "run")))

@@ -108,7 +108,7 @@ class Service(ServerTest):
             file.write("nonsense\n")
         node.master.send_signal(signal.SIGHUP)
         self.assertIn("RELOADING", manager.next())
-        node.wait_log("the configuration in force stays")
+        node.wait_log("the old configuration stays in force")
         node.master.send_signal(signal.SIGTERM)
         self.assertIn("STOPPING", manager.next())
         os.kill(state, signal.SIGCONT)
@@ -131,8 +131,9 @@ class Service(ServerTest):
         node, manager = self.managed()
         node.start()
         serving = manager.next()["STATUS"]
-        for log, note in (("segment-size = 32m\narchive = old", ". To apply segment-size, archive of tally.conf, restart tallyd"),
-                          ("nonsense", ". The last reload changed nothing: the log says why"),
+        for log, note in (("segment-size = 32m\narchive = old",
+                           ". To apply segment-size, archive in tally.conf, restart tallyd"),
+                          ("nonsense", ". The last reload failed: see the log"),
                           ("checkpoint-size = 32m\ncheckpoint-time = 5m\ncounters = 7", "")):
             node.write_conf(log=log)
             node.master.send_signal(signal.SIGHUP)
@@ -184,7 +185,7 @@ class Service(ServerTest):
         os.kill(stuck, signal.SIGSTOP)
         self.assertEqual(call(node, limit=30).number, 1)
         self.assertNotEqual(node.state_pid(), stuck)
-        node.wait_log(rf"state \(pid {stuck}\) has said nothing for \d+ s: killing it")
+        node.wait_log(rf"state \(pid {stuck}\) has not responded for \d+ s: killing it")
 
     def test_a_node_at_rest_gives_signs_of_life_and_its_state_process_is_left_alone(self):
         node, manager = self.managed(watchdog=0.8)
@@ -200,7 +201,7 @@ class Service(ServerTest):
         node, manager = self.managed()
         node.env["WATCHDOG_USEC"] = "soon"
         node.start()
-        node.wait_log("WATCHDOG_USEC is not what systemd sets")
+        node.wait_log("invalid WATCHDOG_USEC")
 
     def test_without_a_service_manager_there_is_none_to_tell(self):
         node = self.node()

@@ -148,8 +148,8 @@ class TallyAgi(ServerTest):
         self.assertEqual(call.play(), ["NOOP"])
         code, stderr = call.end()
         self.assertEqual(code, 0)
-        self.assertRegex(stderr, f"^tally-agi: the node at {at_once} refuses the call: .*\n"
-                                 f"tally-agi: the node at {unread} refuses")
+        self.assertRegex(stderr, f"^tally-agi: the node at {at_once} refused the call: .*\n"
+                                 f"tally-agi: the node at {unread} refused")
 
     def test_agistatus_is_failure_if_all_nodes_refuse_the_call(self):
         node = self.fake_node(lambda connection: None)
@@ -157,7 +157,8 @@ class TallyAgi(ServerTest):
         self.assertEqual(call.play(), [])
         code, stderr = call.end()
         self.assertEqual(code, 1)
-        self.assertIn(f"the node at {node} refuses the call: is this machine in allow= of its [fastagi]?", stderr)
+        self.assertIn(f"the node at {node} refused the call: is this machine listed in allow= in its [fastagi]?",
+                      stderr)
 
     def test_no_failover_after_a_node_has_read_the_call_because_it_may_have_counted(self):
         def read(connection):
@@ -190,7 +191,7 @@ class TallyAgi(ServerTest):
         call = PipeCall("-c", self.conf("localhost:"), "hits")
         code, stderr = call.end()
         self.assertEqual(code, 1)
-        self.assertIn("asterisk.conf:2: node = localhost:: expected where a node takes calls", stderr)
+        self.assertIn("asterisk.conf:2: node = localhost:: expected a node's FastAGI address", stderr)
 
     def test_a_hangup_is_forwarded_to_the_node(self):
         node = self.node_at_socket()
@@ -202,7 +203,7 @@ class TallyAgi(ServerTest):
         call.play()
         self.assertEqual(call.end()[0], 0)
         node.stop()
-        self.assertRegex(node.log(), r"ended: 1 connections taken, .* 1 hangups")
+        self.assertRegex(node.log(), r"ended: 1 connections accepted, .* 1 hangups")
 
     def test_tally_agi_exits_when_asterisk_closes_its_pipes(self):
         node = self.node_at_socket()

@@ -138,7 +138,7 @@ class Tallyctl(ServerTest):
             self.assertIn("did you mean votes?", done.stderr)
             done = node.ctl("get", "a/b\033", check=False)
             self.assertEqual((done.returncode, done.stdout), (2, ""))
-            self.assertIn("tallyctl: a/b?: expected a counter's name", done.stderr)
+            self.assertIn("tallyctl: a/b?: expected a counter name", done.stderr)
             if node.pids("state"):
                 node.kill()
 
@@ -237,7 +237,7 @@ class Tallyctl(ServerTest):
         state = doubled(os.path.join(self.folder, "doubled"))
         done = run(TALLYCTL, "-d", state, "verify", check=False)
         self.assertEqual(done.returncode, 1)
-        self.assertIn("BAD: hits gave the FINAL number 7 twice: as block 2 of node-1 and block 3 of node-1 say\n",
+        self.assertIn("BAD: hits issued FINAL number 7 twice: in block 2 of node-1 and block 3 of node-1\n",
                       done.stdout)
         self.assertTrue(done.stdout.endswith("FINAL numbers from etcd: 2 checked\n"), done.stdout)
         report = json.loads(run(TALLYCTL, "--json", "-d", state, "verify", check=False).stdout)

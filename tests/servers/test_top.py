@@ -65,7 +65,7 @@ class Top(Cluster):
             self.assertEqual(len(lines), rows)
             self.assertLessEqual(max(map(len, lines)), columns)
             self.assertRegex(lines[0], r"^ tally  n1   PROVISIONAL   up .*\d\d:\d\d:\d\d")
-            self.assertEqual(lines[1].strip(), "OK: n1 counts, 2 of 2 peers are connected")
+            self.assertEqual(lines[1].strip(), "OK: n1 is counting, 2 of 2 peers are connected")
             self.assertRegex(text, r"(?m)^n2 +connected +\d")
             order = [text.index(f"\n{name} ") for name in ("votes", "tickets", "quiet")]
             self.assertEqual(order, sorted(order))
@@ -84,12 +84,13 @@ class Top(Cluster):
         self.load(node, "votes", 50)
         terminal.shows(lambda text: (figure(text, "calls/s") or 0) > 30)
         os.kill(node.state_pid(), signal.SIGKILL)
-        terminal.shows(lambda text: "the state process was started again" in text)
+        terminal.shows(lambda text: "the state process has restarted" in text)
         node.kill()
-        gone = terminal.shows(lambda text: "NO ANSWER: the node does not run; last heard" in text and text)
+        gone = terminal.shows(
+            lambda text: "NO ANSWER: the node does not run; showing its last response" in text and text)
         self.assertRegex(gone, r"(?m)^votes +\d")
         node.start()
-        terminal.shows(lambda text: "OK: test counts" in text)
+        terminal.shows(lambda text: "OK: test is counting" in text)
         self.load(node, "tickets", 20)
         terminal.shows(lambda text: re.search(r"(?m)^tickets +\d+ +[12]\d", text))
         terminal.type("q")
@@ -98,21 +99,21 @@ class Top(Cluster):
     def test_a_process_that_does_not_answer_is_told_and_keys_still_work(self):
         node = self.node(scripts="").start()
         terminal = self.top(node)
-        terminal.shows(lambda text: "OK: test counts" in text)
+        terminal.shows(lambda text: "OK: test is counting" in text)
         state = node.state_pid()
         os.kill(state, signal.SIGSTOP)
         terminal.shows(lambda text: "NO ANSWER: the node runs, but does not answer" in text)
         terminal.type("?")
-        terminal.shows(lambda text: "Keys and figures" in text, 5)
+        terminal.shows(lambda text: "Keys and metrics" in text, 5)
         os.kill(state, signal.SIGCONT)
         terminal.type("x")
-        terminal.shows(lambda text: "OK: test counts" in text)
+        terminal.shows(lambda text: "OK: test is counting" in text)
 
     def test_the_terminal_is_left_as_it_was(self):
         node = self.node(scripts="").start()
         for keys, number in ((("q",), None), (("C-c",), None), ((), signal.SIGTERM), ((), signal.SIGINT)):
             terminal = self.top(node)
-            terminal.shows(lambda text: "OK: test counts" in text)
+            terminal.shows(lambda text: "OK: test is counting" in text)
             if number:
                 children = f"/proc/{terminal.pid()}/task/{terminal.pid()}/children"
                 with open(children, encoding="ascii") as file:
@@ -133,12 +134,12 @@ class Top(Cluster):
         self.addCleanup(terminal.close)
         terminal.shows(lambda text: "ready>" in text)
         terminal.type(f"{TALLYCTL} -d {node.state} top", "Enter")
-        terminal.shows(lambda text: "OK: test counts" in text)
+        terminal.shows(lambda text: "OK: test is counting" in text)
         terminal.type("C-z")
         terminal.shows(lambda text: "Stopped" in text and "calls/s" not in text)
         terminal.resize(100, 30)
         terminal.type("fg", "Enter")
-        terminal.shows(lambda text: "OK: test counts" in text and "q quit" in "".join(text.split("\n")[29:]))
+        terminal.shows(lambda text: "OK: test is counting" in text and "q quit" in "".join(text.split("\n")[29:]))
         terminal.type("q")
         terminal.shows(lambda text: "calls/s" not in text and text.rstrip().endswith("ready>"))
 
@@ -153,7 +154,7 @@ class Top(Cluster):
         terminal.type("s", "s")
         terminal.shows(lambda text: "sort: name" in text and names(text) == ["a-1", "b-1", "b-2"])
         terminal.type("/", "b", "-", "x", "BSpace", "2")
-        terminal.shows(lambda text: names(text) == ["b-2"] and "counters' names: b-2_" in text)
+        terminal.shows(lambda text: names(text) == ["b-2"] and "filter by counter name: b-2_" in text)
         terminal.type("Enter")
         terminal.shows(lambda text: "filter: b-2" in text)
         terminal.type("Escape")
@@ -168,15 +169,15 @@ class Top(Cluster):
         terminal.type("p")
         terminal.shows(lambda text: "PAUSED" not in text and "c-1" in names(text))
         terminal.type("?")
-        terminal.shows(lambda text: "Keys and figures" in text)
+        terminal.shows(lambda text: "Keys and metrics" in text)
         terminal.type("q")
-        terminal.shows(lambda text: "Keys and figures" not in text and "q quit" in text)
+        terminal.shows(lambda text: "Keys and metrics" not in text and "q quit" in text)
 
     def test_without_colours_utf8_or_a_cursor_it_says_the_same(self):
         node = self.node(scripts="").start()
         self.load(node, "votes", 50)
         colours = re.compile(r"\x1b\[[0-9;]*3[0-7]m")
-        well = lambda text: "OK: test counts" in text and (figure(text, "calls/s") or 0) > 30
+        well = lambda text: "OK: test is counting" in text and (figure(text, "calls/s") or 0) > 30
         for env, coloured, ascii_only in (({}, True, False), ({"NO_COLOR": "1"}, False, False),
                                           ({"TERM": "vt100", "LC_ALL": "C"}, False, True),
                                           ({"TERM": "linux"}, True, True)):

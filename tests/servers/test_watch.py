@@ -114,12 +114,13 @@ class Watch(Cluster):
         node.kill()
         watcher.heard("does not run; waiting")
         node.start()
-        watcher.heard("answers again")
+        watcher.heard("is responding again")
         call(node, "count", ["votes", "by=3"])
         self.assertEqual(watcher.until(lambda line: line["counter"] == "votes")["total"], 15)
         self.assertEqual(watcher.end(), 0)
         self.assertEqual(watcher.amount("votes"), 15)
-        self.assertEqual("".join(watcher.said).count("waiting for it"), "".join(watcher.said).count("answers again"))
+        self.assertEqual("".join(watcher.said).count("waiting for it"),
+                         "".join(watcher.said).count("is responding again"))
         place = watcher.heard(r"--from (\S+)\n").group(1)
         self.assertEqual(place, watcher.seen[-1]["position"])
         call(node, "count", ["votes", "by=2"])
@@ -209,7 +210,7 @@ class Watch(Cluster):
         while json.loads(node.ctl("--json", "status").stdout)["log"]["first"] == 0:
             load(node, "votes", 4000, args=["tag=" + 64 * "x"]).wait(seconds(120))
         again = Watcher(self, node, "--from", place)
-        self.assertIn("released", again.line()["what"])
+        self.assertIn("that were removed", again.line()["what"])
         again.until(lambda line: line["counter"] == "votes")
         node.stop()
         again.heard("waiting")
@@ -234,8 +235,9 @@ class Watch(Cluster):
 
     def test_nonsense_is_refused_and_a_node_that_does_not_run_is_3(self):
         node = self.node(scripts="").start()
-        for words, said in ((["--from", "x"], "expected a place"), (["--limit", "0"], "expected a number"),
-                            (["--events", "votes"], "neither"), (["--events", "--from", "1-" + "0" * 16], "neither")):
+        for words, said in ((["--from", "x"], "expected a position"), (["--limit", "0"], "expected a number"),
+                            (["--events", "votes"], "cannot be combined"),
+                            (["--events", "--from", "1-" + "0" * 16], "cannot be combined")):
             done = node.ctl("watch", *words, check=False)
             self.assertEqual((done.returncode, done.stdout), (2, ""), words)
             self.assertIn(said, done.stderr)

@@ -144,7 +144,7 @@ class Web(ServerTest):
         eventually(lambda: self.now()["verdict"] == "ok", 10, "all is well")
         os.kill(node.state_pid(), signal.SIGSTOP)
         eventually(lambda: self.now()["verdict"] == "not ok", 20, "it is noticed")
-        self.assertIn("hangs", self.now()["problems"][0]["what"])
+        self.assertIn("is hung", self.now()["problems"][0]["what"])
         os.kill(node.state_pid(), signal.SIGCONT)
         eventually(lambda: self.now()["verdict"] == "ok", 10, "it goes on")
 

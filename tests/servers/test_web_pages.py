@@ -124,8 +124,9 @@ class Served(PageTest):
         call(node, "count", ["song-2"])
         eventually(lambda: self.totals("final") == {"Zwölf Laternen": 0, "Salt & Thimble": 1}, 3, "they are shown")
         web, = node.pids("web")
-        self.reload(node, FINAL + "[page hall]\ncounter = a\ngoal = many\n", outcome="the configuration in force stays")
-        self.assertRegex(node.log(), r"tally\.conf:\d+: goal = many: expected a whole number above 0")
+        self.reload(node, FINAL + "[page hall]\ncounter = a\ngoal = many\n",
+                    outcome="the old configuration stays in force")
+        self.assertRegex(node.log(), r"tally\.conf:\d+: goal = many: expected a positive integer")
         self.assertEqual(self.page_data("hall"), {})
         self.reload(node, "\n" + FINAL)
         self.assertEqual(node.pids("web"), [web], "a comment disturbs no viewer")

@@ -59,7 +59,7 @@ class Proxied(ProxyTest):
     def test_a_path_prefix_that_the_proxy_does_not_strip_is_rejected_with_the_cause(self):
         self.start_node()
         port = self.proxy(f"location /votes/ {{ proxy_pass http://127.0.0.1:{self.web_port}; }}")
-        self.assertIn("a / at the end of proxy_pass", self.get(port, "/votes/").read().decode())
+        self.assertIn("end proxy_pass with a /", self.get(port, "/votes/").read().decode())
 
     def test_the_documented_proxy_setup_fetches_once_a_second_for_all_viewers(self):
         node = self.start_node("[page final]\ncounter = song-1\n")
