@@ -283,8 +283,8 @@ class LimitCalls(AsteriskTest):
         eventually(lambda: (self.slots(), self.slots(self.other)) == ({}, {}), 10, "both are free")
 
     def test_limit_in_a_subroutine_run_by_dial_fails_with_a_reason_and_the_call_connects(self):
-        refused = ("ERROR: limit cannot keep a place in a subroutine that Dial() runs (options b and U): "
-                   "put it before Dial()")
+        refused = ("ERROR: limit cannot hold a slot in a subroutine run by Dial() (options b and U): "
+                   "call it before Dial()")
         for extension, marks in (("before", (refused, "rings")), ("after", ("rings", refused))):
             self.dial(extension)
             self.expect(*marks)

@@ -174,7 +174,7 @@ def let_go(here, folder, counters):
 
 
 def taken_over(member):
-    eventually(lambda: "went over to a peer's checkpoint" in member.log(), 120, "it has it")
+    eventually(lambda: "installed a peer's checkpoint" in member.log(), 120, "it has it")
 
 
 def checkpoint(report, settings, counters):

@@ -94,7 +94,7 @@ class Site(unittest.TestCase):
 
     @contextlib.contextmanager
     def callers(self, *names):
-        """They call these nodes during the block. Afterwards each has heard a FINAL number of his own."""
+        """They call these nodes during the block. Afterwards each has heard a unique FINAL number."""
         heard, end = [], threading.Event()
 
         def call_on(name):
@@ -188,7 +188,8 @@ class ThreeCommands(Site):
     def test_two_are_lost_and_the_command_that_status_names_is_enough(self):
         for name in ("tally-1", "tally-2"):
             self.machines.pop(name).close()
-        eventually(lambda: "heard of tally-2 tally-1" in self.machines["tally-3"].sh("tallyctl status", check=False),
+        survivor = self.machines["tally-3"]
+        eventually(lambda: "no contact with tally-2 tally-1" in survivor.sh("tallyctl status", check=False),
                    30, "it misses both")
         self.page.type("Recover from losing two of three machines")
         self.assertEqual(self.hear("tally-3"), (8, "FINAL"))

@@ -249,8 +249,8 @@ class Package(unittest.TestCase):
         self.assertEqual(self.count_as("www-data").returncode, 1)
         machine.run("sed", "-i", "s/^#group = www-data/group = www-data/", "/etc/tally/tally.conf")
         machine.run("systemctl", "reload", "tally")
-        eventually(lambda: "programs of group www-data count at /run/tally/www-data/socket" in self.journal(), 20,
-                   "a reload opens the socket")
+        listening = "listening for API clients of group www-data on /run/tally/www-data/socket"
+        eventually(lambda: listening in self.journal(), 20, "a reload opens the socket")
         folder = machine.run("stat", "-c", "%U %G %a %i", "/run/tally/www-data").stdout
         self.assertRegex(folder, r"^tally www-data 2750 ")
         self.assertEqual(machine.run("stat", "-c", "%U %G %a", "/run/tally/www-data/socket").stdout, "tally www-data 660\n")

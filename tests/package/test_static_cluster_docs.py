@@ -196,7 +196,7 @@ class ManualCluster(unittest.TestCase):
         self.assertNotIn(None, heard, "every caller hears a number")
         self.assertEqual({node for node, _ in heard}, set(NAMES))
         self.assertEqual(len(set(heard)), len(heard), "no node says a number twice")
-        self.assertEqual(self.total(), before + len(heard), "whoever is counted hears his number")
+        self.assertEqual(self.total(), before + len(heard), "every counted caller hears a number")
         self.finish_step()
 
     def test_node_restored_from_a_backup_catches_up_with_its_peers(self):
@@ -393,7 +393,7 @@ class SingleMachine(unittest.TestCase):
         for step, expected in zip(steps, (502, 503, 504)):
             if step.place[0] == KEY_MISSING:
                 machine.sh("rm /var/lib/tally/node.key; systemctl restart tally || :")
-                self.assertIn("its node's key is missing", machine.run("journalctl", "-u", "tally").stdout)
+                self.assertIn("the node's key is missing", machine.run("journalctl", "-u", "tally").stdout)
             machine.sh(step.text.replace("2026-12-24", "*"))
             self.assertEqual(number(), expected, step)
         self.assertEqual(machine.sh("find /var/lib/tally ! -user tally"), "")

@@ -62,7 +62,7 @@ class Page(ServerTest):
         node = self.node(state=os.path.join(self.folder, "tally"), scripts="[programs]\ngroup = www-data\n")
         node.host = self.namespace
         node.start()
-        node.wait_log("programs of group www-data count at /run/tally/www-data/socket")
+        node.wait_log("listening for API clients of group www-data on /run/tally/www-data/socket")
         # Wrap tallyctl so that it needs no -c option, as if the configuration were in /etc/tally/tally.conf.
         with open(os.path.join(self.folder, "tallyctl"), "w", encoding="utf-8") as file:
             file.write(f'#!/bin/sh\nexec {BIN}/tallyctl -c {node.conf} "$@"\n')
