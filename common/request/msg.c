@@ -326,6 +326,7 @@ enum err msg_read_response(struct reader *r, struct msg_response *response)
 {
     uint8_t flags;
 
+    *response = (struct msg_response){.refusal = REFUSAL_NONE};
     get_id(r, &response->id);
     response->correlation_id = read_u64(r);
     response->status = get_status(r);

@@ -147,6 +147,28 @@ void msg_set_request_ids(struct msg_request *request, enum voter_use use,
 /* With all its texts, in one piece for free(). NULL without memory. */
 struct msg_request *msg_copy_request(const struct msg_request *request);
 
+/* The cause of a refusal (refusal.h). The numbers are part of the worker protocol. */
+enum refusal {
+    REFUSAL_NONE, /* unknown, or evident from the request: max, if, a closed vote */
+    /* with STATUS_DENIED */
+    REFUSAL_TOTAL_RANGE,   /* value: the current total */
+    REFUSAL_COUNTER_LIMIT, /* value: the setting `counters` */
+    REFUSAL_KEY_LIMIT,     /* value: the setting `counters` */
+    REFUSAL_ABOVE_MAX,     /* it was counted, but its number is above max */
+    REFUSAL_LOST_RACE,
+    REFUSAL_DENIED_BEFORE,
+    /* with STATUS_UNAVAILABLE */
+    REFUSAL_NOT_READY = 64,
+    REFUSAL_DISK_FULL,
+    REFUSAL_TOO_FEW_NODES, /* value: the setting `copies` */
+    REFUSAL_PEERS_LAG,
+    REFUSAL_PEER_VERSION,
+    REFUSAL_NO_VOTER_SECRET,
+    REFUSAL_OVERLOADED,
+    REFUSAL_NO_MEMORY,
+    REFUSAL_TIMED_OUT,
+};
+
 struct msg_response {
     struct id id;
     uint64_t correlation_id; /* as in the struct msg_request */
@@ -156,6 +178,9 @@ struct msg_response {
     bool closed;          /* with STATUS_DENIED: the vote is over */
     bool joined;          /* of a verb that this version does not know yet */
     struct msg_text text; /* what a note holds */
+    /* These two are not fields of the message: see refusal_pack(). */
+    uint8_t refusal; /* enum refusal */
+    int64_t refusal_value;
 };
 
 /* Writing: msg_begin(), the items of that type, msg_end(). The writer's buffer is the caller's;

@@ -60,10 +60,6 @@ static const char *check_limit_name(const char *name, size_t len)
                : NULL;
 }
 
-static const char note_denied[] =
-    "the current value does not match \"if\", or there are too many notes of "
-    "that name (see the log)";
-
 const struct verb_spec verb_specs[VERBS] = {
     [VERB_COUNT] = {.number = VERB_COUNT,
                     .name = "count",
@@ -107,7 +103,6 @@ const struct verb_spec verb_specs[VERBS] = {
                        .writes = true,
                        .has_value = true,
                        .check_name = note_check_name,
-                       .denied_message = note_denied,
                        .contexts = {[VERB_OPTION_OF] = VERB_ANYWHERE,
                                     [VERB_OPTION_FOR] = VERB_ANYWHERE,
                                     [VERB_OPTION_IF] = VERB_ANYWHERE}},
@@ -118,7 +113,6 @@ const struct verb_spec verb_specs[VERBS] = {
                      .noun = "note",
                      .writes = true,
                      .check_name = note_check_name,
-                     .denied_message = note_denied,
                      .contexts = {[VERB_OPTION_OF] = VERB_ANYWHERE}},
     [VERB_LIMIT] = {.number = VERB_LIMIT,
                     .name = "limit",

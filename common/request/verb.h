@@ -66,8 +66,8 @@ struct verb_spec {
     /* Validates the name of the counter, note or limit. Returns NULL if it is valid, or
      * else an error message. If this pointer is NULL, name_valid() is used. */
     const char *(*check_name)(const char *name, size_t len);
-    /* Explains STATUS_DENIED to API clients and tallyctl users. NULL for count, whose
-     * denials are explained in replica/control/count.c. */
+    /* Explains STATUS_DENIED to API clients and tallyctl users. If NULL,
+     * refusal_format() explains it. */
     const char *denied_message;
     /* For each option, a bit mask of the contexts (enum verb_context) in which this verb
      * accepts it; 0 if the verb never does. */

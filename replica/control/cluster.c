@@ -199,10 +199,11 @@ static json_t *do_adopt(const struct control_view *view, const json_t *json)
         snprintf(node.address, sizeof node.address, "%s",
                  p->gone ? "none:4574" : p->address);
         if (!roster_address_valid(node.address))
-            return error_response(
-                json_sprintf("[peer %s]: its address is too long, or its port is above "
-                             "65532 and leaves no room for etcd's",
-                             p->name));
+            return error_response(json_sprintf(
+                "[peer %s]: cannot use the address %s: %s", p->name, node.address,
+                roster_port(node.address, PORT_ETCD_MEMBERS) > UINT16_MAX
+                    ? "its port is above 65532, which leaves none for etcd"
+                    : "it is too long"));
         roster_put(&roster, &node);
     }
     memcpy(self.name, c->membership.config.name, sizeof self.name);

@@ -1,9 +1,11 @@
 #include "replica/control/component_requests.h"
 
 #include <sodium.h>
+#include <stdio.h>
 #include <string.h>
 
 #include "common/base/clock.h"
+#include "common/request/refusal.h"
 #include "replica/control/request_handler.h"
 #include "replica/control/verb_options.h"
 
@@ -29,21 +31,24 @@ static json_t *json_text(const struct msg_text *text)
     return json_stringn(utf8, len);
 }
 
-static json_t *json_error_message(const struct verb_spec *verb, enum status status)
+static json_t *json_error_message(const struct verb_spec *verb,
+                                  const struct msg_request *request,
+                                  const struct msg_response *response)
 {
-    switch (status) {
-    case STATUS_DENIED:
-        return json_sprintf("nothing was written: %s", verb->denied_message);
-    case STATUS_UNKNOWN:
+    const bool denied = response->status == STATUS_DENIED;
+    char cause[REFUSAL_TEXT_SIZE], text[TEXT_MAX_BYTES];
+
+    if (response->status == STATUS_UNKNOWN)
         return json_string(
-            "it cannot be told yet whether it was written: look, or ask again");
-    case STATUS_UNAVAILABLE:
-        return json_sprintf("nothing was written: the node takes no %s now, and tallyctl "
-                            "status tells why; ask again",
-                            component_by_verb(verb->number)->name);
-    default:
-        return json_string("nothing was written: the node does not know this request");
-    }
+            "it is not yet known whether this was written: read it back, or try again");
+    if (!denied && response->status != STATUS_UNAVAILABLE)
+        return json_string("nothing was written: the node does not support this request");
+    snprintf(text, sizeof text, "nothing was written: %s%s",
+             denied && verb->denied_message != NULL
+                 ? verb->denied_message
+                 : refusal_format(request, response, cause),
+             denied ? "" : "; try again");
+    return json_text(&(struct msg_text){text, (uint8_t)strlen(text)});
 }
 
 static void set_result(json_t *json_response, const struct verb_spec *verb,
@@ -55,9 +60,10 @@ static void set_result(json_t *json_response, const struct verb_spec *verb,
         json_object_set_new(json_response, "value", json_text(&response->text));
 }
 
-char *control_component_format_response(uint8_t verb, const struct msg_response *response)
+char *control_component_format_response(const struct msg_request *request,
+                                        const struct msg_response *response)
 {
-    const struct verb_spec *row = component_verb(verb);
+    const struct verb_spec *row = component_verb(request->verb);
     const bool succeeded = status_has_number(response->status);
     json_t *json = json_pack("{s:s}", "status", status_name(response->status));
     char *text;
@@ -65,7 +71,7 @@ char *control_component_format_response(uint8_t verb, const struct msg_response 
     if (succeeded || response->status == STATUS_DENIED)
         set_result(json, row, response);
     if (!succeeded)
-        json_object_set_new(json, "error", json_error_message(row, response->status));
+        json_object_set_new(json, "error", json_error_message(row, request, response));
     text = json != NULL ? json_dumps(json, JSON_COMPACT) : NULL;
     json_decref(json);
     return text;

@@ -12,7 +12,7 @@ struct control_request;
 bool control_component_request(const char *name, struct control_request *request);
 /* Formats the JSON response to a verb that writes. The caller frees it. Returns NULL if
  * out of memory. */
-char *control_component_format_response(uint8_t verb,
+char *control_component_format_response(const struct msg_request *request,
                                         const struct msg_response *response);
 
 #endif

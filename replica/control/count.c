@@ -4,34 +4,36 @@
 #include <jansson.h>
 #include <stdio.h>
 
+#include "common/request/refusal.h"
 #include "replica/control/request_handler.h"
 #include "replica/control/verb_options.h"
 
 /* ---- response ---- */
 
-static const char *failure_message(const struct msg_response *response)
+static const char *failure_message(const struct msg_request *request,
+                                   const struct msg_response *response,
+                                   char text[REFUSAL_TEXT_SIZE])
 {
-    if (response->closed)
-        return "nothing was counted: the vote is closed";
     switch (response->status) {
     case STATUS_UNAVAILABLE:
-        return "nothing was counted: the node takes no counts now, and tallyctl status "
-               "tells why; ask again";
-    case STATUS_UNKNOWN:
-        return "it cannot be told yet whether it was counted: ask again with the same id, "
-               "which counts at most once";
     case STATUS_DENIED:
-        return "nothing was counted: the total would pass max (or 2^62), or the node has as "
-               "many counters as [log] counters in tally.conf allows";
+        return refusal_format(request, response, text);
+    case STATUS_UNKNOWN:
+        return "it is not yet known whether this was counted: retry with the same id, "
+               "which counts at most once";
     default:
-        return "nothing was counted: the id was used for another count";
+        return "the id was used for another count";
     }
 }
 
-size_t control_count_format_response(const struct msg_response *response,
+size_t control_count_format_response(const struct msg_request *request,
+                                     const struct msg_response *response,
                                      char text[CONTROL_COUNT_RESPONSE_SIZE])
 {
     const char *status = status_name(response->status);
+    const bool may_have_counted =
+        response->status == STATUS_UNKNOWN || response->refusal == REFUSAL_ABOVE_MAX;
+    char cause[REFUSAL_TEXT_SIZE]; /* quotes only a name, so it needs no escaping */
     int len;
 
     if (status_has_number(response->status))
@@ -42,8 +44,10 @@ size_t control_count_format_response(const struct msg_response *response,
                      response->repeat ? ",\"repeat\":true" : "");
     else
         len = snprintf(text, CONTROL_COUNT_RESPONSE_SIZE,
-                       "{\"status\":\"%s\",\"error\":\"%s\"}", status,
-                       failure_message(response));
+                       "{\"status\":\"%s\",\"error\":\"%s%s%s\"}", status,
+                       may_have_counted ? "" : "nothing was counted: ",
+                       failure_message(request, response, cause),
+                       response->status == STATUS_UNAVAILABLE ? "; try again" : "");
     return (size_t)len;
 }
 

@@ -13,10 +13,11 @@ enum {
     CONTROL_WAIT_MS = 10000, /* default if the request has no "wait" */
 };
 
-enum { CONTROL_COUNT_RESPONSE_SIZE = 256 }; /* bytes, including the NUL */
+enum { CONTROL_COUNT_RESPONSE_SIZE = 320 }; /* bytes, including the NUL */
 
 /* Formats the JSON response to a count, and returns its length. */
-size_t control_count_format_response(const struct msg_response *response,
+size_t control_count_format_response(const struct msg_request *request,
+                                     const struct msg_response *response,
                                      char text[CONTROL_COUNT_RESPONSE_SIZE]);
 
 #endif

@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "common/base/minmax.h"
+#include "common/request/refusal.h"
 #include "replica/block/mutant.h"
 #include "replica/core/parts.h"
 
@@ -200,7 +201,7 @@ void core_keep_below(int64_t max, struct msg_response *response)
 {
     if (max > 0 && status_has_number(response->status) && response->number > max &&
         !MUTANT(pass_max))
-        response->status = STATUS_DENIED;
+        refusal_set(response, REFUSAL_ABOVE_MAX, 0);
 }
 
 static void give_count(const struct core *core, const struct wait *wait, bool known,
@@ -360,6 +361,13 @@ static bool copies_caught_up(const struct core *core)
 bool core_copies_available(const struct core *core)
 {
     return core->copies <= 1 || (core->nodes >= core->copies && !core->lags);
+}
+
+void core_refuse_for_copies(const struct core *core, struct msg_response *response)
+{
+    refusal_set(response,
+                core->nodes < core->copies ? REFUSAL_TOO_FEW_NODES : REFUSAL_PEERS_LAG,
+                (int64_t)core->copies);
 }
 
 bool core_is_copied(const struct core *core, struct own_position place)

@@ -5,6 +5,7 @@
 #include <assert.h>
 #include <string.h>
 
+#include "common/request/refusal.h"
 #include "replica/block/mutant.h"
 #include "replica/core/parts.h"
 
@@ -85,6 +86,12 @@ static void set_number_wait(const struct core *core, const struct msg_request *r
 static enum core_verdict respond_with(struct msg_response *response, enum status status)
 {
     response->status = status;
+    return CORE_RESPONDED;
+}
+
+static enum core_verdict refuse(struct msg_response *response, enum refusal cause)
+{
+    refusal_set(response, cause, 0);
     return CORE_RESPONDED;
 }
 
@@ -268,6 +275,27 @@ static bool exceeds_max(const struct core *core, const struct msg_request *reque
     return response->total > request->max - request->amount && !MUTANT(pass_max);
 }
 
+/* Responds to a count that counters_admit() rejected with `status`. */
+static enum core_verdict refuse_unadmitted(const struct core *core,
+                                           const struct msg_request *request,
+                                           enum status status,
+                                           struct msg_response *response)
+{
+    const int64_t total =
+        counters_admitted_total(core_counters(core), request->name, request->name_len);
+
+    if (status == STATUS_UNAVAILABLE)
+        return refuse(response, REFUSAL_NO_MEMORY);
+    if (status != STATUS_DENIED)
+        return respond_with(response, status);
+    /* No single amount can take a new counter out of range. */
+    if (total != 0)
+        refusal_set(response, REFUSAL_TOTAL_RANGE, total);
+    else
+        refusal_set(response, REFUSAL_COUNTER_LIMIT, (int64_t)core_names_max(core));
+    return CORE_RESPONDED;
+}
+
 /* Admits a request that has not been counted before, and adds it to the pending block. */
 static enum core_verdict count_new(struct core *core, const struct msg_request *request,
                                    struct wait *wait, size_t space,
@@ -296,17 +324,19 @@ static enum core_verdict count_new(struct core *core, const struct msg_request *
         return respond_with(response, STATUS_DENIED);
     /* A vote reserves a second op, for this node's copy of the secret that pseudonymises
      * voters. */
-    if (!core_fits(core, request->votes ? 2 : 1, space) ||
-        (shared && core->gathered_shared + ids > FINAL_IDS_MAX) ||
+    if (!core_fits(core, request->votes ? 2 : 1, space))
+        return core->unwritten > 0 ? CORE_SEAL_FIRST
+                                   : refuse(response, REFUSAL_DISK_FULL);
+    if ((shared && core->gathered_shared + ids > FINAL_IDS_MAX) ||
         core->unwritten + core->fresh.count >= CORE_UNWRITTEN_MAX)
         return core->unwritten > 0 ? CORE_SEAL_FIRST
-                                   : respond_with(response, STATUS_UNAVAILABLE);
+                                   : refuse(response, REFUSAL_OVERLOADED);
     if (!waits_add(&core->unwritten_waits, wait))
-        return respond_with(response, STATUS_UNAVAILABLE);
+        return refuse(response, REFUSAL_NO_MEMORY);
     status = counters_admit(core_counters(core), &op, &item);
     if (status != STATUS_FINAL) {
         waits_drop_last(&core->unwritten_waits);
-        return respond_with(response, status);
+        return refuse_unadmitted(core, request, status, response);
     }
     op.before = item->total + (MUTANT(number_of_durable) ? 0 : item->reserved - op.value);
     core_remember(core, &op, item, wait->place);
@@ -331,9 +361,10 @@ static enum core_verdict count(struct core *core, const struct msg_request *requ
 
     *response = (struct msg_response){.id = request->id};
     set_number_wait(core, request, &wait);
-    if ((request->votes && !core_may_vote(core)) ||
-        !core_resolve_request_id(core, request, &wait.id))
-        return respond_with(response, STATUS_UNAVAILABLE);
+    if (request->votes && !core_may_vote(core))
+        return refuse(response, REFUSAL_PEER_VERSION);
+    if (!core_resolve_request_id(core, request, &wait.id))
+        return refuse(response, REFUSAL_NO_VOTER_SECRET);
     known = requests_find(core->requests, &wait.id);
     if (known != NULL && MUTANT(count_again) &&
         own_position_before(core_last_position(core), known->place))
@@ -341,7 +372,7 @@ static enum core_verdict count(struct core *core, const struct msg_request *requ
     if (known != NULL)
         return handle_retry(core, known, request, completion_id, response);
     if (!core_is_open(core))
-        return respond_with(response, STATUS_UNAVAILABLE);
+        return refuse(response, REFUSAL_NOT_READY);
     if (request->votes)
         wait.item = core_find_vote(core, &wait.id, response);
     if (wait.item != NULL)
@@ -358,8 +389,10 @@ static enum core_verdict count(struct core *core, const struct msg_request *requ
         return respond_with(response, STATUS_DENIED);
     if (!is_provably_new(core, request))
         return respond_with(response, STATUS_UNKNOWN);
-    if (!core_copies_available(core))
-        return respond_with(response, STATUS_UNAVAILABLE);
+    if (!core_copies_available(core)) {
+        core_refuse_for_copies(core, response);
+        return CORE_RESPONDED;
+    }
     return count_new(core, request, &wait, space, response);
 }
 

@@ -5,6 +5,7 @@
 #include <assert.h>
 #include <stdlib.h>
 
+#include "common/request/refusal.h"
 #include "replica/core/parts.h"
 
 bool core_is_read_only(uint8_t verb)
@@ -14,10 +15,18 @@ bool core_is_read_only(uint8_t verb)
     return row != NULL && !row->writes;
 }
 
+/* Supplies the cause if a component refused a request because the node is joining. */
+static void explain_not_ready(const struct core *core, struct msg_response *response)
+{
+    if (response->status == STATUS_UNAVAILABLE && !core_is_open(core))
+        refusal_set(response, REFUSAL_NOT_READY, 0);
+}
+
 void core_read(const struct core *core, const struct msg_request *request,
                struct msg_response *response)
 {
     core_asked(core, request)->read(core, request, response);
+    explain_not_ready(core, response);
 }
 
 enum core_verdict core_submit(struct core *core, const struct msg_request *request,
@@ -25,14 +34,18 @@ enum core_verdict core_submit(struct core *core, const struct msg_request *reque
                               struct msg_response *response)
 {
     const struct component *component = core_asked(core, request);
+    enum core_verdict verdict = CORE_RESPONDED;
 
-    if (component != NULL &&
-        (component->read_level == 0 || core_may_write(core, component)))
-        return component->submit(core, request, completion_id, space, response);
-    *response = (struct msg_response){.id = request->id,
-                                      .status = component != NULL ? STATUS_UNAVAILABLE
-                                                                  : STATUS_ERROR};
-    return CORE_RESPONDED;
+    *response = (struct msg_response){.id = request->id, .status = STATUS_ERROR};
+    if (component == NULL)
+        return CORE_RESPONDED;
+    if (component->read_level == 0 || core_may_write(core, component))
+        verdict = component->submit(core, request, completion_id, space, response);
+    else
+        refusal_set(response, REFUSAL_PEER_VERSION, 0);
+    if (verdict == CORE_RESPONDED)
+        explain_not_ready(core, response);
+    return verdict;
 }
 
 enum core_verdict core_await(struct core *core, const struct msg_request *request,

@@ -224,6 +224,8 @@ void core_set_nodes(struct core *core, unsigned nodes);
 void core_set_copied(struct core *core, const struct id *stream, uint64_t number);
 /* Returns true if a new count can be expected to reach the required number of nodes. */
 bool core_copies_available(const struct core *core);
+/* Refuses a write, with the reason why core_copies_available() is false. */
+void core_refuse_for_copies(const struct core *core, struct msg_response *response);
 
 /* ---- agreement ----
  *

@@ -6,6 +6,7 @@
 #include <utlist.h>
 
 #include "common/base/log.h"
+#include "common/request/refusal.h"
 #include "replica/control/component_requests.h"
 #include "replica/control/count.h"
 #include "replica/core/final_numbers.h"
@@ -24,9 +25,8 @@ struct waiting_request {
      * timeout. */
     uint64_t client;
     uint64_t deadline_ms;
-    bool submitted; /* true once passed to node_count() */
-    uint8_t verb;
-    struct msg_request *request; /* owned copy; NULL once submitted */
+    bool submitted;              /* true once passed to node_count() */
+    struct msg_request *request; /* owned copy */
     struct waiting_request *prev, *next;
 };
 
@@ -53,10 +53,11 @@ struct api_clients {
 
 /* ---- responses ---- */
 
-static void respond_component(struct api_clients *p, uint64_t client, uint8_t verb,
+static void respond_component(struct api_clients *p, uint64_t client,
+                              const struct msg_request *request,
                               const struct msg_response *response)
 {
-    char *text = control_component_format_response(verb, response);
+    char *text = control_component_format_response(request, response);
 
     if (text != NULL)
         door_send(p->listener, client, text, strlen(text));
@@ -65,24 +66,28 @@ static void respond_component(struct api_clients *p, uint64_t client, uint8_t ve
     free(text);
 }
 
-static void respond(struct api_clients *p, uint64_t client, uint8_t verb,
+static void respond(struct api_clients *p, uint64_t client,
+                    const struct msg_request *request,
                     const struct msg_response *response)
 {
     char text[CONTROL_COUNT_RESPONSE_SIZE];
 
     if (p->listener == NULL || client == 0)
         return;
-    if (verb == VERB_COUNT)
+    if (request->verb == VERB_COUNT)
         door_send(p->listener, client, text,
-                  control_count_format_response(response, text));
+                  control_count_format_response(request, response, text));
     else
-        respond_component(p, client, verb, response);
+        respond_component(p, client, request, response);
 }
 
-static void respond_status(struct api_clients *p, uint64_t client, uint8_t verb,
-                           enum status status)
+static void refuse(struct api_clients *p, uint64_t client,
+                   const struct msg_request *request, enum refusal cause)
 {
-    respond(p, client, verb, &(struct msg_response){.status = status});
+    struct msg_response response = {0};
+
+    refusal_set(&response, cause, 0);
+    respond(p, client, request, &response);
 }
 
 static void free_request(struct waiting_request *w)
@@ -105,7 +110,7 @@ static void on_complete(struct completion *completion,
 {
     struct waiting_request *w = (struct waiting_request *)completion;
 
-    respond(w->clients, w->client, w->verb, response);
+    respond(w->clients, w->client, w->request, response);
     free_request(w);
 }
 
@@ -132,19 +137,15 @@ static void limit_number_wait(const struct waiting_request *w, struct node_time 
 static enum err submit(struct waiting_request *w, struct node_time now)
 {
     struct api_clients *p = w->clients;
-    /* Saved here because node_count() may complete the request and free w. */
     struct msg_request *request = w->request;
-    enum err err;
 
     DL_DELETE(p->queued, w);
     DL_APPEND(p->submitted, w);
     w->submitted = true;
-    w->request = NULL;
     request->heard = node_position(p->node);
     limit_number_wait(w, now, request);
-    err = node_count(p->node, request, completion_to_id(&w->completion), now);
-    free(request);
-    return err;
+    /* The last thing that node_count() does may be to complete and free w. */
+    return node_count(p->node, request, completion_to_id(&w->completion), now);
 }
 
 /* Callback through which control_answer() hands over a request for the node. Queues it,
@@ -159,7 +160,9 @@ static void accept_request(void *arg, const struct msg_request *request, unsigne
     p->accepted = true;
     if (copy == NULL) {
         free(w);
-        respond_status(p, p->client, request->verb, STATUS_UNAVAILABLE);
+        refuse(p, p->client, request,
+               p->count < API_CLIENTS_COUNTS_MAX ? REFUSAL_NO_MEMORY
+                                                 : REFUSAL_OVERLOADED);
         return;
     }
     if (id_is_zero(&copy->id))
@@ -168,7 +171,6 @@ static void accept_request(void *arg, const struct msg_request *request, unsigne
                                   .clients = p,
                                   .client = p->client,
                                   .deadline_ms = p->now.mono_ms + wait_ms,
-                                  .verb = request->verb,
                                   .request = copy};
     DL_APPEND(p->queued, w);
     p->count++;
@@ -205,7 +207,8 @@ uint64_t api_clients_expire(struct api_clients *p, uint64_t now_ms)
     DL_FOREACH_SAFE(p->submitted, w, next)
     {
         if (w->client != 0 && w->deadline_ms <= now_ms) {
-            respond_status(p, w->client, w->verb, STATUS_UNKNOWN);
+            respond(p, w->client, w->request,
+                    &(struct msg_response){.status = STATUS_UNKNOWN});
             w->client = 0;
         }
         if (w->client != 0 && w->deadline_ms < p->deadline_ms)
@@ -218,7 +221,7 @@ uint64_t api_clients_expire(struct api_clients *p, uint64_t now_ms)
                 w->deadline_ms < p->deadline_ms ? w->deadline_ms : p->deadline_ms;
             continue;
         }
-        respond_status(p, w->client, w->verb, STATUS_UNAVAILABLE);
+        refuse(p, w->client, w->request, REFUSAL_TIMED_OUT);
         free_request(w);
     }
     return p->deadline_ms;

@@ -2,6 +2,7 @@
 
 #include <stdlib.h>
 
+#include "common/request/refusal.h"
 #include "replica/block/component.h"
 #include "replica/state/completion.h"
 
@@ -28,6 +29,7 @@ struct pending_request {
     struct pending *pending;
     uint64_t worker; /* connection that gets the response */
     uint64_t correlation_id;
+    uint8_t verb;
     UT_hash_handle hh;
 };
 
@@ -140,11 +142,14 @@ static void on_complete(struct completion *completion,
 {
     struct pending_request *entry = (struct pending_request *)completion;
     struct pending *p = entry->pending;
+    struct msg_response packed = *response;
+    uint8_t cause[REFUSAL_WIRE_SIZE];
 
     if (response->status == STATUS_DENIED && !response->closed &&
         p->config.denied != NULL)
         p->config.denied(p->config.arg);
-    buffer_response(p, entry->worker, entry->correlation_id, response);
+    refusal_pack(entry->verb, &packed, cause);
+    buffer_response(p, entry->worker, entry->correlation_id, &packed);
     HASH_DEL(p->in_flight, entry);
     free(entry);
 }
@@ -182,7 +187,7 @@ static struct pending_request *find_in_flight(const struct pending *p,
 
 /* Adds a request to the in-flight table. Returns NULL if out of memory. */
 static struct pending_request *add_request(struct pending *p, uint64_t worker,
-                                           uint64_t correlation_id)
+                                           const struct msg_request *request)
 {
     struct pending_request *entry = malloc(sizeof *entry);
 
@@ -191,7 +196,8 @@ static struct pending_request *add_request(struct pending *p, uint64_t worker,
     *entry = (struct pending_request){.completion = {on_complete},
                                       .pending = p,
                                       .worker = worker,
-                                      .correlation_id = correlation_id};
+                                      .correlation_id = request->correlation_id,
+                                      .verb = request->verb};
     HASH_ADD(hh, p->in_flight, correlation_id, sizeof entry->correlation_id, entry);
     if (entry->hh.tbl != NULL)
         return entry;
@@ -212,7 +218,7 @@ static bool submit_new(struct pending *p, uint64_t worker,
             &(struct msg_response){.id = request->id, .status = STATUS_ERROR});
         return true;
     }
-    entry = add_request(p, worker, request->correlation_id);
+    entry = add_request(p, worker, request);
     if (entry != NULL)
         return p->config.submit(p->config.arg, request,
                                 completion_to_id(&entry->completion));

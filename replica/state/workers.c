@@ -110,7 +110,8 @@ static void enqueue(struct workers *w, const struct msg_request *request,
     if (queued == NULL || copy == NULL) {
         const struct msg_response failure = {
             .id = request->id,
-            .status = request->resent ? STATUS_UNKNOWN : STATUS_UNAVAILABLE};
+            .status = request->resent ? STATUS_UNKNOWN : STATUS_UNAVAILABLE,
+            .refusal = REFUSAL_NO_MEMORY};
 
         completion_deliver(NULL, completion_id, &failure);
         free(copy);

@@ -426,24 +426,20 @@ void call_received(struct call *call, const char *bytes, size_t len, int64_t uni
 
 /* ---- state process responses, timeouts and end of file ---- */
 
-static void record_status_error(struct call *call, enum status status)
+static void record_status_error(struct call *call, const struct msg_response *response)
 {
-    switch (status) {
+    switch (response->status) {
     /* Every other cause of ERROR was ruled out before the request was sent. */
     case STATUS_ERROR:
         call_error_set(call, "this id= was already counted with a different by=");
         call->error_to_console = call->error_to_log = true;
         break;
-    case STATUS_UNAVAILABLE:
-        call_error_set(
-            call, "this node cannot count now: its disk is full, or it is not ready");
-        break;
     case STATUS_UNKNOWN:
         call_error_set(call, "it is not known whether this was counted");
         break;
+    case STATUS_UNAVAILABLE:
     case STATUS_DENIED:
-        call_error_set(
-            call, "this node has reached its counter limit, or the total is too large");
+        call_error_set_refusal(call, response);
         break;
     case STATUS_FINAL:
     case STATUS_PROVISIONAL:
@@ -468,11 +464,6 @@ static bool wants_final(const struct call *call)
 static const char *count_error_detail(const struct call *call,
                                       const struct msg_response *response)
 {
-    if (response->closed)
-        return "the vote is closed";
-    if (response->status == STATUS_DENIED && call->out.request.max > 0 &&
-        response->total > call->out.request.max - call->out.request.amount)
-        return "the total would exceed max";
     if (id_is_zero(&response->id))
         return NULL;
     if (response->status == STATUS_UNKNOWN && wants_final(call))
@@ -480,27 +471,25 @@ static const char *count_error_detail(const struct call *call,
                    ? "etcd or another node did not answer in time, so this count has no "
                      "FINAL number"
                    : "etcd did not answer in time, so this count has no FINAL number";
-    if (response->status == STATUS_UNAVAILABLE && call->out.request.votes &&
-        call->limits->has_peers)
-        return "this node cannot count votes now: it has not yet synced with all its "
-               "peers, one of them runs an old version, its disk is full, or it is not ready";
     return NULL;
 }
 
 /* Completes a count or get step with the state process's result, or with a timeout.
  * `detail` is the error message, or NULL to derive one from the status. */
-static void finish_count_step(struct call *call, enum status status, int64_t number,
-                              int64_t total, const char *detail, int64_t unix_s,
+static void finish_count_step(struct call *call, const struct msg_response *response,
+                              int64_t number, const char *detail, int64_t unix_s,
                               struct call_todo *todo)
 {
+    const enum status status = response->status;
+
     call->status = status;
     call->has_number = status_has_number(status) || call->at_max;
     call->number = number;
-    call->total = total;
+    call->total = response->total;
     if (detail != NULL)
         call_error_set(call, "%s", detail);
     else
-        record_status_error(call, status);
+        record_status_error(call, response);
     if (status_has_number(status))
         call->step++;
     else
@@ -525,8 +514,7 @@ void call_answered(struct call *call, const struct msg_response *response, int64
     call->counted_before = is_count && response->repeat;
     call->at_max = is_count && response->status == STATUS_DENIED && !response->closed &&
                    call->out.request.max > 0;
-    finish_count_step(call, response->status,
-                      is_count ? response->number : response->total, response->total,
+    finish_count_step(call, response, is_count ? response->number : response->total,
                       is_count ? count_error_detail(call, response) : NULL, unix_s, todo);
 }
 
@@ -545,7 +533,8 @@ void call_timeout(struct call *call, int whole, int64_t unix_s, struct call_todo
          * UNKNOWN. */
         const struct msg_response none = {.status = verb_writes(call->out.request.verb)
                                                         ? STATUS_UNKNOWN
-                                                        : STATUS_UNAVAILABLE};
+                                                        : STATUS_UNAVAILABLE,
+                                          .refusal = REFUSAL_TIMED_OUT};
 
         call_answered(call, &none, unix_s, todo);
     }

@@ -47,7 +47,6 @@ struct call_limits {
     const char *default_script;
     unsigned country; /* as phone_parse() takes it */
     /* The next four are for the reason why a count has no number. */
-    bool has_peers;  /* the node is one of several */
     bool uses_etcd;  /* it gets FINAL numbers from etcd */
     bool late_fails; /* late = fail in [etcd] */
     unsigned copies; /* nodes that have to hold a count */

@@ -190,10 +190,11 @@ static enum stage on_location(struct call *call, const struct agi_response *r)
     agi_put_word(&c, field[EXTEN].at, field[EXTEN].len);
     agi_puts(&c, " ");
     put_number(&c, limit->priority + 1);
-    if (!saved_command_end(limit, &c) || limit->argc > ARGS_MAX)
-        return abandon_leases(
-            call, SET_STATUS,
-            "its subroutine has more than 100 arguments, or its extension is too long");
+    if (!saved_command_end(limit, &c))
+        return abandon_leases(call, SET_STATUS, "its extension is too long");
+    if (limit->argc > ARGS_MAX)
+        return abandon_leases(call, SET_STATUS,
+                              "its subroutine has more than 100 arguments");
     return limit->argc > 0 ? READ_ARGS : SET_SENTINEL;
 }
 

@@ -4,6 +4,8 @@
 #include <stdio.h>
 #include <stdlib.h>
 
+#include "common/request/refusal.h"
+
 /* The message may contain untrusted input, and goes to a console and into a channel
  * variable. So control characters are replaced, and so is `"`, which would end the string
  * in a dialplan expression such as $["${TALLY_ERROR}" = ""]. */
@@ -36,6 +38,15 @@ void call_error_set_option(struct call *call, enum verb_option option, const cha
 
     verb_format_error(VERB_IN_CALL, option, &given, expected, error);
     call_error_set(call, "%s", error);
+}
+
+void call_error_set_refusal(struct call *call, const struct msg_response *response)
+{
+    struct msg_response unpacked = *response;
+    char text[REFUSAL_TEXT_SIZE];
+
+    refusal_unpack(call->out.request.verb, &unpacked);
+    call_error_set(call, "%s", refusal_format(&call->out.request, &unpacked, text));
 }
 
 bool call_error_is_needed(const struct call *call)

@@ -25,6 +25,9 @@ void call_error_set(struct call *call, const char *format, ...)
 void call_error_set_option(struct call *call, enum verb_option option, const char *text,
                            size_t len, const char *expected);
 
+/* Sets the error message for a response with STATUS_DENIED or STATUS_UNAVAILABLE. */
+void call_error_set_refusal(struct call *call, const struct msg_response *response);
+
 /* Returns true if a failure of the current step would start the on-error steps. They and
  * the log then need an error message. */
 bool call_error_is_needed(const struct call *call);

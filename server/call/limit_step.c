@@ -222,18 +222,19 @@ enum step_next limit_step_next(struct call *call, struct agi_text *line)
                                             : STEP_NEXT_REQUEST;
 }
 
-static const char *status_message(enum status status)
+static void record_status_error(struct call *call, const struct msg_response *response)
 {
-    switch (status) {
+    switch (response->status) {
     case STATUS_DENIED:
-        return "all slots are in use";
     case STATUS_UNAVAILABLE:
-        return "this node cannot grant slots now: its disk is full, it is not ready, or "
-               "another node is too old";
+        call_error_set_refusal(call, response);
+        break;
     case STATUS_UNKNOWN:
-        return "the node did not answer in time";
+        call_error_set(call, "the node did not answer in time");
+        break;
     default:
-        return "the node does not support this request";
+        call_error_set(call, "the node does not support this request");
+        break;
     }
 }
 
@@ -253,5 +254,5 @@ void limit_step_on_response(struct call *call, const struct msg_response *respon
     call->total = response->total;
     call->step_args->next++;
     if (step_args_merge_status(call, response->status))
-        call_error_set(call, "%s", status_message(response->status));
+        record_status_error(call, response);
 }

@@ -70,16 +70,12 @@ enum step_next note_step_next(struct call *call, struct agi_text *line)
     return step_args_end(call) ? STEP_NEXT_DONE : STEP_NEXT_FAILED;
 }
 
-static void record_status_error(struct call *call, enum status status)
+static void record_status_error(struct call *call, const struct msg_response *response)
 {
-    switch (status) {
+    switch (response->status) {
     case STATUS_DENIED:
-        call_error_set(call, "the current value does not match if=");
-        break;
     case STATUS_UNAVAILABLE:
-        call_error_set(
-            call, "this node cannot do this now: its disk is full, it is not ready, or "
-                  "another node is too old");
+        call_error_set_refusal(call, response);
         break;
     case STATUS_UNKNOWN:
         call_error_set(call, "it is not known whether this was written");
@@ -101,5 +97,5 @@ void note_step_on_response(struct call *call, const struct msg_response *respons
     if (response->text.len > 0)
         memcpy(args->note->stored.at, response->text.bytes, response->text.len);
     if (step_args_merge_status(call, response->status))
-        record_status_error(call, response->status);
+        record_status_error(call, response);
 }

@@ -286,7 +286,8 @@ void asks_expire(struct asks *asks, uint64_t now_ms)
         struct ask *ask = asks->by_age;
         bool may_be_written = verb_writes(ask->request.verb) && ask->sent;
         const struct msg_response none = {.status = may_be_written ? STATUS_UNKNOWN
-                                                                   : STATUS_UNAVAILABLE};
+                                                                   : STATUS_UNAVAILABLE,
+                                          .refusal = REFUSAL_TIMED_OUT};
 
         answered(asks, ask, &none);
     }

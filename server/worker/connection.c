@@ -248,7 +248,8 @@ static void log_mistake(const struct conn *c, const struct call_todo *todo)
 /* Do what the call wants; it is over when that is done, or waits for the next event. */
 static void conn_act(struct conn *c, struct call_todo *todo)
 {
-    static const struct msg_response none = {.status = STATUS_UNAVAILABLE};
+    static const struct msg_response none = {.status = STATUS_UNAVAILABLE,
+                                             .refusal = REFUSAL_NO_MEMORY};
     struct worker *w = c->worker;
 
     for (;;) {

@@ -301,15 +301,6 @@ static void follow_zone(void *owner)
     timezone_refresh(w->start->zone);
 }
 
-/* A peer under this node's own name is this node. */
-static bool has_peers(const struct conf *conf)
-{
-    for (size_t i = 0; i < conf->peer_count; i++)
-        if (strcmp(conf->peers[i].name, conf->node_name) != 0)
-            return true;
-    return conf->listed;
-}
-
 /* Instances on one machine may have the same name, but not the same directory. */
 static void mark_node(const struct conf *conf, struct call_limits *limits)
 {
@@ -339,7 +330,6 @@ int worker_main(const struct worker_start *start)
                                      .node_name = conf->node_name,
                                      .default_script = conf->default_script,
                                      .country = conf->country,
-                                     .has_peers = has_peers(conf),
                                      .uses_etcd = conf->etcd.endpoint_count > 0 ||
                                                   (conf->listed && !conf->etcd.named),
                                      .copies = conf->copies,

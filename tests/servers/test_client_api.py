@@ -65,7 +65,7 @@ class Numbers(ProgramsTest):
         self.assertEqual(count(self.socket, "orders", "b", max=50)["status"], "DENIED")
         refused = node.ctl("count", "orders", "--max", "50", check=False)
         self.assertEqual((refused.returncode, refused.stdout), (1, ""))
-        self.assertIn("would pass max", refused.stderr)
+        self.assertIn("would exceed max", refused.stderr)
         self.assertEqual(node.ctl("count", "orders", "--max", "51").stdout, "51\n")
         self.assertEqual(call(node, "count", ["orders", "fax=50"]).number, 52, "what is no option is not looked at")
 
@@ -388,7 +388,7 @@ class Tallyctl(ServerTest):
         node = self.node(scripts="", log="counters = 1").start()
         node.ctl("count", "votes", "--id", "a")
         self.assert_refused(node, "ERROR", "the id was used", "votes", "--id", "a", "--by", "3")
-        self.assert_refused(node, "DENIED", ".* as many counters", "songs")
+        self.assert_refused(node, "DENIED", ".* reached its limit of", "songs")
         node.ctl("close", "votes")
         self.assert_refused(node, "DENIED", "the vote is closed", "votes", "--once", "030123456")
         self.assertEqual(node.total("votes"), 1)

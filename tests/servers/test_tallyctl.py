@@ -142,6 +142,31 @@ class Tallyctl(ServerTest):
             if node.pids("state"):
                 node.kill()
 
+    def test_a_refusal_names_its_cause_and_values(self):
+        node = self.node(scripts="", log="counters = 2").start()
+        node.ctl("count", "seats", "--by", "5")
+        node.ctl("count", "hits")
+        node.ctl("remember", "desk=7")
+        node.ctl("remember", "agent=201", "--of", "anna")
+        for words, script, arguments, cause in (
+                (["count", "seats", "--max", "5"], "count", ["seats", "max=5"],
+                 "seats is at 5: adding 1 would exceed max 5"),
+                (["count", "third", "--max", "5"], "count", ["third", "max=5"],
+                 "cannot create third: the node has reached its limit of 2 counters; "
+                 "raise counters in [log] of tally.conf"),
+                (["remember", "desk=8", "--if", "6"], "remember", ["desk=8", "if=6"], "desk is '7', not '6'"),
+                (["remember", "desk=8", "--if", ""], "remember", ["desk=8", "if="], "desk is '7', not unset"),
+                (["remember", "lamp=on", "--if", "off"], "remember", ["lamp=on", "if=off"], "lamp is unset, not 'off'")):
+            done = node.ctl(*words, check=False)
+            self.assertEqual((done.returncode, done.stderr.split(": ", 2)[2]), (1, cause + "\n"))
+            self.assertEqual(call(node, script, arguments).variables["TALLY_ERROR"], cause)
+        self.assertIn("limit of 2 counters", node.ctl("add", "third", "1", "--reason", "test", check=False).stderr)
+        node.ctl("remember", "agent=202", "--of", "bob")
+        cause = "agent has no space for another key; raise counters in [log] of tally.conf, now 2"
+        self.assertIn(cause, node.ctl("remember", "agent=203", "--of", "eve", check=False).stderr)
+        self.assertEqual(call(node, "remember", ["agent=203", "of=eve"]).variables["TALLY_ERROR"], cause)
+        self.assertIn("--tag: expected text in UTF-8", node.ctl("count", "hits", "--tag", "\udcff", check=False).stderr)
+
     def test_the_key_alone_or_its_fingerprint(self):
         node = self.counted()
         told = node.ctl("key").stdout

@@ -4,6 +4,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "common/request/refusal.h"
 #include "replica/block/mutant.h"
 #include "replica/core/entries/key_counts_by_name.h"
 #include "replica/core/internal.h"
@@ -349,7 +350,10 @@ bool entries_cannot_write(const struct core *core, size_t ops, size_t space,
 
     if (can_replicate && entries_fit(core, ops, space))
         return false;
-    response->status = STATUS_UNAVAILABLE;
+    if (can_replicate)
+        refusal_set(response, REFUSAL_DISK_FULL, 0);
+    else
+        core_refuse_for_copies(core, response);
     *verdict = can_replicate && core_gathered(core) ? CORE_SEAL_FIRST : CORE_RESPONDED;
     return true;
 }

@@ -13,6 +13,7 @@
 #include <string.h>
 
 #include "common/base/minmax.h"
+#include "common/request/refusal.h"
 #include "replica/block/mutant.h"
 #include "replica/core/entries/limit_index.h"
 #include "replica/core/internal.h"
@@ -148,6 +149,8 @@ static void deny(const struct core *core, const struct msg_request *request,
                              request->name, request->name_len);
 
     response->status = STATUS_DENIED;
+    if (request->max <= 0)
+        refusal_set(response, REFUSAL_TOTAL_RANGE, response->total);
     if (name == NULL)
         return;
     name->refused++;
@@ -242,7 +245,7 @@ static enum core_verdict acquire(struct core *core, const struct msg_request *re
         deny(core, request, response);
     else if (request->verb == VERB_COUNT &&
              !entries_may_add_key(core, COMPONENT_LIMITS, key.bytes, key.len))
-        response->status = STATUS_DENIED;
+        refusal_set(response, REFUSAL_KEY_LIMIT, (int64_t)core_names_max(core));
     else if (!entries_cannot_write(core, DROPS_MAX + 2, space, response, &verdict)) {
         if (lease != NULL && lease->queue != QUEUE_DROPPED)
             drop(core, lease);
@@ -333,8 +336,10 @@ static void settle(const struct core *core, const struct msg_request *request,
 
     /* The call has ended, or this is a retry of a request that was refused. */
     if (lease == NULL || is_released(lease)) {
-        response->status =
-            lease != NULL && request->verb == VERB_COUNT ? STATUS_DENIED : STATUS_UNKNOWN;
+        if (lease != NULL && request->verb == VERB_COUNT)
+            refusal_set(response, REFUSAL_DENIED_BEFORE, 0);
+        else
+            response->status = STATUS_UNKNOWN;
         return;
     }
     usage = usage_of(core, lease->limit);

@@ -9,6 +9,7 @@
 #include <string.h>
 
 #include "common/base/minmax.h"
+#include "common/request/refusal.h"
 #include "replica/block/mutant.h"
 #include "replica/core/entries/entries.h"
 #include "replica/core/internal.h"
@@ -177,7 +178,7 @@ static void settle(const struct core *core, const struct msg_request *request,
     if (!entries_find(notes(core), key, key_len, &request->id, &e))
         response->status = STATUS_UNKNOWN;
     else if (find_winner(core, key, key_len, &e) && !id_equal(&e.id, &request->id))
-        response->status = STATUS_DENIED;
+        refusal_set(response, REFUSAL_LOST_RACE, 0);
 }
 
 static enum core_verdict write_note(struct core *core, const struct msg_request *request,
@@ -204,7 +205,7 @@ static enum core_verdict write_note(struct core *core, const struct msg_request 
         !find_winner(core, key, key_len, &e))
         return CORE_RESPONDED;
     if (!entries_may_add_key(core, COMPONENT_NOTES, key, key_len)) {
-        response->status = STATUS_DENIED;
+        refusal_set(response, REFUSAL_KEY_LIMIT, (int64_t)core_names_max(core));
         return CORE_RESPONDED;
     }
     if (entries_cannot_write(core, DROPS_MAX + 1, space, response, &verdict))

@@ -88,14 +88,16 @@ static void print_json(const struct correction *c, const char *id, bool is_new)
     ctl_print_json_new(json);
 }
 
-static void print_failure(enum status status, const char *id)
+static void print_failure(const struct correction *c, const char *id)
 {
-    if (status == STATUS_UNKNOWN)
+    const char *error = correction_strerror(&c->request, &c->response);
+
+    if (c->response.status == STATUS_UNKNOWN)
         ctl_complain(
-            "%s. Run the same command again with --id %s: it counts at most once",
-            correction_strerror(status), id);
+            "%s. Run the same command again with --id %s: it counts at most once", error,
+            id);
     else
-        ctl_complain("%s", correction_strerror(status));
+        ctl_complain("%s", error);
 }
 
 /* Warns that the correction created a new counter, which may be a typo. The warning goes
@@ -125,7 +127,7 @@ static enum ctl_exit print_result(const struct ctl *ctl, const struct correction
     if (ctl->json)
         print_json(c, id, lookup->is_new);
     if (!status_has_number(c->response.status)) {
-        print_failure(c->response.status, id);
+        print_failure(c, id);
         return CTL_FAILED;
     }
     if (!ctl->json)

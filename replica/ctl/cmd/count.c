@@ -102,7 +102,7 @@ static enum ctl_exit count_run(struct ctl *ctl)
     args.by = parsed.amount;
     request = ctl_component_to_json(verb, &given);
     if (request == NULL)
-        return ctl_usage_error("--id, --tag, --once: expected texts in UTF-8");
+        return ctl_component_reject_encoding(&given);
     return submit(ctl, &args, request);
 }
 

@@ -114,7 +114,7 @@ static enum ctl_exit print_result(const struct ctl *ctl, const struct set_state 
     else if (ok)
         print_text(s);
     if (!ok) {
-        ctl_complain("%s%s", correction_strerror(s->response.status),
+        ctl_complain("%s%s", correction_strerror(&s->request, &s->response),
                      s->response.status == STATUS_UNKNOWN
                          ? ". Look at the total before you set it again"
                          : "");

@@ -135,13 +135,16 @@ static enum err check_reply(json_t **reply, bool tell)
 /* ---- from the state process ---- */
 
 /* Errors: ERR_MALFORMED; ERR_FULL: nothing was done. */
-static enum err read_reply(const uint8_t *bytes, size_t len, json_t **reply)
+static enum err read_reply(struct ctl_node *node, const uint8_t *bytes, size_t len,
+                           json_t **reply)
 {
     *reply = json_loadb((const char *)bytes, len, JSON_REJECT_DUPLICATES, NULL);
     if (!json_is_object(*reply))
         return ERR_MALFORMED;
     if (!json_is_true(json_object_get(*reply, "again")))
         return ERR_OK;
+    snprintf(node->busy_reason, sizeof node->busy_reason, "%s",
+             json_get_text(*reply, "error", "Busy"));
     json_decref(*reply);
     *reply = NULL;
     return ERR_FULL;
@@ -162,7 +165,7 @@ static enum err exchange_once(struct ctl_node *node, const char *text, uint64_t 
     if (err == ERR_OK)
         err = dial_receive(&node->dial, &bytes, &len, end_ms);
     if (err == ERR_OK)
-        err = read_reply(bytes, len, reply);
+        err = read_reply(node, bytes, len, reply);
     /* Even if sending failed, the whole request may have arrived. */
     node->outcome_unknown = node->outcome_unknown || (err != ERR_OK && err != ERR_FULL);
     return err;
@@ -267,7 +270,7 @@ const char *ctl_node_strerror(enum err err)
     case ERR_MEMORY:
         return "Out of memory";
     case ERR_FULL:
-        return "Too many programs are connected to it, or its log waits for the disk";
+        return "Busy";
     default:
         return err_name(err);
     }
@@ -310,7 +313,7 @@ void ctl_node_print_error(const struct ctl_node *node, enum err err, const char 
         return;
     ctl_complain("%stallyd runs, but its state process does not answer: %s; "
                  "tallyd's log says more",
-                 prefix, ctl_node_strerror(err));
+                 prefix, err == ERR_FULL ? node->busy_reason : ctl_node_strerror(err));
 }
 
 static enum err ask_process(struct ctl_node *node, const json_t *request, json_t **reply)

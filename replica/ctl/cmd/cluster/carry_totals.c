@@ -87,7 +87,7 @@ static enum ctl_exit flush_batch(struct carry *carry)
             continue;
         ctl_complain("%.*s: %s. Run this command again to resume",
                      (int)one->request.name_len, one->request.name,
-                     correction_strerror(one->response.status));
+                     correction_strerror(&one->request, &one->response));
         code = CTL_FAILED;
     }
     carry->count = 0;

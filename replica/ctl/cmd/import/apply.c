@@ -142,8 +142,10 @@ static enum ctl_exit handle_already_applied(struct ctl *ctl, struct import_entry
 }
 
 static enum ctl_exit handle_response(struct ctl *ctl, struct import_entry *e,
-                                     const struct msg_response *response)
+                                     const struct ctl_batch_item *item)
 {
+    const struct msg_response *response = &item->response;
+
     if (response->repeat && response->status != STATUS_UNKNOWN)
         return handle_already_applied(ctl, e);
     if (status_has_number(response->status)) {
@@ -151,9 +153,10 @@ static enum ctl_exit handle_response(struct ctl *ctl, struct import_entry *e,
         return CTL_OK;
     }
     if (response->status == STATUS_DENIED)
-        return import_reject(e, correction_strerror(response->status)) ? CTL_OK
-                                                                       : CTL_FAILED;
-    ctl_complain("line %u: %s", e->line, correction_strerror(response->status));
+        return import_reject(e, correction_strerror(&item->request, response))
+                   ? CTL_OK
+                   : CTL_FAILED;
+    ctl_complain("line %u: %s", e->line, correction_strerror(&item->request, response));
     return CTL_FAILED;
 }
 
@@ -172,7 +175,7 @@ static enum ctl_exit submit_corrections(struct ctl *ctl, const struct import *im
     for (size_t i = 0; i < b->count && code == CTL_OK; i++) {
         struct import_entry *e = b->entry[i];
 
-        code = handle_response(ctl, e, &b->correction[i].response);
+        code = handle_response(ctl, e, &b->correction[i]);
         e->done = code == CTL_OK && (e->error != NULL || e->new_total >= e->target);
         if (!e->done)
             b->entry[left++] = e;

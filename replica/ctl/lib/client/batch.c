@@ -6,6 +6,7 @@
 #include "common/base/clock.h"
 #include "common/ipc/dial.h"
 #include "common/ipc/ipc.h"
+#include "common/request/refusal.h"
 
 struct session {
     struct dial dial;
@@ -72,6 +73,7 @@ static void store_response(struct session *s, const struct msg_response *respons
     if (response->text.len > 0)
         memcpy(s->items[i].text, response->text.bytes, response->text.len);
     s->items[i].response.text.bytes = s->items[i].text;
+    refusal_unpack(s->items[i].request.verb, &s->items[i].response);
     s->items[i].has_response = true;
     s->responses++;
 }

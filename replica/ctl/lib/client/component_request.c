@@ -4,6 +4,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "common/text/lenient.h"
 #include "replica/block/component.h"
 
 /* How long the node may wait before it responds with status UNKNOWN. Shorter than
@@ -81,6 +82,14 @@ json_t *ctl_component_to_json(const struct verb_spec *verb, const struct verb_ar
     return NULL;
 }
 
+enum ctl_exit ctl_component_reject_encoding(const struct verb_args *given)
+{
+    for (enum verb_option o = 0; o < VERB_OPTIONS; o++)
+        if (given->option[o].at != NULL && !lenient_is_utf8(given->option[o].at))
+            return ctl_usage_error("--%s: expected text in UTF-8", verb_options[o].name);
+    return ctl_usage_error("expected a value in UTF-8");
+}
+
 enum ctl_exit ctl_component_submit(struct ctl *ctl, const char *verb,
                                    const struct ctl_component_request *parsed,
                                    json_t **response)
@@ -89,5 +98,5 @@ enum ctl_exit ctl_component_submit(struct ctl *ctl, const char *verb,
 
     *response = NULL;
     return request != NULL ? ctl_request(ctl, request, response)
-                           : ctl_usage_error("expected texts in UTF-8");
+                           : ctl_component_reject_encoding(&parsed->given);
 }

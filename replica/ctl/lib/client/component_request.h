@@ -35,5 +35,7 @@ enum ctl_exit ctl_component_parse_options(const struct ctl *ctl,
 /* Builds the JSON request. Returns NULL if a string is not valid UTF-8. */
 json_t *ctl_component_to_json(const struct verb_spec *verb,
                               const struct verb_args *given);
+/* Reports which string ctl_component_to_json() failed on. Returns CTL_USAGE. */
+enum ctl_exit ctl_component_reject_encoding(const struct verb_args *given);
 
 #endif

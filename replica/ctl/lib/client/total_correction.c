@@ -4,6 +4,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "common/request/refusal.h"
 #include "replica/ctl/lib/client/batch.h"
 
 /* Maximum wait for a FINAL number. It is short because a correction changes the total
@@ -47,17 +48,20 @@ enum ctl_exit correction_submit(const struct msg_request *request,
     return code;
 }
 
-const char *correction_strerror(enum status status)
+const char *correction_strerror(const struct msg_request *request,
+                                const struct msg_response *response)
 {
-    switch (status) {
+    static char text[REFUSAL_TEXT_SIZE + 32];
+    char cause[REFUSAL_TEXT_SIZE];
+
+    switch (response->status) {
     case STATUS_UNAVAILABLE:
-        return "nothing was counted: the node takes no counts now; tallyctl status tells "
-               "why";
+    case STATUS_DENIED:
+        snprintf(text, sizeof text, "nothing was counted: %s",
+                 refusal_format(request, response, cause));
+        return text;
     case STATUS_UNKNOWN:
         return "the node did not say whether it counted this";
-    case STATUS_DENIED:
-        return "nothing was counted: the total would pass 2^62, or the node has as many "
-               "counters as [log] counters in tally.conf allows";
     default:
         return "nothing was counted: the id was used for another count";
     }

@@ -21,8 +21,9 @@ void correction_skip_final_wait(struct msg_request *request);
 enum ctl_exit correction_submit(const struct msg_request *request,
                                 struct msg_response *response);
 
-/* Returns a static error message for a correction that failed with `status`. */
-const char *correction_strerror(enum status status);
+/* Returns the error message for a failed correction, valid until the next call. */
+const char *correction_strerror(const struct msg_request *request,
+                                const struct msg_response *response);
 
 /* Reads a counter's total, which is 0 if the counter does not exist. If the node is not
  * running, the total comes from its files.

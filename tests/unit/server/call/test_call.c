@@ -461,11 +461,9 @@ Test(count, each_failure_has_a_reason_for_the_dialplan)
         enum status status;
         const char *why;
     } cases[] = {
-        {STATUS_UNAVAILABLE,
-         "this node cannot count now: its disk is full, or it is not ready"},
+        {STATUS_UNAVAILABLE, "the node is unavailable; see tallyctl status"},
         {STATUS_UNKNOWN, "it is not known whether this was counted"},
-        {STATUS_DENIED,
-         "this node has as many counters as it may, or the total is too large"},
+        {STATUS_DENIED, "the node denied the request; see its log"},
         {STATUS_FINAL, ""},
     };
 
@@ -536,8 +534,7 @@ Test(count, a_vote_that_is_closed_is_the_reason)
 Test(count, a_vote_that_cannot_be_counted_yet_names_the_cluster_as_a_cause)
 {
     static const char vote[] = "agi_arg_1: t\nagi_arg_2: once=55\n";
-    static const char node[] =
-        "this node cannot count now: its disk is full, or it is not ready";
+    static const char node[] = "the node is unavailable; see tallyctl status";
 
     assert_reason(vote, STATUS_UNAVAILABLE, node);
     limits.has_peers = true;
@@ -1528,8 +1525,7 @@ Test(errors, a_count_that_ended_the_steps_is_logged_once)
     hits_until_count();
     counted(STATUS_UNAVAILABLE, 0, 0);
     cr_expect_eq(reasons_until_closed(why), 1);
-    cr_expect_str_eq(
-        why, "hits: this node cannot count now: its disk is full, or it is not ready");
+    cr_expect_str_eq(why, "hits: the node is unavailable; see tallyctl status");
     assert_closes(CALL_END_ERROR);
     end();
 }

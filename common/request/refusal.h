@@ -1,0 +1,29 @@
+/* common/request/refusal.h: Explains why a request was refused, in the same words for
+ * dialplans, API clients and tallyctl. No I/O. */
+#ifndef COMMON_REQUEST_REFUSAL_H
+#define COMMON_REQUEST_REFUSAL_H
+#include "common/request/msg.h"
+
+enum {
+    REFUSAL_TEXT_SIZE = 192,   /* of an explanation, in bytes, including its NUL */
+    REFUSAL_WIRE_SIZE = 1 + 8, /* u8 cause, i64 value */
+};
+
+/* Sets the cause of a refusal and the status that goes with it. */
+void refusal_set(struct msg_response *response, enum refusal cause, int64_t value);
+
+/* Explains a response with STATUS_DENIED or STATUS_UNAVAILABLE, such as "trunk1 is full:
+ * 30 of 30 slots in use". Returns `text`, which may quote any bytes of a note's value. */
+const char *refusal_format(const struct msg_request *request,
+                           const struct msg_response *response,
+                           char text[REFUSAL_TEXT_SIZE]);
+
+/* Version 6 of the worker protocol has no field for the cause, so it travels in fields
+ * that released workers ignore: `number` and `total` for notes, `text` for counts and
+ * limits. refusal_pack() moves it there before sending; `bytes` becomes the text's
+ * storage. refusal_unpack() moves it back, and changes nothing if there is none. */
+void refusal_pack(uint8_t verb, struct msg_response *response,
+                  uint8_t bytes[REFUSAL_WIRE_SIZE]);
+void refusal_unpack(uint8_t verb, struct msg_response *response);
+
+#endif
