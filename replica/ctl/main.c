@@ -54,8 +54,12 @@ static enum ctl_exit run_command(const struct ctl_cmdline *cmdline)
 {
     const struct ctl_command *command;
 
-    if (cmdline->command == NULL)
+    if (cmdline->command == NULL && cmdline->option[CTL_OPT_JSON] != NULL)
         return ctl_usage_error("a command is missing");
+    if (cmdline->command == NULL) {
+        ctl_help(NULL);
+        return CTL_USAGE; /* A script whose command is an empty variable must fail. */
+    }
     command = ctl_command_find(cmdline->command);
     if (command == NULL)
         return CTL_USAGE;

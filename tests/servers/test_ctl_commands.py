@@ -41,7 +41,7 @@ class Commands(Cluster):
         for name in commands():
             # restore is of no node that is there: test_backup; etcd is of a file with [etcd]: test_etcd_settings;
             # epoch is of a node with an etcd: test_final_numbers
-            if name in ("help", "restore", "etcd", "epoch") or name in LIVE:
+            if name in ("help", "version", "restore", "etcd", "epoch") or name in LIVE:
                 continue
             for json_too in ((), ("--json",)):
                 done = run(TALLYCTL, *json_too, *self.words(name, node), check=False, env={"LC_ALL": "C.UTF-8"})

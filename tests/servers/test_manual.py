@@ -130,7 +130,7 @@ class Manual(ServerTest):
         at = ("tallyctl", "-d", node.state)
         self.assertEqual(self.complete("tallyctl", "sta"), ["status"])
         self.assertIn("fsck", self.complete("tallyctl", ""))
-        self.assertEqual(self.complete("tallyctl", "help", "ver"), ["verify"])
+        self.assertEqual(sorted(self.complete("tallyctl", "help", "ver")), ["verify", "version"])
         self.assertEqual(self.complete(*at, "counters", "--s"), ["--sort"])
         self.assertEqual(self.complete(*at, "backup", "--w"), ["--with-key"])
         self.assertEqual(self.complete(*at, "backup", node.folder + "/st"), [node.state])
@@ -329,6 +329,7 @@ class Json(Cluster):
         self.take("restore", run(TALLYCTL, "--json", "-d", os.path.join(self.folder, "restored"), "restore", backup,
                                  "--new-key", "--skip", "0").stdout)
         self.ask("key", node, "key")
+        self.ask("version", node, "version")
         self.take("config check", run(TALLYCTL, "--json", "config", "check", node.conf).stdout)
         self.take("config show", run(TALLYCTL, "--json", "config", "show", node.conf).stdout)
         with open(os.path.join(self.folder, "etcd.conf"), "w", encoding="utf-8") as file:

@@ -9,7 +9,7 @@ import subprocess
 import threading
 import unittest
 
-from harness import BIN, LONG, TALLYCTL, Callers, ServerTest, call, eventually, run
+from harness import BIN, LONG, ROOT, TALLYCTL, Callers, ServerTest, call, eventually, run
 
 
 def snapshot(folder):
@@ -287,7 +287,7 @@ class Tallyctl(ServerTest):
 
     def test_a_wrong_command_line_is_exit_code_2_and_says_what_was_meant(self):
         for words, said in ((["stauts"], "did you mean status?"), (["frobnicate"], "no command"),
-                            ([], "missing"), (["get"], "needs more"), (["key", "x"], "too many"),
+                            (["--json"], "missing"), (["get"], "needs more"), (["key", "x"], "too many"),
                             (["-c", "a", "-d", "b", "key"], "give one"),
                             (["--jsno", "key"], "did you mean --json?\n"),
                             (["--json=1", "key"], "takes no value"), (["-x", "key"], "-x is no option"),
@@ -364,6 +364,28 @@ class Usage(ServerTest):
             self.assertLessEqual(max(map(len, text.splitlines())), 80)
         self.assertEqual(run(TALLYCTL, "help").stdout, run(TALLYCTL, "--help").stdout)
         self.assertLessEqual(max(map(len, run(TALLYCTL, "--help").stdout.splitlines())), 80)
+
+    def test_without_a_command_the_help_is_printed_in_groups(self):
+        done = run(TALLYCTL, check=False)
+        self.assertEqual((done.returncode, done.stdout), (2, run(TALLYCTL, "--help").stdout))
+        with open(os.path.join(ROOT, "deploy", "man", "tallyctl.8"), encoding="utf-8") as file:
+            manual = file.read().partition(".SH COMMANDS")[2].partition("\n.SH")[0]
+        manual = re.sub(r"(?ms)^\.RS$.*?^\.RE$", "", manual)
+        listed = done.stdout.partition("Commands:")[2].partition("Options")[0]
+        self.assertEqual(re.findall(r"(?m)^ (\w.*)|^  ([a-z]+) ", listed),
+                         re.findall(r"(?m)^\.SS (.*)|^\.TP\n\.\w+ ([a-z]+)", manual))
+
+    def test_version_is_a_command_too(self):
+        text = run(TALLYCTL, "--version").stdout
+        self.assertEqual(run(TALLYCTL, "version").stdout, text)
+        self.assertEqual(json.loads(run(TALLYCTL, "version", "--json").stdout), {"version": text.split()[1]})
+
+    def test_commands_of_other_tools_get_a_hint(self):
+        for name, hint in (("list", "counters or notes"), ("incr", "count"), ("put", "remember"),
+                           ("del", "forget or retire"), ("ping", "status"), ("member", "cluster")):
+            done = run(TALLYCTL, name, "x", check=False)
+            self.assertEqual(done.returncode, 2)
+            self.assertIn(f"did you mean {hint}?", done.stderr)
 
     def test_the_options_that_help_names_are_taken_and_no_others(self):
         general = set(re.findall(r"--[a-z-]+", run(TALLYCTL, "--help").stdout.partition("Options")[2]))

@@ -19,7 +19,7 @@ static const struct ctl_command *const last_commands[] = {CTL_LAST_COMMANDS(ADDR
 static const struct ctl_command *const *const lists[] = {first_commands,
                                                          COMPONENTS(LIST) last_commands};
 
-/* Returns the command at `index`, in the order of the help, or NULL past the last one. */
+/* Returns the command at `index`, or NULL past the last one. */
 static const struct ctl_command *command_at(size_t index)
 {
     for (size_t i = 0; i < sizeof lists / sizeof *lists; i++)
@@ -41,17 +41,44 @@ const struct ctl_option_help ctl_common_options[] = {
     {0, NULL},
 };
 
-const struct ctl_command *ctl_command_find(const char *name)
+static const struct ctl_command *command_named(const char *name)
 {
-    struct nearest near = nearest_to(name);
-
-    for (size_t i = 0; command_at(i) != NULL; i++) {
+    for (size_t i = 0; command_at(i) != NULL; i++)
         if (strcmp(command_at(i)->name, name) == 0)
             return command_at(i);
+    return NULL;
+}
+
+/* Returns what the user probably meant by an unknown command, or NULL. */
+static const char *suggest_command(const char *name)
+{
+    /* Commands of etcdctl and redis-cli, and their counterparts here. */
+    static const struct {
+        const char *name, *counterpart;
+    } hints[] = {
+        {"list", "counters or notes"}, {"incr", "count"},  {"put", "remember"},
+        {"del", "forget or retire"},   {"ping", "status"}, {"member", "cluster"},
+    };
+    struct nearest near = nearest_to(name);
+
+    for (size_t i = 0; i < sizeof hints / sizeof *hints; i++)
+        if (strcmp(hints[i].name, name) == 0)
+            return hints[i].counterpart;
+    for (size_t i = 0; command_at(i) != NULL; i++)
         nearest_try(&near, command_at(i)->name);
-    }
-    if (near.best != NULL)
-        ctl_complain("%s is no command: did you mean %s?", name, near.best);
+    return near.best;
+}
+
+const struct ctl_command *ctl_command_find(const char *name)
+{
+    const struct ctl_command *command = command_named(name);
+    const char *suggestion;
+
+    if (command != NULL)
+        return command;
+    suggestion = suggest_command(name);
+    if (suggestion != NULL)
+        ctl_complain("%s is no command: did you mean %s?", name, suggestion);
     else
         ctl_usage_error("%.64s is no command", name);
     return NULL;
@@ -113,18 +140,61 @@ static void print_verb_options(const struct verb_spec *verb)
                          verb_options[o].help);
 }
 
+/* The groups of commands, as in tallyctl(8). Each list ends with NULL. */
+static const struct {
+    const char *title, *names[16];
+} groups[] = {
+    {"Inspect",
+     {"status", "top", "doctor", "get", "counters", "watch", "when", "log", "export",
+      "config", "version", "help"}},
+    {"Count and correct", {"count", "add", "set", "import", "retire", "close"}},
+    {"Notes and limits", {"recall", "remember", "forget", "limits", "notes"}},
+    {"Back up and restore", {"backup", "restore", "checkpoint", "verify", "fsck"}},
+    {"Cluster", {"cluster", "peers", "key", "etcd", "epoch"}},
+};
+
+static bool is_grouped(const struct ctl_command *command)
+{
+    for (size_t i = 0; i < sizeof groups / sizeof *groups; i++)
+        for (const char *const *name = groups[i].names; *name != NULL; name++)
+            if (strcmp(*name, command->name) == 0)
+                return true;
+    return false;
+}
+
+static void print_command(const struct ctl_command *c)
+{
+    char left[32];
+
+    snprintf(left, sizeof left, "%s %s", c->name, c->args != NULL ? c->args : "");
+    printf("  %-24s %s\n", left, c->summary);
+}
+
+static void print_commands(void)
+{
+    const char *other_title = " Other\n";
+
+    for (size_t i = 0; i < sizeof groups / sizeof *groups; i++) {
+        printf(" %s\n", groups[i].title);
+        for (const char *const *name = groups[i].names; *name != NULL; name++)
+            if (command_named(*name) != NULL)
+                print_command(command_named(*name));
+    }
+    for (size_t i = 0; command_at(i) != NULL; i++) {
+        if (is_grouped(command_at(i)))
+            continue;
+        fputs(other_title, stdout);
+        other_title = "";
+        print_command(command_at(i));
+    }
+}
+
 static void print_usage(void)
 {
     puts("usage: tallyctl [OPTION]... COMMAND [ARGUMENT]...\n"
          "Ask a node, or read its files where it does not run; they are never written.\n"
          "\nCommands:");
-    for (size_t i = 0; command_at(i) != NULL; i++) {
-        const struct ctl_command *c = command_at(i);
-        char left[32];
-
-        snprintf(left, sizeof left, "%s %s", c->name, c->args != NULL ? c->args : "");
-        printf("  %-24s %s\n", left, c->summary);
-    }
+    print_commands();
     puts("\nOptions of every command:");
     print_options(ctl_common_options, NULL);
     printf("\nWithout -c and -d the node is that of %s.\n"
@@ -173,4 +243,22 @@ const struct ctl_command ctl_help_command = {
                    "  tallyctl help counters\n",
     .without_node = true,
     .run = help_run,
+};
+
+static enum ctl_exit version_run(struct ctl *ctl)
+{
+    if (ctl->json)
+        ctl_print_json_new(json_pack("{s:s}", "version", TALLY_VERSION));
+    else
+        puts("tallyctl " TALLY_VERSION);
+    return CTL_OK;
+}
+
+const struct ctl_command ctl_version_command = {
+    .name = "version",
+    .summary = "print the version of tallyctl",
+    .description = "Example:\n"
+                   "  tallyctl version --json\n",
+    .without_node = true,
+    .run = version_run,
 };

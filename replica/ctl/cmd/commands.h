@@ -7,8 +7,8 @@
 #include "replica/block/component.h"
 #include "replica/ctl/lib/ctl.h"
 
-/* The help shows CTL_FIRST_COMMANDS, then the commands of each component, then
- * CTL_LAST_COMMANDS. */
+/* The commands that belong to no component. The help lists a command under "Other"
+ * unless a group in commands.c names it. */
 #define CTL_FIRST_COMMANDS(X) X(status) X(cluster) X(peers)
 #define CTL_COUNTERS_COMMANDS(X) \
     X(get) X(counters) X(count) X(add) X(set) X(import) X(retire)
@@ -28,6 +28,7 @@
     X(config)                \
     X(etcd)                  \
     X(doctor)                \
+    X(version)               \
     X(help)
 #define CTL_DECLARE(name) extern const struct ctl_command ctl_##name##_command;
 CTL_FIRST_COMMANDS(CTL_DECLARE)

@@ -245,7 +245,7 @@ const struct ctl_command ctl_config_command = {
     .args = "check|show [FILE]",
     .min_args = 1,
     .max_args = 2,
-    .summary = "check a tally.conf, or show what is in force by it",
+    .summary = "check a tally.conf, or show the settings in it",
     .description =
         "check reads the file as tallyd would, scripts included, and names the first\n"
         "mistake with its line. show tells every value and the line it stands on, or\n"
