@@ -167,6 +167,25 @@ class Tallyctl(ServerTest):
         self.assertEqual(call(node, "remember", ["agent=203", "of=eve"]).variables["TALLY_ERROR"], cause)
         self.assertIn("--tag: expected text in UTF-8", node.ctl("count", "hits", "--tag", "\udcff", check=False).stderr)
 
+    def test_counters_as_csv_are_safe_in_spreadsheets_and_can_be_imported(self):
+        node = self.node(scripts="").start()
+        for total, name in enumerate(("-A1", "030123", "hits"), 1):
+            call(node, "count", [name, f"by={total}"])
+        self.assertEqual(node.ctl("counters", "--format", "csv").stdout,
+                         'name,total\n"\'-A1",1\n"030123",2\n"hits",3\n')
+        self.assertEqual(node.ctl("counters", "--format", "json").stdout, node.ctl("counters", "--json").stdout)
+        self.assertEqual(node.ctl("counters", "--json", "--format", "csv", check=False).returncode, 2)
+        totals = node.ctl("counters").stdout
+        for kind in ("csv", "excel"):
+            with open(os.path.join(self.folder, kind), "w+b") as file:
+                subprocess.run([TALLYCTL, "-d", node.state, "counters", "--format", kind], stdout=file, check=True)
+                file.seek(0)
+                if kind == "excel":
+                    self.assertIn('"\'030123"\t2', file.read().decode("utf-16"))
+            other = self.node(name=f"from-{kind}", scripts="").start()
+            other.ctl("import", file.name, "--yes")
+            self.assertEqual(other.ctl("counters").stdout, totals)
+
     def test_the_key_alone_or_its_fingerprint(self):
         node = self.counted()
         told = node.ctl("key").stdout

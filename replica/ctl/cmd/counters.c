@@ -1,5 +1,6 @@
 /* replica/ctl/cmd/counters.c: tallyctl counters: prints the totals of all counters, or of those like a pattern. */
 #include <fnmatch.h>
+#include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -7,6 +8,8 @@
 #include "common/base/array.h"
 #include "common/text/name.h"
 #include "replica/ctl/lib/ctl.h"
+#include "replica/output/csv_print.h"
+#include "replica/output/spreadsheet.h"
 
 struct counter {
     char name[NAME_MAX_BYTES + 1];
@@ -43,6 +46,7 @@ static int by_total(const void *a, const void *b)
 
 /* What is asked, and how far it is. */
 struct listing {
+    const char *format;  /* "csv" or "excel"; NULL for text and JSON */
     const char *pattern; /* NULL: all */
     bool all;            /* those that are retired, too */
     bool collect;        /* the order is not that in which they come */
@@ -50,6 +54,32 @@ struct listing {
     struct found found;
     char after[NAME_MAX_BYTES + 1]; /* the last name looked at, matching or not */
 };
+
+/* Tables have only the two columns that tallyctl import reads. */
+static void print_header(const struct listing *l)
+{
+    static const char header[] = "name,total";
+
+    if (strcmp(l->format, "excel") == 0)
+        spreadsheet_begin(header);
+    else
+        puts(header);
+}
+
+static void print_counter(const struct ctl *ctl, const struct listing *l,
+                          const char *name, int64_t total, bool retired)
+{
+    if (l->format == NULL) {
+        ctl_print_total(ctl, name, total, retired);
+    } else if (strcmp(l->format, "excel") == 0) {
+        spreadsheet_put_text(name, strlen(name));
+        spreadsheet_put_number(total);
+        spreadsheet_end_row();
+    } else {
+        csv_print(name, strlen(name), false);
+        printf(",%" PRId64 "\n", total);
+    }
+}
 
 static bool take_page(const struct ctl *ctl, struct listing *l, const json_t *counters)
 {
@@ -68,8 +98,8 @@ static bool take_page(const struct ctl *ctl, struct listing *l, const json_t *co
                            json_get_true(counter, "retired")))
                 return false;
         } else if (l->printed < l->limit) {
-            ctl_print_total(ctl, name, json_get_number(counter, "total"),
-                            json_get_true(counter, "retired"));
+            print_counter(ctl, l, name, json_get_number(counter, "total"),
+                          json_get_true(counter, "retired"));
             l->printed++;
         }
     }
@@ -118,7 +148,7 @@ static void print_found(const struct ctl *ctl, struct listing *l, bool reverse)
     for (size_t i = 0; i < f->count && l->printed < l->limit && !ctl_out_broken(); i++) {
         const struct counter *c = &f->list[reverse ? f->count - 1 - i : i];
 
-        ctl_print_total(ctl, c->name, c->total, c->retired);
+        print_counter(ctl, l, c->name, c->total, c->retired);
         l->printed++;
     }
 }
@@ -127,6 +157,7 @@ static enum ctl_exit counters_run(struct ctl *ctl)
 {
     const struct ctl_cmdline *words = ctl->cmdline;
     const char *sort = words->option[CTL_OPT_SORT];
+    const char *format = words->option[CTL_OPT_FORMAT];
     bool by = sort != NULL && strcmp(sort, "total") == 0;
     bool reverse = words->option[CTL_OPT_REVERSE] != NULL;
     struct listing l = {.pattern = words->arg_count > 0 ? words->arg[0] : NULL,
@@ -136,6 +167,15 @@ static enum ctl_exit counters_run(struct ctl *ctl)
 
     if (!ctl_parse_limit(ctl, &l.limit))
         return CTL_USAGE;
+    if (format != NULL && strcmp(format, "json") == 0) {
+        ctl->json = true;
+    } else if (format != NULL) {
+        if (ctl->json)
+            return ctl_usage_error("--json and --format %s contradict each other",
+                                   format);
+        l.format = format;
+        print_header(&l);
+    }
     code = take_pages(ctl, &l);
     if (code == CTL_OK) {
         if (by && l.found.count > 1)
@@ -162,6 +202,7 @@ const struct ctl_command ctl_counters_command = {
         "  tallyctl counters 'vote-*' --sort total --reverse --limit 10\n",
     .option = {{CTL_OPT_SORT, "by name, or by total"},
                {CTL_OPT_REVERSE, "the last one first"},
+               {CTL_OPT_FORMAT, "csv, excel or json; import reads csv and excel"},
                {CTL_OPT_LIMIT, "at most N lines"},
                {CTL_OPT_ALL, "those that are retired, too"}},
     .allows_api_socket = true,

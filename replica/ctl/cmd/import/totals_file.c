@@ -61,7 +61,8 @@ static bool ends_with_key_separator(struct slice p)
 
 static bool convert_name(struct slice p, char name[NAME_MAX_BYTES + 1])
 {
-    if (p.len > 0 && (p.at[0] == '/' || p.at[0] == ':')) {
+    /* An apostrophe keeps a spreadsheet from taking the name for a formula or number. */
+    if (p.len > 0 && (p.at[0] == '/' || p.at[0] == ':' || p.at[0] == '\'')) {
         p.at++;
         p.len--;
     }
