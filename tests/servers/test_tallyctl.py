@@ -186,6 +186,15 @@ class Tallyctl(ServerTest):
             other.ctl("import", file.name, "--yes")
             self.assertEqual(other.ctl("counters").stdout, totals)
 
+    def test_get_prints_an_object_for_an_unknown_name_as_recall_does(self):
+        node = self.counted()
+        for running in (True, False):
+            done = node.ctl("--json", "get", "nosuch", "hits", check=False)
+            self.assertEqual((done.returncode, list(map(json.loads, done.stdout.splitlines()))),
+                             (1, [{"name": "nosuch", "total": None}, {"name": "hits", "total": 1}]))
+            if running:
+                node.kill()
+
     def test_the_key_alone_or_its_fingerprint(self):
         node = self.counted()
         told = node.ctl("key").stdout

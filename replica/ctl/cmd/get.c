@@ -4,6 +4,22 @@
 
 #include "replica/ctl/lib/ctl.h"
 
+/* After a failed get, returns true if the cause is that no counter has this name. */
+static bool is_unknown(struct ctl *ctl, const char *name)
+{
+    json_t *response;
+    bool unknown;
+
+    if (!ctl->node.running && !ctl->node.files_loaded)
+        return false;
+    if (ctl_request(ctl, json_pack("{s:s, s:[s]}", "do", "counters", "names", name),
+                    &response) != CTL_OK)
+        return false;
+    unknown = json_array_size(json_object_get(response, "counters")) == 0;
+    json_decref(response);
+    return unknown;
+}
+
 static enum ctl_exit get_run(struct ctl *ctl)
 {
     enum ctl_exit code = CTL_OK;
@@ -22,6 +38,10 @@ static enum ctl_exit get_run(struct ctl *ctl)
         if (result == CTL_UNREACHABLE)
             return result;
         if (result != CTL_OK) {
+            if (ctl->json && cmdline->option[CTL_OPT_OF] == NULL &&
+                is_unknown(ctl, cmdline->arg[i]))
+                ctl_print_json_new(
+                    json_pack("{s:s, s:n}", "name", cmdline->arg[i], "total"));
             code = result; /* Continue: the remaining counters may exist. */
             continue;
         }
