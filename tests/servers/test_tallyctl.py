@@ -1,5 +1,6 @@
 """What tallyctl says of a node that runs, of one that does not, and of one that is damaged."""
 
+import contextlib
 import json
 import os
 import random
@@ -194,6 +195,21 @@ class Tallyctl(ServerTest):
                              (1, [{"name": "nosuch", "total": None}, {"name": "hits", "total": 1}]))
             if running:
                 node.kill()
+
+    def test_no_correction_is_logged_without_a_reason(self):
+        node = self.counted()
+        self.assertEqual(node.ctl("add", "hits", "1", check=False).returncode, 2)
+        self.assertEqual(node.ctl("set", "hits", "7", "--reason", "").stderr, "")
+        self.assertIn("set to 7", node.ctl("log").stdout)
+        ours, theirs = os.openpty()
+        self.addCleanup(os.close, ours)
+        subprocess.run([TALLYCTL, "-d", node.state, "set", "hits", "8"], stdout=theirs, stderr=theirs, check=True)
+        os.close(theirs)
+        said = b""
+        with contextlib.suppress(OSError):  # EIO is a terminal's end of file.
+            while data := os.read(ours, 4096):
+                said += data
+        self.assertIn(b"should have a --reason", said)
 
     def test_the_key_alone_or_its_fingerprint(self):
         node = self.counted()

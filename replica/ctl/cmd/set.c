@@ -7,6 +7,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <unistd.h>
 
 #include "replica/ctl/lib/client/total_correction.h"
 #include "replica/ctl/lib/client/unknown_name.h"
@@ -47,7 +48,7 @@ static enum ctl_exit parse_args(const struct ctl_cmdline *cmdline, struct set_st
     if (reason != NULL && !ctl_check_reason(reason))
         return CTL_USAGE;
     s->name = cmdline->arg[0];
-    s->reason = reason;
+    s->reason = reason != NULL && *reason != '\0' ? reason : NULL;
     return CTL_OK;
 }
 
@@ -125,6 +126,12 @@ static enum ctl_exit print_result(const struct ctl *ctl, const struct set_state 
     }
     if (s->lookup.is_new)
         warn_new_counter(s);
+    /* add insists on a reason. Scripts rely on set without one, so it only reminds a user
+     * at a terminal. */
+    if (s->reason == NULL && s->target != s->old_total && isatty(STDERR_FILENO) == 1)
+        ctl_complain("a correction should have a --reason; logged \"set to %" PRId64
+                     "\" instead",
+                     s->target);
     return CTL_OK;
 }
 
