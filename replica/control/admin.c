@@ -12,7 +12,7 @@ static json_t *do_close(const struct control_view *view, const json_t *json)
     struct core_closing closing = {.forget =
                                        json_is_true(json_object_get(json, "forget"))};
     enum status status;
-    bool changed;
+    bool changed, has_voters;
 
     if (name == NULL || !name_valid(name, strlen(name)))
         return control_error("expected a vote's name: 1 to 64 letters, digits and ._-");
@@ -20,13 +20,15 @@ static json_t *do_close(const struct control_view *view, const json_t *json)
         return control_error("the node is not running: its files are left as they are");
     closing.name = name;
     closing.name_len = (uint8_t)strlen(name);
+    /* Check first, because closing may forget them. */
+    has_voters = core_vote_has_voters(view->core, name, closing.name_len);
     if (view->about.close.run(view->about.close.arg, &closing, &status, &changed) !=
         ERR_OK)
         status = STATUS_UNKNOWN;
     if (!status_has_number(status))
         return control_refused(view, status);
-    return json_pack("{s:s, s:b, s:b}", "name", name, "forgotten", closing.forget,
-                     "changed", changed);
+    return json_pack("{s:s, s:b, s:b, s:b}", "name", name, "forgotten", closing.forget,
+                     "changed", changed, "has_voters", has_voters);
 }
 
 static json_t *do_checkpoint(const struct control_view *view, const json_t *json)

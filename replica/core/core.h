@@ -221,6 +221,9 @@ struct item *core_seek_counter(struct core *core, const char *name, size_t len,
                                bool past);
 /* Returns true if this node has a record of at least one voter. */
 bool core_has_voters(const struct core *core);
+/* Returns true if this node has a record of a voter in the named vote. May scan all
+ * voters. */
+bool core_vote_has_voters(const struct core *core, const char *name, uint8_t len);
 /* Returns a name that cannot get any more keys (see entries_may_add_key()), or NULL if
  * there is none, and sets *count to its number of keys. `component` is COMPONENT_NOTES or
  * COMPONENT_LIMITS. */

@@ -137,6 +137,12 @@ class Close(ServerTest):
     def vote(self, node, number, *words):
         return call(node, "count", ["song-1", f"once={number}", *words]).variables["TALLY_STATUS"]
 
+    def test_a_vote_with_voters_is_closed_without_a_warning(self):
+        node = self.node(scripts="").start()
+        for name, options in (("songs", ()), ("final", ("--forget",))):
+            self.assertEqual(self.vote(node, 1, f"vote={name}"), "FINAL")
+            self.assertEqual(node.ctl("close", name, *options).stderr, "")
+
     def test_a_vote_can_be_closed_before_its_first_call(self):
         node = self.node(scripts="").start()
         for name, words in (("song-1", ()), ("final", ("vote=final",))):
@@ -146,11 +152,10 @@ class Close(ServerTest):
     def test_a_name_that_no_counter_has_is_reported_with_the_one_that_may_be_meant(self):
         node = self.node(scripts="").start()
         self.vote(node, 1)
-        for name, hint in (("sogn-1", ". Did you mean song-1?"), ("election", "")):
+        for name, hint in (("sogn-1", ": did you mean song-1?"), ("election", "")):
             done = node.ctl("close", name)
             self.assertEqual(done.stdout, f"{name} is now closed\n")
-            self.assertEqual(done.stderr, f"tallyctl: no counter has the name {name}. Unless calls have vote={name}, "
-                                          f"nobody has voted there{hint}\n")
+            self.assertEqual(done.stderr, f"tallyctl: this node has no votes and no counter named {name}{hint}\n")
         self.assertEqual(self.vote(node, 2), "FINAL")
         self.assertEqual(node.ctl("close", "song-1").stderr, "")
         self.assertEqual(self.vote(node, 3), "DENIED")

@@ -652,6 +652,15 @@ static bool remove_from_page(struct voters *v, size_t slot,
     return true;
 }
 
+bool voters_any(const struct voters *v, const uint8_t suffix[ID_VOTE_BYTES])
+{
+    for (size_t i = 0; i < (size_t)1 << v->bits; i += slots_of_page(v, i))
+        for (uint32_t k = 0; v->table[i] != NULL && k < v->table[i]->count; k++)
+            if (has_suffix(&v->table[i]->vote[k], suffix))
+                return true;
+    return false;
+}
+
 bool voters_forget(struct voters *v, const uint8_t suffix[ID_VOTE_BYTES], bool dry_run,
                    voters_void_fn *fn, void *arg)
 {
