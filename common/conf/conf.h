@@ -18,6 +18,9 @@
 #include "common/base/log.h"
 #include "common/conf/section_page.h"
 
+/* The file that tallyd, tallyctl and tally-agi read without -c. */
+#define CONF_DEFAULT_PATH "/etc/tally/tally.conf"
+
 /* In the state directory: the list of nodes that tallyctl cluster makes (replica/membership/roster.h). */
 #define CONF_NODES_FILE "nodes"
 

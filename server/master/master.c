@@ -437,18 +437,17 @@ static int tell_good(const struct conf *conf)
 
 static void usage(FILE *to)
 {
-    fputs(
-        "usage: tallyd -c FILE [-k | -n | -p]\n"
-        "Serve FastAGI calls, in the foreground, until SIGTERM or SIGINT.\n"
-        "  -c, --conf FILE  the configuration, tally.conf\n"
-        "  -k               print this node's key, creating it if needed, and exit\n"
-        "  -n               check the configuration and exit: 0 valid, 2 invalid\n"
-        "  -p               create the [programs] socket directory, as root, and exit\n"
-        "  -V, --version    print the version and exit\n"
-        "  -h, --help       print this and exit\n"
-        "SIGHUP reloads the configuration, SIGUSR1 logs statistics; a second\n"
-        "SIGTERM does not wait for calls to end.\n",
-        to);
+    fputs("usage: tallyd [-c FILE] [-k | -n | -p]\n"
+          "Serve FastAGI calls, in the foreground, until SIGTERM or SIGINT.\n"
+          "  -c, --conf FILE  the configuration (default " CONF_DEFAULT_PATH ")\n"
+          "  -k               print this node's key, creating it if needed, and exit\n"
+          "  -n               check the configuration and exit: 0 valid, 2 invalid\n"
+          "  -p               create the [programs] socket directory, as root, and exit\n"
+          "  -V, --version    print the version and exit\n"
+          "  -h, --help       print this and exit\n"
+          "SIGHUP reloads the configuration, SIGUSR1 logs statistics; a second\n"
+          "SIGTERM does not wait for calls to end.\n",
+          to);
 }
 
 int main(int argc, char **argv)
@@ -458,7 +457,7 @@ int main(int argc, char **argv)
                                           {"help", no_argument, NULL, 'h'},
                                           {NULL, 0, NULL, 0}};
     static struct master master;
-    const char *path = NULL;
+    const char *path = CONF_DEFAULT_PATH;
     struct conf_error error;
     bool check = false, key = false, share = false;
     int option;
@@ -492,11 +491,8 @@ int main(int argc, char **argv)
             return EXIT_USAGE;
         }
     }
-    if (path == NULL || optind < argc) {
-        fputs(path == NULL
-                  ? "tallyd: -c FILE is missing; try 'tallyd --help'\n"
-                  : "tallyd: unexpected argument; try 'tallyd --help'\n",
-              stderr);
+    if (optind < argc) {
+        fputs("tallyd: unexpected argument; try 'tallyd --help'\n", stderr);
         return EXIT_USAGE;
     }
     if ((key ? conf_read_keyless(path, &master.conf, &error)

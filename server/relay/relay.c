@@ -248,7 +248,7 @@ static bool read_conf(const char *path, bool explicit_path, struct conf **conf)
 int main(int argc, char **argv)
 {
     struct greeting_args args = {argv + 1, argc > 1 ? (size_t)argc - 1 : 0};
-    const char *path = "/etc/tally/tally.conf";
+    const char *path = CONF_DEFAULT_PATH;
     bool explicit_path = args.count > 1 && strcmp(args.words[0], "-c") == 0;
     bool help = args.count > 0 && strcmp(args.words[0], "--help") == 0;
     struct relay r = {0};

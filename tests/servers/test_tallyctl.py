@@ -10,7 +10,7 @@ import subprocess
 import threading
 import unittest
 
-from harness import BIN, LONG, ROOT, TALLYCTL, Callers, ServerTest, call, eventually, run
+from harness import BIN, LONG, ROOT, TALLYCTL, TALLYD, Callers, ServerTest, call, eventually, run
 
 
 def snapshot(folder):
@@ -430,6 +430,11 @@ class Usage(ServerTest):
             done = run(TALLYCTL, name, "x", check=False)
             self.assertEqual(done.returncode, 2)
             self.assertIn(f"did you mean {hint}?", done.stderr)
+
+    def test_tallyd_reads_the_same_file_as_tallyctl_by_default(self):
+        for words in ((TALLYCTL, "config", "check"), (TALLYD, "-n")):
+            done = run(*words, check=False)
+            self.assertIn("/etc/tally/tally.conf", done.stdout + done.stderr)
 
     def test_the_options_that_help_names_are_taken_and_no_others(self):
         general = set(re.findall(r"--[a-z-]+", run(TALLYCTL, "--help").stdout.partition("Options")[2]))

@@ -8,7 +8,7 @@
 #include "common/conf/conf.h"
 #include "common/text/name.h"
 
-const char ctl_default_conf[] = "/etc/tally/tally.conf";
+const char ctl_default_conf[] = CONF_DEFAULT_PATH;
 
 enum ctl_exit ctl_usage_error(const char *format, ...)
 {
