@@ -80,6 +80,24 @@ static json_t *check_can_change_roster(const struct cluster *c, uint64_t now_ms)
 
 /* ---- requests to a cluster member ---- */
 
+/* Names the limit that `count` more invitations would exceed. */
+static json_t *invitation_limit_response(const struct roster *roster, size_t count)
+{
+    const size_t live = roster->count > 0 ? roster_live_count(roster) : 1;
+
+    if (live + count > ROSTER_LIVE_MAX)
+        return error_response(json_sprintf(
+            "cannot invite %zu more: the cluster has %zu of at most %d nodes", count,
+            live, ROSTER_LIVE_MAX));
+    if (roster->count + count > ROSTER_MAX)
+        return error_response(json_sprintf(
+            "cannot invite %zu more: the cluster has had %zu of at most %d nodes, including removed ones",
+            count, (size_t)roster->count, ROSTER_MAX));
+    return error_response(json_sprintf(
+        "cannot invite %zu more: a node issues at most %d invitations an hour", count,
+        INVITATIONS_MAX));
+}
+
 static json_t *do_invite(const struct control_view *view, const json_t *json)
 {
     const json_t *list = json_object_get(json, "keys");
@@ -103,10 +121,7 @@ static json_t *do_invite(const struct control_view *view, const json_t *json)
     err =
         membership_invite(&view->about.cluster->membership, keys, count, address, now_s);
     if (err == ERR_RANGE)
-        return error_response(
-            json_sprintf("no room: a cluster has at most %d nodes, %d with the removed "
-                         "ones, and a node makes at most %d invitations an hour",
-                         ROSTER_LIVE_MAX, ROSTER_MAX, INVITATIONS_MAX));
+        return invitation_limit_response(&view->about.cluster->membership.roster, count);
     if (err != ERR_OK)
         return save_error_response(err);
     return json_pack("{s:o}", "ends_ms",

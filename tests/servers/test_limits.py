@@ -39,7 +39,7 @@ class Places(LimitTest):
         first, second, third = (self.hold(node, "trunk=2") for _ in range(3))
         self.assertEqual([(h.status, h.number, h.holds) for h in (first, second, third)],
                          [("FINAL", 1, True), ("FINAL", 2, True), ("DENIED", 2, False)])
-        self.assertEqual(third.heard.variables["TALLY_ERROR"], "all slots are in use")
+        self.assertEqual(third.heard.variables["TALLY_ERROR"], "trunk is full: 2 of 2 slots in use")
         self.assertEqual((self.hold(node, "trunk=0").number, in_use(node)), (2, {"trunk": 2}), "with 0 it only looks")
         for holder, leave in ((first, LimitCall.end), (second, LimitCall.reset)):
             leave(holder)
@@ -83,7 +83,8 @@ class Places(LimitTest):
         self.assertEqual(self.hold(node, "3", path="menu").heard.variables, {"GOT": "FINAL 1"})
         self.expect(node, {})
         self.hold(node, "lines=1")
-        self.assertEqual(self.hold(node, "3", path="menu").heard.variables, {"FAILED": "DENIED: all slots are in use"})
+        self.assertEqual(self.hold(node, "3", path="menu").heard.variables,
+                         {"FAILED": "DENIED: lines is full: 1 of 1 slots in use"})
 
     def test_agicall_holds_a_slot_for_its_think_time(self):
         node = self.node().start()

@@ -5,6 +5,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "common/request/refusal.h"
 #include "replica/ctl/lib/client/batch.h"
 #include "replica/ctl/lib/client/listing.h"
 #include "replica/ctl/lib/interrupt.h"
@@ -32,8 +33,13 @@ static void flush_batch(struct forget_state *f)
     f->code = ctl_batch_submit(f->items, count);
     for (size_t i = 0; i < count && f->code == CTL_OK; i++) {
         if (!status_has_number(f->items[i].response.status)) {
-            ctl_complain("the node did not forget all: it takes no notes now; tallyctl "
-                         "status tells why");
+            const struct ctl_batch_item *item = &f->items[i];
+            char cause[REFUSAL_TEXT_SIZE];
+
+            ctl_complain("not all notes were forgotten: %s",
+                         item->response.status == STATUS_UNKNOWN
+                             ? "the node did not respond"
+                             : refusal_format(&item->request, &item->response, cause));
             f->code = CTL_FAILED;
             return;
         }

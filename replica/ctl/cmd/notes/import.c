@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "common/base/clock.h"
+#include "common/request/refusal.h"
 #include "replica/ctl/cmd/notes/notes_file.h"
 #include "replica/ctl/lib/client/batch.h"
 #include "replica/ctl/lib/history/progress.h"
@@ -103,12 +104,16 @@ static void read_batch(struct import *import)
 
 /* ---- requests ---- */
 
-static const char *failure_message(enum status status)
+static void report_failure(const struct line *l)
 {
-    return status == STATUS_UNKNOWN
-               ? "the node did not say whether it has written this"
-               : "nothing was written: the node takes no notes now; tallyctl status "
-                 "tells why";
+    const struct ctl_batch_item *item = l->item;
+    char cause[REFUSAL_TEXT_SIZE];
+
+    if (item->response.status == STATUS_UNKNOWN)
+        ctl_complain("line %u: the node did not say whether it wrote this", l->row.line);
+    else
+        ctl_complain("line %u: nothing was written: %s", l->row.line,
+                     refusal_format(&item->request, &item->response, cause));
 }
 
 /* Submits `verb` for every accepted line of the batch. Reports only the first failure,
@@ -129,8 +134,7 @@ static enum ctl_exit submit_batch(struct import *import, enum verb verb)
 
         if (l->item == NULL || status_has_number(l->item->response.status))
             continue;
-        ctl_complain("line %u: %s", l->row.line,
-                     failure_message(l->item->response.status));
+        report_failure(l);
         code = CTL_FAILED;
     }
     return code;

@@ -531,19 +531,10 @@ Test(count, a_vote_that_is_closed_is_the_reason)
     end();
 }
 
-Test(count, a_vote_that_cannot_be_counted_yet_names_the_cluster_as_a_cause)
+Test(count, a_refusal_without_a_cause_does_not_guess_one)
 {
-    static const char vote[] = "agi_arg_1: t\nagi_arg_2: once=55\n";
-    static const char node[] = "the node is unavailable; see tallyctl status";
-
-    assert_reason(vote, STATUS_UNAVAILABLE, node);
-    limits.has_peers = true;
-    assert_reason("agi_arg_1: t\n", STATUS_UNAVAILABLE, node);
-    assert_reason(vote, STATUS_UNAVAILABLE,
-                  "this node cannot count votes now: it has not met all nodes of its "
-                  "cluster yet, one of them runs an old version, its disk is full, or it "
-                  "is not ready");
-    limits.has_peers = false;
+    assert_reason("agi_arg_1: t\nagi_arg_2: once=55\n", STATUS_UNAVAILABLE,
+                  "the node is unavailable; see tallyctl status");
 }
 
 Test(count, the_dialplan_is_told_that_this_call_was_counted_before)
