@@ -15,9 +15,9 @@ static json_t *do_close(const struct control_view *view, const json_t *json)
     bool changed, has_voters;
 
     if (name == NULL || !name_valid(name, strlen(name)))
-        return control_error("expected a vote's name: 1 to 64 letters, digits and ._-");
+        return control_error("expected a vote name: 1 to 64 letters, digits and ._-");
     if (view->about.close.run == NULL)
-        return control_error("the node is not running: its files are left as they are");
+        return control_error("the node is not running: nothing was changed");
     closing.name = name;
     closing.name_len = (uint8_t)strlen(name);
     /* Check first, because closing may forget them. */
@@ -35,7 +35,7 @@ static json_t *do_checkpoint(const struct control_view *view, const json_t *json
 {
     (void)json;
     if (view->node == NULL)
-        return control_error("the node is not running: its files are left as they are");
+        return control_error("the node is not running: nothing was changed");
     node_want_checkpoint(view->node);
     return json_pack("{s:o}", "last", control_json_u64(view->figures.checkpoint));
 }
@@ -46,10 +46,10 @@ static json_t *do_epoch(const struct control_view *view, const json_t *json)
 
     (void)json;
     if (view->node == NULL)
-        return control_error("the node is not running: its files are left as they are");
+        return control_error("the node is not running: nothing was changed");
     if (view->about.final_numbers == NULL ||
         !final_numbers_health(view->about.final_numbers, &health))
-        return control_error("this node uses no etcd: see [etcd] in tally.conf");
+        return control_error("this node does not use etcd: see [etcd] in tally.conf");
     core_new_epoch(view->core);
     return json_pack("{s:s}", "numbers", status_name(core_number_status(view->core)));
 }

@@ -11,10 +11,10 @@
 #include "replica/dir/key.h"
 
 static const char manual_cluster_message[] =
-    "this node's cluster is set up by hand, in [peer] of tally.conf: change it there. To use "
-    "tallyctl cluster from now on, run on each node: tallyctl cluster adopt";
+    "this node's cluster is configured statically: edit [peer] in tally.conf. To "
+    "use tallyctl cluster from now on, run on each node: tallyctl cluster adopt";
 static const char removed_message[] =
-    "this node was removed from its cluster: run that on another node";
+    "this node was removed from its cluster: run the command on another node";
 
 static json_t *error_response(json_t *message)
 {
@@ -24,9 +24,8 @@ static json_t *error_response(json_t *message)
 static json_t *save_error_response(enum err err)
 {
     return control_error(
-        err == ERR_FULL
-            ? "the disk is full: make room, and try again"
-            : "the node cannot write to its state directory: its log says why");
+        err == ERR_FULL ? "the disk is full: free some space and try again"
+                        : "the node cannot write to its state directory: see its log");
 }
 
 static const char *string_member(const json_t *json, const char *member)
@@ -42,9 +41,9 @@ static json_t *check_available(const struct cluster *c)
 {
     if (c == NULL)
         return control_error(
-            "the node does not run. To start it, run: systemctl start tally");
+            "the node is not running. To start it, run: systemctl start tally");
     if (c->join_staged)
-        return json_pack("{s:s, s:b}", "error", "the node is entering a cluster", "again",
+        return json_pack("{s:s, s:b}", "error", "the node is joining a cluster", "again",
                          1);
     return NULL;
 }
@@ -70,10 +69,10 @@ static json_t *check_can_change_roster(const struct cluster *c, uint64_t now_ms)
             roster_is_live(roster, &peer.key) &&
             roster_find(roster, &peer.key)->order == 1 &&
             membership_recent_report(&c->membership, &peer.key, now_ms) == NULL)
-            return error_response(
-                json_sprintf("%s has not changed over: upgrade Tally there, and run "
-                             "there: tallyctl cluster adopt",
-                             peer.figures.name));
+            return error_response(json_sprintf(
+                "%s is still configured statically: upgrade Tally on that node and "
+                "run: tallyctl cluster adopt",
+                peer.figures.name));
     }
     return NULL;
 }
@@ -173,8 +172,8 @@ static json_t *do_remove(const struct control_view *view, const json_t *json)
         if (name != NULL &&
             find_node_key(&c->membership, name, &keys[count], &was_removed)) {
             if (roster_same_key(&keys[count++], &c->key.public))
-                return error_response(
-                    json_sprintf("%s is this node: run that on one that stays", name));
+                return error_response(json_sprintf(
+                    "%s is this node: run the command on a node that stays", name));
         } else if (!was_removed) {
             return error_response(
                 json_sprintf("the cluster has no node %s: tallyctl cluster lists them",
@@ -202,7 +201,7 @@ static json_t *do_adopt(const struct control_view *view, const json_t *json)
         return refusal != NULL ? refusal : json_object();
     if (!cluster_is_static(c))
         return control_error(
-            "tally.conf names no other node. To begin a cluster, run: tallyctl "
+            "tally.conf names no other node. To create a cluster, run: tallyctl "
             "cluster invite");
     for (const struct conf_peer *p = c->configured.peers;
          p < c->configured.peers + c->configured.count; p++) {
@@ -256,12 +255,12 @@ static json_t *do_apply(const struct control_view *view, const json_t *json)
         return refusal;
     if (cluster_is_static(c))
         return control_error(
-            "this node's tally.conf names other nodes. Take its sections [peer] "
-            "out, and run: systemctl reload tally");
+            "this node's tally.conf names other nodes. Remove its [peer] sections "
+            "and run: systemctl reload tally");
     if (!line_fields_parse_key(string_member(json, "invitation"), &invitation) ||
         !roster_address_valid(string_member(json, "reached")))
         return control_error(
-            "expected an invitation's key, and where its node was reached");
+            "expected an invitation key and the address of the inviting node");
     key = c->key;
     if (json_is_true(json_object_get(json, "new_key")))
         err = key_read_named(CLUSTER_JOIN_NEXT_KEY, true, &key);
@@ -314,15 +313,15 @@ static json_t *do_enter(const struct control_view *view, const json_t *json)
         roster_read(nodes, strlen(nodes), &roster, NULL) != ERR_OK ||
         !roster_is_live(&roster, &self) || !cluster_keys_valid(&roster))
         return control_error(
-            "expected a list of nodes, this node's key in it, and what becomes "
-            "of its log: keep, drop or add");
+            "expected a member list, this node's key in it, and what to do with its "
+            "log: keep, drop or add");
     /* The node has already joined. The request may be a retry, so just merge the
      * roster. */
     if (roster_same_key(&self, &c->key.public) &&
         roster_is_live(&c->membership.roster, &self)) {
         if (!share_other_node(&roster, &c->membership.roster, &self))
             return control_error(
-                "this node has become part of another cluster meanwhile: see tallyctl cluster");
+                "this node has since joined another cluster: see tallyctl cluster");
         err = membership_merge(&c->membership, &roster, clock_mono_ms());
     } else {
         err = cluster_join_stage(&roster, &self, mode);

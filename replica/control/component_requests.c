@@ -86,10 +86,11 @@ static bool is_allowed(const struct control_view *view, enum conf_notes needed)
 
 static json_t *forbidden_response(enum conf_notes needed)
 {
-    return json_pack("{s:s, s:o}", "status", status_name(STATUS_ERROR), "error",
-                     json_sprintf("this is not for programs of the group, unless "
-                                  "tally.conf has notes = %s in [programs]",
-                                  needed == CONF_NOTES_WRITE ? "write" : "read"));
+    return json_pack(
+        "{s:s, s:o}", "status", status_name(STATUS_ERROR), "error",
+        json_sprintf("API clients may do this only with notes = %s in [programs] of "
+                     "tally.conf",
+                     needed == CONF_NOTES_WRITE ? "write" : "read"));
 }
 
 /* ---- reading and writing one key ---- */
@@ -132,7 +133,7 @@ static json_t *do_write(const struct control_view *view, const json_t *json)
     if (!control_options_parse(json, verb, &options, &request, error))
         return control_invalid(error);
     if (node->run == NULL)
-        return control_error("the node is not running: its files are left as they are");
+        return control_error("the node is not running: nothing was changed");
     node->run(node->arg, &request, options.wait_ms);
     return NULL;
 }
@@ -254,9 +255,9 @@ static json_t *do_list(const struct control_view *view, const json_t *json)
     if (!is_allowed(view, CONF_NOTES_READ))
         return forbidden_response(CONF_NOTES_READ);
     if (!read_after(json, &cursor))
-        return control_error("expected the \"last\" of the page before as \"after\"");
+        return control_error("\"after\": expected the previous page's \"last\"");
     if (!read_name(json, &name, &cursor))
-        return control_error("expected a name as \"name\"");
+        return control_error("\"name\": expected a valid name");
     core_set_wall(view->core, clock_wall_ms());
     list = json_array();
     while (component->next(view->core, cursor.bytes, cursor.len, &item) &&

@@ -109,10 +109,11 @@ static json_t *answer_row(const struct control_view *view,
     json_t *error;
 
     if (answer == NULL)
-        return json_pack("{s:o}", "error",
-                         json_sprintf("%s is not for programs of the group: expected "
-                                      "count, get, counters or status",
-                                      row->name));
+        return json_pack(
+            "{s:o}", "error",
+            json_sprintf("%s is not available to API clients: expected count, get, "
+                         "counters or status",
+                         row->name));
     error = unknown_member(row, json);
     if (error == NULL)
         return answer(view, json);
@@ -127,11 +128,10 @@ json_t *control_do(const struct control_view *view, const json_t *json)
     struct control_request brought;
 
     if (name == NULL)
-        return control_error(
-            view->about.for_group
-                ? "expected an object with \"do\", which is count, get, "
-                  "counters or status"
-                : "expected an object with \"do\" and what is to be done");
+        return control_error(view->about.for_group
+                                 ? "expected an object with \"do\", which is count, get, "
+                                   "counters or status"
+                                 : "expected an object whose \"do\" names a request");
     for (size_t i = 0; i < REQUEST_COUNT; i++)
         if (strcmp(name, requests[i]->name) == 0)
             return answer_row(view, requests[i], json);
@@ -139,8 +139,8 @@ json_t *control_do(const struct control_view *view, const json_t *json)
         return answer_row(view, &brought, json);
     return control_error(
         view->about.for_group
-            ? "there is no such request: expected count, get, counters or status"
-            : "the node does not know this request: tallyctl is of another version");
+            ? "unknown request: expected count, get, counters or status"
+            : "the node does not support this request: tallyctl is a different version");
 }
 
 static json_t *answer(struct node *node, const struct control_about *about,

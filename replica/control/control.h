@@ -130,8 +130,8 @@ enum {
 };
 
 /* What is answered without a look at the request. "status" is for those who count. */
-#define CONTROL_NO_PLACE                                                                    \
-    "{\"status\":\"UNAVAILABLE\",\"error\":\"too many programs are connected: ask again\"," \
+#define CONTROL_NO_PLACE                                                                   \
+    "{\"status\":\"UNAVAILABLE\",\"error\":\"too many clients are connected: try again\"," \
     "\"again\":true}"
 #define CONTROL_TOO_LONG \
     "{\"status\":\"ERROR\",\"error\":\"the request is longer than 64 KiB\"}"

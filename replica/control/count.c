@@ -64,9 +64,9 @@ static json_t *do_count(const struct control_view *view, const json_t *json)
         return control_invalid(error);
     if (options.given.option[VERB_OPTION_ID].at == NULL)
         return control_invalid(
-            "\"id\" is missing: without one, a request that is repeated would count "
-            "twice. Expected a text that no other count of this counter has, such as "
-            "an order's number or what uuidgen prints; repeats have the same");
+            "\"id\" is missing: without one, a retry would count twice. Expected a "
+            "string that is unique for this counter, such as an order number or a "
+            "UUID; reuse it for retries");
     if (node->run == NULL)
         return control_error("the node is not running: only a running node counts");
     node->run(node->arg, &request, options.wait_ms);

@@ -98,8 +98,7 @@ static json_t *do_get(const struct control_view *view, const json_t *json)
     const struct item *item;
 
     if (name == NULL || !name_valid(name, strlen(name)))
-        return control_error(
-            "expected a counter's name: 1 to 64 letters, digits and ._-");
+        return control_error("expected a counter name: 1 to 64 letters, digits and ._-");
     item = json_object_get(json, "of") == NULL ? find_item(view, name) : NULL;
     return item != NULL ? json_counter(item) : get_quota(view, json);
 }
@@ -184,7 +183,7 @@ static json_t *do_counters(const struct control_view *view, const json_t *json)
         return control_error("expected a limit from 1 to 1000");
     if (!read_name_member(json, "prefix", &p.prefix) ||
         !read_name_member(json, "after", &after))
-        return control_error("expected texts of at most 64 bytes as prefix and after");
+        return control_error("expected strings of at most 64 bytes as prefix and after");
     p.limit = (size_t)limit;
     exclusive = strcmp(after, p.prefix) >= 0 && *after != '\0';
     return list_page(first_from(view, exclusive ? after : p.prefix, exclusive), &p);
@@ -201,12 +200,11 @@ static json_t *do_retire(const struct control_view *view, const json_t *json)
     enum status status;
 
     if (name == NULL || !name_valid(name, strlen(name)))
-        return control_error(
-            "expected a counter's name: 1 to 64 letters, digits and ._-");
+        return control_error("expected a counter name: 1 to 64 letters, digits and ._-");
     if (!read_name_member(json, "reason", &reason) || !tag_valid(reason, strlen(reason)))
         return control_error("expected a reason of at most 64 bytes");
     if (view->about.retire.run == NULL)
-        return control_error("the node is not running: its files are left as they are");
+        return control_error("the node is not running: nothing was changed");
     item = find_item(view, name);
     if (item == NULL)
         return no_such_counter(view, name);

@@ -36,7 +36,8 @@ static json_t *do_peers(const struct control_view *view, const json_t *json)
     (void)json;
     if (view->node == NULL) {
         json_decref(list);
-        return control_error("the node is not running: only its process knows its peers");
+        return control_error(
+            "the node is not running, so the state of its peers is unknown");
     }
     for (size_t i = 0; network != NULL && i < network_count(network); i++) {
         struct network_peer peer;

@@ -18,9 +18,9 @@ json_t *control_json_u64(uint64_t v)
 json_t *control_refused(const struct control_view *view, enum status status)
 {
     if (status == STATUS_UNKNOWN)
-        return control_error("the node stops to recover: ask again");
+        return control_error("the node is restarting to recover: try again");
     if (node_short(view->node))
-        return json_pack("{s:s, s:b}", "error", "the log gets a new file: ask again",
-                         "again", 1);
-    return control_error("the node takes no requests now: tallyctl status tells why");
+        return json_pack("{s:s, s:b}", "error",
+                         "the log is starting a new segment: try again", "again", 1);
+    return control_error("the node is not accepting requests: see tallyctl status");
 }

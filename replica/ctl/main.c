@@ -73,10 +73,10 @@ static enum ctl_exit run_command(const struct ctl_cmdline *cmdline)
         return CTL_OK;
     }
     if (cmdline->arg_count < command->min_args)
-        return ctl_usage_error("%s needs more words: tallyctl %s %s", command->name,
+        return ctl_usage_error("%s: missing argument: tallyctl %s %s", command->name,
                                command->name, command->args);
     if (cmdline->arg_count > command->max_args)
-        return ctl_usage_error("%.64s is one word too many",
+        return ctl_usage_error("unexpected argument %.64s",
                                cmdline->arg[command->max_args]);
     return execute(cmdline, command);
 }
@@ -93,7 +93,7 @@ static enum ctl_exit handle_cmdline(const struct ctl_cmdline *cmdline)
         return CTL_OK;
     }
     if (cmdline->option[CTL_OPT_CONF] != NULL && cmdline->option[CTL_OPT_DIR] != NULL)
-        return ctl_usage_error("-c and -d are two ways to say the same: give one");
+        return ctl_usage_error("-c and -d cannot be used together");
     if (sodium_init() < 0) {
         ctl_complain("cannot set up libsodium");
         return CTL_FAILED;

@@ -51,10 +51,10 @@ static enum ctl_exit parse_args(const struct ctl *ctl, struct msg_request *reque
     if (!ctl_check_names(cmdline->arg, 1))
         return CTL_USAGE;
     if (!parse_amount(cmdline->arg[1], &amount))
-        return ctl_usage_error("%.80s: expected a number from %d to %d, and not 0",
+        return ctl_usage_error("%.80s: expected a nonzero number from %d to %d",
                                cmdline->arg[1], INT32_MIN, INT32_MAX);
     if (reason == NULL || *reason == '\0')
-        return ctl_usage_error("a correction needs a --reason, which the log will hold");
+        return ctl_usage_error("a correction needs a --reason for the log");
     if (!ctl_check_reason(reason))
         return CTL_USAGE;
     if (!parse_id(cmdline->option[CTL_OPT_ID], &id))
@@ -113,7 +113,7 @@ static void warn_new_counter(const struct correction *c, const char *suggestion)
     }
     ctl_complain("%s is a new counter: did you mean %s?", name, suggestion);
     if (c->request.amount != INT32_MIN)
-        ctl_complain("if so, take it back: tallyctl add %s %" PRId32
+        ctl_complain("if so, undo it: tallyctl add %s %" PRId32
                      " --reason misspelt && tallyctl retire %s",
                      name, -c->request.amount, name);
 }
@@ -148,7 +148,7 @@ static enum ctl_exit add_run(struct ctl *ctl)
     if (code != CTL_OK)
         return code;
     if (!ctl->node.running) {
-        ctl_complain("the node does not run: only a running node counts");
+        ctl_complain("cannot count: the node is not running");
         return CTL_UNREACHABLE;
     }
     lookup = unknown_name_check(&ctl->node, ctl->cmdline->arg[0]);
@@ -163,14 +163,13 @@ const struct ctl_command ctl_add_command = {
     .max_args = 2,
     .summary = "correct a counter: add N, which may be negative",
     .description =
-        "A correction is a count: it is signed, stands in the log with its reason, and\n"
-        "reaches all nodes. N is at most 2147483647. With the --id that was printed,\n"
-        "the same correction counts once, however often it is asked for. Only a running\n"
-        "node counts.\n"
-        "\n"
-        "Example: three calls of a test are to be taken back\n"
-        "  tallyctl add tickets -3 --reason 'test calls of Monday'\n",
-    .option = {{CTL_OPT_REASON, "why, for the log"},
-               {CTL_OPT_ID, "the id that was printed: a repeat counts once"}},
+        "Like any count, a correction is signed, logged with its reason and "
+        "replicated to\n"
+        "all nodes. N is at most 2147483647. A retry with the printed --id counts only\n"
+        "once. Needs a running node.\n\n"
+        "Example: subtract three test calls\n"
+        "  tallyctl add tickets -3 --reason 'test calls on Monday'\n",
+    .option = {{CTL_OPT_REASON, "the reason to log (required)"},
+               {CTL_OPT_ID, "the printed id, so that a retry counts once"}},
     .run = add_run,
 };

@@ -55,7 +55,7 @@ static enum ctl_exit close_run(struct ctl *ctl)
     if (!ctl_check_names(ctl->cmdline->arg, ctl->cmdline->arg_count))
         return CTL_USAGE;
     if (!ctl->node.running) {
-        ctl_complain("the node does not run: only a running node writes its log");
+        ctl_complain("cannot close a vote: the node is not running");
         return CTL_UNREACHABLE;
     }
     for (int i = 0; i < ctl->cmdline->arg_count && code == CTL_OK && !ctl_out_broken();
@@ -69,16 +69,16 @@ const struct ctl_command ctl_close_command = {
     .args = "NAME...",
     .min_args = 1,
     .max_args = CTL_MANY_ARGS,
-    .summary = "end votes: nobody can vote in them any longer",
+    .summary = "close votes to new voters",
     .description =
-        "NAME is that of vote= in AGI(), or of the counter where there is none. The\n"
-        "totals stay, and voters who call again still hear their first number. With\n"
-        "--forget the nodes forget the voters: do that once tallyctl peers says that none\n"
-        "lacks anything.\n"
-        "\n"
+        "NAME is the value of vote= in AGI(), or otherwise the counter's name. The "
+        "totals\n"
+        "remain, and voters who call again still hear their original number. Use "
+        "--forget\n"
+        "only once tallyctl peers shows that all nodes have caught up.\n\n"
         "Example:\n"
         "  tallyctl close final\n"
         "  tallyctl close final --forget\n",
-    .option = {{CTL_OPT_FORGET, "forget the voters, too"}},
+    .option = {{CTL_OPT_FORGET, "also delete the record of who voted"}},
     .run = close_run,
 };

@@ -33,10 +33,10 @@ static const struct ctl_command *command_at(size_t index)
 const struct ctl_option_help ctl_common_options[] = {
     {CTL_OPT_CONF, "the node's configuration"},
     {CTL_OPT_DIR, "the node's state directory"},
-    {CTL_OPT_JSON, "one JSON object a line, for programs"},
-    {CTL_OPT_UTC, "times in UTC, not in local time"},
+    {CTL_OPT_JSON, "print one JSON object per line"},
+    {CTL_OPT_UTC, "show times in UTC instead of local time"},
     {CTL_OPT_COLOR, "auto (on a terminal), always or never"},
-    {CTL_OPT_HELP, "tell the usage and exit"},
+    {CTL_OPT_HELP, "print this help and exit"},
     {CTL_OPT_VERSION, "print the version and exit"},
     {0, NULL},
 };
@@ -78,9 +78,9 @@ const struct ctl_command *ctl_command_find(const char *name)
         return command;
     suggestion = suggest_command(name);
     if (suggestion != NULL)
-        ctl_complain("%s is no command: did you mean %s?", name, suggestion);
+        ctl_complain("unknown command %s: did you mean %s?", name, suggestion);
     else
-        ctl_usage_error("%.64s is no command", name);
+        ctl_usage_error("unknown command %.64s", name);
     return NULL;
 }
 
@@ -192,16 +192,19 @@ static void print_commands(void)
 static void print_usage(void)
 {
     puts("usage: tallyctl [OPTION]... COMMAND [ARGUMENT]...\n"
-         "Ask a node, or read its files where it does not run; they are never written.\n"
-         "\nCommands:");
+         "Inspect and administer a node. If it is stopped, its files are only read.\n\n"
+         "Commands:");
     print_commands();
-    puts("\nOptions of every command:");
+    puts("\n"
+         "Options for all commands:");
     print_options(ctl_common_options, NULL);
-    printf("\nWithout -c and -d the node is that of %s.\n"
-           "tallyctl COMMAND --help tells more, with an example.\n"
-           "Exit codes: 0 fine, 1 not fine, 2 usage, 3 the node does not run or answer,\n"
-           "            4 the log no longer has all that was asked for\n",
-           ctl_default_conf);
+    printf(
+        "\n"
+        "Without -c or -d, tallyctl reads %s.\n"
+        "Run tallyctl COMMAND --help for details and an example.\n"
+        "Exit codes: 0 success, 1 failure, 2 usage, 3 node stopped or not responding,\n"
+        "            4 the log no longer has all the requested history\n",
+        ctl_default_conf);
 }
 
 void ctl_help(const struct ctl_command *command)
@@ -217,7 +220,7 @@ void ctl_help(const struct ctl_command *command)
         print_verb_options(component_verb_by_name(command->name));
     print_options(command->option, command->value_name);
     if (command->has_verb_options || command->option[0].help != NULL)
-        puts("and those of every command, which tallyctl --help tells.\n");
+        puts("and those of every command: see tallyctl --help.\n");
     fputs(command->description, stdout);
 }
 
@@ -238,7 +241,7 @@ const struct ctl_command ctl_help_command = {
     .name = "help",
     .args = "[COMMAND]",
     .max_args = 1,
-    .summary = "this, or all about a command",
+    .summary = "print this help, or that of a command",
     .description = "Example:\n"
                    "  tallyctl help counters\n",
     .without_node = true,

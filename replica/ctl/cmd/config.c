@@ -144,8 +144,8 @@ static void warn_about_archive(const struct conf *conf)
 
     if (error != 0)
         ctl_complain(
-            "%s:%u: archive = %s: %s: until this folder takes old files of the log, "
-            "they stay in the state directory",
+            "%s:%u: archive = %s: %s: old log segments stay in the state directory "
+            "until this directory is writable",
             conf->path, conf_line_of(conf, "log", "archive"), conf->archive_dir,
             strerror(error));
 }
@@ -213,8 +213,7 @@ static enum ctl_exit check(const struct ctl *ctl, const char *path)
                                      nodeless ? "tally-agi" : NULL));
     else if (valid)
         printf("%s: good%s\n", conf->path,
-               nodeless ? " for tally-agi alone: a node needs state = FOLDER in [node]"
-                        : "");
+               nodeless ? " for tally-agi only: a node needs state = DIR in [node]" : "");
     conf_free(conf);
     return valid ? CTL_OK : CTL_FAILED;
 }
@@ -226,9 +225,10 @@ static enum ctl_exit config_run(struct ctl *ctl)
 
     if (cmdline->option[CTL_OPT_DIR] != NULL)
         return ctl_usage_error(
-            "config is about a file: give it with -c, or behind check");
+            "config does not take -d: name a file, with -c or as an argument");
     if (cmdline->arg_count > 1 && path != NULL)
-        return ctl_usage_error("-c and %.64s are two files: give one", cmdline->arg[1]);
+        return ctl_usage_error("both -c and %.64s name a file: give only one",
+                               cmdline->arg[1]);
     if (cmdline->arg_count > 1)
         path = cmdline->arg[1];
     if (path == NULL)
@@ -247,11 +247,10 @@ const struct ctl_command ctl_config_command = {
     .max_args = 2,
     .summary = "check a tally.conf, or show the settings in it",
     .description =
-        "check reads the file as tallyd would, scripts included, and names the first\n"
-        "mistake with its line. show tells every value and the line it stands on, or\n"
-        "that it is the default. A running node uses what it read last: see reload.\n"
-        "\n"
-        "Example: before the node reads it\n"
+        "check reads the file as tallyd would, including scripts, and reports the first\n"
+        "error with its line. show prints every setting with its line, or marks it as a\n"
+        "default. A running node keeps its current settings until it is reloaded.\n\n"
+        "Example: before a reload\n"
         "  tallyctl config check /etc/tally/tally.conf\n",
     .without_node = true,
     .run = config_run,

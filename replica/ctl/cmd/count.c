@@ -89,7 +89,7 @@ static enum ctl_exit count_run(struct ctl *ctl)
     if (code != CTL_OK)
         return code;
     if (!ctl->node.running) {
-        ctl_complain("the node does not run: only a running node counts");
+        ctl_complain("cannot count: the node is not running");
         return CTL_UNREACHABLE;
     }
     if (args.id == NULL) {
@@ -112,16 +112,15 @@ const struct ctl_command ctl_count_command = {
     .args = "NAME",
     .min_args = 1,
     .max_args = 1,
-    .summary = "count, as a call does, and print the number",
+    .summary = "increment a counter and print the number",
     .description =
-        "For scripts. The number is on disk when it is printed. With an --id, such as an\n"
-        "order's number, a repeat counts once and prints the first number; id= of a call\n"
-        "means the same. Only a running node counts. PROGRAMS.md tells how programs ask\n"
-        "without tallyctl.\n"
-        "\n"
+        "For scripts. The number is synced to disk before it is printed. --id, such "
+        "as an\n"
+        "order number, is an idempotency key, like id= in a call: a retry prints the\n"
+        "original number. Needs a running node. For the API, see client-api.md.\n\n"
         "Example:\n"
         "  tallyctl count tickets --id order-1042\n"
-        "Example: a vote by letter, of somebody who may call, too\n"
+        "Example: a postal vote from a voter who might also call\n"
         "  tallyctl count song-2 --once '+49 30 123456' --vote final\n",
     .allows_api_socket = true,
     .run = count_run,

@@ -185,7 +185,7 @@ static enum ctl_exit counters_run(struct ctl *ctl)
     free(l.found.list);
     if (code != CTL_OK || l.printed > 0 || l.pattern == NULL)
         return code;
-    ctl_complain("no counter's name is like %.100s", l.pattern);
+    ctl_complain("no counter matches %.100s", l.pattern);
     return CTL_FAILED;
 }
 
@@ -193,18 +193,17 @@ const struct ctl_command ctl_counters_command = {
     .name = "counters",
     .args = "[PATTERN]",
     .max_args = 1,
-    .summary = "counters and totals, all or those like a pattern",
+    .summary = "list counters and their totals",
     .description =
-        "PATTERN is as in a shell: * ? [a-z]. Quote it. Those that are retired are left\n"
-        "out but for --all.\n"
-        "\n"
-        "Example: the ten that were voted for most\n"
+        "PATTERN is a shell glob: * ? [a-z]. Quote it. Retired counters are listed only\n"
+        "with --all.\n\n"
+        "Example: the ten with the most votes\n"
         "  tallyctl counters 'vote-*' --sort total --reverse --limit 10\n",
-    .option = {{CTL_OPT_SORT, "by name, or by total"},
-               {CTL_OPT_REVERSE, "the last one first"},
+    .option = {{CTL_OPT_SORT, "sort by name or by total"},
+               {CTL_OPT_REVERSE, "reverse the order"},
                {CTL_OPT_FORMAT, "csv, excel or json; import reads csv and excel"},
-               {CTL_OPT_LIMIT, "at most N lines"},
-               {CTL_OPT_ALL, "those that are retired, too"}},
+               {CTL_OPT_LIMIT, "print at most N counters"},
+               {CTL_OPT_ALL, "include retired counters"}},
     .allows_api_socket = true,
     .run = counters_run,
 };

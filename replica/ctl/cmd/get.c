@@ -61,9 +61,8 @@ const struct ctl_command ctl_get_command = {
     .args = "NAME...",
     .min_args = 1,
     .max_args = CTL_MANY_ARGS,
-    .summary = "totals of counters",
-    .description = "Of one name the total alone, of several one line each.\n"
-                   "\n"
+    .summary = "print the totals of counters",
+    .description = "For one name, prints only the total; for several, one line each.\n\n"
                    "Example:\n"
                    "  tallyctl get tickets\n",
     .allows_api_socket = true,

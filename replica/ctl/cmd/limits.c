@@ -22,7 +22,7 @@ static void print_limit(const json_t *limit, uint64_t today_ms)
         return;
     printf("%-12s %s:", is_quota ? "quota" : "limit", json_get_text(limit, "name", ""));
     if (!is_quota && json_get_true(limit, "keyed"))
-        printf(" %" JSON_INTEGER_FORMAT " in use, of all keys", slots);
+        printf(" %" JSON_INTEGER_FORMAT " in use across all keys", slots);
     else if (!is_quota)
         printf(" %" JSON_INTEGER_FORMAT " of %" JSON_INTEGER_FORMAT " in use", slots,
                json_get_number(limit, "max"));
@@ -176,7 +176,7 @@ static enum ctl_exit limits_run(struct ctl *ctl)
     code = listing_each(ctl, "limits", name, add_lease, &g);
     flush_group(&g);
     if (code == CTL_OK && !g.any && !ctl->json)
-        printf("no place%s%s is in use\n", name != NULL ? " of " : "",
+        printf("no slot%s%s is in use\n", name != NULL ? " of " : "",
                name != NULL ? name : "");
     return code;
 }
@@ -185,12 +185,11 @@ static const struct ctl_command limits_command = {
     .name = "limits",
     .args = "[LIMIT]",
     .max_args = 1,
-    .summary = "places in use, by node and call; and quotas",
+    .summary = "list slots in use, by node and call, and quotas",
     .description =
-        "A call takes a place with AGI(agi://127.0.0.1/limit,LIMIT=MAX), and has it until\n"
-        "it ends. A quota is a count with of= or for=.\n"
-        "\n"
-        "Example: who is on the trunk?\n"
+        "A call acquires a slot with AGI(agi://127.0.0.1/limit,LIMIT=MAX) and holds it\n"
+        "until it ends. A quota is a count with of= or for=.\n\n"
+        "Example: the calls on a trunk\n"
         "  tallyctl limits trunk1\n",
     .run = limits_run,
 };

@@ -117,11 +117,12 @@ static enum ctl_exit print_result(const struct ctl *ctl, const struct set_state 
     if (!ok) {
         ctl_complain("%s%s", correction_strerror(&s->request, &s->response),
                      s->response.status == STATUS_UNKNOWN
-                         ? ". Look at the total before you set it again"
+                         ? ". Check the total before you set it again"
                          : "");
         if (s->remaining + s->request.amount != s->target - s->old_total)
-            ctl_complain("a part of the difference was added before that. To add the "
-                         "rest, set the total again");
+            ctl_complain(
+                "part of the difference was already added. To add the rest, set the "
+                "total again");
         return CTL_FAILED;
     }
     if (s->lookup.is_new)
@@ -190,7 +191,7 @@ static enum ctl_exit set_run(struct ctl *ctl)
     if (code != CTL_OK)
         return code;
     if (!ctl->node.running) {
-        ctl_complain("the node does not run: only a running node counts");
+        ctl_complain("cannot set the total: the node is not running");
         return CTL_UNREACHABLE;
     }
     code = correction_read_total(ctl, state.name, &state.old_total);
@@ -206,14 +207,14 @@ const struct ctl_command ctl_set_command = {
     .args = "NAME N",
     .min_args = 2,
     .max_args = 2,
-    .summary = "make a counter's total N",
+    .summary = "set a counter's total to N",
     .description =
-        "It reads the total and adds the difference as a correction, which the log\n"
-        "holds. Calls that are counted in between stay counted, so the total may end\n"
-        "above N. If it is N already, nothing is written. Only a running node counts.\n"
-        "\n"
-        "Example: go on behind the last number of an old script\n"
+        "Reads the total and logs the difference as a correction. Concurrent calls stay\n"
+        "counted, so the total may end up above N. Writes nothing if the total is "
+        "already\n"
+        "N. Needs a running node.\n\n"
+        "Example: continue after the last number of an old script\n"
         "  tallyctl set tickets 1042 --reason 'moved from MySQL'\n",
-    .option = {{CTL_OPT_REASON, "why, for the log"}},
+    .option = {{CTL_OPT_REASON, "the reason to log (default: \"set to N\")"}},
     .run = set_run,
 };

@@ -55,7 +55,7 @@ static bool refuse_unknown(const char *word, int letter, char *error, size_t siz
     struct nearest near;
 
     if (letter != 0) {
-        snprintf(error, size, "-%c is no option", letter);
+        snprintf(error, size, "unknown option -%c", letter);
         return false;
     }
     snprintf(name, sizeof name, "%.*s", (int)strcspn(word + 2, "="), word + 2);
@@ -63,9 +63,9 @@ static bool refuse_unknown(const char *word, int letter, char *error, size_t siz
     for (int i = 0; i < CTL_OPTIONS; i++)
         nearest_try(&near, ctl_option_rows[i].name);
     if (near.best != NULL)
-        snprintf(error, size, "%s is no option: did you mean --%s?", word, near.best);
+        snprintf(error, size, "unknown option %s: did you mean --%s?", word, near.best);
     else
-        snprintf(error, size, "%s is no option", word);
+        snprintf(error, size, "unknown option %s", word);
     return false;
 }
 

@@ -20,7 +20,7 @@ enum ctl_exit ctl_usage_error(const char *format, ...)
     vsnprintf(text, sizeof text, format, args);
     va_end(args);
     has_suggestion = *text != '\0' && text[strlen(text) - 1] == '?';
-    ctl_complain("%s%s", text, has_suggestion ? "" : "; tallyctl --help tells the usage");
+    ctl_complain("%s%s", text, has_suggestion ? "" : "; see tallyctl --help");
     return CTL_USAGE;
 }
 
@@ -36,8 +36,7 @@ static enum err read_conf(const struct ctl *ctl, const char *path, struct conf *
         return conf_read(path, conf, error);
     err = conf_read_lenient(path, conf, error);
     if (err == ERR_OK && error->text[0] != '\0')
-        ctl_complain("%s; going on all the same, because the state directory is known",
-                     error->text);
+        ctl_complain("%s; continuing, because the state directory is known", error->text);
     return err;
 }
 
@@ -53,7 +52,7 @@ enum ctl_exit ctl_locate_node(const struct ctl *ctl, struct ctl_location *locati
         return ctl_resolve_path(ctl, dir, location->state_dir) ? CTL_OK : CTL_USAGE;
     if (read_conf(ctl, path != NULL ? path : ctl_default_conf, &conf, &error) != ERR_OK) {
         ctl_complain("%s%s", error.text,
-                     path != NULL ? "" : "; -c FILE or -d DIR names another place");
+                     path != NULL ? "" : "; use -c FILE or -d DIR to select a node");
         return CTL_USAGE;
     }
     snprintf(location->state_dir, sizeof location->state_dir, "%s", conf->state_dir);
@@ -89,7 +88,7 @@ bool ctl_parse_limit(const struct ctl *ctl, uint64_t *limit)
     if (text == NULL)
         return true;
     if (!ctl_parse_number(text, &number)) {
-        ctl_usage_error("--limit %.64s: expected a number from 1 on", text);
+        ctl_usage_error("--limit %.64s: expected a positive number", text);
         return false;
     }
     *limit = number;
@@ -101,7 +100,7 @@ bool ctl_check_names(char *const *names, int count)
     for (int i = 0; i < count; i++)
         if (!name_valid(names[i], strlen(names[i]))) {
             ctl_usage_error(
-                "%.80s: expected a counter's name: 1 to 64 letters, digits and ._-",
+                "%.80s: expected a counter name: 1 to 64 letters, digits and ._-",
                 names[i]);
             return false;
         }

@@ -76,16 +76,15 @@ enum err ctl_node_open(struct ctl_node *node, const char *state_dir, const char 
     if (chdir(state_dir) != 0)
         return complain_of_folder(state_dir);
     if (access("FORMAT", F_OK) != 0 && errno == ENOENT) {
-        fprintf(stderr, "tallyctl: %s is no state directory: it has no file FORMAT\n",
+        fprintf(stderr, "tallyctl: %s is not a state directory: it has no FORMAT file\n",
                 state_dir);
         return ERR_NOT_FOUND;
     }
     if (place_has_format(AT_FDCWD, UNFINISHED_FORMAT)) {
-        fprintf(
-            stderr,
-            "tallyctl: %s holds a restore or a backup that was not finished: run that "
-            "command again\n",
-            state_dir);
+        fprintf(stderr,
+                "tallyctl: %s contains an unfinished restore or backup: run that "
+                "command again\n",
+                state_dir);
         return ERR_NOT_FOUND;
     }
     return ctl_node_refresh(node);
@@ -297,11 +296,11 @@ static bool complain_of_socket(const char *socket, enum err err, const char *bef
     if (err == ERR_REFUSED)
         ctl_complain("%sonly members of the group %s may count and read counters here. "
                      "After joining it, log in again",
-                     before,
-                     group != NULL ? group : "that [programs] in tally.conf names");
+                     before, group != NULL ? group : "named in [programs] of tally.conf");
     else if (err == ERR_AGAIN)
-        ctl_complain("%sno node answers at %s: does tallyd run? Its log says more",
-                     before, socket);
+        ctl_complain(
+            "%sno node responds at %s: check that tallyd is running, and see its log",
+            before, socket);
     else
         return false;
     return true;
@@ -311,9 +310,9 @@ void ctl_node_print_error(const struct ctl_node *node, enum err err, const char 
 {
     if (node->socket != NULL && complain_of_socket(node->socket, err, prefix))
         return;
-    ctl_complain("%stallyd runs, but its state process does not answer: %s; "
-                 "tallyd's log says more",
-                 prefix, err == ERR_FULL ? node->busy_reason : ctl_node_strerror(err));
+    ctl_complain(
+        "%stallyd is running, but its state process does not respond: %s; see tallyd's log",
+        prefix, err == ERR_FULL ? node->busy_reason : ctl_node_strerror(err));
 }
 
 static enum err ask_process(struct ctl_node *node, const json_t *request, json_t **reply)
@@ -366,9 +365,9 @@ static enum err ask_files(struct ctl_node *node, const json_t *request, json_t *
     enum err err = node->files_loaded ? ERR_OK : read_files(node);
 
     if (err != ERR_OK) {
-        ctl_complain("the state directory cannot be read: %s; tallyctl fsck tells what "
-                     "that means, and what to do",
-                     err_name(err));
+        ctl_complain(
+            "cannot read the state directory: %s; run tallyctl fsck for a diagnosis",
+            err_name(err));
         return err;
     }
     *reply = control_do(&node->view, request);

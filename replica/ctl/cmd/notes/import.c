@@ -58,10 +58,10 @@ static bool parse_expiry(const struct import *import, struct line *l,
     const char *error = datetime_parse(l->row.until.at, utc, now_ms, &ends_ms);
 
     if (error != NULL)
-        snprintf(l->error, sizeof l->error, "%.64s is not when it ends: %s",
+        snprintf(l->error, sizeof l->error, "invalid expiry time %.64s: %s",
                  l->row.until.at, error);
     else if (ends_ms <= now_ms)
-        snprintf(l->error, sizeof l->error, "it has ended already");
+        snprintf(l->error, sizeof l->error, "it has already expired");
     else
         request->for_ms = ends_ms - now_ms;
     return l->error[0] == '\0';
@@ -217,7 +217,7 @@ static void print_summary(const struct import *import)
     if (import->ctl->json)
         return;
     if (import->rows.header_line != 0)
-        printf("Line %u is taken for a header.\n", import->rows.header_line);
+        printf("Line %u is treated as a header.\n", import->rows.header_line);
     printf("%zu %s, %zu refused.\n", import->written,
            import->dry_run ? "to write" : "written", import->rejected);
     if (import->dry_run && import->written > 0)
@@ -242,8 +242,9 @@ static enum ctl_exit import_batches(struct import *import, size_t len)
         progress_advance(&progress, (size_t)(import->rows.at - at));
         at = import->rows.at;
         if (code == CTL_OK && (interrupt_seen() || ctl_out_broken())) {
-            ctl_complain("stopped behind line %u: the same command writes all of them",
-                         import->rows.line);
+            ctl_complain(
+                "stopped after line %u: run the same command again to write all lines",
+                import->rows.line);
             code = CTL_FAILED;
         }
     }
@@ -286,7 +287,7 @@ static enum ctl_exit import_text(struct import *import, const char *name,
     if (code == CTL_OK)
         code = import_batches(import, len);
     if (code == CTL_OK && import->written + import->rejected == 0) {
-        ctl_complain("the file has no note that is called %s", name);
+        ctl_complain("the file has no note named %s", name);
         return CTL_FAILED;
     }
     if (code != CTL_UNREACHABLE)
@@ -303,7 +304,7 @@ enum ctl_exit notes_import(struct ctl *ctl, const char *name, const char *file)
     size_t len;
 
     if (!ctl->node.running) {
-        ctl_complain("the node does not run: only a running node takes notes");
+        ctl_complain("cannot import notes: the node is not running");
         return CTL_UNREACHABLE;
     }
     if (read_file_text(ctl, file, &text, &len))

@@ -103,15 +103,14 @@ static enum ctl_exit notes_run(struct ctl *ctl)
     const char *file = ctl->cmdline->option[CTL_OPT_IMPORT];
 
     if (file == NULL && ctl->cmdline->option[CTL_OPT_YES] != NULL)
-        return ctl_usage_error("--yes goes with --import");
+        return ctl_usage_error("--yes requires --import");
     if (file != NULL && format != NULL)
-        return ctl_usage_error("--format is for the list, and does not go with --import");
+        return ctl_usage_error("--format and --import cannot be used together");
     if (ctl->json && format != NULL && strcmp(format, "json") != 0)
         return ctl_usage_error("--json and --format %s contradict each other", format);
     if (name != NULL && note_check_name(name, strlen(name)) != NULL)
-        return ctl_usage_error(
-            "%.80s: %s. For the note of a key there is tallyctl recall", name,
-            note_check_name(name, strlen(name)));
+        return ctl_usage_error("%.80s: %s. To read one key's note, use tallyctl recall",
+                               name, note_check_name(name, strlen(name)));
     if (file != NULL)
         return notes_import(ctl, name, file);
     ctl->json = ctl->json || (format != NULL && strcmp(format, "json") == 0);
@@ -122,17 +121,16 @@ const struct ctl_command ctl_notes_command = {
     .name = "notes",
     .args = "[NOTE]",
     .max_args = 1,
-    .summary = "all notes, or those of a name; imports them, too",
+    .summary = "list or import notes (key-value pairs)",
     .description =
-        "FILE is what --format csv has written, or Asterisk's \"database show\", or a list\n"
-        "of keys and values as CSV; - is standard input. Without --yes it only shows what\n"
-        "would be written. MOVING.md has the commands that write such a file.\n"
-        "\n"
-        "Example: whose calls are forwarded; and the same for a spreadsheet\n"
+        "FILE is the output of --format csv or of Asterisk's \"database show\", or a CSV\n"
+        "list of keys and values; - is standard input. Without --yes, it only shows what\n"
+        "would be written. See migration.md for commands that produce such a file.\n\n"
+        "Example: list call forwardings, and export them for a spreadsheet\n"
         "  tallyctl notes forward\n"
         "  tallyctl notes forward --format excel >forward.csv\n",
-    .option = {{CTL_OPT_FORMAT, "csv, excel or json, and not for people"},
-               {CTL_OPT_IMPORT, "write the notes of a file"},
-               {CTL_OPT_YES, "do it, instead of only showing it"}},
+    .option = {{CTL_OPT_FORMAT, "csv, excel or json"},
+               {CTL_OPT_IMPORT, "import notes from a file"},
+               {CTL_OPT_YES, "apply the changes instead of only showing them"}},
     .run = notes_run,
 };

@@ -52,7 +52,7 @@ static void report_missing(struct ctl *ctl, enum verb verb,
         (void)listing_each(ctl, "notes", request->name, set_found, &any);
     if (any)
         snprintf(text + len, sizeof text - (size_t)len,
-                 ", but there are notes of keys: tallyctl notes %s", request->name);
+                 ", but there are notes with keys: tallyctl notes %s", request->name);
     if (verb == VERB_RECALL) {
         ctl_complain("%s", text);
         return;
@@ -128,9 +128,9 @@ static enum ctl_exit forget_run(struct ctl *ctl)
     const bool all = cmdline->option[CTL_OPT_ALL] != NULL;
 
     if (!all && cmdline->option[CTL_OPT_YES] != NULL)
-        return ctl_usage_error("--yes goes with --all");
+        return ctl_usage_error("--yes requires --all");
     if (all && (cmdline->arg_count != 1 || cmdline->option[CTL_OPT_OF] != NULL))
-        return ctl_usage_error("--all is for one NOTE, and for all its keys");
+        return ctl_usage_error("--all takes exactly one NOTE and no --of");
     if (all && note_check_name(cmdline->arg[0], strlen(cmdline->arg[0])) != NULL)
         return ctl_usage_error("%.80s: %s", cmdline->arg[0],
                                note_check_name(cmdline->arg[0], strlen(cmdline->arg[0])));
@@ -145,11 +145,11 @@ static const struct ctl_command recall_command = {
     .args = "NOTE...",
     .min_args = 1,
     .max_args = CTL_MANY_ARGS,
-    .summary = "what is stored as a note",
+    .summary = "print the values of notes",
     .description =
-        "Of one note the value alone, of several one line each. Exit code 1: nothing is\n"
-        "stored.\n"
-        "\n"
+        "For one note, prints only the value; for several, one line each. Exits "
+        "with 1 if\n"
+        "a note is not set.\n\n"
         "Example:\n"
         "  tallyctl recall agent --of '+49 30 123456'\n",
     .run = recall_run,
@@ -162,9 +162,8 @@ static const struct ctl_command remember_command = {
     .max_args = 1,
     .summary = "store a value that all nodes share",
     .description =
-        "Dialplans read it with AGI(agi://127.0.0.1/recall,NOTE). It is on disk when\n"
-        "this ends.\n"
-        "\n"
+        "Dialplans read it with AGI(agi://127.0.0.1/recall,NOTE). It is synced to disk\n"
+        "before the command exits.\n\n"
         "Example:\n"
         "  tallyctl remember agent=201 --of '+49 30 123456' --for 24h\n",
     .run = remember_run,
@@ -182,8 +181,8 @@ static const struct ctl_command forget_command = {
         "\n"
         "Example:\n"
         "  tallyctl forget agent --of '+49 30 123456'\n",
-    .option = {{CTL_OPT_ALL, "the notes of all keys"},
-               {CTL_OPT_YES, "do it, instead of only showing it"}},
+    .option = {{CTL_OPT_ALL, "remove the note for all keys"},
+               {CTL_OPT_YES, "apply the changes instead of only showing them"}},
     .run = forget_run,
 };
 

@@ -218,7 +218,7 @@ const char *notes_file_init(struct notes_file *r, const char *name, const char *
     r->separator = detect_separator(*r);
     ahead = *r;
     if (!next_line(&ahead, &line))
-        return "there is no line with a note in it";
+        return "the file contains no notes";
     is_astdb = cells_split_astdb(line, &cells);
     ahead.has_name_column = is_export_header(line, r->separator);
     if (ahead.has_name_column || (!is_astdb && list_has_header(*r))) {
@@ -227,8 +227,8 @@ const char *notes_file_init(struct notes_file *r, const char *name, const char *
     }
     return r->has_name_column || name != NULL || is_astdb
                ? NULL
-               : "the file does not say which notes these are: write their name, such as "
-                 "tallyctl notes forward --import FILE";
+               : "the file does not name the note: give its name, as in tallyctl "
+                 "notes forward --import FILE";
 }
 
 /* ---- rows ---- */
@@ -281,13 +281,13 @@ static void parse_csv_row(const struct notes_file *r, struct slice line,
     const size_t columns = r->has_name_column ? COLUMNS : COLUMNS - 1;
 
     if (split_cells(line, r->separator, row->text, cell) > columns)
-        row->error = "there are more columns than a note has";
+        row->error = "too many columns";
     row->name = r->has_name_column ? cell[0] : (struct slice){r->name, strlen(r->name)};
     row->of = of[0];
     row->value = key_only && !r->has_name_column ? (struct slice){"1", 1} : of[1];
     row->until = of[2];
     if (is_mangled_number(row->of) || is_mangled_number(row->value))
-        row->error = "a spreadsheet has cut this number: make its column a text there";
+        row->error = "a spreadsheet has truncated this number: format its column as text";
 }
 
 static bool is_valid_utf8(const struct slice *text)
@@ -317,7 +317,7 @@ static void parse_row(struct notes_file *r, struct slice line, struct notes_file
     row->name = row->of = row->value = row->until = (struct slice){"", 0};
     row->error = NULL;
     if (line.len > NOTES_FILE_ROW_MAX) {
-        row->error = "the line is longer than any note";
+        row->error = "the line is too long";
     } else if (cells_split_astdb(line, &cells)) {
         parse_astdb_row(&cells, row);
     } else if (r->has_name_column || r->name != NULL) {
@@ -327,7 +327,7 @@ static void parse_row(struct notes_file *r, struct slice line, struct notes_file
         else
             parse_csv_row(r, line, row);
     } else {
-        row->error = "expected a line as \"database show\" writes it";
+        row->error = "expected a line in the format of \"database show\"";
     }
     if (row->error == NULL)
         row->error = validate_row(r, row);

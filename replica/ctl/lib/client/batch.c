@@ -174,9 +174,9 @@ enum ctl_exit ctl_batch_submit(struct ctl_batch_item *items, size_t count)
     if (session.sent)
         return CTL_OK;
     if (session.version_mismatch)
-        ctl_complain("tallyd is of another version than tallyctl: restart tallyd");
+        ctl_complain("tallyd and tallyctl are different versions: restart tallyd");
     else
-        ctl_complain("tallyd runs, but its state process does not answer: %s",
+        ctl_complain("tallyd is running, but its state process does not respond: %s",
                      ctl_node_strerror(err));
     return CTL_UNREACHABLE;
 }

@@ -45,7 +45,7 @@ enum ctl_exit ctl_component_parse(const struct ctl *ctl, const char *verb,
     struct msg_request request;
 
     if (row->writes && !ctl->node.running) {
-        ctl_complain("the node does not run: only a running node writes its log");
+        ctl_complain("cannot write: the node is not running");
         return CTL_UNREACHABLE;
     }
     if (row->has_value && equals == NULL)

@@ -53,5 +53,5 @@ json_t *live_status(struct live *live)
 
 const char *live_why(const struct live *live)
 {
-    return live->node->running ? "runs, but does not answer" : "does not run";
+    return live->node->running ? "is running but not responding" : "is not running";
 }
