@@ -25,7 +25,8 @@ struct stream;
 enum core_verdict {
     /* *response is complete: a refusal, or a result that is already durable */
     CORE_RESPONDED,
-    /* core_written() or core_respond() will respond, with this completion id */
+    /* core_written() or core_respond() will respond later, with the request's completion
+     * id */
     CORE_WAITS,
     /* the pending block must be sealed and written first; then resubmit */
     CORE_SEAL_FIRST,
@@ -79,8 +80,8 @@ struct origin {
     bool sealed_here;  /* the block was sealed by this run of the state process */
     /* ---- used by counters only ---- */
     const struct stream *stream;
-    /* This node claims the FINAL numbers for the block's counts, and tracks the
-     * assignments that the block records. */
+    /* True if this node must obtain FINAL numbers from etcd for the block's counts, and
+     * so tracks the block's assignments (records of numbers obtained). */
     bool claimed;
 };
 
@@ -161,7 +162,7 @@ struct component {
     X(VOTING, 2, voting)    \
     X(LIMITS, 3, limits)    \
     X(NOTES, 4, notes)      \
-    /* the next one goes here */
+    /* add the next component here */
 #define COMPONENT_NUMBER(upper, number, name) COMPONENT_##upper = number,
 #define COMPONENT_DECLARE(upper, number, name) \
     extern const struct component name##_component;

@@ -10,12 +10,12 @@
  * one counter, from the previous assignment up to block `until`. These counts have
  * received their FINAL numbers (OP_NUMBERED) or never will (OP_UNNUMBERED). */
 struct assignment {
-    struct position until; /* last block covered */
-    int64_t last;          /* number of the last count; 0 for OP_UNNUMBERED */
+    struct position until; /* last block whose counts the assignment covers */
+    int64_t last;          /* FINAL number of the last count; 0 for OP_UNNUMBERED */
     /* Sum of the counts covered. The first count's number is last - amount + its own
      * amount. */
     int64_t amount;
-    uint64_t revision; /* etcd revision at which the numbers were assigned */
+    uint64_t revision; /* etcd revision at which the FINAL numbers were assigned */
 };
 enum { ASSIGNMENT_TEXT_MAX = 3 * 10 };
 
@@ -31,7 +31,7 @@ enum err assignment_read(const struct id *stream, int64_t value, const char *tex
 /* The payload of OP_REPEATED: the number that a request got on the node that counted it
  * first. */
 struct first_number {
-    bool known; /* false if etcd no longer has the number */
+    bool known; /* false if etcd no longer has the request's original number */
     int64_t number;
 };
 enum { FIRST_NUMBER_TEXT_MAX = 10 };
@@ -61,9 +61,11 @@ enum err vote_text_read(const char *text, uint8_t text_len, struct vote_text *vo
  * that counted it first. Errors: ERR_MALFORMED */
 enum err op_first_number(const struct op *op, struct first_number *first);
 
-/* The text of an OP_VOID identifies a vote and an epoch. void_text_write() encodes it and
- * returns the length. */
+/* A vote's id suffix and a varint of at most 10 bytes. */
 enum { VOID_TEXT_MAX = ID_VOTE_BYTES + 10 };
+
+/* Encodes the text of an OP_VOID, which identifies a vote and an epoch, and returns the
+ * length. */
 uint8_t void_text_write(const uint8_t vote[ID_VOTE_BYTES], uint64_t epoch,
                         char text[VOID_TEXT_MAX]);
 /* Decodes the text of an OP_VOID. In *voter only the bytes that identify the vote are

@@ -22,8 +22,9 @@
 #define ETCD_LOG_PATH     ETCD_DIR "/log"
 #define ETCD_FOUNDER_FILE "founder"
 
-/* Formats the path "etcd/ERA/NAME", or "etcd/ERA" if `name` is "". */
 enum { ERA_PATH_SIZE = 56 };
+
+/* Formats the path "etcd/ERA/NAME", or "etcd/ERA" if `name` is "". */
 void cluster_files_era_path(uint64_t era, const char *name, char path[ERA_PATH_SIZE]);
 
 /* Reads a whole file of at most `size` bytes. Logs nothing.

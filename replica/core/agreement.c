@@ -28,8 +28,8 @@ static bool is_frozen(const struct core *core, struct own_position position)
            core->streams.own[position.stream - 1]->frozen;
 }
 
-/* Returns true if agreement has reached `position`. A node without peers always
- * agrees. */
+/* Returns true if all nodes agree on this node's blocks up to `position`. A node without
+ * peers always agrees. */
 static bool is_agreed(const struct core *core, struct own_position position,
                       struct own_position agreed)
 {
@@ -113,7 +113,7 @@ void core_settle(const struct core *core, const struct wait *wait, bool known,
         known ? core_settled(core, wait)
               : (struct msg_response){.id = wait->asked, .status = STATUS_UNKNOWN};
 
-    assert(wait->request != NULL); /* Counts are not settled. */
+    assert(wait->request != NULL); /* Counts have no component settle() step. */
     reply(arg, wait->completion_id, &response);
     free(wait->request);
 }

@@ -52,9 +52,11 @@ static void remember_own(struct core *core, const struct op *op, struct item *it
 {
     struct op own = *op;
 
-    assert(!from->sealed_here); /* count_new() has already remembered those. */
+    /* count_new() has already remembered the counts that this run sealed. */
+    assert(!from->sealed_here);
+    /* This count will not get a FINAL number from etcd. */
     if (!from->claimed)
-        own.epoch = 0; /* This count will not get a number from etcd. */
+        own.epoch = 0;
     core_remember(core, &own, item, own_position_of(from));
     /* A number given out while this node had no peers stays FINAL. Record that
      * explicitly, because position {0, 0} no longer identifies the stream. */

@@ -10,7 +10,8 @@
 
 /* ---- writing ---- */
 
-/* Returns an upper bound on the encoded size of both parts, in bytes. */
+/* Returns an upper bound on a checkpoint's encoded size (replicated state plus node-local
+ * part), in bytes. */
 size_t core_encoded_max(const struct core *core);
 /* Encodes the whole state in one call. Equal states produce identical bytes. There must
  * be no pending ops or unwritten blocks. Sets w->full if the state does not fit. */
@@ -35,7 +36,8 @@ bool core_snapshot_own(struct core_snapshot *s, struct writer *w, size_t items);
 
 /* ---- loading into a new core ---- */
 
-/* Decode the state (incrementally) and then the own part (in one call).
+/* Decode a checkpoint: the replicated state (incrementally), then the node-local own part
+ * (in one call).
  * Errors: ERR_AGAIN  more of the state remains: call core_decode_state() again
  *         ERR_MALFORMED, ERR_VERSION, ERR_MEMORY */
 enum err core_decode_state(struct core *core, struct reader *r, size_t items);

@@ -122,7 +122,7 @@ void core_read(const struct core *core, const struct msg_request *request,
 enum core_verdict core_submit(struct core *core, const struct msg_request *request,
                               uint64_t completion_id, size_t space,
                               struct msg_response *response);
-/* The counters component's implementations of core_read() and core_submit(). */
+/* Implement core_read() and core_submit() for counters: read a total, and add to one. */
 void core_get(const struct core *core, const struct msg_request *request,
               struct msg_response *response);
 enum core_verdict core_count(struct core *core, const struct msg_request *request,
@@ -231,9 +231,9 @@ const char *core_find_full_name(const struct core *core, uint8_t component,
 struct core_limit {
     const char *name; /* valid until the state changes */
     bool is_quota;
-    bool keyed;         /* the latest request had an `of`, so max applies per key */
+    bool keyed;         /* the latest request had of=KEY, so max applies per key */
     int64_t slots_used; /* across all nodes; 0 for a quota */
-    int64_t max;        /* from the latest request; 0 if it gave none */
+    int64_t max;        /* maximum given in the latest request; 0 if it gave none */
     /* Number of requests that this node has refused since it started, and the wall-clock
      * time of the last refusal. */
     uint64_t refused, refused_ms;
@@ -249,7 +249,8 @@ struct core_stats {
     struct id cluster, stream;
     struct stream_end end; /* the last block that this node wrote */
     uint64_t forks;        /* streams frozen because of a fork (peers.h) */
-    uint64_t doubted;      /* streams in doubt (see core_report_lost()) */
+    /* streams that a clone may also have written (core_report_lost()) */
+    uint64_t doubted;
     uint64_t streams, items;
     uint64_t blocks, ops;   /* applied since startup, including recovery */
     size_t requests;        /* entries in the deduplication table */
@@ -257,9 +258,10 @@ struct core_stats {
     size_t waiting;         /* responses waiting for replication */
     uint64_t late;          /* replication timeouts since startup */
     enum giver giver;
-    uint64_t epoch;    /* current epoch of FINAL numbers; 0 if none has begun */
-    size_t unnumbered; /* counters with durable counts that await numbers from etcd */
-    bool etcd_fails;   /* an etcd request failed, and no quorum has responded since */
+    uint64_t epoch; /* current epoch of FINAL numbers; 0 if none has begun */
+    /* counters with durable counts that await FINAL numbers from etcd */
+    size_t unnumbered;
+    bool etcd_fails; /* an etcd request failed, and no quorum has responded since */
 };
 void core_stats(const struct core *core, struct core_stats *stats);
 

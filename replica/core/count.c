@@ -137,7 +137,8 @@ static enum core_verdict handle_retry(struct core *core, const struct request *k
     /* Respond immediately: the entry could be evicted during a wait. */
     if (known->state == NUMBER_GONE)
         return respond_with(response, STATUS_UNKNOWN);
-    /* It may still be counted. */
+    /* The original request is not durable yet but may still be counted, so the retry
+     * waits for the same write. */
     if (own_position_before(core_last_position(core), known->place) &&
         !MUTANT(answer_unsynced))
         return waits_add(&core->unwritten_waits, &wait)
@@ -165,7 +166,8 @@ static enum core_verdict handle_duplicate_vote(struct core *core, struct wait *w
                                                struct msg_response *response)
 {
     wait->again = wait->repeat = wait->elsewhere = true;
-    wait->number = response->number; /* The vote may be forgotten during the wait. */
+    /* Saved because the vote's voters may be deleted during the wait. */
+    wait->number = response->number;
     if (response->status == STATUS_PROVISIONAL && core_add_numbered(core, wait))
         return CORE_WAITS;
     if (response->status == STATUS_PROVISIONAL && core_takes_final_only(core, wait))
@@ -244,7 +246,7 @@ void core_gather(struct core *core, const struct op *op, struct item *item)
 
 void core_write(struct core *core, const struct op *op)
 {
-    assert(op->component != COMPONENT_COUNTER); /* Those need core_gather(). */
+    assert(op->component != COMPONENT_COUNTER); /* Counter ops need core_gather(). */
     add_op(core, add_group(core, op, keep_string(core, op->key, op->key_len)), op);
 }
 
@@ -394,7 +396,7 @@ enum core_verdict core_retire(struct core *core, const struct core_retirement *w
     if (!core_is_open(core) || item == NULL)
         return CORE_RESPONDED;
     *status = core_status(core);
-    /* Already in the requested state. */
+    /* The counter is already retired or shown, as requested. */
     if (item_is_hidden(item) != wanted->show)
         return CORE_RESPONDED;
     *status = STATUS_UNAVAILABLE;

@@ -78,11 +78,13 @@ struct kv_request {
 
 enum kv_outcome {
     KV_OK,
-    /* The next four mean that the request was not applied and never will be. */
-    KV_COMPACTED,     /* it reads at a revision that has been compacted */
-    KV_TOO_LARGE,     /* it exceeds the store's limit on ops or bytes */
-    KV_LEASE_EXPIRED, /* it puts a key under an expired lease */
-    KV_REFUSED,       /* any other reason; the etcd client reports it to the operator */
+    /* KV_COMPACTED to KV_REFUSED mean that the request was not applied and never will
+     * be. */
+    KV_COMPACTED,     /* the request reads at a revision that has been compacted */
+    KV_TOO_LARGE,     /* the request exceeds the store's limit on ops or bytes */
+    KV_LEASE_EXPIRED, /* the request puts a key under an expired lease */
+    /* not applied for any other reason, which the etcd client reports to the operator */
+    KV_REFUSED,
     /* The request may have been applied, may be applied later, or may never be. */
     KV_UNKNOWN,
 };

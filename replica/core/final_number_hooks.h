@@ -33,18 +33,19 @@ void core_giver_event(struct core *core, enum giver_event event);
 void core_enter_epoch(struct core *core, uint64_t epoch);
 /* Enters the newest epoch named by any stream that this node holds. */
 void core_enter_newest_epoch(struct core *core);
-/* Inspects an applied op from any node. An assignment of the current epoch proves that
- * the epoch was opened and that etcd reached the assignment's revision. */
+/* Inspects an applied op from any node. An assignment (a record of FINAL numbers) of the
+ * current epoch proves that the epoch was opened and that etcd reached the assignment's
+ * revision. */
 void core_observe_assignment(struct core *core, const struct op *op);
-/* Remembers the hash of a durable block of this node, for comparison with its registers
- * in etcd. */
+/* Remembers the hash of a durable block of this node, for comparison with the block
+ * hashes that it stores in etcd. */
 void core_remember_own_block(struct core *core, const struct stream_end *end);
-/* Updates the claims for an op that this node logged at `position` in the current epoch.
- * Returns false if out of memory. */
+/* Updates the tracking of counts that await FINAL numbers, for an op that this node
+ * logged at `position` in the current epoch. Returns false if out of memory. */
 bool core_apply_to_claims(struct core *core, const struct op *op, struct item *item,
                           struct own_position position);
-/* Unlinks a request from its claim before the request table evicts it. Does nothing if
- * `evicted` is NULL. */
+/* Stops tracking a request's wait for a FINAL number, before the deduplication table
+ * evicts it. Does nothing if `evicted` is NULL. */
 void core_untrack_request(struct core *core, struct request *evicted);
 /* Links a newly remembered request to its counter's claim, if it was counted in the
  * current epoch. Pass 0 as `epoch` if it was counted outside any epoch or will never get
@@ -91,8 +92,9 @@ struct final_saved {
     struct saved_claim *claims; /* the caller must free this array */
     size_t count;
 };
-enum { FINAL_SAVED_CLAIM_MAX = 4 * 10 }; /* maximum encoded bytes per claim */
-/* Captures the state for a checkpoint. Errors: ERR_MEMORY. */
+/* maximum encoded bytes per claim: four 10-byte varints */
+enum { FINAL_SAVED_CLAIM_MAX = 4 * 10 };
+/* Captures the state of FINAL numbering for a checkpoint. Errors: ERR_MEMORY. */
 enum err final_save(const struct core *core, struct final_saved *saved);
 /* Encodes `saved`, followed by the numbering state of each of the `count` requests. */
 void final_encode(const struct final_saved *saved, const struct request *requests,

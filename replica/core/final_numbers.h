@@ -9,7 +9,8 @@
 #include "replica/core/core.h"
 #include "replica/core/etcd_kv.h"
 
-/* Maximum log space, in bytes, for the ops that result from one etcd response. */
+/* Maximum log space, in bytes, for the ops that result from one etcd response. 40 is
+ * FINAL_COUNTERS_MAX and 120 is FINAL_IDS_MAX; final/internal.h asserts that. */
 enum {
     CORE_ASSIGNMENTS_BYTES = BLOCK_FIXED_MAX + 40 * BLOCK_GROUP_MAX + 120 * BLOCK_OP_MAX
 };

@@ -25,8 +25,8 @@ bool core_has_left(const struct core *core, const struct public_key *key);
 bool core_has_caught_up(const struct core *core);
 /* Returns config.quota_ids_ms, or its default. */
 uint64_t core_quota_ids_ms(const struct core *core);
-/* Returns true if `stream` belongs to a member that core_set_presence() reported as
- * silent. */
+/* Returns true if `stream` belongs to a member from which nothing has been received for
+ * LEASE_TTL_MS (core_set_presence()). */
 bool core_is_silent(const struct core *core, const struct id *stream);
 /* Returns config.items_max, the number of counters that this node may create. */
 size_t core_names_max(const struct core *core);
@@ -39,12 +39,13 @@ size_t core_trusted_count(const struct core *core);
 struct counters *core_counters(const struct core *core);
 /* Returns the object that the component's store created. */
 void *core_component_state(const struct core *core, uint8_t component);
-/* Return the deduplication tables: one for this node's own requests, and one for shared
- * requests, built from the blocks of all nodes (tables/shared_request_ids.h). */
+/* Return the deduplication tables: one for this node's own requests, and one for requests
+ * whose id may reach several nodes, built from the blocks of all nodes
+ * (tables/shared_request_ids.h). */
 struct requests *core_requests(const struct core *core);
 struct requests *core_shared_requests(const struct core *core);
-/* Includes the table of shared requests in all future checkpoints. Call it once every
- * member can read such checkpoints. */
+/* Includes the cross-node deduplication table, core_shared_requests(), in all future
+ * checkpoints. Call it once every member can read such checkpoints. */
 void core_save_shared_requests(struct core *core);
 struct final *core_final(const struct core *core);
 /* Returns the position of this node's last durable block. */

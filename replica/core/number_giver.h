@@ -19,8 +19,8 @@ enum giver {
     GIVER_ETCD,        /* etcd assigns FINAL numbers */
     GIVER_UNREACHABLE, /* etcd has not responded for some time */
 
-    /* In the next three states there are no FINAL numbers until the operator starts a new
-     * epoch. */
+    /* In GIVER_LOST, GIVER_ROLLED_BACK and GIVER_BAD_DATA there are no FINAL numbers
+     * until the operator starts a new epoch. */
     GIVER_LOST,        /* etcd no longer has the epoch */
     GIVER_ROLLED_BACK, /* etcd has lost acknowledged writes: it runs on an old copy */
     GIVER_BAD_DATA,    /* etcd holds data that no node of this cluster would write */
@@ -30,11 +30,12 @@ enum giver {
 /* Events that cause transitions between the states in which etcd is configured. */
 enum giver_event {
     GIVER_ON_NEW_EPOCH,   /* this node entered a new epoch */
-    GIVER_ON_ASSIGNMENT,  /* an assignment in the log proves that the epoch was opened */
+    GIVER_ON_ASSIGNMENT,  /* FINAL numbers in the log prove that the epoch was opened */
     GIVER_ON_EPOCH_OPEN,  /* etcd has this node's epoch */
     GIVER_ON_LATER_EPOCH, /* etcd has an epoch that this node has yet to enter */
     GIVER_ON_TIMEOUT,     /* etcd has been failing for longer than callers wait */
-    GIVER_ON_EPOCH_LOST, /* this and the next two lead to the states that need a new epoch */
+    /* etcd no longer has the epoch; like the next two events, this requires a new one */
+    GIVER_ON_EPOCH_LOST,
     GIVER_ON_ROLLBACK,
     GIVER_ON_BAD_DATA,
     GIVER_EVENT_COUNT

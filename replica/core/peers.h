@@ -92,9 +92,11 @@ enum core_receive_result {
     /* The block contradicts one that is held, so its stream has been frozen. Append it to
      * the log as proof. */
     CORE_FORKED,
-    CORE_HELD,   /* duplicate: the block is already held or accepted */
-    CORE_GAP,    /* its predecessor is missing; the next HAVE requests it */
-    CORE_FROZEN, /* the block's stream is frozen */
+    CORE_HELD, /* duplicate: the block is already held or accepted */
+    /* the block's predecessor is missing; this node's next HAVE message (its stream
+     * positions) requests it */
+    CORE_GAP,
+    CORE_FROZEN, /* the block's stream has forked and accepts no more blocks */
     /* The block has an unknown format or op. Its stream stalls until this node is
      * upgraded. */
     CORE_NEWER,
@@ -152,16 +154,16 @@ void core_new_stream(struct core *core, const struct id *stream);
 
 /* ---- HAVE messages ---- */
 
-/* Size of a HAVE item: stream id [16], u64 number of the last block held, and that
- * block's hash [32]. */
+/* Size of one stream's item in a HAVE message, which tells peers what this node holds:
+ * stream id [16], u64 number of the last block held, and that block's hash [32]. */
 enum { CORE_HAVE_ITEM = ID_BYTES + 8 + HASH_BYTES };
 void core_put_have(struct writer *w, const struct stream_end *end);
 /* Writes the items that every HAVE contains: the open streams and, with block number 0,
  * their predecessors that are not held. Ended streams are omitted, so that a HAVE does
  * not grow with every restart. Sets w->full if the items do not fit. */
 void core_have(const struct core *core, struct writer *w);
-/* Writes HAVE items for as many ended streams as fit. A peer needs them if it does not
- * know their successors. */
+/* Adds the positions of as many ended streams as fit to a HAVE message. A peer needs them
+ * if it does not know those streams' successors. */
 void core_have_ended(const struct core *core, struct writer *w);
 /* Returns the end of the same node's previous stream, as recorded in the first block of
  * `stream`, or NULL if there is none or it is unknown. Valid until the next block is
@@ -184,8 +186,9 @@ bool core_digests_comparable(const struct core *core, uint8_t peer_reads);
 size_t core_list_frozen(const struct core *core, uint8_t *out, size_t size, bool *more);
 bool core_is_frozen(const struct core *core, const struct id *stream);
 
-/* Processes one item of a peer's HAVE. Returns true if it contradicts a held block: the
- * stream has forked, and the peer needs our block as proof. */
+/* Processes one stream position from a peer's HAVE message. Returns true if it
+ * contradicts a held block: the stream has forked, and the peer needs our block as
+ * proof. */
 bool core_receive_have_item(struct core *core, const struct stream_end *theirs);
 /* Reports that a peer has frozen `stream`, holds more of it than this node, or (if
  * `other` is set) holds a different block with the same number. If it is this run's
@@ -193,8 +196,9 @@ bool core_receive_have_item(struct core *core, const struct stream_end *theirs);
  * peer's blocks may extend ours or diverge from them. It is not in doubt if a peer has
  * already confirmed holding exactly our blocks. */
 void core_report_lost(struct core *core, const struct id *stream, bool other);
-/* Returns true if this run's stream is in doubt. The caller must record that in the log,
- * for the next run. */
+/* Returns true if this run's stream is in doubt: a peer has blocks of it that may diverge
+ * from ours (core_report_lost()). The caller must record that in the log, for the next
+ * run. */
 bool core_stream_doubted(const struct core *core);
 /* Returns the number of open streams signed by `key`. */
 size_t core_open_streams(const struct core *core, const struct public_key *key);

@@ -85,8 +85,9 @@ unsigned roster_port(const char *address, enum roster_port port);
  * address. */
 bool roster_format_address(const char *host, unsigned port,
                            char address[ROSTER_ADDRESS_SIZE]);
-/* Formats the URL of one of a node's ports, such as "https://192.0.2.1:4576". */
 enum { ROSTER_URL_SIZE = ROSTER_ADDRESS_SIZE + 16 };
+
+/* Formats the URL of one of a node's ports, such as "https://192.0.2.1:4576". */
 void roster_url(const char *address, enum roster_port port, char url[ROSTER_URL_SIZE]);
 
 /* Writes the roster as text. `self` is the key of the node that stores the text as its
@@ -99,9 +100,10 @@ void roster_write(const struct roster *roster, const struct public_key *self,
 enum err roster_read(const void *text, size_t len, struct roster *roster,
                      struct public_key *self);
 
+enum { ROSTER_NODE_FIELDS = 5 };
+
 /* Write and parse a node as the last ROSTER_NODE_FIELDS fields of a line.
  * roster_read_node() returns false if the fields are invalid. */
-enum { ROSTER_NODE_FIELDS = 5 };
 void roster_write_node(const struct roster_node *node, struct writer *w);
 bool roster_read_node(const struct line_fields *line, struct roster_node *node);
 

@@ -5,8 +5,9 @@
 #include "replica/peers/copies.h"
 #include "replica/peers/peer.h"
 
-/* How long a pending HAVE waits for the blocks that this node lacks. They may never
- * arrive, so after this time a newer HAVE replaces it. */
+/* How long this node waits for the blocks that a peer's HAVE message (its stream
+ * positions) lists. They may never arrive, so after this time a newer HAVE replaces that
+ * one. */
 enum { PENDING_TIMEOUT_MS = 1000 };
 
 static const struct own_position everything = {UINT64_MAX, UINT64_MAX};
@@ -50,8 +51,8 @@ static void adopt_latest_have(const struct core *core, struct peer *peer, uint64
             core_is_frozen(core, &reported->stream) || MUTANT(agree_early))
             continue;
         if (a->count == AGREEMENT_MISSING_MAX) {
-            /* This node is too far behind to track it all, so agreement does not
-             * advance. */
+            /* This node lacks blocks of more streams than `missing` can track, so
+             * agreement does not advance. */
             a->held = a->agreed;
             a->count = 0;
             a->complete = false;

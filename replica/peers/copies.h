@@ -19,8 +19,9 @@ void copies_update(struct peers *p);
 /* Reports to the core how far `stream` is replicated, if it is one of this node's own.
  * Call when a peer's position in it changes. */
 void copies_update_stream(struct peers *p, const struct stream *stream);
-/* Logs when `copies` can no longer be met, and when it can again. Call in every event
- * loop iteration. Returns the time of the next check, or UINT64_MAX. */
+/* Logs when fewer nodes are reachable than the `copies` setting requires, and when enough
+ * are again. Call in every event loop iteration. Returns the time of the next check, or
+ * UINT64_MAX. */
 uint64_t copies_log_availability(struct peers *p, uint64_t now_ms);
 
 #endif

@@ -25,7 +25,8 @@
  *      when the stream changes locally or the peer reports another position. Only open
  *      entries are visited. */
 
-/* The result of comparing a peer's HAVE with the local streams. */
+/* The result of comparing a peer's HAVE message (its stream positions) with the local
+ * streams. */
 struct comparison {
     uint64_t now_ms;
     bool regressed;       /* the peer holds less of some stream than before */
@@ -84,8 +85,8 @@ static void compare_stream(struct peers *p, struct peer *peer, struct progress *
         progress->gone = false;
     if (progress->passed != 0 && number + 1 >= progress->passed) {
         progress->passed = 0;
-        result->regressed =
-            true; /* The blocks that a feed had to skip can be sent now. */
+        /* The blocks that had to be skipped for this peer can be sent now. */
+        result->regressed = true;
     }
     result->unaware_of_fork =
         result->unaware_of_fork ||
@@ -200,7 +201,8 @@ static enum err infer_predecessors(const struct core *core, struct peer *peer,
         const struct progress *known = peer_find_progress(peer, &before->position.stream);
         struct progress *progress;
 
-        /* All earlier streams are then accounted for as well. */
+        /* If this predecessor's position is already known, so are those of all earlier
+         * streams. */
         if (known != NULL && is_accounted_for(peer, known))
             break;
         progress = peer_progress(peer, &before->position.stream);
@@ -227,8 +229,8 @@ static enum err infer_omitted(const struct core *core, struct peer *peer)
     return err;
 }
 
-/* Returns true if the HAVE neither lists nor implies a stream that the previous HAVE
- * listed. */
+/* Returns true if the peer's previous HAVE message listed a stream that its current one
+ * neither lists nor implies. */
 static bool is_any_missing(const struct peer *peer)
 {
     for (const struct progress *progress = peer->open; progress != NULL;
@@ -353,7 +355,8 @@ static void detect_too_far_behind(struct peers *p, struct peer *peer)
     peer->figures.too_far = too_far;
 }
 
-/* Handles a stream that the peer's HAVE no longer lists or implies. */
+/* Handles a stream that the peer no longer reports holding, directly or through a
+ * successor. */
 static void forget_unlisted(const struct peers *p, struct peer *peer,
                             struct progress *progress, struct comparison *result)
 {
@@ -457,8 +460,8 @@ enum err holdings_heard(struct peers *p, struct peer *peer,
 
     if (r.bad || r.left < items || (r.left - items) % ID_BYTES != 0)
         return ERR_MALFORMED;
-    /* A peer sends a HAVE at least every PEERS_REST_MS. After a longer gap, assume that
-     * what we sent in the meantime was lost too. */
+    /* A peer sends its stream positions (HAVE) at least every PEERS_REST_MS. After a
+     * longer gap, assume that what we sent in the meantime was lost too. */
     interrupted = now_ms - peer->vector_ms >= PEERS_REST_MS + 2 * PEERS_IDLE_MS;
     peer->round++;
     peer->vector_ms = now_ms;
@@ -539,7 +542,8 @@ void holdings_tell(struct peers *p, size_t i, uint64_t now_ms)
     uint64_t suppressed;
 
     space -= sizeof pseudo_ids;
-    /* This first call only measures the space that the frozen ids need. */
+    /* This first call only measures the space that the ids of frozen (forked) streams
+     * need. */
     frozen = core_list_frozen(core, at, space, &more);
     items = writer_of(at, space - frozen);
     put_items(p, p->peer[i], &items);

@@ -7,8 +7,9 @@
 #include "replica/core/peers.h"
 #include "replica/peers/peer.h"
 
-/* Returns true if the peer's last HAVE lists the stream in which the peer entered
- * `epoch`. Such a HAVE also covers everything that the peer wrote before that epoch. */
+/* Returns true if the peer's last HAVE message (its stream positions) lists the stream in
+ * which the peer entered `epoch`. Such a HAVE also covers everything that the peer wrote
+ * before that epoch. */
 static bool lists_epoch_start(const struct core *core, struct peer *peer, uint64_t epoch)
 {
     for (const struct stream *s = core_streams(core)->open; s != NULL;

@@ -8,8 +8,8 @@
 struct peers;
 
 /* Updates the core's view of the members. Call in every event loop iteration. Also
- * schedules an immediate HAVE for each peer that has not been sent this node's current
- * epoch. */
+ * schedules an immediate HAVE message (this node's stream positions and epoch) for each
+ * peer that has not been sent the current epoch. */
 void members_update(const struct peers *p, uint64_t now_ms);
 
 #endif

@@ -24,11 +24,13 @@ struct claim;
 struct item {
     int64_t total;    /* sum of all applied ops */
     int64_t reserved; /* sum of the ops admitted on this node but not yet applied */
-    uint64_t mark;    /* equals core.group_mark if the pending block has ops for it */
-    uint32_t group;   /* index of its group of ops in the pending block (core/count.c) */
-    uint32_t rank;    /* zero-based index in the most recent snapshot */
+    /* equals core.group_mark if the pending block has ops for this counter */
+    uint64_t mark;
+    /* index of the counter's group of ops in the pending block (core/count.c) */
+    uint32_t group;
+    uint32_t rank; /* zero-based index in the most recent snapshot */
     uint8_t key_len;
-    bool applied; /* false while the counter exists only for a reservation */
+    bool applied; /* false while no op on the counter has been applied, only admitted */
     const char *key;
     struct retirement retirement;
     struct numbering numbering;
@@ -51,10 +53,11 @@ void counters_set_max(struct counters *c, size_t max);
  * item->total + item->reserved - op->value. Otherwise returns STATUS_ERROR or
  * STATUS_DENIED and changes nothing. */
 enum status counters_admit(struct counters *c, const struct op *op, struct item **item);
-/* counters_prefetch() loads the counters of up to this many ops into the CPU cache in
- * parallel. With a million counters, sequential cache misses would dominate the time to
- * apply a block. */
 enum { COUNTERS_PREFETCH_MAX = 32 };
+
+/* Loads the counters of up to COUNTERS_PREFETCH_MAX ops into the CPU cache in parallel.
+ * With a million counters, sequential cache misses would dominate the time to apply a
+ * block. */
 void counters_prefetch(const struct counters *c, const struct op *ops, size_t count);
 /* Applies an op and returns its counter, or NULL if out of memory. Set `admitted` if the
  * op passed counters_admit() on this table, to release its reservation. */

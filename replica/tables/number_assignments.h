@@ -16,7 +16,7 @@
 /* All zeros if the counter has never been counted in an epoch. */
 struct numbering {
     uint64_t epoch;      /* newest epoch in which the counter was counted; 0 if none */
-    int64_t epoch_total; /* sum of the amounts counted in that epoch */
+    int64_t epoch_total; /* sum of the amounts counted in `epoch` */
     /* Epoch, etcd revision and last number of the newest assignment, ordered by epoch and
      * then by revision. All 0 if there is none. */
     uint64_t assigned_epoch, revision;

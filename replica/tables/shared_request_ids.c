@@ -5,8 +5,8 @@
 #include "replica/block/op_payload.h"
 #include "replica/tables/counters.h"
 
-/* Maximum number of counts examined per request. Each node counts a request at most once,
- * unless it has lost its disk. */
+/* Maximum number of table entries examined for one request id. Each node counts a request
+ * at most once, unless it has lost its disk. */
 enum { COUNTS_MAX = 32 };
 
 /* Returns the next older count of the same request, or NULL. The id is compared because

@@ -24,9 +24,11 @@ void shared_requests_add(struct requests *table, const struct request *count);
 const struct request *shared_requests_first(const struct requests *table,
                                             const struct id *id);
 
-/* Checkpoint encoding of one count. The counter is stored as its item.rank, which
- * decoding returns in *item. Errors: ERR_MALFORMED */
+/* Maximum encoded size of one count. Each 10 is a 64-bit varint. */
 enum { SHARED_REQUESTS_BYTES_MAX = ID_BYTES + 3 * 10 + 8 + 10 + 1 };
+
+/* Encode and decode one count for a checkpoint. The counter is stored as its item.rank,
+ * which decoding returns in *item. Errors: ERR_MALFORMED */
 void shared_requests_encode(const struct request *count, struct writer *w);
 enum err shared_requests_decode(struct request *count, uint64_t *item, struct reader *r);
 

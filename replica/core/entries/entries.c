@@ -8,7 +8,7 @@
 #include "replica/core/entries/key_counts_by_name.h"
 #include "replica/core/internal.h"
 
-/* Maximum encoded size of an entry, in bytes. */
+/* Maximum encoded size of an entry, in bytes. Each 10 is a 64-bit varint. */
 enum { ENTRY_MAX = 1 + ID_BYTES + 10 + ID_BYTES + 10 + 10 + 10 + 1 + UINT8_MAX };
 
 /* ---- encoding of a key's entries ---- */
@@ -121,8 +121,8 @@ struct change {
     bool found;                          /* output: the entry to remove was present */
 };
 
-/* Returns true if a and b have the same id and block, and are either both drops or both
- * entries. */
+/* Returns true if a and b have the same id and block, and either both or neither are
+ * stored OP_DROPs. */
 static bool is_same_entry(const struct entry *a, const struct entry *b)
 {
     return (a->kind == OP_DROP) == (b->kind == OP_DROP) && id_equal(&a->id, &b->id) &&
@@ -203,7 +203,7 @@ bool entries_apply(struct core *core, const struct op *op, const struct origin *
 
     if (op->kind == OP_DROP)
         return apply_drop(core, state, op, from);
-    /* If the entry's drop arrived first, the two cancel out. */
+    /* If the OP_DROP that removes this entry arrived before it, the two cancel out. */
     return change(state, op, &early_drop) &&
            (early_drop.found || change(state, op, &(struct change){.insert = &new}));
 }
@@ -313,7 +313,7 @@ const char *core_find_full_name(const struct core *core, uint8_t component, size
     const char *name;
 
     *count = 0;
-    /* No name can be full, so skip the scan of all names. */
+    /* No name can have reached its limit on keys, so skip the scan of all names. */
     if (!is_full(core, state, ordered_map_count(state)))
         return NULL;
     name = key_counts_largest(ordered_map_key_counts(state), count);

@@ -20,7 +20,7 @@
 enum { ENTRIES_KEY_MAX = NAME_MAX_BYTES + 1 + OF_MAX_BYTES + 2 + ID_BYTES };
 
 struct entry {
-    struct position at; /* the block that put the entry */
+    struct position at; /* the block that added the entry */
     struct id id;       /* id of the request or call */
     /* Orders the entries of a key. For notes it exceeds every rank that the writing node
      * had seen under the key: OP_PUT uses the node's wall clock in ms if that is higher,

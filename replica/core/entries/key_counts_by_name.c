@@ -12,8 +12,8 @@ struct key_count {
     char name[]; /* NUL-terminated */
 };
 
-/* Returns the count for the name that ends at `nul`, or NULL if there is no such count or
- * `nul` is NULL. */
+/* Returns the counter of keys for the name from `key` up to `nul`, or NULL if there is
+ * none or `nul` is NULL. */
 static struct key_count *find_name(const struct key_counts *c, const char *key,
                                    const char *nul)
 {

@@ -6,7 +6,7 @@
 #include <utlist.h>
 
 enum {
-    TAIL_BYTES = 2 + ID_BYTES, /* length of a lease's key after OF */
+    TAIL_BYTES = 2 + ID_BYTES, /* bytes that end a lease's key: NUL, lease_kind, id */
     IDLE_MAX = 256, /* names without leases that are kept for their statistics */
 };
 
@@ -36,8 +36,8 @@ struct lease_key lease_key(const struct lease *lease)
     return key;
 }
 
-/* Returns true if the key has the form of a lease's key. The marker key of limits.c does
- * not. */
+/* Returns true if the key has the form of a lease's key, unlike marker_key in
+ * limits.c. */
 static bool is_lease_key(const char *key, uint8_t len)
 {
     const char *tail = key + (len > TAIL_BYTES ? len - TAIL_BYTES : 0);
@@ -319,7 +319,7 @@ static bool unlink_call(struct limit_index *index, struct lease *lease)
     struct lease *first = find_by_owner(index, &lease->owner),
                  *next = lease->next_of_call;
 
-    assert(first != NULL); /* link_call() entered the lease. */
+    assert(first != NULL); /* link_call() added the lease to by_owner. */
     if (first != lease) {
         LL_DELETE2(first, lease, next_of_call);
         return true;

@@ -48,8 +48,8 @@ struct lease_sum {
 /* Totals for all limits with the same name and kind, across all values of `of`. */
 struct limit_name {
     struct lease_sum *sums;
-    int64_t max; /* from the newest lease or refusal */
-    bool keyed;  /* the newest lease or refusal had an `of` */
+    int64_t max; /* maximum given by the newest lease or refused request */
+    bool keyed;  /* the newest lease or refused request had of=KEY */
     /* Number of requests that this node has refused, and the wall-clock time of the last
      * refusal. */
     uint64_t refused, refused_ms;
@@ -81,7 +81,7 @@ struct lease_owner {
 struct lease {
     struct limit *limit;
     struct lease_owner owner;
-    struct position at; /* the block that put the lease's entry */
+    struct position at; /* the block that added the lease's entry */
     uint64_t rank, ends_ms;
     int64_t amount;
     /* When the lease entered the index and its current queue, on the awake_ms clock. */
@@ -100,11 +100,12 @@ struct limit_index {
     struct limit_name *idle;  /* names without leases, oldest first */
     size_t idle_count;
     struct lease *queue[QUEUES];
-    bool marker_checked; /* limits.c has made sure that its marker entry exists */
-    /* First rank that this run assigned after catching up with all peers; 0 until
-     * then. */
+    /* limits.c has made sure that the entry under its marker_key exists */
+    bool marker_checked;
+    /* First lease rank (position in the order of leases) that this run assigned after
+     * catching up with all peers; 0 until then. */
     uint64_t caught_up_rank;
-    uint64_t top_rank; /* highest rank seen or assigned */
+    uint64_t top_rank; /* highest lease rank seen or assigned */
     /* The clock for lease timeouts. It stops while this node is not running or cannot
      * receive renewals from its workers. */
     uint64_t awake_ms;

@@ -19,7 +19,7 @@
 
 enum {
     MERGE_MAX = 16,          /* maximum number of quota leases in one merge */
-    MERGE_REACH = 64,        /* neighbours examined on each side for a merge */
+    MERGE_REACH = 64,        /* neighbouring leases examined on each side for a merge */
     DROPS_MAX = 3,           /* maximum number of entries dropped per lease at a time */
     SCAN_INTERVAL_MS = 1000, /* interval between scans of the lease queues */
     SCAN_LEASES_MAX = 512, /* maximum number of leases per scan, which blocks requests */
@@ -59,7 +59,7 @@ static bool is_presumed_dead(const struct core *core, const struct limit_name *n
 
 struct usage {
     int64_t amount;
-    bool complete; /* false if leases of a silent node were left out */
+    bool complete; /* false if the leases of a node presumed dead were left out */
 };
 
 static struct usage sum_usage(const struct core *core, const struct limit_name *name,
@@ -129,8 +129,8 @@ static bool is_released(const struct lease *lease)
     return lease->queue >= QUEUE_RELEASED;
 }
 
-/* Queues the lease for gather() to drop. It counts as used until then, because a crash
- * would bring it back. */
+/* Queues the lease for gather() to drop. The lease counts as used until then, because a
+ * crash would bring it back. */
 static void release(const struct core *core, struct lease *lease)
 {
     struct limit_index *index = limit_index_of(state_of(core));
@@ -278,8 +278,8 @@ static enum core_verdict submit(struct core *core, const struct msg_request *req
     if (!status_has_number(response->status) ||
         (request->verb == VERB_LIMIT && request->max <= 0))
         return CORE_RESPONDED;
-    /* An earlier request with this id is in the pending block, and reaches the index only
-     * once that is written. */
+    /* An earlier request with this id is in the pending block. Its lease reaches the
+     * index only once that block is written. */
     if (core_gathers(core, &request->id) && !MUTANT(miss_gathered))
         return CORE_SEAL_FIRST;
     if (request->verb != VERB_FREE)
@@ -403,9 +403,9 @@ static void merge(struct core *core, struct lease *lease)
         &sum);
 }
 
-/* Handles a lease whose time in its queue is up: drops it if it is released, or is ours
- * and has expired, and otherwise requeues it. Either way it leaves the head of the
- * queue. */
+/* Handles a lease whose time in its queue is up: drops it if it is released, or if it has
+ * expired and this node is responsible for it; otherwise requeues it. Either way it
+ * leaves the head of the queue. */
 static void handle_due(struct core *core, struct lease *lease)
 {
     const enum lease_queue queue = lease->queue;

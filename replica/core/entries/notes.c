@@ -18,7 +18,8 @@ enum {
     SETTLED_MS = 10 * 1000, /* longer than any write waits for its response */
     /* how long an expired entry masks older writes that arrive late */
     EXPIRY_GRACE_MS = 60 * 1000,
-    DROPS_MAX = 15, /* drops per write; gather() removes any remaining entries */
+    /* old entries that one write drops at most; gather() removes the rest */
+    DROPS_MAX = 15,
     SCAN_KEYS = 16, /* keys scanned for garbage before each block */
 };
 
@@ -233,7 +234,7 @@ static void collect_garbage(struct core *core, const struct ordered_map_cursor *
                           e.at.number == winner.at.number &&
                           id_equal(&e.at.stream, &winner.at.stream);
 
-        assert(wins || count > 0); /* The highest rank comes first. */
+        assert(wins || count > 0); /* The cursor returns the winning entry first. */
         count++;
         if (!wins && (e.requested_ms + SETTLED_MS < now_ms || MUTANT(settle_at_once)) &&
             entries_is_ours_to_drop(core, &e.at))

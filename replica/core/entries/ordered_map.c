@@ -26,7 +26,7 @@ struct node {
      * to write. */
     uint32_t len;
     uint8_t key_len;
-    char key[]; /* followed by the value */
+    char key[]; /* the key's bytes, followed by the value's */
 };
 
 RB_HEAD(order, node);
@@ -286,7 +286,7 @@ void *ordered_map_create(size_t items_max,
 {
     struct ordered_map *map = calloc(1, sizeof *map);
 
-    (void)items_max; /* That limit applies only to counters. */
+    (void)items_max; /* items_max limits only counters. */
     if (map != NULL)
         map->hash = hash;
     return map;

@@ -38,14 +38,15 @@ size_t ordered_map_count(const struct ordered_map *map);
 /* Returns the number of keys per name (key_counts_by_name.h). */
 const struct key_counts *ordered_map_key_counts(const struct ordered_map *map);
 
-/* A key and its value, valid until that key changes. ordered_map_next() finds the first
- * key after `key` in byte order, or returns false if there is none. `key` need not exist;
- * key_len 0 finds the very first key. */
+/* A key and its value, valid until that key changes. */
 struct ordered_map_cursor {
     const char *key;
     uint8_t key_len;
     struct ordered_map_value value;
 };
+
+/* Finds the first key after `key` in byte order, or returns false if there is none. `key`
+ * need not exist; key_len 0 finds the very first key. */
 bool ordered_map_next(const struct ordered_map *map, const char *key, uint8_t key_len,
                       struct ordered_map_cursor *next);
 

@@ -1,14 +1,15 @@
-/* replica/core/final/assign_numbers.c: Turns a counter's keys in etcd into assignments in
- * the log, and recovers claims whose response was lost. */
+/* replica/core/final/assign_numbers.c: Derives FINAL numbers from a counter's keys in
+ * etcd and logs them as assignments. Also recovers claims (etcd transactions that reserve
+ * numbers) whose response was lost. */
 #include "replica/core/final/internal.h"
 
 #include <assert.h>
 
 #include "replica/block/mutant.h"
 
-/* Adds the assignment for the claim recorded in `reg` to the pending block. If `final` is
- * set, `last` is the number of its last count; otherwise the counts never get FINAL
- * numbers. */
+/* Adds an assignment to the pending block: the log record of the numbers that the etcd
+ * claim in `reg` reserved. If `final` is set, `last` is the number of its last count;
+ * otherwise the counts never get FINAL numbers. */
 static void log_assignment(struct core *core, struct claim *claim,
                            const struct register_value *reg, uint64_t revision,
                            bool final, int64_t last)
@@ -45,8 +46,9 @@ static struct own_position own_position_of(const struct core *core,
                : (struct own_position){0};
 }
 
-/* Compares the block hash in a register with this node's block at that position. Returns
- * BLOCK_UNKNOWN if the block is too old for its hash to be remembered. */
+/* Compares the block hash in `reg`, this node's register in etcd, with the local block at
+ * that position. Returns BLOCK_UNKNOWN if the block is too old for its hash to be
+ * remembered. */
 static enum {
     BLOCK_SAME,
     BLOCK_DIFFERENT,
@@ -72,7 +74,7 @@ static void recover_unlogged_claim(struct core *core, struct claim *claim,
     assert(sum->has_own && sum->own.epoch == core_final(core)->epoch);
     switch (compare_block(core, &sum->own)) {
     case BLOCK_DIFFERENT:
-        return; /* A clone of this machine made the claim and owns its numbers. */
+        return; /* A clone of this machine reserved these FINAL numbers and owns them. */
     case BLOCK_UNKNOWN:
         log_assignment(core, claim, &sum->own, sum->own_revision, false, 0);
         return;
@@ -118,7 +120,8 @@ void core_handle_counter_read(struct core *core, struct txn_counter *entry,
     struct own_position until;
 
     assert(core_final(core)->sent_epoch == core_final(core)->epoch);
-    /* A read at an old revision may be out of date, so it does not validate the cache. */
+    /* A read at an old etcd revision may be out of date, so it does not make the cached
+     * keys valid. */
     claim->cached = claim->reread_revision == 0;
     claim->reread_revision = 0;
     claim->register_revision = sum->own_revision;

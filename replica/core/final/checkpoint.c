@@ -9,11 +9,12 @@
 
 /* ---- checkpoints ---- */
 
-/* A request is encoded as one byte: its enum request_number, plus this bit if it is a
- * shared request. */
+/* A request is encoded as one byte: its enum request_number, plus this bit if its id may
+ * reach several nodes. */
 enum { SHARED_BIT = 4 };
 
-/* An open claim as stored in a checkpoint. */
+/* A counter's counts that still await FINAL numbers (an open claim), as stored in a
+ * checkpoint. */
 struct saved_claim {
     const struct item *item;
     int64_t amount;
@@ -171,12 +172,12 @@ void final_take_over(struct core *core, const struct core *old)
         to->epoch_key_read = false;
         to->proposed_epoch = 0;
     }
-    /* The installed snapshot may have forgotten a vote whose voters this node put into
-     * etcd, so restart the purge. */
+    /* In the installed snapshot, a vote whose voter ids this node put into etcd may be
+     * forgotten (its voters deleted), so restart the purge of such ids. */
     if (!MUTANT(keep_told))
         to->purge = (struct voter_purge){.step = PURGE_CHECK};
-    /* Abandon the in-flight request, which refers to the old core's claims. Its response
-     * is ignored, and the next READ shows whether it was applied. */
+    /* Abandon the in-flight etcd request, which refers to the old core's claims. Its
+     * response is ignored, and the next READ request shows whether it was applied. */
     to->in_flight = FINAL_REQ_NONE;
     to->entry_count = 0;
     to->dedupe.id_count = to->dedupe.duplicate_count = to->dedupe.queried_count = 0;

@@ -10,12 +10,13 @@
 
 /* ---- selecting the ids of a claim ---- */
 
-/* The extent of a claim: all waiting counts of its counter, or only those up to a block
- * if more ids would not fit into the transaction. */
+/* How much of a counter one CLAIM (the etcd transaction that reserves FINAL numbers)
+ * covers: all waiting counts, or only those up to a block if more request ids would not
+ * fit. */
 struct extent {
     struct own_position until; /* last block covered; {0, 0} for all blocks */
-    size_t ids;                /* number of id keys that the covered requests need */
-    bool any;                  /* false if not even the oldest block fits */
+    size_t ids; /* number of etcd keys needed for the ids of the covered requests */
+    bool any;   /* false if not even the oldest block's ids fit into the transaction */
 };
 
 /* Returns how many whole blocks of the claim fit within `max_ids` ids. If the claim is
@@ -83,8 +84,8 @@ static struct stream_end own_block_end(const struct core *core,
  * stays in etcd, with the name of the counter voted for, until the vote is forgotten. */
 static bool is_voter_id(const struct core *core, const struct id *id)
 {
-    /* A forgotten vote has no voters left, so also check whether the id belongs to a
-     * closed vote. */
+    /* Once a vote's voters have been deleted, core_has_voted() misses them, so also check
+     * whether the id belongs to a closed vote. */
     return core_has_voted(core, id) || core_vote_is_closed(core, id);
 }
 
@@ -141,8 +142,9 @@ static void select_id(struct core *core, const struct request *request,
     d->ids[d->id_count++].key_id = *alias;
 }
 
-/* Selects the ids of the covered requests that have this priority, or of all of them for
- * PRIORITY_COUNT. `amount_after` starts as the total amount of the covered requests. */
+/* Selects the request ids that the next etcd transaction records: those in `extent` that
+ * have this priority, or all for PRIORITY_COUNT. `amount_after` starts as the total
+ * amount of the requests in `extent`. */
 static void select_ids(struct core *core, const struct claim *claim,
                        const struct extent *extent, uint64_t amount_after,
                        enum priority priority)
@@ -154,8 +156,8 @@ static void select_ids(struct core *core, const struct claim *claim,
         if (r->state != NUMBER_OPEN)
             continue;
         amount_after -= (uint64_t)r->value;
-        /* If an id was evicted and then counted again, only its latest count is
-         * recorded. */
+        /* If an id was evicted from the deduplication table and then counted again, only
+         * its latest count is recorded in etcd. */
         if (r->shared && requests_find(core_requests(core), &r->id) == r &&
             (priority == PRIORITY_COUNT || id_priority(core, r) == priority))
             select_id(core, r, amount_after);
@@ -176,7 +178,8 @@ bool core_plan_claim(struct core *core, struct txn_counter *entry, size_t max_id
     entry->amount = claim->amount;
     if (extent.until.stream > 0) {
         covered = covered_amount(claim, &extent);
-        /* Include the amounts of evicted requests, which precede all listed ones. */
+        /* Include the amounts of requests evicted from the deduplication table, which
+         * precede all those in the claim's list. */
         entry->amount = (int64_t)((uint64_t)claim->amount -
                                   (uint64_t)claim->requests_amount + covered);
     }
@@ -237,8 +240,9 @@ void core_add_id_ops(struct core *core, struct kv_txn *txn)
         f->otherwise[txn->otherwise_count++] = (struct kv_op){.kind = KV_GET, .key = key};
         any_unleased = any_unleased || f->then[txn->then_count - 1].lease == 0;
     }
-    /* Other nodes may already have forgotten the vote of these voters. Delete the purge
-     * marker, so that this node purges them again when it learns of that. */
+    /* Other nodes may already have deleted the voters of this vote. Delete this node's
+     * purge marker (its record in etcd of finished purges), so that it purges these ids
+     * when it learns of that. */
     if (any_unleased && may_have_purge_marker(core))
         f->then[txn->then_count++] =
             (struct kv_op){.kind = KV_DELETE_PREFIX, .key = core_purge_marker_key(core)};
@@ -294,8 +298,9 @@ static bool same_name(const struct id_record *a, const struct id_record *b)
     return a->name_len == b->name_len && memcmp(a->name, b->name, a->name_len) == 0;
 }
 
-/* Returns the index of the read that yields this duplicate's number: that of an earlier
- * duplicate with the same counter and revision, or else `reads`, the next free index. */
+/* Returns the index of the etcd read that yields the original number of a duplicate
+ * request: that of an earlier duplicate with the same counter and revision, or else
+ * `reads`, the next free index. */
 static size_t read_index_for(const struct dedupe *d, size_t duplicate, size_t reads)
 {
     assert(duplicate < d->duplicate_count && reads <= duplicate);
@@ -330,8 +335,8 @@ bool core_build_duplicates_txn(struct core *core, struct kv_txn *txn)
     return d->queried_count > 0;
 }
 
-/* Returns true if the "original" at `position` is this very count, which a clone of this
- * machine has claimed in etcd. */
+/* Returns true if the count that etcd records as the request's first, at `position`, is
+ * this node's own count, reported to etcd by a clone of this machine. */
 static bool is_same_count(const struct core *core, const struct request *request,
                           const struct position *position)
 {
@@ -369,7 +374,7 @@ static void log_duplicate(struct core *core, const struct dedupe_id *duplicate,
     struct op op = {.component = COMPONENT_COUNTER, .text = text, .id = duplicate->id};
     struct item *item;
 
-    /* The same etcd response may already have given the request its number. */
+    /* The same etcd response may already have given the request its FINAL number. */
     if (request == NULL || request->state != NUMBER_OPEN)
         return;
     request->other = is_conflicting_reuse(request, &duplicate->record);
@@ -444,10 +449,10 @@ void core_handle_duplicates_compacted(struct core *core)
     drop_queried(d);
 }
 
-/* ---- publishing numbers to other nodes ---- */
+/* ---- publishing FINAL numbers to other nodes ---- */
 
-/* Logs the FINAL number of one shared request: as OP_VOTED for a voter, otherwise as an
- * OP_REPEATED with value 0, which takes nothing back. */
+/* Logs the FINAL number of a request whose id may reach several nodes: as OP_VOTED for a
+ * voter, otherwise as an OP_REPEATED with value 0, which subtracts nothing. */
 static void log_number(struct core *core, const struct request *request, int64_t number)
 {
     const struct vote_text vote = {.origin = core_request_origin(core, request)};
@@ -465,7 +470,8 @@ static void log_number(struct core *core, const struct request *request, int64_t
                     .before = item->total + item->reserved};
 
     assert(request->shared && request->state == NUMBER_OPEN);
-    /* The voter's vote has been forgotten, so there is no voter to number. */
+    /* The vote was closed and its voters deleted, so there is no voter to give a number
+     * to. */
     if (!is_voter && core_vote_is_closed(core, &request->id))
         return;
     op.text_len =
@@ -480,7 +486,8 @@ static bool has_log_space(const struct core *core)
     return core_gathered_bytes(core) + BLOCK_OP_MAX <= CORE_ASSIGNMENTS_BYTES;
 }
 
-/* If space runs out, other nodes do not learn the numbers of the last requests. */
+/* If log space runs out, other nodes do not learn the FINAL numbers of the claim's last
+ * requests. */
 void core_log_shared_numbers(struct core *core, const struct claim *claim,
                              const struct register_value *reg, int64_t total)
 {
@@ -489,8 +496,8 @@ void core_log_shared_numbers(struct core *core, const struct claim *claim,
         .until = {stream != NULL ? stream->own : 0, reg->until.number}};
     uint64_t amount_after = covered_amount(claim, &extent);
 
-    /* After a disk was restored or cloned, the claim may have covered different counts
-     * from those listed here. */
+    /* After a disk was restored or cloned, the claim recorded in etcd may have covered
+     * different counts from those in claim->first. */
     if (extent.until.stream == 0 || amount_after != (uint64_t)reg->amount)
         return;
     for (const struct request *r = claim->first;

@@ -52,7 +52,8 @@ bool core_collect_logged_duplicates(struct core *core)
 {
     struct dedupe *d = &core_final(core)->dedupe;
 
-    assert(d->duplicate_count == 0); /* Earlier duplicates are taken back first. */
+    /* Duplicates found earlier are reverted before more are collected. */
+    assert(d->duplicate_count == 0);
     d->duplicate_count = 0;
     for (size_t i = 0; i < d->id_count; i++) {
         const struct request *first = find_earlier_count(core, &d->ids[i]);

@@ -22,8 +22,8 @@ static void claim_pending_requests(struct core *core)
 
         if (request == NULL)
             continue;
-        /* A voter may call any node, so a vote counted in an epoch is always a shared
-         * request. */
+        /* A voter may call any node, so the id of a vote counted in an epoch must always
+         * be deduplicated across nodes. */
         request->shared = request->shared || op.kind == OP_VOTE;
         claims_add_request(&core_final(core)->claims, request);
     }
@@ -33,7 +33,8 @@ void core_giver_event(struct core *core, enum giver_event event)
 {
     enum giver *giver = &core_final(core)->giver, next = giver_row(*giver)->next[event];
 
-    assert(*giver >= GIVER_OPENING && next >= GIVER_OPENING); /* Only states with etcd. */
+    /* Events apply only while etcd is configured. */
+    assert(*giver >= GIVER_OPENING && next >= GIVER_OPENING);
     core_final(core)->numbers_changed =
         core_final(core)->numbers_changed || next != *giver;
     *giver = next;
@@ -56,8 +57,8 @@ void core_enter_epoch(struct core *core, uint64_t epoch)
     f->etcd_term = 0;
     f->heartbeat_version = f->heartbeat_ms = f->later_epoch_ms = 0;
     core_giver_event(core, GIVER_ON_NEW_EPOCH);
-    f->numbers_changed =
-        true; /* Release callers who wait for a number of the last epoch. */
+    /* Release callers who wait for a FINAL number of the previous epoch. */
+    f->numbers_changed = true;
     f->dedupe.duplicate_count = f->dedupe.queried_count = 0;
     f->dedupe.holds_older_epochs = false;
     f->purge = (struct voter_purge){.step = PURGE_CHECK};
@@ -71,9 +72,10 @@ uint64_t core_epoch(const struct core *core)
 
 void core_observe_epoch(struct core *core, uint64_t epoch)
 {
-    /* A claim covers whole blocks and holds at most FINAL_IDS_MAX ids of voters and
-     * shared requests. A pending block that was started outside any epoch may have more.
-     * In that case, put off entering the epoch until the peer's next message. */
+    /* One etcd transaction numbers whole blocks, and records at most FINAL_IDS_MAX ids of
+     * voters and of requests that may reach several nodes. A pending block that was
+     * started outside any epoch may have more. In that case, put off entering the epoch
+     * until the peer's next message. */
     if (core_gathered_ids(core) <= FINAL_IDS_MAX)
         core_enter_epoch(core, epoch);
 }
@@ -117,8 +119,8 @@ bool core_caught_up_with(const struct core *core, size_t member)
 
 bool core_must_seal(const struct core *core)
 {
-    /* If someone else has written to this run's stream, the run abandons it, and the next
-     * stream announces the epoch. */
+    /* If another process has written to this run's stream, the run abandons that stream,
+     * and the next one announces the epoch. */
     return core_final(core)->epoch > 0 && core_has_joined(core) &&
            core_status(core) == STATUS_PROVISIONAL && !core_stream_lost(core) &&
            !core_has_entered_epoch(core, &core_keys(core)->public);

@@ -7,7 +7,8 @@
 struct kv_bytes final_keep_bytes(struct final *f, const struct writer *w)
 {
     assert(!w->full);
-    assert(w->start == f->bytes + f->used); /* One writer at a time. */
+    /* Only one final_writer() may be in use at a time. */
+    assert(w->start == f->bytes + f->used);
     f->used += w->len;
     return (struct kv_bytes){w->start, w->len};
 }

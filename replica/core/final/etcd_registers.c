@@ -117,7 +117,7 @@ enum err registers_parse_id_key(const struct kv_bytes *key, struct id *request)
 
 void registers_encode_id(const struct id_record *record, struct writer *w)
 {
-    /* The amount follows the name. */
+    /* The amount is encoded after the counter's name, so it requires one. */
     assert(record->amount == 0 || record->name_len > 0);
     write_u8(w, record->amount != 0    ? ID_VERSION_AMOUNT
                 : record->name_len > 0 ? ID_VERSION_NAMED
@@ -192,7 +192,8 @@ static enum err add_register(const struct kv_pair *pair, const struct public_key
     return ERR_OK;
 }
 
-/* The start key sorts first, because it is a prefix of all the counter's other keys. */
+/* The key of the counter's start value sorts first, because it is a prefix of all the
+ * counter's other keys. */
 enum err registers_sum(const struct kv_result *found, const struct public_key *node,
                        struct registers_sum *sum)
 {

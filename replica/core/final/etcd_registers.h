@@ -63,14 +63,16 @@ void registers_heartbeat_key(const struct registers_prefix *prefix,
 void registers_key(const struct registers_prefix *prefix, const char *counter,
                    uint8_t counter_len, const struct public_key *node, struct writer *w);
 
-/* The value of a register: a node's last claim on a counter, and its running sum. */
+/* The value of a register, the etcd key in which one node reserves (claims) FINAL numbers
+ * of one counter: the node's last claim, and its running sum. */
 struct register_value {
     uint64_t epoch;
     int64_t sum;    /* total amount that the node has claimed in this epoch */
     int64_t amount; /* amount of the last claim, included in `sum` */
-    /* The last of the node's own blocks that the claim covered. */
+    /* The last of the node's own blocks whose counts the claim numbered. */
     struct position until;
-    struct hash hash; /* hash of that block, to tell it from a cloned machine's block */
+    /* hash of block `until`, to tell it from a cloned machine's block */
+    struct hash hash;
 };
 void registers_encode(const struct register_value *reg, struct writer *w);
 /* Errors: ERR_MALFORMED. */
@@ -84,12 +86,13 @@ struct start_value {
 void registers_encode_start(const struct start_value *start, struct writer *w);
 enum err registers_decode_start(const struct kv_bytes *value, struct start_value *start);
 
-/* The value of an id key: where a shared request was counted. The claim that counted the
- * request also put the key, so the request's number is the counter's total at the key's
- * mod revision, minus amount_after. */
+/* The value of a request id's key in etcd: where the request was counted. The transaction
+ * that counted the request also put the key, so the request's FINAL number is the
+ * counter's total at the key's mod revision, minus amount_after. */
 struct id_record {
     struct position position; /* block that contains the count */
-    int64_t amount_after;     /* amount that the same claim counted after this request */
+    /* amount that the same transaction counted after this request */
+    int64_t amount_after;
     /* Name of the counter on which the request was counted. Empty if an older version
      * wrote the record. */
     uint8_t name_len;
@@ -108,15 +111,18 @@ enum err registers_decode_id(const struct kv_bytes *value, struct id_record *rec
 
 /* Summary of all keys of one counter, as returned by one KV_GET_PREFIX. */
 struct registers_sum {
-    bool has_start; /* the start key exists */
-    /* The start value. Only registers of the same epoch count towards `total`. */
+    bool has_start; /* the key with the counter's start value exists */
+    /* The counter's start value. Only registers (per-node sums) of the same epoch count
+     * towards `total`. */
     struct start_value start;
-    uint64_t start_version; /* version of the start key; 0 if it is missing */
+    /* etcd version of the start value's key; 0 if it is missing */
+    uint64_t start_version;
     int64_t total;
     uint64_t max_revision; /* highest mod revision of any of the keys */
     uint64_t
         max_other_revision; /* highest mod revision, ignoring this node's last claim */
-    bool has_own;           /* this node has a register, whose value is `own` */
+    /* this node has a register (its own key for the counter), with value `own` */
+    bool has_own;
     struct register_value own;
     uint64_t own_revision; /* mod revision of this node's register; 0 if it has none */
     uint64_t own_version;  /* version of this node's register */

@@ -8,8 +8,8 @@
 #include "common/base/minmax.h"
 #include "replica/block/mutant.h"
 
-/* Writes the ops that a READ and the failure branch of a CLAIM have in common. Returns
- * the number of ops. */
+/* Writes the gets of the epoch, members, heartbeat and counter keys, which a READ request
+ * and the failure branch of a CLAIM have in common. Returns the number of ops. */
 static size_t add_read_ops(struct core *core, struct kv_op *ops)
 {
     struct final *f = core_final(core);
@@ -27,7 +27,7 @@ static size_t add_read_ops(struct core *core, struct kv_op *ops)
 
 static void build_read(struct core *core, struct kv_txn *txn)
 {
-    /* handle_reads() expects no id results. */
+    /* handle_reads() expects no results for request id keys. */
     assert(core_final(core)->dedupe.id_count == 0);
     core_final(core)->in_flight = FINAL_REQ_READ;
     txn->then = core_final(core)->then;
@@ -120,7 +120,8 @@ static void build_claim(struct core *core, struct kv_txn *txn)
     struct kv_bytes heartbeat_key;
 
     assert(final_is_open(f) && f->heartbeat_cached && f->dedupe.duplicate_count == 0);
-    assert(core_own_blocks_written(core)); /* A claim covers only durable counts. */
+    /* Only durable counts may get FINAL numbers. */
+    assert(core_own_blocks_written(core));
     f->in_flight = FINAL_REQ_CLAIM;
     txn->compares = f->compares;
     txn->then = f->then;
@@ -153,8 +154,8 @@ static void build_open(struct core *core, uint64_t version, struct kv_txn *txn)
     struct final *f = core_final(core);
     struct kv_bytes key = core_epoch_key(core);
 
-    assert(f->proposed_epoch != 0 &&
-           f->proposed_epoch == f->epoch); /* Only the proposer opens. */
+    /* Only the node that proposed an epoch may open it. */
+    assert(f->proposed_epoch != 0 && f->proposed_epoch == f->epoch);
     f->in_flight = FINAL_REQ_OPEN;
     f->compares[0] =
         (struct kv_compare){.key = key, .test = KV_VERSION_IS, .version = version};
@@ -170,7 +171,7 @@ static void build_open(struct core *core, uint64_t version, struct kv_txn *txn)
     f->proposed_epoch = 0; /* Never try to open an epoch twice, whatever the outcome. */
 }
 
-/* Adds a counter to the request. Returns false if it does not fit. */
+/* Adds a counter to the etcd request being built. Returns false if it does not fit. */
 static bool add_entry(struct core *core, struct claim *claim, bool claiming)
 {
     struct final *f = core_final(core);
@@ -194,8 +195,9 @@ static bool add_entry(struct core *core, struct claim *claim, bool claiming)
     return true;
 }
 
-/* Fills the request with the oldest open claims: if `cached` is set, those whose keys are
- * cached, for a CLAIM; otherwise those whose keys need a READ. */
+/* Fills the etcd request with the counters that have waited longest for FINAL numbers: if
+ * `cached` is set, those whose keys are cached, for a CLAIM; otherwise those whose keys
+ * need a READ. */
 static void select_claims(struct core *core, bool cached)
 {
     struct final *f = core_final(core);
@@ -206,8 +208,8 @@ static void select_claims(struct core *core, bool cached)
             return;
 }
 
-/* Returns false if a selected counter needs a start value and this node cannot compute
- * one yet, because it has not caught up with all members. */
+/* Returns false if a counter in the etcd request needs a start value for this epoch and
+ * this node cannot compute one yet, because it has not caught up with all members. */
 static bool may_put_starts(const struct core *core)
 {
     const struct final *f = core_final(core);
@@ -287,7 +289,8 @@ bool core_etcd_request(struct core *core, struct kv_request *request)
         build_put_members(core, &request->txn);
         return true;
     }
-    /* Take back duplicates before the next CLAIM, which would fail on their ids again. */
+    /* Revert counts that another node made first. Otherwise the next CLAIM transaction
+     * would fail again, because their request ids exist in etcd. */
     if (core_build_duplicates_txn(core, &request->txn)) {
         f->in_flight = FINAL_REQ_DUPLICATES;
         return true;
@@ -296,8 +299,8 @@ bool core_etcd_request(struct core *core, struct kv_request *request)
         f->in_flight = FINAL_REQ_PURGE;
         return true;
     }
-    /* A CLAIM compares versions, so read whatever is not cached first. This also
-     * resolves an earlier CLAIM whose outcome is unknown. */
+    /* A CLAIM transaction compares key versions, so first read the keys that are not
+     * cached. This also resolves an earlier CLAIM whose outcome is unknown. */
     select_claims(core, false);
     if (f->entry_count > 0 || !f->heartbeat_cached) {
         build_read(core, &request->txn);
@@ -307,10 +310,12 @@ bool core_etcd_request(struct core *core, struct kv_request *request)
         core_now(core) < f->batch_deadline_ms)
         return false;
     select_claims(core, true);
-    /* A CLAIM without counters is just the heartbeat. */
+    /* With no counters to number, the transaction only writes the heartbeat key, so wait
+     * until that is due. */
     if (f->entry_count == 0 && core_now(core) - f->heartbeat_ms < FINAL_HEARTBEAT_MS)
         return false;
-    /* etcd may have lost the ids of earlier epochs, so check the log for them first. */
+    /* etcd may have lost the request ids of earlier epochs, so check the log for
+     * duplicates first. */
     if (core_collect_logged_duplicates(core) &&
         core_build_duplicates_txn(core, &request->txn)) {
         f->in_flight = FINAL_REQ_DUPLICATES;

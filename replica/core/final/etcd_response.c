@@ -7,8 +7,9 @@
 #include "common/base/minmax.h"
 #include "replica/block/mutant.h"
 
-/* Returns true if a READ shows that etcd was rolled back: the counter's keys are older
- * than an assignment that this node held when it sent the request. */
+/* Returns true if a READ request shows that etcd was rolled back: the counter's keys are
+ * older than an assignment of FINAL numbers that was in this node's log when it sent the
+ * request. */
 static bool read_shows_rollback(const struct txn_counter *entry,
                                 const struct registers_sum *sum)
 {
@@ -163,9 +164,9 @@ static void handle_reads(struct core *core, const struct kv_response *response)
         core_giver_event(core, GIVER_ON_BAD_DATA);
 }
 
-/* Returns true if a successful CLAIM shows that etcd lacks an assignment that this node
- * held when it sent the request. The CLAIM has just overwritten this node's register, so
- * that is judged by its previous revision. */
+/* Returns true if a successful CLAIM transaction shows that etcd has lost FINAL numbers
+ * that were in this node's log when it sent the request. The CLAIM has just overwritten
+ * this node's register, so that key is judged by its previous revision. */
 static bool claim_shows_rollback(const struct txn_counter *entry,
                                  const struct registers_sum *sum)
 {
@@ -207,8 +208,8 @@ static void handle_claimed(struct core *core, const struct kv_response *response
         core_handle_counter_claimed(core, &f->entries[i], &sums[i]);
 }
 
-/* Invalidates the cached keys of the request's counters. It is unknown whether their
- * claims were applied, and the next READ will show. */
+/* Invalidates the cached etcd keys of the in-flight request's counters. It is unknown
+ * whether etcd applied the request; the next READ will show. */
 static void invalidate_entries(const struct final *f)
 {
     for (size_t i = 0; i < f->entry_count; i++)
@@ -233,7 +234,7 @@ static void handle_failure(struct core *core)
 }
 
 /* Handles KV_COMPACTED for a request that read counters. Only reads at an old revision
- * can fail that way, so give up on those. */
+ * can fail that way, so give up on the FINAL numbers that they were to recover. */
 static void handle_compacted(struct core *core)
 {
     const struct final *f = core_final(core);
@@ -273,7 +274,7 @@ static enum giver_event classify_rollback(enum final_request kind,
                : GIVER_ON_ROLLBACK;
 }
 
-/* Handles the outcome of a MEMBERS request. */
+/* Handles the outcome of a request for etcd's member list. */
 static void handle_members(struct core *core, const struct kv_response *response)
 {
     struct final *f = core_final(core);
@@ -359,7 +360,8 @@ void core_etcd_response(struct core *core, const struct kv_response *response)
 
     assert(!core_gathered(core));
     f->in_flight = FINAL_REQ_NONE;
-    /* The request was sent by the core that this one replaced. */
+    /* The etcd request was sent by the core that this one replaced in a snapshot
+     * install. */
     if (kind == FINAL_REQ_NONE)
         return;
     if (kind == FINAL_REQ_MEMBERS) {

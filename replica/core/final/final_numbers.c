@@ -168,15 +168,15 @@ bool core_has_older_member(const struct core *core)
     return core_trusted_count(core) > 0 && f->members_format < READS_SPELLINGS;
 }
 
-/* Nodes can disagree shortly after this node starts or a member is upgraded, because they
- * do not all learn of it at once. */
+/* Nodes can disagree on whether a member runs an older version shortly after this node
+ * starts or a member is upgraded, because they do not all learn of it at once. */
 bool core_versions_may_disagree(const struct core *core)
 {
     return core_trusted_count(core) > 0 && core_final(core)->prefix[0] != '\0' &&
            core_now(core) - core_final(core)->versions_changed_ms < VERSIONS_SETTLE_MS;
 }
 
-/* ---- shared requests ---- */
+/* ---- requests whose id may reach several nodes ---- */
 
 void core_add_alias(struct core *core, const struct id *id, const struct id *alias)
 {
@@ -233,7 +233,8 @@ void core_track_request(struct core *core, struct request *added, uint64_t epoch
 {
     struct final *f = core_final(core);
 
-    /* If there is no memory for the claim, the count keeps its provisional number. */
+    /* If there is no memory to track the request, its count keeps its provisional
+     * number. */
     if (epoch > 0 && epoch == f->epoch && added->place.stream > 0 &&
         !claims_is_late(added->item, added->place))
         claims_add_request(&f->claims, added);

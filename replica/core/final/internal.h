@@ -71,7 +71,7 @@ enum {
     ID_LEASE_USE_MS = 3600 * 1000,
     ID_LEASE_IDS_MAX = 4096,
     FINAL_POLL_MS = 500, /* polling interval while the epoch is not open */
-    FINAL_BATCH_MS = 5,  /* maximum delay of a CLAIM to batch more callers */
+    FINAL_BATCH_MS = 5,  /* maximum delay of an etcd transaction, to batch more callers */
     /* Backoff after a failed request. It doubles with each failure, up to
      * FINAL_RETRY_MAX_MS. */
     FINAL_RETRY_MS = 50,
@@ -79,14 +79,15 @@ enum {
     /* etcd is considered unreachable after failing for this long, or for the callers'
      * timeout if that is longer. A leader election takes less. */
     FINAL_UNREACHABLE_MS = 3000,
-    /* If the proposer has not opened its epoch after this long, a new epoch is
-     * proposed. */
+    /* If the node that proposed an epoch has not opened it in etcd after this long, a new
+     * epoch is proposed. */
     FINAL_OPEN_TIMEOUT_MS = 10000,
     /* Interval between heartbeats, and between checks of etcd's members. Restoring an
      * etcd takes longer than this. */
     FINAL_HEARTBEAT_MS = 5000,
-    /* Pause between batches of the voter purge; the longer one applies while counts wait
-     * for numbers. etcd handles a batch within a few milliseconds. */
+    /* Pause between batches when deleting voter ids from etcd; the longer one applies
+     * while counts wait for FINAL numbers. etcd handles a batch within a few
+     * milliseconds. */
     FINAL_PURGE_MS = 20,
     FINAL_PURGE_BUSY_MS = 200,
     FINAL_ALIASES_MAX = 256,
@@ -101,11 +102,12 @@ struct dedupe_id {
     struct id key_id; /* the id in the etcd key: `id` or its alias */
     struct item *item;
     struct id_record record; /* where the request was counted */
-    /* The remaining members are set only for a duplicate. */
-    uint64_t revision; /* revision of the claim that counted the original */
-    size_t read_index; /* which read of the DUPLICATES request yields its number */
-    /* True if the original's number, `first`, is known from other nodes' blocks of an
-     * earlier epoch. etcd may have no record of the id. */
+    /* The remaining members are set only if another node counted the request first. */
+    uint64_t revision; /* etcd revision at which the request was first counted */
+    /* which read in the DUPLICATES transaction yields the original number */
+    size_t read_index;
+    /* True if the request's original FINAL number, `first`, is known from other nodes'
+     * blocks of an earlier epoch. etcd may have no record of the id. */
     bool known_from_log;
     struct first_number first;
 };
@@ -117,24 +119,26 @@ struct id_alias {
     struct id id, alias;
 };
 
-/* Deduplication of shared requests across nodes. The CLAIM that covers a request also
- * puts its id key, and fails if that key exists. The local count is then taken back, and
- * the request gets the original's number. */
+/* Deduplication of requests whose id may reach several nodes. The etcd transaction that
+ * numbers a request (CLAIM) also puts a key for its id, and fails if that key exists. The
+ * local count is then reverted, and the request gets the original's number. */
 struct dedupe {
-    struct dedupe_id ids[FINAL_IDS_MAX]; /* ids that the in-flight CLAIM puts */
+    /* request ids that the in-flight transaction puts */
+    struct dedupe_id ids[FINAL_IDS_MAX];
     size_t id_count;
     struct dedupe_id
         duplicates[FINAL_IDS_MAX]; /* requests that were counted elsewhere first */
     size_t duplicate_count;
     size_t queried_count; /* how many leading `duplicates` the in-flight request covers */
     bool one_by_one;      /* read one revision per request, to find the compacted one */
-    bool
-        holds_older_epochs; /* this node holds all that members counted before this epoch */
-    uint64_t lease;         /* etcd lease that expires the id keys; 0 if there is none */
-    uint64_t lease_ms;      /* when the lease was granted */
+    /* this node holds every count that members made before this epoch */
+    bool holds_older_epochs;
+    uint64_t lease;    /* etcd lease that expires the id keys; 0 if there is none */
+    uint64_t lease_ms; /* when the lease was granted */
     struct id_alias
         aliases[FINAL_ALIASES_MAX]; /* ring buffer of the most recent aliases */
-    size_t alias_count;             /* aliases added; reset whenever no claim is open */
+    /* total added to `aliases`; reset whenever no count awaits a FINAL number */
+    size_t alias_count;
     /* How many more ids may be attached to the lease. Limited because etcd deletes all
      * keys of a lease at once. */
     size_t lease_ids_left;
@@ -146,9 +150,12 @@ struct dedupe {
  * has purged. */
 struct voter_purge {
     enum {
-        PURGE_CHECK, /* read the marker to see whether the purge is already done */
-        PURGE_SCAN,  /* delete the last batch's matches and read the next batch */
-        PURGE_MARK,  /* delete the final batch's matches and put the marker */
+        /* read this node's marker key to see whether the purge is already done */
+        PURGE_CHECK,
+        /* delete the voter ids found in the last batch, and read the next batch */
+        PURGE_SCAN,
+        /* delete the voter ids found in the final batch, and put the marker key */
+        PURGE_MARK,
         PURGE_DONE,
     } step;
     uint64_t due_ms; /* earliest time for the next batch */
@@ -158,17 +165,20 @@ struct voter_purge {
     size_t found_count;
 };
 
-/* One counter in the in-flight request. */
+/* One counter in the in-flight etcd request. A CLAIM is the transaction that reserves its
+ * FINAL numbers. */
 struct txn_counter {
     struct claim *claim;
-    /* Revision of the counter's newest assignment in this epoch when the request was
-     * sent; 0 if there was none. */
+    /* etcd revision of the counter's newest logged FINAL numbers in this epoch when the
+     * request was sent; 0 if there were none. */
     uint64_t assigned_revision;
-    int64_t amount;             /* amount that the CLAIM adds */
-    struct stream_end until;    /* last block that the CLAIM covers */
-    int64_t sum;                /* the register's sum after the CLAIM */
-    uint64_t register_revision; /* the register's mod revision before the request */
-    bool puts_start;            /* the CLAIM also puts the counter's start value */
+    int64_t amount;          /* amount that the transaction adds to the counter */
+    struct stream_end until; /* last block whose counts the transaction numbers */
+    int64_t sum; /* this node's sum for the counter in etcd after the transaction */
+    /* mod revision of the etcd key that stores `sum` (the register) before the
+     * request */
+    uint64_t register_revision;
+    bool puts_start; /* the transaction also puts the counter's start value */
 };
 
 struct final {
@@ -189,8 +199,8 @@ struct final {
     uint64_t later_epoch_ms;
     uint64_t
         proposed_epoch; /* epoch that this run proposed and may still open; 0 if none */
-    /* The epoch key has been read since this node entered the epoch and since its last
-     * completed OPEN. */
+    /* The epoch key has been read from etcd since this node entered the epoch, and since
+     * its last completed attempt to put that key (OPEN). */
     bool epoch_key_read;
     /* Version of the epoch key when it was last read; 0 if it was missing. */
     uint64_t epoch_version;
@@ -205,10 +215,11 @@ struct final {
     /* The members key conflicted with etcd_members once. The list is fetched again before
      * this counts as a rollback. */
     bool members_conflict;
-    uint64_t members_key_version; /* version of the members key */
-    bool heartbeat_cached;        /* heartbeat_version is believed to be current */
-    uint64_t heartbeat_version;   /* version of this node's heartbeat key */
-    uint64_t heartbeat_ms;        /* when the last heartbeat was acknowledged */
+    /* version of the etcd key that records the member list */
+    uint64_t members_key_version;
+    bool heartbeat_cached;      /* heartbeat_version is believed to be current */
+    uint64_t heartbeat_version; /* version of this node's heartbeat key */
+    uint64_t heartbeat_ms;      /* when the last heartbeat was acknowledged */
     /* Highest revision that etcd is known to have reached in this epoch. */
     uint64_t max_revision;
     /* The source of numbers, provided that etcd is configured and all members support
@@ -266,8 +277,8 @@ struct final {
     bool late_fails;
 };
 
-/* Indexes of the fixed results of a READ or a failed CLAIM. The counters' keys follow
- * them. */
+/* Indexes of the results that start every response to a READ request or a failed CLAIM
+ * transaction. The counters' keys follow them. */
 enum { READ_EPOCH, READ_MEMBERS, READ_HEARTBEAT, READ_FIXED_COUNT };
 
 /* Transaction ops available for counters (three each) and ids (one each). The rest is
@@ -315,8 +326,9 @@ struct kv_bytes core_epoch_key(struct core *core);
 struct kv_bytes core_epoch_value(struct core *core);
 struct kv_bytes core_members_key(struct core *core);
 struct kv_bytes core_heartbeat_key(struct core *core);
-/* Returns the key of this node's register if `own` is set. Otherwise returns the key of
- * the counter's start value, which is also the prefix of all the counter's keys. */
+/* Returns the etcd key of this node's register (its running sum for the counter) if `own`
+ * is set. Otherwise returns the key of the counter's start value, which is also the
+ * prefix of all the counter's keys. */
 struct kv_bytes core_counter_key(struct core *core, const struct item *item, bool own);
 /* Returns the key of the start value of the counter with this name. */
 struct kv_bytes core_start_key(struct core *core, const char *name, uint8_t len);
@@ -335,62 +347,66 @@ void final_set_record_name(struct id_record *record, const struct item *item);
  * stream is unknown. */
 uint64_t core_request_origin(const struct core *core, const struct request *request);
 
-/* Decides how much of entry->claim the CLAIM covers, given capacity for `max_ids` more
- * ids. Sets entry->amount and entry->until, and selects the ids to put. Returns false if
- * not even the oldest block fits. */
+/* Decides how many of entry->claim's waiting counts the next etcd transaction numbers,
+ * given capacity for `max_ids` more request ids. Sets entry->amount and entry->until, and
+ * selects the ids to put. Returns false if not even the oldest block fits. */
 bool core_plan_claim(struct core *core, struct txn_counter *entry, size_t max_ids);
-/* Appends the ops for the selected ids to a CLAIM. The CLAIM puts each id key; if one
- * already exists, it fails and reads them all instead. */
+/* Appends ops for the request ids in dedupe.ids to a CLAIM, the transaction that reserves
+ * FINAL numbers. It puts a key for each id; if one already exists, it fails and reads
+ * them all instead. */
 void core_add_id_ops(struct core *core, struct kv_txn *txn);
-/* Returns true if the next CLAIM needs a new etcd lease for its ids. */
+/* Returns true if the next transaction needs a new etcd lease for the request ids that it
+ * puts. */
 bool core_needs_id_lease(const struct core *core);
 /* Stores a lease that etcd has just granted. */
 void core_set_id_lease(struct core *core, uint64_t lease);
-/* Logs the number of each voter and shared request that a successful claim covered, so
- * that all nodes learn them. `reg` is the register that the claim wrote, and `total` the
- * counter's total after it. */
+/* Logs the FINAL number of each voter, and each request whose id may reach several nodes,
+ * that a successful claim numbered, so that all nodes learn them. `reg` is the value that
+ * the claim wrote to etcd, and `total` the counter's total after it. */
 void core_log_shared_numbers(struct core *core, const struct claim *claim,
                              const struct register_value *reg, int64_t total);
-/* Collects the duplicates from the id keys that a failed CLAIM read. Errors:
- * ERR_MALFORMED. */
+/* Collects the requests that another node counted first, from the id keys that a failed
+ * CLAIM transaction read. Errors: ERR_MALFORMED. */
 enum err core_collect_duplicates(struct core *core, const struct kv_result *results);
-/* Builds a request that reads the original numbers of the duplicates. Returns false if
- * there are no duplicates. */
+/* Builds an etcd request that reads the original FINAL numbers of requests that another
+ * node counted first. Returns false if there are none. */
 bool core_build_duplicates_txn(struct core *core, struct kv_txn *txn);
-/* Handles the response to a DUPLICATES request, adding ops that take the duplicates back
- * to the pending block. Errors: ERR_MALFORMED. */
+/* Handles the response to core_build_duplicates_txn(): adds ops to the pending block that
+ * revert the duplicate counts. Errors: ERR_MALFORMED. */
 enum err core_handle_duplicates(struct core *core, const struct kv_response *response);
-/* Handles KV_COMPACTED for a DUPLICATES request. May add ops to the pending block that
- * take duplicates back without giving them a number. */
+/* Handles KV_COMPACTED for core_build_duplicates_txn(). May add ops to the pending block
+ * that revert duplicate counts without giving them a FINAL number. */
 void core_handle_duplicates_compacted(struct core *core);
 
 /* ---- dedupe_epochs.c ---- */
 
-/* Returns true if the CLAIM may put the selected ids. This node must first hold the
- * counts of earlier epochs, because etcd may have lost their ids. */
+/* Returns true if the request ids in dedupe.ids may be put into etcd. This node must
+ * first hold the counts of earlier epochs, because etcd may have lost their ids. */
 bool core_may_put_ids(struct core *core);
-/* Collects the selected ids that, according to the log, another node counted in an
- * earlier epoch. Returns true if there are such duplicates. */
+/* Collects the requests in dedupe.ids that, according to the log, another node counted in
+ * an earlier epoch. Returns true if there are such duplicates. */
 bool core_collect_logged_duplicates(struct core *core);
 
 /* ---- purge_voters.c ---- */
 
-/* Builds the next request of the voter purge. Returns false if the purge is done or not
- * yet due. */
+/* Builds the next request that purges the voter ids of forgotten votes from etcd. Returns
+ * false if the purge is done or not yet due. */
 bool core_build_purge_txn(struct core *core, struct kv_txn *txn);
-/* Handles the response to a PURGE request. Errors: ERR_MALFORMED. */
+/* Handles the response to core_build_purge_txn(). Errors: ERR_MALFORMED. */
 enum err core_handle_purge(struct core *core, const struct kv_response *response);
-/* Returns when the next PURGE request is due, or UINT64_MAX if the purge is done. */
+/* Returns when the next request to purge voter ids from etcd is due, or UINT64_MAX if the
+ * purge is done. */
 uint64_t core_purge_due(const struct core *core);
 
 /* ---- assign_numbers.c ---- */
 
-/* Caches a counter's keys from a READ or a failed CLAIM. If they reveal an applied claim
- * whose assignment was never logged, this may add the assignment to the pending block. */
+/* Caches a counter's etcd keys from a READ or a failed CLAIM. If they show that this node
+ * reserved FINAL numbers but never logged them, this may add that record (an assignment)
+ * to the pending block. */
 void core_handle_counter_read(struct core *core, struct txn_counter *entry,
                               const struct registers_sum *sum);
-/* Caches a counter's keys from a successful CLAIM, and adds the assignment to the pending
- * block. */
+/* Caches a counter's etcd keys from a successful CLAIM, and adds the record of the FINAL
+ * numbers that it reserved (an assignment) to the pending block. */
 void core_handle_counter_claimed(struct core *core, struct txn_counter *entry,
                                  const struct registers_sum *sum);
 

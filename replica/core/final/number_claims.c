@@ -7,7 +7,8 @@
 
 #include "replica/tables/counters.h"
 
-/* Updates the totals for a request that is no longer NUMBER_OPEN. */
+/* Updates the claim's totals for a request that no longer awaits a FINAL number
+ * (NUMBER_OPEN). */
 static void close_request(struct claims *c, struct claim *claim,
                           const struct request *request)
 {
@@ -301,7 +302,8 @@ void claims_settle(struct claims *c, struct item *item,
     struct claim *claim = item->claim;
     bool open;
 
-    /* A clone of this node's disk may have logged an assignment for the same counts. */
+    /* A clone of this node's disk may already have logged FINAL numbers for the same
+     * counts. */
     if (claim == NULL || !own_position_before(claim->settled, until))
         return;
     open = own_position_before(until, claim->counted);
@@ -323,7 +325,8 @@ void claims_take_back(struct claims *c, struct request *request, bool elsewhere,
 {
     struct claim *claim = request->item->claim;
 
-    /* A clone of this node's disk may already have logged the same duplicate. */
+    /* A clone of this node's disk may already have logged that this request is a
+     * duplicate. */
     if (claim == NULL || request->state != NUMBER_OPEN)
         return;
     request->state = first->known ? NUMBER_FINAL : NUMBER_GONE;
@@ -333,7 +336,7 @@ void claims_take_back(struct claims *c, struct request *request, bool elsewhere,
     change_amount(claim, span_at(claim, request->place), -(uint64_t)request->value);
     if (claim->amount != 0 || claim->open_requests > 0 || !claim->open)
         return;
-    claim->settled = claim->counted; /* Nothing is left to claim. */
+    claim->settled = claim->counted; /* No count is left that needs a FINAL number. */
     claim->span_count = 0;
     set_open(c, claim, false);
     drop_oldest_idle(c);

@@ -21,8 +21,8 @@ enum { CLAIM_SPANS = 4 };
 struct claim {
     struct item *item; /* the counter; item->claim points back here */
     bool open;         /* there are durable counts without FINAL numbers */
-    int64_t amount;    /* total amount of those counts */
-    /* position of the last such count, or a later position */
+    int64_t amount;    /* total amount of the counts without FINAL numbers */
+    /* position of the last count without a FINAL number, or a later position */
     struct own_position counted;
     /* The unnumbered amount broken down by stream, oldest first. This is needed because
      * an assignment may refer to a stream whose tail this disk had lost. */
@@ -38,19 +38,21 @@ struct claim {
      * durable or not, oldest first. Each was NUMBER_OPEN when added. A duplicate that was
      * taken back stays listed until the requests before it are gone. */
     struct request *first, *last;
-    size_t open_requests;    /* listed requests that are still NUMBER_OPEN */
-    int64_t requests_amount; /* total amount of the NUMBER_OPEN requests */
-    /* Position of the last request that was evicted from the request table while still
-     * NUMBER_OPEN. */
+    size_t open_requests;    /* requests in the list that still await a FINAL number */
+    int64_t requests_amount; /* total amount of the requests that await a FINAL number */
+    /* Position of the last request that was evicted from the deduplication table while it
+     * still awaited a FINAL number. */
     struct own_position last_evicted;
 
     /* Cache of the counter's keys in etcd, as last read or written. */
     bool cached; /* the cache is believed to be current; if not, read before claiming */
-    uint64_t
-        register_revision; /* mod revision of this node's register; 0 if it has none */
-    uint64_t register_version; /* number of puts to this node's register */
-    int64_t register_sum;      /* amount that this node has claimed in this epoch */
-    bool has_start;            /* the counter has a start value for this epoch */
+    /* mod revision of this node's etcd key for the counter (its register); 0 if it has
+     * none */
+    uint64_t register_revision;
+    /* number of puts to this node's etcd key for the counter */
+    uint64_t register_version;
+    int64_t register_sum; /* amount that this node has claimed in this epoch */
+    bool has_start;       /* the counter has a start value for this epoch */
     uint64_t start_version;
     /* If !has_start: the total that an earlier epoch left in etcd, or INT64_MIN if there
      * is none. */
@@ -58,8 +60,8 @@ struct claim {
     /* Revision of a claim that etcd applied but whose assignment was never logged, or 0.
      * The next READ fetches the counter as of this revision to recover the numbers. */
     uint64_t reread_revision;
-    /* A read at reread_revision failed because etcd had compacted its history, so those
-     * numbers cannot be recovered. */
+    /* A read at reread_revision failed because etcd had compacted its history, so the
+     * FINAL numbers reserved at that revision cannot be recovered. */
     bool compacted;
 
     struct claim *prev, *next;
@@ -69,10 +71,11 @@ struct claim {
 struct claims {
     struct claim *open, *idle; /* lists, oldest first */
     size_t open_count, idle_count;
-    size_t open_requests; /* NUMBER_OPEN requests across all claims */
+    size_t open_requests; /* requests that await a FINAL number, across all claims */
 };
 
-/* Frees all claims. Their NUMBER_OPEN requests keep their provisional numbers. */
+/* Frees all claims. Requests that still await a FINAL number keep their provisional
+ * one. */
 void claims_clear(struct claims *c);
 /* Returns the counter's claim, creating an idle one if necessary, or NULL if out of
  * memory. */
@@ -101,7 +104,7 @@ bool claims_add_count(struct claims *c, struct item *item, int64_t amount,
  * Returns false if out of memory. */
 bool claims_restore(struct claims *c, struct item *item, int64_t amount,
                     struct own_position settled, struct own_position counted);
-/* Returns the number of open claims. */
+/* Returns the number of counters with durable counts that await FINAL numbers. */
 size_t claims_open_count(const struct claims *c);
 /* Applies an assignment that settles all of this node's counts on `item` up to `until`.
  * If `final` is set, the requests get the assignment's numbers; otherwise they keep their

@@ -13,8 +13,8 @@ uint64_t core_purge_due(const struct core *core)
     return purge->step == PURGE_DONE ? UINT64_MAX : purge->due_ms;
 }
 
-/* Writes a delete op for each id that the last batch matched. Returns the number of
- * ops. */
+/* Writes a delete op for each voter id of a forgotten vote that the last batch found.
+ * Returns the number of ops. */
 static size_t add_delete_ops(struct core *core, struct kv_op *ops)
 {
     const struct voter_purge *purge = &core_final(core)->purge;

@@ -44,13 +44,14 @@ static bool update_voters(struct core *core, const struct op *op, const struct v
         return voters_add(v, vote, change);
     /* The text was validated when the block was decoded. */
     (void)vote_text_read(op->text, op->text_len, &text);
-    core_mark_numbers_changed(
-        core); /* Callers at this node may be waiting for this number. */
+    /* Callers at this node may be waiting for this vote's FINAL number. */
+    core_mark_numbers_changed(core);
     if (op->kind == OP_VOTED)
         return voters_set_number(v, &op->id, text.origin, op->value, change);
     if (op->value != 0)
         return voters_supersede(v, &op->id, text.origin, &text.first, change);
-    /* Value 0 means that the "original" is this very vote, so nothing changes. */
+    /* An OP_OUTVOTED with value 0 means that the earlier vote in etcd is this same one,
+     * reported by a clone, so nothing changes. */
     *change = (struct vote_change){.revoked.key = NULL};
     return true;
 }
@@ -68,8 +69,8 @@ static bool apply_vote(struct core *core, const struct op *op, const struct orig
                               .epoch = op->epoch};
     struct vote_change change;
 
-    /* The vote stays in the total: the duplicates were fixed when the voters were
-     * forgotten. */
+    /* The count stays in the total: the corrections for duplicates became permanent when
+     * the vote's voters were deleted. */
     if (core_vote_is_forgotten(core, &op->id))
         return true;
     return update_voters(core, op, &vote, &change) &&

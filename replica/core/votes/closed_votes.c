@@ -189,7 +189,7 @@ enum err closed_votes_decode(struct closed_votes *table, struct reader *r)
         closed = closed_votes_add(table, name, len);
         if (closed == NULL)
             return ERR_MEMORY;
-        /* Out of order, or a duplicate. */
+        /* The entry is out of order, or a duplicate. */
         if (table->count != i + 1 || closed != &table->list[i])
             return ERR_MALFORMED;
         read_copy(r, closed->forgotten_by.byte, sizeof closed->forgotten_by.byte);

@@ -24,7 +24,8 @@ struct closed_vote {
     uint8_t len;
     char name[NAME_MAX_BYTES];
     uint8_t suffix[ID_VOTE_BYTES]; /* the last bytes of all its voters' ids */
-    /* id of the request that forgot it; zero if it is only closed */
+    /* id of the request that deleted the vote's voters; zero if the vote is only
+     * closed */
     struct id forgotten_by;
     struct void_amount *voids; /* sorted by counter name, then by epoch */
     size_t void_count, void_size;

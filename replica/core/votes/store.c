@@ -87,8 +87,8 @@ bool voting_apply_secret(struct voting *v, const struct op *op,
     return secrets_add(&v->secrets, &copy) && voting_resize_buffer(v);
 }
 
-/* Hashes a closed vote without its void amounts. These are equal on all nodes on which
- * the same request forgot the vote. */
+/* Hashes a closed vote without its `voids`, the amounts of duplicate votes. Those are
+ * equal on all nodes on which the same request deleted the voters. */
 static void hash_closed_vote(const struct closed_vote *closed,
                              void (*hash)(struct hash *, const void *, size_t),
                              struct hash *part)

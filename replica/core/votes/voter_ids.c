@@ -90,7 +90,7 @@ static struct id hash_voter(const struct core *core, const struct secret *secret
     memcpy(bytes + SECRET_BYTES, key->byte, ID_BYTES);
     core_crypto(core)->hash(&hash, bytes, sizeof bytes);
     memcpy(voter.byte, hash.byte, sizeof voter.byte);
-    /* The suffix that identifies the vote stays in the clear. */
+    /* The last bytes of the id, which identify the vote, are not hashed. */
     memcpy(voter.byte + ID_BYTES - ID_VOTE_BYTES, key->byte + ID_BYTES - ID_VOTE_BYTES,
            ID_VOTE_BYTES);
     return voter;
@@ -133,9 +133,9 @@ static const struct id *key_for_new_caller(const struct core *core,
     return request->votes ? &request->voter : &request->id;
 }
 
-/* Registers the id of the first spelling as an alias, because another node may count the
- * caller under it. The claim puts both ids into etcd, so only one of the two counts gets
- * a number. */
+/* Registers the id for the first spelling of the caller's phone number as an alias,
+ * because another node may count the caller under it. Both ids are put into etcd, so only
+ * one of the two counts gets a FINAL number. */
 static void add_spelling_alias(struct core *core, const struct msg_request *request,
                                const struct id *id)
 {

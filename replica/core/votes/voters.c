@@ -22,9 +22,10 @@ enum {
     PAGE_VOTES = 256,
     PAGE_BITS_MAX = 24,
     GROW_MIN = 8,      /* a page grows by at least this many votes */
-    GROW_DIVISOR = 16, /* a large page grows by its vote count divided by this */
+    GROW_DIVISOR = 16, /* a large page grows by 1/GROW_DIVISOR of its vote count */
     EPOCHS_MAX = 1 << 16,
-    /* Maximum bytes of an encoded vote, excluding the counter's name. */
+    /* Maximum bytes of an encoded vote, excluding the counter's name: voter, origin,
+     * flags, name length and four varints. */
     VOTE_MAX = ID_BYTES + 8 + 1 + 1 + 4 * 10,
     VOTE_MIN = ID_BYTES + 8 + 1,
     STAMP_BITS = 48,
@@ -79,7 +80,7 @@ struct voters {
     struct {
         struct page **pages; /* NULL if no snapshot is in progress */
         size_t count, next;  /* number of pages, and index of the next to encode */
-        uint32_t vote;       /* index of the next vote within that page */
+        uint32_t vote;       /* index of the next vote to encode within pages[next] */
         size_t votes;
         bool begun;
     } snapshot;

@@ -70,10 +70,11 @@ bool voters_supersede(struct voters *v, const struct id *voter, uint64_t origin,
 bool voters_set_number(struct voters *v, const struct id *voter, uint64_t origin,
                        int64_t number, struct vote_change *change);
 
-/* voters_forget() calls `fn` for each invalid vote whose voter id ends in `suffix`, and
- * removes all voters with that suffix unless `dry_run` is set. Both it and `fn` return
- * false if out of memory. */
 typedef bool voters_void_fn(void *arg, const struct vote *vote);
+
+/* Calls `fn` for each invalid vote whose voter id ends in `suffix`, and removes all
+ * voters with that suffix unless `dry_run` is set. Both this function and `fn` return
+ * false if out of memory. */
 bool voters_forget(struct voters *v, const uint8_t suffix[ID_VOTE_BYTES], bool dry_run,
                    voters_void_fn *fn, void *arg);
 

@@ -16,8 +16,9 @@ struct disk_space {
 /* Reads the free space. If statvfs() fails, returns false and zeroes *space. */
 bool disk_space_read(struct disk_space *space);
 
-/* Formats the free space as, for example, "12 GiB of 40 GiB are free". */
 enum { DISK_SPACE_TEXT_SIZE = 2 * CTL_SIZE_SIZE + 16 };
+
+/* Formats the free space as, for example, "12 GiB of 40 GiB are free". */
 void disk_space_format(const struct disk_space *space, char out[DISK_SPACE_TEXT_SIZE]);
 
 #endif

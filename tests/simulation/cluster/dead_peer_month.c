@@ -468,7 +468,7 @@ static void print(const struct sim_result *sum)
 
 static const struct mutant_names no_mutants;
 
-/* 1/64 of the full 30 days */
+/* A default run lasts 675 minutes, 1/64 of the full 30 days. */
 const struct kind kind_month = {.option = " --month",
                                 .length_ms = UINT64_C(675) * 60 * 1000,
                                 .seconds_max = 4 * 3600,

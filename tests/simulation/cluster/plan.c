@@ -96,8 +96,8 @@ static void draw_crowd(struct cluster_plan *p, struct rng *r)
     p->has[CLUSTER_burst] = true;
 }
 
-/* Draws the faults that need an etcd. CLUSTER_alone and CLUSTER_crowd crowd out other
- * faults, so they are chosen less often. */
+/* Draws the faults that need an etcd. CLUSTER_alone and CLUSTER_crowd displace other
+ * faults, so they have a chance of 1 in 4 rather than 1 in 2. */
 static void draw_etcd(struct cluster *c)
 {
     struct cluster_plan *p = &c->plan;

@@ -24,7 +24,8 @@ struct sim_etcd {
     struct cluster *cluster;
     struct store *store, *backup[BACKUPS];
     struct store_net *net;
-    struct rng rng, replacement_rng; /* the latter only for replacing etcd members */
+    /* replacement_rng is only for replacing etcd members */
+    struct rng rng, replacement_rng;
     struct etcd_members members;
     bool calm;
     bool lost_data;      /* etcd has been emptied or rolled back at least once */

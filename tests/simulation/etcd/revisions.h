@@ -14,7 +14,7 @@ enum { REVISIONS_STEPS = 16 };
 struct revisions {
     struct {
         uint64_t after;  /* store revision at which the member crashed */
-        uint64_t offset; /* how much lower the member's revisions are from then on */
+        uint64_t offset; /* how much lower the member's revisions are after the crash */
     } step[REVISIONS_STEPS];
     size_t count;
 };

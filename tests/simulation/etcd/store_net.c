@@ -14,7 +14,7 @@ struct message {
     } kind;
     uint64_t completion_id; /* uniquely identifies the request */
     uint64_t client;
-    /* REQUEST only: numbering of the member that serves it */
+    /* REQUEST only: revision numbering of the etcd member that serves the request */
     const struct revisions *member;
     union {
         struct kv_request request;

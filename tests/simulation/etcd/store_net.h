@@ -34,7 +34,7 @@ struct store_net_config {
     struct store *store;
     /* Queue for the network's events. The main loop passes them to store_net_event(). */
     struct schedule *schedule;
-    int event; /* event kind to schedule them with */
+    int event; /* event kind with which the network's events are scheduled */
     const uint64_t *now_ms;
     struct rng rng; /* must already be seeded */
     store_net_response_fn *on_response;

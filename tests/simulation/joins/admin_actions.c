@@ -9,7 +9,8 @@
 #include "tests/simulation/must_alloc.h"
 #include "tests/simulation/trace.h"
 
-enum { CONNECT_ROUNDS = 5 }; /* the exchange of HELLOs takes three rounds */
+/* the handshake (HELLO messages) takes three of these rounds */
+enum { CONNECT_ROUNDS = 5 };
 
 static const struct id own_cluster = {{1}}, other_cluster = {{2}};
 

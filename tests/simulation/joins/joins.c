@@ -23,7 +23,8 @@ enum {
      * ETCD_BOOTSTRAP_OUTAGE_MS, because that fallback would mask any failure that
      * etcd_bootstrap_tick() does not recognise. */
     SETTLE_MS = 3 * 60 * 1000,
-    STABLE_MS = JOINS_LATE_MS + 1000, /* how long the cluster must then stay converged */
+    /* how long the cluster must stay converged for the run to pass */
+    STABLE_MS = JOINS_LATE_MS + 1000,
 };
 static_assert((int)SETTLE_MS < (int)ETCD_BOOTSTRAP_OUTAGE_MS, "see above");
 static_assert(JOINS_INJECTED + (int)JOINS_FAULT_COUNT <= FIGURES_MAX, "each has a place");

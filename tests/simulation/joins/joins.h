@@ -38,9 +38,10 @@ enum joins_stat {
     JOINS_ERAS,
     JOINS_HISTORIES,
     JOINS_SETTLE_MS,
-    /* first of one counter per enum admission_verdict; verdict 0 means no response */
+    /* index of the first of the counters for each enum admission_verdict; verdict 0 means
+     * no response */
     JOINS_VERDICTS,
-    /* first of one counter per enum joins_fault */
+    /* index of the first of the counters for each enum joins_fault */
     JOINS_INJECTED = JOINS_VERDICTS + ADMISSION_FAILED + 1,
 };
 
@@ -58,13 +59,15 @@ struct machine {
     unsigned number, bit;
     char host[ROSTER_ADDRESS_SIZE], address[ROSTER_ADDRESS_SIZE];
     char actor[8];
-    const char *name; /* node name that it asks for; need not be unique */
+    const char *name; /* node name that the machine asks for; need not be unique */
     struct key_pair key;
-    bool admitted; /* it founded the cluster, or a node has granted its join request */
+    /* the machine founded the cluster, or a node has granted its join request */
+    bool admitted;
     bool running, dead;
-    uint64_t boot_ms, start_ms; /* times of its last start and of its next one */
-    uint64_t behind_s;          /* how far its wall clock is behind */
-    uint64_t disk_fails_ms;     /* disk writes fail until this time */
+    /* times of the machine's last start and of its next one */
+    uint64_t boot_ms, start_ms;
+    uint64_t behind_s;      /* how far the machine's wall clock is behind */
+    uint64_t disk_fails_ms; /* disk writes fail until this time */
     /* The route to each other machine is cut until this time. */
     uint64_t cut_ms[JOINS_MACHINES];
     /* When a roster last arrived from each machine; 0 if none has since the last
@@ -79,7 +82,8 @@ struct machine {
      * be etcd members. */
     unsigned live, removed, peers, wanted;
 
-    /* The files on its disk. A length of 0 means that the file does not exist. */
+    /* The roster and invitations files on the machine's disk. A length of 0 means that
+     * the file does not exist. */
     size_t roster_len, invitations_len;
     char roster_text[ROSTER_TEXT_MAX], invitations_text[INVITATIONS_TEXT_MAX];
     uint64_t bootstrap_era; /* era whose etcd this machine is to bootstrap; 0 if none */
@@ -155,7 +159,7 @@ void joins_install_roster(struct machine *m, const struct roster *roster);
 /* What a non-member received over one connection. The payload is valid until the next
  * joins_connect(). */
 struct joins_reply {
-    bool any;                    /* anything was received, even just a HELLO */
+    bool any; /* anything was received, even just a handshake message */
     struct link_message message; /* first message after the handshake; type 0 if none */
 };
 /* Connects to `to` from `host` and performs the handshake with `key`. Then sends

@@ -12,7 +12,8 @@
 #include "tests/simulation/models/votes.h"
 #include "tests/simulation/trace.h"
 
-/* The range of numbers, first to last inclusive, that one assignment record issues. */
+/* The range of FINAL numbers, first to last inclusive, that one assignment (a log record
+ * of numbers reserved in etcd) issues. */
 struct range {
     int64_t first, last;
     struct position until;
@@ -25,11 +26,13 @@ struct numbers {
     struct cluster *cluster;
     struct range *ranges[ARCHIVE_COUNTERS]; /* per counter, sorted by number */
     size_t count[ARCHIVE_COUNTERS], capacity[ARCHIVE_COUNTERS];
-    struct range *forgotten;     /* lost ranges whose numbers were issued again */
+    /* ranges whose log record was lost and whose numbers were issued again */
+    struct range *forgotten;
     uint32_t *forgotten_counter; /* the counter of each range in `forgotten` */
     size_t forgotten_count, forgotten_capacity;
-    struct idmap recipients;   /* maps each returned number to the request that got it */
-    struct idmap shared_index; /* maps a shared request's id to an index in `shared` */
+    struct idmap recipients; /* maps each returned number to the request that got it */
+    /* maps the id of a request that may reach several nodes to an index in `shared` */
+    struct idmap shared_index;
     struct shared_number {
         int64_t number;
         size_t counts; /* total counts in the archive when the number was returned */
@@ -41,7 +44,7 @@ struct numbers {
     /* maps a request id to how many of its counts were undone */
     struct idmap undone;
     uint32_t serial;
-    uint64_t epoch; /* latest epoch with an assignment */
+    uint64_t epoch; /* latest epoch in which FINAL numbers were logged */
     /* True for a node that was missing from another node's tally.conf when an epoch
      * began. */
     bool unlisted[NODES_MAX];
@@ -274,7 +277,7 @@ static void on_assignment(void *arg, const struct archived *block, uint32_t coun
     trace(TRACE_NUMBERED, (uint64_t)assignment.amount, (uint64_t)assignment.last);
     record_unlisted_nodes(n, op->epoch);
     if (assignment.amount <= 0)
-        return; /* The claim issued no numbers. */
+        return; /* The assignment contains no FINAL numbers. */
     new = (struct range){assignment.last - assignment.amount + 1,
                          assignment.last,
                          assignment.until,
@@ -325,7 +328,7 @@ static bool may_be_new(const struct numbers *n, const struct member *m,
     return true;
 }
 
-/* Checks that a shared request gets the same number from every node that it reaches. */
+/* Checks that a request sent to several nodes gets the same FINAL number from each. */
 static void check_shared(struct numbers *n, const struct member *m,
                          const struct msg_request *request, int64_t number,
                          uint32_t assigned_in, uint32_t returned_in)
@@ -337,9 +340,9 @@ static void check_shared(struct numbers *n, const struct member *m,
     if (at >= 0) {
         const struct shared_number *before = &n->shared[at];
 
-        /* Two cases are exempt. A node reports to etcd only the request ids that it still
-         * remembers. And nodes that do not list each other, or that have lost all disks,
-         * form separate clusters. */
+        /* A different number is allowed in two more cases. A node reports to etcd only
+         * the request ids that it still remembers. And nodes that do not list each other,
+         * or that have lost all disks, form separate clusters. */
         if (before->number != number && !may_be_new(n, m, request) &&
             before->returned_in == returned_in && before->assigned_in == assigned_in &&
             counts - before->counts < c->plan.requests)
@@ -372,8 +375,8 @@ void sim_final_numbers_check(const struct member *m, uint32_t counter,
     if (request->shared)
         check_shared(n, m, request, number,
                      range != NULL ? range->cluster_name : cluster_name, cluster_name);
-    /* A shared request can get its number from etcd even if the node that counted it
-     * first never logs the assignment. */
+    /* A request sent to several nodes can get its FINAL number from etcd even if the node
+     * that counted it first never logs that number. */
     if (range == NULL && request->shared)
         return;
     if (range == NULL)

@@ -11,7 +11,7 @@
 #include "tests/simulation/trace.h"
 
 enum {
-    LIMITS = 2, /* "trunk", and "trunk" with of=customer */
+    LIMITS = 2, /* number of limits: "trunk", and "trunk" with of=customer */
     CALLS_MAX = 4096,
     TICK_MS = 200,
     QUOTA_MS = 20 * 1000,
@@ -255,7 +255,8 @@ void sim_limits_on_response(struct member *m, const struct msg_request *request,
     if (response->status == STATUS_ERROR)
         broken("a good question about a limit is refused");
     if (request->verb == VERB_COUNT) {
-        /* Each resend may be counted again once the node has forgotten the request id. */
+        /* Each resend may be counted again once the node has forgotten the request id;
+         * the bound allows for 8 such counts. */
         l->bounds[call->limit].upper += request->resent ? 8 * call->amount : 0;
         on_count_response(l, m, call, request, response);
     } else if (request->verb == VERB_LIMIT && call->state != ENDED) {

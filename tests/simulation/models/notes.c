@@ -18,7 +18,9 @@ enum {
     PLAIN = 5,
     VOUCHERS = 400,
     KEYS = PLAIN + VOUCHERS,
-    VOUCHER_MS = 20 * 1000, /* interval at which a new voucher comes into use */
+    /* interval at which a new voucher (a key that only one caller may claim) comes into
+     * use */
+    VOUCHER_MS = 20 * 1000,
     VALUE_MAX = 24,
     AGREE_MS = 500,
     SETTLED_MS = 10 * 1000, /* age at which a write that lost a race is dropped */
@@ -39,7 +41,8 @@ struct put {
     bool is_claim;
     uint8_t len;
     char value[VALUE_MAX];
-    uint32_t outranked_at; /* bit mask of members that saw this entry outranked */
+    /* bit mask of members that saw a higher-ranking entry override this one */
+    uint32_t outranked_at;
     struct drop *drops;
 };
 
@@ -330,7 +333,8 @@ static void check_single_winner(struct member *m, struct key *key,
     const struct put *mine = find_put(key, &request->id, NULL, NULL, 0),
                      *winner = key->winner >= 0 ? &key->puts[key->winner] : NULL;
 
-    /* A node that lost its disk may give out a voucher again. */
+    /* A node that lost its disk may let a second caller claim the same write-once key
+     * (voucher). */
     if (winner != NULL && !id_equal(&winner->id, &request->id) && !is_lost(m, winner) &&
         !m->amnesia && !is_any_copied(m->cluster))
         broken("two have the same voucher, and both heard FINAL");
@@ -397,7 +401,8 @@ uint64_t sim_notes_wait_ms(void)
 
 /* ---- callers ---- */
 
-/* Returns a random key: a plain one, or one of the two newest vouchers. */
+/* Returns a random key: one that is overwritten repeatedly, or one of the two newest
+ * vouchers (write-once keys). */
 static unsigned draw_key(struct sim_notes *n)
 {
     const uint64_t newest = n->cluster->now_ms / VOUCHER_MS;

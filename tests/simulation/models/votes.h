@@ -51,7 +51,7 @@ struct closure {
 
 /* A cached result of sim_votes_void_amount() for one set of blocks. */
 struct void_cache {
-    uint64_t version; /* held.version of that set */
+    uint64_t version; /* held.version of the set of blocks */
     int64_t amount[BALLOT_COUNTERS];
 };
 

@@ -12,9 +12,10 @@
 enum err verify_report_run(const char *path, const struct public_key *own,
                            struct verify_report *report);
 
+enum { VERIFY_REPORT_SIZE = PATH_MAX + 512 };
+
 /* Formats a failure as "DIR/FILE, offset N: REASON", or as REASON alone if no single file
  * is at fault. `dir` is "log" or a directory in the archive. */
-enum { VERIFY_REPORT_SIZE = PATH_MAX + 512 };
 void verify_report_format(const struct verify_report *report, const char *dir,
                           char out[VERIFY_REPORT_SIZE]);
 
