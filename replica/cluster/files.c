@@ -11,7 +11,7 @@
 #include <unistd.h>
 
 #include "replica/dir/state_dir.h"
-#include "replica/membership/certificate.h"
+#include "replica/membership/tls_certificate.h"
 
 enum { ROOTS_MAX = ROSTER_MAX * CERTIFICATE_MAX };
 

@@ -2,7 +2,7 @@
  * which must be the working directory.
  *   nodes             the roster (membership/roster.h)
  *   invitations       see membership/invitation.h
- *   etcd/roots.pem    root certificates of all live nodes (membership/certificate.h)
+ *   etcd/roots.pem    root certificates of all live nodes (membership/tls_certificate.h)
  *   etcd/own.pem      this node's TLS certificate
  *   etcd/own.key      this node's TLS key
  *   etcd/log          output of this node's etcd member

@@ -16,7 +16,7 @@
 #include "common/base/log.h"
 #include "replica/cluster/files.h"
 #include "replica/etcd_warden/internal.h"
-#include "replica/membership/certificate.h"
+#include "replica/membership/tls_certificate.h"
 
 enum {
     /* Intervals between iterations: within FAST_PERIOD_MS of a change, while something is

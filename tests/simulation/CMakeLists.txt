@@ -4,7 +4,7 @@ set(tested block/*.c tables/*.c core/*.c disk/listing.c log/holes.c log/retentio
     link/*.c peers/*.c membership/*.c state/completion.c state/pending.c)
 list(TRANSFORM tested PREPEND ${CMAKE_SOURCE_DIR}/replica/)
 file(GLOB_RECURSE tested CONFIGURE_DEPENDS ${tested})
-list(FILTER tested EXCLUDE REGEX "/(node/look|membership/certificate)\\.c$")
+list(FILTER tested EXCLUDE REGEX "/(node/look|membership/tls_certificate)\\.c$")
 add_library(tally_replica_mutants STATIC ${tested})
 target_compile_definitions(tally_replica_mutants PUBLIC TALLY_MUTANTS)
 target_link_libraries(tally_replica_mutants PUBLIC tally_common PkgConfig::SODIUM)

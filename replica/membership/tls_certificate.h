@@ -1,4 +1,4 @@
-/* replica/membership/certificate.h: Generates the X.509 certificates with which nodes and
+/* replica/membership/tls_certificate.h: Generates the X.509 certificates with which nodes and
  * etcd members authenticate each other. No I/O.
  *
  * Each node is its own certificate authority: it signs the certificate for its TLS key
@@ -8,8 +8,8 @@
  * and there is no shared CA key to steal. Subject and issuer names include the era (see
  * roster.h), so etcd members of different eras reject each other.
  * Sources: RFC 5280 (fields), RFC 8410 (Ed25519 in X.509), RFC 7468 (PEM). */
-#ifndef REPLICA_MEMBERSHIP_CERTIFICATE_H
-#define REPLICA_MEMBERSHIP_CERTIFICATE_H
+#ifndef REPLICA_MEMBERSHIP_TLS_CERTIFICATE_H
+#define REPLICA_MEMBERSHIP_TLS_CERTIFICATE_H
 #include "replica/membership/roster.h"
 
 enum { CERTIFICATE_MAX = 1024 }; /* maximum bytes of one PEM certificate */

@@ -1,4 +1,4 @@
-#include "replica/membership/certificate.h"
+#include "replica/membership/tls_certificate.h"
 
 #include <arpa/inet.h>
 #include <assert.h>
