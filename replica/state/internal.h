@@ -71,13 +71,12 @@ struct state {
         peers_due_ms; /* until then it waits for the peers that are to hold copies; see awaits_peers() */
     uint64_t members_due_ms; /* and until then for all to say which version they are */
     uint64_t etcd_due_ms;    /* and until then for etcd: see awaits_etcd() */
-    int exit_code;
+    /* Error of a retire or close request. The process exits once tallyctl has its response. */
+    enum err admin_error;
 };
 
 /* ---- loop.c ---- */
 
-/* Nothing may be answered any more: what was not answered is asked again after the recovery. */
-void state_fail(struct state *s, enum err err);
 /* Creates the event loop. The disk notifies it, so call this before opening the node. */
 enum err state_open_loop(struct state *s);
 /* Starts to listen for workers and API clients, and creates the etcd client. */

@@ -17,11 +17,12 @@
 #include "replica/dir/state_dir.h"
 #include "replica/node/node_time.h"
 
-void state_fail(struct state *s, enum err err)
+/* Exits at once, so that the next process recovers and workers resend what got no response.
+ * uv_stop() would first run the other callbacks that are ready, against the failed node. */
+static _Noreturn void state_fail(enum err err)
 {
     log_error("stopping to recover: %s", err_name(err));
-    s->exit_code = STATE_EXIT_FAILED;
-    uv_stop(&s->loop);
+    _exit(STATE_EXIT_FAILED);
 }
 
 static void on_due(uv_timer_t *timer);
@@ -140,10 +141,8 @@ void state_settle(struct state *s)
     forget_restore(s);
     err = node_maintain(s->node, now, &next_ms);
     workers_flush(s->workers); /* Some may have waited long enough. */
-    if (err != ERR_OK) {
-        state_fail(s, err);
-        return;
-    }
+    if (err != ERR_OK)
+        state_fail(err);
     if (is_over(s, now.mono_ms)) {
         uv_stop(&s->loop);
         return;
@@ -241,9 +240,8 @@ static void commit_and_settle(struct state *s)
     if (s->cluster.join_staged)
         begin_to_stop(s);
     if (err != ERR_OK)
-        state_fail(s, err);
-    else
-        state_settle(s);
+        state_fail(err);
+    state_settle(s);
 }
 
 /* Programs of the group share the commit with callers: one of their own would double the time that callers wait. */
@@ -258,9 +256,8 @@ static void turn(void *arg)
     if (err == ERR_OK && s->network != NULL && !node_short(s->node))
         err = network_take(s->network);
     if (err != ERR_OK)
-        state_fail(s, err);
-    else
-        commit_and_settle(s);
+        state_fail(err);
+    commit_and_settle(s);
 }
 
 static void on_workers_readable(uv_poll_t *poll, int status, int events)
@@ -293,9 +290,8 @@ static void on_settings_readable(uv_poll_t *poll, int status, int events)
     assert(len == sizeof new);
     err = state_reload(s, &new);
     if (err != ERR_OK)
-        state_fail(s, err); /* The next start has the list from its configuration. */
-    else
-        state_settle(s);
+        state_fail(err); /* The next start has the list from its configuration. */
+    state_settle(s);
 }
 
 /* An answer of etcd's. */
@@ -304,9 +300,8 @@ static void on_numbers(void *arg, enum err err)
     struct state *s = arg;
 
     if (err != ERR_OK)
-        state_fail(s, err);
-    else
-        state_settle(s);
+        state_fail(err);
+    state_settle(s);
 }
 
 static void on_control_readable(uv_poll_t *poll, int status, int events)
@@ -317,10 +312,11 @@ static void on_control_readable(uv_poll_t *poll, int status, int events)
 
     (void)status;
     (void)events;
+    if (err == ERR_OK)
+        err = s->admin_error;
     if (err != ERR_OK)
-        state_fail(s, err);
-    else if (s->exit_code == STATE_EXIT_OK)
-        commit_and_settle(s);
+        state_fail(err);
+    commit_and_settle(s);
 }
 
 static void on_term(uv_signal_t *signal, int number)

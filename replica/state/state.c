@@ -38,7 +38,7 @@ static enum err retire(void *arg, struct core_retirement *wanted, enum status *s
     randombytes_buf(&wanted->id, sizeof wanted->id);
     err = node_retire(s->node, wanted, node_time_now(), status);
     if (err != ERR_OK)
-        state_fail(s, err);
+        s->admin_error = err;
     return err;
 }
 
@@ -51,7 +51,7 @@ static enum err close_vote(void *arg, struct core_closing *wanted, enum status *
     randombytes_buf(&wanted->id, sizeof wanted->id);
     err = node_end_vote(s->node, wanted, node_time_now(), status, changed);
     if (err != ERR_OK)
-        state_fail(s, err);
+        s->admin_error = err;
     return err;
 }
 
@@ -297,9 +297,7 @@ int state_main(const struct conf *conf, int settings_fd, struct gauges *gauges,
     /* After uv_stop() the loop still does what has come meanwhile, and a count may begin a file. */
     do
         uv_run(&s->loop, UV_RUN_DEFAULT);
-    while (s->exit_code == STATE_EXIT_OK && node_busy(s->node));
-    if (s->exit_code != STATE_EXIT_OK)
-        return s->exit_code;
+    while (node_busy(s->node));
     close_node(s);
     log_info("stopped, with all on disk");
     return s->cluster.join_staged ? STATE_EXIT_AGAIN : STATE_EXIT_OK;
