@@ -2,7 +2,7 @@
  * which must be the working directory.
  *   nodes             the roster (membership/roster.h)
  *   invitations       see membership/invitation.h
- *   etcd/roots.pem    root certificates of all live nodes (membership/certificate.h)
+ *   etcd/roots.pem    root certificates of all live nodes (membership/tls_certificate.h)
  *   etcd/own.pem      this node's TLS certificate
  *   etcd/own.key      this node's TLS key
  *   etcd/log          output of this node's etcd member
@@ -22,8 +22,9 @@
 #define ETCD_LOG_PATH     ETCD_DIR "/log"
 #define ETCD_FOUNDER_FILE "founder"
 
-/* Formats the path "etcd/ERA/NAME", or "etcd/ERA" if `name` is "". */
 enum { ERA_PATH_SIZE = 56 };
+
+/* Formats the path "etcd/ERA/NAME", or "etcd/ERA" if `name` is "". */
 void cluster_files_era_path(uint64_t era, const char *name, char path[ERA_PATH_SIZE]);
 
 /* Reads a whole file of at most `size` bytes. Logs nothing.

@@ -77,6 +77,10 @@ bool voters_any(const struct voters *v, const uint8_t suffix[ID_VOTE_BYTES]);
  * removes all voters with that suffix unless `dry_run` is set. Both it and `fn` return
  * false if out of memory. */
 typedef bool voters_void_fn(void *arg, const struct vote *vote);
+
+/* Calls `fn` for each invalid vote whose voter id ends in `suffix`, and removes all
+ * voters with that suffix unless `dry_run` is set. Both this function and `fn` return
+ * false if out of memory. */
 bool voters_forget(struct voters *v, const uint8_t suffix[ID_VOTE_BYTES], bool dry_run,
                    voters_void_fn *fn, void *arg);
 
