@@ -3,7 +3,7 @@
  * below. Numbers are 64-bit integers. A request that cannot be answered gets {"error": "a sentence for people"}; with
  * "again": true beside it nothing was done, and the same may be asked in a moment. At the
  * socket of [programs] there are only count, get, counters, a short status and, if its `notes` allows it, those about notes;
- * deploy/PROGRAMS.md is for their users.
+ * deploy/docs/client-api.md is for their users.
  *
  *   {"do": "count", "counter": NAME, "id": TEXT, "by": N, "tag": TEXT, "wait": MILLISECONDS}
  *       as a call does: "number", "total", "status" (as TALLY_STATUS), once it is durable. A repeat with the same
