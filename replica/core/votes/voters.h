@@ -73,9 +73,6 @@ bool voters_set_number(struct voters *v, const struct id *voter, uint64_t origin
 /* Returns true if some voter's id ends in `suffix`. May scan the whole table. */
 bool voters_any(const struct voters *v, const uint8_t suffix[ID_VOTE_BYTES]);
 
-/* voters_forget() calls `fn` for each invalid vote whose voter id ends in `suffix`, and
- * removes all voters with that suffix unless `dry_run` is set. Both it and `fn` return
- * false if out of memory. */
 typedef bool voters_void_fn(void *arg, const struct vote *vote);
 
 /* Calls `fn` for each invalid vote whose voter id ends in `suffix`, and removes all
