@@ -282,8 +282,8 @@ static void check_vote(struct member *m, const struct msg_request *req,
     } else if (status_has_number(rep->status) &&
                !sim_votes_gave_number(archive_ballots(a), a, &m->ledger.held, person,
                                       rep->number))
-        broken("person %u hears number %" PRId64 ", which no vote of his got", person,
-               rep->number);
+        broken("person %u hears number %" PRId64 ", which none of their votes got",
+               person, rep->number);
     if (rep->status == STATUS_ERROR ||
         (rep->status == STATUS_DENIED &&
          !sim_votes_is_closed(archive_ballots(a), a, &m->ledger.held)))
@@ -588,17 +588,17 @@ static const struct {
     const char *says;
     bool (*cause)(const struct cluster *c);
 } alarms[] = {
-    {"are both signed, and contradict each other", has_forked},
+    {"contradicts another signed block", has_forked},
     {"this node's stream was written to by another process", was_resumed},
     {"a peer's checkpoint contradicts this node's log", has_forked},
-    {"a peer's checkpoint may take the place of what this node has counted", was_resumed},
-    {"a peer's checkpoint lacks blocks that were held here", has_lost},
-    {"what stood there was durable once and cannot be read any more", has_rotted},
-    {"cannot be read, and is passed over", has_disk_errors},
-    {"the disk gave an error at offset", has_disk_errors},
+    {"a peer's checkpoint could overwrite this node's counts", was_resumed},
+    {"a peer's checkpoint lacks blocks that this node has applied", has_lost},
+    {"previously synced data is no longer readable", has_rotted},
+    {"cannot be read and was skipped", has_disk_errors},
+    {"disk error at offset", has_disk_errors},
     {"a peer's checkpoint is not signed by a node of this cluster", has_reloaded},
-    {"another process with its key is alive", may_seem_copied},
-    {"another process with this node's key is alive", may_seem_copied},
+    {"another process is running with its key", may_seem_copied},
+    {"another process is running with this node's key", may_seem_copied},
 };
 
 /* Blocks that a checkpoint lacks come from this node's own log, as long as that reaches back to them. */

@@ -37,7 +37,8 @@ void key_replacement_check(struct core *core, struct core *successor,
         if (may_vote(core, person, false))
             continue;
         if (may_vote(core, person, true))
-            broken("person %u may vote again by another spelling of his number", person);
+            broken("person %u may vote again by another spelling of their number",
+                   person);
         if (may_vote(successor, person, false))
             broken("person %u may vote again at a node that goes on for another one",
                    person);

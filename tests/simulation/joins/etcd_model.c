@@ -52,7 +52,7 @@ static void bootstrap(struct machine *m)
     struct joins *w = m->world;
 
     if (w->etcd_count == JOINS_ETCDS)
-        broken("etcd has begun anew %d times", JOINS_ETCDS);
+        broken("etcd was rebuilt %d times", JOINS_ETCDS);
     m->data = &w->etcd[w->etcd_count++];
     *m->data = (struct joins_etcd){.era = m->bootstrap_era, .version = m->version};
     set_voters(m, m->bit);

@@ -227,7 +227,7 @@ static void judge(struct sim *s, enum err err, const struct verdict *v, uint64_t
         broken("it takes its own directory for a newer version's");
     if (!v->must_refuse && !v->may_refuse && !simdisk_flipped(s->disk))
         broken(
-            "the start is refused, and there is nothing that recovery could not mend: %s",
+            "the start is refused, and there is nothing that recovery could not repair: %s",
             s->alarms);
     if (err == ERR_CORRUPT && !s->alarmed)
         broken("the directory is refused without an alarm");

@@ -316,7 +316,7 @@ Test(log, a_stopped_terminal_does_not_stop_the_process, .timeout = 20)
     cr_expect_eq(log_dropped(), 1);
     cr_assert_eq(tcflow(STDERR_FILENO, TCOON), 0);
     log_info("again");
-    cr_expect(like(written(), "1 lines are missing here"), "%s", line);
+    cr_expect(like(written(), "1 log lines were dropped"), "%s", line);
     cr_expect_eq(log_dropped(), 1);
 }
 

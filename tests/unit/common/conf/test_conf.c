@@ -109,9 +109,9 @@ Test(conf, metrics_lists_counters_as_the_page_does)
     cr_expect_str_eq(conf->metrics.counters[1].pattern, "votes-*");
     cr_expect_eq(conf->web.count, 1);
     conf_free(conf);
-    refused("[node]\nname = n\nstate = s\n[metrics]\ncounters = *b\n", ERR_MALFORMED,
-            "tally.conf:5: counters = *b: expected counters' names, or their beginnings "
-            "with a * behind them, such as song-*");
+    refused(
+        "[node]\nname = n\nstate = s\n[metrics]\ncounters = *b\n", ERR_MALFORMED,
+        "tally.conf:5: counters = *b: expected counter names, or prefixes followed by *, such as song-*");
 }
 
 #define WEB "[node]\nname = n\nstate = s\n[web]\n"
@@ -131,12 +131,12 @@ Test(conf, the_page_shows_no_counter_that_is_not_named)
     cr_expect_str_eq(conf->web.counters[2].pattern, "*");
     cr_expect_eq(conf->web.counters[2].line, 6);
     conf_free(conf);
-    refused(WEB "counters = a *b\n", ERR_MALFORMED,
-            "tally.conf:5: counters = *b: expected counters' names, or their beginnings "
-            "with a * behind them, such as song-*");
-    refused(WEB "counters = a**\n", ERR_MALFORMED,
-            "tally.conf:5: counters = a**: expected counters' names, or their beginnings "
-            "with a * behind them, such as song-*");
+    refused(
+        WEB "counters = a *b\n", ERR_MALFORMED,
+        "tally.conf:5: counters = *b: expected counter names, or prefixes followed by *, such as song-*");
+    refused(
+        WEB "counters = a**\n", ERR_MALFORMED,
+        "tally.conf:5: counters = a**: expected counter names, or prefixes followed by *, such as song-*");
 }
 
 Test(conf, the_page_has_names_of_its_own_and_sites_that_may_show_it)
@@ -167,9 +167,9 @@ Test(conf, the_page_has_names_of_its_own_and_sites_that_may_show_it)
         cr_expect_eq(conf_parse(text, strlen(text), "tally.conf", &conf, &error),
                      ERR_MALFORMED, "%s", bad[i]);
     }
-    refused(WEB "host = votes.example.org:443\n", ERR_MALFORMED,
-            "tally.conf:5: host = votes.example.org:443: expected names without "
-            "https:// and port, such as votes.example.org");
+    refused(
+        WEB "host = votes.example.org:443\n", ERR_MALFORMED,
+        "tally.conf:5: host = votes.example.org:443: expected host names without https:// or a port, such as votes.example.org");
 }
 
 #define PROGRAMS "[node]\nname = n\nstate = /var/lib/tally-b/\n[programs]\n"
@@ -191,23 +191,21 @@ Test(conf, programs_of_a_group_count_at_a_socket_of_each_node_s_own)
 
 Test(conf, a_socket_without_a_group_or_a_name_is_refused)
 {
-    refused(PROGRAMS "socket = /run/count\n", ERR_MALFORMED,
-            "tally.conf:5: socket = /run/count: expected group = NAME, too: whose "
-            "programs may count there");
-    refused(PROGRAMS "group = www-data\nsocket = /run/count/\n", ERR_MALFORMED,
-            "tally.conf:6: socket = /run/count/: this is a folder: expected a name "
-            "behind it");
-    refused(PROGRAMS
-            "socket = /0123456789/0123456789/0123456789/0123456789/0123456789/0123456789/"
-            "0123456789/0123456789/0123456789/01234567\n",
-            ERR_RANGE,
-            "tally.conf:5: socket = "
-            "/0123456789/0123456789/0123456789/0123456789/0123456789/0123456789/"
-            "0123456789/0123456789/0123456789/01234567: expected a path of at most 107 "
-            "bytes, as UNIX sockets have it");
-    refused("[node]\nname = n\nstate = /\n[programs]\ngroup = www-data\n", ERR_RANGE,
-            "tally.conf:5: expected socket = PATH, too: the state directory's name makes "
-            "none of at most 107 bytes");
+    refused(
+        PROGRAMS "socket = /run/count\n", ERR_MALFORMED,
+        "tally.conf:5: socket = /run/count: requires group = NAME, the group allowed to use the socket");
+    refused(
+        PROGRAMS "group = www-data\nsocket = /run/count/\n", ERR_MALFORMED,
+        "tally.conf:6: socket = /run/count/: this is a directory: append a file name");
+    refused(
+        PROGRAMS
+        "socket = /0123456789/0123456789/0123456789/0123456789/0123456789/0123456789/"
+        "0123456789/0123456789/0123456789/01234567\n",
+        ERR_RANGE,
+        "tally.conf:5: socket = /0123456789/0123456789/0123456789/0123456789/0123456789/0123456789/0123456789/0123456789/0123456789/01234567: expected a UNIX socket path of at most 107 bytes");
+    refused(
+        "[node]\nname = n\nstate = /\n[programs]\ngroup = www-data\n", ERR_RANGE,
+        "tally.conf:5: set socket = PATH: cannot derive a path of at most 107 bytes from the state directory");
 }
 
 Test(conf, what_is_not_said_has_its_documented_default)
@@ -342,8 +340,7 @@ Test(conf, the_hosts_name_is_cut_at_its_first_dot_and_refused_where_it_cannot_be
     cr_assert(host_named("a-name-of-more-than-thirty-two-bytes"));
     refused(
         STATE, ERR_RANGE,
-        "tally.conf: the host's name, 'a-name-of-more-than-thirty-two-bytes', cannot be "
-        "the node's: write name = NAME into [node], 1 to 32 letters, digits and ._-");
+        "tally.conf: host name 'a-name-of-more-than-thirty-two-bytes' is not a valid node name: set name = NAME in [node], 1 to 32 letters, digits and ._-");
 }
 
 Test(conf, the_listing_has_what_is_in_force_and_the_line_that_says_so)
@@ -536,16 +533,16 @@ Test(conf, a_script_keeps_its_texts_and_gets_plain_quotes)
 Test(conf, a_path_that_cannot_be_meant_is_refused_with_the_reason)
 {
     static const char *const wrong[][2] = {
-        {"~/state", "~ stands for no folder here: write the path in full"},
-        {"$HOME/state", "variables are not replaced here: write the path in full"},
-        {"/srv/${NAME}", "variables are not replaced here: write the path in full"},
+        {"~/state", "~ is not expanded here: write the full path"},
+        {"$HOME/state", "variables are not expanded here: write the full path"},
+        {"/srv/${NAME}", "variables are not expanded here: write the full path"},
         {"file:///srv", "this is a URL: expected a path such as /var/lib/tally"},
         {"/srv // state", "a comment begins with # or ;"},
-        {"\"/srv", "a quote without its partner at the end"},
-        {LEFT "/srv", "a quote without its partner at the end"},
+        {"\"/srv", "missing closing quote"},
+        {LEFT "/srv", "missing closing quote"},
         {"= /srv", "expected a path such as /var/lib/tally"},
         {"/z\xe4hler",
-         "this line is not UTF-8, but perhaps Latin-1: save the file as UTF-8"},
+         "this line is not UTF-8 (perhaps Latin-1): save the file as UTF-8"},
     };
     char text[256], message[256];
 
@@ -602,21 +599,21 @@ Test(conf, a_text_in_latin_1_reaches_asterisk_as_it_is_and_is_warned_of)
                                "step = verbose \"f\xfcr\" ; alle\n");
 
     cr_expect_str_eq(conf->scripts[0].lines[1].value, "verbose \"f\xfcr\"");
-    cr_expect_str_eq(conf->warning.text,
-                     "/etc/tally/tally.conf:6: this line is not UTF-8, but perhaps "
-                     "Latin-1: save the file as UTF-8");
+    cr_expect_str_eq(
+        conf->warning.text,
+        "/etc/tally/tally.conf:6: this line is not UTF-8 (perhaps Latin-1): save the file as UTF-8");
     conf_free(conf);
 }
 
 Test(conf, a_name_in_latin_1_is_refused_as_such)
 {
-    refused(STATE "name = z\xe4hler\n", ERR_MALFORMED,
-            "tally.conf:3: name = z\xe4hler: this line is not UTF-8, but perhaps "
-            "Latin-1: save the file as UTF-8");
+    refused(
+        STATE "name = z\xe4hler\n", ERR_MALFORMED,
+        "tally.conf:3: name = z\xe4hler: this line is not UTF-8 (perhaps Latin-1): save the file as UTF-8");
 }
 
-#define CODE                                                                         \
-    "expected the digits with which telephone numbers of the country begin abroad, " \
+#define CODE                            \
+    "expected a country calling code, " \
     "such as 49 for Germany or 1 for the USA and Canada"
 Test(conf, a_country_is_told_by_the_code_of_its_telephone_numbers)
 {
@@ -685,10 +682,10 @@ Test(conf, the_folder_of_the_log_itself_is_no_archive)
     for (size_t i = 0; i < sizeof same / sizeof same[0]; i++) {
         snprintf(text, sizeof text, "[node]\nstate = /etc/tally/s\n[log]\narchive = %s\n",
                  same[i]);
-        snprintf(expected, sizeof expected,
-                 "/etc/tally/tally.conf:4: archive = %s%s: this is the folder of the log "
-                 "itself, which its old files never leave: name another one",
-                 same[i][0] == '/' ? "" : "/etc/tally/", same[i]);
+        snprintf(
+            expected, sizeof expected,
+            "/etc/tally/tally.conf:4: archive = %s%s: this is the log directory itself, so old segments would never leave it: choose another",
+            same[i][0] == '/' ? "" : "/etc/tally/", same[i]);
         conf = parsed(text);
         cr_expect_str_eq(conf->warning.text, expected);
         conf_free(conf);
@@ -734,10 +731,10 @@ Test(conf, an_unknown_name_is_refused_with_its_line_and_the_nearest_known_one)
     refused(STATE "[log]\nxyzzy = 1\n", ERR_MALFORMED,
             "tally.conf:4: [log] has no setting named 'xyzzy'");
     refused(STATE "workers = 2\n", ERR_MALFORMED,
-            "tally.conf:3: workers belongs into [fastagi], not into [node]");
+            "tally.conf:3: workers belongs in [fastagi], not in [node]");
     refused(STATE "= 2\n", ERR_MALFORMED, "tally.conf:3: [node] has no setting named ''");
     refused("state = /x\n", ERR_MALFORMED,
-            "tally.conf:1: state stands before the first [section]");
+            "tally.conf:1: state appears before the first [section]");
 }
 
 Test(conf, an_unknown_section_is_refused_even_without_lines)
@@ -753,9 +750,9 @@ Test(conf, an_unknown_section_is_refused_even_without_lines)
         "tally.conf:3: there is no section [script]: expected [node], [fastagi], [log], "
         "[metrics], [web], [programs], [etcd], [tally-agi], [page NAME], "
         "[peer NAME] or [script NAME]");
-    refused(STATE "[log\n", ERR_MALFORMED, "tally.conf:3: a section without its ']'");
+    refused(STATE "[log\n", ERR_MALFORMED, "tally.conf:3: missing ']' in section header");
     refused(STATE "[log] level = debug\n", ERR_MALFORMED,
-            "tally.conf:3: something stands behind the section's ']'");
+            "tally.conf:3: unexpected text after the section's ']'");
 }
 
 Test(conf, a_script_needs_a_name_of_its_own)
@@ -773,7 +770,7 @@ Test(conf, a_script_needs_a_name_of_its_own)
         "tally.conf:3: [script aaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaa]: expected a name of 1 "
         "to 32 letters, digits and ._-");
     refused(STATE "[script a]\nstep = answer\n[script a]\n", ERR_EXISTS,
-            "tally.conf:5: a second [script a]: line 3 has it already");
+            "tally.conf:5: [script a] is already defined on line 3");
 }
 
 Test(conf, a_peer_has_a_name_an_address_and_a_key_of_its_own)
@@ -787,33 +784,31 @@ Test(conf, a_peer_has_a_name_an_address_and_a_key_of_its_own)
             "[log], [metrics], [web], [programs], [etcd], [tally-agi], [page NAME], "
             "[peer NAME] or [script NAME]");
     refused(CLUSTER "[peer a]\n[peer a]\n", ERR_EXISTS,
-            "tally.conf:5: a second [peer a]: line 4 has it already");
+            "tally.conf:5: [peer a] is already defined on line 4");
     refused(CLUSTER "[peer a]\naddress = a:1\n", ERR_MALFORMED,
-            "tally.conf:4: [peer a] has no key: tallyd -k tells it on that node");
+            "tally.conf:4: [peer a] has no key: tallyd -k prints it on that node");
     refused(CLUSTER "[peer a]\nkey = " KEY_1 "\n", ERR_MALFORMED,
             "tally.conf:4: [peer a] has no address = HOST:PORT");
     refused(CLUSTER "[peer a]\naddress = a:1\naddress = a:2\n", ERR_EXISTS,
-            "tally.conf:6: address is set a second time: line 5 has it already");
-    refused(CLUSTER "[peer a]\nport = 1\n", ERR_MALFORMED,
-            "tally.conf:5: [peer a] has no setting named 'port': expected address and "
-            "key");
+            "tally.conf:6: address is already set on line 5");
+    refused(
+        CLUSTER "[peer a]\nport = 1\n", ERR_MALFORMED,
+        "tally.conf:5: [peer a] has no setting named 'port': expected address or key");
     refused(CLUSTER "[peer a]\nkey = " KEY_1 "\n[peer b]\nkey = " KEY_1 "\n", ERR_EXISTS,
-            "tally.conf:7: key = " KEY_1 ": peer a has it already, on line 5");
+            "tally.conf:7: key = " KEY_1 ": already used by peer a on line 5");
     refused(CLUSTER "[peer a]\naddress = a:1\n[peer b]\naddress = a:1\n", ERR_EXISTS,
-            "tally.conf:7: address = a:1: peer a has it already, on line 5");
+            "tally.conf:7: address = a:1: already used by peer a on line 5");
     refused(
         CLUSTER "[peer a]\naddress = 0.0.0.0:4574\n", ERR_MALFORMED,
-        "tally.conf:5: address = 0.0.0.0:4574: this is no address of peer a's, but of "
-        "whatever machine says it: expected where others reach it");
-    refused(CLUSTER "[peer a]\nkey = 1234\n", ERR_MALFORMED,
-            "tally.conf:5: key = 1234: expected the 64 hexadecimal digits that tallyd "
-            "-k tells on that node");
-    refused(CLUSTER "[peer a]\nkey = "
-                    "8a88e3dd7409f195fd52db2d3cba5d72ca6709bf1d94121bf3748801b40f6f5d\n",
-            ERR_MALFORMED,
-            "tally.conf:5: key = "
-            "8a88e3dd7409f195fd52db2d3cba5d72ca6709bf1d94121bf3748801b40f6f5d: this is "
-            "nobody's key: a digit is wrong");
+        "tally.conf:5: address = 0.0.0.0:4574: this is a wildcard address: expected the address at which other nodes reach peer a");
+    refused(
+        CLUSTER "[peer a]\nkey = 1234\n", ERR_MALFORMED,
+        "tally.conf:5: key = 1234: expected the 64 hexadecimal digits that tallyd -k prints on that node");
+    refused(
+        CLUSTER "[peer a]\nkey = "
+                "8a88e3dd7409f195fd52db2d3cba5d72ca6709bf1d94121bf3748801b40f6f5d\n",
+        ERR_MALFORMED,
+        "tally.conf:5: key = 8a88e3dd7409f195fd52db2d3cba5d72ca6709bf1d94121bf3748801b40f6f5d: not a valid public key: a digit is wrong");
 }
 
 Test(conf, a_node_that_is_no_more_has_a_key_and_no_address)
@@ -837,22 +832,18 @@ Test(conf, there_can_be_as_many_copies_as_nodes_and_no_more)
     conf_free(conf);
     refused(
         STATE "copies = 2\n", ERR_RANGE,
-        "tally.conf:3: copies = 2: expected at most 1, this node and every [peer NAME] "
-        "that is another and has an address");
+        "tally.conf:3: copies = 2: expected at most 1, counting this node and every other [peer NAME] with an address");
     refused(
         CLUSTER "name = one\ncopies = 4\n" PEER_A PEER_B, ERR_RANGE,
-        "tally.conf:5: copies = 4: expected at most 3, this node and every [peer NAME] "
-        "that is another and has an address");
+        "tally.conf:5: copies = 4: expected at most 3, counting this node and every other [peer NAME] with an address");
     /* One list may serve all nodes, so that it names this one, too. */
     refused(
         CLUSTER "name = b\ncopies = 3\n" PEER_A PEER_B, ERR_RANGE,
-        "tally.conf:5: copies = 3: expected at most 2, this node and every [peer NAME] "
-        "that is another and has an address");
+        "tally.conf:5: copies = 3: expected at most 2, counting this node and every other [peer NAME] with an address");
     refused(
         CLUSTER "name = one\ncopies = 2\n[peer a]\naddress = none\nkey = " KEY_1 "\n",
         ERR_RANGE,
-        "tally.conf:5: copies = 2: expected at most 1, this node and every [peer NAME] "
-        "that is another and has an address");
+        "tally.conf:5: copies = 2: expected at most 1, counting this node and every other [peer NAME] with an address");
     refused(CLUSTER "copies = 0\n", ERR_RANGE,
             "tally.conf:4: copies = 0: expected at least 1");
 }
@@ -865,12 +856,10 @@ Test(conf, who_waits_for_copies_is_told_before_he_gives_up)
     conf_free(conf);
     refused(
         CLUSTER "copies = 2\ncopies-wait = 10s\n" PEER_A, ERR_RANGE,
-        "tally.conf:5: copies-wait = 10s: expected less than answer-time, which is 10s: "
-        "callers wait no longer");
+        "tally.conf:5: copies-wait = 10s: expected less than answer-time (10s), after which calls stop waiting");
     refused(
         CLUSTER "copies = 2\n[fastagi]\nanswer-time = 2s\n" PEER_A, ERR_RANGE,
-        "tally.conf:4: copies-wait = 2s: expected less than answer-time, which is 2s: "
-        "callers wait no longer");
+        "tally.conf:4: copies-wait = 2s: expected less than answer-time (2s), after which calls stop waiting");
     /* Without copies nobody waits for them. */
     conf = parsed(STATE "[fastagi]\nanswer-time = 1s\n");
     conf_free(conf);
@@ -880,8 +869,7 @@ Test(conf, a_node_with_peers_says_where_they_reach_it)
 {
     refused(
         STATE "[peer a]\naddress = a:1\nkey = " KEY_1 "\n", ERR_MALFORMED,
-        "tally.conf:3: [peer a]: a node with peers needs peer-listen = ADDRESS:PORT in "
-        "[node], where they reach it");
+        "tally.conf:3: [peer a]: a node with peers needs peer-listen = ADDRESS:PORT in [node], for them to connect to");
 }
 
 static bool is_endpoint(const char *text)
@@ -1075,21 +1063,21 @@ Test(conf, what_is_no_endpoint_is_refused_alone_though_others_stand_beside_it)
         bool range = strstr(wrong[i], ":0") != NULL || strstr(wrong[i], ":65536") != NULL;
 
         snprintf(text, sizeof text, ETCD "endpoint = http://b:1, %s c\n", wrong[i]);
-        snprintf(message, sizeof message,
-                 "tally.conf:5: endpoint = %s: expected where etcd is reached, such as "
-                 "http://10.0.0.1:2379 or https://[2001:db8::1]:2379, at most 127 bytes",
-                 wrong[i]);
+        snprintf(
+            message, sizeof message,
+            "tally.conf:5: endpoint = %s: expected an etcd URL such as http://10.0.0.1:2379 or https://[2001:db8::1]:2379, at most 127 bytes",
+            wrong[i]);
         refused(text, range ? ERR_RANGE : ERR_MALFORMED, message);
     }
 }
 
 Test(conf, an_endpoint_that_cannot_be_meant_is_refused_with_the_reason)
 {
-    refused(ETCD "endpoint = http://0.0.0.0:2379\n", ERR_MALFORMED,
-            "tally.conf:5: endpoint = http://0.0.0.0:2379: this stands for all addresses "
-            "of a machine: expected the one at which this node reaches etcd");
+    refused(
+        ETCD "endpoint = http://0.0.0.0:2379\n", ERR_MALFORMED,
+        "tally.conf:5: endpoint = http://0.0.0.0:2379: this is a wildcard address: expected the address at which this node reaches etcd");
     refused(ETCD "endpoint = a\nendpoint = b http://A:2379/\n", ERR_EXISTS,
-            "tally.conf:6: endpoint = http://A:2379/: line 5 has it already");
+            "tally.conf:6: endpoint = http://A:2379/: already listed on line 5");
     refused(
         ETCD "endpoints = a\n", ERR_MALFORMED,
         "tally.conf:5: [etcd] has no setting named 'endpoints': did you mean endpoint?");
@@ -1119,11 +1107,11 @@ Test(conf, an_endpoint_has_at_most_127_bytes_in_full)
 Test(conf, etcd_s_settings_that_need_each_other_come_together)
 {
     refused(ETCD AT_A "user = tally\n", ERR_MALFORMED,
-            "tally.conf:6: user needs password-file, too");
+            "tally.conf:6: user requires password-file");
     refused(ETCD AT_A "password-file = x\n", ERR_MALFORMED,
-            "tally.conf:6: password-file needs user, too");
-    refused(ETCD AT_A "cert = x\n", ERR_MALFORMED, "tally.conf:6: cert needs key, too");
-    refused(ETCD AT_A "key = x\n", ERR_MALFORMED, "tally.conf:6: key needs cert, too");
+            "tally.conf:6: password-file requires user");
+    refused(ETCD AT_A "cert = x\n", ERR_MALFORMED, "tally.conf:6: cert requires key");
+    refused(ETCD AT_A "key = x\n", ERR_MALFORMED, "tally.conf:6: key requires cert");
     refused(ETCD AT_A "password = secret\n", ERR_MALFORMED,
             "tally.conf:6: [etcd] has no setting named 'password': did you mean "
             "password-file?");
@@ -1133,11 +1121,10 @@ Test(conf, who_names_a_ca_gets_an_encrypted_connection)
 {
     refused(
         ETCD "endpoint = https://a b\nca = x\n", ERR_MALFORMED,
-        "tally.conf:5: endpoint = http://b:2379 is not encrypted, though ca is set on "
-        "line 6: write https://, or leave out ca");
-    refused(ETCD "cert = x\nkey = x\n" AT_A, ERR_MALFORMED,
-            "tally.conf:7: endpoint = http://a:2379 is not encrypted, though cert is set "
-            "on line 5: write https://, or leave out cert");
+        "tally.conf:5: endpoint = http://b:2379 is not encrypted, but ca is set on line 6: use https://, or remove ca");
+    refused(
+        ETCD "cert = x\nkey = x\n" AT_A, ERR_MALFORMED,
+        "tally.conf:7: endpoint = http://a:2379 is not encrypted, but cert is set on line 5: use https://, or remove cert");
 }
 
 Test(conf, a_prefix_begins_with_a_slash_and_does_not_end_with_one)
@@ -1149,8 +1136,7 @@ Test(conf, a_prefix_begins_with_a_slash_and_does_not_end_with_one)
         snprintf(text, sizeof text, ETCD AT_A "prefix = %s\n", wrong[i]);
         snprintf(
             message, sizeof message,
-            "tally.conf:6: prefix = %s: expected at most 64 bytes such as /tally, with "
-            "a slash first, none last, and no blanks",
+            "tally.conf:6: prefix = %s: expected at most 64 bytes such as /tally, with a leading slash, no trailing slash and no spaces",
             wrong[i]);
         refused(text, ERR_MALFORMED, message);
     }
@@ -1170,15 +1156,15 @@ Test(conf, a_caller_waits_for_a_final_number_less_than_for_any)
     cr_expect_eq(conf->etcd.wait_ms, 0);
     conf_free(conf);
     conf_free(parsed(ETCD AT_A "wait = 60s\n[fastagi]\nanswer-time = 60001ms\n"));
-    refused(ETCD AT_A "wait = 2s\n[fastagi]\nanswer-time = 2s\n", ERR_RANGE,
-            "tally.conf:6: wait = 2s in [etcd] has to be shorter than answer-time "
-            "= 2s in [fastagi] (line 8)");
+    refused(
+        ETCD AT_A "wait = 2s\n[fastagi]\nanswer-time = 2s\n", ERR_RANGE,
+        "tally.conf:6: wait = 2s in [etcd] must be shorter than answer-time = 2s in [fastagi] (line 8)");
     conf = parsed(ETCD AT_A "[fastagi]\nanswer-time = 3s\n");
     cr_expect_eq(conf->etcd.wait_ms, 2250, "the default gets shorter by itself");
     conf_free(conf);
-    refused(ETCD AT_A "wait = 10s\n", ERR_RANGE,
-            "tally.conf:6: wait = 10s in [etcd] has to be shorter than "
-            "answer-time = 10s in [fastagi] (the default)");
+    refused(
+        ETCD AT_A "wait = 10s\n", ERR_RANGE,
+        "tally.conf:6: wait = 10s in [etcd] must be shorter than answer-time = 10s in [fastagi] (the default)");
     refused(ETCD AT_A "wait = 61s\n", ERR_RANGE,
             "tally.conf:6: wait = 61s: expected at most 1m");
     refused(ETCD AT_A "late = never\n", ERR_MALFORMED,
@@ -1249,25 +1235,23 @@ Test(conf, a_password_that_is_missing_or_open_to_everybody_is_refused_with_its_c
                  ERR_NOT_FOUND);
     cr_expect_str_eq(
         error.text,
-        "/etc/tally/tally.conf:7: password-file = /nonexistent/x: there is no "
-        "such file: write the password of etcd's user into it");
+        "/etc/tally/tally.conf:7: password-file = /nonexistent/x: no such file: create it with the etcd user's password");
     conf_free(conf);
     conf = parsed(ETCD AT_A "user = a\npassword-file = /tmp\n");
     cr_expect_eq(conf_etcd_password(conf->path, &conf->etcd, password, &error),
                  ERR_MALFORMED);
-    cr_expect_not_null(strstr(error.text, "/tmp: this is no file: "));
+    cr_expect_not_null(strstr(error.text, "/tmp: not a regular file: "));
     conf_free(conf);
     cr_expect_eq(password_of("secret\n", 0604), ERR_REFUSED);
-    cr_expect(
-        says(": everybody on this machine may read or change it: run chmod o= on it"),
-        "%s", error.text);
+    cr_expect(says(": it is world-readable or world-writable: run chmod o= on it"), "%s",
+              error.text);
     cr_expect_str_eq(password, "");
     cr_expect_eq(password_of("\nsecret\n", 0600), ERR_MALFORMED);
-    cr_expect(says(": its first line is empty: write the password of etcd's user there"),
-              "%s", error.text);
+    cr_expect(says(": its first line is empty: put the etcd user's password there"), "%s",
+              error.text);
     cr_expect_eq(password_of("secret\n\n", 0600), ERR_MALFORMED);
     cr_expect(
-        says(": it has several lines: leave only the password of etcd's user in it"),
+        says(": it has several lines: it must contain only the etcd user's password"),
         "%s", error.text);
     cr_expect_eq(password_of("", 0600), ERR_MALFORMED);
     cr_expect_eq(password_of("\r\n", 0600), ERR_MALFORMED);
@@ -1297,7 +1281,7 @@ Test(conf, a_password_that_only_root_may_read_is_refused_if_the_node_runs_as_ano
              path);
     conf = parsed(text);
     cr_expect_eq(conf_etcd_password(conf->path, &conf->etcd, password, &error), ERR_IO);
-    cr_expect_not_null(strstr(error.text, ": user nobody may not read it: run chown"));
+    cr_expect_not_null(strstr(error.text, ": user nobody cannot read it: chown it"));
     cr_expect_str_eq(password, "");
     cr_assert_eq(fchown(fd, 65534, 65534), 0);
     cr_expect_eq(conf_etcd_password(conf->path, &conf->etcd, password, &error), ERR_OK);
@@ -1317,10 +1301,9 @@ Test(conf, a_witness_has_no_workers)
 Test(conf, what_may_be_said_once_is_refused_the_second_time)
 {
     refused(STATE "[log]\nlevel = info\n[node]\nname = a\n[log]\nlevel = info\n",
-            ERR_EXISTS,
-            "tally.conf:8: level is set a second time: line 4 has it already");
+            ERR_EXISTS, "tally.conf:8: level is already set on line 4");
     refused(STATE "[fastagi]\nlisten = 127.0.0.1:1\nlisten = 127.0.0.1:1\n", ERR_EXISTS,
-            "tally.conf:5: listen = 127.0.0.1:1: line 4 has it already");
+            "tally.conf:5: listen = 127.0.0.1:1: already listed on line 4");
 }
 
 Test(conf, a_line_that_is_neither_section_nor_value_is_refused)
@@ -1361,8 +1344,9 @@ Test(conf, a_value_of_another_form_is_refused_with_what_was_expected)
 
 Test(conf, a_node_without_a_place_for_its_counters_is_refused)
 {
-    refused("", ERR_MALFORMED,
-            "tally.conf: expected state = FOLDER in [node]: where the counters are kept");
+    refused(
+        "", ERR_MALFORMED,
+        "tally.conf: expected state = DIRECTORY in [node]: where the counters are stored");
     refused("[node]\nstate =\n", ERR_RANGE, "tally.conf:2: state = : expected a path");
 }
 
@@ -1383,9 +1367,7 @@ Test(conf, listen_takes_numeric_addresses_with_a_port_only)
         snprintf(text, sizeof text, STATE "[fastagi]\nlisten = %s\n", wrong[i]);
         snprintf(
             message, sizeof message,
-            "tally.conf:4: listen = %s: expected an address and a port from 1 to 65535, "
-            "such as 127.0.0.1:4573 or [::1]:4573, or a socket's path, such as "
-            "/run/tally/agi",
+            "tally.conf:4: listen = %s: expected an address and a port from 1 to 65535, such as 127.0.0.1:4573 or [::1]:4573, or a socket path, such as /run/tally/agi",
             wrong[i]);
         refused(text, range ? ERR_RANGE : ERR_MALFORMED, message);
     }
@@ -1402,9 +1384,7 @@ Test(conf, calls_may_come_at_a_socket_of_this_machine)
     conf_free(conf);
     refused(
         STATE "[fastagi]\nlisten = /run/tally/\n", ERR_MALFORMED,
-        "tally.conf:4: listen = /run/tally/: expected an address and a port from 1 to "
-        "65535, such as 127.0.0.1:4573 or [::1]:4573, or a socket's path, such as "
-        "/run/tally/agi");
+        "tally.conf:4: listen = /run/tally/: expected an address and a port from 1 to 65535, such as 127.0.0.1:4573 or [::1]:4573, or a socket path, such as /run/tally/agi");
     refused(
         STATE "[metrics]\nlisten = /run/tally/agi\n", ERR_MALFORMED,
         "tally.conf:4: listen = /run/tally/agi: expected an address and a port from 1 "
@@ -1432,8 +1412,7 @@ Test(conf, tally_agi_tries_nodes_in_the_order_of_the_file)
     conf_free(conf);
     refused(
         STATE "[tally-agi]\nnode = agi://192.0.2.7/hits\n", ERR_MALFORMED,
-        "tally.conf:4: node = agi://192.0.2.7/hits: expected where a node takes calls, "
-        "such as 192.0.2.7, node-b.example.net:4573 or /run/tally/agi");
+        "tally.conf:4: node = agi://192.0.2.7/hits: expected a node's FastAGI address, such as 192.0.2.7, node-b.example.net:4573 or /run/tally/agi");
     refused(STATE "[tally-agi]\nnode = 2001:db8::7\n", ERR_MALFORMED,
             "tally.conf:4: node = 2001:db8::7: an IPv6 address needs brackets before its "
             "port, as in [2001:db8::7]:4573");
@@ -1537,10 +1516,10 @@ Test(conf, a_network_with_bits_beyond_its_prefix_is_refused_as_a_slip)
 
     for (size_t i = 0; i < sizeof wrong / sizeof wrong[0]; i++) {
         snprintf(text, sizeof text, STATE "[fastagi]\nallow = %s\n", wrong[i]);
-        snprintf(message, sizeof message,
-                 "tally.conf:4: allow = %s: expected a network such as 10.0.0.0/8 or "
-                 "2001:db8::/32 with no bits beyond its prefix, an address, or any",
-                 wrong[i]);
+        snprintf(
+            message, sizeof message,
+            "tally.conf:4: allow = %s: expected a network such as 10.0.0.0/8 or 2001:db8::/32 with no host bits set, an address, or any",
+            wrong[i]);
         refused(text, ERR_RANGE, message);
     }
 }
@@ -1556,8 +1535,8 @@ Test(conf, a_line_above_the_limit_is_refused_and_one_at_the_limit_is_not)
     memset(text + state, 'x', CONF_LINE_MAX);
     strcpy(text + state + CONF_LINE_MAX, "\n");
     snprintf(message, sizeof message,
-             "tally.conf:3: a line of %d bytes: expected at most %d", CONF_LINE_MAX + 1,
-             CONF_LINE_MAX);
+             "tally.conf:3: line is %d bytes long: expected at most %d",
+             CONF_LINE_MAX + 1, CONF_LINE_MAX);
     refused(text, ERR_TOO_LONG, message);
 }
 
@@ -1566,12 +1545,12 @@ Test(conf, control_bytes_are_refused_wherever_they_stand)
     static const char nul[] = STATE "na\0me = x\n";
 
     refused_bytes(nul, sizeof nul - 1, ERR_MALFORMED,
-                  "tally.conf:3: a control byte, 0x00");
-    refused(STATE "# \x1b[31m\n", ERR_MALFORMED, "tally.conf:3: a control byte, 0x1b");
+                  "tally.conf:3: invalid control character 0x00");
+    refused(STATE "# \x1b[31m\n", ERR_MALFORMED,
+            "tally.conf:3: invalid control character 0x1b");
     refused(
         STATE "name = a\rb\n", ERR_MALFORMED,
-        "tally.conf:3: a carriage return inside the line: save the file with the line "
-        "ends of Unix");
+        "tally.conf:3: carriage return inside the line: save the file with Unix line endings");
 }
 
 Test(conf, lists_that_grow_without_end_are_refused)
@@ -1715,17 +1694,16 @@ Test(conf, two_sections_cannot_have_one_port)
     };
     char text[256];
 
-    refused(STATE "[web]\nlisten = 127.0.0.1:4573\n", ERR_EXISTS,
-            "tally.conf:4: listen = 127.0.0.1:4573: [fastagi] has this port already, by "
-            "default: expected another one");
+    refused(
+        STATE "[web]\nlisten = 127.0.0.1:4573\n", ERR_EXISTS,
+        "tally.conf:4: listen = 127.0.0.1:4573: [fastagi] already uses this port by default: choose another");
     refused(
         STATE "[metrics]\nlisten = 0.0.0.0:80\n[fastagi]\nlisten = 192.0.2.1:80\n",
         ERR_EXISTS,
-        "tally.conf:4: listen = 0.0.0.0:80: [fastagi] has this port already, on line 6: "
-        "expected another one");
-    refused(STATE "[metrics]\nlisten = [::1]:80\n[web]\nlisten = [::]:80\n", ERR_EXISTS,
-            "tally.conf:6: listen = [::]:80: [metrics] has this port already, on line 4: "
-            "expected another one");
+        "tally.conf:4: listen = 0.0.0.0:80: [fastagi] already uses this port on line 6: choose another");
+    refused(
+        STATE "[metrics]\nlisten = [::1]:80\n[web]\nlisten = [::]:80\n", ERR_EXISTS,
+        "tally.conf:6: listen = [::]:80: [metrics] already uses this port on line 4: choose another");
     for (size_t i = 0; i < sizeof apart / sizeof apart[0]; i++) {
         snprintf(text, sizeof text, "%s%s", STATE, apart[i]);
         conf_free(parsed(text));
@@ -1810,8 +1788,7 @@ Test(conf, whoever_only_looks_for_the_node_finds_it_behind_mistakes)
 Test(conf, a_mistake_about_the_state_directory_is_never_passed_over)
 {
     cr_expect_null(lenient("[node]\nstate = /a\nstate = /b\n"));
-    cr_expect_not_null(strstr(error.text, ":3: state is set a second time"), "%s",
-                       error.text);
+    cr_expect_not_null(strstr(error.text, ":3: state is already set"), "%s", error.text);
     cr_expect_null(lenient("[node]\nsate = /a\n"));
     cr_expect_not_null(strstr(error.text, "did you mean state?"), "%s", error.text);
     cr_expect_null(lenient("[log]\nlevel = loud\n"));

@@ -129,46 +129,40 @@ Test(conf_pages, errors_give_the_line_and_what_was_expected)
     static const char *const cases[][2] = {
         {"[page a.b]",
          "6: [page a.b]: expected a name of 1 to 32 letters, digits, - and _"},
-        {"[page Api]", "6: [page Api]: /api/ is for programs: expected another name"},
-        {"[page a]\ncounter = x\n[page A]",
-         "8: a second [page a]: line 6 has it already"},
+        {"[page Api]",
+         "6: [page Api]: /api/ is reserved for the API: choose another name"},
+        {"[page a]\ncounter = x\n[page A]", "8: [page a] is already defined on line 6"},
         {"[page a]",
-         "6: [page a] shows nothing: add counter = COUNTER for each counter that "
-         "it is to show"},
+         "6: [page a] shows nothing: add counter = COUNTER for each counter to display"},
         {"[page a]\ncounters = x",
          "7: [page a] has no setting named 'counters': did you mean counter?"},
-        {"[page a]\ncounter = x\ncounter = x X", "8: counter = x: line 7 has it already"},
-        {"[page a]\ntitle = x\ntitle = y",
-         "8: title is set a second time: line 7 has it already"},
+        {"[page a]\ncounter = x\ncounter = x X",
+         "8: counter = x: already listed on line 7"},
+        {"[page a]\ntitle = x\ntitle = y", "8: title is already set on line 7"},
         {"[page a]\nkind = gaol",
          "7: kind = gaol: expected results, number, goal or contest"},
         {"[page a]\nhide = vote",
          "7: hide = vote: expected one or more of votes, percent, "
          "total, leader, title or state"},
         {"[page a]\ncolor = #fff # white",
-         "7: color = #fff # white: expected a color such as #c8102e. Here a comment begins "
-         "with ; and not with #"},
+         "7: color = #fff # white: expected a color such as #c8102e. Comments here begin with ; instead of #"},
         {"[page a]\nlanguage = german",
          "7: language = german: expected a language such as de, fr or pt-BR"},
         {"[page a]\nlanguage = de-1",
          "7: language = de-1: expected a language such as de, fr or pt-BR"},
-        {"[page a]\ngoal = 0",
-         "7: goal = 0: expected a whole number above 0, such as 15000"},
+        {"[page a]\ngoal = 0", "7: goal = 0: expected a positive integer, such as 15000"},
         {"[page a]\nsound = loud", "7: sound = loud: expected yes or no"},
-        {"[page a]\ntitle = \xfc", "7: title = \xfc: this line is not UTF-8, but perhaps "
-                                   "Latin-1: save the file as UTF-8"},
+        {"[page a]\ntitle = \xfc",
+         "7: title = \xfc: this line is not UTF-8 (perhaps Latin-1): save the file as UTF-8"},
         {"[page a]\ncounter = x\nkind = contest",
-         "8: kind = contest: expected goal = NUMBER, too"},
+         "8: kind = contest: requires goal = NUMBER"},
         {"[page a]\ncounter = x\ngoal = 5\nkind = number",
-         "8: goal = 5: kind = number on line 9 shows none: expected kind = goal or contest"},
+         "8: goal = 5: kind = number on line 9 shows no goal: expected kind = goal or contest"},
         {"[page a]\ncounter = x\nreached = Thanks",
-         "8: reached = Thanks: expected goal = NUMBER, too"},
+         "8: reached = Thanks: requires goal = NUMBER"},
         {"[page a]\ncounter = x\nhide = votes",
-         "8: hide = votes: a page of kind = number is about the number: votes can be hidden "
-         "with kind = results"},
-        {"overview = no",
-         "6: overview = no: expected a [page NAME], too, which / then leads "
-         "to"},
+         "8: hide = votes: kind = number always shows the number: only kind = results can hide votes"},
+        {"overview = no", "6: overview = no: requires a [page NAME] for / to lead to"},
     };
 
     for (size_t i = 0; i < sizeof cases / sizeof *cases; i++) {
@@ -245,8 +239,7 @@ Test(conf_pages, a_page_without_a_web_listener_gives_a_warning)
 
     cr_expect_str_eq(
         conf->warning.text,
-        "/etc/tally/tally.conf:4: [page p] is served nowhere: expected listen = "
-        "ADDRESS:PORT in [web]");
+        "/etc/tally/tally.conf:4: [page p] is served on no address: set listen = ADDRESS:PORT in [web]");
     conf_free(conf);
 }
 

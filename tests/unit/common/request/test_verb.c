@@ -77,19 +77,19 @@ Test(verb, errors_show_the_option_in_the_syntax_of_its_context)
         const char *given, *message;
     } cases[] = {
         {VERB_IN_CALL, VERB_OPTION_BY, "0",
-         "by=0: expected a number from 1 to 2147483647; tallyctl add takes counts back"},
+         "by=0: expected a number from 1 to 2147483647; use tallyctl add to subtract"},
         {VERB_IN_CTL, VERB_OPTION_BY, "0",
-         "--by 0: expected a number from 1 to 2147483647; tallyctl add takes counts back"},
+         "--by 0: expected a number from 1 to 2147483647; use tallyctl add to subtract"},
         {VERB_IN_API, VERB_OPTION_BY, "0",
-         "\"by\": expected a number from 1 to 2147483647; tallyctl add takes counts back"},
+         "\"by\": expected a number from 1 to 2147483647; use tallyctl add to subtract"},
         {VERB_IN_CALL, VERB_OPTION_BY, "5x",
-         "by=5x: expected a number from 1 to 2147483647; tallyctl add takes counts back"},
+         "by=5x: expected a number from 1 to 2147483647; use tallyctl add to subtract"},
         {VERB_IN_CALL, VERB_OPTION_WAIT, "soon",
          "wait=soon: expected a duration, such as 500ms or 3s"},
         {VERB_IN_CTL, VERB_OPTION_VOTE, "a b",
          "--vote a b: expected 1 to 64 letters, digits and ._-"},
         {VERB_IN_CTL, VERB_OPTION_ID, "",
-         "--id: expected a text that no other count of this counter has"},
+         "--id: expected an id that is unique within this counter"},
     };
 
     for (size_t i = 0; i < sizeof cases / sizeof *cases; i++) {
@@ -105,8 +105,7 @@ Test(verb, the_vote_option_requires_once)
 
     cr_assert(!verb_parse_request(&verb_specs[VERB_COUNT], VERB_IN_CTL, &given, &request,
                                   error));
-    cr_expect_str_eq(error,
-                     "--vote final: this needs once, which says who is counted once");
+    cr_expect_str_eq(error, "--vote final: requires once, which identifies the caller");
 }
 
 Test(verb, usage_lists_every_option_that_a_step_accepts)
@@ -161,13 +160,14 @@ Test(verb, an_unusable_note_is_rejected)
     static const struct {
         const char *name, *value, *of, *duration, *message;
     } cases[] = {
-        {"a b", "1", NULL, NULL, "a b: expected a note's name"},
-        {"CHANNEL", "1", NULL, NULL, "CHANNEL: Asterisk has a variable of this name"},
-        {"ASTVARLIBDIR", "1", NULL, NULL, "ASTVARLIBDIR: Asterisk has a variable"},
+        {"a b", "1", NULL, NULL, "a b: expected a note name"},
+        {"CHANNEL", "1", NULL, NULL, "CHANNEL: this is a read-only Asterisk variable"},
+        {"ASTVARLIBDIR", "1", NULL, NULL,
+         "ASTVARLIBDIR: this is a read-only Asterisk variable"},
         {"for", "1", NULL, NULL, "for: this is an option"},
-        {"a", "1\n2", NULL, NULL, "the value: expected a text of at most 255 bytes"},
-        {"a", "1", "withheld", NULL, "--of withheld: this names nobody"},
-        {"a", "1", "${EXTEN}", NULL, "--of ${EXTEN}: this is the same for everybody"},
+        {"a", "1\n2", NULL, NULL, "the value: expected text of at most 255 bytes"},
+        {"a", "1", "withheld", NULL, "--of withheld: this is anonymous"},
+        {"a", "1", "${EXTEN}", NULL, "--of ${EXTEN}: this is the same for all callers"},
         {"a", "1", NULL, "0s", "--for 0s: expected a duration"},
         {"a", "1", NULL, "99999999999d", "--for 99999999999d: expected a duration"},
     };

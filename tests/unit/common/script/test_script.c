@@ -84,29 +84,29 @@ Test(script, each_mistake_in_a_step_is_told_with_its_place_and_what_was_expected
         {"${arg1}", "there is no step \"${arg1}\": expected answer, wait, count"},
         {"answer now", "too many words: expected answer"},
         {"answer # now",
-         "too many words: expected answer; a comment behind a step begins with ;"},
+         "too many words: expected answer; a comment after a step begins with ;"},
         {"answer # a comment of more than eight words that goes on",
-         "too many words; \"...\" makes one of several, and a comment begins with ;"},
+         "too many words; quote text that has spaces, and begin a comment with ;"},
         {"wait", "too few words: expected wait DURATION"},
-        {"wait soon", "\"soon\" is no duration: expected a number and ms, s, m or h"},
+        {"wait soon", "\"soon\" is not a duration: expected a number and ms, s, m or h"},
         {"wait 1194h", "1194h is too long: expected at most 1193h"},
-        {"wait ${arg1}", "the time must be written out, without ${...}"},
+        {"wait ${arg1}", "the duration must be a literal, without ${...}"},
         {"say-number", "there is no number to say before a count or get step"},
         {"say-digits", "there is no number to say before a count or get step"},
-        {"say-number abc", "\"abc\" cannot be said: expected a whole number"},
+        {"say-number abc", "\"abc\" cannot be spoken: expected a whole number"},
         {"say-number 1 gender=x", "gender=x: expected m, f, n, c or p"},
-        {"say-number 1 gender=${arg1}", "gender= must be written out"},
+        {"say-number 1 gender=${arg1}", "gender= must be a literal"},
         {"say-number 1 f", "too many words: expected say-number [NUMBER] [gender=f]"},
-        {"say-digits #1", "\"#1\" cannot be said: expected digits"},
+        {"say-digits #1", "\"#1\" cannot be spoken: expected a digit followed by digits"},
         {"stream-file", "too few words: expected stream-file FILE [ESCAPE-DIGITS]"},
         {"stream-file beep 12x",
-         "escape digits \"12x\": expected keys out of 0123456789*#ABCD"},
-        {"stream-file beep 9-1", "escape digits \"9-1\": expected keys out of"},
-        {"stream-file beep 1-", "escape digits \"1-\": expected keys out of"},
-        {"stream-file beep ${arg1}", "escape digits must be written out"},
+         "escape digits \"12x\": expected keys from 0123456789*#ABCD"},
+        {"stream-file beep 9-1", "escape digits \"9-1\": expected keys from"},
+        {"stream-file beep 1-", "escape digits \"1-\": expected keys from"},
+        {"stream-file beep ${arg1}", "escape digits must be a literal"},
         {"stream-file two words here", "too many words: expected stream-file"},
-        {"stream-file \"beep", "a \" without its end"},
-        {"stream-file beep\\", "a lone \\ at the end"},
+        {"stream-file \"beep", "unterminated \""},
+        {"stream-file beep\\", "trailing \\"},
         {"stream-file ${beep", "${ without }"},
         {"stream-file ${}", "there is no variable ${}"},
         {"stream-file ${arg0}", "there is no variable ${arg0}"},
@@ -116,31 +116,29 @@ Test(script, each_mistake_in_a_step_is_told_with_its_place_and_what_was_expected
         {"verbose ${number}", "${number} is not known before a count or get step"},
         {"verbose ${total}", "${total} is not known before a count or get step"},
         {"verbose hi 5", "the level is \"5\": expected a number from 1 to 4"},
-        {"count a/b", "a counter's name holds letters, digits and ._- only"},
-        {"count \"\"", "a counter's name cannot be empty"},
-        {"count a%y", "% in a counter's name: expected %Y, %m, %d, %H or %M"},
-        {"count a%", "% in a counter's name: expected %Y"},
+        {"count a/b", "a counter name may contain only letters, digits and ._-"},
+        {"count \"\"", "a counter name cannot be empty"},
+        {"count a%y", "% in a counter name: expected %Y, %m, %d, %H or %M"},
+        {"count a%", "% in a counter name: expected %Y"},
         {"count a b", "too many words: expected count [COUNTER] [by=N]"},
-        {"count bye=2", "a counter's name holds letters"},
+        {"count bye=2", "a counter name may contain only letters"},
         {"count by=0", "by=0: expected a number from 1 to 2147483647"},
         {"count by=2147483648", "by=2147483648: expected a number from 1 to 2147483647"},
         {"count by=-1", "by=-1: expected a number from 1"},
         {"count by=", "by=: expected a number from 1"},
         {"count by=1 by=2", "by= is given twice"},
         {"count tag=12345678901234567890123456789012345678901234567890123456789012345",
-         "tag=12345678901234567890123456789012345678901234567890123456789012345: expected "
-         "a text of at most 64 bytes without control characters"},
+         "tag=12345678901234567890123456789012345678901234567890123456789012345: expected text of at most 64 bytes without control characters"},
         {"count a2345678901234567890123456789012345678901234567890123456789012345",
-         "a counter's name may have at most 64 bytes"},
-        {"get by=1", "a counter's name holds letters"},
+         "a counter name must be at most 64 bytes"},
+        {"get by=1", "a counter name may contain only letters"},
         {"count once=agi_calerid", "once=agi_calerid: Asterisk sends no such variable; "
                                    "did you mean agi_callerid?"},
         {"count id=agi_caller", "id=agi_caller: Asterisk sends no such variable"},
         {"count tag=agi_uniqeid", "tag=agi_uniqeid: Asterisk sends no such variable"},
         {"count once=callerid", "once=callerid: Asterisk sends no such variable; did you "
                                 "mean agi_callerid?"},
-        {"count vote=final",
-         "vote=final: this needs once, which says who is counted once"},
+        {"count vote=final", "vote=final: requires once, which identifies the caller"},
         {"count once=${callerid} vote=%Y-show",
          "vote=%Y-show: expected 1 to 64 letters, digits and ._-"},
         {"count once=${callerid} vote=a/b-${arg1}",
@@ -153,27 +151,26 @@ Test(script, each_mistake_in_a_step_is_told_with_its_place_and_what_was_expected
         {"count once=final", "once=final is the same for all callers"},
         {"count once=", "once= is the same for all callers"},
         {"set-variable A", "too few words: expected set-variable NAME VALUE"},
-        {"set-variable ${arg1} x", "the variable's name must be written out"},
+        {"set-variable ${arg1} x", "the variable's name must be a literal"},
         {"set-variable \"A B\" x",
-         "a channel variable's name is not empty and has no blanks"},
-        {"exec ${arg1}", "the application must be written out"},
-        {"exec \"No Op\"", "\"No Op\" is no application's name"},
+         "a channel variable name cannot be empty or contain spaces"},
+        {"exec ${arg1}", "the application must be a literal"},
+        {"exec \"No Op\"", "\"No Op\" is not a valid application name"},
         {"get-data beep", "into=NAME is missing"},
-        {"get-data beep 0s into=d", "the time to wait for a key: expected 1ms to 1h"},
-        {"get-data beep 61m into=d", "the time to wait for a key: expected 1ms to 1h"},
+        {"get-data beep 0s into=d", "key timeout: expected 1ms to 1h"},
+        {"get-data beep 61m into=d", "key timeout: expected 1ms to 1h"},
         {"get-data beep 5s 65 into=d",
          "the number of digits is \"65\": expected a number from 1 to 64"},
         {"get-data beep 5s 0 into=d", "the number of digits is \"0\""},
         {"wait-for-digit 5s into=Digit",
          "into=Digit: expected lower-case letters, digits and _"},
         {"wait-for-digit 5s into=", "into=: expected lower-case letters"},
-        {"wait-for-digit 5s into=number",
-         "into=number: ${number} is something else already"},
+        {"wait-for-digit 5s into=number", "into=number: ${number} is already in use"},
         {"wait-for-digit 5s into=callerid",
-         "into=callerid: ${callerid} is something else already"},
-        {"wait-for-digit 5s into=arg1", "into=arg1: ${arg1} is something else already"},
-        {"wait-for-digit 5s into=a2345678901234567", "into= may have at most 16 bytes"},
-        {"wait-for-digit 5s into=d digits=x", "digits= \"x\": expected keys out of"},
+         "into=callerid: ${callerid} is already in use"},
+        {"wait-for-digit 5s into=arg1", "into=arg1: ${arg1} is already in use"},
+        {"wait-for-digit 5s into=a2345678901234567", "into= must be at most 16 bytes"},
+        {"wait-for-digit 5s into=d digits=x", "digits= \"x\": expected keys from"},
         {"verbose a b c d e f g h i", "too many words"},
     };
 
@@ -205,7 +202,7 @@ Test(script, mistakes_between_lines_are_found_too)
                           "t.conf:4: expected counter = NAME, one word");
     assert_script_refused(
         "[script s]\ncounter = ${counter}\nstep = count\n",
-        "t.conf:4: ${counter} is not known yet where the counter is named");
+        "t.conf:4: ${counter} is not yet known when the counter is named");
     assert_script_refused("[script s]\nstep = answer\nstep = count x-${d}\n"
                           "step = wait-for-digit 1s into=d\n",
                           "t.conf:5: there is no variable ${d}");
@@ -274,8 +271,7 @@ Test(script, mistakes_in_what_it_fixes_are_told_with_their_line)
                           "t.conf:4: expected tag = VALUE, one word");
     assert_script_refused(
         "[script s]\nstep = count\nby = 2\n",
-        "t.conf:5: by = beside steps: write it into the step, as in step "
-        "= count by=2");
+        "t.conf:5: by = cannot be mixed with steps: move it into the step, as in step = count by=2");
 }
 
 /* conf_parse() refuses these before; a configuration made otherwise must not slip through. */
@@ -290,15 +286,15 @@ Test(script, two_of_one_name_and_lines_too_long_are_refused)
     struct conf_error error;
 
     cr_assert_eq(script_compile(&conf, &table, &error), ERR_EXISTS);
-    cr_assert_str_eq(error.text, "f:6: there are two scripts s");
+    cr_assert_str_eq(error.text, "f:6: script s is defined twice");
     strcpy(scripts[1].name, "t");
     scripts[1].lines = &line[1];
     memset(long_step, 'x', CONF_LINE_MAX + 1);
     cr_assert_eq(script_compile(&conf, &table, &error), ERR_TOO_LONG);
-    cr_assert_str_eq(error.text, "f:7: a step may have at most 198 bytes");
+    cr_assert_str_eq(error.text, "f:7: a step must be at most 198 bytes");
     strcpy(long_step, "answer\nhangup");
     cr_assert_eq(script_compile(&conf, &table, &error), ERR_MALFORMED);
-    cr_assert_str_eq(error.text, "f:7: a step is one line");
+    cr_assert_str_eq(error.text, "f:7: a step must be one line");
 }
 
 Test(script, a_default_script_that_does_not_exist_is_refused)

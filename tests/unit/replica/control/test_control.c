@@ -134,9 +134,9 @@ Test(control, get_of_a_counter_that_does_not_exist_says_so_and_names_the_nearest
            "{\"error\":\"nothing was ever counted under the name ticketss: did you mean "
            "tickets?\"}");
     expect("{\"do\": \"get\", \"name\": \"a b\"}",
-           "{\"error\":\"expected a counter's name: 1 to 64 letters, digits and ._-\"}");
+           "{\"error\":\"expected a counter name: 1 to 64 letters, digits and ._-\"}");
     expect("{\"do\": \"get\"}",
-           "{\"error\":\"expected a counter's name: 1 to 64 letters, digits and ._-\"}");
+           "{\"error\":\"expected a counter name: 1 to 64 letters, digits and ._-\"}");
 }
 
 Test(control, counters_come_in_order_and_in_pages)
@@ -175,7 +175,7 @@ Test(control, counters_come_in_order_and_in_pages)
     expect("{\"do\": \"counters\", \"limit\": \"many\"}",
            "{\"error\":\"expected a limit from 1 to 1000\"}");
     expect("{\"do\": \"counters\", \"after\": 7}",
-           "{\"error\":\"expected texts of at most 64 bytes as prefix and after\"}");
+           "{\"error\":\"expected strings of at most 64 bytes as prefix and after\"}");
 }
 
 Test(control, counters_are_told_by_their_names_and_unknown_ones_left_out)
@@ -330,7 +330,7 @@ Test(control,
     node_folder_count(&folder, "hits", 1, "");
     node_folder_count(&folder, "old", 1, "");
     expect("{\"do\": \"retire\", \"name\": \"old\"}",
-           "{\"error\":\"the node is not running: its files are left as they are\"}");
+           "{\"error\":\"the node is not running: nothing was changed\"}");
     about.retire.run = run_retire;
     expect("{\"do\": \"retire\", \"name\": \"old\", \"reason\": \"why\"}",
            "{\"name\":\"old\",\"total\":1,\"retired\":true,\"changed\":true}");
@@ -370,10 +370,11 @@ Test(control, who_closes_a_vote_before_the_log_has_its_first_file_is_to_ask_agai
     node_folder_begin(&folder);
     about.close.run = run_close;
     expect("{\"do\": \"close\", \"name\": \"song\"}",
-           "{\"error\":\"the log gets a new file: ask again\",\"again\":true}");
+           "{\"error\":\"the log is starting a new segment: try again\",\"again\":true}");
     node_folder_settle(&folder);
-    expect("{\"do\": \"close\", \"name\": \"song\"}",
-           "{\"name\":\"song\",\"forgotten\":false,\"changed\":true}");
+    expect(
+        "{\"do\": \"close\", \"name\": \"song\"}",
+        "{\"name\":\"song\",\"forgotten\":false,\"changed\":true,\"has_voters\":false}");
     about.close.run = NULL;
 }
 
@@ -415,9 +416,9 @@ Test(control, a_request_that_makes_no_sense_is_answered_with_a_sentence)
         cr_expect_eq(strncmp(reply, "{\"error\":\"", 10), 0, "%s: %s", wrong[i], reply);
         free(reply);
     }
-    expect("{\"do\": \"dance\"}",
-           "{\"error\":\"the node does not know this request: tallyctl "
-           "is of another version\"}");
+    expect(
+        "{\"do\": \"dance\"}",
+        "{\"error\":\"the node does not support this request: tallyctl is a different version\"}");
     expect("{\"do\": \"get\", \"nmae\": \"hits\"}",
            "{\"error\":\"get does not take \\\"nmae\\\": did you mean \\\"name\\\"?\"}");
     expect("{\"do\": \"get\", \"x\": \"hits\"}",
@@ -480,12 +481,11 @@ Test(control_count, what_is_wrong_is_an_error_that_says_what_is_expected)
     static const struct {
         const char *members, *said;
     } wrong[] = {
-        {"", "counter\\\": expected a counter's name"},
-        {"\"counter\": \"a b\", \"id\": \"1\"", "expected a counter's name"},
-        {"\"counter\": 7, \"id\": \"1\"", "expected a counter's name"},
+        {"", "counter\\\": expected a counter name"},
+        {"\"counter\": \"a b\", \"id\": \"1\"", "expected a counter name"},
+        {"\"counter\": 7, \"id\": \"1\"", "expected a counter name"},
         {"\"counter\": \"a\"", "id\\\" is missing"},
-        {"\"counter\": \"a\", \"id\": \"\"",
-         "a text that no other count of this counter has"},
+        {"\"counter\": \"a\", \"id\": \"\"", "an id that is unique within this counter"},
         {"\"counter\": \"a\", \"id\": 7", "quotation marks"},
         {"\"counter\": \"a\", \"id\": \"1\", \"by\": \"5\"", "without quotation marks"},
         {"\"counter\": \"a\", \"id\": \"1\", \"by\": 0", "from 1 to 2147483647"},
@@ -493,14 +493,15 @@ Test(control_count, what_is_wrong_is_an_error_that_says_what_is_expected)
         {"\"counter\": \"a\", \"id\": \"1\", \"by\": 2147483648", "from 1 to"},
         {"\"counter\": \"a\", \"id\": \"1\", \"by\": 1.0", "a whole number"},
         {"\"counter\": \"a\", \"id\": \"1\", \"tag\": \"a\\nb\"", "control characters"},
-        {"\"counter\": \"a\", \"id\": \"1\", \"tag\": 3", "expected a text"},
+        {"\"counter\": \"a\", \"id\": \"1\", \"tag\": 3", "expected text"},
         {"\"counter\": \"a\", \"id\": \"1\", \"wait\": 5", "milliseconds"},
         {"\"counter\": \"a\", \"id\": \"1\", \"wait\": 60000", "to 50000"},
-        {"\"counter\": \"a\", \"id\": \"$ORDER\"", "all requests with it would be one"},
-        {"\"counter\": \"a\", \"id\": \"1\", \"once\": \"anonymous\"", "a hidden number"},
-        {"\"counter\": \"a\", \"id\": \"1\", \"once\": \"0000000\"", "a hidden number"},
+        {"\"counter\": \"a\", \"id\": \"$ORDER\"", "only one request would count"},
+        {"\"counter\": \"a\", \"id\": \"1\", \"once\": \"anonymous\"",
+         "a withheld number"},
+        {"\"counter\": \"a\", \"id\": \"1\", \"once\": \"0000000\"", "a withheld number"},
         {"\"counter\": \"a\", \"id\": \"1\", \"once\": \"yes\"",
-         "the same for everybody"},
+         "the same for all callers"},
         {"\"name\": \"a\", \"id\": \"1\"", "did you mean \\\"counter\\\"?"},
         {"\"counter\": \"a\", \"id\": \"1\", \"amount\": 2", "mean \\\"by\\\"?"},
         {"\"counter\": \"a\", \"id\": \"1\", \"wiat\": 2", "mean \\\"wait\\\"?"},

@@ -88,9 +88,9 @@ Test(socket_dir, a_directory_writable_by_others_is_rejected)
 {
     cr_assert_eq(mkdir("open", 0700), 0);
     cr_assert_eq(chmod("open", 0770), 0);
-    expect_rejected("open/socket", "open: others than its owner may write to it");
+    expect_rejected("open/socket", "open: writable by group or others");
     cr_assert_eq(chmod("open", 0777), 0);
-    expect_rejected("open/inner/socket", "open: everybody may write to it");
+    expect_rejected("open/inner/socket", "open: world-writable");
     cr_assert_eq(chmod("open", 01777), 0);
     set_socket_path("open/inner/socket");
     cr_expect_eq(socket_dir_create(&conf.programs, "", &error), ERR_OK);
@@ -99,7 +99,7 @@ Test(socket_dir, a_directory_writable_by_others_is_rejected)
 Test(socket_dir, a_directory_that_the_group_cannot_reach_is_rejected)
 {
     cr_assert_eq(mkdir("state", 0700), 0);
-    expect_rejected("state/web/socket", "state: only its owner may enter it");
+    expect_rejected("state/web/socket", "state: accessible only by its owner");
 }
 
 Test(socket_dir, an_existing_directory_is_never_modified)
@@ -117,7 +117,7 @@ Test(socket_dir, symlinks_are_not_followed)
 {
     cr_assert_eq(mkdir("real", 0755), 0);
     cr_assert_eq(symlink("real", "link"), 0);
-    expect_rejected("link/web/socket", "link: it is no folder, or a symbolic link");
+    expect_rejected("link/web/socket", "link: not a directory (symbolic links");
     cr_expect_neq(access("real/web", F_OK), 0);
 }
 
@@ -127,7 +127,7 @@ Test(socket_dir, a_regular_file_at_the_socket_path_is_not_removed)
     cr_assert_eq(mkdir("web", 0750), 0);
     cr_assert_eq(chmod("web", 02750), 0);
     cr_assert_eq(rename("file", "web/socket"), 0);
-    expect_rejected("web/socket", "something else than a socket");
+    expect_rejected("web/socket", "exists and is not a socket");
 }
 
 Test(socket_dir, an_unknown_group_is_rejected)

@@ -67,8 +67,8 @@ Test(ctl_verdict, a_node_that_no_peer_can_reach_says_so)
                              "\"connected\": 0, \"listening\": false}}",
                              what),
                  VERDICT_ATTENTION);
-    cr_expect_str_eq(what,
-                     "no peer reaches this node: it cannot listen on b:1 (peer-listen)");
+    cr_expect_str_eq(
+        what, "peers cannot connect to this node: it cannot listen on b:1 (peer-listen)");
     cr_expect_eq(with_status("{\"peer_listen\": \"b:1\", \"peers\": {\"count\": 1, "
                              "\"connected\": 1, \"listening\": true}}",
                              what),
@@ -84,7 +84,7 @@ Test(ctl_verdict, a_peer_that_takes_nothing_for_long_is_named)
                  "%s", what);
     cr_expect_eq(with_peer(", \"behind\": 60, \"stalled_ms\": 90000", what),
                  VERDICT_ATTENTION);
-    cr_expect_str_eq(what, "peer b lacks 60 blocks, and has taken none for 90 s\n");
+    cr_expect_str_eq(what, "peer b lacks 60 blocks and has accepted none for 90 s\n");
 }
 
 /* 1 TiB is free. */
@@ -93,11 +93,11 @@ Test(ctl_verdict, a_peer_that_is_away_is_named_long_before_its_log_fills_the_dis
     char what[512];
 
     with_peer(", \"connected\": false, \"log_bytes\": 200000000000", what);
-    cr_expect_null(strstr(what, "of the log"), "%s", what);
+    cr_expect_null(strstr(what, "of log"), "%s", what);
     cr_expect_eq(with_peer(", \"connected\": false, \"log_bytes\": 400000000000", what),
                  VERDICT_ATTENTION);
-    cr_expect_not_null(strstr(what, "of the log are kept for peer b, which is away"),
-                       "%s", what);
+    cr_expect_not_null(strstr(what, "of log is retained for disconnected peer b"), "%s",
+                       what);
 }
 
 Test(ctl_verdict, an_old_file_that_cannot_be_removed_is_named)
@@ -118,7 +118,7 @@ Test(ctl_verdict, blocks_that_were_refused_long_ago_are_over)
     cr_expect_eq(with_peer(", \"refused\": 0, \"refused_ms\": null", what), VERDICT_OK);
     cr_expect_eq(with_peer(", \"refused\": 3, \"refused_ms\": 9000", what),
                  VERDICT_ATTENTION);
-    cr_expect_str_eq(what, "3 blocks of peer b were refused\n");
+    cr_expect_str_eq(what, "3 blocks from peer b were refused\n");
     cr_expect_eq(with_peer(", \"refused\": 3, \"refused_ms\": 60000", what), VERDICT_OK,
                  "%s", what);
 }
@@ -131,12 +131,12 @@ Test(ctl_verdict, a_message_that_does_not_fit_the_keys_leads_to_both_files)
     cr_expect_eq(with_peer(", \"forged\": 7, \"connected\": false", what),
                  VERDICT_ATTENTION);
     cr_expect_not_null(
-        strstr(what,
-               "7 messages in the name of peer b do not fit its key and this node's"),
-        "%s", what);
-    cr_expect_not_null(strstr(cure, "that of b in tally.conf here, or this node's in "
-                                    "tally.conf there"),
-                       "%s", cure);
+        strstr(what, "7 messages claiming to be from peer b failed authentication"), "%s",
+        what);
+    cr_expect_not_null(
+        strstr(cure,
+               "the key of b in this node's tally.conf or this node's key in the peer's"),
+        "%s", cure);
 }
 
 Test(ctl_verdict, an_etcd_that_refuses_what_it_is_asked_gives_no_numbers)
@@ -148,7 +148,7 @@ Test(ctl_verdict, an_etcd_that_refuses_what_it_is_asked_gives_no_numbers)
                              "\"numbers\": false, \"doubt\": null}}",
                              what),
                  VERDICT_NOT_OK);
-    cr_expect_str_eq(what, "numbers are not FINAL: etcd refuses what this node asks");
+    cr_expect_str_eq(what, "numbers are not FINAL: etcd rejects this node's requests");
 }
 
 Test(ctl_verdict, a_wrong_clock_and_a_time_zone_that_there_is_not_are_told)
@@ -172,9 +172,9 @@ Test(ctl_verdict, a_caller_who_was_refused_is_named_and_more_urgently_if_nobody_
 
     snprintf(text, sizeof text, refused, 0, 1000);
     cr_expect_eq(with_status(text, what), VERDICT_NOT_OK);
-    cr_expect_str_eq(what,
-                     "no call was ever taken, and calls from 192.0.2.7 are refused: "
-                     "allow in [fastagi] of tally.conf does not have that address");
+    cr_expect_str_eq(
+        what,
+        "no call has been accepted yet, and calls from 192.0.2.7 are refused: allow in [fastagi] of tally.conf does not list that address");
     snprintf(text, sizeof text, refused, 1, 1000);
     cr_expect_eq(with_status(text, what), VERDICT_ATTENTION);
     snprintf(text, sizeof text, refused, 1, 301000);
@@ -192,5 +192,5 @@ Test(ctl_verdict, a_node_without_peers_is_well_whether_etcd_answers_or_not)
     cr_expect_eq(with_status(text, what), VERDICT_OK, "%s", what);
     snprintf(text, sizeof text, silent, 2);
     cr_expect_eq(with_status(text, what), VERDICT_NOT_OK);
-    cr_expect_str_eq(what, "numbers are not FINAL: etcd does not answer");
+    cr_expect_str_eq(what, "numbers are not FINAL: etcd is not responding");
 }

@@ -147,7 +147,7 @@ Test(verdict_nodes, removal_is_advised_only_if_numbers_are_not_final)
     expect_problems(0, "");
     take_down(2);
     lose_final_numbers();
-    expect_problems(1, "NOT OK: numbers are not FINAL: nothing is heard of b c\n");
+    expect_problems(1, "NOT OK: numbers are not FINAL: no contact with b c\n");
     expect_problems(1, "\n  tallyctl cluster remove b c\n");
 }
 
@@ -159,7 +159,7 @@ Test(verdict_nodes, blocked_ports_are_reported_per_node_with_firewall_commands)
                                   5002));
     expect_problems(
         1,
-        "ATTENTION: c runs, but a firewall closes its port 5003 for a, port 5002 for b\n");
+        "ATTENTION: c is running, but a firewall blocks access to its port 5003 from a, port 5002 from b\n");
     expect_problems(1, "ufw allow 5000,5002,5003/tcp\n");
 }
 
@@ -179,13 +179,14 @@ Test(verdict_nodes, an_etcd_startup_failure_is_explained_on_its_own_node)
     set_field(0, "etcd", json_string("blocked"));
     set_field(1, "etcd", json_string("fails"));
     expect_problems(2, "etcd does not start on this node: port 5002 is taken\n");
-    expect_problems(2, "etcd does not start on b\ntallyctl status there says why\n");
+    expect_problems(
+        2, "etcd does not start on b\nrun tallyctl status there for the cause\n");
 }
 
 Test(verdict_nodes, the_operator_is_told_to_wait_if_no_action_is_needed)
 {
     set_field(2, "etcd", json_string("learns"));
-    expect_problems(1, "ATTENTION: the member of etcd on c is not ready (learns)\nwait");
+    expect_problems(1, "ATTENTION: the etcd member on c is not ready (learns)\nwait");
     set_field(2, "member", json_false());
     expect_problems(0, "");
     lose_final_numbers();

@@ -784,7 +784,7 @@ Test(wal, a_bad_sector_behind_the_log_s_end_ends_no_start)
         cr_assert_eq(open_spoilt(FIRST, places[i]), ERR_OK);
         cr_expect_str_eq(texts(), "a");
         cr_expect_eq(scan(&end), ERR_OK);
-        cr_expect_str_eq(end.unread, "", "it was written anew");
+        cr_expect_str_eq(end.unread, "", "it was rewritten");
         expect_goes_on();
     }
 }

@@ -374,7 +374,7 @@ static void put_short_doubt(struct forgery *f)
 }
 Test(verify, a_record_of_doubt_that_is_none_is_found)
 {
-    forged(put_short_doubt, ERR_CORRUPT, "a record of doubt that is none");
+    forged(put_short_doubt, ERR_CORRUPT, "malformed doubt record");
 }
 
 static void put_joins(struct forgery *f)
@@ -395,7 +395,7 @@ static void spoil_signature(struct forgery *f)
 }
 Test(verify, a_signature_that_does_not_fit_is_found)
 {
-    forged(spoil_signature, ERR_CORRUPT, "the signature of block 3 does not fit");
+    forged(spoil_signature, ERR_CORRUPT, "block 3 has an invalid signature");
 }
 
 static void spoil_key(struct forgery *f)
@@ -405,7 +405,7 @@ static void spoil_key(struct forgery *f)
 }
 Test(verify, a_block_signed_with_another_key_is_found)
 {
-    forged(spoil_key, ERR_CORRUPT, "the signature of block 3 does not fit");
+    forged(spoil_key, ERR_CORRUPT, "block 3 has an invalid signature");
 }
 
 static void spoil_chain(struct forgery *f)
@@ -480,7 +480,7 @@ Test(verify, with_peers_that_is_so_of_blocks_with_the_nodes_own_key_too)
 Test(verify, a_number_that_was_never_reached_is_found)
 {
     forged(spoil_number, ERR_CORRUPT,
-           "block 3 says that hits stood at 3 before it, and it stood at 2");
+           "block 3 records the previous total of hits as 3, but it was 2");
 }
 
 /* Checkpoints that are whole and signed, and say something else than the log. */
@@ -612,8 +612,7 @@ static void with_proof(uint64_t number, int what, enum err expected)
     cr_expect_eq(verify(), expected, "checkpoint %d, case %d", (int)number, what);
     if (expected != ERR_OK) {
         cr_expect_str_eq(report.file, name);
-        cr_expect_str_eq(report.reason,
-                         "what it keeps as proof that a stream forks proves nothing");
+        cr_expect_str_eq(report.reason, "the checkpoint contains an invalid fork proof");
     }
 }
 

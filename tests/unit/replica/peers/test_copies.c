@@ -175,7 +175,7 @@ Test(copies, with_fewer_nodes_connected_nothing_is_counted_and_what_was_is_still
     cr_expect_eq(cluster_total(c, 0, "hits"), 1, "a get is answered as ever");
     ticket = cluster_ask_again(c, 0, "hits", &known);
     cluster_run(c, WAIT_MS + 50);
-    cr_expect_eq(status(c, 0, ticket), STATUS_UNKNOWN, "nobody says that he holds it");
+    cr_expect_eq(status(c, 0, ticket), STATUS_UNKNOWN, "no peer has acknowledged it");
     cluster_start(c, 2);
     cluster_run(c, 2500);
     ticket = cluster_ask(c, 0, "hits", &id);

@@ -158,16 +158,14 @@ Test(programs, a_timeout_gives_unavailable_if_queued_and_unknown_if_submitted)
     folder.now_ms += 1000;
     cr_expect_eq(api_clients_expire(programs, folder.now_ms), UINT64_MAX);
     expect_response(
-        "{\"status\":\"UNAVAILABLE\",\"error\":\"nothing was counted: the node takes "
-        "no counts now, and tallyctl status tells why; ask again\"}");
+        "{\"status\":\"UNAVAILABLE\",\"error\":\"nothing was counted: the state process did not accept the request in time; try again\"}");
     cr_expect_not(api_clients_has_queued(programs));
     send_request(COUNT("a"));
     run_loop(true);
     folder.now_ms += 1000;
     cr_expect_eq(api_clients_expire(programs, folder.now_ms), UINT64_MAX);
     expect_response(
-        "{\"status\":\"UNKNOWN\",\"error\":\"it cannot be told yet whether it was "
-        "counted: ask again with the same id, which counts at most once\"}");
+        "{\"status\":\"UNKNOWN\",\"error\":\"it is not yet known whether this was counted: retry with the same id, which counts at most once\"}");
     cr_assert_eq(node_commit(folder.node, now()), ERR_OK);
     expect_no_response();
     cr_expect_eq(total(), 1);

@@ -412,37 +412,36 @@ Test(count, arguments_that_make_no_sense_count_nothing_and_the_reason_is_told)
     static const struct {
         const char *arguments, *why;
     } cases[] = {
-        {"", "no counter is named"},
-        {"agi_arg_1: \n", "no counter is named"},
+        {"", "missing counter name"},
+        {"agi_arg_1: \n", "missing counter name"},
         {"agi_arg_1: a/b\n",
-         "'a/b' is no counter's name: expected letters, digits and ._-"},
+         "'a/b' is not a valid counter name: expected letters, digits and ._-"},
         {"agi_arg_1: two words\n",
-         "'two words' is no counter's name: expected letters, digits and ._-"},
+         "'two words' is not a valid counter name: expected letters, digits and ._-"},
         {"agi_arg_1: tickets\"\n",
-         "'tickets'' is no counter's name: expected letters, digits and ._-"},
+         "'tickets'' is not a valid counter name: expected letters, digits and ._-"},
         {"agi_arg_1: t-%y\n",
-         "'t-%y' is no counter's name: expected letters, digits and ._-"},
+         "'t-%y' is not a valid counter name: expected letters, digits and ._-"},
         {"agi_arg_1: t\xc3\xbc\n",
-         "'t\xc3\xbc' is no counter's name: expected letters, digits and ._-"},
+         "'t\xc3\xbc' is not a valid counter name: expected letters, digits and ._-"},
         {"agi_arg_1: " NAME_65 "\n",
-         "the counter's name '1234567890123456789012345678901234567890123456789012345678901234"
-         "...' has more than 64 bytes"},
+         "counter name '1234567890123456789012345678901234567890123456789012345678901234...' is longer than 64 bytes"},
         {"agi_arg_1: t\nagi_arg_2: by=0\n",
-         "by=0: expected a number from 1 to 2147483647; tallyctl add takes counts back"},
+         "by=0: expected a number from 1 to 2147483647; use tallyctl add to subtract"},
         {"agi_arg_1: t\nagi_arg_2: by=-1\n",
-         "by=-1: expected a number from 1 to 2147483647; tallyctl add takes counts back"},
+         "by=-1: expected a number from 1 to 2147483647; use tallyctl add to subtract"},
         {"agi_arg_1: t\nagi_arg_2: by=2147483648\n",
-         "by=2147483648: expected a number from 1 to 2147483647; tallyctl add takes counts back"},
+         "by=2147483648: expected a number from 1 to 2147483647; use tallyctl add to subtract"},
         {"agi_arg_1: t\nagi_arg_2: by=99999999999999999999\n",
-         "by=99999999999999999999: expected a number from 1 to 2147483647; tallyctl add takes counts back"},
+         "by=99999999999999999999: expected a number from 1 to 2147483647; use tallyctl add to subtract"},
         {"agi_arg_1: t\nagi_arg_2: by=1x\n",
-         "by=1x: expected a number from 1 to 2147483647; tallyctl add takes counts back"},
+         "by=1x: expected a number from 1 to 2147483647; use tallyctl add to subtract"},
         {"agi_arg_1: t\nagi_arg_2: wait=soon\n",
          "wait=soon: expected a duration, such as 500ms or 3s"},
         {"agi_arg_1: t\nagi_arg_2: late=never\n",
          "late=never: expected provisional or fail"},
         {"agi_arg_1: t\nagi_arg_2: vote=final\n",
-         "vote=final: this needs once, which says who is counted once"},
+         "vote=final: requires once, which identifies the caller"},
     };
 
     for (size_t i = 0; i < sizeof cases / sizeof *cases; i++) {
@@ -477,7 +476,7 @@ Test(count, each_failure_has_a_reason_for_the_dialplan)
     begin("");
     greet("count", "agi_arg_1: tickets\nagi_arg_2: by=2\nagi_arg_3: id=1\n");
     counted(STATUS_ERROR, 0, 0);
-    assert_tells("count", "the same id= was counted before, with another by=");
+    assert_tells("count", "this id= was already counted with a different by=");
     end();
 }
 
@@ -671,10 +670,10 @@ Test(arguments, one_that_is_almost_right_refuses_the_call_and_says_so)
         char line[256];
 
         greet_count(cases[i].argument);
-        snprintf(line, sizeof line,
-                 "VERBOSE \"tally refuses this call: '%s' is no argument: did you mean "
-                 "%s=?\" 1\n",
-                 cases[i].argument, cases[i].meant);
+        snprintf(
+            line, sizeof line,
+            "VERBOSE \"tally refuses this call: unknown argument '%s': did you mean %s=?\" 1\n",
+            cases[i].argument, cases[i].meant);
         assert_sends(line);
         cr_expect_str_eq(todo.script, "count");
         assert_sets("TALLY_STATUS", "ERROR");
@@ -948,8 +947,8 @@ Test(arguments, what_is_the_same_for_all_callers_refuses_the_call_and_says_so)
         {"once=agi_context", "once=agi_context: this is the same for all callers"},
         {"once=", "once= has no value: is its variable set in the dialplan?"},
         {"id=", "id= has no value: is its variable set in the dialplan?"},
-        {"once", "'once' is no argument: did you mean once=?"},
-        {"id", "'id' is no argument: did you mean id=?"},
+        {"once", "unknown argument 'once': did you mean once=?"},
+        {"id", "unknown argument 'id': did you mean id=?"},
     };
 
     for (size_t i = 0; i < sizeof cases / sizeof *cases; i++) {
@@ -998,9 +997,8 @@ Test(environment, callers_without_a_number_cannot_vote_and_say_so)
                  numbers[i % 3]);
         receive(text);
         cr_assert_eq(todo.what, CALL_SEND, "case %zu", i);
-        cr_assert_not_null(
-            strstr(todo.why, "a caller without a number cannot be counted once"),
-            "case %zu", i);
+        cr_assert_not_null(strstr(todo.why, "cannot identify a caller without a number"),
+                           "case %zu", i);
         end();
     }
 }
@@ -1081,7 +1079,7 @@ Test(count, an_option_given_twice_refuses_the_call)
     begin("");
     greet("count", "agi_arg_1: t\nagi_arg_2: by=1\nagi_arg_3: by=1000\n");
     assert_sends(
-        "VERBOSE \"tally refuses this call: an argument NAME=... is there twice\" 1\n");
+        "VERBOSE \"tally refuses this call: a NAME=... argument is given twice\" 1\n");
     end();
 }
 
@@ -1121,7 +1119,8 @@ Test(get, a_counter_that_makes_no_sense_is_an_error)
 {
     begin("");
     greet("get", "agi_arg_1: a b\n");
-    assert_tells("get", "'a b' is no counter's name: expected letters, digits and ._-");
+    assert_tells("get",
+                 "'a b' is not a valid counter name: expected letters, digits and ._-");
     assert_sends("SET VARIABLE TALLY_STATUS \"ERROR\"\n");
     end();
 }
@@ -1286,7 +1285,7 @@ Test(keys, an_empty_variable_in_a_counters_name_counts_nothing)
           "on-error = verbose ${status}\n");
     greet("s", "");
     receive("200 result= (timeout)\n");
-    assert_tells("s", "the counter's name is 'code-': a variable in it is empty");
+    assert_tells("s", "counter name 'code-' contains an empty variable");
     assert_sends("VERBOSE \"ERROR\" 1\n");
     end();
 }
@@ -1319,10 +1318,9 @@ Test(names, time_in_the_dialplan_is_that_of_the_count_too)
     greet(
         "s",
         "agi_arg_1: 12345678901234567890123456789012345678901234567890123456789012%Y\n");
-    assert_tells("s",
-                 "the counter's name "
-                 "'12345678901234567890123456789012345678901234567890123456789012%Y...' "
-                 "has more than 64 bytes");
+    assert_tells(
+        "s",
+        "counter name '12345678901234567890123456789012345678901234567890123456789012%Y...' is longer than 64 bytes");
     end();
 }
 
@@ -1392,7 +1390,7 @@ Test(data, a_command_too_long_for_asterisk_is_not_sent_and_the_reason_is_told)
     static const char script[] = "[script s]\nstep = set-variable V ${arg1}\n"
                                  "step = set-variable TALLY_ERROR ${error}\n";
     static const char reason[] =
-        "Asterisk takes at most 2047 bytes, but this is longer: SET VARIABLE V 'zzz";
+        "command exceeds Asterisk's limit of 2047 bytes: SET VARIABLE V 'zzz";
 
     begin_with(script, "z", 2047 - strlen("SET VARIABLE V \"\"\n"));
     cr_assert_eq(todo.what, CALL_SEND);
@@ -1404,7 +1402,7 @@ Test(data, a_command_too_long_for_asterisk_is_not_sent_and_the_reason_is_told)
     cr_assert_not_null(todo.why);
     cr_expect(strncmp(todo.why, reason, strlen(reason)) == 0, "%s", todo.why);
     receive("200 result=1\n");
-    cr_expect(strncmp(todo.bytes, "SET VARIABLE TALLY_ERROR \"Asterisk takes", 40) == 0);
+    cr_expect(strncmp(todo.bytes, "SET VARIABLE TALLY_ERROR \"command exceeds", 41) == 0);
     end();
 }
 
@@ -1481,15 +1479,15 @@ Test(errors, what_ended_the_steps_of_a_script_is_logged_once)
         {"get-data beep 5s 1 into=d digits=1-3", "200 result= (timeout)\n",
          "s: the caller pressed no key"},
         {"get-data beep 5s 1 into=d digits=1-3", "200 result=4\n",
-         "s: the caller pressed another key than 123"},
+         "s: the caller pressed a key other than 123"},
         {"wait-for-digit 5s into=d digits=1-3", "200 result=0\n",
          "s: the caller pressed no key"},
-        {"answer", "200 result=-1\n", "s: Asterisk answers -1 to: ANSWER"},
-        {"say-number ${arg1}", NULL, "s: 'x' cannot be said: expected a whole number"},
+        {"answer", "200 result=-1\n", "s: Asterisk returned -1 for: ANSWER"},
+        {"say-number ${arg1}", NULL, "s: 'x' cannot be spoken: expected a whole number"},
         {"say-digits ${arg1}", NULL,
-         "s: 'x' cannot be said: expected digits, also * and # behind the first"},
+         "s: 'x' cannot be spoken: expected a digit followed by digits, * or #"},
         {"exec App", "510 Invalid or unknown command\n",
-         "s: Asterisk answers 510 to: EXEC App"},
+         "s: Asterisk returned 510 for: EXEC App"},
     };
 
     for (size_t i = 0; i < sizeof cases / sizeof *cases; i++) {
@@ -1561,7 +1559,7 @@ Test(errors, a_sound_that_is_missing_is_logged_once_the_caller_turns_out_to_be_t
     counted(STATUS_FINAL, 3, 3);
     receive("200 result=-1 endpos=0\n");
     receive("511 Command Not Permitted on a dead channel or intercept routine\n");
-    cr_expect_null(todo.why, "he has gone");
+    cr_expect_null(todo.why, "the caller has hung up");
     end();
 }
 
@@ -1622,7 +1620,7 @@ Test(errors, a_command_that_asterisk_refuses_is_logged)
     receive("510 Invalid or unknown command\n");
     assert_sends("ANSWER\n");
     cr_assert_not_null(todo.why);
-    cr_expect_str_eq(todo.why, "Asterisk answers 510 to: EXEC App");
+    cr_expect_str_eq(todo.why, "Asterisk returned 510 for: EXEC App");
     end();
 }
 
@@ -1661,8 +1659,8 @@ Test(refused, an_unknown_script_or_impossible_counter_is_told_to_the_dialplan)
     assert_refuses("hit", "there is no script 'hit'");
     assert_refuses("hits?counter=x", "there is no script 'hits?counter=x'");
     assert_refuses("/two//slashes", "there is no script ''");
-    assert_refuses("hits/a/b", "'a/b' is no counter's name");
-    assert_refuses("hits/%2e", "'%2e' is no counter's name");
+    assert_refuses("hits/a/b", "'a/b' is not a valid counter name");
+    assert_refuses("hits/%2e", "'%2e' is not a valid counter name");
     assert_refuses("a\x1b[2J", "there is no script 'a?[2J'");
     assert_refuses(
         "1234567890123456789012345678901234567890123456789012345678901234567890",
@@ -1679,11 +1677,11 @@ Test(refused, a_lone_slash_behind_the_script_names_no_counter)
 }
 
 #define OUT_OF_ORDER                                                                            \
-    "VERBOSE \"tally refuses this call: its AGI environment is out of order: a newline in one " \
-    "of its values\" 1\n"
-#define ENDED_EARLY                                                                            \
-    "VERBOSE \"tally refuses this call: its AGI environment ended early: a newline in one of " \
-    "its values\" 1\n"
+    "VERBOSE \"tally refuses this call: the AGI environment is out of order: a value contains " \
+    "a newline\" 1\n"
+#define ENDED_EARLY                                                                           \
+    "VERBOSE \"tally refuses this call: the AGI environment ended early: a value contains a " \
+    "newline\" 1\n"
 
 Test(forged, an_argument_forged_by_a_newline_does_not_count)
 {

@@ -95,7 +95,7 @@ static void run_until_gosub(void)
 static void expect_continues_without_slots(void)
 {
     exchange("SET VARIABLE TALLY_STATUS ERROR\n", "200 result=1\n");
-    exchange("SET VARIABLE TALLY_ERROR \"the call goes on without its places: ",
+    exchange("SET VARIABLE TALLY_ERROR \"the call continues without its slots: ",
              "200 result=1\n");
     exchange("SET VARIABLE TALLY_PLACES_0a0b0c0d \"\"\n", "200 result=1\n");
     cr_expect_eq(todo.what, CALL_CLOSE);
@@ -141,9 +141,9 @@ Test(call_limit, limit_is_refused_only_in_a_macro_or_a_dial_subroutine)
     } cases[] = {
         {"PJSIP/a-1", "|1||||||", "Macro()"},
         {"PJSIP/a-1", "|0||||||", NULL},
-        {"PJSIP/a-1", "||2||1|||", "Dial() runs"},
-        {"PJSIP/a-1", "||2||5|1||", "Dial() runs"},
-        {"Local/a@b-1;1", "||2||1|||", "Dial() runs"},
+        {"PJSIP/a-1", "||2||1|||", "run by Dial()"},
+        {"PJSIP/a-1", "||2||5|1||", "run by Dial()"},
+        {"Local/a@b-1;1", "||2||1|||", "run by Dial()"},
         {"Local/a@b-1;2", "||2||1|||", NULL},
         /* The channel has dialled or was transferred. */
         {"PJSIP/a-1", "||2|A|1|||", NULL},
@@ -218,7 +218,7 @@ Test(call_limit,
     exchange("GET FULL VARIABLE \"${STACK_PEEK", "200 result=1 (1|a|b)\n");
     exchange("EXEC Return \"a|b\"\n", "200 result=-1\n");
     exchange("GET FULL VARIABLE \"${PRIORITY}", "200 result=1 (1||phones|201)\n");
-    cr_expect_not_null(strstr(todo.why, "a subroutine that an application runs"));
+    cr_expect_not_null(strstr(todo.why, "a subroutine run by an application"));
     exchange("SET PRIORITY 2000000000\n", "200 result=0\n");
     expect_continues_without_slots();
 }

@@ -144,7 +144,7 @@ Test(call_note, all_options_of_remember_reach_the_state_process)
     cr_expect_eq(todo.request->for_ms, UINT64_C(30) * 24 * 3600 * 1000);
     respond(STATUS_DENIED, "new");
     assert_sends("SET VARIABLE voucher-2026 \"new\"\n");
-    assert_status_variables("DENIED", "something else is stored, so if= does not fit");
+    assert_status_variables("DENIED", "voucher-2026 is 'new', not unset");
 }
 
 Test(call_note, a_value_may_name_an_agi_variable)
@@ -187,18 +187,18 @@ Test(call_note, an_invalid_argument_is_rejected_without_a_request)
     static const struct {
         const char *path, *argument[3], *why;
     } cases[] = {
-        {"remember", {"agent=201", "fro=24h"}, "'fro=24h' is no argument here"},
-        {"remember", {"agent=201", "room=5"}, "'room=5' is no argument here"},
-        {"remember", {"agent"}, "'agent' is no argument here"},
+        {"remember", {"agent=201", "fro=24h"}, "unexpected argument 'fro=24h'"},
+        {"remember", {"agent=201", "room=5"}, "unexpected argument 'room=5'"},
+        {"remember", {"agent"}, "unexpected argument 'agent'"},
         {"remember", {"agent=201", "for=soon"}, "for=soon: expected a duration"},
         {"remember", {"agent=agi_calerid"}, "did you mean agi_callerid?"},
-        {"recall", {"agent", "if=5"}, "'if=5' is no argument here"},
-        {"recall", {"agent", "of=uniqueid"}, "this is the same for everybody"},
-        {"remember/agent", {"room=5"}, "'agent' is no argument here"},
-        {"recall", {""}, "no note is named"},
-        {"recall", {"a b"}, "expected a note's name"},
-        {"recall", {"EXTEN"}, "Asterisk has a variable of this name"},
-        {"recall", {"TALLY_STATUS"}, "Tally sets a variable of this name"},
+        {"recall", {"agent", "if=5"}, "unexpected argument 'if=5'"},
+        {"recall", {"agent", "of=uniqueid"}, "this is the same for all callers"},
+        {"remember/agent", {"room=5"}, "unexpected argument 'agent'"},
+        {"recall", {""}, "missing note name"},
+        {"recall", {"a b"}, "expected a note name"},
+        {"recall", {"EXTEN"}, "this is a read-only Asterisk variable"},
+        {"recall", {"TALLY_STATUS"}, "this name is reserved for Tally's variables"},
         {"forget", {"if"}, "this is an option"},
     };
 
@@ -213,7 +213,7 @@ Test(call_note, an_invalid_argument_is_rejected_without_a_request)
 Test(call_note, a_caller_name_cannot_inject_an_argument)
 {
     START("remember", "name=Smith", " John");
-    assert_refused("behind a comma in the caller's number or name");
+    assert_refused("follows a comma in the caller's number or name");
 }
 
 Test(call_note, a_script_can_use_a_recalled_note_in_later_steps)
@@ -267,10 +267,10 @@ Test(call_note, script_errors_are_detected_at_compile_time)
     } cases[] = {
         {"remember agent", "expected NAME=VALUE, such as agent=201"},
         {"remember a=1 b=2", "too many words: expected remember [NOTE=VALUE]"},
-        {"recall agent for=24h", "a note's name holds letters, digits"},
-        {"recall EXTEN", "Asterisk has a variable of this name"},
+        {"recall agent for=24h", "a note name may contain only letters, digits"},
+        {"recall EXTEN", "this is a read-only Asterisk variable"},
         {"remember a=1 for=1y", "for=1y: expected a duration, such as 30m, 24h or 30d"},
-        {"verbose ${note.agent}", "no step before names this note"},
+        {"verbose ${note.agent}", "no earlier step names this note"},
     };
 
     for (size_t i = 0; i < sizeof cases / sizeof *cases; i++) {

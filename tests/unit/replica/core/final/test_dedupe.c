@@ -29,7 +29,7 @@ Test(dedupe, a_retry_on_another_node_is_counted_once)
     call_shared(&b, 3, "hits", 2);
     drain_etcd_requests(&b);
     expect_response(3, STATUS_FINAL, 12);
-    cr_expect(responses[3].repeat, "he is told that he was counted before");
+    cr_expect(responses[3].repeat, "the caller is reported as a repeat");
     call(&b, 4, "hits", 1);
     run_for(STEP_MS);
     expect_response(4, STATUS_FINAL, 13);
@@ -88,7 +88,7 @@ Test(dedupe, a_retry_gets_UNKNOWN_once_etcd_has_compacted_the_original_revision)
     call_shared(&b, 3, "hits", 1);
     expect_response(3, STATUS_UNKNOWN, 0);
     run_for(STEP_MS);
-    cr_expect_eq(total(&b, "hits"), 12, "but he is counted once");
+    cr_expect_eq(total(&b, "hits"), 12, "but the caller is counted once");
 }
 
 Test(dedupe, a_retry_whose_number_is_lost_does_not_wait_for_replication)

@@ -109,12 +109,12 @@ Test(number_formats, a_new_voter_is_also_recognized_by_nodes_of_an_older_version
     vote(&a, 1, spellings[1]);
     vote_as_old_version(&b, 2, spellings[1]);
     sync_nodes();
-    cr_expect_eq(votes_at(&a), 1, "both nodes count him under one id");
+    cr_expect_eq(votes_at(&a), 1, "both nodes count the caller under one id");
     vote_as_old_version(&b, 3, spellings[1]);
     cr_expect(responses[3].repeat);
     set_read_level(READS_ENTRIES);
     vote(&a, 4, spellings[0]);
-    cr_expect(responses[4].repeat, "and he is known when all nodes are new");
+    cr_expect(responses[4].repeat, "and the caller is known when all nodes are new");
 }
 
 /* Restarts the node. It then knows the voters from its log, but has not yet learned its
@@ -149,7 +149,7 @@ Test(number_formats,
     vote(&b, 2, spellings[1]);
     vote_as_old_version(&a, 3, spellings[1]);
     sync_nodes();
-    cr_expect_eq(votes_at(&a), 2, "both nodes count him under one id");
+    cr_expect_eq(votes_at(&a), 2, "both nodes count the caller under one id");
 }
 
 Test(number_formats_with_etcd,

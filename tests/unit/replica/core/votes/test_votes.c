@@ -65,7 +65,7 @@ Test(votes, a_repeat_voter_gets_the_original_number_even_for_another_candidate)
     sync_nodes();
     call_to_vote(&b, 4, VOTER + 1, "song-1");
     expect_response(4, STATUS_PROVISIONAL, 2);
-    cr_expect(responses[4].repeat, "the other node knows him, too");
+    cr_expect(responses[4].repeat, "the other node knows the voter, too");
     cr_expect_eq(total(&b, "song-1"), 2);
     cr_expect_eq(total(&b, "song-2"), 0);
 }
@@ -169,7 +169,7 @@ Test(votes_with_etcd, a_voter_gets_the_same_final_number_from_every_node)
     call_to_vote(&b, 2, VOTER, "hits");
     drain_etcd_requests(&b);
     expect_response(2, STATUS_FINAL, 11);
-    cr_expect(responses[2].repeat, "the nodes have not met, and etcd knows him");
+    cr_expect(responses[2].repeat, "the nodes have not synced, but etcd knows the voter");
     run_for(STEP_MS);
     call_to_vote(&b, 3, VOTER, "hits");
     expect_response(3, STATUS_FINAL, 11);
@@ -210,7 +210,7 @@ static void call_again_before_numbered(void)
     call_to_vote(&a, 1, VOTER, "hits");
     replicate(&a, &b);
     call_to_vote(&b, 5, VOTER, "song-2");
-    cr_expect_eq(responses[5].status, 0, "he waits");
+    cr_expect_eq(responses[5].status, 0, "the request waits");
 }
 
 Test(votes_with_etcd, a_repeat_call_to_another_node_waits_for_the_original_final_number)
@@ -224,7 +224,7 @@ Test(votes_with_etcd, a_repeat_call_to_another_node_waits_for_the_original_final
     commit(&b);
     expect_response(5, STATUS_FINAL, 12);
     cr_expect(responses[5].repeat);
-    cr_expect_eq(responses[5].total, 12, "of the counter that he was counted on");
+    cr_expect_eq(responses[5].total, 12, "of the counter that the voter was counted on");
     cr_expect_eq(total(&b, "song-2"), 0);
 }
 

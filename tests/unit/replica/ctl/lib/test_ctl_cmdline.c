@@ -29,10 +29,10 @@ static void expect_error(const char *arg, const char *expected)
 
 Test(ctl_cmdline, an_unknown_option_is_reported_with_a_suggestion)
 {
-    expect_error("--nosuch", "--nosuch is no option");
-    expect_error("--jsn", "--jsn is no option: did you mean --json?");
-    expect_error("--limt=3", "--limt=3 is no option: did you mean --limit?");
-    expect_error("-x", "-x is no option");
+    expect_error("--nosuch", "unknown option --nosuch");
+    expect_error("--jsn", "unknown option --jsn: did you mean --json?");
+    expect_error("--limt=3", "unknown option --limt=3: did you mean --limit?");
+    expect_error("-x", "unknown option -x");
 }
 
 Test(ctl_cmdline, an_unexpected_missing_or_invalid_option_value_is_rejected)

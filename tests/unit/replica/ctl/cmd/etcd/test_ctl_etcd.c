@@ -137,19 +137,16 @@ Test(ctl_etcd, errors_name_what_is_missing_from_tally_conf, .init = set_up_three
 {
     expect_error(
         "tally-1",
-        "/etc/tally/tally.conf: there is no section [etcd]: add it, with "
-        "endpoint = http://ADDRESS:2379 for each of three nodes, beside "
-        "which etcd is to run. A cluster that tallyctl cluster has made needs none of this");
+        "/etc/tally/tally.conf: there is no [etcd] section: add one, with endpoint = http://ADDRESS:2379 for each of three nodes that will run etcd. A cluster created with tallyctl cluster does not need this");
     add_endpoint("http://192.0.2.1:2379");
     add_endpoint("http://192.0.2.7:2379");
-    expect_error("tally-2",
-                 "/etc/tally/tally.conf:20: tally-2 is at 192.0.2.2, and no "
-                 "endpoint in [etcd] is: if etcd is to run there, add endpoint = "
-                 "http://192.0.2.2:2379");
+    expect_error(
+        "tally-2",
+        "/etc/tally/tally.conf:20: tally-2 is at 192.0.2.2, which has no endpoint in [etcd]: to run etcd there, add endpoint = http://192.0.2.2:2379");
     add_node("witness", "192.0.2.1:4575");
-    expect_error("witness",
-                 "/etc/tally/tally.conf: the etcd on the machine of witness is "
-                 "that of tally-1: run: tallyctl etcd tally-1");
+    expect_error(
+        "witness",
+        "/etc/tally/tally.conf: witness shares its machine's etcd member with tally-1; run: tallyctl etcd tally-1");
     add_node("tally-4", "none");
     expect_error("tally-4",
                  "/etc/tally/tally.conf: there is no [peer tally-4] with an "

@@ -101,19 +101,18 @@ Test(totals_file, a_counter_may_be_named_like_a_sum_row)
     expect_rows("/a : 12\n/total : 12\n", "1 a 12|2 total 12|");
     expect_rows(
         "a,1,234\ntotal,1234\n",
-        "1! 1,234 may be a thousand or a fraction: write the total with digits only|"
-        "2! it may be the sum of other lines. If it is a counter, run tallyctl set "
-        "total 1234|");
+        "1! 1,234 is ambiguous (thousands or decimals): write the total with digits only|2! it may be the sum of other lines. If it is a counter, run tallyctl set total 1234|");
 }
 
 Test(totals_file, only_the_first_line_can_be_a_header)
 {
     expect_rows("name,total\na,1\n", "2 a 1|");
     expect_rows("\n\"Name\";\"Anzahl\"\na;1\n", "3 a 1|");
-    expect_rows("a,1\nb,many\n",
-                "1 a 1|2! many is no total: expected a whole number from 0 to 2^62|");
+    expect_rows(
+        "a,1\nb,many\n",
+        "1 a 1|2! many is not a valid total: expected an integer from 0 to 2^62|");
     expect_rows("/a/b : many\n",
-                "1! many is no total: expected a whole number from 0 to 2^62|");
+                "1! many is not a valid total: expected an integer from 0 to 2^62|");
 }
 
 Test(totals_file, the_first_line_is_a_header_only_if_it_names_a_column_of_totals)
@@ -133,8 +132,8 @@ Test(totals_file, the_first_line_is_a_header_only_if_it_names_a_column_of_totals
     for (size_t i = 0; i < sizeof headers / sizeof headers[0]; i++)
         expect_rows(headers[i], "");
     for (size_t i = 0; i < sizeof others / sizeof others[0]; i++)
-        cr_expect(strstr(parse_rows(others[i], strlen(others[i])), "is no total: ") !=
-                      NULL,
+        cr_expect(strstr(parse_rows(others[i], strlen(others[i])),
+                         "is not a valid total: ") != NULL,
                   "%s", others[i]);
 }
 
@@ -146,9 +145,7 @@ Test(totals_file, the_output_of_asterisk_database_show_is_accepted)
         "/cidname/123                                      : Ann: sales              \n"
         "/empty/value                                      :                         \n"
         "4 results found.\n",
-        "1 tickets-berlin 1042|2 hits 7|"
-        "3! Ann: sales is no total: expected a whole number from 0 to 2^62|"
-        "4! the total is missing|");
+        "1 tickets-berlin 1042|2 hits 7|3! Ann: sales is not a valid total: expected an integer from 0 to 2^62|4! the total is missing|");
 }
 
 Test(totals_file, a_colon_after_a_name_is_a_separator)
@@ -158,9 +155,9 @@ Test(totals_file, a_colon_after_a_name_is_a_separator)
     expect_rows("a:b: 5\n", "1 a-b 5|");
     expect_rows("tickets:,1042\nhits:\t7\n\"votes:\";5\n",
                 "1 tickets 1042|2 hits 7|3 votes 5|");
-    expect_rows("tickets: 1,234\n",
-                "1! 1,234 may be a thousand or a fraction: write the total "
-                "with digits only|");
+    expect_rows(
+        "tickets: 1,234\n",
+        "1! 1,234 is ambiguous (thousands or decimals): write the total with digits only|");
     expect_rows("tickets:\n", "1! the total is missing|");
 }
 
@@ -168,11 +165,10 @@ Test(totals_file, an_ambiguous_colon_is_rejected)
 {
     expect_rows(
         "tickets:1042\n",
-        "1! tickets:1042 may be a name without a total: write a comma between name "
-        "and total|");
-    expect_rows("/tickets/,5\ncounter::,5\n",
-                "1! /tickets/ is no counter's name: write tickets, for example|"
-                "2! counter: is no counter's name: write counter, for example|");
+        "1! tickets:1042 may be a name without a total: separate name and total with a comma|");
+    expect_rows(
+        "/tickets/,5\ncounter::,5\n",
+        "1! /tickets/ is not a valid counter name: try tickets|2! counter: is not a valid counter name: try counter|");
 }
 
 Test(totals_file, the_output_of_asterisk_database_get_is_rejected_for_having_no_name)
@@ -180,8 +176,9 @@ Test(totals_file, the_output_of_asterisk_database_get_is_rejected_for_having_no_
     static const char *const texts[] = {"Value: 1042\n", "value: 1042   \n"};
 
     for (size_t i = 0; i < sizeof texts / sizeof texts[0]; i++)
-        expect_rows(texts[i], "1! Asterisk does not say here whose value it is: use "
-                              "\"database show\"|");
+        expect_rows(
+            texts[i],
+            "1! this Asterisk output does not include the key: use \"database show\"|");
 }
 
 Test(totals_file, redis_and_astdb_keys_are_converted_to_counter_names)
@@ -195,10 +192,12 @@ Test(totals_file, an_ambiguous_thousands_separator_is_rejected)
                                         "a,\"1,234,567\"\n", "a\t1'234\n"};
 
     for (size_t i = 0; i < sizeof texts / sizeof texts[0]; i++)
-        cr_expect(strstr(parse_rows(texts[i], strlen(texts[i])),
-                         "may be a thousand or a fraction: write the total with digits "
-                         "only") != NULL,
-                  "%s", texts[i]);
+        cr_expect(
+            strstr(
+                parse_rows(texts[i], strlen(texts[i])),
+                "is ambiguous (thousands or decimals): write the total with digits only") !=
+                NULL,
+            "%s", texts[i]);
 }
 
 Test(totals_file, a_total_with_a_zero_fraction_is_accepted)
@@ -209,12 +208,12 @@ Test(totals_file, a_total_with_a_zero_fraction_is_accepted)
                 "1 a 99999|2 b 1234|3 c 7|4 d 0|5 e 1234|");
     expect_rows("/a/b : 1042.000000 \n", "1 a-b 1042|");
     expect_rows("a,99999,00\n",
-                "1! 99999,00 are several columns: write only a name and a total|");
-    expect_rows("a;99.000\n",
-                "1! 99.000 may be a thousand or a fraction: write the total "
-                "with digits only|");
+                "1! 99999,00 spans several columns: expected only a name and a total|");
+    expect_rows(
+        "a;99.000\n",
+        "1! 99.000 is ambiguous (thousands or decimals): write the total with digits only|");
     expect_rows("a;10,50\n",
-                "1! 10,50 is no total: expected a whole number from 0 to 2^62|");
+                "1! 10,50 is not a valid total: expected an integer from 0 to 2^62|");
 }
 
 Test(totals_file, invalid_or_missing_totals_are_rejected)
@@ -223,9 +222,11 @@ Test(totals_file, invalid_or_missing_totals_are_rejected)
                                         "a,0x10", "a,1e3", "a,4611686018427387905"};
 
     for (size_t i = 0; i < sizeof texts / sizeof texts[0]; i++)
-        cr_expect(strstr(parse_rows(texts[i], strlen(texts[i])), "is no total") != NULL,
+        cr_expect(strstr(parse_rows(texts[i], strlen(texts[i])),
+                         "is not a valid total") != NULL,
                   "%s", texts[i]);
-    expect_rows("a,1,x\n", "1! 1,x are several columns: write only a name and a total|");
+    expect_rows("a,1,x\n",
+                "1! 1,x spans several columns: expected only a name and a total|");
     expect_rows("a,\n", "1! the total is missing|");
     expect_rows("a\n", "1! the total is missing|");
 }
@@ -233,13 +234,12 @@ Test(totals_file, invalid_or_missing_totals_are_rejected)
 Test(totals_file, an_invalid_name_is_rejected_with_a_suggestion)
 {
     expect_rows("my tickets,1\n",
-                "1! my tickets is no counter's name: write my-tickets, for example|");
+                "1! my tickets is not a valid counter name: try my-tickets|");
+    expect_rows("/cid/+49 (0)30,1\n",
+                "1! /cid/+49 (0)30 is not a valid counter name: try cid-49-0-30|");
+    expect_rows("M\374ller,1\n", "1! M?ller is not a valid counter name: try M-ller|");
     expect_rows(
-        "/cid/+49 (0)30,1\n",
-        "1! /cid/+49 (0)30 is no counter's name: write cid-49-0-30, for example|");
-    expect_rows("M\374ller,1\n",
-                "1! M?ller is no counter's name: write M-ller, for example|");
-    expect_rows("\"\303\274\",1\n", "1! \303\274 is no counter's name: 1 to 64 letters, "
-                                    "digits and ._-|");
+        "\"\303\274\",1\n",
+        "1! \303\274 is not a valid counter name: use 1 to 64 letters, digits and ._-|");
     expect_rows(",1\n", "1! the name is missing|");
 }

@@ -115,18 +115,18 @@ Test(notes_file, invalid_input_is_rejected_with_the_reason)
 {
     static char too_long[NOTES_FILE_ROW_MAX + 16];
 
-    expect_rows("cf", "4,93012E+11;201\n0301;2\n",
-                "1! a spreadsheet has cut this number: make its column a text there|"
-                "2 cf/0301=2|");
+    expect_rows(
+        "cf", "4,93012E+11;201\n0301;2\n",
+        "1! a spreadsheet has truncated this number: format its column as text|2 cf/0301=2|");
     expect_rows("cf", "301234567.0,2\n",
-                "1! a spreadsheet has cut this number: make its column a text there|");
+                "1! a spreadsheet has truncated this number: format its column as text|");
     expect_rows("cf", "0301,M\374ller\n", "1! it is not UTF-8: save the file as UTF-8|");
     expect_rows(NULL, "note,of,value,until\n,0301,2,\n", "2! there is no name|");
-    expect_rows("cf", "0301,a,b,c\n", "1! there are more columns than a note has|");
+    expect_rows("cf", "0301,a,b,c\n", "1! too many columns|");
     expect_rows(NULL, "/cf/1 : 2\nand more\n",
-                "1 cf/1=2|2! expected a line as \"database show\" writes it|");
-    cr_expect(strstr(parse_rows(NULL, "0301,201\n"), "write their name") != NULL);
-    cr_expect(strstr(parse_rows("cf", "\n \n"), "no line with a note") != NULL);
+                "1 cf/1=2|2! expected a line in the format of \"database show\"|");
+    cr_expect(strstr(parse_rows(NULL, "0301,201\n"), "give its name") != NULL);
+    cr_expect(strstr(parse_rows("cf", "\n \n"), "contains no notes") != NULL);
     memset(too_long, '1', sizeof too_long - 1);
-    expect_rows("cf", too_long, "1! the line is longer than any note|");
+    expect_rows("cf", too_long, "1! the line is too long|");
 }

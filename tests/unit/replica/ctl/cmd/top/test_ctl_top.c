@@ -205,12 +205,12 @@ Test(ctl_top, before_the_first_answer_and_after_the_last_it_says_so)
 {
     expect_screen("asking-80x24", 24, 80);
     busy_minute(2);
-    top_miss(&f, "does not run");
+    top_miss(&f, "is not running");
     view.now_ms += 2000;
     top_draw(&screen, 24, 80, &f, &view);
     cr_expect_eq(screen.cell[1][0].c, L'O'); /* OK: a slow sync is no loss */
-    top_miss(&f, "does not run");
-    top_miss(&f, "does not run");
+    top_miss(&f, "is not running");
+    top_miss(&f, "is not running");
     view.now_ms += 1000;
     view.utf8 = true;
     expect_screen("lost-80x24", 24, 80);
@@ -221,10 +221,9 @@ Test(ctl_top, what_is_wrong_and_what_to_do_stand_above_all)
     struct top_moment bad = quiet;
     json_t *problems = json_pack(
         "[{s:s, s:s}, {}, {}]", "what",
-        "peer node-3 at 192.0.2.7:4574 is reached but does not answer, last heard 65 s ago",
+        "peer node-3 at 192.0.2.7:4574 is reachable but does not respond, last heard 65 s ago",
         "do",
-        "is each one's key right in the other's tally.conf? See its log, and tallyctl "
-        "status there");
+        "check that each node's key is correct in the other's tally.conf. See its log, and tallyctl status there");
 
     bad.problems = problems;
     bad.verdict = TOP_ATTENTION;
@@ -358,7 +357,7 @@ Test(ctl_top, rates_are_of_the_time_that_passed_and_unknown_where_it_began_anew)
     cr_expect(isnan(top_series_at(&f.calls, 0)));
     cr_expect_float_eq(top_series_at(&f.counts, 0), 10, 0.01);
     cr_expect_float_eq(top_series_now(&f.calls), 100, 0.01);
-    top_miss(&f, "does not run");
+    top_miss(&f, "is not running");
     cr_expect(isnan(top_series_at(&f.counts, 0)));
     sample_at(9, 5000, 5000, 0, 0, &quiet); /* what happened meanwhile is no rate */
     cr_expect(isnan(top_series_at(&f.counts, 0)));

@@ -113,11 +113,11 @@ Test(datetime, an_out_of_range_time_of_day_is_rejected)
 Test(datetime, a_time_of_day_is_not_mistaken_for_a_utc_offset)
 {
     expect_time("2026-12-17T19:00Z", false, 1797534000);
-    expect_error("2026-12-17-19:00", "a blank or a T");
-    expect_error("2026-12-17-09:00", "a blank or a T");
-    expect_error("2026-12-17-09", "a blank or a T");
-    expect_error("2026-12-17+13:02", "a blank or a T");
-    expect_error("2026-12-17+01:00", "a blank or a T");
+    expect_error("2026-12-17-19:00", "a space or a T");
+    expect_error("2026-12-17-09:00", "a space or a T");
+    expect_error("2026-12-17-09", "a space or a T");
+    expect_error("2026-12-17+13:02", "a space or a T");
+    expect_error("2026-12-17+01:00", "a space or a T");
     expect_time("2026-12-17 +01:00", false, 1797462000);
     expect_error("2026-12-17 19:00+19:00", "expected a time");
     expect_error("2026-12-17 19:00+01:60", "expected a time");
