@@ -79,7 +79,7 @@ class Set(ServerTest):
     def test_invalid_arguments_are_rejected(self):
         node = self.node(scripts="").start()
         for args, code, error in ((["tickets", "x"], 2, "expected a total"), (["tickets", ""], 2, "expected a total"),
-                                  (["a/b", "1"], 2, "counter name"), (["tickets", str(1 << 50)], 1, "can add at most"),
+                                  (["a/b", "1"], 2, "counter name"), (["tickets", str(1 << 50)], 1, "adds at most"),
                                   (["tickets", "1", "--reason", "a\nb"], 2, "control")):
             done = node.ctl("set", *args, check=False)
             self.assertEqual((done.returncode, done.stdout), (code, ""), args)

@@ -122,7 +122,7 @@ class Clients(ServerTest):
             self.assertIn("too many", response["error"])
         done = node.ctl("get", "c0", check=False)
         self.assertEqual(done.returncode, 3)
-        self.assertIn("Too many programs are connected", done.stderr)
+        self.assertIn("too many clients are connected", done.stderr)
         self.assertIn("all 64 connection slots are in use", node.log())
         for sock in socks:
             sock.setblocking(False)

@@ -273,7 +273,7 @@ class Adoption(JoinTest):
         masters = [node.master.pid for node in nodes]
         with Load(nodes) as load:
             nodes[0].cluster("adopt")
-            self.assertRegex(nodes[0].cluster("invite", code=1), "[bc] has not switched")
+            self.assertRegex(nodes[0].cluster("invite", code=1), "[bc] is still configured statically")
             self.assertEqual(nodes[1].listed(), {}, "a node takes no list that it was not asked to")
             for node in nodes[1:]:
                 node.cluster("adopt")

@@ -64,7 +64,7 @@ class Places(LimitTest):
             holder = self.hold(node, *args)
             self.assertEqual((holder.status, holder.holds), ("ERROR", False), args)
             self.assertIn(cause, holder.heard.variables["TALLY_ERROR"])
-        self.assertEqual(node.ctl("limits").stdout, "no place is in use\n")
+        self.assertEqual(node.ctl("limits").stdout, "no slot is in use\n")
 
     def test_a_later_step_of_the_call_joins_its_connection_and_may_give_a_place_back(self):
         node = self.node().start()
@@ -126,7 +126,7 @@ class Places(LimitTest):
         call(node, "count", ["faxes", "of=x", "by=2", "max=1"])
         status = node.ctl("status").stdout
         self.assertRegex(status, r"\nlimit +trunk: 2 of 2 in use; refused callers today, the last at \d\d:\d\d:\d\d\n")
-        self.assertRegex(status, r"\nlimit +each: 1 in use, of all keys\n")
+        self.assertRegex(status, r"\nlimit +each: 1 in use across all keys\n")
         self.assertRegex(status, r"\nquota +faxes: refused callers today")
         self.assertRegex(node.ctl("limits", "trunk").stdout,
                          r"\Atrunk: 2 of 2 in use\n(    test +since [-\d]+ [:\d]+  Local/1@default-00000000;2\n){2}\Z")

@@ -64,11 +64,11 @@ class Notes(Cluster):
     def test_looking_up_a_missing_note_suggests_where_it_may_be(self):
         node = self.node(scripts="").start()
         node.ctl("remember", "cf=1", "--of", "201")
-        message = "nothing is stored as cf, but there are notes of keys: tallyctl notes cf\n"
+        message = "nothing is stored as cf, but there are notes with keys: tallyctl notes cf\n"
         self.assertEqual(node.ctl("forget", "cf").stdout, message)
         done = node.ctl("recall", "cf", check=False)
         self.assertEqual((done.returncode, done.stdout, done.stderr), (1, "", f"tallyctl: {message}"))
-        self.assertIn("no note that is called night",
+        self.assertIn("no note named night",
                       node.ctl("notes", "night", "--import", self.write_file("shown", "/cf/1 : 2\n"),
                                check=False).stderr)
         self.assertEqual(node.ctl("remember", "path=C:\\x \u00fc").stdout, "C:\\x \u00fc\n")
@@ -86,8 +86,8 @@ class Notes(Cluster):
         shown = node.ctl("notes", "forward", "--import", numbers, check=False)
         self.assertEqual((shown.returncode, shown.stderr), (1, ""))
         self.assertEqual(shown.stdout, "forward              +49 30 123456        201  in place of 7\n"
-                         "line 3 is refused: a spreadsheet has cut this number: make its column a text there\n"
-                         "Line 1 is taken for a header.\n1 to write, 1 refused.\n"
+                         "line 3 is refused: a spreadsheet has truncated this number: format its column as text\n"
+                         "Line 1 is treated as a header.\n1 to write, 1 refused.\n"
                          "Nothing was written yet: run the same command with --yes.\n")
         self.assertEqual(variables(node, "recall", "forward", "of=agi_callerid")["forward"], "7")
         done = node.ctl("--json", "notes", "forward", "--import", numbers, "--yes", check=False)
@@ -198,7 +198,7 @@ class Notes(Cluster):
         self.assertEqual((first["TALLY_STATUS"], second["TALLY_STATUS"]), ("FINAL", "DENIED"))
         done = node.ctl("remember", "voucher=used", "--of", "4711", "--if", "new", check=False)
         self.assertEqual(done.returncode, 1, done.stderr)
-        self.assertIn("the current value does not match", done.stderr)
+        self.assertIn("voucher is 'used', not 'new'", done.stderr)
 
 
 if __name__ == "__main__":

@@ -69,7 +69,7 @@ class Retire(ServerTest):
         self.assertIn("hits is shown at 1", node.ctl("retire", "--undo", "hits").stdout)
         self.assertEqual(re.search(r"blocks (\d+)", node.ctl("verify").stdout).group(1), blocks, "nothing was logged")
         for words, code, said in ((["none"], 1, "nothing was ever counted"), (["old-3"], 1, "did you mean old-"),
-                                  ([], 2, "needs more"), (["a/b"], 2, "counter name"),
+                                  ([], 2, "missing argument"), (["a/b"], 2, "counter name"),
                                   (["hits", "--reason", "x" * 65], 2, "at most 64 bytes"),
                                   (["hits", "--limit", "1"], 2, "does not take")):
             done = node.ctl("retire", *words, check=False)

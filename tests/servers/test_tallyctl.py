@@ -94,12 +94,12 @@ class Tallyctl(ServerTest):
         for words, code in ((["count", "hits"], 0), (["status"], 0), (["doctor"], None)):
             done = run(TALLYCTL, "-c", node.conf, *words, check=False)
             self.assertIn(done.returncode, (0, 1) if code is None else (code,), done.stderr)
-            self.assertRegex(done.stderr, rf"^tallyctl: {node.conf}:\d+: level = loud: expected .*; going on all the "
-                                          r"same.*\n$")
+            self.assertRegex(done.stderr, rf"^tallyctl: {node.conf}:\d+: level = loud: expected .*; continuing, "
+                                          r"because.*\n$")
             self.assertTrue(done.stdout)
         done = run(TALLYCTL, "-c", node.conf, "restore", "backup", check=False)
         self.assertEqual(done.returncode, 2, "it makes a state directory by this file")
-        self.assertNotIn("going on", done.stderr)
+        self.assertNotIn("continuing", done.stderr)
 
     def test_counters_are_chosen_by_a_pattern(self):
         node = self.node(scripts="").start()
@@ -122,7 +122,7 @@ class Tallyctl(ServerTest):
         for pattern in ("a/*", "\u00e4*", "\udcff*", "[", "x" * 4000):
             done = node.ctl("counters", pattern, check=False)
             self.assertEqual((done.returncode, done.stdout), (1, ""), pattern)
-            self.assertIn("no counter's name is like", done.stderr)
+            self.assertIn("no counter matches", done.stderr)
         done = node.ctl("counters", "votes*", check=False)
         self.assertEqual((done.returncode, done.stdout), (1, ""))
         self.assertIn("votes*", done.stderr)
@@ -327,14 +327,15 @@ class Tallyctl(ServerTest):
         os.kill(node.state_pid(), signal.SIGSTOP)
         done = node.ctl("get", "votes", check=False)
         self.assertEqual((done.returncode, done.stdout), (3, ""))
-        self.assertIn("does not answer", done.stderr)
+        self.assertIn("does not respond", done.stderr)
 
     def test_a_wrong_command_line_is_exit_code_2_and_says_what_was_meant(self):
-        for words, said in ((["stauts"], "did you mean status?"), (["frobnicate"], "no command"),
-                            (["--json"], "missing"), (["get"], "needs more"), (["key", "x"], "too many"),
-                            (["-c", "a", "-d", "b", "key"], "give one"),
+        for words, said in ((["stauts"], "did you mean status?"), (["frobnicate"], "unknown command"),
+                            (["--json"], "a command is missing"), (["get"], "missing argument"),
+                            (["key", "x"], "unexpected argument"),
+                            (["-c", "a", "-d", "b", "key"], "cannot be used together"),
                             (["--jsno", "key"], "did you mean --json?\n"),
-                            (["--json=1", "key"], "takes no value"), (["-x", "key"], "-x is no option"),
+                            (["--json=1", "key"], "takes no value"), (["-x", "key"], "unknown option -x"),
                             (["key", "--dir"], "--dir needs a value"),
                             (["-d", "a", "-d", "b", "key"], "given twice"),
                             (["key", "--color=blue"], "expected one of: auto always never"),
@@ -344,7 +345,7 @@ class Tallyctl(ServerTest):
                             (["x" * 5000], "expected at most 4096 bytes"),
                             (["key", "y" * 5000], "expected at most 4096 bytes"),
                             (["counters", "--limit", "9" * 5000], "expected at most 4096 bytes"),
-                            (["\033[31m\u202e\udcff"], "tallyctl: ?[31m"),
+                            (["\033[31m\u202e\udcff"], "tallyctl: unknown command ?[31m"),
                             (["-c", "/nonexistent/tally.conf", "key"], "cannot be read")):
             done = run(TALLYCTL, *words, check=False)
             self.assertEqual((done.returncode, done.stdout), (2, ""), words)
@@ -353,7 +354,7 @@ class Tallyctl(ServerTest):
     def test_a_folder_that_is_no_state_directory_is_refused(self):
         done = run(TALLYCTL, "-d", self.folder, "status", check=False)
         self.assertEqual(done.returncode, 1)
-        self.assertIn("no state directory", done.stderr)
+        self.assertIn("not a state directory", done.stderr)
         done = run(TALLYCTL, "-d", os.path.join(self.folder, "none"), "status", check=False)
         self.assertEqual(done.returncode, 1)
         self.assertIn("No such file", done.stderr)

@@ -87,7 +87,7 @@ class Top(Cluster):
         terminal.shows(lambda text: "the state process has restarted" in text)
         node.kill()
         gone = terminal.shows(
-            lambda text: "NO ANSWER: the node does not run; showing its last response" in text and text)
+            lambda text: "NO ANSWER: the node is not running; showing its last response" in text and text)
         self.assertRegex(gone, r"(?m)^votes +\d")
         node.start()
         terminal.shows(lambda text: "OK: test is counting" in text)
@@ -102,7 +102,7 @@ class Top(Cluster):
         terminal.shows(lambda text: "OK: test is counting" in text)
         state = node.state_pid()
         os.kill(state, signal.SIGSTOP)
-        terminal.shows(lambda text: "NO ANSWER: the node runs, but does not answer" in text)
+        terminal.shows(lambda text: "NO ANSWER: the node is running but not responding" in text)
         terminal.type("?")
         terminal.shows(lambda text: "Keys and metrics" in text, 5)
         os.kill(state, signal.SIGCONT)

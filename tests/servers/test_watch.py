@@ -112,7 +112,7 @@ class Watch(Cluster):
         call(node, "count", ["votes", "by=5"])
         self.assertEqual(watcher.until(lambda line: line["counter"] == "votes")["amount"], 5)
         node.kill()
-        watcher.heard("does not run; waiting")
+        watcher.heard("is not running; waiting")
         node.start()
         watcher.heard("is responding again")
         call(node, "count", ["votes", "by=3"])
@@ -216,7 +216,7 @@ class Watch(Cluster):
         again.heard("waiting")
         shutil.rmtree(os.path.join(node.state, "log"))
         node.start()
-        again.until(lambda line: line.get("gone") and "another" in line["what"])
+        again.until(lambda line: line.get("gone") and "was replaced" in line["what"])
         call(node, "count", ["votes"])
         self.assertEqual(again.until(lambda line: line.get("counter") == "votes")["total"], 1)
         self.assertEqual(again.end(), 1)
@@ -235,7 +235,7 @@ class Watch(Cluster):
 
     def test_nonsense_is_refused_and_a_node_that_does_not_run_is_3(self):
         node = self.node(scripts="").start()
-        for words, said in ((["--from", "x"], "expected a position"), (["--limit", "0"], "expected a number"),
+        for words, said in ((["--from", "x"], "expected a position"), (["--limit", "0"], "expected a positive number"),
                             (["--events", "votes"], "cannot be combined"),
                             (["--events", "--from", "1-" + "0" * 16], "cannot be combined")):
             done = node.ctl("watch", *words, check=False)
@@ -259,7 +259,7 @@ class Watch(Cluster):
         os.kill(a.state_pid(), signal.SIGKILL)
         watcher.until(lambda line: line["event"] == "state-started")
         a.kill()
-        watcher.heard("does not run; waiting")
+        watcher.heard("is not running; waiting")
         a.start()
         watcher.until(lambda line: line["event"] == "node-started")
         self.assertEqual(watcher.end(), 0)
