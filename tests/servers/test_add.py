@@ -29,8 +29,8 @@ class Add(ServerTest):
 
     def test_a_new_counter_is_made_and_named_as_new_with_what_may_have_been_meant(self):
         node = self.counted()
-        for name, said in (("Vote", "tallyctl: Vote is a new counter: did you mean votes?\ntallyctl: if so, take it "
-                                    "back: tallyctl add Vote -5 --reason misspelt && tallyctl retire Vote\n"),
+        for name, said in (("Vote", "tallyctl: Vote is a new counter: did you mean votes?\ntallyctl: if so, undo "
+                                    "it: tallyctl add Vote -5 --reason misspelt && tallyctl retire Vote\n"),
                            ("something-else", "tallyctl: something-else is a new counter\n"),
                            ("votes", ""), ("Vote", "")):
             done = node.ctl("add", name, "5", "--reason", "r")
@@ -76,17 +76,17 @@ class Add(ServerTest):
         self.addCleanup(os.kill, state, signal.SIGCONT)
         done = node.ctl("add", "votes", "1", "--reason", "r", check=False)
         self.assertEqual(done.returncode, 3)
-        self.assertIn("does not answer", done.stderr)
+        self.assertIn("does not respond", done.stderr)
 
     def test_what_makes_no_sense_is_refused_with_what_is_expected(self):
         node = self.counted()
-        for words, said in ((["votes"], "needs more"), (["votes", "x"], "expected a number"),
-                            (["votes", "0"], "not 0"), (["votes", "99999999999"], "2147483647"),
-                            (["bad/name", "1"], "counter's name"), (["votes", "1"], "--reason"),
+        for words, said in ((["votes"], "missing argument"), (["votes", "x"], "expected a nonzero number"),
+                            (["votes", "0"], "nonzero"), (["votes", "99999999999"], "2147483647"),
+                            (["bad/name", "1"], "counter name"), (["votes", "1"], "--reason"),
                             (["votes", "1", "--reason", "x" * 65], "at most 64 bytes"),
                             (["votes", "1", "--reason", "a\nb"], "control"),
                             (["votes", "1", "--reason", "r", "--id", "12"], "32 hexadecimal"),
-                            (["votes", "1", "2", "--reason", "r"], "too many")):
+                            (["votes", "1", "2", "--reason", "r"], "unexpected argument")):
             with self.subTest(words=words):
                 done = node.ctl("add", *words, check=False)
                 self.assertEqual(done.returncode, 2, done.stderr)
@@ -98,7 +98,7 @@ class Add(ServerTest):
         node.stop()
         done = node.ctl("add", "votes", "1", "--reason", "r", check=False)
         self.assertEqual((done.returncode, done.stdout), (3, ""))
-        self.assertIn("does not run", done.stderr)
+        self.assertIn("is not running", done.stderr)
 
     def test_many_that_come_and_go_disturb_no_call(self):
         node = self.counted()
@@ -106,7 +106,7 @@ class Add(ServerTest):
             node.ctl("add", "votes", "1", "--reason", f"number {i}")
         self.assertEqual(node.total("votes"), 55)
         self.assertEqual(call(node, "count", ["votes"]).number, 56)
-        eventually(lambda: "starting it again" not in node.log(), 1, "nothing died")
+        eventually(lambda: "restarting it" not in node.log(), 1, "nothing died")
 
 
 if __name__ == "__main__":

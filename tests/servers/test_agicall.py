@@ -149,8 +149,8 @@ class Agicall(ServerTest):
             ask(connection, 'STREAM FILE beep ""')
 
         self.ends(empty, 4, text="before it sent a command")
-        self.ends(reset, 4, text="broke off")
-        self.ends(mid_command, 4, "--think", "1h", text="broke off")
+        self.ends(reset, 4, text="disconnected mid-call")
+        self.ends(mid_command, 4, "--think", "1h", text="disconnected mid-call")
         self.ends(nul, 4, text="NUL")
         self.ends(unknown, 1, text="510")
         self.ends(error, 1, text="TALLY_STATUS=UNAVAILABLE")
@@ -172,7 +172,7 @@ class Agicall(ServerTest):
             while True:
                 connection.sendall(b"x" * 65536)
 
-        self.ends(silent, 4, "--timeout", "300ms", text="nothing for too long")
+        self.ends(silent, 4, "--timeout", "300ms", text="timed out waiting for the server")
         self.ends(endless, 4, text="8191 bytes")
 
     def test_the_caller_hangs_up_when_told_to(self):

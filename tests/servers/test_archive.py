@@ -53,8 +53,8 @@ class Archive(Cluster):
         for command in "export", "log":
             some, stderr = self.ctl_json(by_directory, command, "--since", begin, code=4)
             self.assertLess(len(some), counts)
-            self.assertRegex(stderr, r"^tallyctl: this is complete from \d{4}-\d\d-\d\d \d\d:\d\d:\d\d\.\d{3} on: "
-                                     r"the log no longer has all older counts\n$")
+            self.assertRegex(stderr, r"^tallyctl: output is complete from \d{4}-\d\d-\d\d \d\d:\d\d:\d\d\.\d{3} "
+                                     r"onward: the log no longer has all older counts\n$")
         lines, stderr = self.ctl_json(by_directory, "export", "--since", "T".join(stderr.split()[5:7]))
         self.assertEqual((len(lines) > 0, stderr), (True, ""), "what it says is so")
         flip(os.path.join(archive, "0000000000000001.log"), 5000)

@@ -188,7 +188,7 @@ class Backup(Backups):
         before = snapshot(self.path("b"))
         code, said = self.node("m", state=self.path("b")).refused()
         self.assertNotEqual(code, 0)
-        self.assertIn("is a backup: tallyctl restore makes a state directory of it", said)
+        self.assertIn("is a backup: use tallyctl restore to create a state directory from it", said)
         self.assertEqual(snapshot(self.path("b")), before)
 
     def test_a_backup_is_looked_at_as_what_it_is(self):
@@ -196,11 +196,12 @@ class Backup(Backups):
         self.backup(node)
         at = ("-d", self.path("backup"))
         said = run(TALLYCTL, *at, "fsck").stdout
-        self.assertRegex(said, r"\Awhole: 20 counts.*\nIt is a backup: tallyctl restore makes a state directory of it")
+        self.assertRegex(said, r"\Awhole: 20 counts.*\n"
+                               r"This is a backup: tallyctl restore creates a state directory from it")
         self.assertEqual(json.loads(run(TALLYCTL, *at, "--json", "fsck").stdout)["next_start"], "refuses")
         done = run(TALLYCTL, *at, "backup", self.path("copy"), check=False)
         self.assertEqual((done.returncode, done.stdout), (1, ""))
-        self.assertIn("this is a backup already", done.stderr)
+        self.assertIn("this is already a backup", done.stderr)
 
     def test_nothing_that_is_there_is_written_over(self):
         node = self.counted()
@@ -211,11 +212,11 @@ class Backup(Backups):
         for name in ("empty", "link", "file", "empty/"):
             done = node.ctl("backup", self.path(name), check=False)
             self.assertEqual((done.returncode, done.stdout), (1, ""))
-            self.assertIn("is there already", done.stderr)
+            self.assertIn("already exists", done.stderr)
         os.makedirs(self.path("x.new/log"))
         done = node.ctl("backup", self.path("x"), check=False)
         self.assertEqual(done.returncode, 1)
-        self.assertIn("x.new is not empty: it holds log", done.stderr)
+        self.assertIn("x.new is not empty: it contains log", done.stderr)
         self.assertTrue(os.path.isdir(self.path("x.new/log")), "it is somebody's")
         done = node.ctl("backup", self.path("no/such/folder"), check=False)
         self.assertEqual(done.returncode, 1)
@@ -226,19 +227,20 @@ class Backup(Backups):
         disk = self.small_disk("3m")
         done = node.ctl("backup", os.path.join(disk, "b"), check=False)
         self.assertEqual((done.returncode, done.stdout), (1, ""))
-        self.assertRegex(done.stderr, r"no space left for .*/disk/b: the backup takes 16 MiB; nothing of it was left")
+        self.assertRegex(done.stderr,
+                         r"no space left for .*/disk/b: the backup needs 16 MiB; the partial copy was removed")
         self.assertEqual(os.listdir(disk), [])
         self.backup(node)
         done = self.restore(os.path.join(disk, "state"), self.path("backup"), "--new-key", "--skip", "0", check=False)
         self.assertEqual((done.returncode, done.stdout), (1, ""))
-        self.assertRegex(done.stderr, r"no space left for .*/disk/state; nothing of it was left")
+        self.assertRegex(done.stderr, r"no space left for .*/disk/state; the partial copy was removed")
         self.assertEqual(os.listdir(disk), [])
 
     def test_of_a_node_that_holds_nothing_or_is_damaged_there_is_none(self):
         node = self.node(scripts="").start()
         done = node.ctl("backup", self.path("b"), check=False)
         self.assertEqual((done.returncode, done.stdout), (1, ""))
-        self.assertIn("nothing was ever counted here", done.stderr)
+        self.assertIn("this node has not counted anything yet", done.stderr)
         for _ in range(20):
             call(node, "count", ["votes"])
         path = os.path.join(node.state, "log", "0000000000000001.log")
@@ -305,7 +307,7 @@ class Restore(Backups):
         self.backup(node)
         done = self.restore(node.state, self.path("backup"), "--key", self.key(node), "--skip", "0", check=False)
         self.assertEqual((done.returncode, done.stdout), (1, ""))
-        self.assertRegex(done.stderr, r"is not empty: it holds \w+")
+        self.assertRegex(done.stderr, r"is not empty: it contains \w+")
         self.assertIn(f"mv {node.state} {node.state}.old", done.stderr)
         self.assertEqual(call(node, "count", ["votes"]).number, 21)
         node.stop()
@@ -348,9 +350,10 @@ class Restore(Backups):
         self.backup(node)
         state = self.path("state")
         for words, code, said in (
-                ([], 2, "--new-key makes another node"), (["--key", self.key(other)], 1, "is not the key of the node"),
-                (["--key", self.path("none")], 1, "none"), (["--key", other.conf], 1, "holds no key"),
-                (["--key", self.key(node), "--new-key"], 2, "contradict")):
+                ([], 2, "--new-key restores the backup as a new node"),
+                (["--key", self.key(other)], 1, "is not the key of the node"),
+                (["--key", self.path("none")], 1, "none"), (["--key", other.conf], 1, "contains no key"),
+                (["--key", self.key(node), "--new-key"], 2, "mutually exclusive")):
             with self.subTest(words=words):
                 done = self.restore(state, self.path("backup"), "--skip", "0", *words, check=False)
                 self.assertEqual((done.returncode, done.stdout), (code, ""), done.stderr)
@@ -364,7 +367,7 @@ class Restore(Backups):
         self.backup(node)
         other = self.node("restored", scripts="")
         said = self.restore(other.state, self.path("backup"), "--new-key", "--skip", "0").stdout
-        self.assertRegex(said, r"(?m)^key +new: it is another node")
+        self.assertRegex(said, r"(?m)^key +new: this is a different node")
         other.start()
         self.assertEqual(call(other, "count", ["votes"]).number, 22)
         keys = {json.loads(n.ctl("--json", "status").stdout)["key"] for n in (node, other)}
@@ -384,7 +387,7 @@ class Restore(Backups):
                 shutil.copy(self.key(node), self.path("backup"))
             other = self.node(name, scripts="")
             done = self.restore(other.state, self.path("backup"), "--new-key", "--skip", "0")
-            self.assertEqual("who has voted stays known" in done.stdout, name == "found")
+            self.assertEqual("previous voters are still recognized" in done.stdout, name == "found")
             self.assertEqual("tallyctl close VOTE" in done.stderr, name == "lost")
             for _ in range(2):
                 said = call(other.start(), "count", vote).variables
@@ -439,10 +442,10 @@ class Restore(Backups):
         os.close(slave)
         os.write(master, b"9\n")
         out = process.communicate(timeout=60)[0]
-        self.assertIn("How many may", os.read(master, 65536).decode())
+        self.assertIn("At most how many", os.read(master, 65536).decode())
         os.close(master)
         self.assertEqual(process.returncode, 0)
-        self.assertRegex(out, r"(?m)^skipped +9 numbers of each of 1 counters")
+        self.assertRegex(out, r"(?m)^skipped +9 numbers on each of 1 counters")
         self.assertEqual(run(TALLYCTL, "-d", self.path("state"), "get", "votes").stdout, "29\n")
 
     def test_killed_at_any_moment_it_is_no_state_directory_until_it_is_done_again(self):
@@ -465,7 +468,7 @@ class Restore(Backups):
             process.wait()
             if not os.path.isdir(other.state) or not set(os.listdir(other.state)) - {"FORMAT.new"}:
                 seen.add("nothing")
-            elif "was not finished" in run(TALLYCTL, "-d", other.state, "status", check=False).stderr:
+            elif "an unfinished restore" in run(TALLYCTL, "-d", other.state, "status", check=False).stderr:
                 seen.add("unfinished")
                 code, said = other.refused()
                 self.assertNotEqual(code, 0)
@@ -494,7 +497,7 @@ class InACluster(Cluster):
         c.kill()
         shutil.rmtree(c.state)
         done = run(TALLYCTL, "-c", c.conf, "restore", path)
-        self.assertIn("it takes from the others what it lacks", done.stdout)
+        self.assertIn("it catches up with its peers", done.stdout)
         c.launch()
         self.wait_counting(c)
         self.assertSame([a, b, c])

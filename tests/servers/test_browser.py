@@ -127,7 +127,7 @@ class Page(ServerTest):
         port = free_port()
         self.node(log=f"[web]\nlisten = 127.0.0.1:{port}\ncounters = song-*\n").start()
         self.window.open(f"http://127.0.0.1:{port}/")
-        eventually(lambda: "needs JavaScript and a browser of" in self.text("body"), 10, "it says so")
+        eventually(lambda: "needs JavaScript and a browser from" in self.text("body"), 10, "it says so")
 
     def test_the_page_loads_in_more_tabs_than_the_browser_has_connections_per_host(self):
         self.open(("song-1", 1))

@@ -54,9 +54,9 @@ class Calls(ServerTest):
 
     def test_the_log_says_once_why_a_call_went_wrong(self):
         node = self.node(scripts="")
-        for path, args, why in (("count", ["t1", "amount=5"], "script count: 'amount=5' is no argument"),
+        for path, args, why in (("count", ["t1", "amount=5"], "script count: unknown argument 'amount=5'"),
                                 ("nothing", [], "there is no script 'nothing'"),
-                                ("vote", [], "script vote: the caller pressed another key than 123456789")):
+                                ("vote", [], "script vote: the caller pressed a key other than 123456789")):
             node.start()
             start = len(node.log())
             call(node, path, args)
@@ -236,9 +236,9 @@ class Operation(ServerTest):
         self.assertNotIn("state: info", node.log())
         node.write_conf(log="level = info")
         node.master.send_signal(signal.SIGHUP)
-        node.wait_log("was read again")
+        node.wait_log("reloaded .*: replacing")
         node.stop()
-        self.assertIn("state: info: stopped, with all on disk", node.log())
+        self.assertIn("state: info: stopped, with all data on disk", node.log())
 
     def test_sighup_with_a_bad_configuration_leaves_the_old_one_in_force(self):
         node = self.node().start()

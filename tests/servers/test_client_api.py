@@ -41,7 +41,7 @@ class ProgramsTest(ServerTest):
 
     def start_node(self, **settings):
         node = self.node(scripts=self.programs + SCRIPTS, **settings).start()
-        node.wait_log("programs of group .* count at")
+        node.wait_log("listening for API clients of group .* on")
         return node
 
 
@@ -227,10 +227,11 @@ class Settings(ProgramsTest):
         os.mkdir(os.path.join(self.base_dir, "open"))
         os.chmod(os.path.join(self.base_dir, "open"), 0o777)
         for programs, expected in (
-                ("[programs]\ngroup = no-such-group\n", "there is no such group: make it (addgroup"),
-                (f"[programs]\nsocket = {self.socket}\n", "expected group = NAME"),
+                ("[programs]\ngroup = no-such-group\n", "no such group: create it (addgroup"),
+                (f"[programs]\nsocket = {self.socket}\n", "requires group = NAME"),
                 (f"[programs]\ngroup = {GROUP}\nsocket = /run/{'x' * 120}\n", "at most 107 bytes"),
-                (f"[programs]\ngroup = {GROUP}\nsocket = {self.base_dir}/open/socket\n", "others than its owner may"),
+                (f"[programs]\ngroup = {GROUP}\nsocket = {self.base_dir}/open/socket\n",
+                 "writable by group or others"),
                 (f"[programs]\ngruop = {GROUP}\n", "did you mean group?")):
             with self.subTest(programs=programs):
                 code, stderr = self.check(programs)
@@ -261,10 +262,10 @@ class Settings(ProgramsTest):
     def test_a_reload_opens_moves_and_removes_the_socket(self):
         node = self.node(scripts="").start()
         self.assertFalse(os.path.exists(self.socket))
-        node.wait_log("count at", start=self.reload(node, self.programs))
+        node.wait_log("listening for API clients", start=self.reload(node, self.programs))
         self.assertEqual(count(self.socket, "votes", "a")["number"], 1)
         moved = os.path.join(self.base_dir, "moved", "socket")
-        node.wait_log("count at", start=self.reload(node, self.programs.replace(self.socket, moved)))
+        node.wait_log("listening for API clients", start=self.reload(node, self.programs.replace(self.socket, moved)))
         self.assertEqual(count(moved, "votes", "a")["number"], 1)
         self.assertFalse(os.path.exists(self.socket))
         self.reload(node, "")
@@ -278,23 +279,24 @@ class Settings(ProgramsTest):
         self.nodes.append(node)
         os.mkdir(os.path.dirname(self.socket), 0o755)
         node.start()
-        node.wait_log("cannot count: .*/programs: it was there before, and is not the group's: remove it")
+        node.wait_log("cannot serve API clients of group .*/programs: "
+                      "already exists with the wrong group or mode: remove it")
         self.assertEqual(call(node, "count", ["votes"]).number, 1)
         self.assertRegex(node.ctl("status", check=False).stdout,
-                         r"^ATTENTION: programs of the group .*\n? *cannot count")
+                         r"^ATTENTION: API clients of the group .*\n? *cannot count")
         os.rmdir(os.path.dirname(self.socket))
         start = len(node.log())
         node.master.send_signal(signal.SIGHUP)
-        node.wait_log("this user may not make it: run as root: tallyd -p", start=start)
+        node.wait_log("this user cannot create it: run tallyd -p -c FILE as root", start=start)
         run(TALLYD, "-p", "-c", node.conf)
         node.master.send_signal(signal.SIGHUP)
-        node.wait_log("programs of group .* count at", start=start)
+        node.wait_log("listening for API clients of group .* on", start=start)
         self.assertEqual(count(self.socket, "votes", "a")["number"], 2)
 
     def test_a_node_does_not_take_over_another_node_s_socket(self):
         self.start_node()
         other = self.node("other", scripts=self.programs).start()
-        other.wait_log("cannot count: .*: another node serves there")
+        other.wait_log("cannot serve API clients of group .*: in use by another node")
         self.assertEqual(count(self.socket, "votes", "a")["number"], 1)
         self.assertEqual(other.total("votes") if call(other, "count", ["votes"]).number else 0, 1)
 
@@ -320,7 +322,7 @@ class Permissions(ProgramsTest):
         self.start_node()
         self.assertOnlyMembers(self.socket)
         for request in ("retire", "checkpoint", "peers"):
-            self.assertIn("is not for programs", ask(self.socket, {"do": request})["error"])
+            self.assertIn("is not available to API clients", ask(self.socket, {"do": request})["error"])
 
     def test_an_unprivileged_user_can_share_a_node_with_the_group(self):
         programs = os.path.join(self.base_dir, "bin")
@@ -337,7 +339,7 @@ class Permissions(ProgramsTest):
                                            group=MEMBER, extra_groups=[GID], start_new_session=True)
         self.nodes.append(node)
         node.groups.append(node.master.pid)
-        node.wait_log("programs of group games count at")
+        node.wait_log("listening for API clients of group games on")
         self.assertOnlyMembers(os.path.join(home, "run", "socket"))
         # Another user in the group can count without access to the state directory.
         ctl = [os.path.join(programs, "tallyctl"), "-c", node.conf]
@@ -354,7 +356,7 @@ class Permissions(ProgramsTest):
         node.stop()
         done = self.run_as(OTHER, *ctl, "count", "votes", group=GID)
         self.assertEqual(done.returncode, 3)
-        self.assertRegex(done.stderr, r"\Atallyctl: nothing was counted: no node answers at .*/run/socket: ")
+        self.assertRegex(done.stderr, r"\Atallyctl: nothing was counted: no node responds at .*/run/socket: ")
         node.write_conf(scripts="")
         done = self.run_as(OTHER, *ctl, "count", "votes", group=GID)
         self.assertEqual(done.returncode, 1)
@@ -418,12 +420,14 @@ class Tallyctl(ServerTest):
 
     def test_invalid_arguments_are_rejected_with_the_expected_form(self):
         node = self.node(scripts="").start()
-        for args, expected in ((["a b"], "counter's name"), (["votes", "--by", "0"], "from 1 to"),
-                               (["votes", "--by", "-3"], "tallyctl add"), (["votes", "--id", ""], "no other count"),
-                               (["votes", "--tag", "x" * 65], "at most 64"), (["votes", "3"], "too many"),
-                               (["votes", "--once", "anonymous"], "this names nobody"),
-                               (["votes", "--once", "0000000000"], "this names nobody"),
-                               (["votes", "--id", "$ORDER"], "the same for everybody")):
+        for args, expected in ((["a b"], "counter name"), (["votes", "--by", "0"], "from 1 to"),
+                               (["votes", "--by", "-3"], "tallyctl add"),
+                               (["votes", "--id", ""], "an id that is unique"),
+                               (["votes", "--tag", "x" * 65], "at most 64"),
+                               (["votes", "3"], "unexpected argument"),
+                               (["votes", "--once", "anonymous"], "this is anonymous"),
+                               (["votes", "--once", "0000000000"], "this is anonymous"),
+                               (["votes", "--id", "$ORDER"], "the same for all callers")):
             with self.subTest(args=args):
                 done = node.ctl("count", *args, check=False)
                 self.assertEqual(done.returncode, 2, done.stderr)
@@ -431,7 +435,7 @@ class Tallyctl(ServerTest):
         node.stop()
         done = node.ctl("count", "votes", check=False)
         self.assertEqual((done.returncode, done.stdout), (3, ""))
-        self.assertRegex(done.stderr, re.escape("does not run"))
+        self.assertRegex(done.stderr, re.escape("is not running"))
 
 
 if __name__ == "__main__":

@@ -53,7 +53,7 @@ class CloneTest(Cluster):
         a, b, c, copy = self.copied()
         for member in (a, b):
             eventually(lambda: self.alarmed(member), 15, f"{member.name} says so")
-            member.wait_log(r"alarm: peer n3: another process with its key is alive.*tallyd -k", 1)
+            member.wait_log(r"alarm: peer n3: another process is running with its key.*tallyd -k", 1)
             self.assertRegex(member.ctl("peers").stdout, r"(?m)^n3 .*COPIED")
             status = member.ctl("status", check=False)
             self.assertIn("COPIED", status.stdout)
@@ -63,7 +63,7 @@ class CloneTest(Cluster):
         self.assertFalse(self.alarmed(c, "n1") or self.alarmed(c, "n2"))
         # The node that was copied is told.
         eventually(lambda: c.status()["peers"]["copied"], 5, "the original knows")
-        c.wait_log(r"alarm: another process with this node's key is alive", 1)
+        c.wait_log(r"alarm: peers report that another process is running with this node's key", 1)
         self.assertIn("COPIED", c.ctl("status", check=False).stdout)
         # The original is not disturbed.
         c.count("load")
@@ -180,12 +180,12 @@ class Forked(Cluster):
         said = c.ctl("status", check=False)
         self.assertEqual(said.returncode, 1)
         words = " ".join(said.stdout.split())
-        self.assertIn("this node does not catch up by itself: peers' checkpoints would take the place of "
-                      f"what it holds of stream {stream}, which forks", words)
-        self.assertIn("save what it has with tallyctl export; stop tallyd, move the folder log out of its "
-                      "state directory, start it, and wait until it has caught up; then put back by tallyctl "
-                      "add what the export has of that stream since its machine was copied", words)
-        self.assertRegex(c.log(), "alarm: a peer's checkpoint contradicts this node's log, because a stream forks")
+        self.assertIn("this node cannot catch up automatically: peers' checkpoints would overwrite "
+                      f"its copy of stream {stream}, which has forked", words)
+        self.assertIn("save its counts with tallyctl export; stop tallyd, move the log directory out of its "
+                      "state directory, start it, and wait until it has caught up; then use tallyctl add to "
+                      "restore the exported counts made in that stream since the machine was cloned", words)
+        self.assertRegex(c.log(), "alarm: a peer's checkpoint contradicts this node's log because a stream has forked")
         # What it says is done, as it stands there.
         counts = [json.loads(line) for line in
                   c.ctl("export", "--format", "json").stdout.splitlines()]
@@ -199,7 +199,7 @@ class Forked(Cluster):
         self.wait_same([a, b, c])
         self.assertEqual([m.total("load") for m in (a, b, c)], [6] * 3, "each was counted once")
         self.assertIsNone(c.status()["stuck"])
-        self.assertNotIn("does not catch up", c.ctl("status", check=False).stdout)
+        self.assertNotIn("cannot catch up", c.ctl("status", check=False).stdout)
 
 
 if __name__ == "__main__":

@@ -146,7 +146,7 @@ class Loopback(Cluster):
         c.start()
         self.assertEqual(c.count("load")["TALLY_STATUS"], "UNAVAILABLE")
         self.assertTrue(c.status()["joining"])
-        self.assertIn("none is said yet", c.ctl("status", check=False).stdout)
+        self.assertIn("none issued yet", c.ctl("status", check=False).stdout)
         for member in (a, b):
             os.kill(member.state_pid(), signal.SIGCONT)
         self.wait_counting(c)
@@ -220,20 +220,20 @@ class Loopback(Cluster):
         intruder.write_conf()
         intruder.launch()
         intruder.wait_serving()
-        a.wait_log(r"warn: 127\.0\.0\.1:\d+ sent what no peer has sealed .*key", 10)
+        a.wait_log(r"warn: 127\.0\.0\.1:\d+ sent a message that does not authenticate as any peer's .*key", 10)
         eventually(lambda: a.status()["peers"]["strangers"] > 0, 10, "strangers are counted")
         self.assertFalse(intruder.peer("n1")["connected"])
         eventually(lambda: intruder.peer("n1")["reached"], 10, "it is reached")
-        self.assertIn("are both keys right?", intruder.ctl("peers").stdout)
+        self.assertIn("are both keys correct?", intruder.ctl("peers").stdout)
         self.assertNotIn("secret-name", intruder.counters())
         self.assertSame([a, b])
 
     def test_a_key_that_stands_in_the_wrong_section_is_told_of(self):
         a, b = self.member("n1"), self.member("n2")
         a.knows((b.name, b.address, a.key)).launch()
-        a.wait_log(r"warn: \[peer n2\] is left out, for it has the key of this node, which is n1", 10)
+        a.wait_log(r"warn: ignoring \[peer n2\], which has the key of this node \(n1\)", 10)
         a.knows((a.name, a.address, b.key)).reload()
-        a.wait_log(r"warn: \[peer n1\] has this node's name, and not its key", 10)
+        a.wait_log(r"warn: \[peer n1\] has this node's name but not its key", 10)
         before = len(a.log())
         a.knows(a, b).reload()
         a.wait_log("new configuration is in force", 10, before)
@@ -251,9 +251,9 @@ class Loopback(Cluster):
         for member in (a, b, c):
             self.wait_counting(member)
         self.assertEqual(c.count("load")["TALLY_STATUS"], "PROVISIONAL")
-        b.wait_log(f"peer n1: sent a block of node n3 with key {c.key}, which is no peer here: is every",
+        b.wait_log(f"peer n1: sent a block from unknown node n3 with key {c.key}: does this tally.conf list every",
                    10)
-        self.assertIn("blocks of peer n1 were refused", b.ctl("status", check=False).stdout)
+        self.assertIn("blocks from peer n1 were refused", b.ctl("status", check=False).stdout)
         b.knows(a, c).reload()
         self.assertSame([a, b, c])
         self.assertIsNotNone(b.peer("n1")["refused_ms"])
@@ -266,7 +266,7 @@ class Loopback(Cluster):
         a.knows(b).reload()
         b.knows(a).reload()
         for member in (a, b):
-            member.wait_log(r"peer n\d: sent a block of another cluster.*move the folder log "
+            member.wait_log(r"peer n\d: sent a block of another cluster.*move the log directory "
                             r"out", 20)
             self.assertEqual(member.total("load"), 1)
             self.assertIn("REFUSED", member.ctl("peers").stdout)
@@ -386,7 +386,7 @@ class Loopback(Cluster):
         for member in (a, b):
             call(member, "count", ["tickets"])
         self.assertSame([a, b])
-        self.assertIn(f"peer n2 cannot be reached at 127.0.0.1:{relay.port}, though it reaches this node", a.log())
+        self.assertIn(f"peer n2 cannot be reached at 127.0.0.1:{relay.port}, but can connect to this node", a.log())
 
     def test_a_node_behind_nat_counts_with_the_others_over_the_connection_that_it_makes(self):
         a, b = self.member("n1"), self.member("n2")

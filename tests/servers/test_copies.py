@@ -117,7 +117,7 @@ class Copies(Cluster):
         self.wait_copies(a)
         self.assertEqual(a.count("load")["TALLY_NUMBER"], "3")
         self.assertNotIn("NOT OK", a.ctl("status", check=False).stdout)
-        a.wait_log(r"info: copies = 2 can be had: counting")
+        a.wait_log(r"info: copies = 2 is satisfied: counting")
         c.start()
         self.assertSame([a, b, c])
 
@@ -178,7 +178,7 @@ class Copies(Cluster):
         a.more = "copies = 4"
         a.knows(a, b, c).reload()
         a.wait_log(r"tally\.conf:5: copies = 4: expected at most 3")
-        a.wait_log(r"the configuration in force stays")
+        a.wait_log(r"the old configuration stays in force")
         a.knows(a, b).more = "copies = 3"
         a.knows(a, b).reload()
         a.wait_log(r"copies = 3: expected at most 2")

@@ -86,7 +86,7 @@ class Commands(Cluster):
         node = self.node(scripts="")
         for state in (self.folder, os.path.join(self.folder, "x" * 300), "/proc/self/mem"):
             for name in commands():
-                if name in ("help", "config", "etcd"):
+                if name in ("help", "version", "config", "etcd"):
                     continue
                 done = run(TALLYCTL, "-d", state, name, *WORDS.get(name, []), check=False)
                 self.assertEqual((done.returncode, done.stdout), (1, ""), (name, state))

@@ -40,8 +40,8 @@ class Doctor(Cluster):
         self.assertEqual(snapshot(os.path.join(node.state, "log")), before)
         for check in ("directory", "key", "room", "disk sync", "descriptors", "port"):
             self.assertTrue(all(line["ok"] for line in found[check]), found[check])
-        self.assertIn("this node's", found["port"][0]["what"])
-        self.assertRegex(found["disk sync"][0]["what"], r"^[\d.]+ ms mostly")
+        self.assertIn("this node is listening", found["port"][0]["what"])
+        self.assertRegex(found["disk sync"][0]["what"], r"^median [\d.]+ ms")
         text = run(TALLYCTL, "-c", node.conf, "doctor", check=False).stdout
         self.assertLessEqual(max(map(len, text.splitlines())), 80)
         self.assertNotIn("port", self.lines(node, "-d", node.state))
@@ -58,10 +58,10 @@ class Doctor(Cluster):
 
     def test_what_is_wrong_is_said_with_what_to_change(self):
         node = self.node(scripts="", fastagi="calls = 100000").start()
-        self.assertChange(self.lines(node)["descriptors"], r"100096 are needed", "LimitNOFILE=")
+        self.assertChange(self.lines(node)["descriptors"], r"100096 needed", "LimitNOFILE=")
         node.stop()
         with socket.create_server(("127.0.0.1", node.port)):
-            self.assertChange(self.lines(node)["port"], "somebody listens on", "ss -ltnp")
+            self.assertChange(self.lines(node)["port"], "is in use, but this node is not running", "ss -ltnp")
         key = os.path.join(node.state, "node.key")
         os.chmod(key, 0o640)
         self.assertChange(self.lines(node)["key"], "mode 640", "chmod 600")
@@ -74,8 +74,8 @@ class Doctor(Cluster):
         disk = self.small_disk("20m")
         node = self.node(scripts="", state=os.path.join(disk, "state"), log="segment-size = 2m\n").start()
         found = self.lines(node)
-        self.assertChange(found["disk sync"], "ms mostly", "this is memory")
-        self.assertChange(found["room"], "MiB are free", "make room")
+        self.assertChange(found["disk sync"], r"median [\d.]+ ms", "this is a tmpfs")
+        self.assertChange(found["room"], "MiB free", "free up disk space")
 
     def test_a_disk_that_is_full_needs_room_and_no_other_user(self):
         disk = self.small_disk("12m")
@@ -88,7 +88,7 @@ class Doctor(Cluster):
             except OSError:
                 pass
         found = self.lines(node)
-        self.assertChange(found["disk sync"], "cannot be measured: No space left", "make room")
+        self.assertChange(found["disk sync"], "cannot be measured: No space left", "free up space")
 
     def test_a_port_that_a_running_node_has_not_is_told(self):
         node = self.node(scripts="").start()
@@ -98,13 +98,14 @@ class Doctor(Cluster):
             port = other.getsockname()[1]
             with open(node.conf, "w", encoding="utf-8") as file:
                 file.write(text.replace(f":{node.port}", f":{port}"))
-            self.assertChange(self.lines(node)["port"], "somebody else listens", "ss -ltnp")
-        self.assertChange(self.lines(node)["port"], "nobody listens", "SIGHUP")
+            self.assertChange(self.lines(node)["port"], "another process is listening", "ss -ltnp")
+        self.assertChange(self.lines(node)["port"], "nothing is listening", "SIGHUP")
 
     def test_the_ports_of_a_cluster_and_the_sounds_of_scripts(self):
         a, _ = self.cluster(2)
         ports = self.lines(a)["port"]
-        self.assertEqual(["peers: 127.0.0.1" in line["what"] for line in ports], [False, True])
+        self.assertEqual(["peers: this node is listening on 127.0.0.1" in line["what"] for line in ports],
+                         [False, True])
         self.assertTrue(all(line["ok"] for line in ports), ports)
         if os.geteuid() != 0:
             self.skipTest("mounting a file system needs root")

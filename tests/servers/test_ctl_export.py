@@ -127,15 +127,15 @@ class Export(Cluster):
         call(node, "count", ["votes"])
         done = node.ctl("export", "--since", "2026-12-17", "--until", "2026-11-17")
         self.assertEqual((done.stdout.count("\n"), done.stderr),
-                         (1, "tallyctl: --since is later than --until, so there is nothing in between\n"))
+                         (1, "tallyctl: --since is later than --until, so the time range is empty\n"))
         self.assertEqual(node.ctl("export", "--since", "2026-11-17", "--until", "2026-11-17").stderr, "")
 
     def test_wrong_options_are_refused(self):
         node = self.node(scripts="").start()
         for words, said in ((["--format", "xml"], "one of: csv excel json"), (["--since", "x"], "expected a time"),
                             (["--until", "2026-02-30"], "--until 2026-02-30: there is no such day"),
-                            (["--since", "2026-12-17-19:00"], "--since 2026-12-17-19:00: put a blank"),
-                            (["--json", "--format", "csv"], "contradict"), (["votes"], "too many"),
+                            (["--since", "2026-12-17-19:00"], "--since 2026-12-17-19:00: put a space"),
+                            (["--json", "--format", "csv"], "mutually exclusive"), (["votes"], "unexpected argument"),
                             (["--follow"], "does not take --follow")):
             done = node.ctl("export", *words, check=False)
             self.assertEqual((done.returncode, done.stdout), (2, ""), words)
@@ -181,7 +181,7 @@ class Config(Cluster):
         node = self.node()
         with open(node.conf, "w", encoding="utf-8") as file:
             file.write("[node]\nstate = s\nuser = nosuchuser\n")
-        self.expect_no_start(node.conf, f"{node.conf}:3: user = nosuchuser: there is no such user here")
+        self.expect_no_start(node.conf, f"{node.conf}:3: user = nosuchuser: no such user")
 
     def expect_no_start(self, path, said):
         """tallyd cannot start here with this file, which may be good for another machine."""
@@ -201,14 +201,14 @@ class Config(Cluster):
             with open(file, "w", encoding="utf-8") as to:
                 to.write(text.format(self.folder, certificate))
             os.chmod(file, 0o600)
-        self.expect_no_start(path, f"user = nobody: this user may not read {path}: ")
+        self.expect_no_start(path, f"user = nobody: this user cannot read {path}: ")
         os.chmod(path, 0o644)
-        self.expect_no_start(path, f"user = nobody: this user may not read {certificate}: ")
+        self.expect_no_start(path, f"user = nobody: this user cannot read {certificate}: ")
         os.chmod(certificate, 0o644)
         self.assertEqual(run(TALLYD, "-n", "-c", path).stdout, f"{path}: good\n")
         with open(path, "w", encoding="utf-8") as file:
             file.write(text.format(closed, certificate))
-        self.expect_no_start(path, f"user = nobody: this user may not enter the folders above {closed}/state: ")
+        self.expect_no_start(path, f"user = nobody: this user cannot enter the parent directories of {closed}/state: ")
 
     def test_check_warns_of_a_node_that_takes_no_call_of_other_machines_though_it_listens_for_them(self):
         path = os.path.join(self.folder, "tally.conf")
@@ -217,7 +217,7 @@ class Config(Cluster):
             with open(path, "w", encoding="utf-8") as file:
                 file.write(f"[node]\nstate = s\n[fastagi]\n{lines}\n")
             done = run(TALLYCTL, "config", "check", path)
-            said = "tally.conf:4: listen = 0.0.0.0:4573: calls of other machines"
+            said = "tally.conf:4: listen = 0.0.0.0:4573: calls from other machines"
             self.assertEqual(said in done.stderr, warned, lines)
 
     def test_a_file_with_nothing_but_tally_agi_s_section_is_good_for_that_program_alone(self):
@@ -225,17 +225,17 @@ class Config(Cluster):
         with open(path, "w", encoding="utf-8") as file:
             file.write("[tally-agi]\nnode = 192.0.2.7\n")
         self.assertEqual(run(TALLYCTL, "config", "check", path).stdout,
-                         f"{path}: good for tally-agi alone: a node needs state = FOLDER in [node]\n")
+                         f"{path}: good for tally-agi only: a node needs state = DIR in [node]\n")
         self.assertEqual(json.loads(run(TALLYCTL, "--json", "config", "check", path).stdout),
                          {"good": True, "only_for": "tally-agi"})
         done = run(TALLYD, "-n", "-c", path, check=False)
         self.assertEqual(done.returncode, 2)
-        self.assertIn("this file is good for tally-agi alone", done.stderr)
+        self.assertIn("only tally-agi can use this file", done.stderr)
         with open(path, "a", encoding="utf-8") as file:
             file.write("[node]\nname = a\n")
         done = run(TALLYCTL, "config", "check", path, check=False)
         self.assertEqual((done.returncode, done.stdout), (1, ""))
-        self.assertIn("expected state = FOLDER in [node]", done.stderr)
+        self.assertIn("expected state = DIRECTORY in [node]", done.stderr)
 
     def test_check_and_tallyd_name_what_is_wrong_with_the_password_file_without_showing_it(self):
         node = self.node()
@@ -243,7 +243,7 @@ class Config(Cluster):
         with open(node.conf, "w", encoding="utf-8") as file:
             file.write("[node]\nname = x\nstate = s\n[etcd]\nendpoint = 127.0.0.1\nuser = tally\n"
                        f"password-file = {path}\n")
-        for content, wrong in ((None, "there is no such file"), ("", "is empty"), ("hush\nhush\n", "several lines"),
+        for content, wrong in ((None, "no such file"), ("", "is empty"), ("hush\nhush\n", "several lines"),
                                ("hush\n", None)):
             if content is not None:
                 with open(path, "w", encoding="utf-8") as file:
@@ -257,10 +257,10 @@ class Config(Cluster):
             self.assertEqual(run(TALLYCTL, "config", "show", node.conf).returncode, 0, "it needs no password")
 
     def test_wrong_words_are_refused(self):
-        for words, said in ((["config"], "needs more"), (["config", "chekc"], "expected check or show"),
-                            (["-d", "x", "config", "show"], "about a file"),
-                            (["-c", "x", "config", "show", "y"], "two files"),
-                            (["config", "show", "a", "b"], "too many")):
+        for words, said in ((["config"], "missing argument"), (["config", "chekc"], "expected check or show"),
+                            (["-d", "x", "config", "show"], "does not take -d"),
+                            (["-c", "x", "config", "show", "y"], "give only one"),
+                            (["config", "show", "a", "b"], "unexpected argument")):
             done = run(TALLYCTL, *words, check=False)
             self.assertEqual((done.returncode, done.stdout), (2, ""), words)
             self.assertIn(said, done.stderr)

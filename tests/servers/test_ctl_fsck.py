@@ -126,10 +126,10 @@ class Fsck(Cluster):
         cases = (
             ("nothing", lambda: None, True, "goes on", "whole: "),
             ("a bit above the checkpoint", lambda: flip(*self.place(node, mark + 5000)), False, "refuses",
-             "what stands before it is whole"),
+             "everything before it is intact"),
             ("a bit below it", lambda: flip(*self.place(node, mark - 5000)), False, "goes on",
-             "what stands before it is whole"),
-            ("a torn tail", tear, True, "goes on", "cut off by a crash"),
+             "everything before it is intact"),
+            ("a torn tail", tear, True, "goes on", "torn by a crash"),
             ("no last segment but one", lambda: os.unlink(logs[-2]), False, "refuses",
              os.path.basename(logs[-2]) + " is missing"),
             ("no first segment", lambda: os.unlink(logs[0]), None, None, ""),
@@ -137,12 +137,12 @@ class Fsck(Cluster):
              "0003.checkpoint is damaged"),
             ("two damaged checkpoints", lambda: (flip(checkpoints[0], 5000), flip(checkpoints[1], 5000)), False,
              "refuses", "0002.checkpoint is damaged"),
-            ("no key", lambda: os.unlink(key), False, "refuses", "node.key is missing beside a log"),
-            ("a key that others may read", lambda: os.chmod(key, 0o644), False, "refuses", "make it 0600"),
+            ("no key", lambda: os.unlink(key), False, "refuses", "node.key is missing, but a log exists"),
+            ("a key that others may read", lambda: os.chmod(key, 0o644), False, "refuses", "must have mode 0600"),
             ("a key that is none", lambda: flip(key, 3), False, "refuses", "node.key cannot be used"),
             ("another node's key", other_key, False, "goes on", "not the key that signed"),
             ("what was being made", lambda: open(node.state + "/log/0000000000000009.log.new", "wb").close(),
-             True, "goes on", "the next start removes it"),
+             True, "goes on", "the next start removes and recreates it"),
         )
         for name, break_it, good, next_start, words in cases:
             with self.subTest(name):
@@ -152,16 +152,16 @@ class Fsck(Cluster):
                 if good is not None:
                     self.assertEqual((report["good"], report["next_start"]), (good, next_start), text)
                 self.assertIn(words, text)
-                spared = "no\nstart reads it" in text
+                spared = "recovery does not read it" in text
                 self.assertEqual("With peers:" in text, not report["good"] and not spared)
                 self.assertTrue(spared if name == "a bit below it" else
                                 not spared or report["next_start"] == "goes on")
                 if name == "no key":
-                    self.assertIn("It cannot start, because its key", node.ctl("status", check=False).stdout)
+                    self.assertIn("It cannot start because its key", node.ctl("status", check=False).stdout)
                 elif report["next_start"] == "refuses" and "node.key" not in words and "0600" not in words:
                     done = node.ctl("status", check=False)
                     self.assertEqual(done.returncode, 1)
-                    self.assertIn("tallyctl fsck tells", done.stderr)
+                    self.assertIn("run tallyctl fsck for a diagnosis", done.stderr)
                 self.assertTrue_of_next_start(node, report)
 
     def test_what_it_says_to_do_with_peers_brings_all_back(self):
@@ -189,7 +189,7 @@ class Fsck(Cluster):
         self.load(node, 200)
         report, text = self.said_running(node)
         self.assertEqual((report["good"], report["next_start"]), (True, "it runs"))
-        self.assertIn("The node runs", text)
+        self.assertIn("The node is running", text)
 
     def said_running(self, node):
         return (json.loads(node.ctl("--json", "fsck").stdout), node.ctl("fsck").stdout)
@@ -198,7 +198,7 @@ class Fsck(Cluster):
         node = self.node(scripts="").start()
         node.stop()
         os.unlink(os.path.join(node.state, "node.key"))
-        self.assertIn("missing beside a log", node.ctl("key", check=False).stderr)
+        self.assertIn("has a log, but its key is missing", node.ctl("key", check=False).stderr)
 
     @unittest.skipUnless(LONG, "it makes 66,000 files: TALLY_LONG=1")
     def test_every_missing_segment_is_named_however_many_there_are(self):
@@ -217,7 +217,7 @@ class Fsck(Cluster):
         shutil.rmtree(os.path.join(node.state, "log"))
         os.unlink(os.path.join(node.state, "node.key"))
         done = run(TALLYCTL, "-d", node.state, "fsck")
-        self.assertIn("the next start makes both", done.stdout)
+        self.assertIn("the next start creates both", done.stdout)
         node.start()
 
 

@@ -114,11 +114,13 @@ class Log(Cluster):
         for words, said in ((["--since", "the day before"], "expected a time"), (["--until", "25:00"], "expected a time"),
                             (["--since", "2026-02-30x"], "expected a time"),
                             (["--since", "\033[2J"], "--since ?[2J: expected"),
-                            (["--limit", "0"], "expected a number"), (["--limit", "-1"], "expected a number"),
+                            (["--limit", "0"], "expected a positive number"),
+                            (["--limit", "-1"], "expected a positive number"),
                             (["--limit", "9999999"], "at most 1000000"),
-                            (["--from", "12"], "expected a place"), (["--from", "0-" + "g" * 16], "expected a place"),
-                            (["--follow", "--until", "12:00"], "give one of them"),
-                            (["votes"], "too many")):
+                            (["--from", "12"], "expected a position"),
+                            (["--from", "0-" + "g" * 16], "expected a position"),
+                            (["--follow", "--until", "12:00"], "mutually exclusive"),
+                            (["votes"], "unexpected argument")):
             done = node.ctl("log", *words, check=False)
             self.assertEqual((done.returncode, done.stdout), (2, ""), words)
             self.assertIn(said, done.stderr)
@@ -167,7 +169,7 @@ class Log(Cluster):
                    "the log's beginning is released")
         done = node.ctl("log", "--from", place, check=False)
         self.assertEqual(done.returncode, 1)
-        self.assertIn("was released", done.stderr)
+        self.assertIn("the log no longer has this position: it is complete only from", done.stderr)
 
 
 if __name__ == "__main__":

@@ -20,9 +20,9 @@ class Status(Cluster):
         call(node, "count", ["votes"])
         code, text = self.said(node)
         self.assertEqual(code, 0)
-        self.assertRegex(text, r"^OK: test counts\n\n")
+        self.assertRegex(text, r"^OK: test is counting\n\n")
         self.assertRegex(text, r"\nprocesses +master \d+, workers 2\n")
-        self.assertRegex(text, r"\ndisk +[\d.]+ \w+ of [\d.]+ \w+ are free\n")
+        self.assertRegex(text, r"\ndisk +[\d.]+ \w+ of [\d.]+ \w+ free\n")
         self.assertLessEqual(max(map(len, text.splitlines())), 80)
         report = json.loads(self.said(node, "--json")[1])
         self.assertEqual((report["verdict"], report["problems"]), ("ok", []))
@@ -50,7 +50,7 @@ class Status(Cluster):
         node.state_pid(other_than=pid)
         code, text = self.said(node)
         self.assertEqual(code, 1)
-        self.assertRegex(text, r"^ATTENTION: the state process was started again, 1 time since tallyd began")
+        self.assertRegex(text, r"^ATTENTION: the state process has restarted 1 time since tallyd started")
 
     def test_callers_whom_allow_refuses_are_named_until_it_takes_them(self):
         node = self.node(scripts="").start()
@@ -66,7 +66,7 @@ class Status(Cluster):
             self.assertEqual(caller.sock.recv(1), b"", "it is refused")
         self.assertEqual(self.said(node)[0], 0, "a connection that says nothing is no caller")
         with Caller(node, "count", ["votes"]) as caller:
-            self.assertIsNone(caller.command(), "he is refused")
+            self.assertIsNone(caller.command(), "the caller is refused")
         code, text = self.said(node)
         self.assertEqual(code, 1)
         self.assertRegex(text, r"^ATTENTION: calls from 127\.0\.0\.1 are refused")
@@ -80,7 +80,7 @@ class Status(Cluster):
         node.start()
         code, text = self.said(node)
         self.assertEqual(code, 1)
-        self.assertRegex(text, r"^ATTENTION: TZ = Europe/Berlinn in tallyd's environment names no time zone")
+        self.assertRegex(text, r"^ATTENTION: TZ = Europe/Berlinn in tallyd's environment is not a known time\s+zone")
 
     def test_colours_are_for_terminals_or_on_demand(self):
         node = self.node(scripts="").start()
@@ -99,7 +99,7 @@ class Status(Cluster):
                          log="segment-size = 2m\ncheckpoint-size = 2m\n").start()
         code, text = self.said(node)
         self.assertEqual(code, 1)
-        self.assertRegex(text, r"^ATTENTION: the disk is nearly full: [\d.]+ MiB are free\n    make room")
+        self.assertRegex(text, r"^ATTENTION: the disk is nearly full: [\d.]+ MiB free\n    free up space")
         with open(os.path.join(disk, "filler"), "wb") as file:
             try:
                 while file.write(b"x" * 65536):
@@ -124,10 +124,10 @@ class Status(Cluster):
         call(node, "count", ["c"])
         code, text = self.said(node)
         self.assertEqual(code, 1)
-        self.assertRegex(text, r"^ATTENTION: no new counter can be made: the node has 3, and its limit is 3\.")
+        self.assertRegex(text, r"^ATTENTION: cannot create more counters: the node has 3, and its limit is 3\.")
         self.assertIn("raise counters in section [log]", text)
         self.assertEqual(call(node, "count", ["d"]).variables["TALLY_STATUS"], "DENIED")
-        node.wait_log("a count under a new name was refused: this node has 3 counters, which is its limit")
+        node.wait_log("a new counter was refused: this node has reached its limit of 3 counters")
         doctor = run(TALLYCTL, "-d", node.state, "doctor", check=False).stdout
         self.assertRegex(doctor, r"(?m)^CHANGE +counters +3 of at most 3: calls for new names are refused$")
         node.write_conf(scripts="", log="counters = 4")
@@ -153,11 +153,12 @@ class Status(Cluster):
         code, text = self.said(node)
         self.assertEqual(code, 1)
         text = " ".join(text.split())
-        self.assertIn("ATTENTION: old files of the log stay in the state directory", text)
-        self.assertIn("does not take them: No such file or directory make that folder or mount it", text)
+        self.assertIn("ATTENTION: old log segments are filling the state directory's disk: cannot move them", text)
+        self.assertIn("of tally.conf: No such file or directory create or mount that directory", text)
         self.assertEqual(json.loads(self.said(node, "--json")[1])["archive"],
                          {"folder": archive, "trouble": "No such file or directory"})
-        self.assertEqual(node.log().count("archive"), 2 * node.log().count("archive = "), "one line, with its path")
+        self.assertEqual(node.log().count("archive"), 3 * node.log().count("archive = "),
+                         'one line, with the setting, its path and "archived"')
         self.assertEqual(node.log().count("archive = "), 1)
         old = sorted(files(node.state + "/log"))
         self.assertEqual(old[0], "0000000000000001.log", "nothing is deleted")
@@ -176,7 +177,7 @@ class Status(Cluster):
         code, text = eventually(lambda: (lambda s: s if "settings " in s[1] else None)(self.said(node)), 10,
                                 "it is told")
         self.assertEqual(code, 0)
-        self.assertRegex(text, r"\nsettings +of tally.conf that wait for a restart: segment-size, archive\n")
+        self.assertRegex(text, r"\nsettings +changed in tally.conf, pending a restart: segment-size, archive\n")
         node.write_conf(scripts="", log="segment-size = many")
         os.kill(node.master.pid, signal.SIGHUP)
         code, text = eventually(lambda: (lambda s: s if s[0] else None)(self.said(node)), 10, "it is told")
@@ -192,21 +193,21 @@ class Status(Cluster):
         node.write_conf(scripts="", log="[web]\nlisten = 192.0.2.1:24601")
         os.kill(node.master.pid, signal.SIGHUP)
         _, text = eventually(lambda: (lambda s: s if s[0] else None)(self.said(node)), 10, "it is told")
-        self.assertIn("run tallyctl config check, which names mistakes and addresses that this machine does not have",
+        self.assertIn("run tallyctl config check, which reports errors and addresses that this machine does not have",
                       " ".join(text.split()))
         done = run(TALLYCTL, "config", "check", node.conf)
         self.assertRegex(done.stderr, r":\d+: listen = 192\.0\.2\.1:24601: this machine has no such address")
         node.write_conf(scripts="", log=f"[web]\nlisten = 127.0.0.1:{node.port}")
         done = run(TALLYCTL, "config", "check", node.conf, check=False)
         self.assertEqual(done.returncode, 1)
-        self.assertRegex(done.stderr, r"\[fastagi\] has this port already, on line \d+: expected another one")
+        self.assertRegex(done.stderr, r"\[fastagi\] already uses this port on line \d+: choose another")
 
     def test_of_a_stopped_node_it_says_how_it_ended_and_how_to_start_it(self):
         node = self.node(scripts="").start()
         call(node, "count", ["votes"])
         node.stop()
-        self.assertRegex(self.said(node)[1], r"^NOT RUNNING: .*\n    It was stopped in order\. "
-                         r"More is in its log\. To start it, run: ")
+        self.assertRegex(self.said(node)[1], r"^NOT RUNNING: .*\n    It was shut down cleanly\. "
+                         r"For details, see its log\. To start it, run:\s")
         node.start()
         call(node, "count", ["votes"])
         node.kill()
@@ -218,12 +219,12 @@ class Status(Cluster):
     def test_a_peer_that_is_gone_is_named_with_what_to_do(self):
         a, _, c = self.cluster()
         eventually(lambda: self.said(a)[0] == 0, 20, "all is well")
-        self.assertRegex(self.said(a)[1], r"^OK: n1 counts, 2 of 2 peers are connected\n")
+        self.assertRegex(self.said(a)[1], r"^OK: n1 is counting, 2 of 2 peers are connected\n")
         c.kill()
         code, text = eventually(lambda: (lambda s: s if s[0] else None)(self.said(a)), 20, "it is noticed")
         self.assertEqual(code, 1)
-        self.assertRegex(text, rf"^ATTENTION: peer n3 at 127.0.0.1:{c.peer_port} is not reachable, last heard "
-                         r"[\d.]+ s ago\n    is its machine up")
+        self.assertRegex(text, rf"^ATTENTION: peer n3 at 127.0.0.1:{c.peer_port} is not reachable, last seen "
+                         r"[\d.]+ s ago\n    check that its machine is up")
         self.assertNotRegex(text, r"(?m)^(NOT )?OK")
         problems = json.loads(self.said(a, "--json")[1])["problems"]
         self.assertEqual([p["severity"] for p in problems], ["attention"])
@@ -234,10 +235,10 @@ class Status(Cluster):
         a, b, other = (self.member(name, scripts="") for name in ("a", "b", "c"))
         a.knows(a, b).launch()
         b.knows(("a", a.address, other.key), b).launch()
-        text = eventually(lambda: (lambda s: s if "do not fit" in s else None)(" ".join(self.said(a)[1].split())), 20,
-                          "it is told")
-        self.assertRegex(text, r"\d+ messages in the name of peer b do not fit its key and this node's one of two keys "
-                               "is wrong: that of b in tally.conf here, or this node's in tally.conf there")
+        text = eventually(lambda: (lambda s: s if "failed authentication" in s else None)(
+            " ".join(self.said(a)[1].split())), 20, "it is told")
+        self.assertRegex(text, r"\d+ messages claiming to be from peer b failed authentication either the key of b "
+                               "in this node's tally.conf or this node's key in the peer's is wrong")
 
     def test_a_node_that_waits_to_catch_up_says_so(self):
         a, b, _ = self.cluster(start=False, more="join-wait = 1h")
@@ -246,7 +247,7 @@ class Status(Cluster):
         code, text = eventually(lambda: (lambda s: s if "joining" not in s[1] and "NOT OK" in s[1] else None)(
             self.said(a)), 20, "it answers")
         self.assertEqual(code, 1)
-        self.assertRegex(text, r"^NOT OK: no number is said yet: .*\n    no peer is connected")
+        self.assertRegex(text, r"^NOT OK: no numbers are issued yet: .*\n    no peer is connected")
         self.assertIn("ATTENTION: peer n2", text)
         del b
 

@@ -49,19 +49,19 @@ class When(ServerTest):
         eventually(lambda: len(self.lines()) == 2, 20, "it is tried again")
         with open(os.path.join(self.folder, "open"), "w", encoding="ascii"):
             pass
-        self.assertEnds(when, "sh ended with 1: trying again in 1 s")
+        self.assertEnds(when, "sh exited with status 1: trying again in 1 s")
         self.assertEqual(set(self.lines()), {"tried"})
 
     def test_a_probably_misspelt_counter_gets_a_suggestion(self):
         call(self.node_, "count", ["tickets"])
         when = self.start_when("tikets", "1", "--", "true")
-        self.assertIn("nothing was counted on tikets yet: waiting for it. Did you mean tickets?",
+        self.assertIn("tikets has not been counted yet: waiting for it. Did you mean tickets?",
                       when.stderr.readline())
 
     def test_invalid_arguments_are_rejected(self):
-        for args, why in ((["hits", "many", "--", "true"], "many: expected a total from 1 on"),
-                          (["hits", "100"], "when needs more words"),
-                          (["hits", "1", "mail", "-s", "x"], "-s is no option")):
+        for args, why in ((["hits", "many", "--", "true"], "many: expected a total of at least 1"),
+                          (["hits", "100"], "when: missing argument"),
+                          (["hits", "1", "mail", "-s", "x"], "unknown option -s")):
             done = run(TALLYCTL, "-d", self.node_.state, "when", *args, check=False)
             self.assertEqual(done.returncode, 2)
             self.assertIn(why, done.stderr)

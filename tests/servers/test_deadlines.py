@@ -130,7 +130,7 @@ class Shutdown(ServerTest):
         self.terminate(worker)
         os.kill(node.state_pid(), signal.SIGTERM)
         self.terminate(node.master.pid)
-        node.wait_log("SIGTERM: taking no more calls")
+        node.wait_log("SIGTERM: accepting no more calls")
         self.terminate(worker)
         self.assertCounted(callers)
         self.assertEqual(node.master.wait(seconds(15)), 0)
@@ -139,7 +139,7 @@ class Shutdown(ServerTest):
         node, worker, callers = self.start_with_calls()
         self.terminate(worker)
         self.terminate(node.master.pid)
-        node.wait_log("SIGTERM: taking no more calls")
+        node.wait_log("SIGTERM: accepting no more calls")
         self.assertCounted(callers[:2])
         self.terminate(node.master.pid)
         for caller in callers[2:]:

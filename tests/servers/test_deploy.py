@@ -78,7 +78,7 @@ class TallyConf(ServerTest):
                     done, _ = self.check(text + nodes)
                     self.assertEqual(done.returncode, 2)
                     self.assertRegex(done.stderr, r"tally\.conf:\d+: key = KEY-OF-tally-1: expected the 64 "
-                                                  r"hexadecimal digits that tallyd -k tells on that node")
+                                                  r"hexadecimal digits that tallyd -k prints on that node")
                     text += re.sub(r"KEY-OF-([\w-]+)", lambda m: self.key(m[1]), nodes)
                 done, path = self.check(text)
                 self.assertEqual((done.returncode, done.stderr), (0, ""), text)
@@ -109,7 +109,7 @@ class ClusterConf(unittest.TestCase):
             done = run(TALLYD, "-c", path, *words, check=False)
             self.assertEqual(done.returncode, 2)
             self.assertRegex(done.stderr, r"cluster\.conf:\d+: key = KEY-OF-tally-1: expected the 64 "
-                                          r"hexadecimal digits that tallyd -k tells on that node")
+                                          r"hexadecimal digits that tallyd -k prints on that node")
         self.assertFalse(os.path.exists("/var/lib/tally"))
 
 

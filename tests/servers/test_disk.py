@@ -124,7 +124,7 @@ class FullBtrfs(FullDisk):
         run("btrfs", "subvolume", "snapshot", disk, snapshot)
         filler = self.fill(disk)
         call(node, "count", ["tickets"], limit=60)
-        eventually(lambda: "this file system needs room for a start" in node.log(), 20, "it waits")
+        eventually(lambda: "startup needs free space on this file system" in node.log(), 20, "it waits")
         ends = node.log().count("exited with")
         time.sleep(4)  # in which it would be started again
         self.assertEqual(node.log().count("exited with"), ends)

@@ -128,13 +128,13 @@ class Settings(RealEtcd):
         tally = self.client("--user", "tally", "--password", "secret")
         self.expect(tally, (f"txn then put {key} 01 0 all {key} 0 - 0 else", f"then 2 | | {key} 01 2 2 1"),
                     ("grant 60", "lease 2 1"), (PUT_A, "refused"))
-        self.expect_health_error(tally, "does not permit", "grant-permission")
+        self.expect_health_error(tally, "denied permission", "grant-permission")
         nobody = self.client()
         self.expect(nobody, (PUT_A, "refused"))
         self.expect_health_error(nobody, "set the user")
         wrong = self.client("--user", "tally", "--password", "guess")
         self.expect(wrong, (PUT_A, "refused"))
-        self.expect_health_error(wrong, "refuses the user or the password")
+        self.expect_health_error(wrong, "rejected the user name or password")
         etcd.ctl("--user=root:first", "auth", "disable")
         self.expect(wrong, (PUT_A, "then 3 |"))
 
@@ -153,12 +153,14 @@ class Settings(RealEtcd):
             client = self.client(*args)
             self.expect(client, (PUT_A, response))
             self.expect_health_error(client, *phrases)
-        expect_refusal(files, "not accepted", "set the CA file")
+            return client
+        expect_refusal(files, "failed verification", "configure the CA file")
         # The connection may close before the client has read the TLS alert, so the outcome is "unknown".
-        expect_refusal(("--ca", tls.ca), "certificate", "this node", response="unknown")
-        expect_refusal(("--ca", f"{self.folder}/none.pem"), "none.pem", "cannot be asked")
+        client = expect_refusal(("--ca", tls.ca), "certificate", response="unknown")
+        self.assertRegex(client.health()[4], "this node's certificate|a different client certificate")
+        expect_refusal(("--ca", f"{self.folder}/none.pem"), "none.pem", "cannot be used")
         self.etcd.url = self.etcd.url.replace("https", "http")
-        expect_refusal((), "write https://", response="unknown")
+        expect_refusal((), "use https://", response="unknown")
 
     def test_a_replaced_ca_file_is_reloaded(self):
         tls = self.start_etcd_with_tls()
@@ -177,7 +179,7 @@ class Settings(RealEtcd):
         user = ("--ca", tls.ca, "--user", "root", "--password", "first")
         client = self.client(*user, "--cert", f"{named}.pem", "--key", f"{named}.key")
         self.expect(client, (PUT_A, "refused"))
-        self.expect_health_error(client, "CommonName", "make a certificate without")
+        self.expect_health_error(client, "CommonName", "create a certificate without")
         self.expect(self.client(*user, "--cert", f"{tls.client}.pem", "--key", f"{tls.client}.key"),
                     (PUT_A, "then 2 |"))
 
@@ -192,7 +194,7 @@ class Settings(RealEtcd):
         if client.ask(PUT_A) == "then 2 |":
             self.skipTest("this version of etcd leaves the gateway on")
         self.expect(client, (PUT_A, "refused"))
-        self.expect_health_error(client, "gateway switched off", "enable-grpc-gateway: true")
+        self.expect_health_error(client, "gateway disabled", "enable-grpc-gateway: true")
         with open(conf, "a", encoding="utf-8") as file:
             file.write("enable-grpc-gateway: true\n")
         etcd.kill()

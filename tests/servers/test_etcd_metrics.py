@@ -48,8 +48,9 @@ class EtcdMetrics(Cluster):
             """Polled, because on a busy machine status may report an etcd timeout instead of the bad password."""
             done = node.ctl("status", check=False)
             return done.returncode == 1 and re.match(
-                "NOT OK: numbers are not FINAL: etcd refuses what this node asks .* refuses the user or the password "
-                ".*: correct the password in its file, which is then read again", " ".join(done.stdout.split()))
+                "NOT OK: numbers are not FINAL: etcd rejects this node's requests .* "
+                "rejected the user name or password "
+                ".*: correct the password file, which is reread automatically", " ".join(done.stdout.split()))
         eventually(refused, 20, "status names the password")
         self.assertTrue(node.status()["etcd"]["troubled"])
         self.assertFalse(node.status()["etcd"]["numbers"])
@@ -114,11 +115,11 @@ class EtcdMetrics(Cluster):
         findings = self.doctor_findings(node)
         self.assertEqual([do for _, do in findings], ["", "", ""])
         self.assertRegex(" ".join(what for what, _ in findings),
-                         rf"^{self.etcd.url} answers version 3\.\S+ half of its answers took less than [\d.]+ ms")
+                         rf"^{self.etcd.url} is responding version 3\.\S+ latency: median below [\d.]+ ms")
         self.etcd.kill()
         self.wait_metrics("etcd is away", reached=0)
         what, fix = self.doctor_findings(node)[0]
-        self.assertEqual(what, "does not answer")
+        self.assertEqual(what, "not responding")
         self.assertIn("start etcd there", fix)
 
 

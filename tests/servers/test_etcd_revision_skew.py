@@ -48,8 +48,8 @@ class LowerRevisions(Cluster):
         for node in nodes:
             self.assertNotEqual(node.status()["etcd"]["endpoint"], self.etcd[2].url)
             output = " ".join(node.ctl("status", check=False).stdout.split())
-            self.assertRegex(output, f"ATTENTION: etcd works, but {re.escape(self.etcd[2].url)} has lower revisions "
-                                     ".*: replace that member")
+            self.assertRegex(output, f"ATTENTION: etcd is working, with a warning {re.escape(self.etcd[2].url)} "
+                                     "has lower revisions .*: replace that member")
         self.etcd[0].kill()
         self.call_each(nodes)  # These numbers may be PROVISIONAL, because etcd may have to elect a leader.
         self.wait_final(nodes)

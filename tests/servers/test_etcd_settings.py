@@ -115,7 +115,7 @@ class Settings(ServerTest):
             file.write("[node]\nname = a\nstate = state\n")
         done = run(TALLYCTL, "-c", file.name, "etcd", "a", check=False)
         self.assertEqual((done.returncode, done.stdout), (1, ""))
-        self.assertIn("there is no section [etcd]: add it, with endpoint = http://ADDRESS:2379", done.stderr)
+        self.assertIn("there is no [etcd] section: add one, with endpoint = http://ADDRESS:2379", done.stderr)
         done = run(TALLYCTL, "-d", self.folder, "etcd", "a", check=False)
         self.assertEqual((done.returncode, done.stdout), (2, ""))
 
@@ -124,7 +124,7 @@ class Settings(ServerTest):
         done = run(TALLYCTL, "-c", self.conf, "--json", "etcd")
         self.assertEqual(json.loads(done.stdout)["file"], "/etc/default/etcd")
         self.assertEqual(parse_environment(json.loads(done.stdout)["text"])["ETCD_NAME"], "a")
-        self.assertIn("no node is at http://192.0.2.7:2379", done.stderr)
+        self.assertIn("no node matches http://192.0.2.7:2379", done.stderr)
 
 
 if __name__ == "__main__":
