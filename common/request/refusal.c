@@ -71,7 +71,7 @@ static const char *unavailable_text(uint8_t cause)
     case REFUSAL_PEERS_LAG:
         return "the peers that must hold a copy are lagging";
     case REFUSAL_PEER_VERSION:
-        return "not all peers have confirmed that their version supports this request";
+        return "a peer has not been reached yet, or its version is too old for this request";
     case REFUSAL_NO_VOTER_SECRET:
         return "the node cannot count votes until it has synced with all its peers";
     case REFUSAL_OVERLOADED:
