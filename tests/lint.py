@@ -1,5 +1,5 @@
 #!/usr/bin/python3
-"""Checks code that is newer than OLD with clang-tidy, shellcheck and flake8.
+"""Checks code that is newer than OLD with clang-tidy, shellcheck, flake8 and ESLint.
 
   lint.py FOLDER
 
@@ -8,6 +8,7 @@ lines that are newer than it: code that moved into another file stays as it was.
 Exit code: 0 nothing found, 1 findings, one a line, 2 it cannot be told what is new.
 """
 
+import functools
 import os
 import re
 import subprocess
@@ -22,7 +23,7 @@ MOVED = "5e975539801c93ce1cd49b098689788d1d3cb53c"
 LESS = [f"--extra-arg={word}" for word in ("-Xclang", "-analyzer-config", "-Xclang", "max-nodes=10000")]
 # tests/component/add.sh gives this one its line in the table.
 MORE = {"tests/component/example_component.c": ["--extra-arg=-DCOMPONENT_NAMES=COMPONENT_END"]}
-KINDS = (".c", ".sh", ".py")
+KINDS = (".c", ".h", ".sh", ".py", ".js")
 FINDING = re.compile(r"(?P<file>[^:\s][^:]*):(?P<line>\d+):")
 
 
@@ -31,19 +32,56 @@ def git(*words: str) -> str:
     return done.stdout
 
 
+def untracked() -> list[str]:
+    return git("ls-files", "--others", "--exclude-standard").splitlines()
+
+
 def new_files() -> list[str]:
     """Source files that came since, renamed ones left out."""
     added = git("diff", "--name-only", "--diff-filter=A", "--find-renames=40%", "-l0", OLD, MOVED).splitlines()
     since = git("diff", "--name-status", "--find-renames=40%", "-l0", MOVED, "--").splitlines()
     rows = [line.split("\t") for line in since]
-    names = sorted({*added, *(row[-1] for row in rows if row[0] == "A" or row[1] in added)})
+    names = sorted({*added, *untracked(), *(row[-1] for row in rows if row[0] == "A" or row[1] in added)})
     return [name for name in names if name and os.path.isfile(os.path.join(ROOT, name)) and kind_of(name) in KINDS]
 
 
 def new_lines(name: str) -> set[int]:
     """The numbers of a file's lines that are not in OLD, wherever they stood there. Git marks older ones with a ^."""
+    if not git("ls-files", "--", name):
+        return set(range(1, len(read(name).splitlines()) + 2))
     lines = git("blame", "-s", "-w", "-C", "-C", f"^{OLD}", "--", name).splitlines()
     return {number for number, line in enumerate(lines, 1) if not line.startswith("^")}
+
+
+def read(name: str) -> str:
+    with open(os.path.join(ROOT, name), encoding="utf-8", errors="replace") as file:
+        return file.read()
+
+
+def translation_units(sources: list[str], headers: list[str]) -> list[str]:
+    """Returns the sources, plus one older source for each header that none of them includes, directly or indirectly.
+    clang-tidy checks a header only as part of a source file."""
+    @functools.cache
+    def direct(name: str) -> list[str]:
+        paths = (os.path.normpath(os.path.join(directory, included))
+                 for included in re.findall(r'(?m)^#include "(.*)"', read(name))
+                 for directory in ("", os.path.dirname(name), "tests/bench"))
+        return [path for path in paths if os.path.isfile(os.path.join(ROOT, path))]
+
+    def included_by(*names: str) -> set[str]:
+        found, pending = set(), list(names)
+        while pending:
+            more = set(direct(pending.pop())) - found
+            found |= more
+            pending += more
+        return found
+
+    units, missing = list(sources), set(headers) - included_by(*sources)
+    for name in git("ls-files", "*.c").splitlines():
+        if os.path.isfile(os.path.join(ROOT, name)) and (covered := missing & included_by(name)):
+            units.append(name)
+            missing -= covered
+    return units
 
 
 def kind_of(name: str) -> str:
@@ -58,8 +96,14 @@ def kind_of(name: str) -> str:
 
 def run(*command: str) -> str:
     """What a checker says on standard output; one that could not work ends this."""
-    done = subprocess.run(command, cwd=ROOT, capture_output=True, text=True, check=False)
-    if done.returncode not in (0, 1):
+    # Debian's JavaScript libraries are in NODE_PATH, where only Debian's own Node.js looks by default.
+    env = {**os.environ, "NODE_PATH": "/usr/share/nodejs:/usr/lib/nodejs"}
+    try:
+        done = subprocess.run(command, cwd=ROOT, env=env, capture_output=True, text=True, check=False)
+    except FileNotFoundError:
+        raise SystemExit(f"{command[0]} is not installed: run sh deploy/setup.sh --tests") from None
+    # Status 1 means findings. Without any, the linter itself has failed, as when Python cannot import flake8.
+    if done.returncode not in (0, 1) or (done.returncode == 1 and not placed(done.stdout)):
         raise SystemExit(f"{' '.join(command)}: exit code {done.returncode}\n{done.stdout}{done.stderr}")
     return done.stdout
 
@@ -70,9 +114,11 @@ def findings(names: list[str], folder: str, pool: ThreadPoolExecutor) -> str:
     for name in names:
         of_kind.setdefault(kind_of(name), []).append(name)
     said = ""
-    if of_kind.get(".c"):
-        said += "".join(pool.map(
-            lambda name: run("clang-tidy", "--quiet", *LESS, *MORE.get(name, ()), "-p", folder, name), of_kind[".c"]))
+    units = translation_units(of_kind.get(".c", []), of_kind.get(".h", []))
+    said += "".join(pool.map(
+        lambda name: run("clang-tidy", "--quiet", *LESS, *MORE.get(name, ()), "-p", folder, name), units))
+    if of_kind.get(".js"):
+        said += run("eslint", "--no-eslintrc", "--config=tests/eslint.json", "--format=unix", *of_kind[".js"])
     if of_kind.get(".sh"):
         said += run("shellcheck", "--external-sources", "--format=gcc", *of_kind[".sh"])
     if of_kind.get(".py"):
@@ -100,7 +146,8 @@ def main() -> int:
         except subprocess.CalledProcessError as error:
             print(f"what is new is not known here: {error.stderr.strip()}")
             return 2
-    bad = [text for name, line, text in found if line in new.get(name, ())]
+    # A finding in a header is reported once for each source file that includes it.
+    bad = [text for name, line, text in sorted(set(found)) if line in new.get(name, ())]
     print(*bad, f"{len(names)} new files, {len(bad)} findings in new lines", sep="\n")
     return 1 if bad else 0
 
