@@ -3,9 +3,11 @@
 # neither root nor a network, where all of them are there.
 #
 #   sh deploy/setup.sh            what building and running needs
-#   sh deploy/setup.sh --tests    what the tests need beyond that; nginx is only unpacked, in build/nginx
-#   sh deploy/setup.sh --quick    only what `sh tests/run.sh --quick` needs beyond it
-#   sh deploy/setup.sh --long     what `sh tests/run.sh --long` needs beyond both
+#   sh deploy/setup.sh --quick    also what `sh tests/run.sh` needs
+#   sh deploy/setup.sh --tests    also what `sh tests/run.sh --all` needs. Servers such as etcd and nginx are unpacked
+#                                 in build/PACKAGE, because installing them would add users and enable services
+#   sh deploy/setup.sh --long     also what `sh tests/run.sh --long` needs
+#   sh deploy/setup.sh --bench    also what the benchmark compares Tally with, and draws with
 #   sh deploy/setup.sh --package  what building the Debian package needs beyond it
 #   sh deploy/setup.sh --etcd     only etcd, for a cluster on this machine (run.sh --nodes). Installing its package
 #                                 would start a service, so it is unpacked in build/etcd-server; needs no root
@@ -20,17 +22,24 @@ build_packages="gcc libc6-dev cmake ninja-build pkgconf libnng-dev libsodium-dev
     libmicrohttpd-dev libncurses-dev libsystemd-dev uthash-dev"
 # Beyond them, what makes a Debian package.
 package_packages="debhelper dpkg-dev fakeroot"
-# Criterion, and the nanomsg that has to be linked before libnng; what looks at the format of the files that git names.
-quick_packages="libcriterion-dev libnanomsg-dev python3 clang-format git"
-# clang with its linker (lld), its sanitizers' and libFuzzer's libraries (libclang-rt-dev) and the symbolizer (llvm); what looks at new
-# code (clang-tidy, shellcheck, flake8); mmdebstrap for Asterisk; iproute2, nftables and
-# procps for hosts in network namespaces; tmux, a terminal, for what tallyctl top shows on one; nngcat (nng-utils), which
-# asks a node as other programs do; redis-tools, from which counters are imported; etcd with etcdctl, and openssl for its
-# certificates; PHP, which reads totals; a browser, and what leads it (chromium-driver); btrfs-progs for a file system that needs room to overwrite; lintian and systemd-container, which boots a
-# Debian, for the package.
-test_packages="$quick_packages clang clang-tidy libclang-rt-dev lld llvm shellcheck python3-flake8 tmux redis-tools nng-utils
-    etcd-server etcd-client openssl mmdebstrap debian-archive-keyring iproute2 nftables procps
-    php-cli chromium chromium-driver btrfs-progs $package_packages lintian systemd-container"
+# The test runners. nanomsg has to be linked before libnng for Criterion's sake.
+quick_packages="libcriterion-dev libnanomsg-dev python3 python3-pytest python3-pytest-xdist python3-pytest-timeout
+    python3-pytest-subtests"
+# The libraries of the packages that are only unpacked.
+redis_libraries="libatomic1 libjemalloc2 liblzf1"
+php_libraries="libargon2-1 libedit2 libxml2 tzdata"
+# Line by line: sanitizers and fuzzers; linters; clients and tools that tests drive; network namespaces and file systems;
+# the browser; chroots and booted machines; the package.
+test_packages="$quick_packages git $redis_libraries $php_libraries
+    clang libclang-rt-dev lld llvm
+    clang-format clang-tidy shellcheck python3-flake8 eslint
+    tmux nng-utils etcd-client openssl
+    iproute2 nftables procps btrfs-progs
+    chromium chromium-driver
+    mmdebstrap debian-archive-keyring systemd-container
+    $package_packages lintian"
+# These are unpacked instead of installed. tests/servers/harness.py puts them on PATH.
+test_servers="etcd-server nginx prometheus redis-tools php8.2-cli"
 
 # Containers, and a machine of another architecture.
 long_packages="podman podman-compose runc qemu-system-arm cpio"
@@ -38,12 +47,14 @@ long_packages="podman podman-compose runc qemu-system-arm cpio"
 usage() { sed -n '2,/^set /{/^set /d;s/^# \{0,1\}//;p}' "$0"; }
 say() { printf 'setup: %s\n' "$*" >&2; }
 
-packages=$build_packages check=no etcd=no nginx=
+packages=$build_packages check=no etcd=no servers=
 for option; do
     case $option in
-    --tests) packages="$build_packages $test_packages" nginx=nginx ;;
+    --tests) packages="$build_packages $test_packages" servers=$test_servers ;;
     --quick) packages="$build_packages $quick_packages" ;;
-    --long) packages="$build_packages $test_packages $long_packages" nginx=nginx ;;
+    --long) packages="$build_packages $test_packages $long_packages" servers=$test_servers ;;
+    --bench) packages="$build_packages $redis_libraries etcd-client python3-matplotlib python3-pytest"
+        servers="etcd-server redis-tools" ;;
     --package) packages="$build_packages $package_packages" ;;
     --etcd) etcd=yes ;;
     --check) check=yes ;;
@@ -70,6 +81,8 @@ unpack() {
     mkdir -p "$folder/$1.new"
     (cd "$folder/$1.new" && apt-get -q download "$1" && dpkg-deb -x "$1"_*.deb . && rm "$1"_*.deb) \
         </dev/null >>"$log" 2>&1 || return
+    # The package's installer would create this link.
+    case $1 in php*-cli) ln -s "${1%-cli}" "$folder/$1.new/usr/bin/php" ;; esac
     rm -rf "${folder:?}/$1"
     mv "$folder/$1.new" "$folder/$1"
 }
@@ -105,14 +118,18 @@ missing() {
 }
 
 wanted=$(missing)
-# Installing it would open port 80 to everybody.
-[ ! -x /usr/sbin/nginx ] && [ ! -x "$folder/nginx/usr/sbin/nginx" ] || nginx=
-[ -n "$wanted$nginx" ] || exit 0
+absent=
+for package in $servers; do
+    [ -d "$folder/$package/usr" ] || absent="$absent$package "
+done
+[ -n "$wanted$absent" ] || exit 0
 if [ "$check" = yes ]; then
-    say "missing: $wanted$nginx"
+    say "missing: $wanted$absent"
     exit 1
 fi
-[ -z "$nginx" ] || fetch nginx || exit 1
+for package in $absent; do
+    fetch "$package" || exit 1
+done
 [ -n "$wanted" ] || exit 0
 
 as_root=

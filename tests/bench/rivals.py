@@ -24,7 +24,8 @@ BENCH_IPC = os.path.join(BIN, "bench_ipc")
 FLOOR = os.path.join(BIN, "floor")
 # redis-tools holds the server's program under this name, which asks by what name it was called; the package
 # redis-server would start a server of the machine's own.
-REDIS_PROGRAM, REDIS_BENCHMARK = "/usr/bin/redis-check-rdb", "/usr/bin/redis-benchmark"
+REDIS_PROGRAM, REDIS_BENCHMARK = (shutil.which(name) or f"/usr/bin/{name}"
+                                  for name in ("redis-check-rdb", "redis-benchmark"))
 
 SCRIPTS = """
 [script hits]

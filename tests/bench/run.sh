@@ -59,20 +59,7 @@ done
 
 mkdir -p "$out"
 if [ "$install" = yes ]; then
-    missing=
-    for package in redis-tools etcd-server etcd-client python3-matplotlib; do
-        state=$(dpkg-query -W -f '${db:Status-Status}' "$package" 2>/dev/null) || state=none
-        [ "$state" = installed ] || missing="$missing $package"
-    done
-    as_root=
-    [ "$(id -u)" -eq 0 ] || as_root=sudo
-    # shellcheck disable=SC2086
-    if [ -n "$missing" ]; then
-        say "installing$missing"
-        { $as_root apt-get update && $as_root env DEBIAN_FRONTEND=noninteractive \
-            apt-get install -y --no-install-recommends $missing; } >"$out/install.log" 2>&1 ||
-            say "cannot install$missing (see $out/install.log): what needs them is left out"
-    fi
+    TALLY_BUILD=$build sh deploy/setup.sh --bench || say "the comparisons that need missing packages are left out"
 fi
 if [ "$do_build" = yes ]; then
     { cmake --preset release -B "$build" -DTALLY_TESTS=ON &&
