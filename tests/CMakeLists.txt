@@ -7,6 +7,17 @@ add_library(tally_criterion INTERFACE)
 target_link_libraries(tally_criterion INTERFACE PkgConfig::CRITERION
     -Wl,--no-as-needed -lnanomsg -Wl,--as-needed)
 
+# tally_test(NAME LABELS TIMEOUT COMMAND...) registers a test that runs in the repository root. TIMEOUT is in seconds.
+# In a sanitizer build, any sanitizer report fails the test. Only the plain build has tests labelled "quick".
+function(tally_test name labels timeout)
+    if(TALLY_SANITIZE AND NOT "fuzz" IN_LIST labels)
+        set(wrapper sh ${CMAKE_SOURCE_DIR}/tests/sanitize.sh)
+        list(REMOVE_ITEM labels quick)
+    endif()
+    add_test(NAME ${name} COMMAND ${wrapper} ${ARGN} WORKING_DIRECTORY ${CMAKE_SOURCE_DIR})
+    set_tests_properties(${name} PROPERTIES LABELS "${labels}" TIMEOUT ${timeout})
+endfunction()
+
 # What tests of replica/ share.
 add_library(tests_lib STATIC lib/cluster.c lib/golden.c lib/history.c lib/kv_text_format.c lib/memory_disk.c lib/node_pair.c lib/snapshot.c lib/temp_dir.c
     lib/released_worker_codecs.c lib/http_server.c)
@@ -17,6 +28,8 @@ set(unit_speed -O1)
 if(TALLY_SANITIZE)
     set(unit_speed -O0)
 endif()
+# These simulate minutes of activity, and take twice as long with sanitizers.
+set(slow_unit_tests test_catchup test_node test_peers)
 file(GLOB_RECURSE unit_tests CONFIGURE_DEPENDS unit/test_*.c)
 foreach(source ${unit_tests})
     get_filename_component(name ${source} NAME_WE)
@@ -25,7 +38,11 @@ foreach(source ${unit_tests})
         tally_ctl tally_warden tally_etcd tally_replica tally_common)
     target_compile_definitions(${name} PRIVATE TESTS_DIR="${CMAKE_CURRENT_SOURCE_DIR}")
     target_compile_options(${name} PRIVATE ${unit_speed})
-    add_test(NAME ${name} COMMAND ${name})
+    if(name IN_LIST slow_unit_tests)
+        tally_test(${name} unit-slow 1800 $<TARGET_FILE:${name}> --tap=-)
+    else()
+        tally_test(${name} "unit;quick" 600 $<TARGET_FILE:${name}> --tap=-)
+    endif()
 endforeach()
 
 if(TALLY_FUZZ)
@@ -38,6 +55,11 @@ if(TALLY_FUZZ)
         target_link_options(${name} PRIVATE -fsanitize=fuzzer)
         target_link_libraries(${name} PRIVATE tests_lib tally_fake tally_agi tally_greeting tally_ctl tally_warden tally_etcd tally_replica
             tally_common)
+        string(REGEX REPLACE "^fuzz_" "tests/fuzz/corpus/" corpus ${name})
+        tally_test(${name}.replay fuzz 1800 $<TARGET_FILE:${name}> -runs=0 -seed=1 -rss_limit_mb=1024
+            -artifact_prefix=${CMAKE_CURRENT_BINARY_DIR}/ ${corpus})
+        tally_test(${name}.explore "fuzz;long" 1800 ${CMAKE_COMMAND} -E env TALLY_BUILD=${CMAKE_BINARY_DIR}/..
+            sh tests/fuzz/run.sh --seconds 120 ${name})
     endforeach()
     target_sources(fuzz_handover_msg PRIVATE ${CMAKE_SOURCE_DIR}/server/worker/master_handover_msg.c)
 endif()
@@ -51,6 +73,7 @@ foreach(source ${benches})
     add_executable(${name} ${source})
     target_link_libraries(${name} PRIVATE bench_lib tally_replica tally_common PkgConfig::UV
         Threads::Threads)
+    list(APPEND bench_programs ${name})
 endforeach()
 target_link_libraries(bare_etcd PRIVATE PkgConfig::CURL)
 
@@ -72,3 +95,16 @@ add_executable(duplicate_number_log servers/duplicate_number_log.c)
 target_link_libraries(duplicate_number_log PRIVATE tests_lib)
 
 add_subdirectory(simulation)
+include(simulation/tests.cmake)
+
+# Everything that the Python tests run.
+add_custom_target(server_test_programs)
+add_dependencies(server_test_programs tallyd tallyctl agicall tally-agi nng_client kv_client store_client
+    duplicate_number_log resume faulty ${bench_programs})
+
+if(NOT TALLY_SANITIZE)
+    tally_test(layers "layers;quick" 600 /usr/bin/python3 -B tests/layers.py ${CMAKE_BINARY_DIR})
+    tally_test(clang-format format 600 sh tests/format.sh c)
+    tally_test(shell-syntax format 600 sh tests/format.sh shell)
+    tally_test(lint lint 3600 /usr/bin/python3 -B tests/lint.py ${CMAKE_BINARY_DIR})
+endif()

@@ -20,6 +20,7 @@ class AsteriskTest(ServerTest):
         self.node_ = self.node(scripts="").start()
         # Each rig's directory is named after its AMI port, so two test runs can share one installation.
         self.env = dict(os.environ, AGI_PORT=str(self.node_.port), AMI_PORT=str(free_port()))
+        self.addCleanup(atexit.unregister, self.end)
         self.addCleanup(self.end)
         # Also stop Asterisk if the run is interrupted: it does not exit with its parent.
         atexit.register(self.end)

@@ -3,9 +3,13 @@
 import re
 import unittest
 
+import pytest
+
 from three_asterisks import SORRY, SiteCalls, classic, digits
 from harness import eventually
 from site_of_nodes import NAMES
+
+pytestmark = pytest.mark.slow
 
 
 class ClusterCalls(SiteCalls):

@@ -5,9 +5,13 @@ import re
 import unittest
 from collections import Counter
 
+import pytest
+
 from three_asterisks import SiteCalls, classic, digits
 from harness import eventually
 from site_of_nodes import NAMES
+
+pytestmark = pytest.mark.slow
 
 ROUNDS = 5
 

@@ -7,7 +7,7 @@ import shlex
 import subprocess
 import unittest
 
-from harness import BIN, call, eventually, free_port
+from harness import BIN, avoid_midnight, call, eventually, free_port
 from limit_callers import LimitCall
 from one_asterisk import AsteriskTest
 from page import blocks_of
@@ -21,6 +21,7 @@ def code_blocks(kind):
 
 class Recipes(AsteriskTest):
     def setUp(self):
+        avoid_midnight()
         super().setUp()
         web = "[web]\nlisten = 0.0.0.0:8080\n"
         settings = web + code_blocks("ini").replace(web, "")  # recipes.md says to include [web] only once.

@@ -72,6 +72,7 @@ class Rig:
         self.log_offset = 0
 
     def end(self):
+        atexit.unregister(self.end)
         subprocess.run(self.command("stop"), env=self.env, stdin=subprocess.DEVNULL, check=True,
                        stdout=subprocess.DEVNULL, timeout=60)
         shutil.rmtree(self.folder, ignore_errors=True)

@@ -6,6 +6,8 @@ import os
 import time
 import unittest
 
+import pytest
+
 from harness import LONG, TMP, die_with_parent, eventually, raise_descriptor_limit
 from machine import Machine
 from long_calls import CallGenerator
@@ -16,7 +18,8 @@ HELD_CALLS, COUNTERS, RATE = (10000, 100000, 50) if LONG else (100, 1000, 10)
 # In seconds. Held calls stay up for longer than drain-time (DRAIN) after a restart. Their hangups are then spread over
 # HANGUP_SPREAD.
 DRAIN, HANGUP_SPREAD = (30, 20) if LONG else (1, 1)
-LONGEST_WAIT = 2
+# In seconds. On a shared machine the bound only catches a caller who is stuck.
+LONGEST_WAIT = 2 if LONG else 30
 
 
 def install(machine, deb):
@@ -66,14 +69,12 @@ EVENTS = (upgrade, restart, kill_master, restart_twenty_times)
 
 
 class RestartTest(unittest.TestCase):
-    alone = "it measures how long callers wait" if LONG else ""
+    pytestmark = [pytest.mark.alone("measures how long callers wait")] if LONG else []
 
     def setUp(self):
         os.makedirs(TMP, exist_ok=True)
         raise_descriptor_limit(HELD_CALLS + 1000)
         self.generators, self.events = [], []
-        if LONG:
-            os.nice(-15)  # Other parts of the suite may still use the CPU. Only this test's process is affected.
 
     def switch_on(self, name):
         machine = Machine(BASE, name, os.path.join(TMP, "restarts.log"))
@@ -132,5 +133,4 @@ class RestartTest(unittest.TestCase):
                   f"longest wait {max(waits, default=0):.2f} s")
         longest = max(wait for call in new_calls for wait in call["waits"])
         print(f"{len(new_calls)} new callers in all, longest wait for either number {longest:.2f} s")
-        if LONG:
-            self.assertLessEqual(longest, LONGEST_WAIT)
+        self.assertLessEqual(longest, LONGEST_WAIT)

@@ -14,10 +14,14 @@ import threading
 import time
 import unittest
 
-from harness import ROOT, TMP, die_with_parent, eventually, seconds
+import pytest
+
+from harness import ROOT, TMP, assert_latency, die_with_parent, eventually
 from machine import Machine
 from machines import Lan
 from page import Sessions
+
+pytestmark = [pytest.mark.ordered, pytest.mark.slow]
 
 NEW = os.environ.get("TALLY_DEBIAN", ""), os.environ.get("TALLY_DEB", "")
 OLD = os.environ.get("TALLY_OTHER_DEBIAN", ""), os.environ.get("TALLY_OTHER_DEB", "")
@@ -33,11 +37,6 @@ case $2 in
 *) exit 1 ;;
 esac
 """
-
-
-def load_tests(_loader, _tests, _pattern):
-    """In the order in which they are written."""
-    return unittest.TestSuite(ThreeCommands(name) for name in vars(ThreeCommands) if name.startswith("test_"))
 
 
 class Site(unittest.TestCase):
@@ -76,7 +75,7 @@ class Site(unittest.TestCase):
         self.page.type("Create a cluster")
         took_s += time.monotonic() - begun
         print(f"from apt install to the third caller: {took_s:.0f} s")
-        self.assertLess(took_s, seconds(120))
+        assert_latency(took_s, 120)
         self.assertEqual([machine.read("/etc/tally/tally.conf") for machine in self.machines.values()], before)
         for machine in self.machines.values():
             self.assertEqual(machine.sh("ps -o user= -C etcd; systemctl is-enabled etcd || :"), "tally\nmasked\n")
@@ -204,6 +203,8 @@ class ThreeCommands(Site):
         self.done()
 
 
+@pytest.mark.platform
+@pytest.mark.long
 class Mixed(Site):
     def test_an_older_debian_joins_a_cluster_that_a_newer_one_began_and_each_may_be_down(self):
         self.three_commands({1: NEW, 2: OLD, 3: NEW})

@@ -1,6 +1,6 @@
 """Tests the containers in deploy/container with podman: one node without a network, and three nodes with etcd.
 
-The test suite's `package` part (tests/parts/65-package.sh) sets up podman."""
+The test suite's `package` part (tests/package/part.sh) sets up podman."""
 
 import json
 import os
@@ -10,7 +10,11 @@ import subprocess
 import tempfile
 import unittest
 
+import pytest
+
 from harness import BIN, ROOT, die_with_parent, eventually, free_port
+
+pytestmark = [pytest.mark.platform, pytest.mark.long]
 
 IMAGE = os.environ.get("TALLY_IMAGE", "")
 ETCD_IMAGE = os.environ.get("TALLY_ETCD_IMAGE", "")

@@ -2,6 +2,8 @@
 
 import time
 
+import pytest
+
 from harness import LONG, eventually
 from restarts import (DEB, DRAIN, EVENTS, HANGUP_SPREAD, HELD_CALLS, NEWER_DEB, RATE, RestartTest, install, master_pid,
                       node_status, old_worker_calls, restart)
@@ -115,16 +117,16 @@ class Restarts(RestartTest):
         print(f"{len(calls)} calls went on; the longest wait for a number was {longest:.1f} s")
         self.assertGreater(longest, 10 if LONG else 3, "longer than answer-time")
 
-    if LONG:
-        def test_old_workers_exit_after_a_minute_plus_drain_time_if_no_new_version_starts(self):
-            counting, held = (self.start_calls(self.machine, "hold", 10, 0) for _ in range(2))
-            self.install_broken()
-            started = time.monotonic()
-            self.assertEqual([call.get("ended") for call in counting.calls()], [["UNAVAILABLE"]] * 10)
-            failed = time.monotonic() - started
-            eventually(lambda: "worker" not in self.processes(), DRAIN + 10, "old workers have ended")
-            ended = time.monotonic() - started
-            print(f"counts failed after {failed:.0f} s, the workers ended after {ended:.0f} s")
-            self.assertGreater(failed, 55)
-            self.assertGreater(ended, 55 + DRAIN)
-            self.assertEqual([call.get("ended") for call in held.calls()], [None] * 10)
+    @pytest.mark.long
+    def test_old_workers_exit_after_a_minute_plus_drain_time_if_no_new_version_starts(self):
+        counting, held = (self.start_calls(self.machine, "hold", 10, 0) for _ in range(2))
+        self.install_broken()
+        started = time.monotonic()
+        self.assertEqual([call.get("ended") for call in counting.calls()], [["UNAVAILABLE"]] * 10)
+        failed = time.monotonic() - started
+        eventually(lambda: "worker" not in self.processes(), DRAIN + 10, "old workers have ended")
+        ended = time.monotonic() - started
+        print(f"counts failed after {failed:.0f} s, the workers ended after {ended:.0f} s")
+        self.assertGreater(failed, 55)
+        self.assertGreater(ended, 55 + DRAIN)
+        self.assertEqual([call.get("ended") for call in held.calls()], [None] * 10)

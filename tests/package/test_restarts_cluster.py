@@ -10,14 +10,17 @@ import subprocess
 import tempfile
 import threading
 import time
-import unittest
+
+import pytest
 
 from three_asterisks import DIRECTORY, RIG, Rig
-from harness import LONG, ROOT, TMP, die_with_parent, eventually, run
+from harness import ROOT, TMP, die_with_parent, eventually, run
 from machines import Lan
 from restarts import COUNTERS, DEB, DRAIN, EVENTS, HANGUP_SPREAD, HELD_CALLS, RATE, RestartTest, node_status, restart
 from site_of_nodes import ETCD, NAMES
 from long_calls import SCRIPT
+
+pytestmark = pytest.mark.long
 
 PBX_CALLS = 10  # long-running Asterisk calls per node
 MENU = """
@@ -42,10 +45,6 @@ exten => _X,1,Wait(1)
  same => n,GotoIf($[${EXTEN} = 1 & "${GLOBAL(RELEASED)}" = ""]?1)
  same => n,Hangup()
 """
-
-
-def load_tests(_loader, tests, _pattern):
-    return tests if LONG else unittest.TestSuite()
 
 
 class StandaloneSite:

@@ -12,10 +12,14 @@ import tempfile
 import threading
 import unittest
 
+import pytest
+
 from harness import TMP, eventually
 from machine import Machine
 from machines import Lan
 from page import Desk, Walk, blocks_of
+
+pytestmark = [pytest.mark.ordered, pytest.mark.slow]
 
 BASE = os.environ.get("TALLY_DEBIAN", "")
 DEB, NEWER_DEB = os.environ.get("TALLY_DEB", ""), os.environ.get("TALLY_NEWER_DEB", "")
@@ -23,12 +27,6 @@ NAMES = ("tally-1", "tally-2", "tally-3")
 WAIT_HEALTHY = "until each tallyctl status; do sleep 1; done"
 # The sections of backup.md and troubleshooting.md that the class Alone follows.
 BACK_UP, RESTORE, KEY_MISSING = "Back up a single node", "Restore a single node", "The node key is missing"
-
-
-def load_tests(loader, _tests, _pattern):
-    """Run the tests in source order instead of alphabetically."""
-    return unittest.TestSuite(kind(name) for kind in (ManualCluster, SingleMachine) for name in vars(kind)
-                              if name.startswith("test_"))
 
 
 class ManualCluster(unittest.TestCase):

@@ -32,7 +32,8 @@ class Etcd:
             "initial-advertise-peer-urls": f"http://127.0.0.1:{port + 1}",
             "initial-cluster": f"{name}=http://127.0.0.1:{port + 1}"}
         # Skipping fsync is safe here: killing a process does not lose what it has written.
-        self._options = ["--unsafe-no-fsync", *options]
+        # At the default bcrypt cost, checking a password on a busy machine outlasts the node's request timeout.
+        self._options = ["--unsafe-no-fsync", "--bcrypt-cost=4", *options]
         self._tls = [f"--cacert={tls.ca}", f"--cert={tls.client}.pem", f"--key={tls.client}.key"] if tls else []
         self._process = None
 

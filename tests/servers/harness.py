@@ -1,9 +1,11 @@
 """What the whole-server tests share: it starts tallyd, plays Asterisk to it, and looks at what is left.
 
 Environment:
-  TALLY_BIN    folder of the programs under test (default: build/bin)
-  TALLY_TMP    folder for state directories and logs (default: build/tests/tmp)
-  TALLY_LONG   1 where time does not matter
+  TALLY_BUILD  build directory (default: build)
+  TALLY_BIN    directory of the programs under test (default: TALLY_BUILD/bin)
+  TALLY_TMP    directory for state and logs (default: TALLY_BUILD/tests/tmp; under pytest, a new one in /var/tmp)
+  TALLY_LONG   1 for long runs
+  TALLY_SEED   seed of all random choices (default: 1; for long runs under pytest, a fresh one)
   TALLY_SLOW   factor for time limits, for builds with a sanitizer (default 1)
   *_OPTIONS    of the sanitizers, passed on
 
@@ -19,7 +21,6 @@ import os
 import random
 import re
 import resource
-import shutil
 import signal
 import socket
 import subprocess
@@ -28,11 +29,19 @@ import threading
 import time
 import unittest
 
+import pytest
+
 ROOT = os.path.dirname(os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
-BIN = os.path.abspath(os.environ.get("TALLY_BIN", os.path.join(ROOT, "build", "bin")))
-TMP = os.path.abspath(os.environ.get("TALLY_TMP", os.path.join(ROOT, "build", "tests", "tmp")))
+BUILD = os.path.abspath(os.environ.get("TALLY_BUILD", os.path.join(ROOT, "build")))
+BIN = os.path.abspath(os.environ.get("TALLY_BIN", os.path.join(BUILD, "bin")))
+TMP = os.path.abspath(os.environ.get("TALLY_TMP", os.path.join(BUILD, "tests", "tmp")))
+SEED = int(os.environ.get("TALLY_SEED") or 1)
 LONG = os.environ.get("TALLY_LONG") == "1"
 SLOW = float(os.environ.get("TALLY_SLOW", "1"))
+
+# The servers that deploy/setup.sh unpacks take precedence over installed ones.
+UNPACKED = ("etcd-server/usr/bin", "nginx/usr/sbin", "prometheus/usr/bin", "redis-tools/usr/bin", "php8.2-cli/usr/bin")
+os.environ["PATH"] = os.pathsep.join([*(os.path.join(BUILD, path) for path in UNPACKED), os.environ["PATH"]])
 
 TALLYD = os.path.join(BIN, "tallyd")
 TALLYCTL = os.path.join(BIN, "tallyctl")
@@ -72,6 +81,20 @@ def eventually(condition, limit=10, what="the condition"):
         time.sleep(0.01)
 
 
+def assert_latency(elapsed, limit, what="elapsed time"):
+    """Enforces an upper bound in seconds, in long runs only: elsewhere the verdict must not depend on machine load."""
+    if LONG and elapsed >= seconds(limit):
+        raise AssertionError(f"{what}: {elapsed:.3f} s, expected less than {seconds(limit):g} s")
+
+
+def avoid_midnight(margin=180):
+    """Waits for the next day if it starts within `margin` seconds, for tests of counters that are named by date."""
+    now = time.localtime()
+    left = 86400 - (3600 * now.tm_hour + 60 * now.tm_min + now.tm_sec)
+    if left <= margin:
+        time.sleep(left + 1)
+
+
 _ports = {}  # port -> the socket that holds its name
 
 
@@ -97,19 +120,25 @@ def free_port(count=1):
     with open("/proc/sys/net/ipv4/ip_local_port_range", encoding="ascii") as file:
         below = max(int(file.read().split()[0]), 10001 + count)
     for _ in range(1000):
-        first = random.randrange(10000, below - count)
+        first = random.SystemRandom().randrange(10000, below - count)
         if all(_claim(port) for port in range(first, first + count)):
             return first
     raise AssertionError("no free port")
 
 
-def alone(why):
-    """Of a test, or a class of tests: nothing runs beside it, because it measures what others would change. `why` is
-    for the reader."""
-    def mark(item):
-        item.alone = why
-        return item
-    return mark
+@contextlib.contextmanager
+def port_scope():
+    """On exit, releases the ports that were reserved inside the block."""
+    before = set(_ports)
+    try:
+        yield
+    finally:
+        for port in set(_ports) - before:
+            _ports.pop(port).close()
+
+
+# @alone(reason) marks a test or class that must not run concurrently with other tests.
+alone = pytest.mark.alone
 
 
 def raise_descriptor_limit(wanted):
@@ -486,17 +515,15 @@ class ServerTest(unittest.TestCase):
             node.close()
         for mount in self.mounts:
             run("umount", "-l", mount, check=False)
-        logs = "".join(f"--- {node.log_path}\n{node.log()[-6000:]}" for node in self.nodes)
+        logs = self.node_logs()
         for sign in ("AddressSanitizer", "ThreadSanitizer", "LeakSanitizer", "runtime error:",
                      "assertion", "Assertion"):
             if sign in logs:
                 self.fail(f"{sign} in the log:\n{logs}")
-        # A failure is recorded before tearDown comes; what was left of such a test stays to be looked at.
-        result = self._outcome.result
-        if any(test is self for test, _ in result.failures + result.errors):
-            print(f"{self.folder} is kept\n{logs}")
-        else:
-            shutil.rmtree(self.folder, ignore_errors=True)
+
+    def node_logs(self):
+        """Returns the end of each node's log. After a failure conftest.py prints it; otherwise it removes `folder`."""
+        return "".join(f"--- {node.log_path}\n{node.log()[-6000:]}" for node in self.nodes)
 
     def node(self, name="n", **settings):
         """A node that is not yet started, closed after the test."""

@@ -15,7 +15,7 @@ import threading
 import time
 import unittest
 
-from harness import TALLYCTL, Node, ServerTest, die_with_parent, eventually, free_port, seconds
+from harness import TALLYCTL, Node, ServerTest, assert_latency, die_with_parent, eventually, free_port, seconds
 from cluster_callers import ask
 
 
@@ -159,12 +159,22 @@ class JoinTest(ServerTest):
         self.nodes.append(node)
         return node.start() if start else node
 
-    def stand_in(self, script):
-        """Install a shell script as the `etcd` executable for nodes created by with_own_path()."""
+    def stand_in(self, script, then_etcd=False):
+        """Install a shell script as the `etcd` executable for nodes created by with_own_path().
+
+        With `then_etcd`, the script ends by running the real etcd. Landlock lets it execute only system programs and
+        files in its data directory, so the binary is appended to the script, which extracts it there."""
         folder = os.path.join(self.folder, "bin")
         os.makedirs(folder, exist_ok=True)
-        with open(os.path.join(folder, "new"), "w", encoding="ascii") as file:
-            file.write(f"#!/bin/sh\n{script}\n")
+        with open(os.path.join(folder, "new"), "wb") as file:
+            file.write(f"#!/bin/sh\n{script}\n".encode())
+            if then_etcd:
+                # An earlier copy may still be running, so it is unlinked rather than overwritten.
+                file.write(b"/bin/mkdir -p etcd/bin && /bin/rm -f etcd/bin/etcd &&\n"
+                           b"/bin/sed '1,/^exit 1$/d' \"$0\" >etcd/bin/etcd &&\n"
+                           b'/bin/chmod 700 etcd/bin/etcd && exec etcd/bin/etcd "$@"\nexit 1\n')
+                with open(shutil.which("etcd"), "rb") as binary:
+                    shutil.copyfileobj(binary, file)
         os.chmod(file.name, 0o755)
         os.replace(file.name, os.path.join(folder, "etcd"))
 
@@ -205,7 +215,7 @@ class JoinTest(ServerTest):
     def assertAllFinal(self, load, what):
         self.assertFinalsUnique(load)
         self.assertEqual([answer for answer in load.answers if not answer.is_final], [], what)
-        self.assertLess(load.longest_s(), seconds(3), what)
+        assert_latency(load.longest_s(), 3, what)
 
 
 def run_on(node, *command):

@@ -6,10 +6,9 @@ import socket
 import subprocess
 import unittest
 
-from harness import ROOT, die_with_parent, eventually, free_port
+from harness import die_with_parent, eventually, free_port
 
-UNPACKED = os.path.join(os.environ.get("TALLY_BUILD", os.path.join(ROOT, "build")), "nginx", "usr", "sbin", "nginx")
-PROGRAM = shutil.which("nginx", path=f"{os.environ['PATH']}:/usr/sbin") or UNPACKED
+PROGRAM = shutil.which("nginx")
 
 
 class Nginx:
@@ -17,7 +16,7 @@ class Nginx:
     directives for the http block. The caller must close() it."""
 
     def __init__(self, folder, site, above=""):
-        if not os.path.exists(PROGRAM):
+        if not PROGRAM:
             raise unittest.SkipTest("nginx is not here: sh deploy/setup.sh --tests")
         os.makedirs(folder)
         self.port = free_port()

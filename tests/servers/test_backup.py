@@ -12,9 +12,13 @@ import subprocess
 import time
 import unittest
 
+import pytest
+
 from cluster import Cluster
 from harness import AGICALL, TALLYCTL, Callers, ServerTest, call, eventually, run
 from test_tallyctl import snapshot
+
+pytestmark = pytest.mark.slow
 
 ROTATING = "segment-size = 1m\ncheckpoint-size = 1m"
 

@@ -1,7 +1,7 @@
 """Stress test: all kinds of callers call a node whose processes are paused, killed and reloaded at random. No caller
 may hear a number from another counter, or a number that another caller heard.
 
-For long runs, mainly with sanitizer builds: run.py --minutes 60 [--seed N] test_call_stress"""
+For long runs, mainly with sanitizer builds: TALLY_MINUTES=60 pytest tests/servers/test_call_stress.py"""
 
 import collections
 import os
@@ -13,11 +13,14 @@ import unittest
 import urllib.error
 import urllib.request
 
+import pytest
+
 from unreliable_callers import SCRIPT, Crowd
-from harness import LONG, SLOW, TALLYCTL, ServerTest, call, eventually, free_port, run, seconds
+from harness import LONG, SEED, SLOW, TALLYCTL, ServerTest, call, eventually, free_port, run, seconds
+
+pytestmark = pytest.mark.sanitized
 
 MINUTES = float(os.environ.get("TALLY_MINUTES", "5" if LONG else "0"))
-SEED = int(os.environ.get("TALLY_SEED") or random.randrange(10**6))
 
 # Initial total of each counter. The values are far apart, so that a number identifies its counter.
 BASES = {name: (i + 1) * 10**8 for i, name in enumerate(("apples", "pears", "plums", "figs"))}

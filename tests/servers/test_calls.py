@@ -9,10 +9,14 @@ import time
 import unittest
 import zoneinfo
 
+import pytest
+
 from harness import (AGICALL, TALLYCTL, TALLYD, Call, Caller, ServerTest, alive, answer_of, call, eventually,
                      run, seconds)
 
 
+@pytest.mark.quick
+@pytest.mark.sanitized
 class Calls(ServerTest):
     def test_hits_sends_the_classic_flow_and_nothing_else(self):
         node = self.node(scripts="").start()
@@ -133,6 +137,8 @@ class Calls(ServerTest):
         self.assertEqual(run(AGICALL, node.url("hits"), check=False).returncode, 3)
 
 
+@pytest.mark.quick
+@pytest.mark.sanitized
 class Operation(ServerTest):
     def test_the_counter_goes_on_after_a_restart(self):
         node = self.node().start()
@@ -250,6 +256,7 @@ class Operation(ServerTest):
         self.assertEqual(call(node).number, 1)
 
 
+@pytest.mark.quick
 class Refusals(ServerTest):
     def assertRefused(self, node, pattern):
         """What is wrong with the state directory ends tallyd with an error, what is wrong with the
@@ -355,6 +362,8 @@ class Refusals(ServerTest):
         self.assertEqual(call(node, "count", ["tickets"]).number, 21)
 
 
+@pytest.mark.quick
+@pytest.mark.sanitized
 class Dialogue(ServerTest):
     def test_press_1_to_9_to_vote_is_a_script(self):
         node = self.node(scripts="").start()

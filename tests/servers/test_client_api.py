@@ -16,8 +16,8 @@ import unittest
 from concurrent.futures import ThreadPoolExecutor
 
 import test_disk
-from harness import (AGICALL, LONG, SCRIPTS, TALLYCTL, TALLYD, Node, ServerTest, alone, call, die_with_parent,
-                     eventually, raise_descriptor_limit, run, seconds)
+from harness import (AGICALL, LONG, SCRIPTS, TALLYCTL, TALLYD, Node, ServerTest, alone, assert_latency, call,
+                     die_with_parent, eventually, raise_descriptor_limit, run, seconds)
 from api_client import Program, ask, count
 
 GROUP = "games"  # a standard Debian group that has no members
@@ -164,7 +164,7 @@ class Faults(ProgramsTest):
             self.assertEqual(count(self.socket, "votes", "a")["number"], 1)
             result = call(node, "count", ["votes"])
             self.assertEqual(result.number, 2)
-            self.assertLess(result.seconds, seconds(1))
+            assert_latency(result.seconds, 1)
             self.assertIn("OK", node.ctl("status").stdout)
 
     def test_when_all_slots_are_in_use_only_new_api_clients_are_rejected(self):

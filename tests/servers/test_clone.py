@@ -8,8 +8,12 @@ import time
 import unittest
 from concurrent.futures import ThreadPoolExecutor
 
+import pytest
+
 from cluster import Cluster, Member
 from harness import BIN, call, eventually, run
+
+pytestmark = [pytest.mark.cluster, pytest.mark.slow]
 
 SEEN = 60  # seconds for which a copy is taken for alive that is not heard any more
 STEPS, ROUNDS = 100, 350  # together several MiB of log

@@ -10,8 +10,12 @@ import threading
 import time
 import unittest
 
+import pytest
+
 from cluster import CALLS, Cluster
-from harness import LONG, TALLYD, Callers, alone, call, eventually, free_port, run, seconds
+from harness import LONG, TALLYD, Callers, alone, assert_latency, call, eventually, free_port, run, seconds
+
+pytestmark = pytest.mark.cluster
 
 KILLS = 60 if LONG else 8
 
@@ -64,6 +68,8 @@ class Relay:
 
 
 class Loopback(Cluster):
+    @pytest.mark.quick
+    @pytest.mark.sanitized
     def test_three_nodes_under_load_come_to_the_same_totals(self):
         members = self.cluster()
         loads = [self.load(member) for member in members]
@@ -133,7 +139,7 @@ class Loopback(Cluster):
                 begun = time.monotonic()
                 self.assertEqual(call(node, "count", ["hits", "id=me"]).variables["TALLY_STATUS"], "PROVISIONAL")
                 waits.append(time.monotonic() - begun)
-            self.assertLess(sorted(waits)[2], seconds(0.3), waits)
+            assert_latency(sorted(waits)[2], 0.3, waits)
 
     def test_a_wiped_node_says_no_number_before_it_has_caught_up(self):
         a, b, c = self.cluster()
@@ -212,6 +218,7 @@ class Loopback(Cluster):
         a.knows().start()
         self.assertEqual(a.count("load")["TALLY_STATUS"], "PROVISIONAL", "b may go on counting")
 
+    @pytest.mark.quick
     def test_a_node_with_a_wrong_key_gets_nothing_and_is_told_of(self):
         a, b = self.cluster(2)
         intruder = self.member("intruder")
@@ -277,6 +284,7 @@ class Loopback(Cluster):
         self.assertEqual(b.count("load")["TALLY_NUMBER"], "2")
         self.assertSame([a, b])
 
+    @pytest.mark.sanitized
     def test_garbage_on_the_peer_port_does_no_harm(self):
         a, b = self.cluster(2)
         state, socks = a.state_pid(), []

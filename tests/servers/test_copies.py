@@ -8,9 +8,13 @@ import time
 import unittest
 from concurrent.futures import ThreadPoolExecutor
 
+import pytest
+
 from harness import LONG, Callers, call, eventually
 from api_client import count
 from test_cluster import Cluster
+
+pytestmark = pytest.mark.cluster
 
 LOSSES = 20 if LONG else 3
 KILLS = 12 if LONG else 4

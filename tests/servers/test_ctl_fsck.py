@@ -9,9 +9,13 @@ import shutil
 import subprocess
 import unittest
 
+import pytest
+
 from cluster import Cluster
-from harness import AGICALL, LONG, TALLYCTL, eventually, run
+from harness import AGICALL, TALLYCTL, eventually, run
 from test_tallyctl import snapshot
+
+pytestmark = pytest.mark.slow
 
 
 def flip(path, at):
@@ -200,7 +204,7 @@ class Fsck(Cluster):
         os.unlink(os.path.join(node.state, "node.key"))
         self.assertIn("has a log, but its key is missing", node.ctl("key", check=False).stderr)
 
-    @unittest.skipUnless(LONG, "it makes 66,000 files: TALLY_LONG=1")
+    @pytest.mark.long  # It makes 66,000 files.
     def test_every_missing_segment_is_named_however_many_there_are(self):
         state = os.path.join(self.folder, "many")
         os.makedirs(state + "/log")

@@ -6,7 +6,11 @@ import re
 import signal
 import time
 
+import pytest
+
 from harness import Caller, ServerTest, call, eventually, seconds
+
+pytestmark = [pytest.mark.quick, pytest.mark.sanitized]
 
 COMMAND_TIME = 0.5  # seconds
 CALL_TIME = 2.0

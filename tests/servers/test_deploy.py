@@ -5,7 +5,11 @@ import os
 import re
 import unittest
 
+import pytest
+
 from harness import ROOT, TALLYCTL, TALLYD, ServerTest, run, setting_tables
+
+pytestmark = pytest.mark.quick
 
 
 def read(*path):

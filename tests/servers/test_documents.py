@@ -6,7 +6,11 @@ import re
 import tempfile
 import unittest
 
+import pytest
+
 from harness import ROOT, TALLYD, run, setting_tables
+
+pytestmark = pytest.mark.quick
 
 
 def text_of(*path):
@@ -85,14 +89,15 @@ class Pages(unittest.TestCase):
         self.assertLessEqual(tests, set(os.listdir(os.path.join(ROOT, "tests", "servers"))))
 
     def test_the_promises_name_tests_and_parts_that_exist(self):
-        text = text_of("tests", "README.md").partition("promises")[2].partition("## Speed")[0]
+        text = text_of("tests", "README.md").partition("\n## What else the tests show\n")[2]
         tests = re.findall(r"(?<![\w/])test_\w+\.(?:py|c)", text)
         self.assertGreater(len(tests), 10)
         for name in tests:
             with self.subTest(test=name):
                 folder = "servers" if name.endswith(".py") else "unit"
                 self.assertTrue(glob.glob(os.path.join(ROOT, "tests", folder, "**", name), recursive=True))
-        parts = {name[3:-3] for name in os.listdir(os.path.join(ROOT, "tests", "parts"))}
+        parts = run("sh", os.path.join(ROOT, "tests", "run.sh"), "--list").stdout
+        parts = [line.split()[0] for line in parts.splitlines()]
         for part in re.findall(r"parts? ((?:`\w+`(?:, | and )?)+)", text):
             for name in re.findall(r"`(\w+)`", part):
                 self.assertIn(name, parts)
@@ -106,11 +111,9 @@ def settings():
 
 class Parts(unittest.TestCase):
     def test_each_file_of_tests_is_run_by_a_part(self):
-        parts = "".join(text_of("tests", "parts", name) for name in os.listdir(os.path.join(ROOT, "tests", "parts")))
-        for folder in ("servers", "asterisk", "monitoring", "package"):
-            for name in os.listdir(os.path.join(ROOT, "tests", folder)):
-                if name.startswith("test_") and name.endswith(".py"):
-                    self.assertRegex(parts, rf"\b{name.removesuffix('.py')}\b(?!\.)", f"tests/{folder}/{name}")
+        parts = text_of("tests", "parts.sh") + text_of("tests", "package", "part.sh")
+        for directory in {os.path.dirname(path) for path in files("tests/**/test_*.py")}:
+            self.assertRegex(parts, rf"(?m) {directory}$")
 
 
 class Capacity(unittest.TestCase):

@@ -5,10 +5,12 @@ import os
 import re
 import unittest
 
+import pytest
+
 from cluster import Cluster
 from etcd import three_members
 from etcd_crash import make_revisions_diverge
-from harness import LONG, eventually
+from harness import eventually
 
 
 class LowerRevisions(Cluster):
@@ -57,7 +59,7 @@ class LowerRevisions(Cluster):
         for node in nodes:
             self.assertEqual(node.status()["etcd"]["endpoint"], self.etcd[1].url)
 
-    @unittest.skipUnless(LONG, "it takes half a minute")
+    @pytest.mark.long  # It takes half a minute.
     def test_tallyctl_epoch_recovers_a_cluster_that_distrusts_etcd_because_of_the_faulty_member(self):
         nodes = self.start_nodes((0,), (0,))
         self.call_each(nodes)

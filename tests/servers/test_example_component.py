@@ -9,12 +9,17 @@ import shutil
 import subprocess
 import unittest
 
+import pytest
+
 from cluster import Cluster
 from harness import BIN, eventually, run
 from test_upgrade import WITH_VOTES, programs_of
 
 COPY = os.path.join(os.path.dirname(BIN), "component")
 PROGRAMS = os.path.join(COPY, "build", "bin")
+
+pytestmark = [pytest.mark.cluster,
+              pytest.mark.skipif(not os.path.isdir(COPY), reason="run sh tests/component/add.sh build/component first")]
 
 
 def names(node):

@@ -9,7 +9,11 @@ import resource
 import struct
 import unittest
 
+import pytest
+
 from harness import AGICALL, BIN, TALLYCTL, ServerTest, call, eventually, run
+
+pytestmark = pytest.mark.breakage
 
 FAULTY = os.path.join(BIN, "faulty.so")
 
@@ -71,6 +75,7 @@ class BrokenDisk(ServerTest):
         self.assertEqual(node.total("fast"), 3500)
         node.ctl("verify")
 
+    @pytest.mark.quick
     def test_a_failed_sync_is_never_retried_and_costs_no_call(self):
         self.survives("fdatasync", "cannot sync .*: Input/output error")
 

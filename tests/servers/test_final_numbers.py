@@ -12,10 +12,14 @@ import threading
 import time
 import unittest
 
+import pytest
+
 from cluster import Member
 from etcd import Etcd
-from harness import LONG, TALLYCTL, ServerTest, call, eventually, seconds
+from harness import LONG, TALLYCTL, ServerTest, assert_latency, call, eventually, seconds
 from api_client import count
+
+pytestmark = pytest.mark.cluster
 
 ETCD = "[etcd]\nendpoint = {url}\n"
 
@@ -143,7 +147,7 @@ class Final(ServerTest):
         begun = time.monotonic()
         variables = call(nodes[0], "count", ["hits", "wait=0s"]).variables
         self.assertEqual((variables["TALLY_STATUS"], variables["TALLY_NUMBER"]), ("PROVISIONAL", "1"))
-        self.assertLess(time.monotonic() - begun, seconds(1))
+        assert_latency(time.monotonic() - begun, 1)
         variables = call(nodes[1], "count", ["hits", "wait=500ms", "late=fail"]).variables
         self.assertEqual((variables["TALLY_STATUS"], variables["TALLY_NUMBER"]), ("UNKNOWN", ""))
         self.assertEqual(variables["TALLY_ERROR"], "etcd did not answer in time, so this count has no FINAL number")

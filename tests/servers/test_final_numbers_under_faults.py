@@ -1,21 +1,23 @@
 """Tests FINAL numbers and votes under load, with random faults in etcd, processes, disks and tally.conf.
 
-For long runs: run.py --minutes 20 [--seed N] test_final_numbers_under_faults.Storms. A seed reproduces the sequence of faults, but not
-how the processes react to them."""
+For long runs: TALLY_MINUTES=20 pytest tests/servers/test_final_numbers_under_faults.py::Storms
+A seed reproduces the sequence of faults, but not how the processes react to them."""
 
 import os
-import random
 import shutil
 import unittest
 
+import pytest
+
 from etcd import three_members
-from harness import LONG, eventually
+from harness import LONG, SEED, eventually
 from cluster_callers import Crowd, ask
 from invariants import InvariantTest, SyncLatencyProbe, counts_of, lost_counts
 from fault_injector import FaultInjector
 
+pytestmark = [pytest.mark.cluster, pytest.mark.slow]
+
 DURATION = 60 * float(os.environ.get("TALLY_MINUTES", "10" if LONG else "0")) or 6  # in seconds
-SEED = int(os.environ.get("TALLY_SEED") or random.randrange(10**6))
 
 
 class Storm(InvariantTest):

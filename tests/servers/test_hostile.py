@@ -9,8 +9,12 @@ import threading
 import time
 import unittest
 
-from harness import (Caller, ServerTest, alive, call, environment, eventually, memory_kib,
+import pytest
+
+from harness import (Caller, ServerTest, alive, assert_latency, call, environment, eventually, memory_kib,
                      raise_descriptor_limit, seconds)
+
+pytestmark = [pytest.mark.quick, pytest.mark.sanitized]
 
 # What a call without a wait may take on a loaded machine of two cores. Alone it takes some milliseconds;
 # a server that serves others first takes their time-outs, which are seconds.
@@ -32,7 +36,7 @@ class Hostile(ServerTest):
             heard = call(node)
             self.assertTrue(heard.ended)
             self.assertIsNotNone(heard.number)
-            self.assertLess(heard.seconds, seconds(CALL_LIMIT))
+            assert_latency(heard.seconds, CALL_LIMIT)
 
     def memory(self, node):
         return {pid: memory_kib(pid, "VmHWM") for pid in node.workers(2)}
@@ -169,7 +173,7 @@ class Hostile(ServerTest):
             # No response: after command-time the call is over.
             begun = time.monotonic()
             self.assertIsNone(caller.command())
-            self.assertLess(time.monotonic() - begun, seconds(5))
+            assert_latency(time.monotonic() - begun, 5)
         self.assertServed(node)
 
     def test_a_greeting_that_trickles_in_byte_by_byte_is_taken(self):
@@ -237,7 +241,7 @@ class Hostile(ServerTest):
             self.connect(node, "control", 100)
             begun = time.monotonic()
             self.assertEqual(node.ctl("status").returncode, 0)
-            self.assertLess(time.monotonic() - begun, seconds(2))
+            assert_latency(time.monotonic() - begun, 2)
 
     def test_the_limit_of_calls_leaves_those_in_progress_alone(self):
         raise_descriptor_limit(2048)

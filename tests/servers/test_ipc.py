@@ -12,7 +12,7 @@ import threading
 import time
 import unittest
 
-from harness import BIN, ServerTest, call, die_with_parent, eventually, run, seconds
+from harness import BIN, ServerTest, assert_latency, call, die_with_parent, eventually, run, seconds
 
 STATUS = '{"do":"status"}'
 CONTROLS_MAX = 64  # connection slots on the control socket, as in replica/state/internal.h
@@ -180,7 +180,7 @@ class Clients(ServerTest):
                 self.assertTrue(self.status(node)["running"])
                 self.assertEqual(node.ctl("get", "c2").stdout, "3\n")
                 self.assertTrue(call(node, "count", ["c0"]).ended)
-                self.assertLess(time.monotonic() - begun, seconds(5))
+                assert_latency(time.monotonic() - begun, 5)
         finally:
             stop.set()
             for thread in busy:

@@ -12,10 +12,14 @@ import time
 import unittest
 import urllib.request
 
+import pytest
+
 from etcd import Etcd
 from harness import AGICALL, LONG, TALLYCTL, Caller, eventually, run
 from joined_cluster import JoinTest, Load, finish, run_on
 from netns import Net, tap
+
+pytestmark = pytest.mark.cluster
 
 
 def read_text(path):
@@ -24,6 +28,7 @@ def read_text(path):
 
 
 class Joining(JoinTest):
+    @pytest.mark.sanitized
     def test_two_machines_of_one_name_join_at_the_same_moment_and_no_tally_conf_changes(self):
         nodes = [self.machine(number, "debian") for number in (1, 2, 3)]
         before = [read_text(node.conf) for node in nodes]
@@ -226,11 +231,11 @@ class EtcdProcess(JoinTest):
         self.assertRegex(output, "n2 has joined n1. Numbers are PROVISIONAL.*etcd is not installed on n1.*apt-get")
         self.assertEqual(second.hear(), (1, "PROVISIONAL"))
         with socket.create_server((first.address, self.peer_port + 3)):
-            self.stand_in(f'exec {shutil.which("etcd")} "$@"')
+            self.stand_in("", then_etcd=True)
             first.wait_problem(f"etcd does not start on this node: it cannot listen on port {self.peer_port + 3}")
         self.wait_well([first, second])
         before = first.etcd_pid()
-        self.stand_in(f'/bin/cat node.key >etcd/seen; exec {shutil.which("etcd")} "$@"')
+        self.stand_in("/bin/cat node.key >etcd/seen", then_etcd=True)
         first.etcd_pid(other_than=before)
         self.wait_well([first, second])
         self.assertConsecutiveFinal([first, second], 2)

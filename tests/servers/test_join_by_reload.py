@@ -1,7 +1,11 @@
 """Tests that standalone nodes become a cluster through a reload of their tally.conf."""
 
+import pytest
+
 from cluster import Cluster, Member
 from harness import eventually
+
+pytestmark = pytest.mark.cluster
 
 
 class Standalone(Member):

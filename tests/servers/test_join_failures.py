@@ -10,12 +10,16 @@ import shutil
 import signal
 import unittest
 
+import pytest
+
 from cluster import Member
 from etcd import Etcd
 from etcd_crash import Program, crash_in_compaction, key
 from harness import BIN, LONG, TALLYCTL, alone, eventually, memory_kib, run
 from joined_cluster import JoinTest, JoiningNode, Load, ManagedEtcdMember
 from test_upgrade import WITH_VOTES, programs_of
+
+pytestmark = [pytest.mark.cluster, pytest.mark.slow]
 
 
 def era_of(node):
@@ -202,37 +206,38 @@ class Database(JoinTest):
         since = nodes[0].log().partition("bootstrapping etcd again")[2]
         self.assertIn("numbers are PROVISIONAL", since.partition("etcd is responding at")[0])
 
-    if LONG:
-        def test_a_large_database_is_compacted_to_its_latest_revisions(self):
-            nodes = self.made(2)
-            member = ManagedEtcdMember(nodes[0])
+    @pytest.mark.long
+    def test_a_large_database_is_compacted_to_its_latest_revisions(self):
+        nodes = self.made(2)
+        member = ManagedEtcdMember(nodes[0])
 
-            def fill(program):
-                while program.put("small") < 361000:
-                    pass
-            with concurrent.futures.ThreadPoolExecutor(16) as pool:
-                list(pool.map(fill, [Program(member) for _ in range(16)]))
-            program = Program(member)
-            self.assertIn("header", member.ask("kv/range", key="AA==", revision=2))
-            for _ in range(1100):
-                program.ask("put", key=key("large"), value="AAAA" * 350000)
-            eventually(lambda: "compacted" in str(member.ask("kv/range", key="AA==", revision=2)), 60, "it is cut")
-            self.assertIn("header", member.ask("kv/range", key="AA==", revision=10000))
-            self.assertConsecutiveFinal(nodes, 1)
+        def fill(program):
+            while program.put("small") < 361000:
+                pass
+        with concurrent.futures.ThreadPoolExecutor(16) as pool:
+            list(pool.map(fill, [Program(member) for _ in range(16)]))
+        program = Program(member)
+        self.assertIn("header", member.ask("kv/range", key="AA==", revision=2))
+        for _ in range(1100):
+            program.ask("put", key=key("large"), value="AAAA" * 350000)
+        eventually(lambda: "compacted" in str(member.ask("kv/range", key="AA==", revision=2)), 60, "it is cut")
+        self.assertIn("header", member.ask("kv/range", key="AA==", revision=10000))
+        self.assertConsecutiveFinal(nodes, 1)
 
-        def test_a_member_with_lower_revisions_gets_its_data_from_the_others(self):
-            # Raise etcd's log level, so that the test can see when a compaction ends.
-            self.stand_in(f'ETCD_LOG_LEVEL=info exec {shutil.which("etcd")} "$@"')
-            nodes = self.join_all([self.machine(1), self.machine(2), self.with_own_path(3)])
-            for first in range(1, 16, 3):
-                crash_in_compaction(ManagedEtcdMember(nodes[2]), ManagedEtcdMember(nodes[0]))
-                with contextlib.suppress(AssertionError):
-                    nodes[2].wait_log("discarding the data of this node's etcd member: it has lower revisions", 25)
-                self.wait_well(nodes)
-                self.assertConsecutiveFinal(nodes, first)
-                if "lower revisions than the others" in nodes[2].log():
-                    return
-            self.skipTest("this version of etcd does not have the fault")
+    @pytest.mark.long
+    def test_a_member_with_lower_revisions_gets_its_data_from_the_others(self):
+        # Raise etcd's log level, so that the test can see when a compaction ends.
+        self.stand_in("export ETCD_LOG_LEVEL=info", then_etcd=True)
+        nodes = self.join_all([self.machine(1), self.machine(2), self.with_own_path(3)])
+        for first in range(1, 16, 3):
+            crash_in_compaction(ManagedEtcdMember(nodes[2]), ManagedEtcdMember(nodes[0]))
+            with contextlib.suppress(AssertionError):
+                nodes[2].wait_log("discarding the data of this node's etcd member: it has lower revisions", 25)
+            self.wait_well(nodes)
+            self.assertConsecutiveFinal(nodes, first)
+            if "lower revisions than the others" in nodes[2].log():
+                return
+        self.skipTest("this version of etcd does not have the fault")
 
 
 class StaticMember(Member):

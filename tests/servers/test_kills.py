@@ -8,8 +8,11 @@ import subprocess
 import time
 import unittest
 
-from harness import (AGICALL, LONG, Caller, Callers, ServerTest, alive, call, eventually,
-                     seconds)
+import pytest
+
+from harness import AGICALL, LONG, Caller, Callers, ServerTest, alive, assert_latency, call, eventually, seconds
+
+pytestmark = pytest.mark.faults
 
 KILLS = 100 if LONG else 12
 CALLS = KILLS * int(os.environ.get("TALLY_CALLS_PER_KILL", "5000"))
@@ -57,6 +60,7 @@ class Kills(ServerTest):
         self.addCleanup(load.close)
         return load
 
+    @pytest.mark.sanitized
     def test_load_while_the_state_process_is_killed_again_and_again_loses_no_call(self):
         # The default, and longer where a sanitizer makes each recovery longer.
         node = self.node(fastagi=f"answer-time = {int(seconds(10))}s").start()
@@ -80,6 +84,7 @@ class Kills(ServerTest):
         self.assertEqual(node.total("fast"), load.calls)
         node.ctl("verify")
 
+    @pytest.mark.quick
     def test_load_while_workers_are_killed_too_says_no_number_twice(self):
         node = self.node().start()
         load = self.load(node, CALLS, 32, retry_connect="10s")
@@ -105,6 +110,7 @@ class Kills(ServerTest):
         node.stop()
         node.ctl("verify")
 
+    @pytest.mark.sanitized
     def test_the_whole_tree_killed_at_random_moments_keeps_every_number_that_was_said(self):
         node = self.node(scripts="")
         highest, answered = 0, 0
@@ -141,6 +147,7 @@ class Kills(ServerTest):
             return 0
         return int(done.stdout.split()[-1])
 
+    @pytest.mark.quick
     def test_the_masters_death_ends_its_children_and_the_next_start_works_at_once(self):
         node = self.node().start()
         for number in range(1, 6):
@@ -173,7 +180,7 @@ class Kills(ServerTest):
                     eventually(lambda: not alive(pid), 5, "the worker is gone")
             heard = eventually(lambda: self.try_call(node), 10, "a call is taken")
             self.assertIn('STREAM FILE please-try-call-later ""', heard.commands)
-            self.assertLess(heard.seconds, seconds(3))
+            assert_latency(heard.seconds, 3)
         os.kill(state, signal.SIGCONT)
         # Whoever heard no number may have been counted (UNKNOWN), but nobody is twice.
         number = eventually(lambda: self.try_call(node), 10, "counting goes on").number
@@ -187,9 +194,11 @@ class Kills(ServerTest):
             return None
         return heard if heard.ended else None
 
+    @pytest.mark.quick
     def test_a_worker_stopped_after_the_durable_count_gets_the_first_number(self):
         self.stopped_worker(kill_state=False)
 
+    @pytest.mark.quick
     def test_a_worker_stopped_while_the_state_process_dies_gets_the_first_number(self):
         self.stopped_worker(kill_state=True)
 

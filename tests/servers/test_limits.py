@@ -9,6 +9,8 @@ import time
 import unittest
 import urllib.request
 
+import pytest
+
 from harness import AGICALL, ServerTest, call, eventually, free_port, run
 from limit_callers import LimitCall, in_use
 from fake_systemd import SystemdNode
@@ -34,6 +36,7 @@ class LimitTest(ServerTest):
 
 
 class Places(LimitTest):
+    @pytest.mark.quick
     def test_a_third_caller_is_denied_until_one_of_two_hangs_up_or_is_disconnected(self):
         node = self.node().start()
         first, second, third = (self.hold(node, "trunk=2") for _ in range(3))
@@ -66,6 +69,8 @@ class Places(LimitTest):
             self.assertIn(cause, holder.heard.variables["TALLY_ERROR"])
         self.assertEqual(node.ctl("limits").stdout, "no slot is in use\n")
 
+    @pytest.mark.sanitized
+    @pytest.mark.quick
     def test_a_later_step_of_the_call_joins_its_connection_and_may_give_a_place_back(self):
         node = self.node().start()
         first = self.hold(node, "trunk=1")
@@ -78,6 +83,7 @@ class Places(LimitTest):
         first.end()
         self.expect(node, {})
 
+    @pytest.mark.quick
     def test_a_script_holds_its_slots_until_it_ends(self):
         node = self.node(scripts=SCRIPT).start()
         self.assertEqual(self.hold(node, "3", path="menu").heard.variables, {"GOT": "FINAL 1"})
@@ -146,6 +152,8 @@ class Places(LimitTest):
                    "the page has them")
 
 
+@pytest.mark.quick
+@pytest.mark.sanitized
 class Quotas(LimitTest):
     @staticmethod
     def count(node, *args):

@@ -8,12 +8,16 @@ import time
 import unittest
 from concurrent.futures import ThreadPoolExecutor
 
+import pytest
+
 from cluster import Cluster
-from harness import BIN, LONG, Node, eventually
+from harness import BIN, LONG, SEED, Node, assert_latency, eventually
 from limit_callers import LimitCall, LimitLoad, in_use
 from test_limits import LimitTest
 from test_network import Networked
 from test_upgrade import WITH_VOTES, programs_of
+
+pytestmark = [pytest.mark.cluster, pytest.mark.slow]
 
 
 def wait_limits(members):
@@ -39,7 +43,7 @@ class Nodes(Cluster, LimitTest):
         self.assertGreater(time.monotonic() - begun, 20)
         begun = time.monotonic()
         self.assertEqual(self.hold(a, "trunk=2").status, "PROVISIONAL")
-        self.assertLess(time.monotonic() - begun, 0.45, "a node that is known to be away is not waited for")
+        assert_latency(time.monotonic() - begun, 0.45, "a node that is known to be away is not waited for")
 
     def test_concurrent_callers_on_all_nodes_get_exactly_the_limit_of_final_grants_and_the_rest_are_denied(self):
         members = self.cluster()
@@ -125,7 +129,6 @@ class StalledHolder(LimitCall):
 
 class Faults(Networked, LimitTest):
     CALLS, RATE = (10000, 50) if LONG else (1200, 80)
-    SEED = int(os.environ.get("TALLY_SEED") or random.randrange(10**6))
 
     def test_the_slots_of_an_asterisk_that_lost_power_are_freed_after_25_s(self):
         here, there = self.network(2).hosts
@@ -166,9 +169,9 @@ class Faults(Networked, LimitTest):
         return kind
 
     def test_final_grants_never_exceed_30_under_random_faults_and_all_30_slots_are_freed_afterwards(self):
-        members, rng, faults = self.hosts(), random.Random(self.SEED), []
+        members, rng, faults = self.hosts(), random.Random(SEED), []
         wait_limits(members)
-        ledger = LimitLoad(members, "trunk=30", self.CALLS, self.RATE, self.SEED)
+        ledger = LimitLoad(members, "trunk=30", self.CALLS, self.RATE, SEED)
         self.addCleanup(ledger.finish)
         eventually(lambda: ledger.most_final == 30, 30, "the limit is reached")
         while ledger.left > 0:
@@ -176,12 +179,12 @@ class Faults(Networked, LimitTest):
             last = time.monotonic()
             time.sleep(rng.uniform(1, 10 if LONG else 2))
         ledger.finish()
-        print(f"seed {self.SEED}: {ledger.statuses}; at most {ledger.most_final} with FINAL and {ledger.most} in all; "
+        print(f"seed {SEED}: {ledger.statuses}; at most {ledger.most_final} with FINAL and {ledger.most} in all; "
               f"faults {({kind: faults.count(kind) for kind in set(faults)})}")
-        self.assertEqual(ledger.most_final, 30, f"seed {self.SEED}")
+        self.assertEqual(ledger.most_final, 30, f"seed {SEED}")
         self.wait_connected(members, 60)
         eventually(lambda: not any(map(in_use, members)) or time.sleep(0.5), 60, "all places are free")
-        self.assertLess(time.monotonic() - last, 60)
+        assert_latency(time.monotonic() - last, 60)
         self.assertEqual([self.hold(members[number % 3], "trunk=30").holds for number in range(33)],
                          [True] * 30 + [False] * 3)
         self.assertVerified(members)

@@ -4,7 +4,11 @@ import os
 import signal
 import time
 
+import pytest
+
 from harness import SLOW, Caller, ServerTest, call, eventually, free_port, seconds
+
+pytestmark = pytest.mark.slow
 
 TALK = """
 [script talk]

@@ -10,8 +10,12 @@ import threading
 import time
 import unittest
 
-from harness import ServerTest, alone, call, eventually, free_port, seconds
+import pytest
+
+from harness import ServerTest, alone, assert_latency, call, eventually, free_port, seconds
 from test_kills import Load
+
+pytestmark = pytest.mark.sanitized
 
 METRIC = re.compile(r'^([a-z_]+)((?:\{[a-z]+="[^"]*"(?:,[a-z]+="[^"]*")*\})?) ([0-9.e+-]+|\+Inf)$')
 
@@ -152,7 +156,7 @@ class Metrics(ServerTest):
                 slow[-1].sendall(b"GET /metrics HTTP/1.1\r\nX: ")
             begun = time.monotonic()
             self.assertEqual(self.get("/healthz")[0], 200)
-            self.assertLess(time.monotonic() - begun, seconds(1))
+            assert_latency(time.monotonic() - begun, 1)
             for sock in slow:
                 with contextlib.suppress(OSError):  # It was ended.
                     sock.sendall(b"a")

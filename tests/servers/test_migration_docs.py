@@ -3,6 +3,7 @@ Asterisk's and MySQL's formats, and SQLite runs the SQL."""
 
 import os
 import re
+import shutil
 import subprocess
 import sys
 import tempfile
@@ -13,7 +14,8 @@ from page import blocks_of, pattern
 
 PAGE = "deploy/docs/migration.md"
 VALUES = "Key-value data"
-REDIS = "/usr/bin/redis-check-rdb"  # In Debian's redis-tools, this is the redis-server binary under another name.
+# In Debian's redis-tools, this is the redis-server binary under another name.
+REDIS = shutil.which("redis-check-rdb") or "/usr/bin/redis-check-rdb"
 
 # A stub for the asterisk command. The "%-50s: %-25s" format and the last line come from Asterisk's main/db.c.
 ASTERISK = """#!/bin/sh

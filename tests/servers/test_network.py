@@ -1,17 +1,20 @@
 """Clusters on hosts of their own, in network namespaces, over a network that is slow, lossy and cut: see netns.py."""
 
 import os
-import random
 import re
 import socket
 import time
 import unittest
 from concurrent.futures import ThreadPoolExecutor
 
+import pytest
+
 from cluster import CALLS, Cluster
-from harness import LONG, ROOT, Callers, call, eventually
+from harness import LONG, ROOT, SEED, Callers, call, eventually
 from netns import ESTABLISHED, SYN_SENT, Net, tap
 from storm import Storm
+
+pytestmark = [pytest.mark.cluster, pytest.mark.slow]
 
 PEER_PORT = 4574
 RATE = 80  # calls a second to each node in a storm
@@ -335,10 +338,9 @@ class Addresses(Networked):
 
 
 class Storms(Networked):
-    """Long runs: run.py --minutes 10 [--seed N] test_network.Storms; see storm.py."""
+    """Long runs: TALLY_MINUTES=10 pytest tests/servers/test_network.py::Storms; see storm.py."""
 
     MINUTES = float(os.environ.get("TALLY_MINUTES", "10" if LONG else "0"))
-    SEED = int(os.environ.get("TALLY_SEED") or random.randrange(10**6))
 
     def test_after_a_storm_all_nodes_have_the_same_and_no_count_is_lost_or_doubled(self):
         storm, asked, answered, total = self.storm(60 * self.MINUTES or 60, gentle=False)
@@ -353,8 +355,8 @@ class Storms(Networked):
     def storm(self, duration, gentle):
         members = self.hosts(start=False, log="segment-size = 1m\ncheckpoint-size = 2m",
                              more="join-wait = 5s")
-        storm = Storm(self, members, self.start_load, self.SEED, gentle)
-        print(f"seed {self.SEED}, {duration:.0f} s of weather")
+        storm = Storm(self, members, self.start_load, SEED, gentle)
+        print(f"seed {SEED}, {duration:.0f} s of weather")
         for member in members:
             storm.new_archive(member)
         self.acquainted(members)

@@ -6,8 +6,12 @@ import signal
 import subprocess
 import unittest
 
+import pytest
+
 from cluster import Cluster
 from harness import AGICALL, call, eventually, run
+
+pytestmark = pytest.mark.quick
 
 
 def variables(node, script, *arguments, callerid="+4930123456"):

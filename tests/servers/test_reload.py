@@ -13,11 +13,10 @@ import threading
 import unittest
 import urllib.request
 
-from harness import LONG, SCRIPTS, TALLYD, Caller, Node, ServerTest, call, eventually, free_port, run, seconds
+from harness import LONG, SCRIPTS, SEED, TALLYD, Caller, Node, ServerTest, call, eventually, free_port, run, seconds
 from test_listen import Loopback
 
 RELOADS = 500 if LONG else 20
-SEED = int(os.environ.get("TALLY_SEED") or random.randrange(10**6))
 
 FIXED_PORT = 4573  # FastAGI port that stays open in every configuration
 PORT_POOL = range(8001, 8005)  # ports that reloads move between FastAGI, metrics and web

@@ -8,8 +8,12 @@ import socket
 import time
 import unittest
 
+import pytest
+
 from harness import LONG, Caller, ServerTest, alive, environment, eventually, free_port, run, seconds
 from fake_systemd import TALK, SystemdNode, DialingCall
+
+pytestmark = pytest.mark.sanitized
 
 ANSWER_S = 2
 SHORT = f"answer-time = {ANSWER_S}s\n"
@@ -36,7 +40,8 @@ class Restart(ServerTest):
         worker, = node.workers(1)
         first, begun = self.talker(node), time.monotonic()
         time.sleep(0.5)
-        second, between = self.talker(node), time.monotonic()
+        between = time.monotonic()
+        second = self.talker(node)
         self.assertEqual(node.calls()["old_workers"], [])
         self.assertNotIn("old workers", node.ctl("status").stdout)
         node.restart()

@@ -5,9 +5,13 @@ import os
 import shutil
 import unittest
 
+import pytest
+
 from cluster import Cluster
 from harness import AGICALL, eventually, run
 from test_ctl_fsck import flip
+
+pytestmark = [pytest.mark.cluster, pytest.mark.slow]
 
 CALLS = 12000
 

@@ -3,7 +3,7 @@ browser, and compare them with tests/golden/pages.
 
 After an intended visual change, regenerate the golden files and review each one:
 
-    TALLY_PICTURES=renew python3 -B tests/servers/run.py test_screenshots
+    TALLY_PICTURES=renew pytest tests/servers/test_screenshots.py
 """
 
 import base64
@@ -13,7 +13,7 @@ import time
 import unittest
 
 import browser
-from harness import AGICALL, ROOT, TMP, ServerTest, call, eventually, free_port, run
+from harness import AGICALL, ROOT, TMP, ServerTest, avoid_midnight, call, eventually, free_port, run
 from page import blocks_of
 from test_browser import DESKTOP, PHONE, WALL
 
@@ -146,6 +146,7 @@ class Pictures(ScreenshotTest):
         self.assert_matches_golden(10312)
 
     def test_a_waiting_room_matches_its_golden_screenshots(self) -> None:
+        avoid_midnight()
         self.serve("A waiting room", (time.strftime("served-%Y%m%d"), 116))
         self.assert_matches_golden(117)
 

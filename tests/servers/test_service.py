@@ -5,7 +5,7 @@ import signal
 import socket
 import time
 
-from harness import Caller, ServerTest, call, eventually, seconds
+from harness import Caller, ServerTest, assert_latency, call, eventually, seconds
 
 
 class Manager:
@@ -194,7 +194,7 @@ class Service(ServerTest):
         begun = time.monotonic()
         for _ in range(10):
             manager.alive()
-        self.assertLess(time.monotonic() - begun, seconds(10 * 0.8), "more often than it was asked to")
+        assert_latency(time.monotonic() - begun, 10 * 0.8, "more often than it was asked to")
         self.assertEqual(node.state_pid(), state)
 
     def test_a_watchdog_that_is_no_number_is_said_and_harms_nobody(self):

@@ -15,7 +15,7 @@ import urllib.error
 import urllib.request
 
 import harness
-from harness import BIN, LONG, die_with_parent, eventually, free_port, seconds
+from harness import BIN, LONG, SEED, die_with_parent, eventually, free_port, seconds
 
 REQUESTS = 50000 if LONG else 4000
 OPS_MAX, BYTES_MAX = 128, 2**20  # the transaction limits in replica/core/etcd_kv.h
@@ -194,7 +194,7 @@ class Store(unittest.TestCase):
         return real
 
     def test_the_simulated_store_answers_random_requests_as_etcd_does(self):
-        seed = int(os.environ.get("TALLY_SEED") or random.randrange(2**32))
+        seed = SEED
         requests, seen = RequestGenerator(seed), {}
         for number in range(REQUESTS):
             response = self.compare(requests.next(), f"seed {seed}, request {number}: ")

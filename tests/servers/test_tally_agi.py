@@ -11,7 +11,11 @@ import subprocess
 import threading
 import time
 
-from harness import BIN, ServerTest, answer_of, environment, free_port, seconds
+import pytest
+
+from harness import BIN, ServerTest, answer_of, assert_latency, environment, free_port, seconds
+
+pytestmark = pytest.mark.quick
 
 
 class PipeCall:
@@ -185,7 +189,7 @@ class TallyAgi(ServerTest):
         self.assertEqual(call.play(), [])
         code, stderr = call.end()
         self.assertEqual((code, stderr.count("\n")), (1, 1), stderr)
-        self.assertLess(time.monotonic() - begun, seconds(2))
+        assert_latency(time.monotonic() - begun, 2)
 
     def test_an_invalid_node_setting_is_reported_and_fails_the_call(self):
         call = PipeCall("-c", self.conf("localhost:"), "hits")

@@ -6,12 +6,16 @@ import shutil
 import subprocess
 import unittest
 
+import pytest
+
 from cluster import Member
 from etcd import Etcd
-from harness import BIN, LONG, ROOT, ServerTest, eventually
+from harness import BIN, ROOT, ServerTest, eventually
 from fake_systemd import SystemdNode, DialingCall
 from cluster_callers import VOTE, Crowd, ask
 from invariants import InvariantTest, SyncLatencyProbe
+
+pytestmark = [pytest.mark.cluster, pytest.mark.slow]
 
 FIRST_RELEASE = "fd4d4b39a271b0b4e4e238a0eef43c1b60d09a17"
 WITH_VOTES = "10ba86c2f5f6f91a1a9aca90795c0deb14e794f5"  # the first release with votes and etcd
@@ -50,18 +54,18 @@ class OldWorkers(ServerTest):
     """Tests workers of released versions with the current state process. Runs only with TALLY_LONG=1, because each
     version has to be built. test_worker_versions.c tests their message formats."""
 
-    if LONG:
-        def test_workers_of_each_released_version_count_through_this_state_process_and_exit_on_stop(self):
-            for release in KEEP_CALLS:
-                node = SystemdNode(os.path.join(self.folder, release[:7]), fastagi="drain-time = 0s")
-                self.nodes.append(node)
-                node.programs = programs_of(release)
-                with DialingCall(node.start()) as counted, DialingCall(node) as cut:
-                    node.programs = BIN
-                    node.restart().old_workers(2)
-                    self.assertEqual(counted.finish().number, 1, release)
-                    node.stop()
-                    self.assertIsNone(cut.command(), release)
+    @pytest.mark.long
+    def test_workers_of_each_released_version_count_through_this_state_process_and_exit_on_stop(self):
+        for release in KEEP_CALLS:
+            node = SystemdNode(os.path.join(self.folder, release[:7]), fastagi="drain-time = 0s")
+            self.nodes.append(node)
+            node.programs = programs_of(release)
+            with DialingCall(node.start()) as counted, DialingCall(node) as cut:
+                node.programs = BIN
+                node.restart().old_workers(2)
+                self.assertEqual(counted.finish().number, 1, release)
+                node.stop()
+                self.assertIsNone(cut.command(), release)
 
 
 class Upgrade(ServerTest):

@@ -1,6 +1,6 @@
 """Tests that each voter counts exactly once, whichever nodes they call and whichever nodes are killed.
 
-With TALLY_LONG=1, run.py test_votes uses 100,000 voters and takes about ten minutes."""
+With TALLY_LONG=1, the test uses 100,000 voters and takes about ten minutes."""
 
 import asyncio
 import itertools
@@ -10,9 +10,13 @@ import re
 import threading
 import unittest
 
+import pytest
+
 from cluster import Cluster
-from harness import LONG, SLOW, answer_of, call, environment, eventually
+from harness import LONG, SEED, SLOW, answer_of, call, environment, eventually
 from api_client import Program
+
+pytestmark = pytest.mark.cluster
 
 VOTERS = 100000 if LONG else 1000
 OTHER_COUNTS = 1000000 if LONG else 5000  # counts on unrelated counters, made after the vote
@@ -108,7 +112,7 @@ class Votes(Cluster):
 
     def test_a_repeat_voter_counts_once_while_nodes_are_killed_and_no_voter_is_forgotten(self):
         nodes = self.cluster()
-        seed = random.randrange(10**6)
+        seed = SEED
         voters = threading.Thread(target=self.everybody_votes, args=(nodes, seed))
         voters.start()
         self.assertGreater(self.kill_while(nodes, voters, random.Random(seed)), 0)

@@ -9,8 +9,13 @@ import socket
 import time
 import unittest
 
-from harness import (ServerTest, alone, call, eventually, free_port, memory_kib, raise_descriptor_limit, seconds)
+import pytest
+
+from harness import (ServerTest, alone, assert_latency, call, eventually, free_port, memory_kib, raise_descriptor_limit,
+                     seconds)
 from test_kills import Load
+
+pytestmark = pytest.mark.sanitized
 
 
 class Web(ServerTest):
@@ -202,7 +207,7 @@ class Web(ServerTest):
             sock.sendall(b"GET / HTTP/1.1\r\nX: ")
         begun = time.monotonic()
         self.assertEqual(self.get("/")[0], 200)
-        self.assertLess(time.monotonic() - begun, seconds(2))
+        assert_latency(time.monotonic() - begun, 2)
 
     @alone("takes all of the machine, and looks at how calls fare")
     def test_a_thousand_viewers_disturb_no_call_and_one_more_is_refused(self):

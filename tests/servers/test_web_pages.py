@@ -8,8 +8,10 @@ import signal
 import time
 import unittest
 
+import pytest
+
 import browser
-from harness import ROOT, ServerTest, call, eventually, free_port, seconds
+from harness import ROOT, ServerTest, avoid_midnight, call, eventually, free_port, seconds
 from test_browser import DESKTOP, HOSTILE, NEWER_FUNCTIONS, NEWER_STYLE, NEWER_SYNTAX, PHONE, WALL
 
 FINAL = """[page final]
@@ -56,8 +58,10 @@ class PageTest(ServerTest):
         return {counter["name"]: counter["total"] for counter in self.page_data(name).get("counters", [])}
 
 
+@pytest.mark.sanitized
 class Served(PageTest):
     def test_a_page_lists_the_totals_of_its_counters_under_their_display_names(self):
+        avoid_midnight()
         node = self.start_node(FINAL + "[page desk]\ncounter = served-%Y%m%d\n")
         for name in ("song-1", "song-2", "song-2", "secret", time.strftime("served-%Y%m%d")):
             call(node, "count", [name])

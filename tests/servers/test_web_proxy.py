@@ -8,7 +8,7 @@ import time
 import unittest
 
 import browser
-from harness import ROOT, ServerTest, call, eventually, free_port, seconds
+from harness import ROOT, ServerTest, assert_latency, call, eventually, free_port, seconds
 from nginx import Nginx
 
 
@@ -42,7 +42,7 @@ class Proxied(ProxyTest):
             begun = time.monotonic()
             while f'"total":{number}}}' not in stream.readline().decode():
                 pass
-            self.assertLess(time.monotonic() - begun, seconds(3))
+            assert_latency(time.monotonic() - begun, 3)
 
     def test_an_unknown_host_header_is_rejected_with_the_setting_that_allows_it(self):
         node = self.start_node()
@@ -87,6 +87,12 @@ class InBrowser(ProxyTest):
         cls.window = browser.Browser()
         cls.addClassCleanup(cls.window.close)
 
+    def setUp(self):
+        super().setUp()
+        # The previous test's page would keep polling its node, which is gone, and log errors.
+        self.window.open("about:blank")
+        self.window.console_messages()
+
     def text(self):
         return self.window.run("return document.body ? document.body.innerText : ''")
 
@@ -102,7 +108,6 @@ class InBrowser(ProxyTest):
     def test_a_custom_page_and_its_redirects_work_under_a_path_prefix(self):
         node = self.start_node("overview = no\n[page final]\ncounter = song-1\n")
         port = self.proxy(f"location /votes/ {{ proxy_pass http://127.0.0.1:{self.web_port}/; }}")
-        self.window.console_messages()  # Discard console errors from the previous page, whose node has stopped.
         for path in ("final/?look=dark", ""):
             self.window.open(f"http://127.0.0.1:{port}/votes/{path}")
             self.assertEqual(self.window.run("return location.pathname"), "/votes/final")

@@ -510,7 +510,7 @@ Test(doors, root_finds_a_place_though_all_others_wait_for_answers)
     struct dial dials[GUESTS], other, root;
 
     if (geteuid() != 0)
-        return;
+        cr_skip_test("only root can become another user");
     cr_assert_eq(chown(".", other_user, (gid_t)-1), 0);
     cr_assert_eq(seteuid(other_user), 0);
     config.yields = true;

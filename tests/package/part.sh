@@ -1,7 +1,5 @@
-#!/bin/sh
-# the Debian package on a booted Debian 12 (put into build/debian by mmdebstrap); with --long on Debian 13 and ARM, and the container
-# It mostly waits: it runs beside others that do.
-. tests/parts/lib.sh
+# shellcheck shell=sh
+# The "package" part of the test suite. tests/parts.sh sources this file and calls test_packages.
 . deploy/debian/root.sh
 
 build_package() {
@@ -35,18 +33,15 @@ make_debian() {
     echo "$bare $4" >"$2/complete"
 }
 
-# test_machines NAME RELEASE FOLDER DEB NEWER OFFERED MODULE...: tests of a package on booted machines.
-test_machines() {
-    machines=$1 release=$2 debian=$3 tested=$4 tested_newer=$5 offered=$6
-    shift 6
-    log=$TALLY_LOGS/$PART-$machines-install.log
-    if ! make_debian "$release" "$debian" "$tested" "$offered" >"$log" 2>&1; then
-        skip "$PART: Debian $release cannot be had: $(grep -E '^(E|W):' "$log" | tail -n 1)"
-        return
-    fi
-    TALLY_DEBIAN=$debian TALLY_DEB=$tested TALLY_NEWER_DEB=$tested_newer TALLY_TMP=$TALLY_LOGS/tmp \
-        TALLY_JOBS=$(jobs_that_wait) python_tests "$machines" "$@"
-}
+# test_machines NAME RELEASE DIRECTORY DEB NEWER OFFERED MARKERS PATH...: tests a package on booted machines.
+test_machines() (
+    machines=$1 offered=$6 selection=$7
+    export TALLY_DEBIAN="$3" TALLY_DEB="$4" TALLY_NEWER_DEB="$5"
+    step "$machines-install" make_debian "$2" "$3" "$4" "$offered" || exit 0
+    shift 7
+    # shellcheck disable=SC2154 # tests/parts.sh sets many_jobs.
+    run_pytest "$machines" "$many_jobs" "$selection" "$@"
+)
 
 # lint_in_root RELEASE: that release's lintian knows its rules.
 lint_in_root() {
@@ -56,27 +51,23 @@ lint_in_root() {
         in_root "$root" lintian --allow-root --fail-on error /srv/tally.deb
 }
 
-# have_root RELEASE NAME: the folder in which package.sh builds. If there can be none, that is a skip, and false.
-have_root() {
-    log=$TALLY_LOGS/$PART-$2-root.log
-    ! keep_root "$1" "$TALLY_BUILD/roots/$2" --variant=buildd >"$log" 2>&1 || return 0
-    skip "$PART: Debian $1 cannot be had: $(grep -E '^(E|W):' "$log" | tail -n 1)"
-    return 1
-}
+# have_root RELEASE NAME: creates the chroot in which package.sh builds.
+have_root() { step "package-$2-root" keep_root "$1" "$TALLY_BUILD/roots/$2" --variant=buildd; }
 
 # test_release RELEASE: the package that package.sh builds for another release than this machine's.
 test_release() {
     have_root "$1" "$1" || return 0
     rm -f "$TALLY_BUILD/$1"/tally_*.deb
-    step "a package is built for $1" sh deploy/package.sh --release "$1" || return 0
-    step "lintian of $1 finds no error" lint_in_root "$1" || :
+    step "package-$1-build" sh deploy/package.sh --release "$1" || return 0
+    step "package-$1-lintian" lint_in_root "$1" || :
     for_release=$(echo "$TALLY_BUILD/$1"/tally_*.deb)
-    step "a newer package is made for $1" make_newer "$for_release" "$packages/$1-newer.deb" || return 0
-    TALLY_LABEL="$1: " test_machines "machines-$1" "$1" "$TALLY_BUILD/debian-$1" "$for_release" "$packages/$1-newer.deb" \
-        etcd-server test_cluster_page test_package test_restarts
-    # Each of its machines runs the package of its own release.
-    TALLY_OTHER_DEBIAN=$TALLY_BUILD/debian TALLY_OTHER_DEB=$deb TALLY_LABEL="$1 and bookworm: " test_machines \
-        "machines-mixed" "$1" "$TALLY_BUILD/debian-$1" "$for_release" "$packages/$1-newer.deb" etcd-server test_cluster_page.Mixed
+    step "package-$1-newer" make_newer "$for_release" "$packages/$1-newer.deb" || return 0
+    test_machines "package-$1" "$1" "$TALLY_BUILD/debian-$1" "$for_release" "$packages/$1-newer.deb" etcd-server \
+        'not platform' tests/package/test_cluster_page.py tests/package/test_package.py tests/package/test_restarts.py
+    # A cluster of both releases, in which each machine runs the package for its own release.
+    export TALLY_OTHER_DEBIAN="$TALLY_BUILD/debian" TALLY_OTHER_DEB="$deb"
+    test_machines package-mixed "$1" "$TALLY_BUILD/debian-$1" "$for_release" "$packages/$1-newer.deb" etcd-server \
+        platform tests/package/test_cluster_page.py
 }
 
 # test_arm64: the package for ARM, and a call on an emulated machine.
@@ -84,13 +75,13 @@ test_arm64() {
     have_root trixie trixie-arm64 || return 0
     arm=$TALLY_BUILD/trixie-arm64
     rm -f "$arm"/tally_*.deb
-    step "a package is built for arm64" sh deploy/package.sh --release trixie --arch arm64 || return 0
+    step package-arm64-build sh deploy/package.sh --release trixie --arch arm64 || return 0
     if ! command -v qemu-system-aarch64 >/dev/null || ! command -v cpio >/dev/null; then
-        skip "$PART: there is no ARM machine: install qemu-system-arm and cpio"
+        skip package-arm64 "cannot emulate an ARM machine: install qemu-system-arm and cpio"
         return
     fi
-    step "a call is answered on an ARM machine" \
-        sh tests/package/arm64.sh "$(echo "$arm"/tally_*.deb)" "$TALLY_BUILD/roots/trixie-arm64" "$TALLY_LOGS/arm64" || :
+    step package-arm64-call \
+        sh tests/package/arm64.sh "$(echo "$arm"/tally_*.deb)" "$TALLY_BUILD/roots/trixie-arm64" "$TALLY_RESULTS/arm64" || :
 }
 
 # keep_podman: it has its images, volumes and networks in the build folder from here on. It uses runc, if that is there, since
@@ -118,38 +109,31 @@ make_base() {
 
 test_container() {
     if ! command -v podman >/dev/null; then
-        skip "$PART: podman is not installed"
+        skip container "podman is not installed"
         return
     fi
     keep_podman
-    log=$TALLY_LOGS/$PART-podman.log
-    if ! make_base localhost/tally-test-base >"$log" 2>&1; then
-        skip "$PART: podman runs no container here: $(tail -n 1 "$log")"
-        return
-    fi
-    step "podman builds the container" podman build --network host --format docker \
+    step container-base make_base localhost/tally-test-base || return 0
+    step container-build podman build --network host --format docker \
         --build-arg BASE=localhost/tally-test-base -t localhost/tally-test -f deploy/container/Containerfile . || return 0
-    step "and that of etcd" podman build --network host --format docker --target etcd \
+    step container-build-etcd podman build --network host --format docker --target etcd \
         --build-arg BASE=localhost/tally-test-base -t localhost/tally-test-etcd -f deploy/container/Containerfile . || return 0
-    TALLY_IMAGE=localhost/tally-test TALLY_ETCD_IMAGE=localhost/tally-test-etcd python_tests container test_container
+    export TALLY_IMAGE=localhost/tally-test TALLY_ETCD_IMAGE=localhost/tally-test-etcd
+    pytest_step container tests/package/test_container.py
 }
 
-packages=$TALLY_BUILD/package-tests
-deb=$packages/tally.deb newer=$packages/tally-newer.deb
-mkdir -p "$packages"
-build release tallyd tallyctl agicall tally-agi || exit 0
-step 'a package is built' build_package || exit 0
-step 'a newer package is made' make_newer "$deb" "$newer" || exit 0
-step 'lintian finds no error' lintian --fail-on error "$deb"
-
-if [ "$(id -u)" -ne 0 ]; then
-    skip "$PART: a machine of its own needs root"
-    exit 0
-fi
-# What takes longest comes first.
-test_machines machines bookworm "$TALLY_BUILD/debian" "$deb" "$newer" "etcd-server etcd-client" \
-    test_static_cluster_docs test_cluster_page test_package test_restarts test_restarts_cluster test_multiple_instances test_display_recipes test_install
-[ "$TALLY_LONG" = 1 ] || exit 0
-test_release trixie
-test_container
-test_arm64
+test_packages() {
+    packages=$TALLY_BUILD/package-tests
+    deb=$packages/tally.deb newer=$packages/tally-newer.deb
+    mkdir -p "$packages"
+    step package-build build_package || return 0
+    step package-newer make_newer "$deb" "$newer" || return 0
+    step package-lintian timeout --foreground 1200 lintian --fail-on error "$deb" || :
+    [ "$(id -u)" -eq 0 ] || { skip package "booting a machine needs root"; return; }
+    test_machines package bookworm "$TALLY_BUILD/debian" "$deb" "$newer" "etcd-server etcd-client" \
+        'not platform' tests/package
+    [ "$TALLY_LONG" = 1 ] || return 0
+    test_release trixie
+    test_container
+    test_arm64
+}

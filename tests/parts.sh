@@ -1,0 +1,225 @@
+#!/bin/sh
+# Defines the parts of the test suite. A part builds what it needs and then calls ctest or pytest.
+#
+#   sh tests/parts.sh NAME...
+#
+# NAME is a part, or the tier "quick" or "rest". tests/run.sh calls this from the repository root and sets TALLY_BUILD,
+# TALLY_RESULTS and TALLY_LONG. Test failures are recorded in TALLY_RESULTS and do not affect the exit status.
+set -eu
+
+cpus=$(nproc)
+# Most server tests spend their time waiting, so several run on each CPU.
+many_jobs=${TALLY_JOBS:-$((cpus * 3))}
+few_jobs=${TALLY_JOBS:-$((cpus < 4 ? cpus * 2 : 8))}
+# Which pytest tests to run: "parallel", "alone" (those with that marker) or "both".
+phase=both
+wrapper=
+# Yes if the quick tier has run: its builds and tests are not repeated. Background parts inherit this.
+export TALLY_AFTER_QUICK="${TALLY_AFTER_QUICK:-no}"
+
+# step NAME COMMAND...: runs a command and copies its output to NAME.log. If it fails, NAME.failed is created.
+step() {
+    step_path=$TALLY_RESULTS/$1
+    printf '== %s\n' "$1"
+    shift
+    rm -f "$step_path.failed" "$step_path.xml"
+    { "$@" 2>&1 || echo "exit status $?" >"$step_path.failed"; } | tee "$step_path.log"
+    [ ! -e "$step_path.failed" ]
+}
+
+build_dir() { if [ "$1" = release ]; then echo "$TALLY_BUILD"; else echo "$TALLY_BUILD/$1"; fi; }
+configure() { cmake --preset "$1" -B "$(build_dir "$1")" -DTALLY_TESTS=ON --log-level=WARNING >/dev/null; }
+
+# compile PRESET [TARGET...]: prints every 100th progress line, and all diagnostics.
+compile() {
+    configure "$1" || return
+    compile_dir=$(build_dir "$1")
+    shift
+    { NINJA_STATUS='[%f/%t] ' ninja -C "$compile_dir" "$@" || echo "ninja: exit status $?"; } |
+        sed -uE '/^ninja: exit status/q1; /^\[[0-9]*00\//b; /^\[[0-9]+\//d'
+}
+
+# build PRESET [TARGET...]: does nothing if this run has already built, or failed to build, all targets of the preset.
+build() {
+    if [ -e "$TALLY_RESULTS/build-$1.log" ]; then
+        [ ! -e "$TALLY_RESULTS/build-$1.failed" ]
+    else
+        step "build-$1${2:+-$2}" compile "$@"
+    fi
+}
+
+# configured: configures the release build, for checks that need no binaries.
+configured() { [ -e "$TALLY_RESULTS/build-release.log" ] || step configure configure release; }
+
+build_component() {
+    [ -e "$TALLY_RESULTS/build-component.log" ] ||
+        step build-component sh tests/component/add.sh "$TALLY_BUILD/component" || :
+}
+
+# run_ctest NAME PRESET OPTION...
+run_ctest() {
+    ctest_name=$1 ctest_dir=$(build_dir "$2") ctest_exclude=long
+    shift 2
+    [ "$TALLY_LONG" = 0 ] || ctest_exclude=none
+    [ "$TALLY_AFTER_QUICK" = no ] || ctest_exclude="$ctest_exclude|quick"
+    # The summary counts Criterion's tests from the output of each program, so that must not be truncated.
+    step "$ctest_name" ctest --test-dir "$ctest_dir" -j "$cpus" --no-tests=error -LE "^($ctest_exclude)\$" \
+        --test-output-size-passed 1000000 --test-output-size-failed 1000000 \
+        --output-junit "$TALLY_RESULTS/$ctest_name.xml" "$@" || :
+}
+
+# pytest_step NAME OPTION...: TALLY_BIN selects the programs to test. $wrapper is an optional command prefix.
+pytest_step() {
+    pytest_name=$1
+    shift
+    # shellcheck disable=SC2086
+    step "$pytest_name" $wrapper /usr/bin/python3 -m pytest --junit-xml="$TALLY_RESULTS/$pytest_name.xml" "$@" || :
+}
+
+# run_pytest NAME JOBS MARKERS PATH...: runs the tests that match a marker expression, JOBS at a time, and then those
+# marked "alone" one at a time.
+run_pytest() {
+    run_name=$1 run_jobs=$2 markers="($3)"
+    shift 3
+    [ "$TALLY_LONG" = 1 ] || markers="$markers and not long"
+    [ "$TALLY_AFTER_QUICK" = no ] || [ -n "$wrapper" ] || markers="$markers and not quick"
+    [ "$phase" = alone ] || pytest_step "$run_name" -n "$run_jobs" -m "$markers and not alone" "$@"
+    [ "$phase" = parallel ] || pytest_step "$run_name-alone" --allow-empty -m "$markers and alone" "$@"
+}
+
+# server_tests NAME JOBS MARKERS: tests in tests/servers, against the release build.
+server_tests() { ! build release server_test_programs || run_pytest "$@" tests/servers; }
+
+# skip NAME REASON: records that a group of tests cannot run on this machine.
+skip() { echo "$2" | tee "$TALLY_RESULTS/$1.skipped"; }
+
+part_format() { # clang-format, and the syntax of shell scripts
+    ! configured || run_ctest format release -L '^format$'
+}
+
+part_build() { # gcc and clang builds without warnings, a debug build with an added component, and the layering check
+    build asan || :
+    build_component
+    build release || return 0
+    [ "$TALLY_AFTER_QUICK" = yes ] || run_ctest layers release -L '^layers$'
+}
+
+part_lint() { # clang-tidy, shellcheck, flake8 and ESLint on new code
+    ! configured || run_ctest lint release -L '^lint$'
+}
+
+part_unit() { # unit tests with ASan and UBSan, the slowest ones without; with --long, all on both builds
+    if [ "$TALLY_LONG" = 1 ]; then
+        ! build asan || run_ctest unit-asan asan -L '^unit'
+        ! build release || run_ctest unit release -L '^unit'
+    else
+        ! build asan || run_ctest unit-asan asan -L '^unit$'
+        ! build release || run_ctest unit release -L '^unit-slow$'
+    fi
+}
+
+part_fuzz() { # replays the corpus of each libFuzzer target; with --long, fuzzes each for two minutes
+    ! build fuzz fuzzers || run_ctest fuzz fuzz -L '^fuzz$'
+}
+
+part_simulation() { # simulated nodes and clusters with crashes and faulty disks and networks, and the mutants
+    ! build release sim || run_ctest simulation release -L '^simulation$'
+    ! build asan sim || run_ctest simulation-asan asan -L '^simulation$'
+}
+
+part_servers() { # real servers on loopback: calls, administration, hostile clients, a full disk
+    server_tests servers "$many_jobs" servers
+}
+
+part_sanitized() { # real servers with ASan, UBSan and TSan
+    for preset in asan tsan; do
+        [ "$phase" = alone ] || build "$preset" tallyd tallyctl agicall || continue
+        (
+            wrapper='sh tests/sanitize.sh'
+            TALLY_BIN=$(build_dir "$preset")/bin
+            export TALLY_BIN TALLY_SLOW=4 TALLY_TREE_KILLS=15
+            run_pytest "sanitized-$preset" "$few_jobs" sanitized tests/servers
+        )
+    done
+}
+
+part_cluster() { # real clusters on loopback and in network namespaces: bad networks, lost nodes, disks and keys
+    build_component
+    server_tests cluster "$many_jobs" cluster
+}
+
+part_bench() { # a smoke test of the benchmark
+    ! build release server_test_programs || pytest_step bench -m bench tests/servers
+}
+
+part_asterisk() { # calls from a real Asterisk, which is installed in a chroot in build/asterisk
+    build release server_test_programs || return 0
+    [ "$(id -u)" -eq 0 ] || { skip asterisk "the Asterisk chroot needs root"; return; }
+    export ASTERISK_DIR="${ASTERISK_DIR:-$TALLY_BUILD/asterisk}"
+    step asterisk-install bash tests/asterisk/rig.sh install "$ASTERISK_DIR" || return 0
+    run_pytest asterisk "$many_jobs" asterisk tests/asterisk
+}
+
+part_package() { # the Debian package on a booted Debian 12; with --long, also Debian 13, ARM and the container
+    build release server_test_programs || return 0
+    # shellcheck source=tests/package/part.sh
+    . tests/package/part.sh
+    test_packages
+}
+
+part_monitoring() { # the metrics, alert rules and dashboard queries, against a real Prometheus
+    ! build release server_test_programs || run_pytest monitoring "$few_jobs" monitoring tests/monitoring
+}
+
+part_faults() { # processes killed and stopped at random moments
+    server_tests faults "$few_jobs" faults
+}
+
+part_breakage() { # injected disk errors and allocation failures
+    server_tests breakage "$few_jobs" breakage
+}
+
+tier_quick() {
+    if build release; then
+        run_ctest quick-ctest release -L '^quick$'
+        pytest_step quick-pytest -n "$many_jobs" -m 'quick and not long' tests/servers
+    fi
+    TALLY_AFTER_QUICK=yes
+}
+
+# background NICENESS PART...: runs the parts one after another. The shell would have them ignore Ctrl-C.
+background() {
+    niceness=$1
+    shift
+    echo "== started in the background: $*"
+    { env --default-signal=INT nice -n "$niceness" sh tests/parts.sh "$@" >"$TALLY_RESULTS/background-$1.log" 2>&1 ||
+        echo "exit status $?" >"$TALLY_RESULTS/background-$1.failed"; } &
+}
+
+# The parts are ordered to keep the CPUs busy: CPU-bound parts use the time that the server tests leave idle.
+tier_rest() {
+    TALLY_AFTER_QUICK=yes
+    build release || return 0
+    part_format
+    part_build
+    part_unit
+    background 19 lint fuzz simulation
+    phase=parallel
+    server_tests servers "$many_jobs" 'servers or cluster'
+    part_sanitized
+    part_bench
+    server_tests faults "$few_jobs" 'faults or breakage'
+    for name in asterisk package monitoring; do background 0 "$name"; done
+    wait
+    cat "$TALLY_RESULTS"/background-*.log
+    phase=alone
+    server_tests servers 1 'servers or cluster or faults or breakage'
+    part_sanitized
+}
+
+for target; do
+    case $target in
+    quick | rest) "tier_$target" ;;
+    *) "part_$target" ;;
+    esac
+done

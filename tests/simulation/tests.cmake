@@ -1,0 +1,52 @@
+# The simulator's tests. Seeds are fixed, except in the tests labelled "long".
+set(sim $<TARGET_FILE:sim>)
+
+# sim_test(KIND NAME LABELS OPTION...) runs one of the simulators. The timeout allows for running at the lowest priority.
+function(sim_test kind name labels)
+    set(timeout 1800)
+    if("long" IN_LIST labels)
+        set(timeout 43200)
+    endif()
+    if(NOT kind STREQUAL node)
+        set(option --${kind})
+    endif()
+    tally_test(sim.${kind}.${name} "simulation;${labels}" ${timeout} ${sim} ${option} ${ARGN})
+endfunction()
+
+if(TALLY_SANITIZE)
+    foreach(kind node notes limits joins)
+        sim_test(${kind} sanitized "" --seeds 1..10)
+    endforeach()
+    sim_test(cluster sanitized "" --seeds 1..20)
+    # A range of seeds runs in child processes, which LeakSanitizer does not check.
+    foreach(kind node cluster joins)
+        sim_test(${kind} leaks "" --seed 3)
+    endforeach()
+    return()
+endif()
+
+set(kinds node cluster notes limits joins)
+set(last_seeds 90 200 100 100 200)
+foreach(kind last IN ZIP_LISTS kinds last_seeds)
+    math(EXPR next "${last} + 1")
+    sim_test(${kind} seeds-1-20 quick --seeds 1..20)
+    sim_test(${kind} seeds-21-${last} "" --seeds 21..${last})
+    sim_test(${kind} seeds-${next}-10000 long --seeds ${next}..10000)
+    sim_test(${kind} mutants "" --mutants)
+endforeach()
+tally_test(sim.regression-seeds simulation 1800 ${sim} --kept tests/simulation/seeds.txt)
+tally_test(sim.dead-peer simulation 1800 ${sim} --month)
+tally_test(sim.dead-peer-30-days "simulation;long" 43200 ${sim} --month --hours 720)
+
+# The same seed must produce the same history.
+set(twice [[first=$("$@" | grep ^hash) && second=$("$@" | grep ^hash) && echo "$first, $second" && test "$first" = "$second"]])
+foreach(seed 1 10 17)
+    tally_test(sim.node.deterministic-${seed} simulation 1800 sh -c ${twice} sh ${sim} --seed ${seed})
+    foreach(kind cluster joins)
+        tally_test(sim.${kind}.deterministic-${seed} simulation 1800 sh -c ${twice} sh ${sim} --${kind} --seed ${seed})
+    endforeach()
+endforeach()
+
+set(fresh [[first=$(date +%s)000 && echo "seeds from $first" && exec "$@" --seeds $first..$((first + 9999))]])
+tally_test(sim.node.fresh-seeds "simulation;long" 43200 sh -c ${fresh} sh ${sim})
+tally_test(sim.cluster.fresh-seeds "simulation;long" 43200 sh -c ${fresh} sh ${sim} --cluster)
