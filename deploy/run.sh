@@ -106,7 +106,7 @@ fi
 if [ "$compile" = yes ]; then
     mkdir -p "$build"
     log=$build/run-build.log
-    say "building (the first time takes about a minute)"
+    say "building (the first build takes a few minutes)"
     # The tests need packages of their own: a build folder that has them keeps them.
     tests=-DTALLY_TESTS=OFF
     [ ! -f "$build/CMakeCache.txt" ] || tests=
@@ -206,7 +206,10 @@ ended() {
         left=
         for other in $started; do [ "$other" = "$one" ] || left="$left $other"; done
         started=$left
-        if [ "$nodes" -eq 1 ]; then
+        if [ "$code" -gt 128 ]; then
+            [ "$nodes" -gt 1 ] || gone=tallyd
+            say "$gone was killed by SIG$(kill -l "$code")"
+        elif [ "$nodes" -eq 1 ]; then
             say "tallyd exited unexpectedly with code $code; its message is above"
         else
             say "$gone exited unexpectedly with code $code; the end of its log:"
