@@ -58,9 +58,11 @@ struct conf_list {
 };
 /* Builds a conf_list for a field of struct type `type`, whose members `values` and
  * `count` are the array and its element count. */
+/* NOLINTBEGIN(bugprone-macro-parentheses): the arguments are a type and its members. */
 #define CONF_LIST(type, values, count)                                                 \
     (&(const struct conf_list){offsetof(type, values), offsetof(type, values[0].line), \
                                sizeof((type *)0)->values[0], offsetof(type, count)})
+/* NOLINTEND(bugprone-macro-parentheses) */
 
 /* A value type: how to parse, print and describe the values of a setting. */
 struct conf_type {

@@ -163,6 +163,7 @@ struct component {
     X(LIMITS, 3, limits)    \
     X(NOTES, 4, notes)      \
     /* add the next component here */
+/* NOLINTNEXTLINE(bugprone-macro-parentheses): this declares an enumerator. */
 #define COMPONENT_NUMBER(upper, number, name) COMPONENT_##upper = number,
 #define COMPONENT_DECLARE(upper, number, name) \
     extern const struct component name##_component;

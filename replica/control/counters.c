@@ -143,7 +143,7 @@ static json_t *list_page(const struct item *item, const struct page_query *p)
         }
     }
     response = json_pack("{s:o, s:b}", "counters", list, "more", more);
-    if (response != NULL && more)
+    if (response != NULL && more && last != NULL)
         json_object_set_new(response, "last", json_stringn(last->key, last->key_len));
     return response;
 }

@@ -71,7 +71,8 @@ static bool may_hide(const struct scan *s, uint64_t bad, bool empty)
 {
     if (MUTANT(skip_unread))
         return false;
-    return (!empty || MUTANT(need_empty)) && scan_lsn(s) < bad + 2 * WAL_BATCH_MAX;
+    return (!empty || MUTANT(need_empty)) &&
+           scan_lsn(s) < bad + UINT64_C(2) * WAL_BATCH_MAX;
 }
 
 /* Go on behind the page that cannot be read. A header at the scan's place reaches into it. */

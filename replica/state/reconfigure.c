@@ -102,7 +102,7 @@ struct retention_limits state_limits_of(const struct state *s, unsigned days,
                                         size_t bytes)
 {
     return (struct retention_limits){.max_bytes = s->archive != NULL ? 0 : bytes,
-                                     .max_age_ms = days * UINT64_C(24 * 3600 * 1000),
+                                     .max_age_ms = days * UINT64_C(24) * 3600 * 1000,
                                      .min_free_bytes = LEFT_FREE};
 }
 

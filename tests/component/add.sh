@@ -26,7 +26,7 @@ cp -p "$here/example_component.c" "$copy/replica/core/entries/names.c"
 cp -p "$here/example_commands.c" "$copy/replica/ctl/cmd/names.c"
 cp -p "$here/NAMES.md" "$copy/deploy/NAMES.md"
 table=replica/block/component.h
-sed -i 's|^\( *\)/\* the next one goes here \*/|\1X(NAMES, 5, names)      \\\n&|' "$copy/$table"
+sed -i 's|^\( *\)/\* add the next component here \*/|\1X(NAMES, 5, names)      \\\n&|' "$copy/$table"
 touch -r "$here/../../$table" "$copy/$table"
 commit 'names: sets that all nodes share'
 git -C "$copy" diff --stat HEAD~

@@ -32,9 +32,9 @@ Test(listing, names_are_sorted_and_long_ones_truncated)
     memset(long_name, 'x', sizeof long_name - 1);
     cr_assert_eq(disk_listing_read(&stub.disk, &listing), ERR_OK);
     cr_assert_eq(listing.count, 3);
+    cr_expect_eq(strlen(listing.names[2]), DISK_NAME_MAX);
     cr_expect_str_eq(listing.names[0], "09.log");
     cr_expect_str_eq(listing.names[1], "10.log");
-    cr_expect_eq(strlen(listing.names[2]), DISK_NAME_MAX);
     cr_expect_eq(disk_listing_find(&listing, "10.log"), 1);
     cr_expect_eq(disk_listing_find(&listing, "11.log"), listing.count);
     disk_listing_free(&listing);
