@@ -167,6 +167,7 @@ enum refusal {
     REFUSAL_OVERLOADED,
     REFUSAL_NO_MEMORY,
     REFUSAL_TIMED_OUT,
+    REFUSAL_OLD_FORMAT, /* value: the setting `format` */
 };
 
 struct msg_response {

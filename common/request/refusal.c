@@ -4,7 +4,11 @@
 #include <stdarg.h>
 #include <stdio.h>
 
-enum { QUOTE_MAX = 40 }; /* most bytes of a note's value that an explanation quotes */
+enum {
+    QUOTE_MAX = 40, /* most bytes of a value or key that an explanation quotes */
+    QUOTED_SIZE = QUOTE_MAX + sizeof "'......'",
+    SUBJECT_SIZE = NAME_MAX_BYTES + QUOTE_MAX + sizeof " of ...",
+};
 
 void refusal_set(struct msg_response *response, enum refusal cause, int64_t value)
 {
@@ -25,15 +29,62 @@ __attribute__((format(printf, 2, 3))) static void explain(char text[REFUSAL_TEXT
     va_end(args);
 }
 
-static const char *quote(const struct msg_text *value, char quoted[QUOTE_MAX + 6])
+/* Quotes `value` from byte `start` on. An ellipsis marks each omitted end. */
+static const char *quote(const struct msg_text *value, size_t start,
+                         char quoted[QUOTED_SIZE])
 {
-    const size_t len = text_cut(value->bytes, value->len, QUOTE_MAX);
+    size_t len;
 
     if (value->len == 0)
         return "unset";
-    snprintf(quoted, QUOTE_MAX + 6, "'%.*s%s'", (int)len, value->bytes,
-             len < value->len ? "..." : "");
+    len = text_cut(value->bytes + start, value->len - start, QUOTE_MAX);
+    snprintf(quoted, QUOTED_SIZE, "'%s%.*s%s'", start > 0 ? "..." : "", (int)len,
+             value->bytes + start, start + len < value->len ? "..." : "");
     return quoted;
+}
+
+/* Returns the offset from which to quote two values so that the quotes include the first
+ * character in which they differ. */
+static size_t quote_start(const struct msg_text *a, const struct msg_text *b)
+{
+    enum { UTF8_CHAR_MAX = 4 };
+    size_t common = 0;
+
+    if (a->len <= QUOTE_MAX && b->len <= QUOTE_MAX)
+        return 0;
+    while (common < a->len && common < b->len && a->bytes[common] == b->bytes[common])
+        common++;
+    return common + UTF8_CHAR_MAX <= QUOTE_MAX
+               ? 0
+               : text_cut(a->bytes, a->len, common - QUOTE_MAX / 2);
+}
+
+static void explain_mismatch(const struct msg_request *request,
+                             const struct msg_response *response,
+                             char text[REFUSAL_TEXT_SIZE])
+{
+    const size_t start = quote_start(&response->text, &request->old);
+    char actual[QUOTED_SIZE], expected[QUOTED_SIZE];
+
+    explain(text, "%.*s is %s, not %s", request->name_len, request->name,
+            quote(&response->text, start, actual), quote(&request->old, start, expected));
+}
+
+/* Returns the request's name, followed by the key of a limit or quota: "trunk of acme". */
+static const char *format_subject(const struct msg_request *request,
+                                  char subject[SUBJECT_SIZE])
+{
+    const struct msg_text *key = &request->of;
+
+    if (key->len > 0 && (request->verb == VERB_LIMIT || request->verb == VERB_COUNT)) {
+        const size_t len = text_cut(key->bytes, key->len, QUOTE_MAX);
+
+        snprintf(subject, SUBJECT_SIZE, "%.*s of %.*s%s", request->name_len,
+                 request->name, (int)len, key->bytes, len < key->len ? "..." : "");
+    } else {
+        snprintf(subject, SUBJECT_SIZE, "%.*s", request->name_len, request->name);
+    }
+    return subject;
 }
 
 /* Explains a denial that follows from the request's own condition, for which the state
@@ -42,26 +93,28 @@ static void explain_denial(const struct msg_request *request,
                            const struct msg_response *response,
                            char text[REFUSAL_TEXT_SIZE])
 {
-    char actual[QUOTE_MAX + 6], expected[QUOTE_MAX + 6];
+    char subject[SUBJECT_SIZE];
 
+    format_subject(request, subject);
     if (response->closed)
         explain(text, "the vote is closed");
+    else if (request->verb == VERB_LIMIT && response->total > request->max)
+        explain(text, "%s is full: %" PRId64 " slots in use, and the limit is %" PRId64,
+                subject, response->total, request->max);
     else if (request->verb == VERB_LIMIT)
-        explain(text, "%.*s is full: %" PRId64 " of %" PRId64 " slots in use",
-                request->name_len, request->name, response->total, request->max);
+        explain(text, "%s is full: %" PRId64 " of %" PRId64 " slots in use", subject,
+                response->total, request->max);
     else if (request->compares)
-        explain(text, "%.*s is %s, not %s", request->name_len, request->name,
-                quote(&response->text, actual), quote(&request->old, expected));
+        explain_mismatch(request, response, text);
     else if (request->max > 0 && response->total > request->max - request->amount)
         explain(text,
-                "%.*s is at %" PRId64 ": adding %" PRId32 " would exceed max %" PRId64,
-                request->name_len, request->name, response->total, request->amount,
-                request->max);
+                "%s is at %" PRId64 ": adding %" PRId32 " would exceed max %" PRId64,
+                subject, response->total, request->amount, request->max);
     else
         explain(text, "the node denied the request; see its log");
 }
 
-static const char *unavailable_text(uint8_t cause)
+const char *refusal_unavailable_text(uint8_t cause)
 {
     switch (cause) {
     case REFUSAL_NOT_READY:
@@ -90,6 +143,7 @@ const char *refusal_format(const struct msg_request *request,
                            char text[REFUSAL_TEXT_SIZE])
 {
     const int64_t value = response->refusal_value;
+    char subject[SUBJECT_SIZE];
 
     switch (response->refusal) {
     case REFUSAL_TOTAL_RANGE:
@@ -106,19 +160,19 @@ const char *refusal_format(const struct msg_request *request,
         break;
     case REFUSAL_KEY_LIMIT:
         explain(text,
-                "%.*s has no space for another key; raise counters in [log] of "
-                "tally.conf, now %" PRId64,
-                request->name_len, request->name, value);
+                "no space for %.*s: too many %s in total or with this name; check of=, "
+                "or raise counters in [log] of tally.conf, now %" PRId64,
+                request->name_len, request->name,
+                request->verb == VERB_COUNT ? "quotas" : "notes", value);
         break;
     case REFUSAL_ABOVE_MAX:
         explain(text,
-                "this count of %.*s got the number %" PRId64
-                ", which exceeds max %" PRId64,
-                request->name_len, request->name, response->number, request->max);
+                "this count of %s got the number %" PRId64 ", which exceeds max %" PRId64,
+                format_subject(request, subject), response->number, request->max);
         break;
     case REFUSAL_LOST_RACE:
-        explain(text, "a concurrent write to %.*s came first", request->name_len,
-                request->name);
+        explain(text, "a concurrent write to %s came first",
+                format_subject(request, subject));
         break;
     case REFUSAL_DENIED_BEFORE:
         explain(text, "a request with this id was already denied");
@@ -127,11 +181,17 @@ const char *refusal_format(const struct msg_request *request,
         explain(text, "fewer nodes are connected than copies = %" PRId64 " requires",
                 value);
         break;
+    case REFUSAL_OLD_FORMAT:
+        explain(text,
+                "format = %" PRId64 " in [node] of tally.conf disables limits, quotas "
+                "and notes; remove it and reload",
+                value);
+        break;
     default:
         if (response->status == STATUS_DENIED)
             explain_denial(request, response, text);
         else
-            explain(text, "%s", unavailable_text(response->refusal));
+            explain(text, "%s", refusal_unavailable_text(response->refusal));
     }
     return text;
 }

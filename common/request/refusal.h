@@ -13,10 +13,14 @@ enum {
 void refusal_set(struct msg_response *response, enum refusal cause, int64_t value);
 
 /* Explains a response with STATUS_DENIED or STATUS_UNAVAILABLE, such as "trunk1 is full:
- * 30 of 30 slots in use". Returns `text`, which may quote any bytes of a note's value. */
+ * 30 of 30 slots in use". Returns `text`, which may quote any bytes of a note's value, or
+ * of the key of a limit or quota. A key is often a caller's number: do not log it. */
 const char *refusal_format(const struct msg_request *request,
                            const struct msg_response *response,
                            char text[REFUSAL_TEXT_SIZE]);
+
+/* Explains a cause of STATUS_UNAVAILABLE that has no value, such as REFUSAL_DISK_FULL. */
+const char *refusal_unavailable_text(uint8_t cause);
 
 /* Version 6 of the worker protocol has no field for the cause, so it travels in fields
  * that released workers ignore: `number` and `total` for notes, `text` for counts and

@@ -29,6 +29,9 @@ REQUESTS(DECLARE)
 static const struct control_request *const requests[] = {REQUESTS(ADDRESS)};
 enum { REQUEST_COUNT = sizeof requests / sizeof *requests };
 
+/* The requests that API clients may make, for error messages. */
+#define GROUP_REQUESTS "count, get, counters, status, recall, remember, forget or notes"
+
 enum { MEMBERS_MAX = CONTROL_MEMBERS_MAX + 1 + VERB_OPTIONS };
 
 /* All members that the request may have beside "do". Returns how many. */
@@ -111,8 +114,7 @@ static json_t *answer_row(const struct control_view *view,
     if (answer == NULL)
         return json_pack(
             "{s:o}", "error",
-            json_sprintf("%s is not available to API clients: expected count, get, "
-                         "counters or status",
+            json_sprintf("%s is not available to API clients: expected " GROUP_REQUESTS,
                          row->name));
     error = unknown_member(row, json);
     if (error == NULL)
@@ -128,10 +130,10 @@ json_t *control_do(const struct control_view *view, const json_t *json)
     struct control_request brought;
 
     if (name == NULL)
-        return control_error(view->about.for_group
-                                 ? "expected an object with \"do\", which is count, get, "
-                                   "counters or status"
-                                 : "expected an object whose \"do\" names a request");
+        return control_error(
+            view->about.for_group
+                ? "expected an object with \"do\", which is " GROUP_REQUESTS
+                : "expected an object whose \"do\" names a request");
     for (size_t i = 0; i < REQUEST_COUNT; i++)
         if (strcmp(name, requests[i]->name) == 0)
             return answer_row(view, requests[i], json);
@@ -139,8 +141,9 @@ json_t *control_do(const struct control_view *view, const json_t *json)
         return answer_row(view, &brought, json);
     return control_error(
         view->about.for_group
-            ? "unknown request: expected count, get, counters or status"
-            : "the node does not support this request: tallyctl is a different version");
+            ? "unknown request: expected " GROUP_REQUESTS
+            : "unknown request: it is misspelled, or the client and the node are different "
+              "versions");
 }
 
 static json_t *answer(struct node *node, const struct control_about *about,

@@ -26,6 +26,26 @@ static const char *failure_message(const struct msg_request *request,
     }
 }
 
+/* Enough for a message in which every byte of the quoted key needs escaping. */
+enum { ESCAPED_SIZE = 448 };
+
+/* Escapes a message for a JSON string, without allocating. */
+static const char *escape_json(const char *message, char escaped[ESCAPED_SIZE])
+{
+    size_t len = 0;
+
+    for (const char *at = message; *at != '\0' && len + sizeof "\\u0000" <= ESCAPED_SIZE;
+         at++) {
+        if (*at == '"' || *at == '\\' || (unsigned char)*at < 0x20)
+            len += (size_t)snprintf(escaped + len, ESCAPED_SIZE - len, "\\u%04x",
+                                    (unsigned char)*at);
+        else
+            escaped[len++] = *at;
+    }
+    escaped[len] = '\0';
+    return escaped;
+}
+
 size_t control_count_format_response(const struct msg_request *request,
                                      const struct msg_response *response,
                                      char text[CONTROL_COUNT_RESPONSE_SIZE])
@@ -33,7 +53,7 @@ size_t control_count_format_response(const struct msg_request *request,
     const char *status = status_name(response->status);
     const bool may_have_counted =
         response->status == STATUS_UNKNOWN || response->refusal == REFUSAL_ABOVE_MAX;
-    char cause[REFUSAL_TEXT_SIZE]; /* quotes only a name, so it needs no escaping */
+    char cause[REFUSAL_TEXT_SIZE], escaped[ESCAPED_SIZE];
     int len;
 
     if (status_has_number(response->status))
@@ -46,7 +66,7 @@ size_t control_count_format_response(const struct msg_request *request,
         len = snprintf(text, CONTROL_COUNT_RESPONSE_SIZE,
                        "{\"status\":\"%s\",\"error\":\"%s%s%s\"}", status,
                        may_have_counted ? "" : "nothing was counted: ",
-                       failure_message(request, response, cause),
+                       escape_json(failure_message(request, response, cause), escaped),
                        response->status == STATUS_UNAVAILABLE ? "; try again" : "");
     return (size_t)len;
 }

@@ -13,7 +13,7 @@ enum {
     CONTROL_WAIT_MS = 10000, /* default if the request has no "wait" */
 };
 
-enum { CONTROL_COUNT_RESPONSE_SIZE = 320 }; /* bytes, including the NUL */
+enum { CONTROL_COUNT_RESPONSE_SIZE = 576 }; /* bytes, including the NUL */
 
 /* Formats the JSON response to a count, and returns its length. */
 size_t control_count_format_response(const struct msg_request *request,

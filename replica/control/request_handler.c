@@ -1,5 +1,7 @@
 #include "replica/control/request_handler.h"
 
+#include "common/request/refusal.h"
+
 json_t *control_error(const char *text)
 {
     return json_pack("{s:s}", "error", text);
@@ -22,5 +24,9 @@ json_t *control_refused(const struct control_view *view, enum status status)
     if (node_short(view->node))
         return json_pack("{s:s, s:b}", "error",
                          "the log is starting a new segment: try again", "again", 1);
+    if (status == STATUS_UNAVAILABLE && view->figures.full)
+        return json_pack("{s:o}", "error",
+                         json_sprintf("nothing was changed: %s; try again",
+                                      refusal_unavailable_text(REFUSAL_DISK_FULL)));
     return control_error("the node is not accepting requests: see tallyctl status");
 }

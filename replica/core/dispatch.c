@@ -41,6 +41,8 @@ enum core_verdict core_submit(struct core *core, const struct msg_request *reque
         return CORE_RESPONDED;
     if (component->read_level == 0 || core_may_write(core, component))
         verdict = component->submit(core, request, completion_id, space, response);
+    else if (core_read_level(core) < component->read_level)
+        refusal_set(response, REFUSAL_OLD_FORMAT, core->config.format);
     else
         refusal_set(response, REFUSAL_PEER_VERSION, 0);
     if (verdict == CORE_RESPONDED)

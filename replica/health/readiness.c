@@ -123,8 +123,8 @@ static void explain_copies(const struct readiness_facts *f, struct readiness *s)
     if (f->nodes < f->copies) {
         snprintf(s->what, sizeof s->what,
                  "new counts are refused: copies = %" PRIu64 ", and %" PRIu64
-                 " nodes are connected, this one included",
-                 f->copies, f->nodes);
+                 " %s connected, this one included",
+                 f->copies, f->nodes, f->nodes == 1 ? "node is" : "nodes are");
         snprintf(s->remedy, sizeof s->remedy,
                  "start the other nodes (see tallyctl peers), or lower copies in "
                  "tally.conf and run: systemctl reload tally");

@@ -84,9 +84,10 @@ uint64_t copies_log_availability(struct peers *p, uint64_t now_ms)
     if (!lack)
         log_info("copies = %u is satisfied: counting", figures.copies);
     else if (figures.nodes < figures.copies)
-        log_warn("copies = %u, and %u nodes are connected: new counts are refused until "
+        log_warn("copies = %u, and %u %s connected: new counts are refused until "
                  "there are enough",
-                 figures.copies, figures.nodes);
+                 figures.copies, figures.nodes,
+                 figures.nodes == 1 ? "node is" : "nodes are");
     else
         log_warn("copies = %u was not satisfied in time: new counts are refused until "
                  "that many nodes have all of this node's counts",

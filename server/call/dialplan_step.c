@@ -180,7 +180,8 @@ static enum stage on_location(struct call *call, const struct agi_response *r)
                               "Asterisk did not report the dialplan location");
     if (limit_step_unsafe_for_gosub(&field[CONTEXT]) ||
         limit_step_unsafe_for_gosub(&field[EXTEN]))
-        return abandon_leases(call, SET_STATUS, "its extension has a comma or a bracket");
+        return abandon_leases(call, SET_STATUS,
+                              "its extension has a comma or an opening parenthesis");
     if (!agi_number(field[ARGC].at, field[ARGC].len, &limit->argc) || limit->argc < 0)
         limit->argc = 0;
     c = saved_command_begin(call);

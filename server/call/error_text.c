@@ -3,8 +3,15 @@
 #include <stdarg.h>
 #include <stdio.h>
 #include <stdlib.h>
+#include <string.h>
 
 #include "common/request/refusal.h"
+
+/* Returns the version of the message that goes to the log. */
+static char *log_text(const struct call *call)
+{
+    return call->error + CALL_ERROR_SIZE;
+}
 
 /* The message may contain untrusted input, and goes to a console and into a channel
  * variable. So control characters are replaced, and so is `"`, which would end the string
@@ -14,7 +21,7 @@ void call_error_set(struct call *call, const char *format, ...)
     va_list args;
 
     if (call->error == NULL)
-        call->error = malloc(CALL_ERROR_SIZE);
+        call->error = malloc(2 * CALL_ERROR_SIZE);
     if (call->error == NULL)
         return;
     va_start(args, format);
@@ -28,6 +35,7 @@ void call_error_set(struct call *call, const char *format, ...)
     }
     call->error_script = call->script != NULL ? call->script->name : "";
     call->error_cleared = false;
+    memcpy(log_text(call), call->error, strlen(call->error) + 1);
 }
 
 void call_error_set_option(struct call *call, enum verb_option option, const char *text,
@@ -43,10 +51,18 @@ void call_error_set_option(struct call *call, enum verb_option option, const cha
 void call_error_set_refusal(struct call *call, const struct msg_response *response)
 {
     struct msg_response unpacked = *response;
+    struct msg_request without_key = call->out.request;
     char text[REFUSAL_TEXT_SIZE];
 
     refusal_unpack(call->out.request.verb, &unpacked);
     call_error_set(call, "%s", refusal_format(&call->out.request, &unpacked, text));
+    if (call->error == NULL || without_key.of.len == 0 || without_key.compares)
+        return;
+    /* The key is often a caller's number, which must stay out of the log. The message for
+     * `if` has no key, and quotes values that only call_error_set() makes safe. */
+    without_key.of.len = 0;
+    snprintf(log_text(call), CALL_ERROR_SIZE, "%s",
+             refusal_format(&without_key, &unpacked, text));
 }
 
 bool call_error_is_needed(const struct call *call)
@@ -70,5 +86,5 @@ void call_error_report(struct call *call, struct call_todo *todo)
         return;
     call->error_to_log = false;
     todo->script = call->error_script;
-    todo->why = call->error;
+    todo->why = log_text(call);
 }

@@ -40,7 +40,8 @@ struct call {
     size_t scanned; /* offset at which agi_env_parse() resumes */
     /* heap buffer for the outstanding command if it is not in out.line, or NULL */
     char *long_line;
-    /* last error message, CALL_ERROR_SIZE bytes; NULL if nothing has failed yet */
+    /* last error message, then its version for the log, CALL_ERROR_SIZE bytes each; NULL
+     * if nothing has failed yet */
     char *error;
     const char *error_script;    /* name of the script in which `error` occurred */
     struct step_args *step_args; /* arguments of a note or limit step; usually NULL */

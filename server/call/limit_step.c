@@ -177,7 +177,8 @@ static enum step_next fail_step(struct call *call, const char *name, const char 
 static enum step_next deny_extension(struct call *call)
 {
     const enum step_next next = fail_step(
-        call, "", "limit cannot hold a slot if the extension has a comma or a bracket");
+        call, "",
+        "limit cannot hold a slot if the extension has a comma or an opening parenthesis");
 
     call->status = STATUS_DENIED;
     return next;

@@ -112,7 +112,7 @@ class Copies(Cluster):
         said = a.ctl("status", check=False)
         self.assertEqual(said.returncode, 1)
         self.assertRegex(said.stdout, r"^NOT OK: new counts are refused.*\n.*tallyctl peers")
-        eventually(lambda: "copies = 2, and 1 nodes are connected" in
+        eventually(lambda: "copies = 2, and 1 node is connected" in
                    a.ctl("status", check=False).stdout, 20,
                    "they are known to be gone")
         a.wait_log(r"warn: copies = 2\b.*new counts are refused until")

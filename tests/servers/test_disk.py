@@ -72,6 +72,8 @@ class FullDisk(ServerTest):
         node, filler, total = self.full_node()
         state = node.state_pid()
         self.assertFull(node, total)
+        for command in ("close", "retire"):
+            self.assertIn("nothing was changed: the node's disk is full", node.ctl(command, "tickets", check=False).stderr)
         self.make_room(filler)
         self.assertResumes(node, total)
         self.assertEqual(node.state_pid(), state, "nothing was restarted")

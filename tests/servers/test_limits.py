@@ -43,6 +43,8 @@ class Places(LimitTest):
         self.assertEqual([(h.status, h.number, h.holds) for h in (first, second, third)],
                          [("FINAL", 1, True), ("FINAL", 2, True), ("DENIED", 2, False)])
         self.assertEqual(third.heard.variables["TALLY_ERROR"], "trunk is full: 2 of 2 slots in use")
+        self.assertEqual(self.hold(node, "trunk=1").heard.variables["TALLY_ERROR"],
+                         "trunk is full: 2 slots in use, and the limit is 1")
         self.assertEqual((self.hold(node, "trunk=0").number, in_use(node)), (2, {"trunk": 2}), "with 0 it only looks")
         for holder, leave in ((first, LimitCall.end), (second, LimitCall.reset)):
             leave(holder)
@@ -179,13 +181,26 @@ class Quotas(LimitTest):
         node.kill()
         self.assertEqual(node.ctl("get", "minutes", "--of", "sim7").stdout, "5\n", "from the files")
         node.start()
-        again = json.loads(node.ctl("--json", "count", "minutes", "--of", "sim7", "--by", "5", "--id", "a").stdout)
+        again = json.loads(node.ctl("--json", "count", "minutes", "--of", "sim7", "--by", "4", "--id", "a").stdout)
         self.assertEqual((again["number"], again["repeat"]), (5, True))
         self.assertEqual(self.count(node, "minutes", "of=sim7", "max=6"), ("FINAL", "6"))
-        self.assertIn("would exceed max",
+        self.assertIn("minutes of sim7 is at 6: adding 1 would exceed max 6",
                       node.ctl("count", "minutes", "--of", "sim7", "--max", "6", check=False).stderr)
         self.assertEqual((node.total("hourly"), call(node, "get", ["hourly"]).number), (1, 1))
         node.ctl("verify")
+
+    def test_a_refusal_names_the_key_but_the_log_does_not(self):
+        node = self.node(scripts="[script fax]\nstep = count faxes of=4930123456 max=1\n"
+                                 "on-error = set-variable FAILED ${error}\n").start()
+        call(node, "fax")
+        self.assertEqual(call(node, "fax").variables["FAILED"],
+                         "faxes of 4930123456 is at 1: adding 1 would exceed max 1")
+        node.wait_log("faxes is at 1")
+        self.assertNotIn("4930123456", node.log())
+        self.assertEqual([self.hold(node, "trunk=1", "of=acme").heard.variables.get("TALLY_ERROR") for _ in range(2)][1],
+                         "trunk of acme is full: 1 of 1 slots in use")
+        self.assertIn('faxes of a"b\\c is at 0',
+                      node.ctl("count", "faxes", "--of", 'a"b\\c', "--by", "2", "--max", "1", check=False).stderr)
 
     def test_invalid_quota_arguments_are_rejected_with_the_cause(self):
         node = self.node().start()

@@ -6,7 +6,8 @@ import re
 import unittest
 
 from cluster import Cluster
-from harness import ServerTest, call
+from harness import TALLYCTL, ServerTest, call, run
+from test_upgrade import WITH_VOTES, programs_of
 
 
 class Retire(ServerTest):
@@ -160,6 +161,12 @@ class Close(ServerTest):
         self.assertEqual(node.ctl("close", "song-1").stderr, "")
         self.assertEqual(self.vote(node, 3), "DENIED")
         self.assertEqual(node.ctl("close", "election").stderr, "", "it is known by now")
+
+    def test_an_unknown_name_is_also_reported_if_the_node_is_an_older_release(self):
+        node = self.node(scripts="")
+        node.programs = programs_of(WITH_VOTES)
+        node.start()
+        self.assertIn("no counter has the name typo", run(TALLYCTL, "-d", node.state, "close", "typo").stderr)
 
 
 if __name__ == "__main__":

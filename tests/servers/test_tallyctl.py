@@ -163,10 +163,29 @@ class Tallyctl(ServerTest):
             self.assertEqual(call(node, script, arguments).variables["TALLY_ERROR"], cause)
         self.assertIn("limit of 2 counters", node.ctl("add", "third", "1", "--reason", "test", check=False).stderr)
         node.ctl("remember", "agent=202", "--of", "bob")
-        cause = "agent has no space for another key; raise counters in [log] of tally.conf, now 2"
+        cause = ("no space for agent: too many notes in total or with this name; "
+                 "check of=, or raise counters in [log] of tally.conf, now 2")
         self.assertIn(cause, node.ctl("remember", "agent=203", "--of", "eve", check=False).stderr)
         self.assertEqual(call(node, "remember", ["agent=203", "of=eve"]).variables["TALLY_ERROR"], cause)
         self.assertIn("--tag: expected text in UTF-8", node.ctl("count", "hits", "--tag", "\udcff", check=False).stderr)
+        self.assertIn(cause.replace("agent", "lamp"), node.ctl("remember", "lamp=on", check=False).stderr)
+        node.ctl("remember", f"desk={30 * 'é'}-new")
+        for old in ("-old", ""):
+            self.assertIn(f"desk is '...{10 * 'é'}-new', not '...{10 * 'é'}{old}'",
+                          node.ctl("remember", "desk=8", "--if", 30 * "é" + old, check=False).stderr)
+
+    def test_format_4_is_named_as_the_cause_of_a_refusal(self):
+        node = self.node(scripts="", node="format = 4").start()
+        cause = "format = 4 in [node] of tally.conf disables limits, quotas and notes; remove it and reload"
+        self.assertIn(cause, node.ctl("remember", "desk=7", check=False).stderr)
+        for script, arguments in (("remember", ["desk=7"]), ("count", ["faxes", "of=anna"])):
+            variables = call(node, script, arguments).variables
+            self.assertEqual((variables["TALLY_STATUS"], variables["TALLY_ERROR"]), ("UNAVAILABLE", cause))
+
+    def test_an_empty_id_counts_every_time_but_only_for_a_withheld_number(self):
+        node = self.node(scripts="").start()
+        self.assertEqual([call(node, "count", ["hits", "id="], env={"agi_callerid": number, "agi_calleridname": "Anna"}).number
+                         for number in ("unknown", "unknown", "1234")], [1, 2, None])
 
     def test_counters_as_csv_are_safe_in_spreadsheets_and_can_be_imported(self):
         node = self.node(scripts="").start()

@@ -17,16 +17,24 @@ static void print_result(const struct ctl *ctl, const json_t *response, const ch
 }
 
 /* Warns that `name`, under which nobody has voted, may be a typo, unless a counter has
- * that name. The warning goes to standard error because scripts parse standard output. */
-static void warn_if_unknown(struct ctl_node *node, const char *name)
+ * that name. The warning goes to standard error because scripts parse standard output.
+ * Older nodes do not report whether a vote has voters: `voters_known` is then false. */
+static void warn_if_unknown(struct ctl_node *node, const char *name, bool voters_known)
 {
     const struct unknown_name lookup = unknown_name_check(node, name);
     const bool has_suggestion = lookup.suggestion[0] != '\0';
 
-    if (lookup.is_new)
+    if (!lookup.is_new)
+        return;
+    if (voters_known)
         ctl_complain("this node has no votes and no counter named %s%s%s%s", name,
                      has_suggestion ? ": did you mean " : "", lookup.suggestion,
                      has_suggestion ? "?" : "");
+    else
+        ctl_complain("no counter has the name %s. Unless calls have vote=%s, nobody has "
+                     "voted there%s%s%s",
+                     name, name, has_suggestion ? ". Did you mean " : "",
+                     lookup.suggestion, has_suggestion ? "?" : "");
 }
 
 static enum ctl_exit close_vote(struct ctl *ctl, const char *name)
@@ -41,9 +49,9 @@ static enum ctl_exit close_vote(struct ctl *ctl, const char *name)
     if (code != CTL_OK)
         return code;
     print_result(ctl, response, name);
-    if (json_get_true(response, "changed") &&
-        json_is_false(json_object_get(response, "has_voters")))
-        warn_if_unknown(&ctl->node, name);
+    if (json_get_true(response, "changed") && !json_get_true(response, "has_voters"))
+        warn_if_unknown(&ctl->node, name,
+                        json_object_get(response, "has_voters") != NULL);
     json_decref(response);
     return CTL_OK;
 }

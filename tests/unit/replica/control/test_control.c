@@ -418,7 +418,7 @@ Test(control, a_request_that_makes_no_sense_is_answered_with_a_sentence)
     }
     expect(
         "{\"do\": \"dance\"}",
-        "{\"error\":\"the node does not support this request: tallyctl is a different version\"}");
+        "{\"error\":\"unknown request: it is misspelled, or the client and the node are different versions\"}");
     expect("{\"do\": \"get\", \"nmae\": \"hits\"}",
            "{\"error\":\"get does not take \\\"nmae\\\": did you mean \\\"name\\\"?\"}");
     expect("{\"do\": \"get\", \"x\": \"hits\"}",
@@ -548,8 +548,9 @@ Test(control_count, a_group_may_count_and_read_and_nothing_else)
     for (size_t i = 0; i < sizeof not_theirs / sizeof not_theirs[0]; i++) {
         snprintf(request, sizeof request, "{\"do\": \"%s\"}", not_theirs[i]);
         reply = answer(request);
-        cr_expect_not_null(strstr(reply, "expected count, get, counters or status"), "%s",
-                           reply);
+        cr_expect_not_null(strstr(reply, "expected count, get, counters, status, recall, "
+                                         "remember, forget or notes"),
+                           "%s", reply);
         free(reply);
     }
 }

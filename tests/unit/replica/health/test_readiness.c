@@ -23,7 +23,7 @@ static const struct {
      "must first catch up", "wait; tallyctl peers"},
     {READINESS_COPIES,
      "{\"copies\": {\"wanted\": 2, \"nodes\": 1, \"to_be_had\": false}}",
-     "copies = 2, and 1 nodes are connected", "start the other nodes"},
+     "copies = 2, and 1 node is connected", "start the other nodes"},
     {READINESS_COPIES,
      "{\"copies\": {\"wanted\": 2, \"nodes\": 2, \"to_be_had\": false}}",
      "until 2 nodes have all", "which node is lagging"},
