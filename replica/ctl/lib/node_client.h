@@ -26,7 +26,7 @@ struct ctl_node {
     /* the last request got no response, but the node may have executed it */
     bool outcome_unknown;
     char busy_reason[128]; /* why the node last told tallyctl to retry */
-    bool files_loaded; /* the node's files have been read into `look` and `view` */
+    bool files_loaded;     /* the node's files have been read into `look` and `view` */
     struct look look;
     struct control_view view;
     char name[NODE_NAME_MAX + 1];
