@@ -49,7 +49,8 @@ def prepare_environment(config):
     os.environ.setdefault("TALLY_TMP", scratch)
     build = os.path.abspath(os.environ.get("TALLY_BUILD", os.path.join(ROOT, "build")))
     programs = os.path.abspath(os.environ.get("TALLY_BIN", os.path.join(build, "bin")))
-    # LD_PRELOAD cannot hold a path with a space, and tests put these paths into shell commands.
+    # Replace a path that has spaces or special characters with a symlink: LD_PRELOAD cannot hold a space, and tests put
+    # these paths into shell commands.
     for name, path, depth in (("TALLY_BUILD", build, 0), ("TALLY_BIN", programs, 1)):
         if re.search(r"[^\w/.+-]", path):
             # Tests find the build directory as the parent of TALLY_BIN, so the link replaces that parent.
@@ -93,7 +94,7 @@ def shares_state(item):
 @pytest.fixture(autouse=True)
 def isolated(request):
     """Seeds the random module, and afterwards restores what a test may have changed in the worker process."""
-    import harness  # Not at the top: it reads the variables that prepare_environment() sets.
+    import harness  # Imported late, because harness reads the environment variables that prepare_environment() sets.
     random.seed(f"{harness.SEED} {request.node.name.partition('@')[0]}")
     descriptors = resource.getrlimit(resource.RLIMIT_NOFILE)
     with harness.port_scope():

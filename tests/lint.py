@@ -1,12 +1,11 @@
 #!/usr/bin/python3
-"""Checks code that is newer than OLD with clang-tidy, shellcheck, flake8 and ESLint.
+"""Runs clang-tidy, shellcheck, flake8 and ESLint on code added since the baseline commit OLD.
 
   lint.py FOLDER
 
-FOLDER is a build folder with compile_commands.json. Only files that OLD did not have are checked, and in them only
-lines that are newer than it: code that moved into another file stays as it was.
-Exit code: 0 nothing found, 1 findings, one a line, 2 it cannot be told what is new.
-"""
+FOLDER is a build directory with compile_commands.json. Only files added since OLD are checked, and in them only new
+lines: code that merely moved from an older file is exempt.
+Exit code: 0 no findings, 1 findings (one per line), 2 git cannot determine which code is new."""
 
 import functools
 import os
@@ -17,11 +16,14 @@ from concurrent.futures import ThreadPoolExecutor
 
 ROOT = os.path.dirname(os.path.dirname(os.path.abspath(__file__)))
 OLD = "fd4d4b39a271b0b4e4e238a0eef43c1b60d09a17"
-# The last commit before the folders were laid out anew. An old file that has grown much is not known after a move.
+# The last commit before the directories were reorganized. new_files() compares in two steps, up to and from this
+# commit, because git does not detect the rename of a file that has also grown a lot.
 MOVED = "5e975539801c93ce1cd49b098689788d1d3cb53c"
-# The analyzer follows 225,000 steps in a function by default: with the macros of uthash 20 s. 10,000 find as much.
+# Limit clang's static analyzer to 10,000 steps per function. The default of 225,000 takes 20 s on uthash macros, and
+# finds no more.
 LESS = [f"--extra-arg={word}" for word in ("-Xclang", "-analyzer-config", "-Xclang", "max-nodes=10000")]
-# tests/component/add.sh gives this one its line in the table.
+# Extra clang-tidy arguments per file. The example component needs a stand-in for COMPONENT_NAMES, which exists only
+# after tests/component/add.sh has added it to the table of components.
 MORE = {"tests/component/example_component.c": ["--extra-arg=-DCOMPONENT_NAMES=COMPONENT_END"]}
 KINDS = (".c", ".h", ".sh", ".py", ".js")
 FINDING = re.compile(r"(?P<file>[^:\s][^:]*):(?P<line>\d+):")
@@ -37,7 +39,7 @@ def untracked() -> list[str]:
 
 
 def new_files() -> list[str]:
-    """Source files that came since, renamed ones left out."""
+    """Returns the source files added since the baseline commit OLD, excluding older files that were renamed."""
     added = git("diff", "--name-only", "--diff-filter=A", "--find-renames=40%", "-l0", OLD, MOVED).splitlines()
     since = git("diff", "--name-status", "--find-renames=40%", "-l0", MOVED, "--").splitlines()
     rows = [line.split("\t") for line in since]
@@ -46,7 +48,8 @@ def new_files() -> list[str]:
 
 
 def new_lines(name: str) -> set[int]:
-    """The numbers of a file's lines that are not in OLD, wherever they stood there. Git marks older ones with a ^."""
+    """Returns the numbers of the file's lines that did not exist in any file at the baseline commit OLD. git blame
+    marks older lines with a ^."""
     if not git("ls-files", "--", name):
         return set(range(1, len(read(name).splitlines()) + 2))
     lines = git("blame", "-s", "-w", "-C", "-C", f"^{OLD}", "--", name).splitlines()
@@ -85,7 +88,7 @@ def translation_units(sources: list[str], headers: list[str]) -> list[str]:
 
 
 def kind_of(name: str) -> str:
-    """The ending of its name, or for a script without one what its first line says."""
+    """Returns the file's extension. For a script without one, derives ".sh" or ".py" from its shebang line."""
     ending = os.path.splitext(name)[1]
     if ending:
         return ending
@@ -95,7 +98,7 @@ def kind_of(name: str) -> str:
 
 
 def run(*command: str) -> str:
-    """What a checker says on standard output; one that could not work ends this."""
+    """Runs a linter and returns its standard output. Exits the program if the linter itself fails."""
     # Debian's JavaScript libraries are in NODE_PATH, where only Debian's own Node.js looks by default.
     env = {**os.environ, "NODE_PATH": "/usr/share/nodejs:/usr/lib/nodejs"}
     try:
@@ -109,7 +112,7 @@ def run(*command: str) -> str:
 
 
 def findings(names: list[str], folder: str, pool: ThreadPoolExecutor) -> str:
-    """All that the checkers say of these files. clang-tidy reads one file at a time, so each has a process."""
+    """Returns the combined output of all linters for these files. Runs one clang-tidy process per file, in parallel."""
     of_kind: dict[str, list[str]] = {}
     for name in names:
         of_kind.setdefault(kind_of(name), []).append(name)
@@ -127,7 +130,7 @@ def findings(names: list[str], folder: str, pool: ThreadPoolExecutor) -> str:
 
 
 def placed(said: str) -> list[tuple[str, int, str]]:
-    """The file, the line and the text of each finding."""
+    """Parses linter output into (file, line number, text) for each finding."""
     matches = [FINDING.match(line) for line in said.splitlines()]
     return [(os.path.relpath(os.path.join(ROOT, m["file"]), ROOT), int(m["line"]), m.string) for m in matches if m]
 
@@ -140,7 +143,7 @@ def main() -> int:
         try:
             names = new_files()
             found = placed(findings(names, sys.argv[1], pool))
-            # git takes almost as long for the history of all lines as the checkers for their work.
+            # Run git blame only on files with findings: on all files it takes almost as long as the linters.
             named = sorted({name for name, _, _ in found} & set(names))
             new = dict(zip(named, pool.map(new_lines, named)))
         except subprocess.CalledProcessError as error:

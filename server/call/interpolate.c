@@ -52,8 +52,8 @@ static enum err initial_value(struct call *call, const struct script_slot *slot,
                          : interpolate_argument_error(call, slot->name, out, err);
 }
 
-/* Returns true if the caller has no number or withholds it. An empty argument is then put
- * down to the caller, rather than to an error in the dialplan. */
+/* Returns true if the caller has no phone number or withholds it. An empty AGI() argument
+ * is then blamed on the missing caller ID, rather than on an error in the dialplan. */
 static bool caller_is_anonymous(const struct agi_env *env)
 {
     const struct agi_text *number = &env->value[AGI_CALLERID];

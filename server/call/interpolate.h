@@ -7,7 +7,8 @@
 enum { INTERPOLATE_BUF_SIZE = NAME_MAX_BYTES + 1 };
 
 /* Copies the AGI environment values that the script uses into one allocation. env is NULL
- * when switching to the script "refused"; all variables are then empty.
+ * when switching to "refused", the script that reports an invalid call; all variables are
+ * then empty.
  * Errors: ERR_MALFORMED  a NAME=VALUE argument that the script uses is invalid; ${error}
  *                        is set
  *         ERR_MEMORY */
@@ -23,13 +24,13 @@ bool interpolate_time(const struct call *call, int64_t unix_s, char *buf, size_t
 enum err interpolate_argument_error(struct call *call, const char *name,
                                     const struct agi_text *value, enum err err);
 
-/* Sets the variable with index `slot`, to keys that the caller pressed or to a note's
- * value. */
+/* Sets the script variable with index `slot`, to the digits that the caller pressed or to
+ * the value of a note (a stored key-value pair). */
 void interpolate_set_variable(struct call *call, uint16_t slot,
                               const struct agi_text *value);
 
-/* Returns the value of one piece of a script string. It points into scratch, the script
- * or the call, and is valid until one of them changes. */
+/* Returns the value of one piece (literal text or a placeholder) of a script string. It
+ * points into scratch, the script or the call, and is valid until one of them changes. */
 struct agi_text interpolate_piece(const struct call *call,
                                   const struct script_piece *piece, int64_t unix_s,
                                   char scratch[INTERPOLATE_BUF_SIZE]);

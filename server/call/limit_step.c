@@ -55,8 +55,9 @@ void limit_step_put_variable(const struct call *call, struct agi_command *c)
     agi_puts(c, call->limits->node_mark);
 }
 
-/* The value is "ID/THREAD". A transfer can copy the variable to another channel; that
- * channel runs in a different Asterisk thread, so it will not join these leases. */
+/* Appends "ID/THREAD", the call's lease id and Asterisk thread, as the value of a channel
+ * variable. A transfer can copy the variable to another channel; that channel runs in a
+ * different thread, so it will not share this call's limit slots. */
 void limit_step_put_lease_id(const struct limit_step *limit, struct agi_command *c)
 {
     for (size_t i = 0; i < ID_BYTES; i++) {
@@ -172,8 +173,9 @@ static enum step_next fail_step(struct call *call, const char *name, const char 
     return STEP_NEXT_FAILED;
 }
 
-/* Fails with DENIED rather than ERROR. Callers choose the extension, and most dialplans
- * let a call through on ERROR, so they could otherwise bypass the limit. */
+/* Fails a limit step whose dialled extension is unsafe for GOSUB, with the status DENIED
+ * rather than ERROR. Callers choose the extension, and most dialplans let a call through
+ * on ERROR, so callers could otherwise bypass the limit. */
 static enum step_next deny_extension(struct call *call)
 {
     const enum step_next next = fail_step(

@@ -14,18 +14,22 @@ enum { LIMIT_STEP_THREAD_MAX = 24, LIMIT_STEP_CHANNEL_MAX = 80 };
 
 /* A call's state for the limit, free and dialplan steps. */
 struct limit_step {
-    /* identifies the call's leases; zero until a slot is granted or the call joins */
+    /* identifies the call's leases on limit slots; zero until a slot is granted or the id
+     * of an earlier AGI() of the call is adopted */
     struct id lease_id;
-    bool location_read;    /* the call's dialplan position has been read from Asterisk */
-    bool joined;           /* an earlier connection of this call holds the leases */
+    bool location_read; /* the call's dialplan position has been read from Asterisk */
+    /* an earlier FastAGI connection of this call holds its leases on limit slots */
+    bool joined;
     bool has_lease;        /* a slot was granted on this connection */
     bool unsafe_for_gosub; /* the extension or context cannot safely be passed to GOSUB */
-    /* why the dialplan step cannot run at this position; NULL if it can */
+    /* why the script step `dialplan` cannot run at the call's position in Asterisk's
+     * dialplan; NULL if it can */
     const char *unsupported;
-    /* State of the dialplan step (dialplan_step.c). */
+    /* Progress of the script step `dialplan` (dialplan_step.c). */
     uint8_t stage;
     int64_t priority, argc;
-    char *command; /* AGI command saved for a later stage, or NULL */
+    /* AGI command that the script step `dialplan` will send later, or NULL */
+    char *command;
     size_t command_len;
 
     uint8_t thread_len, channel_len;

@@ -51,7 +51,8 @@ static const char *similar_option(const struct agi_text *name)
         return verb_options[option].name;
     near = nearest_to(letters);
     near.distance = 2; /* Accept an edit distance of at most 1. */
-    /* Skip max= and later options: existing dialplans may pass "fax" or "fog". */
+    /* Do not suggest max= or the options after it in enum verb_option: existing dialplans
+     * may pass unrelated arguments one letter away from them, such as "fax" or "fog". */
     for (enum verb_option o = 0; o < VERB_OPTIONS; o++)
         if (verb_accepts(&verb_specs[VERB_COUNT], VERB_IN_CALL, o) && o < VERB_OPTION_MAX)
             nearest_try(&near, verb_options[o].name);
@@ -76,8 +77,8 @@ static const char *similar_option_bare(const struct agi_text *argument)
 
     if (is_number(argument))
         return "by";
-    /* A bare "once" or "id" identifies nobody, so callers could be counted any number of
-     * times. */
+    /* Report "once" or "id" without "=VALUE": it does not say what to deduplicate by, so
+     * callers could be counted any number of times. */
     if (argument_equals(argument, "once") || argument_equals(argument, "id"))
         return argument_equals(argument, "id") ? "id" : "once";
     while (name.len < argument->len && argument->at[name.len] != ' ' &&
@@ -138,8 +139,8 @@ static const char *suggest_option(const struct agi_env *env, const struct script
     if (argument_split(argument, &name, &value))
         return reads_option(script, &name) ? NULL : similar_option(&name);
     suggestion = similar_option_bare(argument);
-    /* If the option is also given properly, this argument means something else: a bare
-     * number next to by=, for example. */
+    /* If the suggested option is also given as NAME=VALUE, this argument is not a
+     * misspelling of it: a bare number next to by=, for example. */
     if (suggestion == NULL || argument_value(env, suggestion, &value) != ERR_OK ||
         value.len > 0)
         return NULL;

@@ -78,8 +78,8 @@ static bool set_period(struct call *call, struct step_args *step_args,
     return expected == NULL;
 }
 
-/* from_caller is true if the text is the caller's number, or other data that Asterisk
- * reports about the caller. */
+/* Sets one option of a note or limit step. from_caller is true if the value is the
+ * caller's number, or other data that Asterisk reports about the caller. */
 static bool set_option(struct call *call, struct step_args *step_args,
                        enum verb_option option, const struct agi_text *text,
                        bool from_caller)
@@ -101,8 +101,8 @@ static bool set_option(struct call *call, struct step_args *step_args,
 
 /* ---- arguments of AGI() ---- */
 
-/* Checks only the name's length. It may contain time codes such as %Y, so finish_names()
- * validates it when the step runs. */
+/* Adds the name of a note or limit to the step, checking only its length. It may contain
+ * time codes such as %Y, so finish_names() validates it when the step runs. */
 static bool add_name(struct call *call, struct step_args *step_args,
                      const struct agi_text *name)
 {
@@ -295,8 +295,8 @@ static void step_args_free(struct call *call)
 
 bool step_args_begin(struct call *call, const struct script_step *step, int64_t unix_s)
 {
-    /* Discard the arguments of AGI() if they were parsed for a step with a different
-     * verb. */
+    /* Discard the arguments of AGI() if they were parsed for a different operation than
+     * this step's (step->asks), such as recall instead of remember. */
     if (call->step_args != NULL && call->step_args->verb->number != step->asks)
         step_args_free(call);
     if (call->step_args != NULL && call->step_args->started)
@@ -358,7 +358,8 @@ bool step_args_end(struct call *call)
     if (anonymous_write) {
         call->status = STATUS_ERROR;
         call_error_set(call, "of=: a caller without a number has no %ss", verb->noun);
-    } else if (call->status == 0) { /* No request was needed. */
+    } else if (call->status == 0) {
+        /* The step sent no request, so nothing has set a status. */
         call->status = STATUS_FINAL;
     }
     if (status_has_number(call->status))

@@ -18,24 +18,29 @@ struct step_note_values {
 struct step_args {
     const struct verb_spec *verb;
     bool started;
-    /* of= is a missing or withheld number, which cannot have notes or limit slots */
+    /* the of= option, which says whose note or limit slot is meant, is a missing or
+     * withheld phone number, which can have neither */
     bool anonymous;
     bool compares;
     uint64_t for_ms;
     struct step_text key, value;
-    size_t count, next; /* number of names; index of the one being processed */
+    /* number of notes or limits that the step names; index of the current one */
+    size_t count, next;
     struct {
         uint8_t len;
         char at[NAME_MAX_BYTES];
     } name[SCRIPT_NOTES_MAX];
 
     /* ---- used by note_step.c ---- */
-    /* the response for name[next] has arrived; its value is in note->stored */
+    /* the current note, name[next], has been answered by the state process; its value is
+     * in note->stored */
     bool has_response;
-    /* the write of name[next] timed out, so leave its channel variable unchanged */
+    /* the write of the current note, name[next], timed out, so leave its Asterisk channel
+     * variable unchanged */
     bool skip_variable;
-    /* One element for a note step, none for a limit step. This saves memory, as thousands
-     * of calls may wait for a slot at once. */
+    /* Buffers for the values of a note (a stored key-value pair): one element for a note
+     * step, none for a limit step. This saves memory, as thousands of calls may wait for
+     * a limit slot at once. */
     struct step_note_values note[];
 };
 
@@ -47,12 +52,13 @@ enum err step_args_read_arguments(struct call *call, const struct agi_env *env);
 /* Starts the step, with its arguments in call->step_args. Does nothing if it has already
  * started. Returns false, with ${error} set, if the arguments are invalid. */
 bool step_args_begin(struct call *call, const struct script_step *step, int64_t unix_s);
-/* Builds the request for name[next]. The request points into *step_args. */
+/* Builds the request to the state process for the step's current note or limit,
+ * name[next]. The request points into *step_args. */
 void step_args_build_request(const struct step_args *step_args,
                              struct msg_request *request);
-/* Merges the status of one name's response into call->status, which keeps the worst: the
- * first failure, else PROVISIONAL, else FINAL. Returns true if this status is the first
- * failure. */
+/* Merges the status of the response for one note or limit into call->status, which keeps
+ * the worst: the first failure, else PROVISIONAL (one node's view), else FINAL (confirmed
+ * cluster-wide). Returns true if this status is the first failure. */
 bool step_args_merge_status(struct call *call, enum status status);
 /* Ends the step and frees call->step_args. Returns true if the step succeeded. */
 bool step_args_end(struct call *call);

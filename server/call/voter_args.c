@@ -22,7 +22,8 @@ static bool is_caller_number(const struct call *call, const struct script_piece 
     return piece->from == SCRIPT_SLOT && call->variables[piece->slot].is_caller_number;
 }
 
-/* Returns true if the piece can differ from one call to the next. */
+/* Returns true if this piece of a script string can expand differently from one call to
+ * the next. */
 static bool varies_by_call(const struct call *call, const struct script_piece *piece)
 {
     const struct script_slot *slot = slot_of(call, piece);
@@ -63,16 +64,17 @@ static bool identifies_call(const struct call *call, const struct script_text *t
 
 /* ---- deriving ids ---- */
 
-/* The option that a key comes from, and the name that scopes it: the counter's for id=,
- * the vote's for once=. */
+/* The scope of a deduplication key: the option that supplied the key, and the name within
+ * which it is unique. That is the counter's name for id= (count a request once), and the
+ * vote's for once= (count a voter once). */
 struct key_scope {
     enum voter_use use;
     const char *option, *name;
     uint8_t name_len;
 };
 
-/* Derives the ids for a key of several pieces, such as ${callerid}-${arg1}, with the
- * caller's number in canonical form. */
+/* Derives the deduplication ids for an id= or once= value of several pieces, such as
+ * ${callerid}-${arg1}, with the caller's number in canonical form. */
 static enum voter_kind read_pieces(const struct call *call, const struct key_scope *scope,
                                    const struct script_text *text, int64_t unix_s,
                                    const struct agi_text *given, struct voter_ids *names)
@@ -129,8 +131,8 @@ static enum voter_kind read_key(const struct call *call, const struct key_scope 
     return voter_parse(scope->use, scope->name, scope->name_len, &key, names);
 }
 
-/* Expands the value of id= or once= and derives its ids. Returns false, with ${error}
- * set, if the value is unusable. */
+/* Expands the value of id= or once=, and derives from it the ids that identify a repeated
+ * request or voter. Returns false, with ${error} set, if the value is unusable. */
 static bool expand_key(struct call *call, const struct key_scope *scope,
                        const struct script_text *text, int64_t unix_s,
                        enum voter_kind *kind, struct voter_ids *names)
@@ -191,8 +193,8 @@ bool call_voter_apply_id(struct call *call, const struct script_text *id, int64_
 
 /* ---- votes ---- */
 
-/* For a count without once=: returns true, with ${error} set, if vote= is given. Such a
- * vote would count every call. */
+/* Returns true, with ${error} set, if a count has vote= (the name of a poll) but no once=
+ * (what identifies a voter). Such a poll would count every call. */
 static bool reject_vote_without_once(struct call *call, const struct script_text *vote,
                                      int64_t unix_s)
 {

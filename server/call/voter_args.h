@@ -1,5 +1,6 @@
-/* server/call/voter_args.h: Derives a count's request id from id= and its voter id from once=.
- * No I/O. */
+/* server/call/voter_args.h: Derives the ids that deduplicate a count: the request id from
+ * the option id= (an idempotency key), and the voter id from once= (what identifies a
+ * voter). No I/O. */
 #ifndef SERVER_CALL_VOTER_ARGS_H
 #define SERVER_CALL_VOTER_ARGS_H
 #include "common/request/msg.h"

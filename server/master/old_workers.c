@@ -16,7 +16,7 @@ enum {
     /* Table entries beyond max_workers, for connections that have not reported yet. If
      * the table is full, a new connection is closed and the worker retries. */
     SPARE_ENTRIES = 32,
-    /* Generous time for old workers to connect to a new master. */
+    /* How long a new master waits for the previous master's workers to connect. */
     GRACE_MS = 10 * HANDOVER_MSG_RETRY_MS,
     EVENTS = 64,
 };
@@ -39,7 +39,9 @@ struct old_workers {
     uint64_t accept_resume_ms;
     enum handover_msg_state state; /* status sent in the last heartbeat */
     int stop_signal; /* signal passed to old_workers_stop(); 0 if not stopping */
-    bool changed;    /* the table has changed since it was last published in `figures` */
+    /* the table of old workers has changed since it was last copied to the shared-memory
+     * metrics (struct figures) */
+    bool changed;
     struct old_worker worker[CONTROL_OLD_WORKERS_MAX + SPARE_ENTRIES];
 };
 

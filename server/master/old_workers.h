@@ -16,9 +16,10 @@
  * old workers. */
 struct old_workers;
 
-/* Listens on HANDOVER_MSG_PATH in the state directory, which the caller must have locked.
- * The old workers are published in `figures`. If more than max_workers connect, the
- * oldest is told to drop its calls. max_workers must not exceed CONTROL_OLD_WORKERS_MAX.
+/* Listens for the workers of earlier masters on the socket HANDOVER_MSG_PATH in the state
+ * directory, which the caller must have locked. Lists them in `figures`, the
+ * shared-memory metrics. If more than max_workers connect, the oldest is told to drop its
+ * calls. max_workers must not exceed CONTROL_OLD_WORKERS_MAX.
  * Errors: ERR_IO, ERR_MEMORY; both are logged. */
 enum err old_workers_open(struct figures *figures, unsigned max_workers, uint64_t now_ms,
                           struct old_workers **out);

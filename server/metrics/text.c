@@ -206,8 +206,8 @@ static void put_state(FILE *to, const struct gauges_view *v)
             (double)v->checkpoint_ms / 1000);
 }
 
-/* Writes a sample for every reason, even at 0, so that alerts see each one start and
- * end. */
+/* Writes a sample for every reason why the node may be not ready, even at 0, so that
+ * alerts see each one start and end. */
 static void put_readiness(FILE *to, const struct readiness *readiness)
 {
     put_metric(to, "serving", "gauge",

@@ -7,7 +7,8 @@
 #include "common/base/clock.h"
 #include "common/base/err.h"
 
-/* An event is kept for as long as it is the newest or a stream refers to it. */
+/* A server-sent event, kept while it is the newest or a client's event stream refers to
+ * it. */
 struct http_event {
     unsigned refs;
     size_t len;

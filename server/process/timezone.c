@@ -18,7 +18,8 @@
 
 enum { WAIT_MS = 20 };
 
-/* Requests have sequence numbers. A response satisfies every request up to its number. */
+/* Shared memory through which workers request the UTC offset from the master. Requests
+ * have sequence numbers, and a response satisfies every request up to its number. */
 struct timezone_shm {
     int fd; /* eventfd that signals a pending request */
     _Atomic uint32_t request_seq, response_seq;

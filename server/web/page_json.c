@@ -91,8 +91,8 @@ static double votes_of(const json_t *counter)
     return total > 0 ? (double)total : 0;
 }
 
-/* Replaces each total by its share. Equal totals get equal shares, so ties are
- * preserved. */
+/* Replaces each counter's total by its share of the sum of all totals, scaled to
+ * PAGE_JSON_SHARE_SCALE. Equal totals get equal shares, so ties are preserved. */
 static void hide_votes(json_t *counters)
 {
     double sum = 0;

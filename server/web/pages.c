@@ -10,7 +10,8 @@
 #include "server/web/security.h"
 
 enum {
-    /* Maximum age of a cached response, so that its "fresh" member stays accurate. */
+    /* Maximum age of a page's cached JSON, whose "fresh" member tells viewers whether the
+     * totals are current. */
     CACHE_MS = 1000,
 };
 
@@ -25,7 +26,9 @@ struct web_pages {
     const struct conf_pages *conf;
     const struct shm_status *shm_status;
     const struct shm_pages *shm_pages;
-    uint64_t patterns_id; /* id of this process's struct conf_page_patterns */
+    /* identifies the counter name patterns in this process's configuration, to detect
+     * totals that were published for other patterns */
+    uint64_t patterns_id;
     struct shm_pages_totals totals;
     uint64_t requests, since_ms;
     unsigned poll_ms;
@@ -89,8 +92,9 @@ static void count_poll(struct web_pages *pages, uint64_t now_ms)
     pages->since_ms = now_ms;
 }
 
-/* Returns true if the totals are current. The readiness reasons from READINESS_WORKERS on
- * only keep callers away from this node; counts from other nodes still arrive. */
+/* Returns true if this node's counter totals are current. That holds if the node is
+ * ready, or is not ready for a reason (READINESS_WORKERS or higher) that only keeps
+ * callers away: counts from other nodes then still arrive. */
 static bool is_fresh(const struct web_pages *pages, uint64_t now_ms)
 {
     struct readiness readiness;
@@ -99,9 +103,9 @@ static bool is_fresh(const struct web_pages *pages, uint64_t now_ms)
     return readiness.reason == READINESS_YES || readiness.reason >= READINESS_WORKERS;
 }
 
-/* Rebuilds the cached NAME.json of page i if it is out of date. After a reload, the state
- * process may still publish totals for other patterns than ours; the cached response is
- * then kept. */
+/* Rebuilds the cached NAME.json of page i if it is out of date. Just after a reload, the
+ * state process may publish totals for other counter name patterns than this process's
+ * configuration has; the cached response is then kept. */
 static void refresh_json(struct web_pages *pages, size_t i, uint64_t now_ms)
 {
     struct page_cache *cache = &pages->cache[i];

@@ -34,8 +34,8 @@ void leases_release(struct leases *leases, struct call_leases *call, struct asks
     send_request(asks, call, VERB_FREE, now_ms);
 }
 
-/* Renewals are skipped while the state process is disconnected. A restarted state process
- * keeps the leases long enough for the next round. */
+/* Lease renewals are skipped while the state process is disconnected. After a restart, it
+ * keeps existing leases long enough for their next renewal to arrive. */
 void leases_renew(struct leases *leases, struct asks *asks, uint64_t now_ms)
 {
     while (leases_due_ms(leases) <= now_ms) {

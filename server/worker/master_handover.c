@@ -8,7 +8,8 @@
 
 #include "common/base/log.h"
 
-/* Minimum interval between reports. */
+/* Minimum interval between an old worker's reports of its open calls to the new
+ * master. */
 enum { REPORT_MS = 100 };
 
 static_assert(sizeof TALLY_VERSION - 1 <= HANDOVER_MSG_VERSION_MAX, "a report holds it");
@@ -95,7 +96,8 @@ static bool has_work(const struct handover *handover)
 void handover_send(struct handover *handover, uint32_t calls, uint64_t oldest_ms,
                    uint64_t now_ms)
 {
-    /* An old worker accepts no new calls, so oldest_ms changes only when `calls` does. */
+    /* A worker left from before a restart accepts no new calls, so the start time of its
+     * oldest call (oldest_ms) changes only when the number of calls does. */
     handover->report_pending =
         handover->report_pending || calls != handover->report.calls;
     handover->report.calls = calls;

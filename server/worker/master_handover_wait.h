@@ -20,7 +20,9 @@ struct handover_wait {
     unsigned answer_ms, drain_ms;
     /* the master has exited, and no new one has reported a serving state process */
     bool waiting;
-    bool paused;          /* a state process has been recovering since since_ms */
+    /* the wait's timeout is paused, because the new state process has been recovering its
+     * log since since_ms */
+    bool paused;
     uint64_t since_ms;    /* when the wait was last paused, or when it ended */
     uint64_t deadline_ms; /* when the wait expires; extended by any time spent paused */
 };

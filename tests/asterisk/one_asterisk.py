@@ -18,7 +18,8 @@ class AsteriskTest(ServerTest):
         self.assertTrue(DIRECTORY, "ASTERISK_DIR is not set: use `sh tests/run.sh --only asterisk`")
         super().setUp()
         self.node_ = self.node(scripts="").start()
-        # Each rig's directory is named after its AMI port, so two test runs can share one installation.
+        # rig.sh names each Asterisk instance's directory after its manager (AMI) port, so two test runs can share one
+        # installation.
         self.env = dict(os.environ, AGI_PORT=str(self.node_.port), AMI_PORT=str(free_port()))
         self.addCleanup(atexit.unregister, self.end)
         self.addCleanup(self.end)

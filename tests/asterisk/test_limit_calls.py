@@ -158,7 +158,7 @@ class LimitCalls(AsteriskTest):
         return re.findall(r"(?:app_verbose.c|res_agi.c: \S+): mark (.*)", self.log()[self.log_offset:])
 
     def expect(self, *marks):
-        """Assert that the dialplan logged exactly these marks since the previous expect()."""
+        """Assert that the dialplan logged exactly these trace labels (`marks`) since the previous expect()."""
         with contextlib.suppress(AssertionError):  # On a timeout, assertEqual() below gives a better message.
             eventually(lambda: len(self.marks()) >= len(marks), 20)
         self.assertEqual(self.marks(), list(marks), self.log()[self.log_offset:][-6000:])
@@ -172,7 +172,8 @@ class LimitCalls(AsteriskTest):
         eventually(lambda: self.slots() == slots, 10, f"{slots} are in use, and not {self.slots()}")
 
     def expect_end(self, *marks):
-        """Assert that all calls end, that only `marks` were logged, and that all slots are released."""
+        """Assert that all calls end, that the dialplan logged only the trace labels `marks`, and that all limit slots
+        are released."""
         eventually(lambda: not self.rig("cli", "core show channels concise").strip(), 20, "all calls have ended")
         self.expect(*marks)
         self.expect_slots()

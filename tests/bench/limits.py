@@ -13,7 +13,8 @@ from processes import begin, end, output, resident_kib
 from replication import Cluster
 from rivals import Measured, Tally, milliseconds
 
-# Each script sends Asterisk one AGI command, so the two differ only in their request to the state process.
+# Two Tally scripts: one counts, the other acquires a limit slot. Each sends Asterisk one AGI command, so they differ
+# only in their request to the state process.
 SCRIPTS = """
 [script one-count]
 step = set-variable A b
@@ -89,7 +90,7 @@ def memory(report, settings) -> None:
             try:
                 eventually(lambda: f"trunk: {calls} of" in node.ctl("status", check=False).stdout, 60,
                            f"{calls} calls have places")
-                # A full run waits until the workers have renewed every lease once.
+                # A full-length benchmark waits until the workers have renewed each call's lease on its slot once.
                 time.sleep(12 if settings.full else 0.5)
                 assert sockets_of(pids) - sockets >= calls
                 mib.add((resident_kib(pids) - empty) / 1024)

@@ -1,13 +1,15 @@
-/* replica/core/entries/names.c: Replicated sets of names. Each member is an entry under
- * the key SET "\0" NAME. Striking a name drops the entries that this node has seen, so a
- * concurrent enrolment on another node wins. */
+/* replica/core/entries/names.c: Replicated sets of names. Each member is an entry in the
+ * replicated key-value map, under the key SET "\0" NAME. Removing (striking) a name drops
+ * only the entries that this node has seen, so a concurrent add (enrolment) on another
+ * node wins. */
 #include <string.h>
 
 #include "replica/core/entries/entries.h"
 #include "replica/core/internal.h"
 
 enum { VERB_ENROL = VERBS_OF(COMPONENT_NAMES), VERB_STRIKE, VERB_ENROLLED };
-enum { DROPS_MAX = CORE_MEMBERS_MAX + 1 }; /* every node may have enrolled the name */
+/* most entries that removing one name can drop: every node may have added its own */
+enum { DROPS_MAX = CORE_MEMBERS_MAX + 1 };
 
 static const struct ordered_map *names(const struct core *core)
 {

@@ -9,7 +9,8 @@
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 
-/* In this roster, the third node replaces the removed second node at the same address. */
+/* A sample roster (list of cluster nodes), in which the third node replaces the removed
+ * second node at the same address. */
 static const struct roster roster = {
     .era = 1,
     .count = 5,
@@ -40,7 +41,8 @@ static struct plan_view make_view(unsigned bits, const struct member_status *sta
                               .leader = status->count > 0 ? status : NULL};
 }
 
-/* Returns true if the step's preconditions hold in the state `v`. */
+/* Returns true if the preconditions of the planned etcd management step hold in the
+ * cluster state `v`. */
 static bool step_is_valid(const struct plan_view *v, const struct step *step)
 {
     const struct member *own =

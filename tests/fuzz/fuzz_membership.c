@@ -85,7 +85,8 @@ static void fuzz_merge(const uint8_t *data, size_t size)
         data += len + (feed != NULL);
         size -= len + (feed != NULL);
     }
-    /* Skip merges that could exceed ROSTER_MAX, because a full roster drops nodes. */
+    /* Skip the merge if the rosters (lists of cluster nodes) together could exceed
+     * ROSTER_MAX nodes, because a full roster drops nodes. */
     if (count < 2 || nodes > ROSTER_MAX)
         return;
     forward = rosters[0];

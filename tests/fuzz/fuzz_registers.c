@@ -20,8 +20,9 @@ static void expect_same(const struct writer *w, const struct kv_bytes *value)
         abort();
 }
 
-/* Checks the round trip of an id record. Compares fields rather than bytes, because
- * several format versions can hold the same record and the encoder picks the oldest. */
+/* Checks the decode/encode round trip of an id record, the etcd value that marks a
+ * request id as counted. Compares fields rather than bytes, because several format
+ * versions can hold the same record and the encoder picks the oldest. */
 static void check_id(const struct kv_bytes *value)
 {
     uint8_t bytes[REGISTER_ID_VALUE_MAX];
@@ -86,8 +87,8 @@ static size_t read_pairs(struct reader *r, struct kv_pair pairs[PAIRS_MAX])
     return count;
 }
 
-/* Reverses all pairs but the first, which may be the counter's start key and must then
- * stay first. */
+/* Reverses the order of all key/value pairs but the first. That one may hold the
+ * counter's starting value in etcd, and must then stay first. */
 static void reverse_tail(struct kv_pair *pairs, size_t count)
 {
     for (size_t i = 1, j = count - 1; i < j; i++, j--) {

@@ -87,7 +87,8 @@ bool send_etcd_request(struct node *node)
     struct kv_request request;
 
     commit(node);
-    /* The node may delay a claim briefly to batch more callers; skip that delay. */
+    /* The node may briefly delay its etcd request for numbers, to batch more callers;
+     * advance the clock past that delay. */
     if (core_etcd_request_due(node->core) > now_ms &&
         core_etcd_request_due(node->core) <= now_ms + FINAL_BATCH_MS)
         now_ms = core_etcd_request_due(node->core);
@@ -99,8 +100,8 @@ bool send_etcd_request(struct node *node)
             node, &(struct kv_response){.outcome = KV_OK, .term = STORE_FIRST_TERM});
     else
         deliver_etcd_response(node, store_execute(store, &request));
-    /* Member list requests are incidental to the tests, so they do not count as the one
-     * request to send. */
+    /* A request for etcd's member list is incidental to the tests, so after one, send the
+     * node's next request too. */
     return request.kind != KV_MEMBERS || send_etcd_request(node);
 }
 

@@ -29,12 +29,14 @@ extern uint64_t now_ms;
 extern struct msg_response responses[CALLERS_MAX];
 /* Capacity of each node's request table. Set it before set_up_pair(). */
 extern size_t request_table_size;
-/* The peer's read level (READS_*), which new_core() passes to core_set_members(). */
+/* The feature level (a READS_* constant) that the peer advertises it can decode.
+ * new_core() passes it to core_set_members(). */
 extern uint8_t peer_read_level;
 
-/* Suite initializers. After set_up_pair() there is no epoch yet. After set_up_final()
- * both nodes give out FINAL numbers and have the counter "hits" cached from etcd; callers
- * 1 and 2 have each added 5 to it. */
+/* Suite initializers. After set_up_pair(), numbering through etcd has not begun (there is
+ * no epoch). After set_up_final() both nodes give out cluster-wide unique (FINAL) numbers
+ * and have the counter "hits" cached from etcd; callers 1 and 2 have each added 5 to
+ * it. */
 void set_up_pair(void);
 void set_up_final(void);
 /* Like set_up_final(), but etcd reports an empty member list. The nodes then do not
@@ -53,8 +55,8 @@ void replicate(struct node *from, struct node *to);
 bool send_etcd_request(struct node *node);
 /* Calls send_etcd_request() until no request is due. */
 void drain_etcd_requests(struct node *node);
-/* Sends the node's next request, which must be a claim. etcd applies it, but the response
- * is lost. */
+/* Sends the node's next etcd request, which must be a transaction that claims numbers for
+ * counts. etcd applies it, but the response is lost. */
 void claim_and_lose_response(struct node *node);
 /* Completes the node's in-flight etcd request with `response`, and commits. */
 void deliver_etcd_response(struct node *node, const struct kv_response *response);
@@ -66,8 +68,8 @@ void run_for(uint64_t ms);
 struct core_stats stats_of(const struct node *node);
 
 struct core *new_core(const struct node *node, uint64_t stream);
-/* Restart the node with a new stream, either from a checkpoint of its current state or by
- * replaying its log. */
+/* Restart the node, either from a checkpoint of its current state or by replaying its
+ * log. `stream` identifies the chain of log blocks that the new run writes. */
 void restart_from_checkpoint(struct node *node, uint64_t stream);
 void restart_from_log(struct node *node, uint64_t stream);
 /* Starts another machine with the key of node `a` and an empty log. */
@@ -81,8 +83,8 @@ void call_with(struct node *node, uint64_t caller, struct msg_request request);
 void call(struct node *node, uint64_t caller, const char *counter, int32_t amount);
 /* Adds 1 to "hits" for a caller who waits at most wait_ms for a FINAL number. */
 void call_with_timeout(struct node *node, uint64_t caller, uint32_t wait_ms);
-/* Like call(), but as a shared request: the caller may send it to both nodes, and is
- * counted once. */
+/* Like call(), but marks the request as shared: the caller may send it to both nodes, and
+ * is counted once. */
 void call_shared(struct node *node, uint64_t caller, const char *counter, int32_t amount);
 /* Adds 1 to `counter` in the vote named "final". Each voter is counted once, even if they
  * call again with a different `caller`. */

@@ -18,7 +18,8 @@ HELD_CALLS, COUNTERS, RATE = (10000, 100000, 50) if LONG else (100, 1000, 10)
 # In seconds. Held calls stay up for longer than drain-time (DRAIN) after a restart. Their hangups are then spread over
 # HANGUP_SPREAD.
 DRAIN, HANGUP_SPREAD = (30, 20) if LONG else (1, 1)
-# In seconds. On a shared machine the bound only catches a caller who is stuck.
+# Upper bound on call latency, in seconds. A short run shares the machine with other tests, so its bound only catches a
+# call that is stuck.
 LONGEST_WAIT = 2 if LONG else 30
 
 
@@ -94,7 +95,8 @@ class RestartTest(unittest.TestCase):
         return generator
 
     def run_event(self, machine, event, held):
-        """Run `event`. Assert that it replaces the master, and that old workers still serve at least `held` calls."""
+        """Run `event`, a function that restarts or upgrades the node. Assert that it replaces the master process, and
+        that the previous master's workers still serve at least `held` calls."""
         before, started = master_pid(machine), time.monotonic()
         event(machine)
         self.events.append((f"{machine.name}, {event.__name__}", started, time.monotonic()))
@@ -102,8 +104,8 @@ class RestartTest(unittest.TestCase):
         eventually(lambda: old_worker_calls(machine) >= held, 20, f"old workers have {held} calls")
 
     def assertLogged(self, machine, counter, heard):
-        """Assert that the log holds exactly the (tag, number) pairs in `heard`. This polls, because a cluster logs
-        FINAL numbers later than their counts."""
+        """Assert that the log holds exactly the (call's tag, number) pairs in `heard`. This polls, because a cluster
+        logs a count first, and the FINAL number that etcd assigns to it later."""
         def final():
             lines = machine.sh(f"tallyctl export --format json --counter {counter}", limit=200).splitlines()
             counts = [(count["tag"], count["number"] if count["numbers"] == "FINAL" else count.get("final"))

@@ -30,7 +30,8 @@ class OnFreshMachine(test_screenshots.Pictures):
         cls.addClassCleanup(cls.machine.close)
         cls.machine.boot()
         cls.machine.run("apt-get", "install", "-y", cls.machine.put(os.environ["TALLY_DEB"]))
-        # This process outlives the class, so it has to return to its own namespace.
+        # The test process outlives this test class, so return it to its original network namespace (its parent's)
+        # afterwards.
         cls.addClassCleanup(enter_network, os.getppid())
         enter_network(cls.machine.pid)
         super().setUpClass()

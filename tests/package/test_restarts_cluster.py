@@ -48,7 +48,8 @@ exten => _X,1,Wait(1)
 
 
 class StandaloneSite:
-    """Stands in for the site and the machine that Rig expects, so that Asterisk runs in the LAN's own namespace."""
+    """A minimal substitute for the site and machine objects that Rig (the Asterisk controller) expects, so that
+    Asterisk runs directly in the test LAN's network namespace."""
 
     name = "pbx"
 
@@ -91,7 +92,7 @@ class Cluster(RestartTest):
         self.wait_healthy()
 
     def wait_healthy(self):
-        """As the loop of deploy/docs/upgrades.md does."""
+        """Wait until every node's status is "ok" with FINAL numbers, like the loop in deploy/docs/upgrades.md."""
         def is_healthy(status):
             return status and status["verdict"] == "ok" and status["numbers"] == "FINAL"
         for machine in self.machines:

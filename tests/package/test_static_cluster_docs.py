@@ -25,7 +25,7 @@ BASE = os.environ.get("TALLY_DEBIAN", "")
 DEB, NEWER_DEB = os.environ.get("TALLY_DEB", ""), os.environ.get("TALLY_NEWER_DEB", "")
 NAMES = ("tally-1", "tally-2", "tally-3")
 WAIT_HEALTHY = "until each tallyctl status; do sleep 1; done"
-# The sections of backup.md and troubleshooting.md that the class Alone follows.
+# Headings of the single-node sections of backup.md and troubleshooting.md, which the test class Alone runs.
 BACK_UP, RESTORE, KEY_MISSING = "Back up a single node", "Restore a single node", "The node key is missing"
 
 
@@ -199,7 +199,8 @@ class ManualCluster(unittest.TestCase):
 
     def test_node_restored_from_a_backup_catches_up_with_its_peers(self):
         self.count("tally-2")
-        self.backup.pass_over(BACK_UP, RESTORE, "Back up a cluster")  # test_cluster_page.py runs the last.
+        # Skip these three sections of backup.md. test_cluster_page.py covers "Back up a cluster".
+        self.backup.pass_over(BACK_UP, RESTORE, "Back up a cluster")
         self.backup.follow("Back up a static cluster")
         self.count("tally-2")
         before = self.total()

@@ -27,7 +27,8 @@ class CallResult(typing.NamedTuple):
     ended: float
     status: str
     number: typing.Optional[int]
-    repeat: bool  # The caller may have been counted before; a voter possibly on a different counter.
+    # True if this caller may have been counted by an earlier call. For a voter, that may have been on another counter.
+    repeat: bool
 
     @property
     def is_final(self):
@@ -56,7 +57,8 @@ class Crowd:
     def __init__(self, nodes, seed, lines=3):
         self.callers = {}  # caller's tag -> list of CallResult
         self.started = time.monotonic()
-        self._excused = []  # (node, start time, end time) of each excused() block
+        # (node, start time, end time) of each deliberate disruption, during which calls may fail; see excused()
+        self._excused = []
         self._last_final = dict.fromkeys(COUNTERS, 0.0)  # counter -> start time of the latest call with a FINAL number
         self._changed = threading.Condition()
         self._in_flight = dict.fromkeys(nodes, 0)  # node -> number of calls in progress

@@ -34,8 +34,9 @@ static struct wal *open_log(struct disk *disk)
     return wal;
 }
 
-/* Appends the next block of head's stream. The block assigns the FINAL number `last` to
- * the previous block's count of `hits`, if there is one, and adds a new count. */
+/* Appends the log block that follows `head`. The block records `last` as the cluster-wide
+ * (FINAL) number of the previous block's increment of the counter `hits`, if there is
+ * one, and adds a new increment. */
 static void log_block(struct wal *wal, struct block *head, int64_t last)
 {
     const struct key_pair key = history_key(1);

@@ -22,7 +22,8 @@ class FaultInjector:
         self.nodes, self.members, self.crowd, self.seed = nodes, members, crowd, seed
         self.events = []  # (seconds since the start of the run, description)
         self.wiped = []  # counts that were in a node's log when its disk was wiped
-        self.lone = []  # results of the calls that node_left() places during and after a node's absence
+        # results of the calls that node_left() places on a node while it is out of the cluster, and after it rejoins
+        self.lone = []
         # Processes die with the thread that started them, so these threads must live until close().
         self._threads = concurrent.futures.ThreadPoolExecutor(2)
         self._cluster_lock = threading.Lock()  # held by steps that need all nodes, or take some out of service
@@ -40,7 +41,7 @@ class FaultInjector:
         data_losses, members, nodes = self.faults()
         self.crowd.wait_numbers()  # etcd must have assigned some numbers, or there is no data for it to lose.
         end = time.monotonic() + duration
-        # Start with a loss of etcd's data, so that even a short run covers what no other test does.
+        # Make the first fault a loss of etcd's data, which no other test covers, so that even a short run includes one.
         first = random.Random(self.seed).sample(data_losses, min(1, len(data_losses)))
         etcd = self._threads.submit(self._inject, [*data_losses, *members], random.Random(f"{self.seed}-etcd"),
                                     end, first)
@@ -106,7 +107,7 @@ class FaultInjector:
     # Faults of the whole etcd cluster
 
     def etcd_emptied(self, rng):
-        """The section "Recover from etcd data loss" of deploy/docs/external-etcd.md."""
+        """Wipe all etcd members, then follow "Recover from etcd data loss" in deploy/docs/external-etcd.md."""
         with self.epoch_recovery(rng):
             for member in self.members:
                 member.kill()
@@ -128,8 +129,9 @@ class FaultInjector:
 
     @contextlib.contextmanager
     def epoch_recovery(self, rng):
-        """Wrap a fault that loses etcd's data: afterwards, wait until a node advises `tallyctl epoch`, and run it. Half
-        of the time calls are paused meanwhile, so that the next number directly follows the last one issued."""
+        """Wrap a fault that loses etcd's data: afterwards, wait until a node advises `tallyctl epoch`, which resumes
+        numbering through etcd, and run it. Half of the time calls are paused meanwhile, so that the next number
+        directly follows the last one issued."""
         with self._cluster_lock:
             with self.crowd.drained(*self.nodes) if rng.random() < 0.5 else contextlib.nullcontext():
                 yield
@@ -176,7 +178,8 @@ class FaultInjector:
         return next((n for n in self.nodes if text in " ".join(n.ctl("status", check=False).stdout.split())), None)
 
     def check_and_recover(self):
-        """Return True if all nodes issue FINAL numbers. If one advises a new epoch, start it and return False."""
+        """Return True if all nodes issue cluster-wide unique (FINAL) numbers. If one advises `tallyctl epoch`, the
+        recovery from etcd data loss, run it and return False."""
         with self._cluster_lock:
             return not self.start_epoch_if_advised() and all(node.status()["numbers"] == "FINAL" for node in self.nodes)
 
@@ -206,7 +209,9 @@ class FaultInjector:
                 pause(rng, 0.3, 1)
                 node.kill()
                 for pid in others:
-                    os.kill(pid, signal.SIGKILL)  # If resumed, the peers would read the blocks in their socket buffers.
+                    # Kill the stopped peers: if resumed, they would still replicate the node's last counts from their
+                    # socket buffers.
+                    os.kill(pid, signal.SIGKILL)
                 self.wiped += counts_of(node)
                 node.wipe()
                 node.launch()

@@ -1,4 +1,5 @@
-"""Invariants that a Crowd's call results and the nodes' logs must satisfy after a run, whatever faults occurred."""
+"""Invariants that the call results of a Crowd (the load generator in cluster_callers.py) and the nodes' logs must
+satisfy after a run, whatever faults occurred."""
 
 import collections
 import json
@@ -52,8 +53,9 @@ class SyncLatencyProbe:
 
 class InvariantTest(Cluster):
     def assert_final_numbers_unique(self, crowd, nodes, others=(), lost=()):
-        """Assert that no FINAL number went to two callers, and that no caller got two. `others` holds the results of
-        additional callers, one call each. Callers whose counts are in `lost` may have been given a second number."""
+        """Assert that no FINAL (cluster-wide unique) number went to two callers, and that no caller got two. `others`
+        holds the results of additional callers, one call each. Callers whose counts are in `lost`, the counts destroyed
+        with a wiped disk, may have been given a second number."""
         recipients, numbers = collections.defaultdict(dict), collections.defaultdict(dict)
         for tag, answer in [*crowd.answers(), *enumerate(others)]:
             if answer.is_final:
@@ -74,7 +76,7 @@ class InvariantTest(Cluster):
 
     def assert_all_were_counted_once(self, crowd, nodes, lost=()):
         """Assert that no caller was lost or counted twice. The nodes must already have converged, and the first node's
-        log must hold every count that is not in `lost`."""
+        log must hold every count except those in `lost`, which were destroyed with a wiped disk."""
         counts, lost = ([count for count in some if count["counter"] in COUNTERS]
                         for some in (counts_of(nodes[0]), lost))
         held = {count["tag"] for count in counts + lost}
@@ -89,7 +91,8 @@ class InvariantTest(Cluster):
                 numbered[count["id"]] += count["amount"]
         twice = [count for count in counts if count["counter"] == "load" and numbered[count["id"]] > 1]
         self.assertEqual(twice, [], "callers who were counted twice")
-        # Identify voters by tag: during an upgrade, two nodes may derive different ids for the same voter.
+        # Identify voters by the tag that the test gave each caller: during an upgrade, two nodes may derive different
+        # ids for the same voter.
         for what, counters, key in (("callers", ["load"], "id"), ("voters", SONGS, "tag")):
             most = {count[key] for count in counts if count["counter"] in counters}
             least = most - {count[key] for count in lost}
@@ -99,8 +102,9 @@ class InvariantTest(Cluster):
         self.assertLessEqual(total, len(most), "some voters were counted twice")
 
     def assert_all_calls_answered(self, crowd, syncs, lost=()):
-        """Assert that every call got a response within its timeout. Calls to a node during a crowd.excused() block are
-        exempt. A caller whose first count is in `lost` may get UNKNOWN on a retry, since no node has its number."""
+        """Assert that every call got a response within its timeout, except calls to a node that was deliberately
+        disrupted (crowd.excused()). A caller whose first count was destroyed with a wiped disk (`lost`) may get the
+        status UNKNOWN on a retry, since no node has its number."""
         silent, slow, longest, lost_tags = {}, {}, 0, {count["tag"] for count in lost}
         for tag, answer in crowd.answers():
             if crowd.is_excused(answer):

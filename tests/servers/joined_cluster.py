@@ -208,7 +208,8 @@ class JoinTest(ServerTest):
         self.assertEqual([node.hear() for node in nodes], [(first + i, "FINAL") for i in range(len(nodes))])
 
     def assertFinalsUnique(self, load):
-        """Assert that no FINAL number occurs twice in this load and all loads checked earlier in the test."""
+        """Assert that no FINAL (cluster-wide unique) number occurs twice among the calls of `load`, a call generator,
+        and of those checked earlier in the test."""
         self.finals += [answer.number for answer in load.answers if answer.is_final]
         self.assertEqual(len(set(self.finals)), len(self.finals), "no FINAL number is said twice")
 

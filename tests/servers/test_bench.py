@@ -22,7 +22,8 @@ class Benchmark(ServerTest):
             env={**os.environ, "TALLY_BUILD": os.path.dirname(BIN), "TALLY_BENCH": self.folder})
         with open(os.path.join(self.folder, "table.md"), encoding="utf-8") as file:
             table = file.read()
-        # A note may say that Redis or matplotlib is missing. Any other omission is an error.
+        # The notes under the results table may say that Redis or matplotlib is missing, but must not report other
+        # omitted rows or failed calls.
         self.assertNotRegex(table, r"(?m)^- .*(rows are left out:|calls failed)")
         self.assertEqual([row for row in ROWS if not re.search(rf"(?m)^\| .*{row}.* \| [0-9]", table)], [], table)
         self.assertFalse(os.path.exists(os.path.join(self.folder, "work")))

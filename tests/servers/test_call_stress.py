@@ -94,7 +94,7 @@ class Chaos:
             with urllib.request.urlopen(url, timeout=seconds(10)) as page:
                 page.read()
         except urllib.error.URLError:
-            pass  # test_metrics.py checks that the endpoint responds.
+            pass  # Ignore a failed fetch here; test_metrics.py checks that /metrics responds.
 
 
 class Crowds(ServerTest):

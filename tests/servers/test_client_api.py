@@ -1,4 +1,5 @@
-"""Tests API clients ([programs]): they share counters and guarantees with callers, and cannot disrupt calls."""
+"""Tests API clients, which the [programs] section of tally.conf enables: they share counters and guarantees with phone
+callers, and cannot disrupt calls."""
 
 import contextlib
 import grp
@@ -303,7 +304,8 @@ class Settings(ProgramsTest):
 
 @unittest.skipUnless(os.geteuid() == 0, "only root can become two other users")
 class Permissions(ProgramsTest):
-    """Tests access control with two unprivileged users, only one of whom is in the [programs] group."""
+    """Tests access control with two unprivileged users, only one of whom is in the Unix group that tally.conf allows to
+    use the client API."""
 
     PROGRAM = ("import socket, sys\ns = socket.socket(socket.AF_UNIX)\ns.connect(sys.argv[1])\n"
                "s.sendall(b'\\0SP\\0\\0\\x30\\0\\0')\nprint(s.recv(8))")

@@ -1,4 +1,4 @@
-"""deploy/docs/client-api.md: each example, run as it stands there, prints what stands below it."""
+"""Runs each example in deploy/docs/client-api.md verbatim, and checks that it prints the output shown below it."""
 
 import ctypes
 import os

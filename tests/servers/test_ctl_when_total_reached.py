@@ -1,4 +1,4 @@
-"""Tests tallyctl when, which runs a command once a counter reaches a total and retries it until it succeeds."""
+"""Tests `tallyctl when`, which runs a command once a counter reaches a total and retries it until it succeeds."""
 
 import os
 import subprocess
@@ -14,7 +14,7 @@ class When(ServerTest):
         self.node_ = self.node(scripts="").start()
 
     def start_when(self, *args):
-        """Starts tallyctl when with these arguments, in the test's directory. Returns the process."""
+        """Starts `tallyctl when` with these arguments, in the test's directory. Returns the process."""
         process = subprocess.Popen([TALLYCTL, "-d", self.node_.state, "when", *args], cwd=self.folder,
                                    stdout=subprocess.PIPE, stderr=subprocess.PIPE, text=True)
         self.addCleanup(process.wait)

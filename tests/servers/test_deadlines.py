@@ -16,7 +16,7 @@ COMMAND_TIME = 0.5  # seconds
 CALL_TIME = 2.0
 
 # Script "two" sends one AGI command, which is answered at once, and then counts twice. The tests let that command's
-# command-time expire during the first count.
+# timeout (the command-time setting) expire during the first count.
 SCRIPTS = """
 [script two]
 step = verbose hello

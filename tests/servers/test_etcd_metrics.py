@@ -96,7 +96,7 @@ class EtcdMetrics(Cluster):
         self.assertEqual(self.doctor_findings(node), [])
 
     def reads_epochs(self, node):
-        """Returns the other node's "reads_epochs" field from tallyctl peers."""
+        """Returns whether the other node supports FINAL numbers from etcd: its "reads_epochs" in `tallyctl peers`."""
         return json.loads(node.ctl("--json", "peers").stdout.splitlines()[-1])["reads_epochs"]
 
     def test_peers_reports_that_a_node_of_this_version_supports_final_numbers(self):

@@ -53,17 +53,19 @@ class LowerRevisions(Cluster):
             self.assertRegex(output, f"ATTENTION: etcd is working, with a warning {re.escape(self.etcd[2].url)} "
                                      "has lower revisions .*: replace that member")
         self.etcd[0].kill()
-        self.call_each(nodes)  # These numbers may be PROVISIONAL, because etcd may have to elect a leader.
+        # Ignore the results: etcd may have to elect a leader first, so these numbers may be unconfirmed (PROVISIONAL).
+        self.call_each(nodes)
         self.wait_final(nodes)
         self.assertEqual(self.call_each(nodes), [(5, "FINAL"), (6, "FINAL")])
         for node in nodes:
             self.assertEqual(node.status()["etcd"]["endpoint"], self.etcd[1].url)
 
-    @pytest.mark.long  # It takes half a minute.
+    @pytest.mark.long  # This test takes half a minute.
     def test_tallyctl_epoch_recovers_a_cluster_that_distrusts_etcd_because_of_the_faulty_member(self):
         nodes = self.start_nodes((0,), (0,))
         self.call_each(nodes)
-        for node in nodes:  # With only the faulty endpoint, a node has no other revisions to compare with.
+        # A node configured with only the faulty etcd member cannot compare its revisions with a healthy member's.
+        for node in nodes:
             node.scripts = self.settings(2)
             node.write_conf()
             node.reload()

@@ -60,7 +60,8 @@ class Tutorial(ServerTest):
     def in_server_terminal(self, command):
         """Starts run.sh, and returns its output once it is serving."""
         if self.server is not None:
-            self.server.wait(seconds(10))  # The reader needs the prompt back.
+            # Wait for the previous run.sh to exit: someone following the tutorial needs that terminal's prompt back.
+            self.server.wait(seconds(10))
         path = os.path.join(self.folder, "server.out")
         with open(path, "w", encoding="utf-8") as file:
             self.server = subprocess.Popen(
@@ -83,7 +84,7 @@ class Tutorial(ServerTest):
         return output
 
     def follow(self, prose):
-        """Does what the text between two blocks asks of the reader."""
+        """Performs the actions that the tutorial's prose between two code blocks tells the reader to take."""
         for url in re.findall(r"<(http://127\.0\.0\.1:.*?)>", prose):
             with urllib.request.urlopen(url, timeout=seconds(10)) as response:
                 self.assertEqual(response.status, 200)

@@ -145,7 +145,8 @@ Nothing has been changed: to apply, run the same command with --yes.
         node = self.node(scripts="").start()
         path = self.file("tickets,1042\n")
         node.ctl("import", path, "--yes")
-        for lower in ("0", "5"):  # From 0, the import would repeat exactly the same correction.
+        # 0 is a special case: a second import would then add exactly the same amount as the first did.
+        for lower in ("0", "5"):
             node.ctl("set", "tickets", lower)
             done = node.ctl("import", path, "--yes", check=False)
             self.assertEqual(done.returncode, 1)

@@ -72,7 +72,8 @@ class Joining(JoinTest):
                          "has already counted 5000000002 on its own, in 2 counters.*--add.*--drop")
         self.assertEqual((first.listed(), adds.hear()), ({}, (3, "FINAL")))
         self.assertIn("Its own counts (5000000003 in 2 counters) were added.", adds.join(invitations[0], "--add"))
-        # Recreate the marker file, as if the node had been killed after adding its old totals but before removing it.
+        # Recreate the file that marks the node's pre-join totals as still to be added to the cluster, as if the node
+        # had been killed after adding them but before removing the file.
         with open(adds.file("old", "to-add"), "w", encoding="ascii"):
             pass
         adds.wait_problem("have not been added yet")
@@ -93,7 +94,8 @@ class Joining(JoinTest):
         for step in range(len(steps_reached)):
             process = second.begin("join", invitation, "--add", "--no-install")
             end = time.monotonic() + 30
-            # Accept any later step too: a node killed in the middle of a step may perform the next one at startup.
+            # Wait until the join has reached this step or a later one: a node killed in the middle of a step may
+            # perform the next one at startup.
             while not any(reached() for reached in steps_reached[step:]):
                 self.assertLess(time.monotonic(), end)
             process.kill()
@@ -130,7 +132,8 @@ class Joining(JoinTest):
     def test_an_admitted_machine_that_never_joins_is_harmless_and_can_be_removed(self):
         first, second = self.machine(1), self.machine(2)
         invitation, = first.invite()
-        # A directory in place of the temporary file: the node is admitted, but cannot record that on disk.
+        # Put a directory where the joining node writes a temporary file, so that the cluster admits the node but the
+        # node cannot record that on disk.
         os.mkdir(second.file("entry.add.new"))
         self.assertIn("cannot write to its state directory", second.join(invitation, code=1))
         self.assertEqual((first.listed(), first.hear()), ({}, (1, "FINAL")))

@@ -188,7 +188,7 @@ class Database(JoinTest):
         print(f"a call with an id takes {disk:.0f} bytes of etcd's database and {memory:.0f} of its memory")
         with open(f"/proc/{member.pid}/environ", encoding="utf-8") as file:
             quota = int(re.search(r"ETCD_QUOTA_BACKEND_BYTES=(\d+)", file.read())[1])
-        # An id stays in etcd for 25 hours, and in etcd's history for one more hour.
+        # A call's id= (idempotency key) stays in etcd for 25 hours, and in etcd's history for one more hour.
         self.assertLess(disk * 100 * 26 * 3600, 0.6 * quota)
 
     def test_etcd_is_bootstrapped_again_when_its_database_is_full_and_numbers_continue(self):

@@ -1,5 +1,5 @@
-"""Tests limits shared by several nodes: FINAL grants never exceed the limit under any fault, and slots held by a dead
-process or machine are freed automatically."""
+"""Tests call limits shared by several nodes: slots granted with cluster-wide confirmation (FINAL) never exceed the
+limit under any fault, and slots held by a dead process or machine are freed automatically."""
 
 import os
 import random
