@@ -27,7 +27,7 @@ def ctest_results(case: ElementTree.Element) -> Iterator[Result]:
     tests = TAP.findall(output)
     for status, test, rest in tests:
         outcome = "failed" if status != "ok" else "skipped" if "# SKIP" in rest else "passed"
-        # A disabled test is not one that cannot run here.
+        # A test that is marked as disabled counts as failed, unlike one skipped because it cannot run here.
         yield f"{name} {test}", "failed" if "test is disabled" in rest else outcome, rest.strip()
     if case.get("status") != "run":
         if all(status == "ok" for status, _, _ in tests):

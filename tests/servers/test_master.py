@@ -60,7 +60,8 @@ class StopDuringReload(MasterTest):
         second = self.caller(node)  # The old worker is full, so the new worker takes this call.
         self.request_stop(node)
         os.kill(state, signal.SIGCONT)
-        # The new worker reports ready before it counts, so the master sees that report before it sees the worker exit.
+        # Finish the new worker's call. That worker reports ready before it handles a count, so the master sees the
+        # report before it sees the worker exit.
         self.assertEqual(len(self.finish(second)), 2)
         eventually(lambda: new not in node.pids("worker"), 10, "the successor has ended")
         self.assertEqual(len(self.finish(first)), 2)

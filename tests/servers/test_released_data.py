@@ -116,8 +116,9 @@ class ReleasedCluster(Cluster):
                 (0, "song-1", "once=493022 vote=final", ("FINAL", 3, True)),
                 (0, "song-1", "once=493077 vote=final", ("FINAL", 4, False)),
                 (2, "heat-1", "once=49312 vote=heat", ("FINAL", 2, True)),
-                (2, "heat-1", "once=49319 vote=heat", ("DENIED", None, False)),  # this vote is closed
-                # this vote is closed and its voters are forgotten
+                # the vote "heat" is closed, so a new count is denied
+                (2, "heat-1", "once=49319 vote=heat", ("DENIED", None, False)),
+                # the vote "round" is closed, and the record of who voted is deleted
                 (0, "round-1", "once=49329 vote=round", ("DENIED", None, False))):
             with self.subTest(counter=counter, args=args):
                 response = ask(nodes[node], counter, *args.split())

@@ -19,7 +19,8 @@ pytestmark = [pytest.mark.cluster, pytest.mark.slow]
 
 FIRST_RELEASE = "fd4d4b39a271b0b4e4e238a0eef43c1b60d09a17"
 WITH_VOTES = "10ba86c2f5f6f91a1a9aca90795c0deb14e794f5"  # the first release with votes and etcd
-# The first version whose workers outlive an upgrade, and every later release whose protocol msg.h still supports.
+# Commits of the versions whose workers keep their calls through an upgrade: the first such version, and every later
+# release whose worker protocol (msg.h) is still supported.
 KEEP_CALLS = ("5989c6124c12a1bcece121e3b82695c35d528bee",)
 
 
@@ -157,8 +158,9 @@ class MidVote(InvariantTest):
 
     @staticmethod
     def voters(crowd):
-        """Returns {"once=..." argument: FINAL number} for up to 20 voters. Skips voters who got two different numbers,
-        which the released version sometimes gives."""
+        """Returns {"once=..." argument that identifies a voter: the number they got} for up to 20 voters with a FINAL
+        (cluster-wide unique) number. Skips voters who got two different numbers, which the released version sometimes
+        gives."""
         numbers_by_voter = {}
         for _, response in crowd.answers():
             for word in response.words:

@@ -97,7 +97,8 @@ class PackageVersion(ServerTest):
     def test_a_tree_without_git_sorts_by_the_commit_that_it_was_exported_from(self):
         earlier = self.package()
         self.commit(NOON + 1)
-        # The export lies inside the repository, whose history must not be used for it.
+        # Unpack a `git archive` export inside the repository: package.sh must not take the export's version from the
+        # surrounding repository's history.
         export, archive = os.path.join(self.tree, "export"), os.path.join(self.folder, "export.tar")
         self.git("archive", "--output", archive, "HEAD")
         os.mkdir(export)

@@ -6,9 +6,10 @@
 #include "tests/simulation/broken.h"
 #include "tests/simulation/models/votes.h"
 
-/* Returns true if the person's vote would be counted. Such a vote stays in the pending
- * block, which is never written. If `respelled`, the phone number has a new spelling, and
- * the recorded one is passed as an older spelling. */
+/* Returns true if the person's vote would be counted. Such a vote stays in the in-memory
+ * log block, which is never written. If `respelled`, the person votes with their phone
+ * number in a new format, and the voter id of the recorded format is passed as an
+ * alternative. */
 static bool may_vote(struct core *core, unsigned person, bool respelled)
 {
     struct msg_request request = {

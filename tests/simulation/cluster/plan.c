@@ -84,8 +84,8 @@ static void draw_plan(struct cluster *c)
     p->votes = c->options->seed % 16 == 5 || (p->etcd && c->options->seed % 8 == 2);
 }
 
-/* Plans bursts so large that one etcd response covers many blocks, and the node has
- * already forgotten the oldest request ids in them. */
+/* Plans bursts of calls so large that one etcd response numbers the counts of many log
+ * blocks, and the node has already evicted the oldest request ids in those blocks. */
 static void draw_crowd(struct cluster_plan *p, struct rng *r)
 {
     p->turn_counts = (unsigned)rng_wide(r, 10, 200);
@@ -96,8 +96,9 @@ static void draw_crowd(struct cluster_plan *p, struct rng *r)
     p->has[CLUSTER_burst] = true;
 }
 
-/* Draws the faults that need an etcd. CLUSTER_alone and CLUSTER_crowd displace other
- * faults, so they have a chance of 1 in 4 rather than 1 in 2. */
+/* Randomly enables the faults that need an etcd. CLUSTER_alone (a standalone node) and
+ * CLUSTER_crowd (thousands of simultaneous callers) displace other faults, so they have a
+ * chance of 1 in 4 rather than 1 in 2. */
 static void draw_etcd(struct cluster *c)
 {
     struct cluster_plan *p = &c->plan;

@@ -195,8 +195,8 @@ static void back_up(struct sim_etcd *e)
     *to = store_copy(e->store);
 }
 
-/* Marks a restored etcd as outdated, as an operator would: deletes the epoch key before
- * any node can connect. */
+/* Marks a restored etcd as outdated, as an operator would: before any node can connect,
+ * deletes the key that names the current epoch (period of numbering through etcd). */
 static void delete_epoch_key(struct sim_etcd *e)
 {
     static const char all[] = "/tally/";
@@ -284,8 +284,9 @@ static void force_new_cluster(struct sim_etcd *e)
         write_unrelated_keys(e->store, revision + 1);
 }
 
-/* The operator checks `tallyctl status` on a random node, and starts a new epoch if it
- * asks for one. Occasionally the operator starts one although nothing is wrong. */
+/* The simulated operator checks `tallyctl status` on a random node, and starts a new
+ * epoch (restarts numbering after etcd lost data) if the status asks for one.
+ * Occasionally the operator starts one although nothing is wrong. */
 static void run_operator(struct sim_etcd *e)
 {
     struct cluster *c = e->cluster;
@@ -335,8 +336,9 @@ static void make_machine_stale(struct sim_etcd *e)
     power_off(e->stale_node, e->others_fail_ms + FAULT_MS);
 }
 
-/* Powers off all machines. The stale one returns first, and the operator restarts etcd
- * from its old member, so neither that node nor etcd knows the latest numbers. */
+/* Powers off all machines. The one that was powered off earlier, and so has stale data,
+ * returns first. The operator restarts etcd from its old member, so neither that node nor
+ * etcd knows the latest numbers issued to callers. */
 static void fail_all_machines(struct sim_etcd *e)
 {
     struct cluster *c = e->cluster;
@@ -415,9 +417,10 @@ static bool all_nodes_use_etcd(const struct cluster *c)
     return stats.giver == GIVER_ETCD;
 }
 
-/* Returns true if the operator replaces healthy etcd members in this history. The choice
- * uses no random number, so it does not affect the histories of other seeds, and it
- * selects no seed in seeds.txt. `--without falls` disables it. */
+/* Returns true if the operator replaces healthy etcd members in this simulation run. The
+ * choice draws no random number, so it leaves the runs of other seeds unchanged, and it
+ * matches none of the regression seeds in seeds.txt. `--without falls` (no etcd member
+ * crashes) disables it. */
 static bool replaces_members(const struct cluster *c)
 {
     return c->options->seed % 14 == 6 &&

@@ -6,7 +6,9 @@
 #include "tests/simulation/trace.h"
 
 enum {
-    JOIN_MS = 20 * 1000,       /* time within which every tally.conf gets its peers */
+    /* time within which every standalone node gets the other nodes added to its
+     * tally.conf */
+    JOIN_MS = 20 * 1000,
     ALONE_MAX_MS = 120 * 1000, /* longest time that a node is the only one running */
     /* Time within which the last remaining node must get its numbers from etcd again. */
     SETTLE_MS = 5000,

@@ -19,8 +19,9 @@ uint64_t revisions_to_member(const struct revisions *r, uint64_t revision)
     return revision;
 }
 
-/* The revision with which the member restarted covers all the changes that it forgot, so
- * it maps to the last of them. */
+/* Converts an etcd member's revision to the store's. A member that crashed and forgot
+ * some changes restarted at a lower revision; that revision maps to the last forgotten
+ * change. */
 uint64_t revisions_to_store(const struct revisions *r, uint64_t revision)
 {
     for (size_t i = r != NULL ? r->count : 0; i-- > 0;)

@@ -9,7 +9,7 @@
 #include "tests/simulation/must_alloc.h"
 #include "tests/simulation/trace.h"
 
-/* the handshake (HELLO messages) takes three of these rounds */
+/* rounds of message exchange per simulated connection; the handshake takes three */
 enum { CONNECT_ROUNDS = 5 };
 
 static const struct id own_cluster = {{1}}, other_cluster = {{2}};
@@ -286,8 +286,9 @@ void joins_admin_tick(struct joins *w)
         invite_and_join(w, pick_machine(w, may_invite));
 }
 
-/* A node that has removed `m` is not removed in turn, because the protocol must inform
- * `m` without the operator's help. */
+/* Has each node remove the peers that will never report to it again. A live peer that has
+ * already removed the node is spared, because the protocol must tell the node of its
+ * removal without the operator's help. */
 void joins_admin_remove_silent(struct joins *w)
 {
     for (struct machine *m = w->machine; m < joins_end(w); m++) {

@@ -1,5 +1,5 @@
-/* tests/simulation/joins/check.c: Invariants of joins, rosters and etcd eras in the
- * membership simulation (joins.h). */
+/* tests/simulation/joins/check.c: Invariants of joins, rosters (member lists) and eras
+ * (one per bootstrap of etcd) in the membership simulation (joins.h). */
 #include <string.h>
 
 #include "tests/simulation/broken.h"
@@ -129,8 +129,9 @@ void joins_check_admission(const struct joins_attempt *attempt,
 
 /* ---- eras ---- */
 
-/* Returns true if every report from `other` that `m` may still rely on says that etcd
- * works, and `m` is eligible to be a member of that etcd. */
+/* Returns true if `m` must know that the etcd on `other` works: it has had quorum for so
+ * long that every unexpired status report says so, and `m` is eligible to be a member of
+ * it. */
 static bool is_known_to_work(const struct machine *m, const struct machine *other)
 {
     return other->quorum_since_ms != 0 && other->data != NULL &&
@@ -162,8 +163,9 @@ void joins_check_era(const struct machine *m)
 
 /* ---- convergence after the fault phase ---- */
 
-/* Returns true if both machines have the same era and roster. Compares the saved text
- * after the "self" line, which names the file's owner. */
+/* Returns true if both machines have the same roster (member list) and era (generation of
+ * the etcd cluster). Compares the saved roster files after the "self" line, which names
+ * the file's owner. */
 static bool have_same_roster(const struct machine *a, const struct machine *b)
 {
     const char *self = strstr(a->roster_text, "self ");

@@ -20,8 +20,9 @@ enum {
     ADMIN_CHECK_MS =
         20000, /* interval between the operator's checks after the fault phase */
     /* Time limit for converging after the fault phase. It is shorter than
-     * ETCD_BOOTSTRAP_OUTAGE_MS, because that fallback would mask any failure that
-     * etcd_bootstrap_tick() does not recognise. */
+     * ETCD_BOOTSTRAP_OUTAGE_MS, after which nodes rebuild a failed etcd whatever the
+     * cause: that would mask any failure that etcd_bootstrap_tick() does not
+     * recognise. */
     SETTLE_MS = 3 * 60 * 1000,
     /* how long the cluster must stay converged for the run to pass */
     STABLE_MS = JOINS_LATE_MS + 1000,

@@ -38,8 +38,8 @@ enum joins_stat {
     JOINS_ERAS,
     JOINS_HISTORIES,
     JOINS_SETTLE_MS,
-    /* index of the first of the counters for each enum admission_verdict; verdict 0 means
-     * no response */
+    /* index of the first of the statistics that count join requests by outcome (enum
+     * admission_verdict); outcome 0 means no response */
     JOINS_VERDICTS,
     /* index of the first of the counters for each enum joins_fault */
     JOINS_INJECTED = JOINS_VERDICTS + ADMISSION_FAILED + 1,
@@ -76,7 +76,8 @@ struct machine {
 
     struct membership membership;
     struct non_members non_members;
-    /* membership.generation when live, removed, peers and wanted were computed */
+    /* value of membership.generation, the roster's change counter, when the sets `live`,
+     * `removed`, `peers` and `wanted` were computed */
     uint64_t sets_generation;
     /* Sets of machines according to this machine's roster. `wanted` are those that should
      * be etcd members. */
@@ -86,7 +87,9 @@ struct machine {
      * the file does not exist. */
     size_t roster_len, invitations_len;
     char roster_text[ROSTER_TEXT_MAX], invitations_text[INVITATIONS_TEXT_MAX];
-    uint64_t bootstrap_era; /* era whose etcd this machine is to bootstrap; 0 if none */
+    /* era (generation of the etcd cluster) that this machine is to bootstrap; 0 if
+     * none */
+    uint64_t bootstrap_era;
 
     /* The machine's etcd member. `version` is the installed etcd release, 305 for 3.5. */
     uint16_t version;
@@ -102,7 +105,8 @@ struct joins_etcd {
     bool full;
 };
 
-/* An invitation and its true usage, against which the inviter's verdicts are checked. */
+/* An invitation to join the cluster, and how it was really used, against which the
+ * inviting node's decisions on join requests are checked. */
 struct joins_invitation {
     struct key_pair key;
     struct machine *inviter;
@@ -200,7 +204,8 @@ void joins_check_invitations(const struct machine *m);
 /* Checks that the inviter's response to a join request is justified. */
 void joins_check_admission(const struct joins_attempt *attempt,
                            const struct join_response *admission);
-/* Checks that the machine is entitled to start a new era. Call before it does so. */
+/* Checks that the machine is entitled to start a new era, that is, to bootstrap a new,
+ * empty etcd cluster. Call before it does so. */
 void joins_check_era(const struct machine *m);
 /* Returns NULL if the cluster has converged to a healthy state. Otherwise returns a
  * description of a problem, and sets *number to the machine that has it. */

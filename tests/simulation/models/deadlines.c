@@ -10,7 +10,8 @@ enum {
     MAX_TIMEOUT_MS = 20 * 1000,
     LONG_TIMEOUT_MS = 3000, /* far longer than the simulated etcd takes without faults */
     SHORT_TIMEOUT_MS = 20,
-    PROBES = 8,            /* number of probe rounds */
+    /* number of rounds of test calls that check request timeouts after the fault phase */
+    PROBES = 8,
     PROBE_INTERVAL_MS = 4, /* time between rounds; shorter than an etcd round trip */
     SLACK_MS = 5,          /* allows for node clocks that count whole milliseconds */
 };
@@ -61,8 +62,8 @@ void sim_deadlines_on_response(const struct member *m, const struct ask *pending
              held_up_ms = m->held_up_ms - pending->held_up_ms,
              limit_ms = max_response_ms(m, &pending->req);
 
-    /* A reload may have added or removed etcd since the request arrived, so use the
-     * larger of the two limits. */
+    /* A reload may have added or removed etcd since the request arrived, which changes
+     * the allowed response time, so use the larger of the old and new limits. */
     if (limit_ms < pending->most_ms)
         limit_ms = pending->most_ms;
     if (waited_ms > limit_ms + held_up_ms)

@@ -9,7 +9,8 @@
 #include "common/request/msg.h"
 #include "tests/simulation/cluster/cluster.h"
 
-/* Randomly sets the request's timeout, and what it asks to get if that expires. */
+/* Randomly sets the request's timeout, and whether it then fails or accepts a provisional
+ * number. */
 void sim_deadlines_draw(struct cluster *c, struct msg_request *request);
 /* Returns true if the request gets UNKNOWN on timeout, rather than a PROVISIONAL
  * number. */

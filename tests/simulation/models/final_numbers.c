@@ -17,7 +17,7 @@
 struct range {
     int64_t first, last;
     struct position until;
-    const struct archived *block; /* block that contains the assignment */
+    const struct archived *block; /* log block that records this range of numbers */
     uint32_t cluster_name;        /* the cluster's name in etcd */
     uint32_t serial;
 };
@@ -26,7 +26,7 @@ struct numbers {
     struct cluster *cluster;
     struct range *ranges[ARCHIVE_COUNTERS]; /* per counter, sorted by number */
     size_t count[ARCHIVE_COUNTERS], capacity[ARCHIVE_COUNTERS];
-    /* ranges whose log record was lost and whose numbers were issued again */
+    /* ranges of numbers that were issued again after their log record was lost */
     struct range *forgotten;
     uint32_t *forgotten_counter; /* the counter of each range in `forgotten` */
     size_t forgotten_count, forgotten_capacity;
@@ -35,7 +35,8 @@ struct numbers {
     struct idmap shared_index;
     struct shared_number {
         int64_t number;
-        size_t counts; /* total counts in the archive when the number was returned */
+        /* how many counts all nodes had logged when the number was returned */
+        size_t counts;
         /* Names in etcd of the cluster that assigned the number, and of the cluster whose
          * node returned it. */
         uint32_t assigned_in, returned_in;
@@ -44,9 +45,11 @@ struct numbers {
     /* maps a request id to how many of its counts were undone */
     struct idmap undone;
     uint32_t serial;
-    uint64_t epoch; /* latest epoch in which FINAL numbers were logged */
-    /* True for a node that was missing from another node's tally.conf when an epoch
-     * began. */
+    /* latest epoch (numbering period, renewed when etcd loses data) with numbers in the
+     * log */
+    uint64_t epoch;
+    /* True for a node that was missing from another node's tally.conf when an epoch (a
+     * new period of numbering through etcd) began. */
     bool unlisted[NODES_MAX];
 };
 
@@ -99,8 +102,8 @@ static size_t lower_bound(const struct numbers *n, uint32_t counter, int64_t num
     return low;
 }
 
-/* Returns true for identical assignments. A node restored from an old backup may log the
- * same one again. */
+/* Returns true if both ranges of numbers come from identical log records. A node restored
+ * from an old backup may log the same record again. */
 static bool is_same(const struct range *a, const struct range *b)
 {
     return a->first == b->first && a->last == b->last &&
@@ -113,10 +116,11 @@ static bool holds_range(const struct member *m, const struct range *range)
     return held_has(m->cluster->archive, &m->ledger.held, range->block);
 }
 
-/* Returns true if the acting node may legitimately be unaware of this range. Before
- * starting an epoch after etcd lost its data, a node waits for all peers in its
- * tally.conf. It neither waits for unlisted nodes nor accepts their blocks, and it waits
- * for only one of a machine and its clone, because they share a key. */
+/* Returns true if the node now being simulated may legitimately be unaware of this range
+ * of issued numbers. Before it resumes numbering after etcd lost its data, a node waits
+ * for all peers in its tally.conf. It neither waits for unlisted nodes nor accepts their
+ * log blocks, and it waits for only one of a machine and its clone, because they share a
+ * key. */
 static bool may_be_unaware(const struct numbers *n, const struct range *range)
 {
     const struct cluster *c = n->cluster;
@@ -127,9 +131,9 @@ static bool may_be_unaware(const struct numbers *n, const struct range *range)
                                     (c->copied[writer] || !c->acting->listed[writer])));
 }
 
-/* Returns true if `m` holds the range's assignment, and either the assignment or `m`
- * belongs to the cluster `cluster_name`. A node left with only a clone may continue as a
- * separate cluster, under another name in etcd. */
+/* Returns true if node `m` holds the log record of this range of numbers, and either the
+ * record or `m` belongs to the cluster `cluster_name`. A node whose only remaining peer
+ * is a cloned machine may continue as a separate cluster, under another name in etcd. */
 static bool knows_range(const struct member *m, const struct range *range,
                         uint32_t cluster_name)
 {
@@ -149,9 +153,10 @@ static bool is_from_cloned_node(const struct cluster *c, const struct range *ran
            c->copied[archive_stream(c->archive, range->block->stream)->node];
 }
 
-/* Returns true if the range's numbers may be issued again because no node can know of its
- * assignment: etcd and every disk with that block were lost. If all disks were lost, the
- * cluster has restarted under another name in etcd, and etcd need not be lost. */
+/* Returns true if the range's numbers may be issued again because no node can know that
+ * they were issued: etcd and every disk with their log record were lost. If all disks
+ * were lost, the cluster has restarted under another name in etcd, and etcd need not be
+ * lost. */
 static bool is_forgotten(const struct numbers *n, const struct range *range,
                          uint32_t cluster_name)
 {
@@ -194,8 +199,8 @@ static void check_undo(struct numbers *n, const struct op *op)
     idmap_set(&n->undone, &op->id, (uint64_t)times);
 }
 
-/* Moves a range to the forgotten list. It is kept because a caller that got one of its
- * numbers may still retry. */
+/* Moves a range of numbers whose log record was lost to the `forgotten` list. It is kept
+ * because a caller that got one of its numbers may still retry. */
 static void forget_range(struct numbers *n, uint32_t counter, size_t at)
 {
     struct range *list = n->ranges[counter];
@@ -214,8 +219,8 @@ static void forget_range(struct numbers *n, uint32_t counter, size_t at)
     memmove(&list[at], &list[at + 1], (--n->count[counter] - at) * sizeof *list);
 }
 
-/* Returns the current or forgotten range that contains the number, or NULL if there is
- * none. */
+/* Returns the range of issued numbers that contains `number`, even a range whose log
+ * record was lost, or NULL if there is none. */
 static const struct range *find_range(const struct numbers *n, uint32_t counter,
                                       int64_t number)
 {
@@ -230,8 +235,8 @@ static const struct range *find_range(const struct numbers *n, uint32_t counter,
     return NULL;
 }
 
-/* Returns true if the number was issued again after its assignment was lost. A response
- * with that number could then stem from either assignment. */
+/* Returns true if the number was issued a second time after the log record of the first
+ * time was lost. A response with that number could then stem from either. */
 static bool was_reissued(const struct numbers *n, uint32_t counter, int64_t number)
 {
     for (size_t i = 0; i < n->forgotten_count; i++)
@@ -241,9 +246,9 @@ static bool was_reissued(const struct numbers *n, uint32_t counter, int64_t numb
     return false;
 }
 
-/* At the start of an epoch, records the nodes that are missing from another node's
- * tally.conf. Operators must stop such a node, but in the simulation it keeps
- * counting. */
+/* At the start of an epoch (a new period of numbering through etcd), records the nodes
+ * that are missing from another node's tally.conf. Operators must stop such a node, but
+ * in the simulation it keeps counting. */
 static void record_unlisted_nodes(struct numbers *n, uint64_t epoch)
 {
     const struct cluster *c = n->cluster;
@@ -257,8 +262,9 @@ static void record_unlisted_nodes(struct numbers *n, uint64_t epoch)
                 n->unlisted[j] = true;
 }
 
-/* Handles an OP_NUMBERED or OP_REPEATED that has become durable. Checks that a new
- * assignment overlaps no other, and records its range. */
+/* Handles a durable log record that assigns numbers from etcd to counts (OP_NUMBERED) or
+ * undoes a duplicate count (OP_REPEATED). Checks that a newly assigned range of numbers
+ * overlaps no other, and records it. */
 static void on_assignment(void *arg, const struct archived *block, uint32_t counter,
                           const struct op *op)
 {
@@ -277,7 +283,7 @@ static void on_assignment(void *arg, const struct archived *block, uint32_t coun
     trace(TRACE_NUMBERED, (uint64_t)assignment.amount, (uint64_t)assignment.last);
     record_unlisted_nodes(n, op->epoch);
     if (assignment.amount <= 0)
-        return; /* The assignment contains no FINAL numbers. */
+        return; /* This log record issues no numbers. */
     new = (struct range){assignment.last - assignment.amount + 1,
                          assignment.last,
                          assignment.until,
@@ -406,8 +412,8 @@ void sim_final_numbers_check_vote(const struct member *m, uint32_t counter,
     struct msg_request request = {.verb = VERB_COUNT, .shared = true};
 
     memcpy(request.id.byte, &requester, sizeof requester);
-    /* Once the vote is forgotten, a node that has not yet learned of that may count the
-     * voter again. */
+    /* Once a vote's record of who voted is deleted, a node that has not yet learned of
+     * that may count the voter again. */
     if (sim_votes_is_forgotten(archive_ballots(m->cluster->archive), m->cluster->archive,
                                NULL))
         return;
@@ -417,8 +423,9 @@ void sim_final_numbers_check_vote(const struct member *m, uint32_t counter,
         sim_final_numbers_check(m, counter, &request, response->number);
 }
 
-/* A stuck node permanently lacks blocks that others hold, and no epoch can start until an
- * operator repairs it. */
+/* A stuck node permanently lacks log blocks that others hold. Until an operator repairs
+ * it, the cluster cannot start a new epoch, that is, resume numbering after etcd lost
+ * data. */
 bool sim_final_numbers_may_stall(const struct cluster *c)
 {
     for (unsigned i = 0; i < c->plan.nodes; i++)

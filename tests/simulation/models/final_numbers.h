@@ -16,8 +16,8 @@ struct numbers;
 struct numbers *sim_final_numbers_new(struct cluster *c);
 void sim_final_numbers_free(struct numbers *n);
 
-/* Checks a FINAL number that a node returns to a caller: a durable assignment must cover
- * it, and no other caller may have received it. */
+/* Checks a FINAL (cluster-wide unique) number that a node returns to a caller: a durable
+ * log record must have issued it, and no other caller may have received it. */
 void sim_final_numbers_check(const struct member *m, uint32_t counter,
                              const struct msg_request *request, int64_t number);
 /* Checks the FINAL number returned to a voter, who may already have been counted for a

@@ -11,7 +11,9 @@
 #include "tests/simulation/trace.h"
 
 enum {
-    LIMITS = 2, /* number of limits: "trunk", and "trunk" with of=customer */
+    /* number of simulated concurrent-call limits: "trunk", and "trunk" for one key
+     * (of=customer) */
+    LIMITS = 2,
     CALLS_MAX = 4096,
     TICK_MS = 200,
     QUOTA_MS = 20 * 1000,
@@ -33,11 +35,13 @@ struct call {
     enum { ACQUIRING, HOLDING, RELEASING, ENDED } state;
     /* reacquiring: the call holds a slot and has requested it again */
     bool final, reacquiring;
-    struct archived *put; /* block with the call's latest OP_PUT */
+    /* log block with the latest write (OP_PUT) of the call's lease on a slot */
+    struct archived *put;
     uint64_t ends_ms, renew_ms;
 };
 
-/* Bounds on the total of a quota that never expires, and the sum of its FINAL counts. */
+/* Lower and upper bounds on the total of a quota that never expires, and the sum of its
+ * counts that were confirmed cluster-wide (FINAL). */
 struct bounds {
     int64_t lower, upper, final;
 };
@@ -50,7 +54,9 @@ struct sim_limits {
     int64_t max, quota_max;
     uint64_t call_ms; /* typical duration of a call */
     struct call call[CALLS_MAX];
-    size_t calls, first_overload; /* calls so far; first call of the final check */
+    /* number of calls so far; index of the first call made to overload a limit at the
+     * end */
+    size_t calls, first_overload;
     struct bounds bounds[QUOTAS];
     /* Per node: since when it has been responsive, since when it has been down, and the
      * id of the process run that was last seen. */
@@ -510,8 +516,9 @@ static void check_overload(struct sim_limits *l)
     count_timed(l);
 }
 
-/* Checks that the two TIMED counts of the final check expire together. They were made
- * moments apart, so they belong to the same quota period. */
+/* Checks that the two counts made against the expiring quota (TIMED) at the end of the
+ * run expire together. They were made moments apart, so they belong to the same quota
+ * period. */
 static void check_same_expiry(const struct sim_limits *l)
 {
     const struct member *m = l->cluster->member[0];

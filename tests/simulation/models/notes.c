@@ -26,10 +26,11 @@ enum {
     SETTLED_MS = 10 * 1000, /* age at which a write that lost a race is dropped */
 };
 
-/* An OP_DROP of an entry, in a list of all drops of that entry. */
+/* A log record (OP_DROP) that deletes one write to a note, in a list of all deletions of
+ * that write. */
 struct drop {
     struct archived *block;
-    bool blind; /* the dropping node had not seen all writes to the key */
+    bool blind; /* the node that deleted the entry had not seen all writes to its key */
     struct drop *next;
 };
 
@@ -37,11 +38,14 @@ struct put {
     struct archived *block;
     struct id id;
     uint64_t rank, ends_ms, stamp_ms;
-    uint64_t seen_rank; /* highest rank under the key that the writing node had seen */
+    /* highest rank (logical timestamp of a write) that the writing node had seen for the
+     * key */
+    uint64_t seen_rank;
     bool is_claim;
     uint8_t len;
     char value[VALUE_MAX];
-    /* bit mask of members that saw a higher-ranking entry override this one */
+    /* bit mask of the nodes that saw a later-ordered write to the key override this
+     * one */
     uint32_t outranked_at;
     struct drop *drops;
 };
@@ -49,7 +53,9 @@ struct put {
 struct key {
     struct put *puts;
     size_t count, capacity;
-    int64_t winner; /* for a voucher, index of the put that got FINAL; -1 if none */
+    /* for a write-once key, index of the write that was confirmed cluster-wide; -1 if
+     * none */
+    int64_t winner;
 };
 
 /* Storage for a value that requests point to. It is kept until the history ends. */
@@ -112,8 +118,8 @@ static void add_drop(struct key *key, const struct archive *a, struct archived *
     put->drops = drop;
 }
 
-/* Returns true if `held` contains the block that put the entry, and no block that drops
- * it. */
+/* Returns true if the set of log blocks `held` contains the block that wrote this value
+ * of a note, and no block that deletes it. */
 static bool is_live(const struct archive *a, const struct held *held,
                     const struct put *put)
 {
@@ -203,8 +209,8 @@ static struct put *current_put(const struct archive *a, const struct held *held,
     return first;
 }
 
-/* Returns true if `put` was uncovered: an entry that outranked it was dropped by a node
- * that had not seen all writes to the key. */
+/* Returns true if the overridden write `put` may legitimately be visible again: a write
+ * that overrode it was deleted by a node that had not seen all writes to the key. */
 static bool was_uncovered(const struct member *m, const struct key *key,
                           const struct put *put)
 {
@@ -299,8 +305,9 @@ static bool was_dropped_by(const struct put *put, const struct archived *block)
     return false;
 }
 
-/* Checks a FINAL write that is the current value on its own node: every peer that has the
- * entry must also read it, or read a value that overwrote it. */
+/* Checks a write that was confirmed cluster-wide (FINAL) and is the current value on its
+ * own node: every peer that has received it must also read it, or read a value that
+ * overwrote it. */
 static void check_peers_agree(const struct member *m, struct key *key,
                               const struct put *mine)
 {
@@ -316,8 +323,8 @@ static void check_peers_agree(const struct member *m, struct key *key,
         if (!member_runs(other) || other->amnesia || !m->listed[i])
             continue;
         read = current_put(c->archive, &other->ledger.seen, key);
-        /* With clock skew, an entry that was already dropped elsewhere may outrank a
-         * newer one. */
+        /* With clock skew, a write that another node has already deleted may be ordered
+         * after a newer write, and so hide it. */
         if (read != NULL && read->drops != NULL && c->plan.has[CLUSTER_clock])
             continue;
         if (read != NULL && read != mine &&
@@ -355,8 +362,9 @@ static void check_conditional_write(const struct member *m, const struct key *ke
     }
 }
 
-/* Returns true if a losing write may have been dropped before its response. That happens
- * if the clock jumps, or if the node is paused for a long time. */
+/* Returns true if a write that lost a race may have been garbage-collected before its
+ * response was sent. That happens if the clock jumps, or if the node is paused for a long
+ * time. */
 static bool may_be_dropped(const struct member *m, const struct put *mine)
 {
     return m->cluster->plan.has[CLUSTER_clock] ||
@@ -501,9 +509,9 @@ void sim_notes_call(struct cluster *c)
 
 void sim_notes_plan(struct cluster *c)
 {
-    /* Faults to disable. If peer lists differ, "all nodes" is undefined. If a stream
-     * forks, a drop may stay pending forever (entries.h). Bursts of counts would use up
-     * time that is better spent on notes. */
+    /* Faults to disable. If peer lists differ, "all nodes" is undefined. If a node's log
+     * forks, a deletion may wait forever for the entry that it deletes (entries.h).
+     * Bursts of counts would use up time that is better spent on notes. */
     static const enum cluster_fault excluded[] = {
         CLUSTER_reload, CLUSTER_alone, CLUSTER_resume, CLUSTER_burst, CLUSTER_crowd};
     struct cluster_plan *p = &c->plan;

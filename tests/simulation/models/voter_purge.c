@@ -1,5 +1,5 @@
-/* tests/simulation/models/voter_purge.c: Checks that the nodes delete the voters of a
- * forgotten vote from etcd. */
+/* tests/simulation/models/voter_purge.c: Checks that the nodes delete a vote's voter ids
+ * from etcd once the operator has told them to forget who voted. */
 #include <string.h>
 
 #include "replica/core/final/etcd_registers.h"
@@ -14,8 +14,9 @@
  * vote was forgotten has a lease, so it disappears without a purge. */
 static const uint64_t leases_expired_ms = UINT64_C(26) * 3600 * 1000;
 
-/* Returns true if no node is stuck and all know that the vote is forgotten. A node that
- * is stuck until an operator intervenes may send no etcd requests at all. */
+/* Returns true if no node is stuck and all know that the vote's voter records are to be
+ * deleted. A node that is stuck until an operator intervenes may send no etcd requests at
+ * all. */
 static bool all_know_vote_is_forgotten(const struct cluster *c)
 {
     for (unsigned i = 0; i < c->plan.nodes; i++)

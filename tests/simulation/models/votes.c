@@ -63,8 +63,8 @@ static bool has_seen(const struct sim_votes_op *logged, const struct ballot *bal
            held_has(logged->archive, logged->seen, ballot->block);
 }
 
-/* Returns the voter's ballot in the stream `origin`, or NULL if the node that wrote
- * `logged` has seen none. */
+/* Returns the voter's ballot in the stream (one node run's chain of log blocks) `origin`,
+ * or NULL if the node that wrote the op `logged` has seen none. */
 static struct ballot *find_ballot(struct ballots *b, const struct id *voter,
                                   uint64_t origin, const struct sim_votes_op *logged)
 {
@@ -77,8 +77,8 @@ static struct ballot *find_ballot(struct ballots *b, const struct id *voter,
     return NULL;
 }
 
-/* Returns true if the stream `origin` already has a ballot of this person, under any
- * spelling of their phone number. */
+/* Returns true if the stream (one node run's chain of log blocks) `origin` already has a
+ * ballot of this person, under any spelling of their phone number. */
 static bool is_counted(const struct ballots *b, unsigned person, uint64_t origin,
                        const struct sim_votes_op *logged)
 {
@@ -167,8 +167,9 @@ void sim_votes_add_verdict(struct ballots *b, const struct sim_votes_op *logged)
     ballot = find_ballot(b, &op->id, text.origin, logged);
     if (ballot == NULL)
         broken("a vote that nobody made is numbered, or does not hold");
-    /* A value of 0 means that a clone of the machine reported this very vote to etcd, so
-     * the vote stays valid. */
+    /* OP_OUTVOTED normally voids a duplicate vote. A value of 0 means that the apparent
+     * duplicate is this very vote, which a clone of the machine reported to etcd, so it
+     * stays valid. */
     if (op->kind == OP_OUTVOTED && op->value == 0)
         return;
     new = malloc(sizeof *new);
@@ -208,8 +209,8 @@ bool sim_votes_is_closed(const struct ballots *b, const struct archive *a,
     return false;
 }
 
-/* Returns the authoritative one (lowest id) of the closures in `held` that forget the
- * voters, or NULL if there is none. */
+/* Among the log blocks in `held`, finds the records that close the vote and delete its
+ * list of voters. Returns the authoritative one (lowest id), or NULL if there is none. */
 static const struct closure *find_forgetting_closure(const struct ballots *b,
                                                      const struct archive *a,
                                                      const struct held *held)
@@ -251,9 +252,10 @@ static bool wins_over(const struct ballot *a, const struct ballot *b,
     return a->stamp_ms != b->stamp_ms ? a->stamp_ms < b->stamp_ms : a->origin < b->origin;
 }
 
-/* Adds to `voids` every held ballot with the voter id of `last`, except the winning one.
- * Nodes that have never been in contact hash one person with different secrets; each of
- * the resulting ids then keeps one valid ballot. */
+/* Adds to the per-counter sums `voids` the amounts of one voter's duplicate ballots: all
+ * in the blocks `held` with the voter id of `last`, except the winning one. Nodes that
+ * have never been in contact hash one person with different secrets; each of the
+ * resulting ids then keeps one valid ballot. */
 static void add_voids(const struct ballot *last, const struct archive *a,
                       const struct held *held, int64_t voids[BALLOT_COUNTERS])
 {

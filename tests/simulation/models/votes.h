@@ -51,7 +51,8 @@ struct closure {
 
 /* A cached result of sim_votes_void_amount() for one set of blocks. */
 struct void_cache {
-    uint64_t version; /* held.version of the set of blocks */
+    /* cache key: the version number of the set of log blocks (struct held) */
+    uint64_t version;
     int64_t amount[BALLOT_COUNTERS];
 };
 
@@ -88,13 +89,14 @@ void sim_votes_add_ballot(struct ballots *b, const struct sim_votes_op *logged,
                           const struct id *stream, uint64_t stamp_ms);
 /* Records an OP_VOTED or OP_OUTVOTED. */
 void sim_votes_add_verdict(struct ballots *b, const struct sim_votes_op *logged);
-/* Records an OP_CLOSE, or one of the OP_VOIDs that follow it. */
+/* Records a log op that closes the vote (OP_CLOSE), or one of the OP_VOIDs after it,
+ * which give the amount that duplicate votes added to a counter. */
 void sim_votes_add_closure(struct ballots *b, const struct sim_votes_op *logged);
 /* Returns true if a block in `held` closes the vote. */
 bool sim_votes_is_closed(const struct ballots *b, const struct archive *a,
                          const struct held *held);
-/* Returns true if a block in `held` forgets the vote's voters. If `held` is NULL,
- * considers all blocks. */
+/* Returns true if a log block in the set `held` deletes the record of who has voted. If
+ * `held` is NULL, considers all blocks. */
 bool sim_votes_is_forgotten(const struct ballots *b, const struct archive *a,
                             const struct held *held);
 /* Returns the amount that the void (duplicate) ballots in `held` have added to the

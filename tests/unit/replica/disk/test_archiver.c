@@ -252,8 +252,9 @@ static void close_wrapper(void)
     disk_posix_close(disk);
 }
 
-/* Removes a segment through the wrapper, retrying and polling as the state process's
- * event loop does. Sleeps between attempts so that the background thread can finish. */
+/* Removes a log segment through the disk wrapper that archives removed files, retrying
+ * and polling as the state process's event loop does. Sleeps between attempts so that the
+ * background thread can finish. */
 static enum err remove_segment(const char *name)
 {
     struct disk *wrapped = archiver_disk_get(wrapper);
@@ -268,8 +269,9 @@ static enum err remove_segment(const char *name)
     return err;
 }
 
-/* Polls the wrapper to start a probe of the archive, waits for the probe, and polls
- * again. Returns true if either poll reported that the archive is available again. */
+/* Polls the archiving disk wrapper so that it probes the archive directory, waits for the
+ * probe, and polls again. Returns true if either poll reported that the archive is
+ * available again. */
 static bool run_probe(uint64_t now_ms)
 {
     uint64_t next_ms;
@@ -380,8 +382,9 @@ Test(archiver, probing_a_hung_archive_times_out)
     close(fuse_fd);
 }
 
-/* The parser of tally.conf may check whether an archive path that appears to end in a
- * comment exists literally. That check must not block on a hung mount. */
+/* If an archive path in tally.conf seems to end in a comment ("old # weekly"), the parser
+ * may check whether a file has that whole name. That check must not block on a hung
+ * mount. */
 Test(archiver, file_exists_timed_returns_on_a_hung_mount)
 {
     int fuse_fd;

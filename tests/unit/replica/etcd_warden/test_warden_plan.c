@@ -30,8 +30,9 @@ static void set_members(const char *kinds)
     }
 }
 
-/* Sets up a healthy cluster led by node 1, as seen by node `self`. That node's member is
- * running if `kinds` makes it a voter or a started learner. */
+/* Sets up a healthy etcd cluster led by node 1, as seen by node `self`. `kinds` has one
+ * character per node, as for set_members(); the etcd member of `self` is running if it is
+ * a voter or a started learner. */
 static void set_up_view(unsigned self, const char *kinds)
 {
     const bool runs = kinds[self - 1] == 'v' || kinds[self - 1] == 'l';

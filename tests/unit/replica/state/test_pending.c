@@ -26,7 +26,8 @@ static struct {
     struct msg_response first;
 } sent[MESSAGES_MAX];
 static unsigned sent_count;
-static uint64_t block_number; /* the position that the mock node reports */
+/* log block number that the mock node reports as its position */
+static uint64_t block_number;
 
 static void respond(unsigned i, enum status status, int64_t total)
 {

@@ -71,11 +71,13 @@ Test(numbering, an_assignment_with_block_or_revision_zero_is_malformed)
 
 /* ---- applying counts and assignments ---- */
 
-/* One op in a block of `epoch`: either a count of `amount`, or an assignment. */
+/* One op in a log block of `epoch` (a numbering period): either a count of `amount`, or
+ * an assignment, which records the numbers that counts got from etcd. */
 struct step {
     uint64_t epoch;
     int64_t amount;
-    struct assignment assignment; /* its revision is 0 if this step is a count */
+    /* record of numbers from etcd; its revision is 0 if this step is a count instead */
+    struct assignment assignment;
 };
 
 static void apply_step(struct numbering *n, const struct step *step)
@@ -136,7 +138,8 @@ Test(numbering, the_order_of_counts_and_assignments_does_not_matter)
     check_permutations(steps, order, 0, &expected);
 }
 
-/* After a rollback, etcd can use the same revision for a different claim. */
+/* After a rollback, etcd can use the same revision for a different transaction that
+ * reserves numbers. */
 Test(numbering, the_order_of_two_assignments_with_the_same_revision_does_not_matter)
 {
     const struct assignment assignments[] = {make_assignment(20, 11),
@@ -214,11 +217,13 @@ Test(numbering, an_assigned_epoch_without_a_revision_is_malformed)
     cr_expect_not(reader_done(&r));
 }
 
-/* If no counter has a numbering, the encoder writes version 2, so version 3 is not a
- * valid encoding of that state. */
+/* Format version 3 adds each counter's numbering, a summary of the numbers it got from
+ * etcd. If no counter has one, the encoder writes version 2, so version 3 is not a valid
+ * encoding of that state. */
 Test(numbering, version_3_counters_without_any_numbering_are_malformed)
 {
-    /* One counter, "a", with total 5, no retirement and an empty numbering. */
+    /* One encoded counter, "a": total 5, never retired (hidden from listings), and no
+     * numbers from etcd. */
     const uint8_t bytes[] = {1, 1, 'a', 10, 0, 0, 0};
     struct reader r = reader_of(bytes, sizeof bytes);
     void *state = counters_store.create(10, crypto_real.hash);

@@ -40,8 +40,9 @@ static void tear_down(void)
 
 TestSuite(old_workers, .init = set_up, .fini = tear_down);
 
-/* Forks a mock old worker, which sends one report and exits with EXIT_CUT when it
- * receives the signal WORKER_CUT. */
+/* Forks a mock worker left over from before a restart. It sends one status report, and
+ * exits with EXIT_CUT when it receives WORKER_CUT, the signal to drop its calls and
+ * exit. */
 static pid_t start_worker(uint64_t started_ms, uint32_t calls)
 {
     const struct handover_msg_report report = {started_ms, calls, started_ms + 1, "0.9"};

@@ -13,8 +13,8 @@
 
 enum { NODES = 3, STEPS = 400, KEYS = 3, ORDERS = 20, PUTS_MAX = STEPS, NOW_MS = 5000 };
 
-/* A node writes its own stream to `log`, and has applied the first seen[i] blocks of node
- * i. */
+/* A test node. It writes its own blocks to `log`, and has applied the first seen[i]
+ * blocks of node i. */
 struct node {
     struct core *core;
     struct history log;
@@ -286,8 +286,8 @@ Test(entries, invalid_ops_are_rejected)
     cr_expect_eq(entries_check(&op), ERR_MALFORMED);
 }
 
-/* The golden blocks hold a put, a claim with an expiry time and an `of` key, and a drop
- * of the first entry. */
+/* The golden log blocks hold a plain write, a conditional write (claim) with an expiry
+ * time and a sub-key (`of`), and a deletion of the first write. */
 Test(entries, encoding_matches_the_golden_files_and_they_remain_readable)
 {
     const struct entry claim = {.id = history_id(2),

@@ -167,7 +167,8 @@ Test(limits, a_restored_node_does_not_grant_an_occupied_slot_as_FINAL)
     other.name[0] = 'x';
     cr_assert_eq(await_response(0, submit(0, other)).status, STATUS_FINAL);
     cluster_backup(c, 0);
-    /* Raise the ranks above those in the backup. */
+    /* Acquire more slots, so that later leases get higher ranks (sequence numbers) than
+     * any in node 0's backup. */
     for (uint64_t call = 2; call < 5; call++) {
         other.id = history_id(call);
         other.max = 9;

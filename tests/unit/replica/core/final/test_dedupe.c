@@ -99,8 +99,8 @@ Test(dedupe, a_retry_whose_number_is_lost_does_not_wait_for_replication)
     expect_response(3, STATUS_UNKNOWN, 0);
 }
 
-/* Node b has the block with the original count, but not the assignment of its FINAL
- * number. */
+/* Node b has the log block with the original count, but not the record of the FINAL
+ * (cluster-wide unique) number that it got. */
 Test(dedupe, a_retry_gets_the_original_provisional_number_if_the_final_one_is_lost)
 {
     call_shared(&a, 3, "hits", 1);
@@ -121,7 +121,8 @@ Test(dedupe, a_retry_gets_the_original_provisional_number_if_the_final_one_is_lo
 
 Test(dedupe, ids_that_exceed_one_claim_are_spread_over_several)
 {
-    const uint64_t first = 10, past = CALLERS_MAX; /* more ids than FINAL_IDS_MAX (120) */
+    /* more request ids than fit in one etcd transaction (FINAL_IDS_MAX, 120) */
+    const uint64_t first = 10, past = CALLERS_MAX;
 
     for (uint64_t i = first; i < past; i++)
         call_shared(&a, i, "votes", 1);
@@ -168,7 +169,8 @@ Test(dedupe, a_count_that_a_clone_has_claimed_is_not_taken_back)
     call_shared(&a, 3, "hits", 1);
     start_clone(&clone, 11);
     cr_assert_eq(history_replay(&a.log, clone.core), ERR_OK);
-    send_etcd_request(&clone); /* The clone finds out which epoch is open. */
+    /* The cloned node reads the current epoch (numbering period) from etcd. */
+    send_etcd_request(&clone);
     call(&clone, 4, "hits", 1);
     drain_etcd_requests(&clone);
     expect_response(4, STATUS_FINAL, 12);
@@ -178,7 +180,7 @@ Test(dedupe, a_count_that_a_clone_has_claimed_is_not_taken_back)
     free_node(&clone);
 }
 
-/* Wipes etcd, and then starts a new epoch as the operator would. */
+/* Wipes etcd, and then starts a new epoch (period of numbering) as the operator would. */
 static void lose_etcd(void)
 {
     store_reset(store, ETCD_CLUSTER_ID + 1);
@@ -206,7 +208,7 @@ Test(dedupe, ids_are_deduplicated_across_nodes_after_etcd_loses_its_data)
 }
 
 /* Node b restarts while its peer is unreachable, and writes a checkpoint before it learns
- * the peer's read level. */
+ * which data formats the peer can read. */
 Test(dedupe, ids_survive_loss_of_etcd_on_a_node_that_restarted_without_its_peer)
 {
     call_shared(&a, 3, "hits", 1);
@@ -233,8 +235,9 @@ Test(dedupe, an_id_that_never_got_a_final_number_survives_loss_of_etcd)
     cr_expect_eq(total(&b, "hits"), 11);
 }
 
-/* Node b enters the new epoch, and counts the retry, before it receives the original
- * count that node a made in the old epoch. */
+/* After etcd loses its data, node b enters a new epoch (period of numbering) and counts a
+ * retried request. Only then does it receive the original count, which node a made in the
+ * old epoch. */
 Test(dedupe, a_duplicate_is_taken_back_when_its_original_from_an_old_epoch_arrives_late)
 {
     call_shared(&a, 3, "hits", 1);

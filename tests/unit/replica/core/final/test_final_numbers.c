@@ -76,7 +76,7 @@ Test(final, claims_from_alternating_nodes_leave_no_gaps)
 
 Test(final, counters_that_exceed_one_claim_all_get_their_numbers)
 {
-    /* more counters than FINAL_COUNTERS_MAX (40) */
+    /* more counters than fit in one etcd transaction (FINAL_COUNTERS_MAX, 40) */
     const uint64_t first = 10, past = first + 50;
     char name[8];
 
@@ -202,7 +202,8 @@ Test(epoch, numbers_given_out_by_a_standalone_node_stay_final)
 
 /* ---- blocks with more voters than fit in one claim ---- */
 
-enum { VOTERS = 160 }; /* more than FINAL_IDS_MAX (120) */
+/* more voters than fit in one etcd transaction (FINAL_IDS_MAX, 120) */
+enum { VOTERS = 160 };
 
 /* Adds up to `voters` votes to the pending block of node b, without committing it.
  * Returns the number that fit. */
@@ -226,8 +227,8 @@ static void commit_voters(void)
     history_commit(&b.log, b.core, now_ms, history_no_reply, NULL);
 }
 
-/* Node b learns of the epoch from its peer while the votes are pending. It then restarts
- * and recovers all voters from its log. */
+/* While node b has uncommitted votes, its peer announces an epoch (a period of numbering
+ * through etcd). Node b then restarts and recovers all voters from its log. */
 Test(epoch, votes_pending_when_a_peer_announces_an_epoch_do_not_stall_numbering)
 {
     drain_etcd_requests(&a);
@@ -243,8 +244,9 @@ Test(epoch, votes_pending_when_a_peer_announces_an_epoch_do_not_stall_numbering)
     cr_expect_eq(stats_of(&b).unnumbered, 0);
 }
 
-/* Released versions entered an epoch however many voters were pending, so their logs may
- * contain a block with too many voters for one claim. */
+/* Released versions switched to numbering through etcd however many votes were
+ * uncommitted, so their logs may contain a block with too many voters for one claim (the
+ * etcd transaction that reserves numbers). */
 Test(epoch, a_block_with_more_voters_than_fit_in_a_claim_gets_its_numbers)
 {
     gather_voters(VOTERS);
@@ -267,7 +269,8 @@ Test(epoch, a_block_with_more_voters_than_fit_in_a_claim_gets_its_numbers)
     expect_response(6, STATUS_FINAL, VOTERS);
 }
 
-/* The voter who also calls node a is the last one in the oversized block of node b. */
+/* One voter calls both nodes, and is the last in a log block of node b that has too many
+ * voters for one etcd transaction. */
 Test(epoch, a_voter_in_an_oversized_block_and_on_another_node_is_counted_once)
 {
     commit(&a);
@@ -313,8 +316,9 @@ Test(epoch, a_block_filled_to_capacity_with_voters_gets_its_numbers)
 
 /* ---- cloned machines ---- */
 
-/* Node a and its clone both write block 2 of the same stream. The register in etcd refers
- * to that position, so only the block's hash shows which of them made the claim. */
+/* Node a and its clone each write a different block at the same log position. The node's
+ * key in etcd records the position for which numbers were claimed, so only the block's
+ * hash shows which of the two claimed them. */
 Test(epoch, a_node_does_not_mistake_its_clones_claim_for_its_own)
 {
     struct node clone;
@@ -372,8 +376,9 @@ Test(final, a_shared_request_pending_when_an_epoch_starts_is_counted_once)
     expect_response(3, STATUS_FINAL, 11);
 }
 
-/* The vote's block is written in the new epoch, so a node that replayed its log would
- * also treat the vote as part of that epoch. */
+/* A vote is still uncommitted when an epoch (a period of numbering through etcd) starts.
+ * Its block is written in the new epoch, so a node that replayed its log would also treat
+ * the vote as part of that epoch. */
 Test(epoch, a_vote_pending_when_an_epoch_starts_is_counted_once)
 {
     struct msg_request request = history_req(3, "song", 1);
@@ -503,8 +508,9 @@ Test(final, the_last_remaining_node_still_gets_its_numbers_from_etcd)
 
 /* ---- data loss and rollback in etcd ---- */
 
-/* Starts a new epoch, as the operator would, and expects the next FINAL number to be
- * `next`, which is above all numbers given out before. */
+/* Starts a new epoch (restarts numbering after etcd lost data), as the operator would,
+ * and expects the next FINAL number to be `next`, which is above all numbers given out
+ * before. */
 static void expect_recovery_in_new_epoch(int64_t next)
 {
     uint64_t epoch = stats_of(&a).epoch;
@@ -556,8 +562,8 @@ static void raise_revision(void)
 }
 
 /* Simulates etcd's --force-new-cluster. Only the member list reveals the data loss: node
- * a has not received the lost assignment, and etcd's revision is higher than any seen
- * before. */
+ * a has not received the log record of the numbers that etcd forgot, and etcd's revision
+ * is higher than any seen before. */
 Test(final, an_etcd_bootstrapped_from_one_stale_member_gives_no_number_twice)
 {
     struct store *backup = store_copy(store);
@@ -704,8 +710,9 @@ Test(final, a_new_epoch_continues_above_numbers_known_only_from_a_peers_assignme
     expect_recovery_in_new_epoch(17);
 }
 
-/* Node b gives out the numbers 11 to 15 and restarts. Node a receives its block that
- * announces the new epoch before the earlier blocks with those numbers. */
+/* Node b gives out the numbers 11 to 15 and restarts. Its log block that announces a new
+ * epoch (period of numbering) reaches node a before the earlier blocks with those
+ * numbers. */
 Test(final, a_new_epoch_waits_for_blocks_that_were_lost_in_transit)
 {
     size_t lost = b.replicated, later;
@@ -773,8 +780,9 @@ Test(final, the_number_of_a_claim_interrupted_by_a_crash_is_recovered)
 
 TestSuite(merged_clusters, .init = set_up_pair, .fini = tear_down_pair);
 
-/* Starts the node as a cluster of its own, and gives `caller` a FINAL number there. The
- * cluster's name in etcd is derived from `stream`. */
+/* Starts the node as a cluster of its own, and gives `caller` a FINAL (cluster-wide
+ * unique) number there. The cluster's name in etcd is derived from `stream`, the id of
+ * this run of the node. */
 static void start_own_cluster(struct node *node, uint64_t stream, uint64_t caller,
                               int32_t amount)
 {

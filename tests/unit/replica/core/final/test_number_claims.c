@@ -1,5 +1,6 @@
-/* tests/unit/replica/core/final/test_number_claims.c: Tests how a node tracks its counts that
- * await FINAL numbers, and which number each count gets from an assignment. */
+/* tests/unit/replica/core/final/test_number_claims.c: Tests how a node tracks its counts
+ * that await FINAL (cluster-wide unique) numbers, and which number each count gets from a
+ * range reserved in etcd. */
 #include <criterion/criterion.h>
 #include <stdlib.h>
 
@@ -8,7 +9,8 @@
 
 static struct claims claims;
 static struct item hits, votes;
-static struct request requests[8]; /* requests[n] is in block n of stream 1 */
+/* requests[n] is the request counted in log block n of the node's first run (stream 1) */
+static struct request requests[8];
 
 static void tear_down(void)
 {
@@ -31,8 +33,9 @@ static void count(struct item *item, uint64_t number, int64_t amount)
     cr_assert(claims_add_count(&claims, item, amount, block(number)));
 }
 
-/* Applies an assignment for the counts up to block `until`. Their amounts add up to
- * `amount`, and the last of them gets the number `last`. */
+/* Applies an assignment, the log record that gives numbers from etcd to the counts in the
+ * blocks up to `until`. The counts' amounts add up to `amount`, and the last count gets
+ * the number `last`. */
 static void settle(struct item *item, uint64_t until, int64_t amount, int64_t last)
 {
     const struct assignment assignment = {.last = last, .amount = amount, .revision = 1};
@@ -77,8 +80,9 @@ Test(claims, counts_after_a_negative_amount_get_the_right_numbers)
     expect_final(2, 98);
 }
 
-/* After a restore from backup, an assignment may cover fewer counts than the node now
- * has, or counts that a peer has yet to send back. */
+/* After a restore from backup, an assignment (a log record that gives numbers to counts)
+ * may cover fewer counts than the node now has, or counts that a peer has yet to send
+ * back. */
 Test(claims, an_assignment_that_does_not_match_the_known_counts_gives_them_no_numbers)
 {
     count(&hits, 1, 1);
@@ -91,9 +95,9 @@ Test(claims, an_assignment_that_does_not_match_the_known_counts_gives_them_no_nu
     cr_expect_eq(claims_open_count(&claims), 0);
 }
 
-/* The restored disk has only the first count, whose request has been evicted. The current
- * run counts 5 more. Then a peer sends back the assignments of the earlier run, which the
- * disk had lost. */
+/* A node's restored disk has only the first count, whose request has been evicted from
+ * memory. After the restart, the node counts 5 more. Then a peer sends back the lost log
+ * records that numbered the earlier counts; the 5 must still await numbers. */
 Test(claims, assignments_of_a_lost_run_do_not_reduce_the_current_runs_claim)
 {
     const struct assignment one = {.last = 10, .amount = 1, .revision = 1},
@@ -108,9 +112,10 @@ Test(claims, assignments_of_a_lost_run_do_not_reduce_the_current_runs_claim)
     cr_expect_eq(claims.open->amount, 5);
 }
 
-/* The disk lost the tail of stream 1, and a peer sends it back after the node has counted
- * in streams 2 and 3. The first assignment covers the surviving part of stream 1; the
- * second covers only counts that were lost. */
+/* The disk lost the log tail of the node's first run, and a peer sends it back after the
+ * node has counted in runs 2 and 3. It has two assignments (records that give numbers to
+ * counts): the first covers the surviving counts of run 1, the second only counts that
+ * were lost. */
 Test(claims, assignments_of_a_lost_run_do_not_reduce_a_claim_over_several_later_runs)
 {
     const struct assignment first = {.last = 1776, .amount = 1678, .revision = 1},
@@ -196,8 +201,8 @@ Test(claims, an_assignment_without_final_numbers_keeps_the_provisional_ones)
     cr_expect_eq(claims_open_count(&claims), 0);
 }
 
-/* A clone, running from an old copy of the disk, logs an assignment for a count that this
- * node has already settled. */
+/* A clone, running from an old copy of the disk, logs an assignment (a record that gives
+ * numbers to counts) for a count that this node has already numbered. */
 Test(claims, a_clones_assignment_for_settled_counts_is_ignored)
 {
     count(&hits, 1, 1);

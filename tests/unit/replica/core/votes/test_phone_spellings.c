@@ -117,8 +117,8 @@ Test(number_formats, a_new_voter_is_also_recognized_by_nodes_of_an_older_version
     cr_expect(responses[4].repeat, "and the caller is known when all nodes are new");
 }
 
-/* Restarts the node. It then knows the voters from its log, but has not yet learned its
- * peer's read level. */
+/* Restarts the node. It then knows the voters from its log, but has not yet learned which
+ * data formats its peer can read. */
 static void restart(struct node *node, uint64_t stream)
 {
     restart_from_log(node, stream);
@@ -171,7 +171,8 @@ Test(number_formats_with_etcd,
     cr_expect_eq(votes_at(&a), 2);
 }
 
-/* The last member was upgraded a moment ago, and node a does not know that yet. */
+/* The last node of the cluster was upgraded a moment ago. Node b knows that, but node a
+ * does not yet. */
 Test(number_formats_with_etcd,
      a_voter_gets_one_number_from_two_nodes_that_disagree_on_versions)
 {
@@ -214,8 +215,8 @@ Test(number_formats_with_etcd,
     }
 }
 
-/* The nodes may still disagree on versions, and so many callers vote at once that they
- * fill a block. */
+/* Just after an upgrade, the nodes may disagree on whether all run the new version, and
+ * so many callers vote at once that they fill a log block. */
 Test(number_formats_with_etcd,
      many_voters_who_call_both_nodes_just_after_an_upgrade_count_once)
 {
@@ -265,7 +266,7 @@ Test(number_formats, a_retry_in_any_spelling_gets_the_original_number)
         cr_assert_eq(voter_parse(VOTER_ID, "tickets", 7, &text, &ids), VOTER_KNOWN);
         if (i > 0)
             msg_set_request_ids(&request, VOTER_ID, &ids);
-        /* as in older versions */
+        /* Older versions hash the text without normalizing it. */
         else
             request.id = id_of_text("tickets", 7, text.at, text.len);
         call_with(&a, 1 + i, request);

@@ -136,8 +136,8 @@ Test(votes, a_closed_vote_denies_new_voters_but_recognizes_earlier_ones)
     expect_same_state();
 }
 
-/* Both nodes forget the vote concurrently, and node a receives an earlier count only
- * afterwards. */
+/* Both nodes concurrently close the vote and delete its record of who voted. Only
+ * afterwards does node a receive a count that node b made earlier. */
 Test(votes, totals_are_kept_when_a_vote_is_forgotten)
 {
     call_to_vote(&a, 1, VOTER, "song-1");
@@ -272,7 +272,8 @@ static size_t ids_in_etcd(void)
 
 Test(votes_with_etcd, forgetting_a_vote_purges_its_voters_from_etcd_but_no_other_ids)
 {
-    const uint64_t first = 10, past = 190; /* more voters than one purge batch */
+    /* more voters than one batch of deletions from etcd */
+    const uint64_t first = 10, past = 190;
 
     for (uint64_t i = first; i < past; i++)
         call_to_vote(i % 2 == 0 ? &a : &b, i, VOTER + i, "hits");
@@ -302,8 +303,8 @@ Test(votes_with_etcd, the_purge_completes_after_an_etcd_timeout_and_a_restart)
     cr_expect_eq(ids_in_etcd(), 0);
 }
 
-/* Sends the node's next etcd request, unless it is a claim; a claim times out without
- * reaching etcd. */
+/* Sends the node's next etcd request, unless it is a claim (a transaction that reserves
+ * numbers for counts); a claim times out without reaching etcd. */
 static void send_etcd_request_unless_claim(struct node *node)
 {
     struct kv_request request;
@@ -317,8 +318,8 @@ static void send_etcd_request_unless_claim(struct node *node)
         deliver_etcd_response(node, store_execute(store, &request));
 }
 
-/* By the time the claim reaches etcd, both nodes have finished their purge and do not
- * scan again, so the voter's key must expire by itself. */
+/* A delayed transaction puts a voter's key into etcd after both nodes have purged that
+ * vote's voters. They do not scan again, so the key must expire by itself. */
 Test(votes_with_etcd, a_voter_claimed_after_the_purge_expires_from_etcd_after_a_day)
 {
     const uint64_t hour = UINT64_C(3600) * 1000;
@@ -337,8 +338,8 @@ Test(votes_with_etcd, a_voter_claimed_after_the_purge_expires_from_etcd_after_a_
     cr_expect_eq(ids_in_etcd(), 0);
 }
 
-/* Before its disk was restored, node a had already purged the voters and put its purge
- * marker in etcd. */
+/* Before its disk was restored, node a had already deleted the vote's voters from etcd,
+ * and put a marker key there to say that this purge is done. */
 Test(votes_with_etcd, voters_that_a_restored_node_put_into_etcd_are_purged)
 {
     const size_t backup = a.log.count;
@@ -381,8 +382,8 @@ static void install_snapshot(struct node *node, uint64_t stream, const struct no
     free((void *)w.start);
 }
 
-/* Node a puts a voter into etcd after node b has purged the vote, and learns that the
- * vote is forgotten only from the snapshot. */
+/* Node a puts a voter into etcd after node b has deleted that vote's voters from etcd.
+ * Only from b's snapshot does node a learn that the voters are to be deleted. */
 Test(votes_with_etcd, voters_are_purged_when_a_peers_snapshot_has_forgotten_the_vote)
 {
     call_to_vote(&a, 1, VOTER, "hits");

@@ -1,5 +1,6 @@
-/* tests/unit/replica/ctl/cmd/verify/test_number_ranges.c: Tests that a number issued twice by a
- * counter is detected, regardless of the order in which the claims are added. */
+/* tests/unit/replica/ctl/cmd/verify/test_number_ranges.c: Tests that a number issued
+ * twice by a counter is detected, regardless of the order in which the claims (ranges of
+ * issued numbers) are added. */
 #include <criterion/criterion.h>
 #include <stdlib.h>
 
@@ -74,7 +75,8 @@ Test(ranges, the_whole_range_of_numbers_can_be_taken_back)
     cr_expect(find_duplicate());
 }
 
-/* Adds a million claims of one number each, with each adjacent pair swapped. */
+/* Adds a million ranges of one issued number each, slightly out of order: each adjacent
+ * pair is swapped. */
 Test(ranges, memory_does_not_grow_with_the_number_of_claims)
 {
     for (int64_t i = 0; i < 1000000; i++)
