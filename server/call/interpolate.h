@@ -24,8 +24,8 @@ bool interpolate_time(const struct call *call, int64_t unix_s, char *buf, size_t
 enum err interpolate_argument_error(struct call *call, const char *name,
                                     const struct agi_text *value, enum err err);
 
-/* Sets the script variable with index `slot`, to the digits that the caller pressed or to
- * the value of a note (a stored key-value pair). */
+/* Sets the script variable with index `slot`, to the phone keys that the caller pressed
+ * or to the value of a note (a stored key-value pair). */
 void interpolate_set_variable(struct call *call, uint16_t slot,
                               const struct agi_text *value);
 
