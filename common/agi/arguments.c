@@ -79,8 +79,8 @@ bool argument_split(const struct agi_text *argument, struct agi_text *name,
            split_at(argument, '=', name, value) || split_at(argument, ':', name, value);
 }
 
-/* Returns the number of arguments named `wanted`, and stores the first one's value in
- * *value. Skips arguments that may come from the caller. */
+/* Returns the number of AGI() arguments named `wanted`, and stores the first one's value
+ * in *value. Skips arguments that a caller may have injected through their caller ID. */
 static size_t count_matches(const struct agi_env *env, const char *wanted,
                             bool match_case, struct agi_text *value)
 {

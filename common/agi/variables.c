@@ -56,8 +56,9 @@ static const char *suggest_variable(const char *name)
     return suggestion;
 }
 
-/* Returns true if an unknown agi_ name is a plausible literal for this option. An id
- * needs a digit, as in "agi_order1042"; for once and vote it is never plausible. */
+/* Returns true if `name`, which followed "agi_" but is no AGI variable, may be meant as
+ * literal text for `option`. A value of id= needs a digit, as in "agi_order1042"; a value
+ * of once= or vote= never qualifies. */
 static bool may_be_literal(const char *option, const char *name)
 {
     if (strcasecmp(option, "id") == 0)

@@ -21,8 +21,9 @@ static enum err begin_section(struct conf_parse *p, const char *line)
     return conf_begin_section(p, section);
 }
 
-/* Records that the invalid setting `name` was skipped, if it locates the state directory
- * or a node. Falling back to a default for those could select another node's counters. */
+/* Notes in *p that the invalid setting `name` was skipped, if it gives the state
+ * directory or a node's address. Falling back to a default for those could select another
+ * node's counters. */
 static void record_skipped_setting(struct conf_parse *p, const char *name)
 {
     p->bad_state_dir |= strcmp(name, "state") == 0;

@@ -28,17 +28,17 @@ enum {
 struct conf_parse {
     const char *path;      /* file name as shown in error messages */
     bool keyless;          /* ignore missing or invalid peer keys */
-    bool nodeless;         /* do not require the settings that a node needs */
+    bool nodeless;         /* skip the checks that only running a node requires */
     bool lenient;          /* continue after an error */
     bool had_error;        /* an error was skipped; `error` describes the first one */
     bool bad_state_dir;    /* the `state` setting had an error */
-    bool bad_node_address; /* a setting that locates a node had an error */
+    bool bad_node_address; /* a setting that gives a node's address was invalid */
     unsigned line;         /* current line, from 1; 0 after the last line */
     /* The current section, such as "log" or "peer b". NULL before the first section. ""
      * if the section header was invalid, in which case its lines are skipped. */
     const char *section;
-    char section_buf[CONF_LINE_MAX +
-                     1]; /* storage for a named section's `section` string */
+    /* holds a header such as "peer b", for `section` to point to */
+    char section_buf[CONF_LINE_MAX + 1];
     /* Callbacks of the current section; NULL if the section is table-driven. */
     const struct conf_named_section *named;
     const struct conf_setting *setting; /* the setting being parsed */

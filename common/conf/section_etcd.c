@@ -169,9 +169,9 @@ static enum err check_tls(struct conf_parse *p)
     return ERR_OK;
 }
 
-/* Ensures that `wait` is shorter than answer-time, so that the state process responds
- * before the worker times out. A default that is too long is reduced; an explicit value
- * is rejected. */
+/* Ensures that [etcd] `wait` (how long a count waits for etcd) is shorter than [fastagi]
+ * answer-time (how long a call waits for the count's result). A default that is too long
+ * is reduced; an explicit value is rejected. */
 static enum err check_wait(struct conf_parse *p)
 {
     struct conf *conf = p->conf;
@@ -212,7 +212,8 @@ enum err conf_check_etcd(struct conf_parse *p)
                   "[etcd] has no endpoint: it has no effect until tallyctl cluster "
                   "creates a cluster");
     }
-    /* `wait` still matters: the node may join a cluster later. */
+    /* Check the `wait` timeout even without an endpoint setting: the node may later join
+     * a cluster that runs its own etcd. */
     if (!etcd->named)
         return check_wait(p);
     if (etcd->endpoint_count == 0)

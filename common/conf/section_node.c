@@ -99,8 +99,9 @@ enum err conf_check_node_name(struct conf_parse *p)
     return ERR_OK;
 }
 
-/* Rejects `copies` above the number of nodes, and a copies-wait that is not shorter than
- * answer-time, after which the call stops waiting. */
+/* Rejects `copies` (how many nodes must store a count) above the number of nodes, and a
+ * copies-wait (the timeout for that) that is not shorter than answer-time, after which
+ * the call stops waiting. */
 enum err conf_check_copies(struct conf_parse *p)
 {
     const struct conf *conf = p->conf;

@@ -70,7 +70,8 @@ static void explain_mismatch(const struct msg_request *request,
             quote(&response->text, start, actual), quote(&request->old, start, expected));
 }
 
-/* Returns the request's name, followed by the key of a limit or quota: "trunk of acme". */
+/* Returns the name of the request's counter, note or limit. For a limit or quota with
+ * of=KEY, the key follows: "trunk of acme". */
 static const char *format_subject(const struct msg_request *request,
                                   char subject[SUBJECT_SIZE])
 {
@@ -87,8 +88,9 @@ static const char *format_subject(const struct msg_request *request,
     return subject;
 }
 
-/* Explains a denial that follows from the request's own condition, for which the state
- * process sends no cause. */
+/* Explains a STATUS_DENIED response that carries no cause code, because the request
+ * implies the cause: a closed vote, a full limit, a failed comparison or an exceeded
+ * max. */
 static void explain_denial(const struct msg_request *request,
                            const struct msg_response *response,
                            char text[REFUSAL_TEXT_SIZE])

@@ -5,7 +5,8 @@
 #include "common/request/msg.h"
 
 enum {
-    REFUSAL_TEXT_SIZE = 192,   /* of an explanation, in bytes, including its NUL */
+    /* size of a refusal's message, in bytes, including its NUL */
+    REFUSAL_TEXT_SIZE = 192,
     REFUSAL_WIRE_SIZE = 1 + 8, /* u8 cause, i64 value */
 };
 
@@ -19,7 +20,8 @@ const char *refusal_format(const struct msg_request *request,
                            const struct msg_response *response,
                            char text[REFUSAL_TEXT_SIZE]);
 
-/* Explains a cause of STATUS_UNAVAILABLE that has no value, such as REFUSAL_DISK_FULL. */
+/* Returns the message for a STATUS_UNAVAILABLE cause that takes no numeric detail, such
+ * as REFUSAL_DISK_FULL. */
 const char *refusal_unavailable_text(uint8_t cause);
 
 /* Version 6 of the worker protocol has no field for the cause, so it travels in fields

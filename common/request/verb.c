@@ -384,9 +384,9 @@ static const char *parse_once(const struct voter_text *text,
     return NULL;
 }
 
-/* Parses `of` into a key. Returns NULL on success, or an error message. Unlike in a call,
- * an anonymous key is an error: API clients and tallyctl users choose the key
- * themselves. */
+/* Parses the option of=KEY, which says whose note or quota is meant. Returns NULL on
+ * success, or an error message. Unlike in a call, a key such as "anonymous" is an error:
+ * API clients and tallyctl users choose the key themselves. */
 static const char *parse_of(struct verb_args *args, struct msg_request *request)
 {
     const struct voter_text *text = &args->option[VERB_OPTION_OF];
@@ -493,6 +493,7 @@ bool verb_parse_request(const struct verb_spec *verb, enum verb_context context,
     for (enum verb_option o = 0; o < VERB_OPTIONS; o++)
         if (o != VERB_OPTION_ONCE && !parse_argument(context, o, args, request, error))
             return false;
-    /* Parse `once` last: it uses the vote's name, which is valid by now. */
+    /* Parse once= (who is voting) last: the voter's id depends on the vote's name, which
+     * has been validated by now. */
     return parse_argument(context, VERB_OPTION_ONCE, args, request, error);
 }

@@ -110,12 +110,13 @@ const char *verb_parse_option(enum verb_option option, const char *text, size_t 
  * static error message. */
 const char *verb_parse_slots(const char *text, size_t len, int64_t *max);
 
-/* Returns true if the option is allowed in a quota count, that is, a count with `of` or
- * `for`. verb_error_quota_option is the error message for the options that are not. */
+/* Returns true if the option is allowed when counting towards a quota, that is, with
+ * of=KEY (per key) or for=DURATION (per period). verb_error_quota_option is the error
+ * message for the options that are not. */
 bool verb_quota_accepts(enum verb_option option);
 extern const char verb_error_quota_option[];
 
-/* Error message for `vote` without `once`. */
+/* Error message for vote=NAME without once=, the option that identifies the voter. */
 extern const char verb_error_needs_once[];
 
 /* Formats the error for an invalid option value, in the syntax of `context`. `text` is

@@ -247,8 +247,8 @@ static void add_spelling(struct voter_ids *ids, struct id id)
     ids->spelling[ids->count++] = id;
 }
 
-/* Derives the ids of a phone number and of its other spellings. `number` is the canonical
- * form from phone_parse(). */
+/* Derives the deduplication ids of a phone number: one for `number`, the canonical form
+ * from phone_parse(), and one for each other way to write it, such as with "+". */
 static void make_phone_ids(enum voter_use use, const char *name, uint8_t name_len,
                            const struct voter_text *text, const char *number,
                            struct voter_ids *ids)

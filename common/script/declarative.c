@@ -33,8 +33,8 @@ static enum err find_line(struct compiler *c, const struct conf_script *source,
     return ERR_OK;
 }
 
-/* Compiles a count step with only this option, so that an error is reported with the
- * option's own line number. */
+/* Validates one option line, such as "by = 1", by compiling a count step with only that
+ * option, so that an error is reported with the option's own line number. */
 static enum err check_line(struct compiler *c, const struct conf_line *line,
                            struct step_draft *draft)
 {

@@ -27,8 +27,8 @@ static enum err refuse_option(struct compiler *c, enum verb_option option,
     return compiler_refuse(c, ERR_MALFORMED, "%s", error);
 }
 
-/* Rejects a constant once=, which would treat all callers as one voter, and vote= without
- * once=, which would count every call. */
+/* Rejects a constant once= (the voter's identity), which would treat all callers as one
+ * voter, and vote= without once=, which would count every call. */
 static enum err check_vote(struct compiler *c, const struct word *once,
                            const struct word *vote)
 {

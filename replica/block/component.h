@@ -25,10 +25,10 @@ struct stream;
 enum core_verdict {
     /* *response is complete: a refusal, or a result that is already durable */
     CORE_RESPONDED,
-    /* core_written() or core_respond() will respond later, with the request's completion
-     * id */
+    /* the response comes later, from core_written() or core_respond(), tagged with the
+     * completion_id given to core_submit() */
     CORE_WAITS,
-    /* the pending block must be sealed and written first; then resubmit */
+    /* first sign and write the block of pending ops, then resubmit the request */
     CORE_SEAL_FIRST,
 };
 
@@ -77,11 +77,11 @@ struct origin {
     struct position at;
     const struct public_key *node;
     uint64_t stamp_ms; /* wall clock of the node that wrote the block */
-    bool sealed_here;  /* the block was sealed by this run of the state process */
+    bool sealed_here;  /* this process created the block since it last started */
     /* ---- used by counters only ---- */
     const struct stream *stream;
-    /* True if this node must obtain FINAL numbers from etcd for the block's counts, and
-     * so tracks the block's assignments (records of numbers obtained). */
+    /* True if this node must obtain cluster-wide unique (FINAL) numbers from etcd for the
+     * block's counts, and so tracks the log records of the numbers obtained. */
     bool claimed;
 };
 
@@ -94,7 +94,8 @@ struct listed_key {
     bool hidden; /* the key has no live value and is left out of listings */
     struct msg_text value;
     uint64_t ends_ms; /* wall-clock expiry time; 0 if it never expires */
-    /* The remaining members are 0 or empty if they do not apply to the component. */
+    /* The members from here on are 0 or empty if the listed component (such as notes or
+     * limits) does not use them. */
     uint64_t since_ms;
     int64_t amount, max;
     struct msg_text node; /* name of the node that wrote the key */
@@ -111,9 +112,10 @@ struct component {
     const struct store *store;
     /* The verbs that the component handles, terminated by NULL. */
     const struct verb_spec *verbs[COMPONENT_VERBS_MAX + 1];
-    /* The read level (READS_* in op.h) that every member must advertise before the core
-     * lets this component write. A new component uses the current component_read_level()
-     * plus 1. 0 if every version can read the component. */
+    /* The format feature level (READS_* in op.h) that every node must advertise as
+     * readable before this component may write to the log. A new component uses the
+     * current component_read_level() plus 1. 0 if every version can read the
+     * component. */
     uint8_t read_level;
 
     /* Optional. Returns true to handle a request whose verb belongs to another
@@ -129,10 +131,10 @@ struct component {
     enum core_verdict (*submit)(struct core *core, const struct msg_request *request,
                                 uint64_t completion_id, size_t space,
                                 struct msg_response *response);
-    /* Completes the response to a request passed to core_await(). It is called once the
-     * request's ops are durable and the wait for agreement (core/peers.h) has ended. The
-     * id and status of *response are already set: FINAL if all nodes agree, otherwise
-     * PROVISIONAL. */
+    /* Completes the response to a write request passed to core_await(). It is called once
+     * the request's ops are durable and the wait for all nodes to see the same writes
+     * (core/peers.h) has ended. The id and status of *response are already set: FINAL if
+     * all nodes agree, otherwise PROVISIONAL. */
     void (*settle)(const struct core *core, const struct msg_request *request,
                    struct msg_response *response);
     /* Finds the first key after `key` in byte order, or the very first key if key_len is
@@ -173,8 +175,8 @@ static_assert(VERBS_OF(COMPONENT_END) <= UINT8_MAX + 1, "a verb's number is one 
 
 /* Indexed by component number, from 1 to COMPONENT_END - 1. */
 extern const struct component *const components[COMPONENT_END];
-/* Returns the read level that this version advertises to peers: the highest read_level of
- * any component. */
+/* Returns the level by which this version tells peers which log features it can decode:
+ * the highest read_level of any component. */
 uint8_t component_read_level(void);
 
 /* The lookups below return NULL if nothing matches. */

@@ -6,25 +6,27 @@
 #include "common/base/err.h"
 #include "replica/block/op.h"
 
-/* The payload of OP_NUMBERED and OP_UNNUMBERED. It covers the writing node's counts on
- * one counter, from the previous assignment up to block `until`. These counts have
- * received their FINAL numbers (OP_NUMBERED) or never will (OP_UNNUMBERED). */
+/* The payload of OP_NUMBERED and OP_UNNUMBERED: a log record that a batch of counts got
+ * cluster-wide unique (FINAL) numbers, or never will. The batch is the writing node's
+ * counts on one counter since the previous such record, up to log block `until`. */
 struct assignment {
-    struct position until; /* last block whose counts the assignment covers */
-    int64_t last;          /* FINAL number of the last count; 0 for OP_UNNUMBERED */
-    /* Sum of the counts covered. The first count's number is last - amount + its own
-     * amount. */
+    struct position until; /* last log block of the batch of counts */
+    /* the number that etcd gave the batch's last count; 0 for OP_UNNUMBERED */
+    int64_t last;
+    /* Sum of the increments in the batch. The first one's number (the counter's total
+     * just after it) is last - amount + its own amount. */
     int64_t amount;
     uint64_t revision; /* etcd revision at which the FINAL numbers were assigned */
 };
 enum { ASSIGNMENT_TEXT_MAX = 3 * 10 };
 
-/* Encodes an assignment as an op's text and returns the length. The caller must store
- * until.stream in the op's id, and `last` in its value. */
+/* Encodes *assignment (a record of the numbers that etcd gave to counts) as an op's text
+ * and returns the length. The caller must store until.stream in the op's id, and `last`
+ * in its value. */
 uint8_t assignment_write(const struct assignment *assignment,
                          char text[ASSIGNMENT_TEXT_MAX]);
-/* Decodes an assignment from an op's id, value and text. Returns ERR_MALFORMED unless the
- * text is a canonical encoding. */
+/* Decodes an assignment (a record of the numbers that etcd gave to counts) from an op's
+ * id, value and text. Returns ERR_MALFORMED unless the text is a canonical encoding. */
 enum err assignment_read(const struct id *stream, int64_t value, const char *text,
                          uint8_t text_len, struct assignment *assignment);
 
@@ -43,14 +45,18 @@ uint8_t first_number_write(const struct first_number *first,
 enum err first_number_read(const char *text, uint8_t text_len,
                            struct first_number *first);
 
-/* Returns a stream's origin: the first 8 bytes of its id. Ops use this short form to
- * identify the stream in which a vote or request was counted. */
+/* Returns the first 8 bytes of the id of a stream (one process run's chain of log
+ * blocks). Ops use this short form, the origin, to say where a vote or request was
+ * counted. */
 uint64_t vote_origin(const struct id *stream);
 
 /* The payload of OP_VOTED and OP_OUTVOTED. */
 struct vote_text {
-    uint64_t origin;           /* vote_origin() of the stream that contains the vote */
-    struct first_number first; /* OP_OUTVOTED only: number of the winning vote */
+    /* short id, from vote_origin(), of the chain of log blocks that contains the vote */
+    uint64_t origin;
+    /* OP_OUTVOTED only: the number given to the same voter's vote that was counted
+     * first */
+    struct first_number first;
 };
 enum { VOTE_TEXT_MAX = 8 + FIRST_NUMBER_TEXT_MAX };
 /* Encodes *vote as an op's text and returns the length. */
@@ -61,11 +67,12 @@ enum err vote_text_read(const char *text, uint8_t text_len, struct vote_text *vo
  * that counted it first. Errors: ERR_MALFORMED */
 enum err op_first_number(const struct op *op, struct first_number *first);
 
-/* A vote's id suffix and a varint of at most 10 bytes. */
+/* Maximum size of an OP_VOID's text: the bytes of a voter id that identify the poll, and
+ * a varint of at most 10 bytes. */
 enum { VOID_TEXT_MAX = ID_VOTE_BYTES + 10 };
 
-/* Encodes the text of an OP_VOID, which identifies a vote and an epoch, and returns the
- * length. */
+/* Encodes the text of an OP_VOID, which identifies a poll (`vote`) and a period of
+ * numbering by etcd (`epoch`), and returns the length. */
 uint8_t void_text_write(const uint8_t vote[ID_VOTE_BYTES], uint64_t epoch,
                         char text[VOID_TEXT_MAX]);
 /* Decodes the text of an OP_VOID. In *voter only the bytes that identify the vote are

@@ -14,13 +14,15 @@
 #include "replica/membership/etcd_bootstrap.h"
 
 enum {
-    /* Interval for polling the warden's status while callers get no FINAL numbers or this
-     * node's etcd member is not in a steady state. */
+    /* Interval for polling the status of this node's etcd member, while it is not in a
+     * steady state or callers get no cluster-wide unique (FINAL) numbers. */
     POLL_MS = 100,
-    /* Before starting a new epoch, a node waits this long for each live node ahead of it
-     * in the roster, so that usually only one node starts it. */
+    /* Before starting a new epoch (a period of numbering counts through etcd), a node
+     * waits this long for each live node ahead of it in the member list, so that usually
+     * only one node starts it. */
     EPOCH_STAGGER_MS = 300,
-    EPOCH_BACKOFF_MS = 5000, /* minimum interval between two epochs by one node */
+    /* a node restarts numbering by etcd (opens an epoch) at most this often */
+    EPOCH_BACKOFF_MS = 5000,
 };
 
 /* ---- callbacks for struct membership_config ---- */
@@ -86,8 +88,9 @@ static enum err load_roster(struct cluster *c)
     if (err == ERR_NOT_FOUND)
         return ERR_OK;
     if (err == ERR_OK && cluster_keys_valid(&c->membership.roster)) {
-        /* The file was copied from another node, so correct its "self" line. Workers take
-         * this node's name from that line, and the warden its identity. */
+        /* The member list file was copied from another node, so correct its "self" line.
+         * Workers take this node's name from that line, and etcd's supervisor (the
+         * warden) its identity. */
         if (!roster_same_key(&self, &c->key.public))
             (void)save_roster(c, &c->membership.roster);
         return ERR_OK;
@@ -333,9 +336,10 @@ static size_t live_nodes_before_self(const struct cluster *c)
     return count;
 }
 
-/* Starts a new epoch of FINAL numbers, as `tallyctl epoch` does, if this node has stopped
- * trusting etcd's data. That is safe at any time, and when Tally runs etcd itself the
- * operator has nothing to repair first. Returns true if an epoch was started. */
+/* Starts a new epoch (a fresh period of numbering counts through etcd), as `tallyctl
+ * epoch` does, if this node has stopped trusting etcd's data. That is safe at any time,
+ * and when Tally runs etcd itself the operator has nothing to repair first. Returns true
+ * if an epoch was started. */
 static bool start_epoch_if_needed(struct cluster *c, uint64_t now_ms)
 {
     if (!giver_row(core_giver(c->core))->needs_new_epoch ||

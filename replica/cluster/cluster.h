@@ -29,7 +29,7 @@ struct cluster {
     struct cluster_settings configured; /* as written in tally.conf */
     const struct warden_status_shm *warden_shm;
     struct warden_status warden_status;
-    struct core *core;       /* NULL until the node is open */
+    struct core *core; /* the node's state machine; NULL until its log has been opened */
     struct network *network; /* NULL until cluster_set_network() */
     /* The value of membership.generation at the last cluster_settings(). */
     uint64_t applied_generation;
@@ -40,8 +40,9 @@ struct cluster {
     /* For each peer, by its index in the network: the time since which this node's
      * outgoing connection to it has been down; 0 while it is up. */
     uint64_t down_since_ms[PEERS_MAX];
-    /* The time since which this node has distrusted etcd's data (0 if it does not), and
-     * the time when it last started an epoch (0 if never). */
+    /* The time since which this node has considered etcd's data lost or wrong (0 if it
+     * does not), and the time when it last recovered by starting a new numbering epoch (0
+     * if never). */
     uint64_t distrust_since_ms, last_epoch_ms;
 };
 

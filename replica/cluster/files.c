@@ -119,8 +119,9 @@ enum err cluster_files_write_certificates(const struct roster *roster,
     return write_if_changed(ETCD_ROOTS_PATH, &w);
 }
 
-/* Losing the founder file in a power failure is harmless: no etcd member then has data,
- * so another era is started. */
+/* The founder file lets this node bootstrap a new etcd cluster (an era) alone. Losing it
+ * in a power failure is harmless: no etcd member then has data, so another era is
+ * started. */
 enum err cluster_files_write_founder(uint64_t era)
 {
     char path[ERA_PATH_SIZE];

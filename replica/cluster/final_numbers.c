@@ -20,7 +20,8 @@ struct final_numbers {
     struct etcd *etcd; /* the client; NULL if etcd is not in use */
     uint64_t sent_us;  /* when the request in flight was sent */
     uint64_t failed;
-    bool logged_final; /* numbers were FINAL according to the last log message */
+    /* the last log message said that counts get cluster-wide unique (FINAL) numbers */
+    bool logged_final;
 };
 
 struct final_numbers *final_numbers_new(const struct final_numbers_config *config)

@@ -35,7 +35,8 @@ enum err cluster_join_stage(const struct roster *roster, const struct public_key
     return cluster_files_write_roster(stage_files[mode], roster, self);
 }
 
-/* Returns the mode of the staged join, or CLUSTER_JOIN_MODES if none is staged. */
+/* Returns the mode of the join that is saved on disk and awaits completion, or
+ * CLUSTER_JOIN_MODES if there is none. */
 static enum cluster_join_mode staged_mode(void)
 {
     enum cluster_join_mode mode = CLUSTER_JOIN_KEEP;

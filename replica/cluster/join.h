@@ -19,8 +19,9 @@ enum {
     CLUSTER_JOIN_ARCHIVE_SIZE = 16,
     CLUSTER_JOIN_MARKER_SIZE = CLUSTER_JOIN_ARCHIVE_SIZE + 32
 };
-/* Looks for an archive directory whose totals have yet to be added. If there is one,
- * returns true with its name in `dir` and the path of its marker file in `marker`. */
+/* Looks for an archived pre-join log whose counter totals have yet to be added to the
+ * cluster's. If there is one, returns true with its directory in `dir`, and in `marker`
+ * the path of the file that flags it as pending. */
 bool cluster_join_find_marker(char dir[CLUSTER_JOIN_ARCHIVE_SIZE],
                               char marker[CLUSTER_JOIN_MARKER_SIZE]);
 
@@ -42,8 +43,8 @@ bool cluster_join_is_staged(void);
 /* Recreates the log directory if a crash during a join left the node without one. Call
  * before opening the log. */
 void cluster_join_repair_log_dir(void);
-/* Completes the staged join, if there is one. The log must be closed. `has_blocks` is
- * true if the log holds any block.
+/* Completes the join that cluster_join_stage() saved on disk, if there is one. The log
+ * must be closed. `has_blocks` is true if the log holds any block.
  * Errors: ERR_IO, ERR_FULL, ERR_MALFORMED; all logged */
 enum err cluster_join_finish(bool has_blocks);
 

@@ -20,7 +20,7 @@ static json_t *do_close(const struct control_view *view, const json_t *json)
         return control_error("the node is not running: nothing was changed");
     closing.name = name;
     closing.name_len = (uint8_t)strlen(name);
-    /* Check first, because closing may forget them. */
+    /* Check for voters before closing the vote, which may delete its list of voters. */
     has_voters = core_vote_has_voters(view->core, name, closing.name_len);
     if (view->about.close.run(view->about.close.arg, &closing, &status, &changed) !=
         ERR_OK)

@@ -190,8 +190,9 @@ static json_t *do_adopt(const struct control_view *view, const json_t *json)
 {
     struct cluster *c = view->about.cluster;
     struct roster roster = {.count = 0};
-    /* Used only if tally.conf omits this node. Order 2 lets the other nodes' entries for
-     * it, which have order 1, win the merge. */
+    /* This node's roster entry, used only if no [peer] section describes it. Merging
+     * rosters keeps the lower `order`, so the other nodes' entries for it (order 1)
+     * win. */
     struct roster_node self = {
         .key = view->about.key, .inviter = view->about.key, .order = 2};
     json_t *refusal = check_available(c);

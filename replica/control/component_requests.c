@@ -301,8 +301,8 @@ bool control_component_request(const char *name, struct control_request *request
             .handler = do_write, .members = {"wait", verb->has_value ? "value" : NULL}};
     request->name = name;
     request->verb = verb;
-    /* API clients may use only notes, the one component that [programs] has a setting
-     * for. */
+    /* Offer only the requests on notes (key-value pairs) on the API clients' socket:
+     * [programs] in tally.conf has no setting that grants access to other components. */
     request->group_handler = component == &notes_component ? request->handler : NULL;
     return true;
 }

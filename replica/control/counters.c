@@ -72,8 +72,8 @@ static const struct item *find_item(const struct control_view *view, const char 
     return item->applied ? item : NULL;
 }
 
-/* Reads a quota's total. A quota that was never counted has the total 0, so with "of" a
- * misspelled name cannot be detected. */
+/* Reads how much of a quota is used. An unused quota has the total 0, so a misspelled
+ * name cannot be detected in a request for one key of a quota ("of"). */
 static json_t *get_quota(const struct control_view *view, const json_t *json)
 {
     const struct verb_spec *verb = &verb_specs[VERB_GET];

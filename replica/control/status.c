@@ -36,7 +36,8 @@ static json_t *json_end(const struct stream_end *end)
                      "number", control_json_u64(end->position.number), "hash", hash);
 }
 
-/* Returns the cluster id, or JSON null until the node holds a stream that names one. */
+/* Returns the cluster id, or JSON null until the node has stored log blocks that carry
+ * one. */
 static json_t *json_cluster(const struct core_stats *f)
 {
     return id_is_zero(&f->cluster) ? json_null() : json_id(&f->cluster);

@@ -20,16 +20,16 @@ bool core_awaits_agreement(const struct core *core)
     return core->settling.count > 0;
 }
 
-/* Returns true if the position is in a forked stream, for which it is unknown which peers
- * hold which blocks. */
+/* Returns true if the position is in a chain of log blocks that has forked (two blocks
+ * have one number), so that it is unknown which peers hold which blocks. */
 static bool is_frozen(const struct core *core, struct own_position position)
 {
     return position.stream > 0 && position.stream <= core->streams.own_count &&
            core->streams.own[position.stream - 1]->frozen;
 }
 
-/* Returns true if all nodes agree on this node's blocks up to `position`. A node without
- * peers always agrees. */
+/* Returns true if every node has this node's log blocks up to `position`, and this node
+ * has their earlier writes. Always true for a node without peers. */
 static bool is_agreed(const struct core *core, struct own_position position,
                       struct own_position agreed)
 {
@@ -88,7 +88,9 @@ bool core_set_agreed(struct core *core, struct own_position reachable,
 
 bool core_add_settling(struct core *core, struct wait *wait)
 {
-    assert(wait->request != NULL); /* Counts never wait for agreement. */
+    /* Only counter increments lack wait->request, and they never wait for all nodes to
+     * agree. */
+    assert(wait->request != NULL);
     if (is_agreed(core, wait->place, core->agreed_here))
         return false;
     wait->due_ms = core->now_ms + AGREE_MS;
@@ -113,7 +115,8 @@ void core_settle(const struct core *core, const struct wait *wait, bool known,
         known ? core_settled(core, wait)
               : (struct msg_response){.id = wait->asked, .status = STATUS_UNKNOWN};
 
-    assert(wait->request != NULL); /* Counts have no component settle() step. */
+    /* Only counter increments lack wait->request, and they are answered elsewhere. */
+    assert(wait->request != NULL);
     reply(arg, wait->completion_id, &response);
     free(wait->request);
 }

@@ -1,5 +1,6 @@
-/* replica/core/apply_counter.c: Applies a counter op, and updates the deduplication
- * tables and the claims for FINAL numbers. */
+/* replica/core/apply_counter.c: Applies a logged operation to a counter. Also updates the
+ * deduplication tables, and the record of counts that await cluster-wide unique (FINAL)
+ * numbers from etcd. */
 #include "replica/core/core.h"
 
 #include <assert.h>
@@ -23,9 +24,10 @@ void core_remember(struct core *core, const struct op *op, struct item *item,
     core_track_request(core, requests_add(core->requests, &request), op->epoch);
 }
 
-/* Returns the block's position in this node's own history. A stream that this disk lost
- * and a peer sent back gets {0, 0}: its request ids are remembered, but they say nothing
- * about how far back the deduplication table is complete. */
+/* Returns the block's position in the order of all log blocks that this node wrote.
+ * Blocks of a run that this disk lost and a peer sent back get {0, 0}: their request ids
+ * are remembered, but say nothing about how far back the deduplication table is
+ * complete. */
 static struct own_position own_position_of(const struct origin *from)
 {
     const uint64_t own = from->stream->own;
@@ -52,14 +54,16 @@ static void remember_own(struct core *core, const struct op *op, struct item *it
 {
     struct op own = *op;
 
-    /* count_new() has already remembered the counts that this run sealed. */
+    /* count_new() has already put the counts made since this process started into the
+     * deduplication table. */
     assert(!from->sealed_here);
     /* This count will not get a FINAL number from etcd. */
     if (!from->claimed)
         own.epoch = 0;
     core_remember(core, &own, item, own_position_of(from));
-    /* A number given out while this node had no peers stays FINAL. Record that
-     * explicitly, because position {0, 0} no longer identifies the stream. */
+    /* The count was made while this node had no peers, so its number stays FINAL
+     * (unique). Record that here: its block was lost and sent back by a peer, so the
+     * entry's position is {0, 0} and cannot be used to look that up. */
     if (from->stream->own == 0 && !from->stream->provisional)
         requests_find(core->requests, &op->id)->state = NUMBER_FINAL;
 }

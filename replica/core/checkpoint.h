@@ -17,9 +17,10 @@ size_t core_encoded_max(const struct core *core);
  * be no pending ops or unwritten blocks. Sets w->full if the state does not fit. */
 void core_encode_state(struct core *core, struct writer *w);
 
-/* A snapshot encodes both parts incrementally, as they were when it was created. The core
- * keeps running between steps, and copies any item that it changes before the snapshot
- * has written it. Only core_take_over() and a second snapshot must wait. */
+/* A snapshot incrementally encodes a checkpoint (replicated state and node-local data) as
+ * of the snapshot's creation. The core keeps running between steps, and copies any item
+ * that it changes before the snapshot has written it. Only core_take_over() and a second
+ * snapshot must wait. */
 struct core_snapshot;
 /* Starts a snapshot that includes up to `requests` of the newest entries in the
  * deduplication table. There must be no pending ops or unwritten blocks. Free the
@@ -28,9 +29,10 @@ struct core_snapshot;
 enum err core_snapshot_new(struct core *core, size_t requests,
                            struct core_snapshot **snapshot);
 void core_snapshot_free(struct core_snapshot *s);
-/* Encode the next `items` items, and return true when the part is complete. Finish the
- * state before starting the own part. The writer needs the capacity that
- * core_encoded_max() returned when the snapshot was created. */
+/* Encode the next `items` items of a checkpoint's replicated state, or of its node-local
+ * (own) part, and return true when that part is complete. Finish the state first. The
+ * writer needs the capacity that core_encoded_max() returned when the snapshot was
+ * created. */
 bool core_snapshot_state(struct core_snapshot *s, struct writer *w, size_t items);
 bool core_snapshot_own(struct core_snapshot *s, struct writer *w, size_t items);
 
@@ -42,9 +44,10 @@ bool core_snapshot_own(struct core_snapshot *s, struct writer *w, size_t items);
  *         ERR_MALFORMED, ERR_VERSION, ERR_MEMORY */
 enum err core_decode_state(struct core *core, struct reader *r, size_t items);
 enum err core_decode_own(struct core *core, struct reader *r);
-/* Tells the core which node wrote the own part just decoded. If that was another node, as
- * after a restore under a new key, the core discards the own part; it keeps that node's
- * streams, but not as its own. A read-only core, which has no key, discards nothing.
+/* Tells the core which node wrote the checkpoint just decoded. If that was another node,
+ * as after a restore under a new key, the core discards the checkpoint's node-local data;
+ * it keeps that node's chains of blocks, but not as its own. A read-only core, which has
+ * no key, discards nothing.
  * Errors: ERR_MEMORY */
 enum err core_set_checkpoint_owner(struct core *core, const struct public_key *node);
 
@@ -54,9 +57,9 @@ enum err core_set_checkpoint_owner(struct core *core, const struct public_key *n
  * the old core keeps serving requests. replica/node/checkpoint_adoption.h drives the five steps
  * below. Steps 1, 2 and 4 are incremental. */
 
-/* Step 1: decodes the peer's state. That state may contain more of this run's stream than
- * this node wrote, so check core_stream_lost(old) after the first call, before adding any
- * op to the pending block.
+/* Step 1 of installing a peer's snapshot: decodes its state into the new `core`. It may
+ * contain more blocks of this process's own chain than this node wrote, so check
+ * core_stream_lost(old) after the first call, before queueing any new op.
  * Errors: ERR_AGAIN    more remains: call again with the same reader
  *         ERR_REFUSED  the state belongs to another cluster
  *         ERR_MALFORMED, ERR_VERSION, ERR_MEMORY */
@@ -68,31 +71,32 @@ enum err core_adopt(struct core *core, struct core *old, struct reader *state,
  *         ERR_CORRUPT    the block contradicts the state: its stream has forked
  *         ERR_MALFORMED, ERR_VERSION, ERR_MEMORY */
 enum err core_adopt_record(struct core *core, const uint8_t *bytes, size_t len);
-/* Step 3: at the end of the log, copies the own part from the old core: the order of this
- * node's streams, which streams are frozen, and the deduplication tables. The old core
- * must have no pending ops or unwritten blocks, and must accept nothing from peers
- * afterwards.
+/* Step 3 of installing a peer's snapshot: at the end of the log, copies the node-local
+ * data from the old core: the order of this node's streams (chains of blocks), which
+ * streams are frozen by a fork, and the deduplication tables. The old core must have no
+ * pending ops or unwritten blocks, and must accept nothing from peers afterwards.
  * Errors: ERR_NOT_FOUND  the old core holds blocks that neither the new core nor the log
  *                        has
  *         ERR_CORRUPT    the cores disagree on where a forked stream ends, or on the hash
  *                        of a stream's last block
- *         ERR_AGAIN      a stream that is in doubt here is longer in the peer's state
+ *         ERR_AGAIN      a stream that a clone of this node may also have written is
+ *                        longer in the peer's state
  *         ERR_EXISTS     the new core holds nothing that the old core does not
  *         ERR_MEMORY */
 enum err core_adopt_own(struct core *core, const struct core *old);
 /* Returns the stream that caused the last ERR_NOT_FOUND, ERR_CORRUPT or ERR_AGAIN from
  * core_adopt_record() or core_adopt_own(). */
 const struct id *core_adopt_failed_stream(const struct core *core);
-/* Step 4: inserts up to `requests` of the copied entries into the new core's
- * deduplication tables.
+/* Step 4 of installing a peer's snapshot: inserts up to `requests` of the deduplication
+ * entries that core_adopt_own() copied into the new core's tables.
  * Errors: ERR_AGAIN      more entries remain: call again
  *         ERR_NOT_FOUND  a counter is missing, although the state claims to include its
  *                        blocks */
 enum err core_adopt_requests(struct core *core, const struct core *old, size_t requests);
-/* Step 5: switches the run over to the new core. First pass to core_replay() whatever the
- * old core has written since step 3. There must be no pending ops, unwritten blocks or
- * snapshot in progress. Afterwards the old core may only be passed to core_clear() and
- * core_free(). */
+/* Step 5 of installing a peer's snapshot: the new `core` replaces `old` in this process.
+ * First pass to core_replay() whatever the old core has written since core_adopt_own().
+ * There must be no pending ops, unwritten blocks or snapshot in progress. Afterwards the
+ * old core may only be passed to core_clear() and core_free(). */
 void core_take_over(struct core *core, struct core *old);
 
 #endif

@@ -55,7 +55,8 @@ struct core_config {
     char node_name[NODE_NAME_MAX + 1];
     /* A random id, which becomes the cluster id unless the log already has one. */
     struct id cluster;
-    /* The id of the stream that this run writes. Must be random and never used before. */
+    /* The id of the chain of log blocks (stream) that this process will write. Must be
+     * random and never used before. */
     struct id stream;
     /* Maximum number of counters that this node may create. It may create twice as many
      * notes. */
@@ -86,9 +87,9 @@ void core_set_format(struct core *core, uint8_t format);
 
 /* ---- recovery: load a checkpoint (checkpoint.h), then replay the log ---- */
 
-/* Applies one log record. Most records are blocks. The others store the proof of a fork,
- * mark a stream as in doubt, or record that the node installed a peer's snapshot or is
- * joining a cluster.
+/* Applies one log record. Most records are blocks. The others prove that a stream (chain
+ * of blocks) has forked, mark one as possibly also written by a clone of this node, or
+ * record that the node installed a peer's snapshot or is joining a cluster.
  * Errors: ERR_CORRUPT  the block does not continue its stream
  *         ERR_REFUSED  the block belongs to another cluster
  *         ERR_MALFORMED, ERR_VERSION, ERR_TOO_LONG as for block_decode(); ERR_MEMORY */
@@ -206,9 +207,9 @@ uint64_t core_due(const struct core *core);
 
 /* ---- queries ---- */
 
-/* Returns the position of the last block that this node wrote. Workers send it back as a
- * request's `heard`, which lets the core tell whether it could have forgotten that
- * request. */
+/* Returns the position of the last log block that this node wrote. Workers echo it in
+ * msg_request.heard, so that the core can tell whether a resent request may already have
+ * been evicted from the deduplication table. */
 struct position core_position(const struct core *core);
 /* Returns the number of the last block of `stream` that this node holds, or 0 if it holds
  * none. */
@@ -224,9 +225,9 @@ bool core_has_voters(const struct core *core);
 /* Returns true if this node has a record of a voter in the named vote. May scan all
  * voters. */
 bool core_vote_has_voters(const struct core *core, const char *name, uint8_t len);
-/* Returns a name that cannot get any more keys (see entries_may_add_key()), or NULL if
- * there is none, and sets *count to its number of keys. `component` is COMPONENT_NOTES or
- * COMPONENT_LIMITS. */
+/* Returns the name of a note or limit that has reached its cap on distinct of=KEY keys
+ * (see entries_may_add_key()), or NULL if there is none, and sets *count to its number of
+ * keys. `component` is COMPONENT_NOTES or COMPONENT_LIMITS. */
 const char *core_find_full_name(const struct core *core, uint8_t component,
                                 size_t *count);
 
@@ -251,17 +252,22 @@ int64_t core_slots_used(const struct core *core, const char *name, size_t len);
 struct core_stats {
     struct id cluster, stream;
     struct stream_end end; /* the last block that this node wrote */
-    uint64_t forks;        /* streams frozen because of a fork (peers.h) */
-    /* streams that a clone may also have written (core_report_lost()) */
+    /* chains of blocks no longer extended because they forked (peers.h) */
+    uint64_t forks;
+    /* chains of blocks that a clone of this node may also have written
+     * (core_report_lost()) */
     uint64_t doubted;
     uint64_t streams, items;
-    uint64_t blocks, ops;   /* applied since startup, including recovery */
-    size_t requests;        /* entries in the deduplication table */
-    unsigned copies, nodes; /* from core_set_copies() and core_set_nodes() */
-    size_t waiting;         /* responses waiting for replication */
-    uint64_t late;          /* replication timeouts since startup */
+    uint64_t blocks, ops; /* applied since startup, including recovery */
+    size_t requests;      /* entries in the deduplication table */
+    /* copies required of each count (core_set_copies()), and cluster size
+     * (core_set_nodes()) */
+    unsigned copies, nodes;
+    size_t waiting; /* responses waiting for replication */
+    uint64_t late;  /* replication timeouts since startup */
     enum giver giver;
-    uint64_t epoch; /* current epoch of FINAL numbers; 0 if none has begun */
+    /* current period of numbering counts through etcd; 0 if none has begun */
+    uint64_t epoch;
     /* counters with durable counts that await FINAL numbers from etcd */
     size_t unnumbered;
     bool etcd_fails; /* an etcd request failed, and no quorum has responded since */

@@ -9,8 +9,9 @@
 #include "replica/block/mutant.h"
 #include "replica/core/parts.h"
 
-/* Converts `heard`, the last block that a worker knew of, to a position in this node's
- * own history. Returns false if this log does not contain that block. */
+/* Converts `heard`, the last log block that the requesting worker knew of, to a position
+ * in the order of all blocks that this node wrote. Returns false if this log does not
+ * contain that block. */
 static bool find_heard_position(const struct core *core, const struct position *heard,
                                 struct own_position *position)
 {
@@ -27,9 +28,9 @@ static bool find_heard_position(const struct core *core, const struct position *
 }
 
 /* Returns true if the request's absence from the deduplication table proves that it was
- * never counted. It does not if entries newer than request->heard have been evicted, or
- * if this log does not contain that position, because the disk was wiped or restored.
- * Voters are never evicted. */
+ * never counted. It does not if entries newer than request->heard (the last log block
+ * that the sender knew of) have been evicted, or if this log lacks that block, because
+ * the disk was wiped or restored. Voters are never evicted. */
 static bool is_provably_new(const struct core *core, const struct msg_request *request)
 {
     struct own_position position;
@@ -41,9 +42,10 @@ static bool is_provably_new(const struct core *core, const struct msg_request *r
             !own_position_before(position, requests_reach(core->requests)));
 }
 
-/* Returns true if `known` was counted for an earlier request with the same id. A resent
- * request may instead find its own count, which then lies after the last block that the
- * worker knew of when it first sent the request. */
+/* Returns true if the deduplication entry `known` stems from an earlier request with the
+ * same id, rather than from a first attempt at this one. In the latter case the request
+ * is a resend, and the entry lies after the last log block that the worker knew of when
+ * it first sent the request. */
 static bool was_counted_earlier(const struct core *core, const struct request *known,
                                 const struct msg_request *request)
 {
@@ -104,8 +106,9 @@ static enum core_verdict respond_with_first(const struct core *core,
     return CORE_RESPONDED;
 }
 
-/* Returns the request's first count in the cluster if this node knows it, and otherwise
- * `known`, this node's own count. */
+/* Several nodes may have counted the same request id. Returns the deduplication entry of
+ * the one that was first, if this node has it, and otherwise `known`, this node's own
+ * entry. */
 static const struct request *first_count_of(const struct core *core,
                                             const struct request *known)
 {
@@ -134,14 +137,16 @@ static enum core_verdict handle_retry(struct core *core, const struct request *k
 
     set_number_wait(core, request, &wait);
     response->repeat = wait.repeat || known->elsewhere;
-    /* The id was reused for another counter or amount. Until the first count's block
-     * arrives, only known->other (from etcd) shows that it differs from ours. */
+    /* Reject a request id that is reused for another counter or amount. If another node
+     * counted the id first and its log block has not arrived, only known->other (set from
+     * etcd) tells that its counter or amount differs from this node's. */
     if (first == known && known->other ? matches_request(known, request)
                                        : !matches_request(first, request))
         return respond_with(response, STATUS_ERROR);
     if (known->state == NUMBER_GONE && first != known)
         return respond_with_first(core, first, &wait, response);
-    /* Respond immediately: the entry could be evicted during a wait. */
+    /* Respond immediately: the deduplication entry `known` could be evicted during a
+     * wait. */
     if (known->state == NUMBER_GONE)
         return respond_with(response, STATUS_UNKNOWN);
     /* The original request is not durable yet but may still be counted, so the retry
@@ -253,7 +258,8 @@ void core_gather(struct core *core, const struct op *op, struct item *item)
 
 void core_write(struct core *core, const struct op *op)
 {
-    assert(op->component != COMPONENT_COUNTER); /* Counter ops need core_gather(). */
+    /* Counter ops must go through core_gather(), which groups them by counter. */
+    assert(op->component != COMPONENT_COUNTER);
     add_op(core, add_group(core, op, keep_string(core, op->key, op->key_len)), op);
 }
 
@@ -290,7 +296,8 @@ static enum core_verdict refuse_unadmitted(const struct core *core,
         return refuse(response, REFUSAL_NO_MEMORY);
     if (status != STATUS_DENIED)
         return respond_with(response, status);
-    /* No single amount can take a new counter out of range. */
+    /* One increment cannot overflow a counter that is at 0, so a denial at 0 means that
+     * the node has too many counters. */
     if (total != 0)
         refusal_set(response, REFUSAL_TOTAL_RANGE, total);
     else

@@ -58,7 +58,9 @@ enum core_verdict core_await(struct core *core, const struct msg_request *reques
                               .place = core_gathering_place(core),
                               .request = msg_copy_request(request)};
 
-    assert(core->gathered_count > 0); /* Only core_written() ends this wait. */
+    /* The request must have queued an op: only writing that op's block (core_written())
+     * ends the wait. */
+    assert(core->gathered_count > 0);
     if (wait.request != NULL && waits_add(&core->unwritten_waits, &wait)) {
         core->unwritten++;
         return CORE_WAITS;

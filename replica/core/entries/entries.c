@@ -122,8 +122,8 @@ struct change {
     bool found;                          /* output: the entry to remove was present */
 };
 
-/* Returns true if a and b have the same id and block, and either both or neither are
- * stored OP_DROPs. */
+/* Returns true if a and b have the same id, refer to the same log block, and either both
+ * or neither are tombstones (kind OP_DROP). */
 static bool is_same_entry(const struct entry *a, const struct entry *b)
 {
     return (a->kind == OP_DROP) == (b->kind == OP_DROP) && id_equal(&a->id, &b->id) &&
@@ -290,8 +290,9 @@ bool entries_is_retry(struct core *core, uint8_t component,
     return true;
 }
 
-/* Returns true if a name with `name_keys` keys may not get another. Its keys count twice
- * towards the node's limit. */
+/* Returns true if a note or limit name that has `name_keys` keys may not get another. Its
+ * keys count twice towards the node's cap on all keys, so that one name cannot use up the
+ * cap. */
 static bool is_full(const struct core *core, const struct ordered_map *state,
                     size_t name_keys)
 {

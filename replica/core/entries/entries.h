@@ -22,14 +22,16 @@ enum { ENTRIES_KEY_MAX = NAME_MAX_BYTES + 1 + OF_MAX_BYTES + 2 + ID_BYTES };
 struct entry {
     struct position at; /* the block that added the entry */
     struct id id;       /* id of the request or call */
-    /* Orders the entries of a key. For notes it exceeds every rank that the writing node
-     * had seen under the key: OP_PUT uses the node's wall clock in ms if that is higher,
-     * while OP_CLAIM adds exactly 1, so that it ranks below anything put since. See
+    /* Sort order among the entries of a key; the highest comes first. For notes it
+     * exceeds every rank that the writing node had seen under the key: an OP_PUT write
+     * uses the node's wall clock in ms if that is higher, while a conditional write
+     * (OP_CLAIM) adds exactly 1, so that it ranks below anything put since. See
      * next_rank() in notes.c and in limits.c. */
     uint64_t rank;
     uint64_t requested_ms; /* OP_CLAIM: the writer's wall clock; OP_PUT: equal to rank */
     uint64_t ends_ms;      /* wall-clock expiry time; 0 if it never expires */
-    /* An enum op_kind. OP_DROP marks a stored drop whose entry has not arrived yet. */
+    /* The enum op_kind that created this entry. OP_DROP marks a tombstone: a removal that
+     * arrived before the entry that it removes. */
     uint8_t kind;
     uint8_t text_len;
     const char *text; /* points into the state */
@@ -70,9 +72,10 @@ enum status entries_status(const struct core *core, const struct msg_request *re
 bool entries_is_retry(struct core *core, uint8_t component,
                       const struct msg_request *request, uint64_t completion_id,
                       struct msg_response *response, enum core_verdict *verdict);
-/* Returns true if the key exists or may be created. A name may have only as many keys as
- * remain free for other names. A badly chosen `of`, such as one that is unique per call,
- * thus exhausts only its own name and not the node. */
+/* Returns true if the key (a note's or limit's name plus the value of of=) exists or may
+ * be created. A name may have only as many keys as remain free for other names. A badly
+ * chosen of=, such as one that is unique per call, thus exhausts only its own name and
+ * not the node. */
 bool entries_may_add_key(const struct core *core, uint8_t component, const char *key,
                          uint8_t key_len);
 /* Returns true if this node is responsible for dropping the entries that block `at` put:

@@ -7,7 +7,8 @@
 
 enum {
     TAIL_BYTES = 2 + ID_BYTES, /* bytes that end a lease's key: NUL, lease_kind, id */
-    IDLE_MAX = 256, /* names without leases that are kept for their statistics */
+    /* most limit names kept, for their statistics, while nothing uses them */
+    IDLE_MAX = 256,
 };
 
 /* ---- keys and payloads ---- */
@@ -36,8 +37,8 @@ struct lease_key lease_key(const struct lease *lease)
     return key;
 }
 
-/* Returns true if the key has the form of a lease's key, unlike marker_key in
- * limits.c. */
+/* Returns true if the key ends in a NUL, a lease_kind and an id, as the key of a lease
+ * (one use of a limit or quota) does. The fixed key "limits" (limits.c) does not. */
 static bool is_lease_key(const char *key, uint8_t len)
 {
     const char *tail = key + (len > TAIL_BYTES ? len - TAIL_BYTES : 0);
@@ -163,8 +164,8 @@ static void leave_idle(struct limit_index *index, struct limit_name *name)
     index->idle_count--;
 }
 
-/* Appends a name to the idle list, evicting the oldest if the list is full. Otherwise
- * names that contain a date or time would accumulate forever. */
+/* Appends a limit's name to the list of unused names, evicting the oldest if the list is
+ * full. Otherwise names that contain a date or time would accumulate forever. */
 static void enter_idle(struct limit_index *index, struct limit_name *name)
 {
     struct limit_name *oldest = index->idle;
@@ -283,9 +284,10 @@ static int compare_leases(const struct lease *a, const struct lease *b)
     return ranks_above(a, b) - ranks_above(b, a);
 }
 
-/* Inserts a lease into its limit's list. New leases belong near the top and merged ones
- * near the bottom, so the search runs from both ends. Without `in_order`, it just
- * appends: leases from a checkpoint are sorted afterwards. */
+/* Inserts a lease into its limit's list, which is sorted by rank (order of arrival). New
+ * leases belong near the end and those that combine old quota counts near the start, so
+ * the search runs from both ends. Without `in_order`, it just appends: leases from a
+ * checkpoint are sorted afterwards. */
 static void insert_by_rank(struct limit *limit, struct lease *lease, bool in_order)
 {
     struct lease *low = limit->leases, *below = low != NULL ? low->below : NULL;
@@ -361,8 +363,9 @@ static bool add_lease(struct limit_index *index, const char *key, uint8_t key_le
         leave_idle(index, limit->name);
     limit->name->max = text.max;
     limit->name->keyed = limit->key_len > strlen(key) + 3;
-    /* Each key of a quota has its own expiry time, so the per-name sums ignore expiry in
-     * order to stay few. */
+    /* Add the lease to the usage totals of its limit and of the limit's name. Totals are
+     * split by expiry time, which differs for each key of a quota, so the name's totals
+     * ignore expiry (0) in order to stay few. */
     return add_to_sum(&limit->name->sums, new, 0) &&
            add_to_sum(&limit->sums, new, new->ends_ms) && link_call(index, new);
 }
@@ -387,8 +390,9 @@ static bool remove_lease(struct limit_index *index, struct lease *lease)
     return done;
 }
 
-/* Updates the index after a key has changed. A key has several entries if one request
- * reached several nodes. They form a single lease, with the lowest of their ranks. */
+/* Updates the index after the entries stored under `key` have changed. A key has several
+ * entries if one request reached several nodes. They form a single lease (one use of a
+ * limit), which takes the earliest of their ranks in the limit's order. */
 static bool on_change(struct ordered_map *state, const char *key, uint8_t key_len,
                       bool decoding)
 {

@@ -22,9 +22,9 @@ struct lease_key {
 };
 struct lease_key lease_key_of(const struct msg_request *request, enum lease_kind kind);
 
-/* The payload in the text of a lease's entry. */
+/* The data stored with a lease (one use of a limit or quota), in its entry's `text`. */
 struct lease_text {
-    int64_t amount;          /* 1 for a slot */
+    int64_t amount;          /* how much of the limit is used; 1 for a call's slot */
     int64_t max;             /* the max given in the request; 0 if none */
     uint64_t since_s;        /* wall-clock creation time */
     struct msg_text channel; /* Asterisk channel name */
@@ -35,8 +35,9 @@ uint8_t lease_text_write(const struct lease_text *text, char bytes[LEASE_TEXT_MA
 /* Decodes a lease's payload. Returns false if it is malformed. */
 bool lease_text_read(const char *bytes, uint8_t len, struct lease_text *text);
 
-/* The total of the leases that share a stream and an expiry time. A limit has only a few
- * such sums. */
+/* The total amount of those leases (uses of a limit) that have the same expiry time and
+ * come from the same stream (one process run's chain of log blocks). A limit has only a
+ * few such sums. */
 struct lease_sum {
     struct id stream;
     uint64_t ends_ms; /* 0 if the leases never expire */
@@ -100,10 +101,11 @@ struct limit_index {
     struct limit_name *idle;  /* names without leases, oldest first */
     size_t idle_count;
     struct lease *queue[QUEUES];
-    /* limits.c has made sure that the entry under its marker_key exists */
+    /* limits.c has ensured that the permanent entry "limits" exists, which proves that
+     * all nodes can decode limits */
     bool marker_checked;
-    /* First lease rank (position in the order of leases) that this run assigned after
-     * catching up with all peers; 0 until then. */
+    /* Rank (sequence number) of the first lease on a limit that this process wrote after
+     * catching up with all peers' logs; 0 until then. */
     uint64_t caught_up_rank;
     uint64_t top_rank; /* highest lease rank seen or assigned */
     /* The clock for lease timeouts. It stops while this node is not running or cannot

@@ -19,9 +19,11 @@
 #include "replica/core/internal.h"
 
 enum {
-    MERGE_MAX = 16,          /* maximum number of quota leases in one merge */
-    MERGE_REACH = 64,        /* neighbouring leases examined on each side for a merge */
-    DROPS_MAX = 3,           /* maximum number of entries dropped per lease at a time */
+    /* most quota leases (logged counts) that are combined into one at a time */
+    MERGE_MAX = 16,
+    MERGE_REACH = 64, /* neighbouring leases examined on each side for a merge */
+    /* most stored entries deleted at a time for one lease (use of a limit) */
+    DROPS_MAX = 3,
     SCAN_INTERVAL_MS = 1000, /* interval between scans of the lease queues */
     SCAN_LEASES_MAX = 512, /* maximum number of leases per scan, which blocks requests */
 };
@@ -49,8 +51,9 @@ static bool has_expired(const struct core *core, uint64_t ends_ms)
     return ends_ms != 0 && ends_ms <= core_wall(core) && !MUTANT(count_for_ever);
 }
 
-/* Returns true if slot leases from `stream` are ignored, because its node has been silent
- * for so long that its calls are presumed to have ended. */
+/* Returns true if the call slots recorded in `stream` (one node's chain of log blocks) do
+ * not count as used, because that node has been silent for so long that its calls are
+ * presumed to have ended. */
 static bool is_presumed_dead(const struct core *core, const struct limit_name *name,
                              const struct id *stream)
 {
@@ -83,8 +86,8 @@ static struct usage usage_of(const struct core *core, const struct limit *limit)
                          : (struct usage){0, true};
 }
 
-/* Returns the amount used by the live leases that rank above `lease`. This is cheap for a
- * new lease, which has few above it. */
+/* Returns how much of the limit is used by the live leases that are ordered after
+ * `lease`. This is cheap for a new lease, which has few after it. */
 static int64_t usage_above(const struct core *core, const struct lease *lease)
 {
     uint64_t amount = 0;
@@ -179,8 +182,9 @@ static void drop(struct core *core, struct lease *lease)
     limit_index_requeue(limit_index_of(state_of(core)), lease, QUEUE_DROPPED);
 }
 
-/* Returns a rank above all that this node has seen. It saturates at the largest value
- * that an op can carry, which only a faulty peer can cause. */
+/* Returns the rank (sequence number) for a new lease, above all that this node has seen.
+ * It saturates at the largest value that the log can store, which only a faulty peer can
+ * cause. */
 static uint64_t next_rank(struct limit_index *index)
 {
     index->top_rank = min_u64(index->top_rank + 1, INT64_MAX);
@@ -213,8 +217,9 @@ static void put_lease(struct core *core, const struct msg_request *request,
     put(core, key->bytes, key->len, entry, &text);
 }
 
-/* Handles a request whose call or id already has a lease. A resent request is checked
- * against the limit again. A new request keeps the lease, even above max. */
+/* Handles a request whose call or id already holds a lease (a share of the limit). A
+ * retransmission is checked against the limit again. A separate request keeps the lease,
+ * even if usage is above the limit's max. */
 static enum core_verdict reuse_lease(struct core *core, const struct msg_request *request,
                                      const struct lease *lease, uint64_t completion_id,
                                      struct msg_response *response)
@@ -379,8 +384,9 @@ static bool may_merge(const struct core *core, const struct lease *lease,
            stream != NULL && (core_own_key(core, &stream->key) || MUTANT(fold_any));
 }
 
-/* Merges old quota leases around `lease` into one. The sum takes the lowest of their
- * ranks, so it stays below every lease that any of them was below. */
+/* Merges old quota leases (logged counts) near `lease` in its list into one lease for
+ * their sum. That takes the earliest of their ranks, so it still precedes every lease
+ * that any of them preceded. */
 static void merge(struct core *core, struct lease *lease)
 {
     struct lease *parts[MERGE_MAX], *at = lease;
@@ -428,8 +434,9 @@ static void handle_due(struct core *core, struct lease *lease)
         merge(core, lease);
 }
 
-/* Returns a lease whose time in its queue is up, or NULL. A dropped lease becomes due
- * again if its key had more entries than were dropped. */
+/* Returns a lease that has spent its queue's timeout in that queue, or NULL. A deleted
+ * lease becomes due again if it was stored in more entries than one pass deletes
+ * (DROPS_MAX). */
 static struct lease *find_due(const struct core *core, const struct limit_index *index)
 {
     const uint64_t wait_ms[QUEUES] = {[QUEUE_SLOTS] = LEASE_TTL_MS,
