@@ -50,8 +50,8 @@ enum op_kind {
      * 1); see votes/closed_votes.h. Forgetting is followed, in the same block and with
      * the same id, by an OP_VOID for each counter that had duplicate votes. */
     OP_CLOSE = 12,
-    /* Counter: when a poll's list of voters is deleted, records how much duplicate votes
-     * had added to this counter. value: that amount. text: see void_text_read(). */
+    /* Counter: when a named vote's list of voters is deleted, records how much duplicate
+     * votes had added to this counter. value: that amount. text: see void_text_read(). */
     OP_VOID = 13,
     /* Limits and notes, stored as entries under keys (entries.h): PUT adds an entry, DROP
      * removes one, and CLAIM adds one that supersedes only the entries that its node had

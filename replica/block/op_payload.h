@@ -67,12 +67,12 @@ enum err vote_text_read(const char *text, uint8_t text_len, struct vote_text *vo
  * that counted it first. Errors: ERR_MALFORMED */
 enum err op_first_number(const struct op *op, struct first_number *first);
 
-/* Maximum size of an OP_VOID's text: the bytes of a voter id that identify the poll, and
- * a varint of at most 10 bytes. */
+/* Maximum size of an OP_VOID's text: the bytes of a voter's id that identify the named
+ * vote, and a varint of at most 10 bytes. */
 enum { VOID_TEXT_MAX = ID_VOTE_BYTES + 10 };
 
-/* Encodes the text of an OP_VOID, which identifies a poll (`vote`) and a period of
- * numbering by etcd (`epoch`), and returns the length. */
+/* Encodes the text of an OP_VOID, which identifies a named vote and a period of numbering
+ * by etcd (`epoch`), and returns the length. */
 uint8_t void_text_write(const uint8_t vote[ID_VOTE_BYTES], uint64_t epoch,
                         char text[VOID_TEXT_MAX]);
 /* Decodes the text of an OP_VOID. In *voter only the bytes that identify the vote are
