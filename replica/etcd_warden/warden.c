@@ -1,6 +1,7 @@
-/* replica/etcd_warden/warden.c: The warden's main loop. Each iteration reads the cluster's
- * files, probes etcd, executes one step, and publishes the member's status to the state
- * process. */
+/* replica/etcd_warden/warden.c: The main loop of the warden, the process that supervises
+ * this node's etcd member. Each iteration reads the roster (the list of nodes) and
+ * certificates, probes etcd, takes one corrective step, and publishes the member's status
+ * to the state process. */
 #include "replica/etcd_warden/warden.h"
 
 #include <dirent.h>
@@ -26,7 +27,8 @@ enum {
     HEALTHY_MS = 2000,
     FAST_PERIOD_MS = 15000,
     ROSTER_POLL_MS = 200, /* interval between checks for a new roster file */
-    /* Interval between checks of ports and revisions while everything is healthy. */
+    /* While etcd is healthy, the interval between checks that the other nodes' etcd ports
+     * are reachable and that this member's etcd revision does not lag. */
     FULL_CHECK_MS = 10000,
     BACKOFF_MAX_S = 5, /* maximum delay before restarting a failing member */
 };
@@ -40,8 +42,9 @@ struct loop_state {
     struct node_report ports;
     uint64_t changed_ms; /* when the roster or the member's state last changed */
     uint64_t next_full_check_ms;
-    /* When the member became stale, when a learner appeared, and when that learner became
-     * unreachable. Each is 0 while its condition is false. */
+    /* When this node's etcd member became stale (its certificates or binary changed since
+     * it started), when a learner (non-voting member) appeared, and when that learner
+     * became unreachable. Each is 0 while its condition is false. */
     uint64_t stale_since_ms, learner_since_ms, unreachable_since_ms;
     bool has_data, is_founder, revision_lags;
     bool healthy;
@@ -57,8 +60,9 @@ static bool era_has(uint64_t era, const char *name)
     return access(path, F_OK) == 0;
 }
 
-/* Deletes the directories of earlier eras. Those of later eras are kept, because the
- * state process creates an era's directory before it saves the roster with that era. */
+/* Deletes the directories of eras (incarnations of the cluster's etcd) before `era`.
+ * Those of later eras are kept, because the state process creates an era's directory
+ * before it saves the roster (the list of nodes) with that era. */
 static void remove_eras_before(uint64_t era)
 {
     DIR *dir = opendir(ETCD_DIR);
@@ -106,9 +110,10 @@ static bool check_roots(struct warden *w)
            len == roots.len && memcmp(on_disk, wanted, len) == 0;
 }
 
-/* Loads the roster and inspects the etcd binary and data. Returns false if there is
- * nothing to do yet: no readable roster, this node is not live in it, or the certificates
- * are out of date. Reporting a corrupt roster is left to the state process. */
+/* Loads the roster (the list of nodes) and inspects the etcd binary and data. Returns
+ * false if there is nothing to do yet: no readable roster, this node is absent from it or
+ * removed, or the certificates are out of date. Reporting a corrupt roster is left to the
+ * state process. */
 static bool read_files(struct loop_state *s)
 {
     struct warden *w = &s->w;
@@ -188,9 +193,9 @@ static enum etcd_state member_state(const struct loop_state *s)
     return w->pid != 0 ? ETCD_STARTS : ETCD_WAITS;
 }
 
-/* Called when this node's member is a voter and knows a leader. Its data is evidently
- * intact and any restart is complete, so the failure count is reset and the restart lock
- * released. */
+/* Called when this node's etcd member is a voter and knows a leader. Its data is
+ * evidently intact and any restart is complete, so the failure count is reset, and the
+ * lock that makes members restart one at a time is released. */
 static void on_member_working(struct loop_state *s, bool full_check)
 {
     struct warden *w = &s->w;

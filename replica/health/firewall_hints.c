@@ -4,8 +4,9 @@
 
 #include "replica/membership/roster.h"
 
-/* All three ports authenticate their clients as cluster nodes, so it is safe to open them
- * to any address. Sources: nft(8), ufw(8), firewall-cmd(1). */
+/* A node's three ports (Tally peers, etcd clients, etcd members) all authenticate their
+ * clients as cluster nodes, so it is safe to open them to any address. Sources: nft(8),
+ * ufw(8), firewall-cmd(1). */
 void firewall_hints_format(const char *machine, const char *address,
                            char text[FIREWALL_HINTS_SIZE])
 {

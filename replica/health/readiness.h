@@ -13,16 +13,17 @@
 
 /* The reasons for not serving, each with its name in /healthz and in the
  * tally_not_serving metric. If several apply, the first is reported. */
-#define READINESS_REASONS(X)                                                     \
-    X(STOPPING, "stopping") /* shutting down: accepts no new calls */            \
-    X(DOWN, "starting")     /* the state process is down or recovering */        \
-    X(HUNG, "hanging")      /* the state process makes no progress */            \
-    X(REMOVED, "removed")   /* the node was removed from its cluster */          \
-    X(FULL, "disk-full")                                                         \
-    X(JOINING, "joining")         /* the node must first catch up with a peer */ \
-    X(COPIES, "copies")           /* too few nodes to meet `copies` */           \
-    X(WORKERS, "no-worker")       /* no worker accepts calls */                  \
-    X(DESCRIPTORS, "descriptors") /* workers are out of descriptors or memory */ \
+#define READINESS_REASONS(X)                                                                      \
+    X(STOPPING, "stopping") /* shutting down: accepts no new calls */                             \
+    X(DOWN, "starting")     /* the state process is down or recovering */                         \
+    X(HUNG, "hanging")      /* the state process makes no progress */                             \
+    X(REMOVED, "removed")   /* the node was removed from its cluster */                           \
+    X(FULL, "disk-full")                                                                          \
+    X(JOINING, "joining") /* the node must first catch up with a peer */                          \
+    X(COPIES,                                                                                     \
+      "copies") /* fewer nodes are reachable than must store each count (the `copies` setting) */ \
+    X(WORKERS, "no-worker")       /* no worker accepts calls */                                   \
+    X(DESCRIPTORS, "descriptors") /* workers are out of descriptors or memory */                  \
     X(REFUSED, "refused")         /* the allow list has refused every call */
 
 #define READINESS_REASON(name, text) READINESS_##name,
@@ -37,11 +38,13 @@ struct readiness_facts {
     bool stopping, down, hung;
     bool removed, full;
     bool joining, alone; /* alone: no peer is connected */
-    bool copies_missing; /* new counts are refused because `copies` cannot be met */
+    /* new counts are refused: fewer nodes are reachable than the `copies` setting
+     * requires */
+    bool copies_missing;
     uint64_t copies, nodes;
-    /* Numbers of workers: configured, accepting calls, at their call limit, and out of
-     * file descriptors or memory. All are 0 on a witness, or if the node does not report
-     * them. */
+    /* Numbers of worker processes: configured, accepting calls, at their call limit, and
+     * out of file descriptors or memory. All are 0 on a witness (a node that takes no
+     * calls), or if the node does not report them. */
     uint64_t workers, accepting, busy, exhausted;
     /* Source address of recently refused calls if no call was ever accepted; otherwise
      * "". */

@@ -237,9 +237,9 @@ static void check_cloned(struct verdict *v, const json_t *status)
             "/usr/share/doc/tally/troubleshooting.md");
 }
 
-/* Returns the node's giver, that is, its source of numbers. A node that still runs an
- * older version has no "giver" in its status, so the giver is inferred from other
- * members. */
+/* Returns the node's "giver": the source of the numbers that its counts get, such as
+ * etcd. A node that still runs an older version has no "giver" in its JSON status, so the
+ * giver is inferred from other status fields. */
 static const struct giver_row *giver_of(const json_t *status)
 {
     const json_t *etcd = json_object_get(status, "etcd");
@@ -254,7 +254,8 @@ static const struct giver_row *giver_of(const json_t *status)
 }
 
 /* Checks an etcd that Tally does not run itself. While etcd fails, callers get
- * PROVISIONAL numbers or none, depending on the `late` setting. */
+ * PROVISIONAL numbers (not unique cluster-wide) or none; the `late` setting chooses
+ * which. */
 static void check_etcd(struct verdict *v, const json_t *status)
 {
     const json_t *etcd = json_object_get(status, "etcd");

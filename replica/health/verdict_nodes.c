@@ -16,7 +16,9 @@ struct checker {
     const json_t *status, *nodes, *list;
     verdict_report_fn *report;
     void *arg;
-    bool final;    /* this node gives FINAL numbers, or Tally does not run its etcd */
+    /* this node gives callers cluster-wide unique (FINAL) numbers, or its etcd is not run
+     * by Tally */
+    bool final;
     bool reported; /* a problem has already been reported */
 };
 
@@ -32,8 +34,9 @@ static void append(char *buf, size_t size, const char *separator, const char *it
     snprintf(buf + len, size - len, "%s%s", len > 0 ? separator : "", item);
 }
 
-/* Reports a problem. If numbers are not FINAL, the first problem is presented as the
- * cause, with severity "not ok"; all others are warnings. */
+/* Reports a problem. If callers are not getting cluster-wide unique (FINAL) numbers, the
+ * first problem is presented as the cause, with severity "not ok"; all others are
+ * warnings. */
 static void report_problem(struct checker *c, const char *what, const char *remedy)
 {
     char text[TEXT_SIZE + 32];
@@ -44,8 +47,9 @@ static void report_problem(struct checker *c, const char *what, const char *reme
     c->reported = true;
 }
 
-/* If numbers are not FINAL, reports the nodes that are unreachable: without them etcd may
- * have lost quorum, or FINAL numbering cannot start. */
+/* If callers are not getting cluster-wide unique (FINAL) numbers, reports the unreachable
+ * nodes: without those nodes etcd may have lost quorum, or FINAL numbering cannot
+ * start. */
 static void check_unreachable(struct checker *c)
 {
     char names[NAMES_SIZE] = "", what[TEXT_SIZE], remedy[TEXT_SIZE];

@@ -31,7 +31,8 @@ struct retention {
     size_t count, capacity;
     uint64_t bytes; /* total size of the retained segments */
     uint64_t now_ms, checked_ms, expired_ms;
-    struct disk_make make; /* the last make() request, saved for a retry */
+    /* the last request to create a file, saved for a retry if the disk is full */
+    struct disk_make make;
     bool closing;
 };
 
@@ -161,9 +162,13 @@ static enum err retention_make(struct disk *disk, const struct disk_make *make)
     struct retention *r = retention_of(disk);
     enum err err = reclaim_space(r, make->size + make->spare);
 
-    assert(!r->closing); /* Nothing would wait for this file. */
+    /* No file creation may start during shutdown, because nothing would wait for it to
+     * finish. */
+    assert(!r->closing);
     r->make = *make;
-    r->make.complete = NULL; /* complete() must run only once, so a retry omits it. */
+    /* The callback that finishes the file's contents must run only once, so the request
+     * saved for a retry omits it. */
+    r->make.complete = NULL;
     return err == ERR_OK ? r->inner->ops->make(r->inner, make) : err;
 }
 
@@ -178,7 +183,9 @@ static enum err retention_made(struct disk *disk)
 
     if (err != ERR_FULL || r->count == 0 || r->closing || MUTANT(keep_old))
         return err;
-    assert(r->make.size > 0 && r->make.complete == NULL); /* Saved by retention_make(). */
+    /* retention_make() saved the file creation request for this retry, without its
+     * one-time callback. */
+    assert(r->make.size > 0 && r->make.complete == NULL);
     err = ERR_OK;
     while (err == ERR_OK && r->count > 0 && before - r->bytes < wanted)
         err = remove_oldest(r);

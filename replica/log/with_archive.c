@@ -34,8 +34,9 @@ struct merged_disk {
     unsigned timeout_s; /* timeout for each archive operation */
     struct segment_dir *dirs;
     size_t count, capacity;
-    /* The added segments have the numbers [first, log_first); the live log starts at
-     * log_first. Segment log_first - 1 - i is in dirs[dir_of[i]]. */
+    /* Old (retained or archived) log segments have the numbers [first, log_first); the
+     * live log starts at segment log_first. Segment log_first - 1 - i is in directory
+     * dirs[dir_of[i]]. */
     uint64_t first, log_first;
     size_t *dir_of, dir_of_capacity;
     /* The retained segments (.old files) in the log directory. */
@@ -70,8 +71,9 @@ static bool file_name_in(const struct merged_disk *m, const struct segment_dir *
 
 /* ---- disk operations ---- */
 
-/* Returns the directory that holds an added segment, and stores its file name there in
- * `file`. For any other file, returns NULL and stores `name` unchanged. */
+/* If `name` is an old (retained or archived) log segment, returns the directory that
+ * holds it, and stores its file name there in `file`. For any other file, returns NULL
+ * and stores `name` unchanged. */
 static const struct segment_dir *locate_segment(const struct merged_disk *m,
                                                 const char *name,
                                                 char file[DISK_NAME_MAX + 1])
@@ -275,8 +277,9 @@ static enum err find_predecessor(struct merged_disk *m, struct segment_dir *dir,
         return err;
     err = check_file(file, next, found);
     file->ops->close(file);
-    /* A segment that does not link up counts as damaged only in this log's private
-     * directories. Elsewhere it may belong to another log. */
+    /* A segment whose last checksum is not the one that the next segment records counts
+     * as damaged only in this log's private directories. Elsewhere it may belong to
+     * another log. */
     if (err == ERR_CORRUPT || (err == ERR_NOT_FOUND && dir->exclusive))
         snprintf(m->damaged, sizeof m->damaged, "%s/%s", dir->path, name);
     return err;
@@ -309,7 +312,9 @@ static bool add_predecessor(struct merged_disk *m, struct segment_start *oldest,
 
         if (err != ERR_OK)
             continue;
-        m->damaged[0] = '\0'; /* Any damaged file seen so far belonged to another log. */
+        /* The right segment was found, so any damaged candidate seen so far belonged to
+         * another log in the same archive. */
+        m->damaged[0] = '\0';
         *oldest = found;
         *dir = i;
         return record_segment(m, i);

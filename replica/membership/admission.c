@@ -121,7 +121,8 @@ static enum err record_use(struct membership *m, size_t index,
     struct invitations next = m->invitations;
     enum err err;
 
-    /* Revoke the machine's earlier attempt. */
+    /* Revoke the invitation that the same machine used in an earlier, unfinished attempt
+     * to join. */
     for (struct invitation *i = next.all; i < next.all + next.count; i++)
         if (membership_join_pending(m, i, used->used_s) &&
             strcmp(i->invitee.address, used->invitee.address) == 0)
@@ -138,7 +139,7 @@ static enum err record_use(struct membership *m, size_t index,
 
 /* Decides a join request that came with the invitation at `index`. `used` is that
  * invitation as it will be stored if the request is granted; this function fills in the
- * invitee's name and order. */
+ * joining node's name and its rank in the join order. */
 static enum admission_verdict decide_admission(struct membership *m, size_t index,
                                                struct invitation *used,
                                                const char *requested, bool foreign,

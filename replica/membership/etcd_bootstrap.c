@@ -3,13 +3,16 @@
 #include "common/base/log.h"
 #include "replica/block/mutant.h"
 
-/* The high bits of an era are a counter. The low bits are random, so that two nodes that
- * bootstrap etcd with the same counter value get different eras. */
+/* An era is the number that identifies one incarnation of the cluster's etcd. Its high
+ * bits are a counter. The low bits are random, so that two nodes that bootstrap etcd with
+ * the same counter value get different eras. */
 enum { ERA_RANDOM_BITS = 24 };
 
 /* Summary of the reports of all live nodes. */
 struct summary {
-    bool complete; /* every live node has a recent, usable report for this era */
+    /* every node not removed has sent a recent, usable report on the current incarnation
+     * (era) of etcd */
+    bool complete;
     bool works, full, blocked;
     unsigned usable_voters, voters;
     uint16_t min_version;
@@ -19,8 +22,8 @@ static void add_report(struct summary *s, const struct node_report *report)
 {
     s->works = s->works || report->state == ETCD_WORKS || report->state == ETCD_RESTARTS;
     s->full = s->full || report->state == ETCD_FULL;
-    /* A blocked or uninstalled voter still has its data, and will resume once the
-     * operator has fixed the cause. */
+    /* A voting etcd member that cannot start (port in use, disk full, etcd uninstalled)
+     * still has its data, and will resume once the operator has fixed the cause. */
     s->blocked = s->blocked || (report->voters > 0 && (report->state == ETCD_BLOCKED ||
                                                        report->state == ETCD_MISSING));
     s->usable_voters += report->voters > 0 && report->state != ETCD_FAILS;

@@ -25,13 +25,14 @@ enum {
     ETCD_BOOTSTRAP_OUTAGE_MS = 10 * 60 * 1000,
 };
 
-/* Starts a new era if one is needed and this node is the chosen founder. Call after
- * membership_tick().
+/* Bootstraps a new, empty etcd cluster (a new "era") if one is needed and this node is
+ * the one chosen to do so. Call after membership_tick().
  * Errors: those of the save_founder() and save_roster() callbacks */
 enum err etcd_bootstrap_tick(struct membership *m, uint64_t now_ms);
 
-/* Returns true if all live nodes are reporting and use the current era's etcd, and at
- * least one etcd member works. A new epoch of FINAL numbers can then be started. */
+/* Returns true if all nodes that are not removed are reporting and use the current
+ * incarnation (era) of etcd, and at least one etcd member works. A new period (epoch) of
+ * assigning cluster-wide unique numbers can then be started. */
 bool etcd_bootstrap_all_use_etcd(const struct membership *m, uint64_t now_ms);
 
 /* Returns true if a firewall appears to block `port` between two nodes: `to` is running,

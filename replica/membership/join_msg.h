@@ -16,8 +16,10 @@ enum {
 
 struct join_request {
     struct public_key key;
-    struct id cluster; /* that the joining node's counts belong to; zero if none */
-    uint16_t port;     /* on which the joining node will listen for peers */
+    /* id of the cluster that the joining node's existing counts belong to; zero if
+     * none */
+    struct id cluster;
+    uint16_t port; /* on which the joining node will listen for peers */
     char name[ROSTER_NAME_SIZE];
     /* The address at which the joining machine reached the inviting node. */
     char inviter_address[ROSTER_ADDRESS_SIZE];

@@ -41,8 +41,9 @@ static bool is_live_or_lingering(const struct membership *m, const struct public
            (received != NULL && received->linger_until_ms != 0);
 }
 
-/* Concurrent joins at different nodes can produce more live peers than the CONF_PEERS_MAX
- * that a node supports. The last ones in the roster are then marked as gone. */
+/* Concurrent joins at different nodes can produce more peers than the CONF_PEERS_MAX that
+ * a node supports. The excess ones, last in the roster (the list of nodes), are then
+ * returned marked as gone, like removed nodes. */
 size_t membership_peers(const struct membership *m,
                         struct conf_peer peers[CONF_MEMBERS_MAX])
 {

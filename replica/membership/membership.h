@@ -31,10 +31,11 @@ struct membership_config {
      * returns an error. */
     enum err (*save_roster)(void *arg, const struct roster *roster);
     enum err (*save_invitations)(void *arg, const struct invitations *list);
-    /* Durably records that this node's etcd member may bootstrap `era` as its only
-     * member. */
+    /* Durably records that this node may start the new etcd cluster numbered `era`, with
+     * itself as the only member. */
     enum err (*save_founder)(void *arg, uint64_t era);
-    /* Sends a LINK_NODES message to a peer. Delivery is not guaranteed. */
+    /* Sends a peer a LINK_NODES message: this node's status report and list of nodes.
+     * Delivery is not guaranteed. */
     void (*send)(void *arg, const struct public_key *to, const uint8_t *bytes,
                  size_t len);
     void (*random)(void *to, size_t len);
@@ -46,7 +47,9 @@ struct received_report {
     struct public_key key;
     struct node_report report;
     uint64_t received_ms; /* arrival of the latest report; 0 if there is none */
-    uint64_t up_since_ms; /* reports have arrived without a timeout since then */
+    /* start of the period in which this node's status reports have arrived without a
+     * timeout */
+    uint64_t up_since_ms;
     /* A removed node remains a peer until this time; 0 if it is not lingering. */
     uint64_t linger_until_ms;
 };
@@ -58,14 +61,16 @@ struct membership {
     struct roster roster;
     struct invitations invitations;
     bool removal_unsaved; /* this node was removed, but could not save that roster */
-    struct received_report reports[ROSTER_MAX]; /* includes this node's own */
+    /* the latest status report of each node, including this one */
+    struct received_report reports[ROSTER_MAX];
     size_t report_count;
     /* Incremented whenever the roster or the result of membership_peers() may have
      * changed. */
     uint64_t generation;
     uint64_t next_gossip_ms; /* when to send to the peers next; 0 means at once */
-    /* The time since which etcd has needed a new era, and the time since which it has
-     * been down although all nodes run. Each is 0 while its condition is false. */
+    /* The time since which etcd has needed to be bootstrapped again, and the time since
+     * which it has been down although all nodes run. Each is 0 while its condition is
+     * false. */
     uint64_t bootstrap_needed_ms, etcd_down_ms;
     /* When this node last bootstrapped etcd; 0 if it never did, or etcd has worked
      * since. */

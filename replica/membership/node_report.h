@@ -10,19 +10,20 @@
 
 /* The states of a node's etcd member, each with its name in `tallyctl cluster` and in
  * JSON. A state's position is its value on the wire, so never reorder or reuse one. */
-#define MEMBER_STATES(X)                                                        \
-    X(UNKNOWN, "unknown") /* the node has not checked its member yet */         \
-    X(OTHER, "other")     /* tally.conf names an external etcd */               \
-    X(NONE, "none")       /* the node is not meant to run a member */           \
-    X(MISSING, "missing") /* etcd is not installed */                           \
-    X(BLOCKED, "blocked") /* a port is in use, or the disk is full */           \
-    X(WAITS, "waits")     /* waiting to be added to the etcd cluster */         \
-    X(STARTS, "starts")   /* running, but knows no leader */                    \
-    X(LEARNS, "learns")   /* a learner: catching up, not yet a voter */         \
-    X(WORKS, "works")                                                           \
-    X(RESTARTS, "restarts") /* working; restart pending (etcd_warden/plan.h) */ \
-    X(FULL, "full")         /* the database has reached its quota */            \
-    X(FAILS, "fails")       /* the etcd process keeps exiting */
+#define MEMBER_STATES(X)                                                                                                       \
+    X(UNKNOWN, "unknown") /* the node has not checked its member yet */                                                        \
+    X(OTHER, "other")     /* tally.conf names an external etcd */                                                              \
+    X(NONE, "none")       /* the node is not meant to run a member */                                                          \
+    X(MISSING, "missing") /* etcd is not installed */                                                                          \
+    X(BLOCKED, "blocked") /* a port is in use, or the disk is full */                                                          \
+    X(WAITS, "waits")     /* waiting to be added to the etcd cluster */                                                        \
+    X(STARTS, "starts")   /* running, but knows no leader */                                                                   \
+    X(LEARNS, "learns")   /* a learner: catching up, not yet a voter */                                                        \
+    X(WORKS, "works")                                                                                                          \
+    X(RESTARTS,                                                                                                                \
+      "restarts") /* the etcd member works, but is due to restart for new certificates or a new binary (etcd_warden/plan.h) */ \
+    X(FULL, "full")   /* the database has reached its quota */                                                                 \
+    X(FAILS, "fails") /* the etcd process keeps exiting */
 #define MEMBER_STATE(name, text) ETCD_##name,
 enum etcd_state { MEMBER_STATES(MEMBER_STATE) ETCD_STATES };
 #undef MEMBER_STATE
@@ -44,8 +45,9 @@ struct unreachable_ports {
 
 struct node_report {
     enum etcd_state state;
-    bool final;           /* the node's callers get FINAL numbers */
-    uint64_t era;         /* the etcd era that the other fields refer to */
+    bool final; /* the node's callers get cluster-wide unique (FINAL) numbers */
+    /* the incarnation of the cluster's etcd that the other fields refer to */
+    uint64_t era;
     uint16_t version;     /* of the etcd binary: 304 for 3.4.23; 0 if not installed */
     uint16_t min_version; /* oldest etcd version that can join; 0 if unknown */
     /* Number of voting etcd members, as last seen by this node's member; 0 if that member
@@ -67,7 +69,8 @@ void node_report_add_unreachable(struct node_report *report,
 struct unreachable_ports node_report_unreachable(const struct node_report *report,
                                                  const struct public_key *node);
 
-/* Encodes a LINK_NODES message, or only its report if `roster` is NULL. */
+/* Encodes a LINK_NODES gossip message: this node's status report, then its list of nodes
+ * unless `roster` is NULL. */
 void node_report_write(const struct node_report *report, const struct roster *roster,
                        struct writer *w);
 /* Decodes a LINK_NODES message.

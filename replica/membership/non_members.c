@@ -39,8 +39,9 @@ static enum sender_kind find_sender(const struct membership *m,
     return UNKNOWN_SENDER;
 }
 
-/* Returns the link for `key`, creating it (and evicting the oldest) if necessary. Returns
- * NULL if out of memory or if the key is not a valid public key. */
+/* Returns the link (encrypted session) with the holder of `key`, creating it and evicting
+ * the oldest if necessary. Returns NULL if out of memory or if the key is not a valid
+ * public key. */
 static struct link *get_link(struct non_members *nm, const struct public_key *key)
 {
     struct link **entry = &nm->link[nm->next];
@@ -122,8 +123,9 @@ bool non_members_receive(struct non_members *nm, const struct non_member_message
     verdict = link_open(link, msg->bytes, msg->len, &fresh, msg->now.mono_ms, &opened);
     if (verdict == LINK_FORGED)
         return false;
-    /* If the roster cannot be saved, the error has been logged, and the joining node
-     * retries with its next HELLO. */
+    /* Completing the join saves the roster (the list of nodes). If that fails, the error
+     * has been logged, and the joining node retries with its next handshake message
+     * (HELLO). */
     if (kind == JOIN_PENDING)
         return membership_confirm(nm->membership, &key, msg->now) == ERR_OK;
     send_hello_if_needed(link, msg);

@@ -80,7 +80,9 @@ size_t roster_etcd_members(const struct roster *roster,
     for (size_t i = 0; i < roster->count && count < ROSTER_ETCD_MEMBERS; i++)
         if (!roster->node[i].removed && !shares_host(&roster->node[i], members, count))
             members[count++] = &roster->node[i];
-    return count == 2 ? 1 : count; /* With two, either failure loses quorum. */
+    /* Use one etcd member rather than two: with two, the failure of either loses
+     * quorum. */
+    return count == 2 ? 1 : count;
 }
 
 bool roster_is_etcd_member(const struct roster *roster, const struct public_key *key)

@@ -30,7 +30,8 @@ enum roster_port { PORT_PEERS = 0, PORT_ETCD_CLIENTS = 2, PORT_ETCD_MEMBERS = 3 
 
 struct roster_node {
     struct public_key key;
-    struct public_key inviter; /* the node's own key if it founded the cluster */
+    /* key of the node that invited this one; its own key if it founded the cluster */
+    struct public_key inviter;
     uint32_t order; /* join order: 1 for founding nodes, higher for later ones */
     char name[ROSTER_NAME_SIZE];
     char address[ROSTER_ADDRESS_SIZE]; /* "host:port" of the peer port */

@@ -8,7 +8,7 @@
 #include <string.h>
 
 enum {
-    DER_MAX = 640, /* bytes */
+    DER_MAX = 640, /* maximum size of a DER-encoded certificate, in bytes */
     /* ASN.1 DER tags. */
     INTEGER = 0x02,
     BIT_STRING = 0x03,

@@ -17,9 +17,10 @@
 enum { IN_SIZE = CONNECTION_HEADER_SIZE + LINK_MESSAGE_MAX };
 
 enum dialer_state {
-    DIALER_WAITING,    /* waiting for the next attempt */
-    DIALER_RESOLVING,  /* resolving the host name */
-    DIALER_CONNECTING, /* connecting to one address, until its greeting arrives */
+    DIALER_WAITING,   /* waiting for the next attempt */
+    DIALER_RESOLVING, /* resolving the host name */
+    /* connecting to one address, until the peer's protocol greeting arrives */
+    DIALER_CONNECTING,
     DIALER_UP,
 };
 

@@ -26,9 +26,9 @@ enum {
     DIALER_SYN_MS = 1000,
     /* A connection that lasts less than this counts as a failed attempt. */
     DIALER_STABLE_MS = 5000,
-    /* If a connection lasts less than this, the host's next address is tried. This
-     * address may belong to another node, which accepts the connection and closes it
-     * after NETWORK_PROVE_MS. */
+    /* If a connection lasts less than this, the host's next IP address is tried. The
+     * current address may belong to a different node, which accepts the connection and
+     * closes it when it has not authenticated within NETWORK_PROVE_MS. */
     DIALER_RIGHT_PEER_MS = 20000,
 };
 

@@ -22,7 +22,8 @@ enum { ROUTE_REVERSE_DELAY_MS = 1000 };
 struct route {
     struct conf_peer peer;
     struct dialer *dialer;
-    /* The remaining members are private to route.c, and describe the reverse path. */
+    /* The remaining members are private to route.c. They describe the reverse path:
+     * sending over the connection that the peer opened to this node. */
     uv_loop_t *loop;
     /* the peer's inbound connection; NULL if not used for sending */
     struct connection *reverse;
@@ -32,8 +33,8 @@ struct route {
     uint64_t undialable_ms;
     uint64_t
         received_ms; /* time of the peer's last message while it could not be dialed */
-    /* is_new: `reverse` was opened since the last route_is_new(). warned: the use of the
-     * reverse path has been logged. */
+    /* is_new: sending over the peer's inbound connection (`reverse`) began since the last
+     * route_is_new(). warned: the use of that connection has been logged. */
     bool is_new, warned;
 };
 
@@ -44,8 +45,9 @@ struct route *route_new(uv_loop_t *loop, const struct conf_peer *peer,
 /* Accepts NULL. */
 void route_free(struct route *route);
 
-/* Runs the dialer, and closes the reverse path if it is broken or no longer needed. Sets
- * *due_ms as dialer_tick() does. */
+/* Maintains the outbound connection (the dialer), and stops sending over the peer's
+ * inbound connection if that is broken or no longer needed. Sets *due_ms to when the next
+ * call is due, as dialer_tick() does. */
 void route_tick(struct route *route, uint64_t now_ms, uint64_t *due_ms);
 /* Redials at once if not connected. Call when any peer has just connected to this node,
  * since it may be this route's peer. */

@@ -6,8 +6,9 @@
 #include "replica/block/mutant.h"
 #include "replica/core/checkpoint.h"
 
-/* Replaying this many bytes of log costs about as much as processing one item. Most of a
- * block is ids and hashes. */
+/* Replaying this many bytes of log costs about as much as processing one item (such as a
+ * counter) of a snapshot, the unit in which work is budgeted. Most of a log block is ids
+ * and hashes. */
 enum { ITEM_BYTES = 32 };
 
 enum err adoption_begin(struct adoption *a, const struct core_config *config,
@@ -31,8 +32,8 @@ enum err adoption_begin(struct adoption *a, const struct core_config *config,
     return ERR_OK;
 }
 
-/* Frees the install's buffers and enters ADOPTION_FREEING, in which `core` is freed
- * incrementally. */
+/* Frees the buffers of the snapshot install and enters ADOPTION_FREEING, in which the
+ * unused in-memory state `core` is freed incrementally. */
 static void start_freeing(struct adoption *a, struct core *core)
 {
     wal_reader_free(a->log);
@@ -83,9 +84,9 @@ static uint64_t slice_bytes(struct adoption *a, size_t items)
     return grown > slice ? grown : slice;
 }
 
-/* Reads the next frame. Unreadable parts of the log may be skipped (holes.h) only before
- * ADOPTION_FOLLOWING. From then on, the log holds new local counts that the new core must
- * not miss. */
+/* Reads the next log frame. Unreadable parts of the log may be skipped (holes.h) only
+ * before the phase ADOPTION_FOLLOWING. From then on, the log holds new local counts,
+ * which the state being built from the peer's snapshot must not miss. */
 static enum err read_frame(struct adoption *a, struct wal_frame *frame)
 {
     enum err err;
@@ -105,7 +106,9 @@ static enum err replay_slice(struct adoption *a, size_t items,
     struct wal_frame frame;
     enum err err = ERR_OK;
 
-    assert(a->state == NULL && a->log != NULL); /* Decoding has finished. */
+    /* The peer's snapshot has been decoded and its buffer freed, and the log is open for
+     * replay. */
+    assert(a->state == NULL && a->log != NULL);
     from = wal_reader_lsn(a->log);
     while (err == ERR_OK && wal_reader_lsn(a->log) - from < bytes) {
         err = read_frame(a, &frame);
@@ -155,7 +158,9 @@ static void free_slice(struct adoption *a, size_t items)
 
 enum err adoption_step(struct adoption *a, struct core *old, size_t items)
 {
-    assert(a->core != old); /* The serving core is never rebuilt or freed here. */
+    /* `old`, the in-memory state that is serving requests, is never the one rebuilt or
+     * freed here. */
+    assert(a->core != old);
     if (is_idle(a))
         return ERR_OK;
     switch (a->phase) {
@@ -215,7 +220,9 @@ enum err adoption_log(struct adoption *a, struct wal *wal)
 void adoption_checkpointed(struct adoption *a)
 {
     assert(a->phase == ADOPTION_FOLLOWING);
-    assert(a->logged_lsn != 0); /* The install is logged before its checkpoint is made. */
+    /* The installation of a peer's snapshot is recorded in the log before the resulting
+     * state is checkpointed. */
+    assert(a->logged_lsn != 0);
     a->phase = ADOPTION_CHECKPOINTED;
 }
 
@@ -224,7 +231,9 @@ struct core *adoption_take_over(struct adoption *a, struct core *old)
     struct core *core = a->core;
 
     assert(a->phase == ADOPTION_CHECKPOINTED);
-    assert(at_end(a) && !core_has_unwritten(old)); /* The new core has every block. */
+    /* The state built from the peer's snapshot has replayed the whole log, and the old
+     * state has no block left to write. */
+    assert(at_end(a) && !core_has_unwritten(old));
     core_take_over(core, old);
     start_freeing(a, old);
     return core;

@@ -112,7 +112,8 @@ static bool fits_without_older(const struct compaction *compaction, const struct
         checkpoint_size(compaction, compaction->previous.number) +
         (compaction->log == COMPACTION_RELEASING ? log_bytes_below(wal, lsn) : 0);
 
-    /* The older checkpoint may only be given up while recovery has both. */
+    /* The older of the two kept checkpoints may be deleted for space only while recovery
+     * could use either one. */
     assert(compaction->last.number != 0 && !compaction->no_fallback);
     return gain >= bytes || compaction->disk->ops->room(compaction->disk) >= bytes - gain;
 }
@@ -149,8 +150,9 @@ void compaction_set_needed(struct compaction *compaction, uint64_t lsn)
         compaction->log = COMPACTION_RELEASING;
 }
 
-/* Returns the LSN below which the log is obsolete: neither the older checkpoint, nor
- * peers, nor the local reader need it. */
+/* Returns the LSN below which the log is obsolete: it is needed neither by the older of
+ * the two kept checkpoints, nor by peers, nor by the caller, which still reads from
+ * `reader_lsn`. */
 static uint64_t obsolete_below(const struct compaction *compaction, uint64_t reader_lsn)
 {
     uint64_t lsn =

@@ -10,7 +10,8 @@ enum {
     URGENT_RETRY_MS = 50, /* retry interval when the log is about to run out */
     /* With fewer free bytes than this, the disk is low on space. */
     LOW_SPACE_BYTES = 64 << 20,
-    /* Maximum deduplication entries in a checkpoint when the disk is low on space. */
+    /* Maximum request ids (kept to detect retries) in a checkpoint when the disk is low
+     * on space. */
     LOW_SPACE_REQUESTS = 1 << 16,
     SPARE_DIVISOR = 4, /* A new segment must leave 1/SPARE_DIVISOR of its size free. */
 };
@@ -159,7 +160,8 @@ enum preallocation_state preallocation_poll(struct preallocation *p,
 
     if (err == ERR_AGAIN)
         return PREALLOCATION_IDLE;
-    /* A checkpoint is only written from a fully encoded draft. */
+    /* A checkpoint file is written only after its contents (the draft) are fully encoded
+     * in memory. */
     assert(finished == PREALLOCATION_SEGMENT ||
            (p->draft != NULL && !preallocation_is_encoding(p)));
     if (finished != PREALLOCATION_SEGMENT)

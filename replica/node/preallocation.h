@@ -25,15 +25,16 @@ enum preallocation_state {
     /* Idle: the last creation failed and left no file behind. The next one starts no
      * earlier than preallocation_retry_ms(). */
     PREALLOCATION_FAILED,
-    /* Idle: creating a segment failed. If there is a draft, it is written next, as an
-     * emergency checkpoint. preallocation_skip_emergency() moves to
-     * PREALLOCATION_FAILED. */
+    /* Idle: creating a log segment failed. If a checkpoint has been drafted in memory, it
+     * is written next, ahead of schedule, so that old segments can be removed.
+     * preallocation_skip_emergency() moves to PREALLOCATION_FAILED. */
     PREALLOCATION_NO_SPACE,
     /* The next log segment is being created. Ends in PREALLOCATION_IDLE or
      * PREALLOCATION_NO_SPACE. */
     PREALLOCATION_SEGMENT,
-    /* In the remaining states the draft is being written, and is freed afterwards. They
-     * end in PREALLOCATION_IDLE or PREALLOCATION_FAILED. */
+    /* In this and the following states, a checkpoint drafted in memory is being written
+     * to disk, and is freed afterwards. They end in PREALLOCATION_IDLE or
+     * PREALLOCATION_FAILED. */
     PREALLOCATION_CHECKPOINT,
     PREALLOCATION_EMERGENCY,
     /* checkpoint of a peer's snapshot being installed (checkpoint_adoption.h) */
@@ -48,16 +49,18 @@ struct preallocation {
     uint64_t retry_ms;
     /* The checkpoint being encoded or written, or NULL. */
     struct checkpoint_draft *draft;
-    /* The state in which the draft will be written: PREALLOCATION_ADOPTED, or
-     * PREALLOCATION_CHECKPOINT, which may turn into PREALLOCATION_EMERGENCY. */
+    /* The state in which the checkpoint drafted in memory will be written:
+     * PREALLOCATION_ADOPTED for a peer's snapshot, otherwise PREALLOCATION_CHECKPOINT,
+     * which may turn into PREALLOCATION_EMERGENCY if the disk is full. */
     enum preallocation_state draft_kind;
-    /* Log position that the current or most recent draft covers. */
+    /* Log position up to which the current or most recent checkpoint draft (its in-memory
+     * encoding) covers the log. */
     struct wal_mark mark;
     /* True if a checkpoint was requested and none has been started since, or if writing
      * one failed. */
     bool checkpoint_wanted;
-    /* Set when a file creation fails, and cleared by the next success other than an
-     * emergency checkpoint. */
+    /* Set when a file creation fails, and cleared by the next success, unless that is an
+     * emergency checkpoint (one written early to free disk space). */
     bool failing;
     /* Set when a segment does not fit on the disk, and cleared when one is created. */
     bool segment_no_space;
@@ -77,7 +80,9 @@ enum err preallocation_begin_draft(struct preallocation *p, enum preallocation_s
                                    uint64_t number, const struct core_config *config);
 /* Returns true if there is a draft that is not fully encoded yet. */
 bool preallocation_is_encoding(const struct preallocation *p);
-/* Encodes up to `items` more items of the draft, if there is one. Errors: ERR_MEMORY. */
+/* Encodes up to `items` more entries, such as counters, of the checkpoint being drafted
+ * in memory, if there is one.
+ * Errors: ERR_MEMORY. */
 enum err preallocation_encode(struct preallocation *p, size_t items);
 
 /* Returns true while the disk is creating a file. */
@@ -90,7 +95,8 @@ uint64_t preallocation_retry_ms(const struct preallocation *p, const struct wal 
  * preallocation_start() may be called. */
 bool preallocation_may_start(const struct preallocation *p, const struct wal *wal,
                              uint64_t now_ms);
-/* Starts creating the next segment or writing the finished draft, if either is due.
+/* Starts creating the next log segment, or writing the checkpoint that has been encoded
+ * in memory, if either is due.
  * Errors: those of disk_ops.make(). */
 enum err preallocation_start(struct preallocation *p, struct wal *wal);
 /* Call this when disk space has been freed. If a segment did not fit, cancels the retry
@@ -99,11 +105,13 @@ void preallocation_space_freed(struct preallocation *p, uint64_t now_ms);
 /* Returns true if the last checkpoint did not fit and still would not, so that encoding
  * another is pointless. In that case, also postpones the next attempt by a second. */
 bool preallocation_defer_checkpoint(struct preallocation *p, uint64_t now_ms);
-/* Call this when a checkpoint would free no space. The segment is retried instead, and
- * may use up all free space. The disk must be idle. */
+/* Call this when a log segment did not fit on the disk and a checkpoint would free no
+ * space. The segment is retried instead, and may use up all free space. No file creation
+ * may be in progress. */
 void preallocation_skip_emergency(struct preallocation *p);
-/* Call this when space has been freed for the checkpoint that did not fit. An emergency
- * checkpoint is then due at once, ahead of the segment. The disk must be idle. */
+/* Call this when space has been freed for a checkpoint that did not fit. That checkpoint
+ * is then due at once, ahead of the next log segment, so that old segments can be
+ * removed. No file creation may be in progress. */
 void preallocation_retry_emergency(struct preallocation *p, uint64_t now_ms);
 /* Checks whether the running file creation has finished. On success, returns what was
  * created: PREALLOCATION_SEGMENT, _CHECKPOINT, _EMERGENCY or _ADOPTED. Otherwise returns

@@ -149,8 +149,8 @@ static enum err recover(struct recovery *r)
     if (MUTANT(remove_early))
         err = compaction_remove(&r->compaction, r->compaction.previous.number);
     core_defer_sorting(r->core);
-    /* Without a checkpoint, the mark is zero, so the log must be complete from its
-     * start. */
+    /* Without a checkpoint, replay starts at log position zero, so the log must be
+     * complete from its start. */
     if (err == ERR_OK)
         err = wal_open(r->config->disk, r->config->segment_bytes,
                        &r->compaction.last.mark, replay, r, &r->wal);

@@ -13,8 +13,8 @@
 struct rejected_checkpoints {
     /* Rejections since startup, excluding checkpoints that merely held nothing new. */
     uint64_t count;
-    /* Why the last checkpoint was rejected, if that needs an operator, and the stream
-     * that caused it. */
+    /* Why the last checkpoint from a peer was rejected, if that needs an operator, and
+     * which stream (one run's chain of log blocks) caused the rejection. */
     enum node_stuck stuck;
     struct id stream;
     /* Time of the last rejection, or of a peer's latest repeated offer of that
@@ -22,9 +22,9 @@ struct rejected_checkpoints {
     uint64_t last_ms;
 };
 
-/* Records and logs a rejection. `err` comes from core_adopt(), core_adopt_record(),
- * core_adopt_own() or core_adopt_requests(), and `stream` is the stream that caused
- * it. */
+/* Records and logs that a peer's checkpoint was rejected. `err` comes from installing it:
+ * core_adopt(), core_adopt_record(), core_adopt_own() or core_adopt_requests(). `stream`
+ * is the chain of log blocks that caused the error. */
 void rejected_checkpoints_add(struct rejected_checkpoints *r, enum err err,
                               const struct id *stream, uint64_t now_ms);
 /* Clears `stuck` after NODE_STUCK_MS without a rejection. If the node still needed a

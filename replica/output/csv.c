@@ -161,7 +161,8 @@ size_t csv_unescape(char *cell, size_t len)
         return text_len;
     }
     csv_escape(text, text_len, reescaped);
-    /* csv_escape() did not write this; the apostrophe is data. */
+    /* Escaping the decoded text does not reproduce the cell, so csv_escape() did not
+     * write it: its leading apostrophe is data, not an escape marker. */
     if (strlen(reescaped) != len || memcmp(reescaped, cell, len) != 0)
         return len;
     memcpy(cell, text, text_len);

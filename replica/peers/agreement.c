@@ -12,8 +12,8 @@ enum { PENDING_TIMEOUT_MS = 1000 };
 
 static const struct own_position everything = {UINT64_MAX, UINT64_MAX};
 
-/* Returns the position up to which the peer holds this node's own blocks, or zero if it
- * lacks part of an earlier stream of this node. */
+/* Returns the position up to which the peer holds the log blocks that this node wrote, or
+ * zero if the peer lacks some from an earlier run of this node. */
 static struct own_position held_by(const struct streams *streams, struct peer *peer)
 {
     const struct stream *last = streams_last_own(streams);
@@ -32,8 +32,9 @@ static struct own_position held_by(const struct streams *streams, struct peer *p
     return (struct own_position){last->own, copies_held_by_peer(peer, last)};
 }
 
-/* Makes the peer's latest HAVE the pending one: records how much of this node's history
- * the peer holds, and which of the peer's blocks this node lacks. */
+/* Starts waiting on the peer's latest HAVE message (its report of the log blocks it
+ * holds): records how many of this node's own blocks the peer holds, and which of the
+ * peer's blocks this node still lacks. */
 static void adopt_latest_have(const struct core *core, struct peer *peer, uint64_t now_ms)
 {
     struct agreement *a = &peer->agreement;
@@ -51,8 +52,9 @@ static void adopt_latest_have(const struct core *core, struct peer *peer, uint64
             core_is_frozen(core, &reported->stream) || MUTANT(agree_early))
             continue;
         if (a->count == AGREEMENT_MISSING_MAX) {
-            /* This node lacks blocks of more streams than `missing` can track, so
-             * agreement does not advance. */
+            /* This node lacks the peer's blocks in more streams (chains of log blocks)
+             * than the `missing` array can track. It cannot tell when it has caught up,
+             * so the position agreed with the peer does not advance. */
             a->held = a->agreed;
             a->count = 0;
             a->complete = false;
@@ -62,8 +64,9 @@ static void adopt_latest_have(const struct core *core, struct peer *peer, uint64
     }
 }
 
-/* Removes from `missing` the blocks that have arrived. Once none are left, agreement
- * advances to the pending HAVE's position. */
+/* Removes the log blocks that have arrived from `missing`, the list of those that the
+ * peer reported and this node lacked. Once none are left, the peer counts as agreeing on
+ * all of this node's blocks that it held in that report. */
 static void remove_received(const struct core *core, struct agreement *a)
 {
     size_t count = 0;
@@ -89,7 +92,8 @@ void agreement_on_have(struct peer *peer, const struct core *core)
         peer->agreement.agreed = held;
 }
 
-/* Advances agreement with one peer. The pending HAVE is finished before a newer one is
+/* Advances the position up to which one peer agrees on this node's log blocks. The peer's
+ * pending HAVE (its report of the blocks it holds) is finished before a newer one is
  * adopted: under load every new HAVE names blocks that have not arrived yet, so always
  * taking the newest would never reach agreement. */
 static void advance(const struct core *core, struct peer *peer, uint64_t now_ms)
@@ -121,8 +125,9 @@ uint64_t agreement_update(const struct peers *p, uint64_t now_ms)
         advance(core, peer, now_ms);
         if (peer->here || peer->agreement.reachable_ms == 0)
             peer->agreement.reachable_ms = now_ms;
-        /* peer->here stays true for PEERS_SILENT_MS after the peer's last message, so
-         * that much of the lease TTL has already passed. */
+        /* peer->here stays true for PEERS_SILENT_MS after the peer's last message, so by
+         * the time the peer counts as unreachable, that much of the lifetime of its
+         * leases on call slots (LEASE_TTL_MS) has already passed. */
         if (now_ms - peer->agreement.reachable_ms >= LEASE_TTL_MS - PEERS_SILENT_MS)
             silent |= UINT32_C(1) << i;
         caught_up = caught_up && peer->agreement.caught_up;

@@ -17,19 +17,23 @@ struct peers;
 
 enum { AGREEMENT_MISSING_MAX = 8 };
 
-/* The state of agreement with one peer. Zero-initialized, nothing is agreed. */
+/* How far one peer agrees on this node's log blocks: it holds them, and this node holds
+ * all that the peer held at that moment. Zero-initialized, nothing is agreed. */
 struct agreement {
-    struct own_position agreed; /* last of this node's blocks on which the peer agrees */
-    /* The peer's pending HAVE message (its stream positions), which is not necessarily
-     * the latest. According to it, the peer holds this node's blocks up to `held`, and
-     * also the `count` stream positions in `missing`, which this node has yet to
-     * receive. */
+    /* last of this node's log blocks that the peer holds, as of a report whose blocks
+     * this node all holds too */
+    struct own_position agreed;
+    /* From the peer's HAVE message (its report of the log blocks it holds) that this node
+     * is catching up with, not necessarily the latest: the peer holds this node's blocks
+     * up to `held`. The `count` entries of `missing` are the reported positions that this
+     * node has yet to reach. */
     struct own_position held;
     struct position missing[AGREEMENT_MISSING_MAX];
     size_t count;
     uint64_t pending_ms;   /* when this node began to wait for the blocks in `missing` */
     uint64_t reachable_ms; /* when the peer was last reachable, or first checked */
-    bool complete;         /* `missing` did not overflow */
+    /* all reported log blocks that this node lacks fit in the `missing` array */
+    bool complete;
     /* At some time since startup, this node held everything that the peer held. */
     bool caught_up;
     /* the peer has reported newer positions than `held` and `missing` reflect */
@@ -39,8 +43,9 @@ struct agreement {
 /* Call after a HAVE message (the peer's stream positions) has been processed
  * (holdings.c). */
 void agreement_on_have(struct peer *peer, const struct core *core);
-/* Reports to the core how far the peers agree, and which of them are silent. Call in
- * every event loop iteration. Returns now_ms if a waiting response can now be sent, and
+/* Tells the core (the node's state machine) up to which of this node's log blocks the
+ * peers are in sync with it, and which peers are silent. Call in every event loop
+ * iteration. Returns now_ms if a response that waited for the peers can now be sent, and
  * otherwise UINT64_MAX. */
 uint64_t agreement_update(const struct peers *p, uint64_t now_ms);
 

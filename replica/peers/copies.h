@@ -1,5 +1,6 @@
-/* replica/peers/copies.h: Implements `copies = N`: works out from the peers' HAVE
- * messages how many nodes hold each of this node's own blocks. */
+/* replica/peers/copies.h: Implements the setting `copies = N`, the number of nodes that
+ * must store a count. Works out from the peers' reports (HAVE messages) how many nodes
+ * hold each log block that this node wrote. */
 #ifndef REPLICA_PEERS_COPIES_H
 #define REPLICA_PEERS_COPIES_H
 #include <stdbool.h>
@@ -13,11 +14,13 @@ struct stream;
  * this node's. Returns 0 if that is unknown, because the peer's copy conflicts with the
  * local one or is longer. */
 uint64_t copies_held_by_peer(struct peer *peer, const struct stream *stream);
-/* Reports to the core how many nodes are reachable, and how far each of this node's
- * streams is replicated. Call when the set of reachable peers changes. */
+/* Tells the core (the node's state machine) how many nodes are reachable, and how far
+ * each chain of log blocks (stream) that this node wrote is replicated. Call when the set
+ * of reachable peers changes. */
 void copies_update(struct peers *p);
-/* Reports to the core how far `stream` is replicated, if it is one of this node's own.
- * Call when a peer's position in it changes. */
+/* Tells the core (the node's state machine) how far `stream`, a chain of log blocks, is
+ * replicated, if this node wrote it. Call when a peer's position in that chain
+ * changes. */
 void copies_update_stream(struct peers *p, const struct stream *stream);
 /* Logs when fewer nodes are reachable than the `copies` setting requires, and when enough
  * are again. Call in every event loop iteration. Returns the time of the next check, or

@@ -49,9 +49,10 @@ static void schedule_fork_proof(const struct peer *peer, struct progress *progre
     result->regressed = true;
 }
 
-/* Tells the core that a peer has frozen a stream, holds more of it than this node, or
- * (`conflicts`) holds a different last block. If it is this run's stream, another process
- * is writing it too, and this node must start a new one. A peer's claim can cause that at
+/* Tells the core that a peer has frozen a stream (one run's chain of log blocks) as
+ * forked, holds more of it than this node, or (`conflicts`) holds a different last block.
+ * If this node is writing that stream, another process is writing it too, so the stream
+ * is marked lost and this node must start a new one. A peer's claim can cause that at
  * most once per PEERS_RENEW_MS, but reports are not rate-limited while the stream is
  * already marked lost. */
 static void report_lost_stream(struct peers *p, const struct id *stream, bool conflicts,
@@ -85,7 +86,8 @@ static void compare_stream(struct peers *p, struct peer *peer, struct progress *
         progress->gone = false;
     if (progress->passed != 0 && number + 1 >= progress->passed) {
         progress->passed = 0;
-        /* The blocks that had to be skipped for this peer can be sent now. */
+        /* The peer now holds the predecessors of the log blocks that were skipped for it,
+         * so rewind and send those blocks. */
         result->regressed = true;
     }
     result->unaware_of_fork =
@@ -109,10 +111,11 @@ static void compare_stream(struct peers *p, struct peer *peer, struct progress *
         progress->sent = progress->have;
 }
 
-/* A HAVE's list of frozen streams also carries two pseudo-ids. One gives the newest block
- * format that the sender can read. The other gives the sender's epoch, so that a node
- * that has just lost its disk does not start a different epoch. Older versions treat both
- * as unknown streams. */
+/* A HAVE message (a node's report of the log blocks it holds) lists the ids of frozen
+ * (forked) block chains, and that list also carries two pseudo-ids. One gives the newest
+ * block format that the sender can read. The other gives the sender's epoch (period of
+ * FINAL numbering), so that a node that has just lost its disk does not start a different
+ * epoch. Older versions treat both as ids of unknown chains. */
 static struct id format_id(uint8_t format)
 {
     struct id id = {"tally reads"};
@@ -165,8 +168,9 @@ static bool next_item(struct reader *r, struct stream_end *end)
     return true;
 }
 
-/* Records the stream positions that the HAVE lists. Sets *reset if the peer now holds
- * nothing of a stream that it had blocks of. */
+/* Records how far the peer holds each stream (chain of log blocks) listed in `items`,
+ * which come from its HAVE message. Sets *reset if the peer now holds nothing of a stream
+ * that it had blocks of. */
 static enum err record_listed(struct peer *peer, struct reader items, bool *reset)
 {
     struct progress *progress;
@@ -190,8 +194,9 @@ static bool is_accounted_for(const struct peer *peer, const struct progress *pro
     return progress->concluded || progress->round == peer->round;
 }
 
-/* Infers the peer's position in the predecessors of `stream` that the HAVE omits: each
- * ends where its successor's first block says. */
+/* Infers how far the peer holds the streams (chains of log blocks, one per run) that
+ * precede `stream` and that its HAVE message omits: each ends where its successor's first
+ * block says. */
 static enum err infer_predecessors(const struct core *core, struct peer *peer,
                                    const struct id *stream)
 {
@@ -201,8 +206,8 @@ static enum err infer_predecessors(const struct core *core, struct peer *peer,
         const struct progress *known = peer_find_progress(peer, &before->position.stream);
         struct progress *progress;
 
-        /* If this predecessor's position is already known, so are those of all earlier
-         * streams. */
+        /* If the peer's position in this earlier stream (chain of log blocks) is already
+         * known, so are its positions in all streams before it. */
         if (known != NULL && is_accounted_for(peer, known))
             break;
         progress = peer_progress(peer, &before->position.stream);
@@ -215,9 +220,9 @@ static enum err infer_predecessors(const struct core *core, struct peer *peer,
     return ERR_OK;
 }
 
-/* Infers the positions of the streams that the HAVE omits. Starts from every open stream
- * that the peer has blocks of, including those that this node did not yet hold when the
- * peer listed them. */
+/* Infers how far the peer holds the streams (chains of log blocks) that its HAVE message
+ * omits. Works backwards from every stream still being tracked that the peer has blocks
+ * of, including those that this node did not yet hold when the peer listed them. */
 static enum err infer_omitted(const struct core *core, struct peer *peer)
 {
     enum err err = ERR_OK;
@@ -229,8 +234,9 @@ static enum err infer_omitted(const struct core *core, struct peer *peer)
     return err;
 }
 
-/* Returns true if the peer's previous HAVE message listed a stream that its current one
- * neither lists nor implies. */
+/* Returns true if the peer's previous HAVE message (its report of the log blocks it
+ * holds) listed a chain of blocks that the current one neither lists nor implies through
+ * a successor chain. */
 static bool is_any_missing(const struct peer *peer)
 {
     for (const struct progress *progress = peer->open; progress != NULL;
@@ -250,9 +256,10 @@ static void clear_positions(struct peer *peer)
     }
 }
 
-/* Updates the peer's stream positions from a HAVE. Listed positions are recorded first,
- * because they take precedence over inferred ones. Starts from scratch on the first HAVE,
- * or if the peer has lost data. */
+/* Updates how far the peer holds each stream (chain of log blocks), from the `items` of
+ * its HAVE message. Listed positions are recorded first, because they take precedence
+ * over those inferred for omitted streams. Starts from scratch on the peer's first HAVE,
+ * or if it has lost data. */
 static enum err update_positions(struct peers *p, struct peer *peer, struct reader items)
 {
     const struct core *core = node_core(p->config.node);
@@ -268,8 +275,9 @@ static enum err update_positions(struct peers *p, struct peer *peer, struct read
     return err == ERR_OK ? infer_omitted(core, peer) : err;
 }
 
-/* Processes the HAVE's list of frozen streams. If this run's stream is among them, this
- * node continues in a new stream. */
+/* Processes the peer's list of frozen streams: chains of log blocks that have forked and
+ * accept no more blocks. If the stream that this node is writing is among them, the node
+ * continues in a new one. */
 static enum err record_frozen(struct peers *p, struct peer *peer, struct reader ids,
                               uint64_t now_ms)
 {
@@ -307,9 +315,10 @@ static void compare_digests(struct peers *p, struct peer *peer, const uint8_t *t
     peer->figures.differs = differs;
 }
 
-/* Returns true if the next block of the stream that the peer needs is no longer in the
- * log. That is known only once the peer's feed has read, without finding the block, up to
- * where the log ended when the gap was noticed. */
+/* Returns true if the next block of `stream` (a chain of log blocks) that the peer needs
+ * is no longer in the log. That is known only once the log reader that sends to this peer
+ * has read, without finding the block, up to where the log ended when the gap was
+ * noticed. */
 static bool is_next_block_gone(const struct peers *p, const struct peer *peer,
                                const struct stream *stream, struct progress *progress)
 {
@@ -354,8 +363,8 @@ static void detect_too_far_behind(struct peers *p, struct peer *peer)
     peer->figures.too_far = too_far;
 }
 
-/* Handles a stream that the peer no longer reports holding, directly or through a
- * successor. */
+/* Handles a stream (chain of log blocks) that the peer no longer reports holding, either
+ * directly or by listing a later stream that continues it. */
 static void forget_unlisted(const struct peers *p, struct peer *peer,
                             struct progress *progress, struct comparison *result)
 {
@@ -383,9 +392,10 @@ static void compare_streams(struct peers *p, struct peer *peer, struct compariso
     }
 }
 
-/* Returns true if `stream` has no predecessor, or the peer's position in the predecessor
- * is inferred too. While the HAVE still lists the predecessor, this stream must stay
- * open, so that the position can be inferred from it once the HAVE stops doing so. */
+/* Returns true if `stream` (a chain of log blocks) continues no earlier stream, or the
+ * peer's position in that predecessor is inferred rather than reported. While the peer
+ * still reports the predecessor, `stream` must stay tracked, so that the position can be
+ * inferred from it once the reports stop. */
 static bool is_predecessor_inferred(const struct core *core, struct peer *peer,
                                     const struct id *stream)
 {
@@ -422,8 +432,8 @@ static void close_settled(const struct core *core, struct peer *peer)
     }
 }
 
-/* Resets the counts of unacknowledged sends at the start of a session: the peer may have
- * been restarted because of those losses. */
+/* Resets the counts of log blocks sent to the peer but never acknowledged. Called on the
+ * peer's first report in a session: it may have been restarted to cure those losses. */
 static void reset_losses(struct peer *peer)
 {
     for (struct progress *progress = peer->open; progress != NULL;
@@ -493,10 +503,11 @@ enum err holdings_heard(struct peers *p, struct peer *peer,
     return ERR_OK;
 }
 
-/* Adds to a HAVE the ended streams whose end the peer cannot infer, because it holds
- * nothing of their successors. If `held` is true, adds those that the peer has blocks of,
- * from which it infers all earlier streams. Otherwise adds as many as fit of those that
- * it has no blocks of, which only show it how far behind it is. */
+/* Adds to a HAVE message (this node's report of the log blocks it holds) the ended
+ * streams (block chains) whose end the peer cannot infer, because it holds nothing of
+ * their successors. If `held` is true, adds the streams that the peer has blocks of, from
+ * which it infers all earlier ones. Otherwise adds as many as fit of those that it has no
+ * blocks of, which only show it how far behind it is. */
 static void put_ended(const struct core *core, struct peer *peer, bool held,
                       struct writer *w)
 {

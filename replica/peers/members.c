@@ -7,9 +7,10 @@
 #include "replica/core/peers.h"
 #include "replica/peers/peer.h"
 
-/* Returns true if the peer's last HAVE message (its stream positions) lists the stream in
- * which the peer entered `epoch`. Such a HAVE also covers everything that the peer wrote
- * before that epoch. */
+/* Returns true if the peer's last HAVE message (its report of the log blocks it holds)
+ * lists the chain of blocks that it was writing when it entered `epoch`, a period of
+ * FINAL numbering. Such a report also covers everything that the peer wrote before that
+ * epoch. */
 static bool lists_epoch_start(const struct core *core, struct peer *peer, uint64_t epoch)
 {
     for (const struct stream *s = core_streams(core)->open; s != NULL;
@@ -26,9 +27,10 @@ static bool lists_epoch_start(const struct core *core, struct peer *peer, uint64
     return false;
 }
 
-/* Returns true if this node holds everything that the peer held when it entered the
- * current epoch. The result is cached for the epoch: any blocks that the peer receives
- * later come from other members, which are checked in the same way. */
+/* Returns true if this node holds every log block that the peer held when it entered the
+ * current epoch (period of FINAL numbering). The result is cached for the epoch: any
+ * blocks that the peer receives later come from other nodes, which are checked in the
+ * same way. */
 static bool is_caught_up_with(const struct peers *p, struct peer *peer)
 {
     const struct core *core = node_core(p->config.node);
@@ -79,8 +81,9 @@ void members_update(const struct peers *p, uint64_t now_ms)
         struct peer *peer = p->peer[i];
 
         core_set_member_state(core, i, state_of(p, peer, now_ms));
-        /* Announce a new epoch at once: the peer is waiting for it, and callers are
-         * waiting for the epoch to open. */
+        /* Announce a new epoch (period of cluster-wide unique numbering) at once: the
+         * peer is waiting to hear that this node has entered it, and callers get no such
+         * numbers until it opens. */
         if (peer->said_epoch != core_epoch(core) && !core_must_seal(core))
             peer->wants_have_now = true;
     }

@@ -120,8 +120,8 @@ bool peer_holds_any(const struct peer *peer)
     return false;
 }
 
-/* Only open progress entries need to be summed: in a closed stream the peer is neither
- * behind nor ahead. */
+/* Sums only the streams (chains of log blocks) on the peer's `open` list: in all others
+ * the peer is neither behind nor ahead of this node. */
 uint64_t peer_lacks(const struct peers *p, struct peer *peer)
 {
     const struct core *core = node_core(p->config.node);

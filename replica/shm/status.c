@@ -48,9 +48,9 @@ static bool contains_counter(const json_t *list, const char *name)
     return false;
 }
 
-/* Adds one counter by exact name. If it does not exist, its total is 0, since a vote may
- * be announced before anyone has called; if the name is a limit's, the total is the
- * number of slots in use. */
+/* Adds one counter to `list` by exact name. If it does not exist, its total is 0, since a
+ * phone vote may be announced before anyone has called. If the name is that of a limit on
+ * concurrent calls, the total is the number of slots in use. */
 static void add_named(const struct control_view *view, const char *name, json_t *list)
 {
     json_t *response = run_control_request(
@@ -176,7 +176,8 @@ bool shm_status_publish(struct shm_status *shm_status, struct node *node,
         text = build_document(&view, web, status);
     else
         json_decref(status);
-    /* Publish the document first: readers treat it as current once there are facts. */
+    /* Publish the JSON status document before the readiness facts: readers treat the
+     * document as current once those facts exist. */
     if (text != NULL && strlen(text) < SHM_STATUS_MAX)
         SHMEM_PUBLISH(shm_status->document, text, strlen(text) + 1);
     SHMEM_PUBLISH(shm_status->facts, &facts, sizeof facts);

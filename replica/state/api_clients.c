@@ -21,8 +21,8 @@ enum { BATCH_MAX = 64 };
 struct waiting_request {
     struct completion completion;
     struct api_clients *clients;
-    /* Client id from doors.h, or 0 once the client has been sent STATUS_UNKNOWN after a
-     * timeout. */
+    /* Id of the client's connection (doors.h), or 0 once the request has timed out and
+     * the client has been sent STATUS_UNKNOWN. */
     uint64_t client;
     uint64_t deadline_ms;
     bool submitted;              /* true once passed to node_count() */
@@ -36,7 +36,8 @@ struct api_clients {
     struct door *listener;
     struct node *node;
     struct control_about about;
-    /* copied into `about` on each api_clients_receive() call */
+    /* node information for responses; copied into `about` on each api_clients_receive()
+     * call */
     const struct control_about *about_source;
     /* Requests passed to the node, and requests waiting for api_clients_submit_queued(). */
     struct waiting_request *submitted, *queued;
@@ -116,9 +117,9 @@ static void on_complete(struct completion *completion,
 
 /* ---- write requests ---- */
 
-/* Limits the wait for a FINAL number to three quarters of the client's remaining timeout.
- * The client then gets the number as it stands instead of timing out with
- * STATUS_UNKNOWN. */
+/* Limits the wait for a cluster-wide unique (FINAL) number to three quarters of the
+ * client's remaining timeout. The client then gets this node's provisional number instead
+ * of timing out with STATUS_UNKNOWN. */
 static void limit_number_wait(const struct waiting_request *w, struct node_time now,
                               struct msg_request *request)
 {
@@ -133,7 +134,8 @@ static void limit_number_wait(const struct waiting_request *w, struct node_time 
 }
 
 /* Submits a queued request to the node. API clients do not track a log position between
- * requests, so `heard` is set to the node's current position. */
+ * requests, so request->heard (the last position that the sender saw, used to detect
+ * retries) is set to the node's current one. */
 static enum err submit(struct waiting_request *w, struct node_time now)
 {
     struct api_clients *p = w->clients;

@@ -29,7 +29,8 @@ struct api_clients_config {
      * requests. Its for_group, notes and ask members are overridden. */
     const struct control_about *about;
     bool for_group;
-    enum conf_notes notes; /* the group's access rights to notes */
+    /* what the socket's Unix group may do with notes (replicated key-value pairs) */
+    enum conf_notes notes;
 };
 
 struct api_clients;
@@ -41,7 +42,8 @@ enum err api_clients_open(const struct api_clients_config *config,
 /* Closes the socket and drops queued requests. Requests already submitted are still
  * counted, but get no response. Accepts NULL. */
 void api_clients_close(struct api_clients *p);
-/* Changes the group's access rights to notes. */
+/* Changes what clients of the socket's Unix group may do with notes (replicated key-value
+ * pairs). */
 void api_clients_set_notes(struct api_clients *p, enum conf_notes notes);
 /* Returns a descriptor that is readable while api_clients_receive() has work to do. */
 int api_clients_fd(const struct api_clients *p);

@@ -19,8 +19,9 @@ enum {
      * an outbox, one is flushed and reused. */
     OUTBOXES = 16,
     OUTBOX_BYTES = 64 * 1024,
-    /* Space for the POSITION message that precedes each batch of responses, so that a
-     * worker that has a response also knows a position that includes its block. */
+    /* Space for the POSITION message (the node's current log position) that precedes each
+     * batch of responses. So a worker that has a response also knows a log position at or
+     * after the block that recorded its request. */
     HEAD_BYTES = MSG_HEADER_SIZE + MSG_POSITION_SIZE,
 };
 

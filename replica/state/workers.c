@@ -45,8 +45,9 @@ struct workers {
 
 /* ---- submitting requests ---- */
 
-/* If some name has used up its share of the component's entries, which may be why a
- * request was denied, logs a rate-limited warning and returns true. */
+/* Logs a rate-limited warning and returns true if one name has as many entries as a
+ * single name may have in the table `component` (notes, or quota counts). That may be why
+ * a request was denied. */
 static bool log_crowded(struct workers *w, uint8_t component, const char *what)
 {
     char text[LOG_MORE_SIZE];
@@ -93,9 +94,9 @@ static void submit_write(struct workers *w, const struct msg_request *original,
 {
     struct msg_request request = *original;
 
-    /* A request that is sent for the first time cannot be a duplicate, so it gets the
-     * current position. The worker's own position may be older than the deduplication
-     * table if the worker has been idle. */
+    /* A request that is sent for the first time cannot be a duplicate, so it is stamped
+     * with the node's current log position. The position that an idle worker last saw may
+     * be older than anything that the deduplication table remembers. */
     if (!request.resent)
         request.heard = node_position(w->node);
     w->err = node_count(w->node, &request, completion_id, w->now);
@@ -196,8 +197,8 @@ static enum err handle_message(struct workers *w, uint64_t worker, const uint8_t
         return pending_receive(w->pending, worker, &r, items);
     if (err == ERR_OK)
         err = type == MSG_HELLO ? msg_read_hello(&r, &version) : ERR_MALFORMED;
-    /* A worker with an unsupported protocol version also gets a WELCOME. It sees the
-     * mismatch there and sends no requests. */
+    /* A worker with an unsupported protocol version also gets the handshake response
+     * (WELCOME). It sees the version mismatch there and sends no requests. */
     if (err == ERR_OK || err == ERR_VERSION)
         send_welcome(w, worker, version);
     return err;

@@ -1,5 +1,6 @@
 /* replica/tables/counters.h: The table of counters. Each has a name, a 64-bit total that
- * ops add to, and a retirement state. No I/O. */
+ * logged operations ("ops") add to, and a retirement state, which can hide it from
+ * listings. No I/O. */
 #ifndef REPLICA_TABLES_COUNTERS_H
 #define REPLICA_TABLES_COUNTERS_H
 #include "common/request/msg.h"
@@ -22,20 +23,26 @@ struct claim;
 
 /* A counter. The pointer stays valid for the lifetime of its table. */
 struct item {
-    int64_t total;    /* sum of all applied ops */
-    int64_t reserved; /* sum of the ops admitted on this node but not yet applied */
-    /* equals core.group_mark if the pending block has ops for this counter */
+    int64_t total; /* sum of all applied ops */
+    /* sum of the increments that this node has accepted but not yet applied to `total` */
+    int64_t reserved;
+    /* equals core.group_mark, the stamp of the log block being assembled, if that block
+     * has operations on this counter */
     uint64_t mark;
-    /* index of the counter's group of ops in the pending block (core/count.c) */
+    /* index of this counter's group of operations in the log block being assembled
+     * (core/count.c) */
     uint32_t group;
-    uint32_t rank; /* zero-based index in the most recent snapshot */
+    /* this counter's zero-based index among the counters in the most recent snapshot */
+    uint32_t rank;
     uint8_t key_len;
-    bool applied; /* false while no op on the counter has been applied, only admitted */
+    /* false while operations on the counter have only been accepted for logging, and none
+     * has been applied */
+    bool applied;
     const char *key;
     struct retirement retirement;
     struct numbering numbering;
-    /* Counts for which this node must claim FINAL numbers (number_claims.h), or NULL. Managed by
-     * the core. */
+    /* This counter's increments for which this node must still get cluster-wide unique
+     * (FINAL) numbers from etcd (number_claims.h), or NULL. Managed by the core. */
     struct claim *claim;
 };
 /* Returns true if the counter is retired and has not been counted since. */
@@ -48,10 +55,10 @@ extern const struct store counters_store;
  * counters are kept. */
 void counters_set_max(struct counters *c, size_t max);
 
-/* Decides whether this node may log a new op. On success, returns STATUS_FINAL, reserves
- * the op's value and sets *item to its counter; the total before the op is then
- * item->total + item->reserved - op->value. Otherwise returns STATUS_ERROR or
- * STATUS_DENIED and changes nothing. */
+/* Decides whether this node may log the new operation `op`. On success, returns
+ * STATUS_FINAL, adds op->value to the counter's `reserved` sum and sets *item to that
+ * counter; the total before the op is then item->total + item->reserved - op->value.
+ * Otherwise returns STATUS_ERROR or STATUS_DENIED and changes nothing. */
 enum status counters_admit(struct counters *c, const struct op *op, struct item **item);
 enum { COUNTERS_PREFETCH_MAX = 32 };
 
@@ -67,11 +74,12 @@ enum err counters_check(const struct op *op);
 /* Returns the named counter, or NULL if no op has been applied to it. */
 const struct item *counters_find(const struct counters *c, const char *key,
                                  size_t key_len);
-/* Returns the counter's total including reservations, or 0 if there is no such
- * counter. */
+/* Returns the counter's total including increments accepted but not yet applied, or 0 if
+ * there is no such counter. */
 int64_t counters_admitted_total(const struct counters *c, const char *key,
                                 size_t key_len);
-/* Returns the number of counters, including those that exist only for a reservation. */
+/* Returns the number of counters, including those whose first increment is accepted but
+ * not yet applied. */
 size_t counters_count(const struct counters *c);
 /* Iterate in byte order of names, including counters that exist only for a reservation.
  * counters_seek() returns the first counter >= key (> key if `past` is set). Both return
@@ -85,7 +93,8 @@ struct item *counters_next(const struct item *item);
 void counters_defer_sorting(struct counters *c);
 void counters_finish_sorting(struct counters *c);
 
-/* Folds changed counters into the digest until at most `left` remain to be hashed. */
+/* Adds the hashes of changed counters to the table's digest (the checksum that nodes
+ * compare), until at most `left` remain to be hashed. */
 void counters_prepare_digest(struct counters *c,
                              void (*hash)(struct hash *, const void *, size_t),
                              size_t left);

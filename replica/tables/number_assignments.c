@@ -17,7 +17,9 @@ void numbering_assign(struct numbering *n, uint64_t epoch,
     if (epoch < n->assigned_epoch ||
         (epoch == n->assigned_epoch && assignment->revision < n->revision))
         return;
-    /* An etcd that was rolled back can reuse a revision; the higher number then wins. */
+    /* The record of assigned numbers with the highest etcd revision wins. An etcd that
+     * was rolled back can reuse a revision; the record with the higher last number then
+     * wins. */
     if (epoch == n->assigned_epoch && assignment->revision == n->revision &&
         assignment->last <= n->last)
         return;

@@ -13,18 +13,23 @@
 #include "common/base/err.h"
 #include "replica/block/op_payload.h"
 
-/* All zeros if the counter has never been counted in an epoch. */
+/* One counter's summary of cluster-wide unique (FINAL) numbering. All zeros if the
+ * counter has never been counted in an epoch (a period of such numbering). */
 struct numbering {
-    uint64_t epoch;      /* newest epoch in which the counter was counted; 0 if none */
+    /* newest epoch (period of FINAL numbering) in which the counter was incremented; 0 if
+     * none */
+    uint64_t epoch;
     int64_t epoch_total; /* sum of the amounts counted in `epoch` */
-    /* Epoch, etcd revision and last number of the newest assignment, ordered by epoch and
-     * then by revision. All 0 if there is none. */
+    /* From the newest log record of the numbers that etcd gave this counter's counts: its
+     * epoch (numbering period), etcd revision and last number. Records are ordered by
+     * epoch, then by revision. All 0 if there is none. */
     uint64_t assigned_epoch, revision;
     int64_t last;
 };
 
-/* Record a count or an assignment. Both are commutative, so the order in which blocks
- * arrive does not affect the result. */
+/* Add to the summary a count (an increment), or an assignment (a log record of the
+ * numbers that etcd gave to counts). Both are commutative, so the order in which log
+ * blocks arrive does not affect the result. */
 void numbering_count(struct numbering *n, uint64_t epoch, int64_t amount);
 void numbering_assign(struct numbering *n, uint64_t epoch,
                       const struct assignment *assignment);

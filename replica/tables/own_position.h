@@ -5,8 +5,8 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-/* This node's streams are numbered from 1 in the order in which they were written. {0, 0}
- * precedes every block. */
+/* Each run of this node writes a stream (a chain of log blocks). The streams are numbered
+ * from 1 in the order in which they were written. {0, 0} precedes every block. */
 struct own_position {
     uint64_t stream;
     uint64_t number; /* block number within the stream */

@@ -9,8 +9,9 @@
  * at most once, unless it has lost its disk. */
 enum { COUNTS_MAX = 32 };
 
-/* Returns the next older count of the same request, or NULL. The id is compared because
- * the table may have reused that entry for another request. */
+/* Several nodes may each have counted one request. Returns the next older table entry for
+ * the same request, or NULL. The id is compared because the table may have reused that
+ * entry for another request. */
 static struct request *older_count(const struct request *count)
 {
     return count->next != NULL && id_equal(&count->next->id, &count->id) ? count->next
@@ -28,8 +29,9 @@ void shared_requests_add(struct requests *table, const struct request *count)
     requests_add(table, &new);
 }
 
-/* Applies an OP_REPEATED: marks the count from `origin` as reverted, and gives every
- * count of the request the same number. */
+/* Applies an OP_REPEATED, which says that a request was counted more than once. Marks the
+ * duplicate count, made in the log stream `origin`, as reverted, and gives every count of
+ * the request the same number. */
 static void apply_repeated(struct requests *table, const struct op *op, uint64_t origin,
                            const struct first_number *first)
 {
@@ -67,8 +69,9 @@ void shared_requests_apply(struct requests *table, const struct op *op, struct i
         apply_repeated(table, op, origin, &first);
 }
 
-/* Orders the counts of one request: those in effect before reverted ones, then those with
- * a FINAL number first, then the oldest epoch first. */
+/* Orders two counts that different nodes made for one request: those in effect before
+ * those reverted as duplicates, then those with a cluster-wide unique (FINAL) number
+ * first, then the oldest numbering epoch first. */
 static bool takes_precedence(const struct request *a, const struct request *b)
 {
     assert(id_equal(&a->id, &b->id));
@@ -90,7 +93,7 @@ const struct request *shared_requests_first(const struct requests *table,
     return best;
 }
 
-/* Set in an encoded count's state byte if the count was reverted. */
+/* Set in an encoded count's state byte if the count was reverted as a duplicate. */
 enum { REVERTED_BIT = 4 };
 static_assert((int)NUMBER_GONE < REVERTED_BIT, "every state fits below the flag");
 

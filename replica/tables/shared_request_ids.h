@@ -12,15 +12,17 @@
 #define REPLICA_TABLES_SHARED_REQUEST_IDS_H
 #include "replica/tables/requests.h"
 
-/* Updates the table after an op from any node has been applied to `item`. `origin` is the
- * vote_origin() of the op's stream. */
+/* Updates the deduplication table after a logged operation from any node has been applied
+ * to the counter `item`. `origin` is the short id (vote_origin()) of the chain of log
+ * blocks that contains the operation. */
 void shared_requests_apply(struct requests *table, const struct op *op, struct item *item,
                            uint64_t origin);
 /* Inserts a count from a checkpoint or from another table. Ignores count->next. */
 void shared_requests_add(struct requests *table, const struct request *count);
-/* Returns the count that is in effect for request `id`, or NULL if the id is unknown. If
- * that count has not arrived yet, returns a reverted count, whose item and value may
- * differ. The result is valid until the table changes. */
+/* Several nodes may each have counted request `id`. Returns the one count that is in
+ * effect, or NULL if the id is unknown. If that count has not been replicated here yet,
+ * returns a reverted duplicate, whose counter and amount may differ. The result is valid
+ * until the table changes. */
 const struct request *shared_requests_first(const struct requests *table,
                                             const struct id *id);
 

@@ -32,7 +32,9 @@ static enum err build_say(struct call *call, const struct script_step *step,
 
     if (!interpolate_text(call, &step->text, unix_s, text, sizeof text, &len,
                           &has_empty)) {
-        agi_puts(c, "SAY "); /* Gives the error message something to quote. */
+        /* The text is too long. Write the start of the command, so that the error message
+         * has something to quote. */
+        agi_puts(c, "SAY ");
         return ERR_TOO_LONG;
     }
     if (step->verb == SCRIPT_SAY_NUMBER) {

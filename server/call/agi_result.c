@@ -104,7 +104,8 @@ void agi_result_record_error(struct call *call, const struct script_step *step,
     bool rejected = r->code != 200, is_playback = step->verb == SCRIPT_STREAM_FILE;
     struct agi_text line;
 
-    if (call->refused) /* Keep the reason why the call was refused. */
+    /* A refused call already has an error message that says why; do not overwrite it. */
+    if (call->refused)
         return;
     if (!rejected && (r->result >= 0 || (!is_playback && !call_error_is_needed(call))))
         return;

@@ -61,8 +61,9 @@ static void close_out_of_memory(struct call *call, struct call_todo *todo)
 /* ---- starting a step ---- */
 
 enum begin_result {
-    BEGIN_PENDING, /* *todo is set, and a later event completes the step */
-    BEGIN_DONE,    /* the step completed without waiting */
+    /* *todo says what the worker must do, and a later event completes the script step */
+    BEGIN_PENDING,
+    BEGIN_DONE, /* the step completed without waiting */
     BEGIN_FAILED,
 };
 
@@ -114,8 +115,9 @@ static void begin_internal_command(struct call *call, const struct agi_text *lin
                                .len = line->len};
 }
 
-/* Starts or resumes a note or limit step. Such a step takes several round trips, so this
- * runs again after each response from the state process or from Asterisk. */
+/* Starts or resumes a script step on a note (key-value pair) or a limit (cap on
+ * concurrent calls). Such a step takes several round trips, so this runs again after each
+ * response from the state process or from Asterisk. */
 static enum begin_result begin_note_or_limit(struct call *call,
                                              const struct script_step *step,
                                              int64_t unix_s, struct call_todo *todo)
@@ -429,7 +431,8 @@ void call_received(struct call *call, const char *bytes, size_t len, int64_t uni
 static void record_status_error(struct call *call, const struct msg_response *response)
 {
     switch (response->status) {
-    /* Every other cause of ERROR was ruled out before the request was sent. */
+    /* STATUS_ERROR can only mean that the id was reused with another amount: every other
+     * cause was ruled out before the request was sent. */
     case STATUS_ERROR:
         call_error_set(call, "this id= was already counted with a different by=");
         call->error_to_console = call->error_to_log = true;
@@ -448,8 +451,8 @@ static void record_status_error(struct call *call, const struct msg_response *re
     }
 }
 
-/* Returns true if the count must get a FINAL number or fail (late=fail), rather than fall
- * back to a PROVISIONAL one. */
+/* Returns true if the count must get a cluster-wide unique (FINAL) number or fail (option
+ * late=fail), rather than fall back to this node's PROVISIONAL one. */
 static bool wants_final(const struct call *call)
 {
     const struct msg_request *request = &call->out.request;

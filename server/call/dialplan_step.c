@@ -16,7 +16,9 @@ enum { SENTINEL_PRIORITY = 2000000000, ARGS_MAX = 100 };
 
 /* The stages of the dialplan step. Each one up to HANG_UP sends one AGI command. */
 enum stage {
-    SET_LEASE_ID,  /* store the call's lease id in the channel variable */
+    /* store in a channel variable the id of the lease by which the call holds its slots
+     * in concurrent-call limits */
+    SET_LEASE_ID,
     READ_LOCATION, /* read the context, extension and priority */
     /* read the current subroutine's arguments, to pass them on: GOSUB would hide them */
     READ_ARGS,
@@ -30,8 +32,9 @@ enum stage {
      * running: find out which of the two */
     READ_OWNER,
     EXIT_SUBROUTINE, /* make the application, such as Dial(), end its subroutine */
-    /* The next four stages run if the call cannot keep its limit slots. They report the
-     * error to the dialplan, which continues without the slots. */
+    /* The next four stages run if the call cannot keep its slots in concurrent-call
+     * limits. They report the error to the dialplan, which continues without the
+     * slots. */
     RESTORE_PRIORITY,
     SET_STATUS,
     SET_ERROR,
@@ -240,9 +243,10 @@ static enum stage on_retval(struct call *call, const struct agi_response *r)
     return HANG_UP;
 }
 
-/* The sentinel priority shows that our Return() ended the GOSUB of a connection to
- * another Tally node, which stays open. The dialplan's own subroutine has then still to
- * be left, so return once more. */
+/* Handles the response that shows whose subroutine our Return() ended. A dialplan
+ * priority at SENTINEL_PRIORITY, which only Tally sets, means that it was the GOSUB of a
+ * connection to another Tally node, which stays open. The dialplan's own subroutine has
+ * then still to be left, so return once more. */
 static enum stage on_owner(struct call *call, const struct agi_response *r)
 {
     struct agi_text field[2];

@@ -58,8 +58,9 @@ void call_error_set_refusal(struct call *call, const struct msg_response *respon
     call_error_set(call, "%s", refusal_format(&call->out.request, &unpacked, text));
     if (call->error == NULL || without_key.of.len == 0 || without_key.compares)
         return;
-    /* The key is often a caller's number, which must stay out of the log. The message for
-     * `if` has no key, and quotes values that only call_error_set() makes safe. */
+    /* The request's of= key is often a caller's phone number, which must stay out of the
+     * log. The message for a failed `if` comparison has no key, and quotes values that
+     * only call_error_set() makes safe, so it is not reformatted. */
     without_key.of.len = 0;
     snprintf(log_text(call), CALL_ERROR_SIZE, "%s",
              refusal_format(&without_key, &unpacked, text));

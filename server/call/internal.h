@@ -24,7 +24,8 @@ enum call_state {
 struct call_variable {
     uint32_t offset, len;
     bool given; /* false for a NAME=VALUE argument that was not passed to AGI() */
-    /* the value, even if empty, comes from the caller: caller ID, pressed keys, a note */
+    /* the value, even if empty, comes from the caller: caller ID, pressed keys, or a
+     * stored note (key-value pair) */
     bool from_caller;
     bool is_caller_number; /* the value is the caller's phone number */
 };
@@ -46,7 +47,8 @@ struct call {
     const char *error_script;    /* name of the script in which `error` occurred */
     struct step_args *step_args; /* arguments of a note or limit step; usually NULL */
     struct limit_step *limit;    /* NULL if the script has no limit or free step */
-    /* buffer of OF_MAX_BYTES for the of= key of a count or get; NULL until needed */
+    /* buffer of OF_MAX_BYTES for the of= option of a count or get step, which says whose
+     * quota is used; NULL until needed */
     char *of_key;
     /* result of the last count, get or limit; valid if has_number */
     int64_t number, total;
@@ -61,7 +63,8 @@ struct call {
     bool failed;          /* the on-error steps were started, or the call was refused */
     bool refused;
     bool has_number; /* `number` and `total` are valid */
-    /* the last count was denied by its max=, so `number` is the current total */
+    /* the last count step was denied because the counter reached the step's max= option,
+     * so `number` is the current total */
     bool at_max;
     /* the last count was a retry of one that had already been made */
     bool counted_before;
@@ -75,7 +78,9 @@ struct call {
     /* the failure in `error` may have been a hangup; log it only if it was not */
     bool error_unconfirmed;
     bool error_cleared; /* a later step succeeded, so ${error} reads as empty */
-    bool env_injected;  /* an agi_ line arrived after the end of the AGI environment */
+    /* an "agi_..." header line arrived after the blank line that ends the AGI
+     * environment, a sign of newline injection */
+    bool env_injected;
     /* the outstanding command is a SAY NUMBER above AGI_SAY_EVERYWHERE */
     bool saying_billions;
     uint8_t retries;     /* how many times the current step has prompted again for keys */
