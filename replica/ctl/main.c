@@ -9,8 +9,8 @@
 #include "common/base/std_fds.h"
 #include "replica/ctl/cmd/commands.h"
 
-/* Changes into the node's state directory. If access is denied and the command is
- * available to the [programs] group, uses the API socket instead. */
+/* Changes into the node's state directory. If access is denied and the command allows it,
+ * uses the node's API socket for local programs ([programs] in tally.conf) instead. */
 static enum ctl_exit open_node(struct ctl *ctl, bool allows_api_socket)
 {
     static struct ctl_location location;
@@ -58,7 +58,9 @@ static enum ctl_exit run_command(const struct ctl_cmdline *cmdline)
         return ctl_usage_error("a command is missing");
     if (cmdline->command == NULL) {
         ctl_help(NULL);
-        return CTL_USAGE; /* A script whose command is an empty variable must fail. */
+        /* Fail despite printing the help, so that a script that runs `tallyctl $cmd` with
+         * $cmd empty notices. */
+        return CTL_USAGE;
     }
     command = ctl_command_find(cmdline->command);
     if (command == NULL)

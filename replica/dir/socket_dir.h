@@ -13,9 +13,10 @@
 /* These functions log nothing. On failure, *error describes the problem and how to fix
  * it. */
 
-/* Validates [programs] in a freshly parsed configuration: resolves the group into
- * conf->programs.gid, and checks the directories of the socket's path that already exist.
- * Does nothing if no group is set. *error includes the line number.
+/* Validates the [programs] section (the API socket and the Unix group that may use it) of
+ * a freshly parsed tally.conf: resolves the group into conf->programs.gid, and checks the
+ * directories of the socket's path that already exist. Does nothing if no group is set.
+ * *error includes the line number.
  * Errors: ERR_NOT_FOUND  there is no such group
  *         ERR_REFUSED    the directory or one of its parents is unsuitable */
 enum err socket_dir_check(struct conf *conf, struct conf_error *error);
@@ -27,7 +28,8 @@ enum err socket_dir_check(struct conf *conf, struct conf_error *error);
 enum err socket_dir_create(const struct conf_programs *programs, const char *user,
                            struct conf_error *error);
 
-/* Checks that the socket exists and belongs to the group. Errors: ERR_REFUSED. */
+/* Checks that the API socket exists and belongs to the Unix group that tally.conf allows
+ * to use it. Errors: ERR_REFUSED. */
 enum err socket_dir_check_socket(const struct conf_programs *programs,
                                  struct conf_error *error);
 

@@ -122,7 +122,8 @@ int archiver_probe(const char *path)
 /* ---- disk wrapper ---- */
 
 struct archiver_disk {
-    struct disk disk; /* must be first */
+    /* must be first, so that a pointer to it can be cast to the enclosing struct */
+    struct disk disk;
     struct disk_ops ops;
     struct disk *inner;
     struct archiver archiver;
@@ -138,7 +139,8 @@ struct archiver_disk {
     unsigned chunks;
 };
 
-/* This process's open wrapper, for archiver_disk_status(); NULL if there is none. */
+/* The one archiving wrapper around the log directory that this process has open, for
+ * archiver_disk_status(); NULL if there is none. */
 static const struct archiver_disk *current;
 
 static struct archiver_disk *archived(struct disk *disk)
@@ -305,7 +307,8 @@ bool archiver_disk_poll(struct archiver_disk *a, uint64_t now_ms, uint64_t *next
 {
     bool was_unavailable = a->unavailable;
 
-    /* Collect only finished probes here. A finished copy is collected by
+    /* Collect the background thread's result here only if it was probing the archive
+     * (empty file name). The result of copying a segment is collected by
      * archived_remove(). */
     if (archiver_is_done(&a->archiver) && a->archiver.name[0] == '\0')
         finish_job(a);

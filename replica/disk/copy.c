@@ -17,7 +17,8 @@
 enum {
     CHUNK_BYTES = 64 * 1024,
     DIGITS = 16,
-    TEMP_NAME_SIZE = DISK_NAME_MAX + 1 + DIGITS + 4 + 1, /* NAME.DIGITS.new */
+    /* size of a temporary file's name, which has the form NAME.DIGITS.new */
+    TEMP_NAME_SIZE = DISK_NAME_MAX + 1 + DIGITS + 4 + 1,
 };
 
 /* Renames a file within a directory. Fails with EEXIST if the new name is taken. */
@@ -45,8 +46,9 @@ static bool is_temp_name(const char *entry, const char *name)
            strcmp(entry + len + 1 + DIGITS, ".new") == 0;
 }
 
-/* Removes a temporary file unless it is locked. A lock means that another log is copying
- * a segment of the same name right now. */
+/* Removes a leftover temporary file unless it is locked. A lock means that another node
+ * that shares the archive directory is copying a log segment of the same name right
+ * now. */
 static void remove_if_stale(int dir, const char *entry)
 {
     int fd = openat(dir, entry, O_RDWR | O_CLOEXEC | O_NOFOLLOW | O_NONBLOCK);

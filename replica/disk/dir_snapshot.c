@@ -13,15 +13,18 @@ enum { TRIES = 20 };
 
 /* A file that the snapshot holds open. All readers share it, and closing it has no effect. */
 struct pinned_file {
-    struct disk_file file;   /* must be first */
+    /* must be first, so that a pointer to it can be cast to the enclosing struct */
+    struct disk_file file;
     struct disk_file *inner; /* NULL if the file is opened on demand instead */
 };
 
 struct dir_snapshot {
-    struct disk disk; /* must be first */
+    /* must be first, so that a pointer to it can be cast to the enclosing struct */
+    struct disk disk;
     struct disk *inner;
     struct disk_listing listing;
-    struct pinned_file *files; /* one per listed name */
+    /* one entry per file name in the snapshot's directory listing */
+    struct pinned_file *files;
 };
 
 static struct dir_snapshot *snapshot_of(struct disk *disk)
@@ -94,8 +97,8 @@ static bool has_suffix(const char *name, const char *suffix)
     return len > suffix_len && strcmp(name + len - suffix_len, suffix) == 0;
 }
 
-/* Returns true for segments, checkpoints and retained segments. Temporary files are
- * excluded: they are about to be renamed, and nothing reads them. */
+/* Returns true for log segments, checkpoints and obsolete segments kept as .old files.
+ * Temporary files are excluded: they are about to be renamed, and nothing reads them. */
 static bool is_log_file(const char *name)
 {
     return has_suffix(name, ".log") || has_suffix(name, ".checkpoint") ||

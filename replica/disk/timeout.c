@@ -9,14 +9,18 @@
 #include "replica/disk/listing.h"
 
 struct timeout_disk {
-    struct disk disk; /* must be first */
+    /* must be first, so that a pointer to it can be cast to the enclosing struct */
+    struct disk disk;
     struct disk *inner;
     unsigned seconds;
-    bool timed_out; /* An operation timed out, and its thread may use `inner` forever. */
+    /* An operation timed out, and its hung thread may use the wrapped disk, `inner`,
+     * forever. */
+    bool timed_out;
 };
 
 struct timeout_file {
-    struct disk_file file; /* must be first */
+    /* must be first, so that a pointer to it can be cast to the enclosing struct */
+    struct disk_file file;
     struct timeout_disk *disk;
     struct disk_file *inner;
 };

@@ -12,8 +12,9 @@
 struct etcd_diagnostics {
     const char *url;
     struct etcd_http *http;
-    struct etcd_health_tracker *health;  /* notified if the version is too old */
-    char version[ETCD_JSON_VERSION_MAX]; /* "" if not known yet */
+    struct etcd_health_tracker *health; /* notified if the version is too old */
+    /* the etcd server's version; "" if not known yet */
+    char version[ETCD_JSON_VERSION_MAX];
     bool too_old;
     /* Warnings for the operator, as static strings; "" if no action is needed. */
     const char *version_warning, *database_warning;

@@ -6,8 +6,8 @@ enum {
     PROBE_INTERVAL_MS = 5000, /* interval between probes of the members' revisions */
     PROBE_RETRY_MS = 1000,    /* probe interval while requests are failing */
     RESTART_MIN_MS = 200,     /* no etcd server can restart in less time than this */
-    /* Once requests have failed for this long, failover includes members with skewed
-     * revisions. */
+    /* Once requests have failed for this long, fail over even to etcd members whose
+     * revision numbers are lower than the others' (revision_skew.h). */
     ALLOW_SKEWED_MS = 5000,
 };
 

@@ -18,16 +18,18 @@ enum etcd_error {
     ETCD_ERR_SCHEME,      /* http:// used with a TLS server, or the reverse */
     ETCD_ERR_BROKEN,      /* the connection broke, or the response is malformed */
     /* etcd responded with an error. */
-    ETCD_ERR_PASSWORD,    /* wrong user or password */
-    ETCD_ERR_NO_USER,     /* etcd requires a user, and none is configured */
-    ETCD_ERR_COMMON_NAME, /* this node's certificate has a CommonName */
-    ETCD_ERR_PERMISSION,  /* the etcd user lacks permission */
-    ETCD_ERR_GATEWAY,     /* etcd's JSON gateway is disabled */
-    ETCD_ERR_VERSION,     /* etcd is older than 3.4 */
-    ETCD_ERR_FULL,        /* etcd's database has reached its quota */
-    ETCD_ERR_NO_LEADER,   /* the member has no leader: quorum is lost */
-    ETCD_ERR_LEARNER,     /* a non-voting member, which serves no requests */
-    ETCD_ERR_OTHER,       /* any other error; see etcd's message */
+    ETCD_ERR_PASSWORD, /* wrong user or password */
+    ETCD_ERR_NO_USER,  /* etcd requires a user, and none is configured */
+    /* this node's client certificate has a CommonName, which etcd's JSON gateway
+     * rejects */
+    ETCD_ERR_COMMON_NAME,
+    ETCD_ERR_PERMISSION, /* the etcd user lacks permission */
+    ETCD_ERR_GATEWAY,    /* etcd's JSON gateway is disabled */
+    ETCD_ERR_VERSION,    /* etcd is older than 3.4 */
+    ETCD_ERR_FULL,       /* etcd's database has reached its quota */
+    ETCD_ERR_NO_LEADER,  /* the member has no leader: quorum is lost */
+    ETCD_ERR_LEARNER,    /* a non-voting member, which serves no requests */
+    ETCD_ERR_OTHER,      /* any other error; see etcd's message */
 };
 
 enum { ETCD_ERROR_TEXT_MAX = 1024 };

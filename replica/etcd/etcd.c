@@ -18,7 +18,9 @@ enum {
     TOKEN_RENEW_MS = 120000,
     TOKEN_MAX_AGE_MS = 240000, /* at this age, requests wait for a new token */
     RENEW_TIMEOUT_MS = 5000,   /* timeout of a background token renewal */
-    PROBE_WAIT_MS = 500,       /* longest time a response is held for a revision probe */
+    /* longest time that a response is held back while checking that its etcd member's
+     * revisions match the other members' */
+    PROBE_WAIT_MS = 500,
 };
 
 struct etcd {
@@ -32,8 +34,10 @@ struct etcd {
     size_t renew_endpoint; /* the endpoint that the token renewal was sent to */
     struct request *requests;
     uv_timer_t fail_timer; /* completes requests that failed before being sent */
-    uv_timer_t hold_timer; /* limits how long responses are held for a revision probe */
-    unsigned open_timers;  /* number of timers not yet closed */
+    /* limits how long responses are held back while the etcd members' revisions are
+     * compared */
+    uv_timer_t hold_timer;
+    unsigned open_timers; /* number of timers not yet closed */
 };
 
 struct request {
@@ -45,7 +49,9 @@ struct request {
     bool new_token; /* a token was fetched specifically for this request */
     bool failed;    /* failed before being sent; `outcome` says how */
     enum kv_outcome outcome;
-    bool held; /* the response has arrived and waits for a revision probe */
+    /* the response has arrived, but is held back until the etcd members' revisions have
+     * been compared */
+    bool held;
     struct etcd_json_response decoded;
     etcd_done_fn *done;
     void *arg;
@@ -102,9 +108,9 @@ static void clear_token(struct etcd *etcd)
 }
 
 /* Returns true if the response should count towards etcd's health. Two errors do not. One
- * is a rejected token, unless it was just fetched or no user is configured. The other is
- * a denied member list: some etcd versions allow it only to root, and FINAL numbers do
- * not depend on it. */
+ * is a rejected auth token, unless it was just fetched or no user is configured. The
+ * other is a denied member list: some etcd versions allow it only to root, and numbering
+ * counts does not depend on it. */
 static bool affects_health(const struct request *request,
                            const struct etcd_json_response *decoded)
 {
@@ -114,8 +120,9 @@ static bool affects_health(const struct request *request,
            request->etcd->config.user == NULL;
 }
 
-/* Passes the response to the caller. The caller compares revisions, so a response from a
- * member with skewed revisions becomes KV_UNKNOWN: the request may have been applied. */
+/* Passes the response to the caller. The caller compares etcd revisions, so a response
+ * from a member whose revisions are lower than the other members' becomes KV_UNKNOWN: the
+ * request may have been applied. */
 static void deliver_response(struct request *request)
 {
     if (etcd_endpoints_is_skewed(&request->etcd->endpoints, request->endpoint))
@@ -179,7 +186,8 @@ static void on_response(void *arg, const struct etcd_http_response *response)
     if (affects_health(request, decoded))
         etcd_endpoints_record(&etcd->endpoints, request->endpoint, response,
                               decoded->error, decoded->message, request->shape.writes);
-    /* If the request had to log in first, the login may have opened the new
+    /* A new connection may mean that the etcd member restarted, so its revision must be
+     * checked. If the request had to log in first, the login may have opened that
      * connection. */
     if (etcd_endpoints_await_probe(&etcd->endpoints, request->endpoint,
                                    response->new_connection || request->new_token))

@@ -23,7 +23,7 @@ struct etcd_json_shape {
 };
 
 /* Returns true if the request is within KV_OPS_MAX and KV_BYTES_MAX. The byte limit
- * covers all keys and values, including `after`. */
+ * covers all keys and values, including the key after which a prefix read starts. */
 bool etcd_json_fits(const struct kv_request *request);
 
 /* Returns the HTTP body for a request, and fills in *shape. The request must satisfy
@@ -35,7 +35,8 @@ const char *etcd_json_path(const struct etcd_json_shape *shape);
 enum { ETCD_JSON_MESSAGE_MAX = 256 };
 
 struct etcd_json_response {
-    struct kv_response kv; /* points into `memory` */
+    /* the decoded response; its pointers refer to this struct's `memory` buffer */
+    struct kv_response kv;
     enum etcd_error error;
     bool token_refused; /* the auth token was rejected: log in again, then retry */
     /* etcd's error message, possibly truncated; "" with KV_OK */

@@ -1,5 +1,6 @@
-/* replica/etcd_warden/actions.c: Executes the steps that plan_next() chooses. A failed step is
- * not retried here: a later iteration of the warden's loop plans it again. */
+/* replica/etcd_warden/actions.c: Executes the steps that plan_next() chooses to manage
+ * this node's etcd member. A failed step is not retried here: a later iteration of the
+ * supervising loop (warden.c) plans it again. */
 #include <arpa/inet.h>
 #include <errno.h>
 #include <inttypes.h>
@@ -13,7 +14,8 @@
 #include "replica/etcd_warden/internal.h"
 
 enum {
-    RESTART_LOCK_TTL_S = 30, /* the restart lock expires after this time */
+    /* expiry of the cluster-wide lock that lets only one etcd member restart at a time */
+    RESTART_LOCK_TTL_S = 30,
     /* After its data is wiped, a member waits this long before rejoining, so that another
      * learner can go first. */
     REJOIN_DELAY_MS = 1000,
@@ -91,8 +93,8 @@ void warden_save_voters(struct warden *w, uint8_t voters)
         return;
     cluster_files_era_path(w->era, VOTERS_FILE, path);
     w->voters = voters;
-    /* A failed write is tolerated: at worst, the missing file causes an unnecessary
-     * bootstrap of etcd. */
+    /* Failing to save the number of voting members is tolerated: at worst, the missing
+     * file causes an unnecessary bootstrap of a new etcd cluster. */
     (void)state_dir_put(path, text, (size_t)snprintf(text, sizeof text, "%u\n", voters));
 }
 

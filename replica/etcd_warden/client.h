@@ -23,7 +23,8 @@ void warden_requests_disconnect(struct warden_requests *r);
 bool warden_requests_stopping(struct warden_requests *r);
 
 struct member_request {
-    const char *address; /* "host:port" of the member's node, as in the roster */
+    /* "host:port" of the etcd member's node, as in the cluster's node list (roster) */
+    const char *address;
     const char *path;
     const char *body; /* POST body; NULL for a GET */
     json_t *response; /* owned by the caller; NULL on timeout or error */

@@ -1,27 +1,33 @@
-/* replica/etcd_warden/internal.h: The warden's state, shared by warden.c, which observes etcd
- * and plans the next step, and actions.c, which executes the step. */
+/* replica/etcd_warden/internal.h: The state of the warden, the process that runs this
+ * node's etcd member. Shared by warden.c, which observes etcd and plans the next step,
+ * and actions.c, which executes the step. */
 #ifndef REPLICA_ETCD_WARDEN_INTERNAL_H
 #define REPLICA_ETCD_WARDEN_INTERNAL_H
 #include "replica/etcd_warden/plan.h"
 #include "replica/etcd_warden/probe.h"
 #include "replica/etcd_warden/process.h"
 
-/* The inputs that etcd reads only at startup. A change in either requires a restart. */
+/* The inputs that etcd reads only at startup: the root certificates and its binary. A
+ * change in either requires a restart. */
 struct startup_inputs {
     struct hash roots;
-    unsigned binary_generation; /* warden_binary.generation */
+    /* copy of a counter that is incremented whenever the etcd binary may have changed */
+    unsigned binary_generation;
 };
 
 struct warden {
     const struct conf *conf;
     struct warden_requests *requests;
     struct roster roster;
-    const struct roster_node *self; /* this node's roster entry; NULL if not live */
+    /* this node's entry in the cluster's node list; NULL if absent or removed */
+    const struct roster_node *self;
     struct warden_probe probe;
     struct warden_binary binary;
-    struct startup_inputs current; /* as they are on disk */
+    /* the root certificates and etcd binary as they are on disk now */
+    struct startup_inputs current;
 
-    /* The remaining fields describe this node's etcd member. */
+    /* The remaining fields describe this node's etcd member. `era` identifies its etcd
+     * cluster, and grows whenever a new one is bootstrapped. */
     uint64_t era;
     pid_t pid; /* 0 if the member is not running */
     struct startup_inputs loaded;
@@ -44,9 +50,11 @@ void warden_stop_member(struct warden *w);
 void warden_release_restart_lock(struct warden *w);
 /* Checks whether this node's etcd member could start, and sets w->blocked accordingly. */
 void warden_check_startable(struct warden *w);
-/* Sets w->voters and saves the value in the era's `voters` file. */
+/* Sets w->voters, the number of voting etcd members, and saves it in the `voters` file of
+ * the current etcd cluster's directory (etcd/ERA). */
 void warden_save_voters(struct warden *w, uint8_t voters);
-/* Loads w->voters from the era's `voters` file; 0 if the file is missing or invalid. */
+/* Loads w->voters, the number of voting etcd members, from the `voters` file of the
+ * current etcd cluster's directory (etcd/ERA); 0 if the file is missing or invalid. */
 void warden_load_voters(struct warden *w);
 
 #endif

@@ -13,9 +13,10 @@ enum { MEMBER_STATUS_MEMBERS_MAX = 16, MEMBER_NAME_SIZE = 17 };
 
 struct member {
     uint64_t id;
-    char name[MEMBER_NAME_SIZE]; /* "" until the member has first started */
-    char url[ROSTER_URL_SIZE];   /* the member's peer URL */
-    bool learner;                /* not yet a voting member */
+    /* the etcd member's name; "" until the member has first started */
+    char name[MEMBER_NAME_SIZE];
+    char url[ROSTER_URL_SIZE]; /* the member's peer URL */
+    bool learner;              /* not yet a voting member */
 };
 
 /* The status of one etcd member. All zero if the member did not respond. */
@@ -25,8 +26,9 @@ struct member_status {
     /* The database's current revision, and its size in bytes without free pages. */
     uint64_t revision, db_bytes;
     bool learner;
-    bool full;    /* some member's database has reached its quota (NOSPACE alarm) */
-    size_t count; /* of `members`; 0 if no list was returned, as by a learner */
+    bool full; /* some member's database has reached its quota (NOSPACE alarm) */
+    /* number of entries in `members`; 0 if no list was returned, as by a learner */
+    size_t count;
     struct member members[MEMBER_STATUS_MEMBERS_MAX];
 };
 

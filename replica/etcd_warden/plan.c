@@ -4,9 +4,9 @@ static const struct step no_step = {.kind = STEP_NONE};
 
 /* ---- steps that only the leader's node takes ---- */
 
-/* Returns the node that an etcd member belongs to, preferring a live node to a removed
- * one. Returns NULL if there is none, which means that this node's roster is out of
- * date. */
+/* Returns the node that an etcd member belongs to, preferring a current node to one
+ * removed from the cluster. Returns NULL if there is none, which means that this node's
+ * copy of the node list (roster) is out of date. */
 static const struct roster_node *node_of(const struct roster *roster,
                                          const struct member *member)
 {
@@ -58,8 +58,9 @@ static struct step plan_as_leader(const struct plan_view *v)
         if (reason != NULL)
             return (struct step){.kind = STEP_REMOVE, .member = m->id, .reason = reason};
     }
-    /* A stale leader restarts before it promotes a learner, because a restart is cheapest
-     * while it is the only voter. */
+    /* If the leader needs a restart to load new certificates or a new binary (`stale`),
+     * it restarts before it promotes a learner, because a restart is cheapest while it is
+     * the only voter. */
     for (const struct member *m = members; m < end && !v->stale; m++)
         if (m->learner && m->name[0] != '\0')
             return (struct step){

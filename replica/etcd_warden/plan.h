@@ -19,18 +19,18 @@ enum {
     /* After this many consecutive unexpected exits, a member's data is considered
      * corrupt. */
     PLAN_FAILURES = 3,
-    /* How long a stale member delays its restart while there is no leader, and while
-     * another voter is down, respectively. */
+    /* How long an etcd member delays a restart for new certificates or a new binary:
+     * while there is no leader, and while another voter is down, respectively. */
     PLAN_LEADERLESS_MS = 3000,
     PLAN_DEGRADED_MS = 10000,
     /* A learner blocks all other joins, so it is removed after being unreachable for
      * PLAN_LEARNER_UNREACHABLE_MS, or if it has not caught up within PLAN_LEARNER_MS. */
     PLAN_LEARNER_UNREACHABLE_MS = 20000,
     PLAN_LEARNER_MS = 15 * 60 * 1000,
-    /* etcd keeps one day of history, in which a retried request id finds its original
-     * number. Once the database reaches PLAN_LARGE_BYTES, the history is compacted to
-     * this many revisions: one hour at 100 calls a second. The ids themselves are still
-     * kept for a day. */
+    /* etcd keeps one day of history, from which a retried request recovers the counter
+     * value that it first got. Once the database reaches PLAN_LARGE_BYTES, the history is
+     * compacted to this many revisions: one hour at 100 calls a second. The request ids
+     * themselves are still kept for a day. */
     PLAN_HISTORY = 360000,
     PLAN_COMPACT_MS = 10 * 60 * 1000, /* minimum interval between compactions */
 };
@@ -38,9 +38,11 @@ enum {
 
 struct plan_view {
     const struct roster *roster;
-    const struct roster_node *self; /* this node's roster entry; must be live */
+    /* this node's entry in the cluster's node list; must not be marked as removed */
+    const struct roster_node *self;
     bool running, has_data;
-    bool is_founder; /* this node may bootstrap the current era */
+    /* this node was chosen to bootstrap the current etcd cluster as its first member */
+    bool is_founder;
     /* The member cannot start. This machine may be a clone, with the real member running
      * elsewhere, so no step is taken. */
     bool blocked;
@@ -50,8 +52,9 @@ struct plan_view {
     bool others_healthy;   /* all other voters respond and know a leader */
     bool leader_reachable; /* this node can connect to the leader's etcd peer port */
     unsigned failures;
-    /* How long the member has been stale, how long etcd has had a learner, and how long
-     * that learner has been unreachable. */
+    /* How long this node's etcd member has needed a restart for new certificates or a new
+     * binary, how long etcd has had a learner, and how long that learner has been
+     * unreachable. */
     uint64_t stale_ms, learner_ms, learner_unreachable_ms;
     uint64_t since_compaction_ms; /* time since this node's last STEP_COMPACT */
     /* The leader's status, including its member list; NULL if no leader responds. */

@@ -6,7 +6,8 @@
 #include "replica/etcd_warden/member_status.h"
 #include "replica/membership/node_report.h"
 
-/* The result of probing all etcd members. Valid only until the roster changes. */
+/* The result of probing all etcd members. Valid only until the cluster's node list
+ * (roster) changes. */
 struct warden_probe {
     /* The status of each node's member, by the node's index in the roster. */
     struct member_status status[ROSTER_MAX];
@@ -15,7 +16,8 @@ struct warden_probe {
     const struct roster_node *leader;
 };
 
-/* Requests the status and the member list from the etcd member of every live node. */
+/* Requests the status and the member list from the etcd member of every node that has not
+ * been removed from the cluster. */
 void warden_probe_members(struct warden_requests *requests, const struct roster *roster,
                           struct warden_probe *probe);
 /* Returns true if every voting member, except that of `self`, responded and knows a

@@ -42,8 +42,8 @@ enum {
 /* The environment variables that every etcd member gets. Source: etcd's
  * op-guide/configuration.md, versions 3.4 and 3.5. */
 static const char fixed_env[] =
-    /* Both ports accept only nodes of the roster, identified by their certificates
-     * regardless of source address. */
+    /* etcd's client and peer ports accept only the cluster's own nodes, identified by
+     * their certificates regardless of source address. */
     "ETCD_CLIENT_CERT_AUTH=true\n"
     "ETCD_PEER_CLIENT_CERT_AUTH=true\n"
     "ETCD_EXPERIMENTAL_PEER_SKIP_CLIENT_SAN_VERIFICATION=true\n"
@@ -53,8 +53,8 @@ static const char fixed_env[] =
     "ETCD_PEER_CERT_FILE=" ETCD_CERT_PATH "\n"
     "ETCD_KEY_FILE=" ETCD_KEY_PATH "\n"
     "ETCD_PEER_KEY_FILE=" ETCD_KEY_PATH "\n"
-    /* Keep one day of history, in which a retried request id finds its original number. 8
-     * GiB is the largest quota that etcd recommends. */
+    /* Keep one day of history, from which a retried request recovers the counter value
+     * that it first got. 8 GiB is the largest database quota that etcd recommends. */
     "ETCD_AUTO_COMPACTION_RETENTION=24h\n"
     "ETCD_QUOTA_BACKEND_BYTES=8589934592\n"
     /* The number of Raft log entries that etcd keeps in memory between snapshots. */

@@ -48,14 +48,15 @@ void limits_print_status(const json_t *status)
 
 /* ---- tallyctl limits ---- */
 
-/* Groups the node's list of leases by limit or quota. The leases of one limit or quota
- * are adjacent in that list. */
+/* Groups the node's list of leases (each is one call's use of a call limit or quota) by
+ * limit or quota. The leases of one limit or quota are adjacent in that list. */
 struct grouping {
     const struct ctl *ctl;
-    /* The group being built: {"name", "of", "quota", "used", "max", "ends_ms", "calls"}.
-     * NULL before the first lease. */
+    /* JSON summary of the call limit or quota being collected: {"name", "of" (its key),
+     * "quota", "used", "max", "ends_ms", "calls"}. NULL before the first call is
+     * added. */
     json_t *limit;
-    /* start time of the group's newest lease, which supplies "max" */
+    /* start time of the newest call under this limit; the "max" shown is that call's */
     json_int_t newest_ms;
     bool any;
 };
@@ -112,7 +113,8 @@ static bool is_same_text(const json_t *a, const json_t *b, const char *member)
     return strcmp(json_get_text(a, member, ""), json_get_text(b, member, "")) == 0;
 }
 
-/* Inserts the lease's call into `calls`, which is sorted oldest first. */
+/* Inserts the call that holds `lease` (a slot of a call limit or quota) into `calls`,
+ * which is sorted oldest first. */
 static void add_call(json_t *calls, const json_t *lease)
 {
     const json_int_t since_ms = json_get_number(lease, "since_ms");

@@ -20,7 +20,8 @@ struct set_state {
     int64_t target, old_total;
     struct unknown_name lookup;
     struct msg_request request;
-    /* to the last correction; valid only if target != old_total */
+    /* the node's response to the last request to adjust the total; valid only if target
+     * != old_total */
     struct msg_response response;
     int64_t remaining; /* part of the difference that has not been submitted yet */
 };
@@ -127,8 +128,8 @@ static enum ctl_exit print_result(const struct ctl *ctl, const struct set_state 
     }
     if (s->lookup.is_new)
         warn_new_counter(s);
-    /* add insists on a reason. Scripts rely on set without one, so it only reminds a user
-     * at a terminal. */
+    /* tallyctl add requires --reason, but scripts rely on running tallyctl set without
+     * it. So set only prints a reminder, and only on a terminal. */
     if (s->reason == NULL && s->target != s->old_total && isatty(STDERR_FILENO) == 1)
         ctl_complain("a correction should have a --reason; logged \"set to %" PRId64
                      "\" instead",
@@ -146,7 +147,8 @@ bool set_is_within_reach(int64_t from, int64_t to)
     return difference <= (uint64_t)SET_CORRECTIONS_MAX * INT32_MAX;
 }
 
-/* Clamps the remaining difference to what a single correction can add. */
+/* Clamps the amount still to be added to the counter to the 32-bit range of a single
+ * request. */
 static int32_t next_amount(int64_t remaining)
 {
     return remaining > INT32_MAX    ? INT32_MAX

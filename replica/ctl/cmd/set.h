@@ -6,11 +6,13 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-/* per counter; that many take about half a minute */
+/* Maximum number of requests, each adding up to INT32_MAX, to set one counter's total.
+ * That many take about half a minute. */
 enum { SET_CORRECTIONS_MAX = 10000 };
 
-/* Returns true if at most SET_CORRECTIONS_MAX corrections lead from the total `from` to
- * `to`. Neither may exceed 2^62 in magnitude. */
+/* Returns true if a counter's total can go from `from` to `to` in at most
+ * SET_CORRECTIONS_MAX steps of up to INT32_MAX each. Neither total may exceed 2^62 in
+ * magnitude. */
 bool set_is_within_reach(int64_t from, int64_t to);
 
 #endif

@@ -54,11 +54,12 @@ struct ctl_command {
     int min_args, max_args;
     const char *summary;     /* one line for the list of commands */
     const char *description; /* the body of the command's help, including an example */
-    /* True if the command also accepts the options of the request verb with the same name
-     * (common/request/verb.h), and lists them in its help. */
+    /* True if the command submits the node operation (verb) of the same name, such as
+     * "remember", and so also accepts that verb's options (common/request/verb.h) and
+     * lists them in its help. */
     bool has_verb_options;
-    /* The command's own options, in addition to the verb's and the common ones.
-     * Terminated by an empty entry. */
+    /* The options specific to this command, besides those of all commands and those
+     * selected by has_verb_options. Terminated by an empty entry. */
     struct ctl_option_help option[12];
     /* Per-option placeholder for the value in the help. NULL selects the default from
      * ctl_option_rows. */
@@ -66,8 +67,8 @@ struct ctl_command {
     /* True if the command needs no node. All other commands run inside the node's state
      * directory. */
     bool without_node;
-    /* True if members of the [programs] group, who cannot enter the state directory, can
-     * run the command through the API socket. */
+    /* True if members of the Unix group set under [programs] in tally.conf, who cannot
+     * enter the state directory, can run the command through the node's API socket. */
     bool allows_api_socket;
     /* Runs the command. The argument count and the set of options have already been
      * validated. */
@@ -89,7 +90,7 @@ struct ctl_location {
     char archive[PATH_MAX];
     char node_name[NODE_NAME_MAX + 1];
     char user[33];
-    /* path of the API socket from [programs]; "" if there is none */
+    /* path of the API socket for local programs ([programs] in tally.conf); "" if none */
     char socket[CONF_SOCKET_MAX + 1];
 };
 /* Fills in *location. Returns CTL_OK, or CTL_USAGE after printing an error. */
@@ -114,8 +115,9 @@ bool ctl_check_reason(const char *reason);
  * running but does not respond, CTL_FAILED for any other error. */
 enum ctl_exit ctl_request(struct ctl *ctl, json_t *request, json_t **response);
 
-/* Prints one problem reported by verdict_of(). In its "do" advice only the first line is
- * word-wrapped; the remaining lines are shell commands. */
+/* Prints one problem that the health check verdict_of() found on the node. In the
+ * suggested fix (JSON member "do") only the first line is word-wrapped; the remaining
+ * lines are shell commands. */
 void ctl_print_problem(const json_t *problem);
 
 /* Prints one line with a counter's name and total. */

@@ -20,13 +20,14 @@ struct ctl_node {
     bool running;
     /* the directory is a backup made by tallyctl backup, not a live state directory */
     bool is_backup;
-    bool dial_ready;    /* `dial` has been initialized */
+    bool dial_ready;    /* the IPC connection state, `dial`, has been initialized */
     const char *socket; /* path of the socket to connect to; NULL for IPC_CONTROL_PATH */
     struct dial dial;
     /* the last request got no response, but the node may have executed it */
     bool outcome_unknown;
     char busy_reason[128]; /* why the node last told tallyctl to retry */
-    bool files_loaded;     /* the node's files have been read into `look` and `view` */
+    /* the stopped node's state has been read from its files, to serve requests locally */
+    bool files_loaded;
     struct look look;
     struct control_view view;
     char name[NODE_NAME_MAX + 1];
@@ -39,8 +40,8 @@ struct ctl_node {
 enum err ctl_node_open(struct ctl_node *node, const char *state_dir, const char *name);
 void ctl_node_close(struct ctl_node *node);
 /* Alternative to ctl_node_open() for users without access to the state directory:
- * requests go to the API socket configured in [programs]. The path `socket` is not
- * copied. */
+ * requests go to the node's API socket for local programs ([programs] in tally.conf). The
+ * path `socket` is not copied. */
 void ctl_node_open_socket(struct ctl_node *node, const char *socket);
 
 /* Checks again whether a tallyd is using the state directory, for commands that wait for

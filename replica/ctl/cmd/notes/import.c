@@ -34,7 +34,9 @@ struct import {
     struct notes_file rows;
     /* the current batch: BATCH_SIZE elements, `count` of them in use */
     struct line *lines;
-    struct ctl_batch_item *items; /* requests for the batch's `accepted` lines */
+    /* one request to the node for each valid line of the batch; `accepted` is their
+     * number */
+    struct ctl_batch_item *items;
     size_t count, accepted;
     size_t written, rejected; /* line counts over all batches */
 };
@@ -116,8 +118,9 @@ static void report_failure(const struct line *l)
                      refusal_format(&item->request, &item->response, cause));
 }
 
-/* Submits `verb` for every accepted line of the batch. Reports only the first failure,
- * since the remaining lines would fail the same way. */
+/* Sends the node a `verb` request (read or write a note) for every valid line of the
+ * batch. Reports only the first failure, since the remaining lines would fail the same
+ * way. */
 static enum ctl_exit submit_batch(struct import *import, enum verb verb)
 {
     enum ctl_exit code = CTL_OK;

@@ -3,8 +3,9 @@
 #define REPLICA_CTL_CMD_NOTES_IMPORT_H
 #include "replica/ctl/lib/ctl.h"
 
-/* Implements "tallyctl notes --import FILE". For `name`, see notes_file_init(). Without
- * --yes it only shows what would be written. */
+/* Implements "tallyctl notes --import FILE". `name`, unless NULL, selects the notes with
+ * that name, and names those for which the file has only key and value. Without --yes it
+ * only shows what would be written. */
 enum ctl_exit notes_import(struct ctl *ctl, const char *name, const char *file);
 
 #endif

@@ -105,7 +105,8 @@ static enum ctl_exit run_verb_on_args(struct ctl *ctl, enum verb verb)
 
         if (code == CTL_UNREACHABLE || code == CTL_USAGE)
             return code;
-        /* Continue: the remaining notes may exist. */
+        /* Continue after any other failure, such as a missing note: the remaining notes
+         * on the command line may exist. */
         if (code != CTL_OK)
             worst = code;
     }

@@ -111,8 +111,8 @@ static size_t split_cells(struct slice line, char separator, char *to,
 
 /* ---- format detection ---- */
 
-/* Advances to the next line that is neither empty nor Asterisk's footer. Returns false at
- * the end of the file. */
+/* Advances to the next line that is neither empty nor the "N results found." footer of
+ * Asterisk's "database show". Returns false at the end of the file. */
 static bool next_line(struct notes_file *r, struct slice *line)
 {
     while (r->at < r->end) {

@@ -31,11 +31,13 @@ enum { NOTES_FILE_ROW_MAX = 4096 }; /* maximum length of a row, in bytes */
 
 struct notes_file_row {
     unsigned line;
-    /* All four are NUL-terminated. `of` (the key) and `until` may be empty. */
+    /* All four are NUL-terminated. `of` (the note's key) and `until` (its expiry time)
+     * may be empty. */
     struct slice name, of, value, until;
     /* why the row is rejected, a static string; NULL if it is accepted */
     const char *error;
-    char text[NOTES_FILE_ROW_MAX + 4]; /* storage for the four slices */
+    /* storage for the row's name, key, value and expiry time, each with its NUL */
+    char text[NOTES_FILE_ROW_MAX + 4];
 };
 
 /* Starts parsing `text`, which must remain valid until parsing ends. If `name` is not

@@ -7,13 +7,15 @@
 #include "common/base/err.h"
 #include "replica/block/crypto.h"
 
-/* The reason logged with the corrections that --skip makes. */
+/* The reason logged when tallyctl restore --skip raises a counter, to skip numbers issued
+ * after the backup. */
 #define SKIP_REASON "restore --skip"
 
 struct restored {
     const struct key_pair *key;
-    /* If the node gets a new key: its previous key, which it needs to recognize who has
-     * already voted. NULL if there is none. */
+    /* If the restored node gets a new key pair: its previous one, which it needs to
+     * recognize the callers who have already voted in a phone vote. NULL if there is
+     * none. */
     const struct key_pair *former_key;
     const char *name; /* the node's name */
     uint64_t segment_bytes;
@@ -24,9 +26,9 @@ struct restored {
     const char *pattern;
 };
 
-/* Writes the blocks in a new stream. The working directory must be the state directory,
- * and no tallyd may be using it. On ERR_OK everything is durable, and *counters is the
- * number of counters corrected.
+/* Appends the restore's blocks to the log, as a new stream (chain of blocks). The working
+ * directory must be the state directory, and no tallyd may be using it. On ERR_OK
+ * everything is durable, and *counters is the number of counters raised by --skip.
  * Errors: ERR_RANGE  a total would exceed 2^62
  *         ERR_FULL, and those of node_open() */
 enum err restored_write(const struct restored *restored, uint64_t *counters);

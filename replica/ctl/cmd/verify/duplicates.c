@@ -17,8 +17,8 @@ struct counter {
 };
 
 struct scan {
-    /* Called for each op of a block whose format supports epochs. Returns false if out of
-     * memory. */
+    /* Called for each operation in a log block, unless the block's format is too old to
+     * record numbers issued through etcd. Returns false if out of memory. */
     bool (*on_op)(struct scan *scan, const struct block *block, const struct op *op);
     /* Called where the log records the install of a peer's snapshot; `after` is the
      * position just past that record. Returns false to stop the scan. */
@@ -27,7 +27,8 @@ struct scan {
     uint64_t limit;
     /* log position from which numbers are compared; LSN 0 for the whole log */
     struct wal_mark begin;
-    struct ranges issued; /* the numbers issued since `begin` */
+    /* the counter values issued to callers since the log position `begin` */
+    struct ranges issued;
     struct counter *counters;
 };
 
@@ -59,7 +60,8 @@ static enum err scan_frame(void *arg, const struct wal_frame *frame)
 
     if (kind == BLOCK_ADOPTED && !scan->on_snapshot(scan, &after))
         return ERR_AGAIN;
-    /* Blocks in older formats belong to no epoch, so they hold no assignments. */
+    /* Skip blocks in older formats: they cannot record which numbers were issued through
+     * etcd. */
     if (kind > BLOCK_FORMAT_PLAIN && kind < BLOCK_OTHER_RECORDS)
         err = scan_block(scan, frame);
     return err == ERR_OK && after.lsn >= scan->limit ? ERR_AGAIN : err;
@@ -76,13 +78,14 @@ static enum err read_log(struct disk *disk, struct scan *scan)
 
 /* ---- claims ---- */
 
-/* The change that one claim made to its counter's total. */
+/* The change of a counter's total in one claim (an etcd transaction that reserves numbers
+ * for a batch of counts). */
 struct move {
     int64_t from, to;
 };
 
-/* Saturating subtraction. Only an assignment that no correct node would write can
- * overflow. */
+/* Saturating subtraction. Only values from a log record that no correct node would write
+ * can overflow. */
 static int64_t saturating_sub(int64_t a, int64_t b)
 {
     int64_t result;
@@ -92,8 +95,9 @@ static int64_t saturating_sub(int64_t a, int64_t b)
     return b > 0 ? INT64_MIN : INT64_MAX;
 }
 
-/* Returns the change of the total that an assignment op records. For any other op, `from`
- * equals `to`. */
+/* If the log operation records the numbers that etcd gave to a batch of counts, returns
+ * the counter's total before and after that batch. For any other operation, `from` equals
+ * `to`. */
 static struct move move_of(const struct op *op)
 {
     struct assignment assignment;
@@ -105,8 +109,9 @@ static struct move move_of(const struct op *op)
     if (op->kind == OP_NUMBERED)
         return (struct move){saturating_sub(assignment.last, assignment.amount),
                              assignment.last};
-    /* These counts never got numbers, so they issued none. If their sum is negative, it
-     * is unknown which numbers they took back, so treat all as taken back. */
+    /* The record covers counts that never got numbers from etcd, so they issued none. A
+     * negative sum lowered the counter and freed numbers for reuse; it is unknown which,
+     * so treat all numbers as freed. */
     return assignment.amount < 0 ? (struct move){INT64_MAX, INT64_MIN} : (struct move){0};
 }
 
@@ -149,8 +154,8 @@ static bool add_move(struct scan *scan, const struct block *block, const struct 
     return counter != NULL && ranges_add(&scan->issued, counter->id, move.from, move.to);
 }
 
-/* Returns true if a number issued since scan->begin is a duplicate, and records it in the
- * report. */
+/* Returns true if a counter issued the same number twice since the log position
+ * scan->begin, and records that number in the report. */
 static bool find_duplicate(struct scan *scan)
 {
     struct duplicates *report = scan->report;
@@ -175,8 +180,8 @@ static bool restart_after_snapshot(struct scan *scan, const struct wal_mark *aft
 
 /* ---- pass 2: finding the blocks that issued it ---- */
 
-/* Tracks the last two blocks that issued the duplicate number without its being taken
- * back afterwards. */
+/* Remembers the last two log blocks that issued the duplicate number, except where a
+ * later decrement of the counter freed the number for reuse. */
 static bool track_issuers(struct scan *scan, const struct block *block,
                           const struct op *op)
 {

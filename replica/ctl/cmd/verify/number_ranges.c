@@ -65,7 +65,8 @@ bool ranges_find_duplicate(struct ranges *r, uint64_t *counter, int64_t *number)
 
     merge_ends(r);
     for (size_t i = 0; i < r->count; i++) {
-        /* No reset is needed between counters: each counter's deltas sum to 0. */
+        /* The running sum needs no reset between counters: within a counter, the deltas
+         * at the starts and ends of its ranges cancel out. */
         times_issued += r->ends[i].delta;
         if (times_issued < 2)
             continue;

@@ -1,5 +1,6 @@
 /* replica/ctl/cmd/verify/verify.c: The command tallyctl verify, which checks every
- * checksum, hash and signature in the log, and that no FINAL number was issued twice. */
+ * checksum, hash and signature in the log, and that no counter issued a cluster-wide
+ * unique (FINAL) number twice. */
 #include <inttypes.h>
 #include <stdio.h>
 #include <string.h>
@@ -203,8 +204,8 @@ static enum ctl_exit verify_once(struct ctl *ctl, bool quiet, struct verify_resu
     v->err = progress_open_past(ctl, "verify", quiet, &disk, &v->past);
     if (v->err != ERR_OK)
         return CTL_FAILED;
-    /* Get the limit only after opening the files. A limit read earlier could precede the
-     * oldest file that still exists. */
+    /* Get the log position at which to stop only after opening the files. A position read
+     * earlier could precede the oldest file that still exists. */
     code = history_lsn_range(ctl, &first, &limit);
     if (code == CTL_OK && limit > 0)
         v->err = verify_log(disk, &crypto_real, known ? &own : NULL, limit, &v->log);
@@ -222,8 +223,8 @@ static bool ignore_count(void *arg, const struct history_count *count)
     return true;
 }
 
-/* Looks up the names of the nodes that wrote the two conflicting blocks. The log and its
- * checkpoint map each stream to its node. */
+/* Looks up the names of the nodes that wrote the two log blocks that issued the same
+ * number. The log and its checkpoint record which node wrote each chain of blocks. */
 static enum ctl_exit resolve_node_names(struct ctl *ctl, struct verify_result *v)
 {
     struct history history = {.ctl = ctl};

@@ -32,7 +32,8 @@ enum {
 
 /* A note that exists, or whose deletion has not been reported yet. */
 struct watched_note {
-    /* `of` is "" for the note without a key; `value` is "" if the note does not exist */
+    /* The note's key ("" if it has none) and its value ("" if the note does not
+     * exist). */
     char *of, *value;
     char *reported;     /* the value reported last; NULL if none has been */
     unsigned last_poll; /* number of the last poll that returned this note */
@@ -230,7 +231,7 @@ static unsigned poll_and_report(struct watch *w)
     if (!w->live.lost && poll_notes(w)) {
         report_changes(w);
         errno = 0;
-        /* Called for its side effect: it saves errno. */
+        /* If the flush fails, ctl_out_broken() is called only to save errno. */
         if (fflush(stdout) != 0)
             (void)ctl_out_broken();
     }
@@ -249,11 +250,12 @@ enum ctl_exit watch_notes(struct ctl *ctl, const char *name, const char *command
     struct pollfd out = {.fd = STDOUT_FILENO};
 
     interrupt_catch();
-    /* Always track the note without a key, so that the command runs at startup even if
-     * the note does not exist. It may have stale state to reset, such as a lamp that is
-     * still on. */
+    /* Always track the note whose key is empty, so that the user's command runs at
+     * startup even if that note does not exist. The command may have stale state to
+     * reset, such as a phone's lamp that is still on. */
     w.alloc_ok = find_or_add_note(&w, "") != NULL;
-    /* Standard output was closed. */
+    /* Besides an interrupt or a lack of memory, the loop ends when standard output is
+     * closed. */
     while (w.alloc_ok && !interrupt_seen() && !ctl_out_broken())
         if (poll(&out, 1, (int)poll_and_report(&w)) > 0 &&
             (out.revents & (POLLERR | POLLNVAL)) != 0)

@@ -12,8 +12,8 @@ struct session {
     struct dial dial;
     struct ctl_batch_item *items;
     size_t count, responses;
-    /* WELCOME has arrived on this connection, so `position` is the state process's
-     * current log position */
+    /* The node's handshake reply (WELCOME) has arrived on this connection, so `position`
+     * is the node's current log position. */
     bool welcomed;
     struct position position;
     /* the requests were sent at least once, so the node may have executed them */

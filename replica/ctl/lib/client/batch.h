@@ -1,6 +1,6 @@
-/* replica/ctl/lib/client/batch.h: Submits a batch of requests to a running node's state
- * process, over the workers' protocol, so that many writes share one disk sync. A write
- * is durable once its response has arrived. */
+/* replica/ctl/lib/client/batch.h: Submits a batch of requests to a running node, over the
+ * IPC protocol of its call-handling worker processes, so that many writes share one disk
+ * sync. A write is durable once its response has arrived. */
 #ifndef REPLICA_CTL_LIB_CLIENT_BATCH_H
 #define REPLICA_CTL_LIB_CLIENT_BATCH_H
 #include "common/request/msg.h"

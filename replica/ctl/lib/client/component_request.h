@@ -1,11 +1,12 @@
-/* replica/ctl/lib/client/component_request.h: Builds a request for a component's verb (such as
- * "remember" of the notes component) from the command line, and submits it to the
- * node. */
+/* replica/ctl/lib/client/component_request.h: Builds a request for a verb (an operation,
+ * such as "remember") of a component (a feature, such as notes) from the command line,
+ * and submits it to the node. */
 #ifndef REPLICA_CTL_LIB_CLIENT_COMPONENT_REQUEST_H
 #define REPLICA_CTL_LIB_CLIENT_COMPONENT_REQUEST_H
 #include "replica/ctl/lib/ctl.h"
 
-/* A parsed request. Do not copy it: `given` points into `name` and into argv. */
+/* A request parsed from the command line. Do not copy the struct: its member `given`
+ * points into its own `name` buffer and into argv. */
 struct ctl_component_request {
     struct verb_args given;
     /* has one extra byte, so that an overlong name is detected rather than truncated */
@@ -25,8 +26,9 @@ enum ctl_exit ctl_component_submit(struct ctl *ctl, const char *verb,
                                    const struct ctl_component_request *parsed,
                                    json_t **response);
 
-/* Fills in *given from `name` and the command-line options that `verb` accepts, and
- * validates it by parsing it into *request. given->value is left as the caller set it.
+/* Fills in the arguments *given from `name` and the command-line options that `verb` (an
+ * operation, such as "remember") accepts, and validates them by parsing them into
+ * *request. given->value is left as the caller set it.
  * Errors: CTL_USAGE */
 enum ctl_exit ctl_component_parse_options(const struct ctl *ctl,
                                           const struct verb_spec *verb, const char *name,

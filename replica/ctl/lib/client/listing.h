@@ -1,5 +1,6 @@
-/* replica/ctl/lib/client/listing.h: Lists all entries of a component, page by page.
- * `component` is the component's name, such as "notes". */
+/* replica/ctl/lib/client/listing.h: Fetches from the node, page by page, all entries that
+ * one of its features (a component) stores. `component` is the feature's name, such as
+ * "notes". */
 #ifndef REPLICA_CTL_LIB_CLIENT_LISTING_H
 #define REPLICA_CTL_LIB_CLIENT_LISTING_H
 #include "replica/ctl/lib/ctl.h"

@@ -7,8 +7,8 @@
 #include "common/request/refusal.h"
 #include "replica/ctl/lib/client/batch.h"
 
-/* Maximum wait for a FINAL number. It is short because a correction changes the total
- * whether or not it gets one. */
+/* Maximum wait for etcd to confirm the counter's new value (a FINAL number). It is short
+ * because a manual correction changes the total with or without that confirmation. */
 enum { FINAL_WAIT_MS = 1000 };
 
 void correction_skip_final_wait(struct msg_request *request)
@@ -24,8 +24,9 @@ struct msg_request correction_request(const char *name, int32_t amount,
                                   .amount = amount,
                                   .waits = true,
                                   .wait_ms = FINAL_WAIT_MS,
-                                  /* on timeout, accept a PROVISIONAL number, regardless
-                                   * of the policy for calls in tally.conf */
+                                  /* If etcd does not confirm in time, accept the node's
+                                   * locally computed (PROVISIONAL) number, whatever
+                                   * tally.conf says for calls. */
                                   .late_provisional = true,
                                   .name_len = (uint8_t)strlen(name)};
 

@@ -6,12 +6,14 @@
 #include "common/request/msg.h"
 #include "replica/ctl/lib/ctl.h"
 
-/* Builds a correction with a random id. `name` must be a valid counter name. `reason`
- * becomes the tag, truncated if necessary. */
+/* Builds a request, with a random id, that adds `amount` to the counter `name`, which
+ * must be a valid name. `reason` is logged as the request's free-text tag, truncated if
+ * necessary. */
 struct msg_request correction_request(const char *name, int32_t amount,
                                       const char *reason);
-/* Makes the node respond as soon as the correction is durable. By default, a node that
- * uses etcd waits up to one second for a FINAL number. */
+/* Makes the node respond as soon as the change to the counter is durable. By default, a
+ * node that uses etcd waits up to one second for etcd to confirm the new value (a FINAL
+ * number). */
 void correction_skip_final_wait(struct msg_request *request);
 
 /* Submits the correction. Returns CTL_OK if *response is filled in; its status may still

@@ -14,7 +14,8 @@ struct unknown_name {
     char suggestion[NAME_MAX_BYTES + 1];
 };
 
-/* Looks up `name` on a running node. A retired counter counts as existing. */
+/* Checks whether a running node has a counter called `name`. A retired counter (one
+ * hidden from listings) counts as existing. */
 struct unknown_name unknown_name_check(struct ctl_node *node, const char *name);
 
 #endif

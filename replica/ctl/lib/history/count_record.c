@@ -13,8 +13,9 @@ const char *history_node_name(const struct history_count *count,
     return out;
 }
 
-/* Returns the status of the node's locally computed numbers in the count's stream, or ""
- * if the stream is unknown. */
+/* Returns whether the numbers that the count's node computed by itself, during the run
+ * that logged the count, are "FINAL" (unique cluster-wide) or "PROVISIONAL" (only that
+ * node's view). Returns "" if that run is unknown. */
 static const char *local_status(const struct history_count *count)
 {
     if (count->stream == NULL)

@@ -57,10 +57,12 @@ bool history_filter_matches_op(const struct history_filter *f, const struct op *
 {
     char name[NAME_MAX_BYTES + 1];
 
-    /* These ops only assign numbers to earlier counts. */
+    /* These operations are not counts: they only record whether earlier counts got
+     * numbers from etcd, and which. */
     if (op->kind == OP_NUMBERED || op->kind == OP_UNNUMBERED)
         return false;
-    /* These ops do not change a total by themselves. */
+    /* Skip operations that do not change a counter's total by themselves: the kinds after
+     * OP_VOTE, and a record of a duplicate request that subtracts nothing. */
     if (op->kind > OP_VOTE || (op->kind == OP_REPEATED && op->value == 0))
         return false;
     if (f->tag != NULL && memmem(op->text, op->text_len, f->tag, strlen(f->tag)) == NULL)

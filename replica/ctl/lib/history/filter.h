@@ -11,8 +11,9 @@
 
 /* A zero-initialised filter matches all counts. */
 struct history_filter {
-    const char *counter, *node;  /* shell patterns; NULL matches any name */
-    const char *tag;             /* substring of the tag; NULL matches any tag */
+    const char *counter, *node; /* shell patterns; NULL matches any name */
+    /* substring of the tag (the free text logged with a count); NULL matches any tag */
+    const char *tag;
     bool has_since, has_until;   /* whether since_ms and until_ms are set */
     uint64_t since_ms, until_ms; /* range of block timestamps: [since, until) */
 };
@@ -23,12 +24,12 @@ bool history_filter_parse(const struct ctl *ctl, struct history_filter *f);
 
 /* Returns true if the timestamp is within the filter's time range. */
 bool history_filter_matches_time(const struct history_filter *f, uint64_t ms);
-/* Returns true if the block's timestamp and node match the filter. `stream` is NULL if
- * the block's stream is unknown. */
+/* Returns true if the log block's timestamp and node match the filter. `stream` describes
+ * the block's chain and names its node; it is NULL if unknown. */
 bool history_filter_matches_block(const struct history_filter *f,
                                   const struct block *block, const struct stream *stream);
-/* Returns true if the op is a count, a correction or a retirement, and matches the
- * filter's counter and tag. */
+/* Returns true if the log operation increments, corrects or retires (hides) a counter,
+ * and matches the filter's counter name and tag text. */
 bool history_filter_matches_op(const struct history_filter *f, const struct op *op);
 
 #endif

@@ -20,14 +20,16 @@
 
 /* ---- stream metadata ---- */
 
-/* Decodes the stream table, which precedes the counters in a checkpoint's state. The hash
- * and signature are not verified, so corruption may show up as a wrong node name.
- * `tallyctl verify` detects that. */
+/* Decodes a checkpoint's table of streams (each is the chain of log blocks from one run
+ * of a node), which precedes the counters. The hash and signature are not verified, so
+ * corruption may show up as a wrong node name. `tallyctl verify` detects that. */
 static enum err read_streams(const struct checkpoint_source *source, struct streams *to)
 {
     enum {
+        /* Bytes of the checkpoint read at most: enough to describe about 300,000 streams
+         * (one per run of a node). */
         STREAMS_BYTES_MAX = 64 << 20
-    }; /* Bytes read at most: enough for about 300,000 streams. */
+    };
     size_t len =
         source->bytes < STREAMS_BYTES_MAX ? (size_t)source->bytes : STREAMS_BYTES_MAX;
     uint8_t *bytes = malloc(len);
@@ -59,8 +61,9 @@ static enum err load_streams_from(struct disk *disk, uint64_t number, struct str
     return err;
 }
 
-/* Loads the stream table from the newest checkpoint that gives no I/O error. An older
- * checkpoint will do, because the streams that started after it are found in the log. */
+/* Loads the table of streams (one chain of log blocks per run of a node) from the newest
+ * checkpoint that gives no I/O error. An older checkpoint will do, because the streams
+ * that started after it are found in the log. */
 static enum err load_streams(struct disk *disk, struct streams *to, uint64_t *lsn)
 {
     uint64_t numbers[CHECKPOINT_KEPT + 1];
@@ -75,8 +78,8 @@ static enum err load_streams(struct disk *disk, struct streams *to, uint64_t *ls
     return err;
 }
 
-/* If this is the first block of an unknown stream, adds the stream to h->streams. Returns
- * false if out of memory. */
+/* If the block starts a stream (one node run's chain of log blocks) that is not in
+ * h->streams yet, adds the stream. Returns false if out of memory. */
 static bool register_stream(struct history *h, const struct block *block)
 {
     return block->number != 1 || streams_find(&h->streams, &block->stream) != NULL ||
@@ -98,8 +101,8 @@ enum ctl_exit history_open(struct history *h)
         ctl_complain("cannot read any checkpoint: %s", err_name(err));
         return CTL_FAILED;
     }
-    /* Continue without the checkpoint: the log may still contain the first block of each
-     * stream, which names its node. */
+    /* Continue without the checkpoint: the log may still contain the first block that
+     * each run of a node wrote, which names that node. */
     ctl_complain("the newest checkpoint is damaged: some node names may be missing; run "
                  "tallyctl verify for details");
     streams_clear(&h->streams);
@@ -133,25 +136,34 @@ enum ctl_exit history_exit_code(const struct history *h, enum ctl_exit code)
 /* ---- reading ---- */
 
 enum {
-    /* How long to wait for a count's FINAL number, measured from its block's timestamp.
-     * The caller waits as long. */
+    /* How long to wait for a count's cluster-wide unique (FINAL) number to appear in the
+     * log, measured from the timestamp of the count's block. The phone caller waits as
+     * long. */
     FINAL_WAIT_MS = 3000,
-    FINAL_POLL_MS = 100, /* Polling interval while waiting for FINAL numbers. */
+    /* Interval between polls of the log while waiting for the numbers that etcd gives to
+     * the newest counts. */
+    FINAL_POLL_MS = 100,
 };
 
 struct history_scan {
     struct history *history;
     history_fn *fn;
     void *arg;
-    uint64_t limit;         /* LSN at which reading stops */
-    uint64_t deliver_limit; /* Blocks that end after this LSN are not passed to fn. */
-    /* Hold back recent blocks whose counts still lack FINAL numbers. */
+    uint64_t limit; /* LSN at which reading stops */
+    /* Blocks that end after this log position (LSN) are not passed to the reader's
+     * callback. */
+    uint64_t deliver_limit;
+    /* Delay passing recent blocks to the callback while their counts still lack numbers
+     * from etcd. */
     bool wait_for_finals;
     /* Position read so far. Earlier blocks may still be buffered in `lookup`. */
     struct wal_mark read;
-    struct number_lookup lookup; /* used only if history->finals is set */
-    bool stopped;                /* fn returned false */
-    bool mid_block;              /* fn stopped before the block's last matching count */
+    /* matches counts with their numbers from etcd; used only if history->finals is set */
+    struct number_lookup lookup;
+    bool stopped; /* the reader's callback returned false to end the scan */
+    /* the callback ended the scan before the last count of a block that matches the
+     * filter */
+    bool mid_block;
 };
 
 static const int64_t *final_of(const struct number_lookup_count *numbers, size_t op_index)
@@ -179,7 +191,8 @@ static bool deliver_counts(struct history_scan *r, struct history_count *count,
                 return false;
         }
         previous = op;
-        /* This op's text holds a number, not a tag. */
+        /* In the record of a duplicate request, the text field holds a number instead of
+         * the user's tag, so hide it. */
         if (op.kind == OP_REPEATED)
             previous.text_len = 0;
         count->final = final_of(numbers, op_index);
@@ -228,8 +241,8 @@ static enum err read_block(struct history_scan *r, const struct wal_frame *frame
     return err;
 }
 
-/* Returns true if the block is so recent that the node may still obtain FINAL numbers for
- * its counts. */
+/* Returns true if the log block is so recent that its counts may still get their
+ * cluster-wide unique (FINAL) numbers from etcd. */
 static bool is_recent(const struct block *block)
 {
     uint64_t now_ms = clock_wall_ms();
@@ -238,9 +251,9 @@ static bool is_recent(const struct block *block)
            block->stamp_ms < now_ms + FINAL_WAIT_MS;
 }
 
-/* Returns the oldest buffered block if it can be delivered, otherwise NULL. At the end of
- * the log (`end`), blocks are delivered without their FINAL numbers, except recent ones
- * if r->wait_for_finals is set. */
+/* Returns the oldest buffered log block if it is ready for the callback, otherwise NULL.
+ * At the end of the log (`end`), blocks whose counts still lack their numbers from etcd
+ * are ready too, except recent ones if r->wait_for_finals is set. */
 static const struct number_lookup_block *next_deliverable(const struct history_scan *r,
                                                           bool end)
 {
@@ -286,8 +299,9 @@ static enum err buffer_block(struct history_scan *r, const struct wal_frame *fra
 }
 
 /* Returns true if the block is outside the filter's time range and carries nothing that
- * other blocks need (stream metadata or number assignments). Peeking at the header takes
- * a tenth of the time of decoding the block. */
+ * other blocks need (metadata about the node that writes them, or etcd's numbers for
+ * their counts). Peeking at the header takes a tenth of the time of decoding the
+ * block. */
 static bool can_skip(const struct history_scan *r, const struct wal_frame *frame)
 {
     const struct history_filter *f = &r->history->filter;
@@ -366,14 +380,17 @@ static enum ctl_exit scan(struct history *h, const struct wal_mark *from,
     return err == ERR_OK || err == ERR_AGAIN ? CTL_OK : report_read_error(err);
 }
 
-/* State of the scan that validates a resume position (history->at) and collects the
- * streams that start before it. */
+/* State of the log scan that validates a resume position (history->at) and collects the
+ * streams (one chain of blocks per run of a node) that start before it. */
 struct validation {
     struct history *history;
-    bool seen_earlier; /* a frame before the position was seen */
-    /* A frame ends at the position, or the oldest remaining frame starts there. */
+    /* the scan saw a log record before the resume position that is being validated */
+    bool seen_earlier;
+    /* The resume position is valid: a log record ends there, or the oldest remaining one
+     * starts there. */
     bool found;
-    bool released; /* The log starts after the position: that part was released. */
+    /* The log starts after the resume position: that part has been removed. */
+    bool released;
 };
 
 static enum err validate_frame(void *arg, const struct wal_frame *frame)
@@ -420,9 +437,10 @@ static enum ctl_exit read_index(const struct history *h, struct history_seek_ind
     return err == ERR_OK ? CTL_OK : report_read_error(err);
 }
 
-/* Returns the index of the last segment that starts at or before both `lsn` and the
- * checkpoint. Reading can start there without missing a stream, because the checkpoint
- * lists all streams that started earlier. */
+/* Returns the index of the last log segment that starts at or before both `lsn` and the
+ * checkpoint. Reading can start there without missing the metadata of a stream (one node
+ * run's chain of blocks), because the checkpoint lists all streams that started
+ * earlier. */
 static size_t last_safe_start(const struct history *h,
                               const struct history_seek_index *index, uint64_t lsn)
 {
@@ -430,7 +448,7 @@ static size_t last_safe_start(const struct history *h,
 }
 
 /* Checks that h->at, which may come from the user, is a position in this log, and
- * collects the streams that start before it. */
+ * collects the streams (one chain of blocks per run of a node) that start before it. */
 static enum history_position validate_position(struct history *h)
 {
     struct validation v = {.history = h};
@@ -458,8 +476,8 @@ static enum err stop_scan(void *arg, const struct wal_frame *frame)
     return ERR_AGAIN;
 }
 
-/* Returns the first LSN in the open files. It can be higher than the first LSN that the
- * node reported, if the node has released a segment since. */
+/* Returns the first log position (LSN) in the open files. It can be higher than the first
+ * LSN that the node reported, if the node has removed an old segment since. */
 static uint64_t first_open_lsn(const struct history *h)
 {
     struct wal_end end;
@@ -541,8 +559,8 @@ static void report_missing(struct history *h, const struct history_seek_segment 
     h->incomplete = h->incomplete || h->filter.has_since;
 }
 
-/* Builds the segment index, adding retained and archived segments if the live log does
- * not reach back far enough for the query. */
+/* Builds the index of log segments, adding old ones (.old files and the archive) if the
+ * live log does not reach back far enough for the query. */
 static enum ctl_exit index_for_query(struct history *h, struct history_seek_index *index)
 {
     enum ctl_exit code = read_index(h, index);
@@ -594,8 +612,8 @@ static enum ctl_exit seek_start(struct history *h, uint64_t limit)
     return code;
 }
 
-/* Recovers from a read error in a retained or archived segment by skipping the rest of
- * that segment. Returns true if reading can continue at *from. */
+/* Recovers from a read error in an old log segment (a .old file or an archived one) by
+ * skipping the rest of that segment. Returns true if reading can continue at *from. */
 static bool skip_damaged_segment(struct history_scan *r, const struct wal_end *end,
                                  struct wal_mark *from)
 {
@@ -649,8 +667,9 @@ static enum ctl_exit read_files(struct history_scan *r, uint64_t first)
     r->read = from = h->at;
     if (code != CTL_OK || (h->has_position && h->at.lsn == r->limit))
         return code;
-    /* The scan below sees the first block of every stream that is still unknown, so the
-     * position need not be validated again. */
+    /* The resume position need not be validated again to collect stream metadata: the
+     * scan below sees the first block of every stream (chain of log blocks) that is still
+     * unknown. */
     h->validated = true;
     code = scan_all(r, h->has_position ? &from : NULL);
     deliver_buffered(r, true);
@@ -690,8 +709,8 @@ enum ctl_exit history_read_to(struct history *h, uint64_t first, uint64_t limit,
     return read_log(&r, first);
 }
 
-/* The FINAL numbers of the newest counts may be logged after the current end of the log,
- * so this polls for more log while they are missing. */
+/* The numbers that etcd gives to the newest counts may be logged after the current end of
+ * the log, so this polls for more log while they are missing. */
 enum ctl_exit history_read(struct history *h, history_fn *fn, void *arg)
 {
     uint64_t first, limit, deliver_limit;

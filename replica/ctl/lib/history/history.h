@@ -19,12 +19,13 @@ typedef bool history_fn(void *arg, const struct history_count *count);
 struct history {
     struct ctl *ctl;
     struct history_filter filter;
-    /* If true, look up each count's FINAL number, and delay the count until the number is
-     * known or the log ends. If the node is running, history_read() waits a few seconds
-     * for the numbers of the newest counts. */
+    /* If true, look up each count's cluster-wide unique (FINAL) number, which a later log
+     * block records, and delay the count until the number is known or the log ends. If
+     * the node is running, history_read() waits a few seconds for the numbers of the
+     * newest counts. */
     bool finals;
-    /* If true, also read retained and archived segments, and warn if part of the
-     * requested range is no longer available. */
+    /* If true, also read old log segments (.old files and the archive), and warn if part
+     * of the requested range is no longer available. */
     bool use_archive;
     /* A read without a start position covers only this many of the newest segments, or
      * all if 0. It sets `has_older` if this limit excluded any. */
@@ -34,11 +35,14 @@ struct history {
     bool incomplete;
     /* Private: the check for missing counts has run, so do not warn again. */
     bool missing_reported;
-    /* Private: the last read held back counts that still lack FINAL numbers. */
+    /* Private: the last read held back counts whose numbers from etcd are not in the log
+     * yet. */
     bool finals_pending;
-    /* Metadata of the known streams: node names and kinds of numbers. */
+    /* For each known stream (the chain of log blocks from one run of a node): the node's
+     * name, and whether the numbers that it computes locally are unique cluster-wide. */
     struct streams streams;
-    /* `streams` includes every stream that starts before this LSN. */
+    /* The table `streams` describes every chain of log blocks that starts before this log
+     * position. */
     uint64_t streams_lsn;
     struct wal_mark at; /* The position at which the next read resumes. */
     /* If false, `at` is unset, and the next read chooses its start from the filter and
@@ -46,8 +50,8 @@ struct history {
     bool has_position;
     /* Private: no count after this LSN matches the filter; 0 if unknown. */
     uint64_t until_lsn;
-    /* `at` is known to be a position in this log, and `streams` includes every stream
-     * that starts before it. */
+    /* The resume position `at` is known to be in this log, and the table `streams`
+     * describes every chain of log blocks that starts before it. */
     bool validated;
     /* Set this before a read to keep its files open, so that the following read sees the
      * same files even if the node removes some. Each read clears the flag. */
@@ -56,8 +60,9 @@ struct history {
     struct disk *disk;
 };
 
-/* Loads stream metadata from the newest readable checkpoint. The caller zero-initialises
- * *h and sets `ctl`, `filter` and any options. Prints any error. */
+/* Prepares to read the log: loads from the newest readable checkpoint which node wrote
+ * each chain of blocks. The caller zero-initialises *h and sets `ctl`, `filter` and any
+ * options. Prints any error. */
 enum ctl_exit history_open(struct history *h);
 void history_close(struct history *h);
 /* Returns the exit code for a command that has finished reading: CTL_INCOMPLETE if `code`
@@ -68,14 +73,15 @@ enum ctl_exit history_exit_code(const struct history *h, enum ctl_exit code);
  * earlier, the next read repeats the whole block. */
 enum ctl_exit history_read(struct history *h, history_fn *fn, void *arg);
 /* Like history_read(), for a log that is known to span the LSNs from `first` to `limit`.
- * Does not wait for FINAL numbers. */
+ * Does not wait for the newest counts to get their numbers from etcd. */
 enum ctl_exit history_read_to(struct history *h, uint64_t first, uint64_t limit,
                               history_fn *fn, void *arg);
 
 /* The result of history_check_position(). */
 enum history_position {
     HISTORY_VALID,
-    HISTORY_RELEASED,   /* The log starts after the position: that part was released. */
+    /* The log starts after the resume position: that part has been removed. */
+    HISTORY_RELEASED,
     HISTORY_OTHER_LOG,  /* The position belongs to another log. */
     HISTORY_UNREADABLE, /* The log cannot be read; an error was printed. */
 };

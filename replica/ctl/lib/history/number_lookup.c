@@ -8,13 +8,14 @@
 
 enum {
     BUFFER_BYTES_MAX = 64 << 20, /* memory limit for buffered blocks */
-    /* An assignment can cover counts from before the node restarted, and so from earlier
-     * streams. At most this many streams are searched. */
+    /* A log record of etcd's numbers can cover counts from before the node restarted, and
+     * so from earlier streams (each run of a node writes its own chain of blocks). At
+     * most this many streams are searched. */
     STREAMS_MAX = 16,
 };
 
-/* The counts of one counter in one stream that no assignment has covered yet, oldest
- * first. */
+/* The counts of one counter, logged by one run of a node, that still await the log record
+ * of their numbers from etcd. Oldest first. */
 struct number_lookup_list {
     struct list_key {
         struct id stream;
@@ -91,13 +92,18 @@ static void remove_unresolved(struct number_lookup *n, struct number_lookup_coun
 
 /* ---- assignments ---- */
 
-/* Progress in applying one assignment, from the last count that it covers back to the
- * first. */
+/* Progress in applying an assignment (a log record of the numbers that etcd gave to a
+ * batch of counts), from the batch's last count back to its first. */
 struct assignment_walk {
-    bool final;        /* true for OP_NUMBERED; OP_UNNUMBERED gives no numbers */
-    uint64_t epoch;    /* epoch of the covered counts; 0 until one is found */
-    int64_t number;    /* number for the next count to be visited */
-    int64_t remaining; /* total amount of the counts not visited yet */
+    /* true if the counts got numbers from etcd (OP_NUMBERED), false if they never will */
+    bool final;
+    /* epoch (period between losses of etcd's data) of the counts being numbered; 0 until
+     * one is found */
+    uint64_t epoch;
+    /* counter value to give to the next count, going from newest to oldest */
+    int64_t number;
+    /* sum of the increments of the counts that have yet to be given a number */
+    int64_t remaining;
 };
 
 /* Returns a - b, wrapping on overflow as number_assignments.c does. */
@@ -106,8 +112,9 @@ static int64_t wrapping_sub(int64_t a, int64_t b)
     return (int64_t)((uint64_t)a - (uint64_t)b);
 }
 
-/* Gives the count its number and steps back by its amount. Counts from an earlier epoch
- * than the assignment's are left without a number. */
+/* Gives the count the walk's current number, then lowers that number by the count's
+ * amount for the next older count. A count from an earlier epoch (before etcd lost its
+ * data) is left without a number. */
 static void assign_count(struct assignment_walk *walk, struct number_lookup_count *count)
 {
     if (walk->epoch == 0)
@@ -157,8 +164,8 @@ static void apply_assignment(struct number_lookup *n, const struct op *op,
     }
 }
 
-/* Returns the stream's newest unresolved count with the op's counter and request id, or
- * NULL. */
+/* Returns the newest count in `stream` (a chain of log blocks) that has the op's counter
+ * and request id and still awaits its number, or NULL. */
 static struct number_lookup_count *
 find_count(const struct number_lookup *n, const struct id *stream, const struct op *op)
 {
@@ -170,8 +177,9 @@ find_count(const struct number_lookup *n, const struct id *stream, const struct 
     return count;
 }
 
-/* Handles OP_REPEATED and OP_OUTVOTED. The request was counted on another node first, so
- * the local count takes the number given there, and no assignment will cover it. */
+/* Handles a log record of a duplicate request (OP_REPEATED) or vote (OP_OUTVOTED). It was
+ * counted on another node first, so the local count takes the number given there, and no
+ * later record will number it. */
 static void apply_duplicate(struct number_lookup *n, const struct op *op,
                             const struct id *stream, const struct streams *streams)
 {

@@ -71,8 +71,9 @@ enum err history_seek_build(struct history_seek_index *index, struct disk *disk,
     for (const struct stream *s = streams->table; s != NULL; s = s->hh.next)
         index->single_node = index->single_node && has_key(s, own);
     err = wal_look(disk, index_frame, &builder, &end);
-    /* A segment without a time bound inherits that of the next segment: whatever precedes
-     * it precedes the next one too. */
+    /* bound_ms is the time by which all of the log before a segment had been written.
+     * Where it is unknown, use the next segment's: whatever precedes a segment precedes
+     * the next one too. */
     for (size_t i = index->count; i-- > 1;)
         if (index->segments[i - 1].bound_ms == UINT64_MAX)
             index->segments[i - 1].bound_ms = index->segments[i].bound_ms;

@@ -31,11 +31,13 @@ struct history_seek_segment {
 struct history_seek_index {
     struct history_seek_segment *segments; /* oldest first */
     size_t count, capacity;
-    bool single_node; /* All streams belong to this node, so no block arrives late. */
+    /* This node wrote every block in the log, so none arrives late from a peer. */
+    bool single_node;
 };
 
-/* Builds the index from the start of each segment. `own` is this node's public key, or
- * NULL if unknown; `streams` maps each stream to its key.
+/* Builds the index from the start of each log segment. `own` is this node's public key,
+ * or NULL if unknown; `streams` maps each chain of blocks to the key of the node that
+ * wrote it.
  * Errors: those of wal_scan(); ERR_MEMORY */
 enum err history_seek_build(struct history_seek_index *index, struct disk *disk,
                             const struct streams *streams, const struct public_key *own);

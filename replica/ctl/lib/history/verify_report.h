@@ -6,8 +6,8 @@
 
 #include "replica/node/verify.h"
 
-/* Verifies the whole log of the state directory or backup at `path`. `own` is passed to
- * verify_log().
+/* Verifies the whole log of the state directory or backup at `path`. `own` is the public
+ * key of the log's node, or NULL if unknown.
  * Errors: those of verify_log(); ERR_REFUSED if interrupted (interrupt_seen()) */
 enum err verify_report_run(const char *path, const struct public_key *own,
                            struct verify_report *report);
