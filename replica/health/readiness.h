@@ -13,17 +13,16 @@
 
 /* The reasons for not serving, each with its name in /healthz and in the
  * tally_not_serving metric. If several apply, the first is reported. */
-#define READINESS_REASONS(X)                                                                      \
-    X(STOPPING, "stopping") /* shutting down: accepts no new calls */                             \
-    X(DOWN, "starting")     /* the state process is down or recovering */                         \
-    X(HUNG, "hanging")      /* the state process makes no progress */                             \
-    X(REMOVED, "removed")   /* the node was removed from its cluster */                           \
-    X(FULL, "disk-full")                                                                          \
-    X(JOINING, "joining") /* the node must first catch up with a peer */                          \
-    X(COPIES,                                                                                     \
-      "copies") /* fewer nodes are reachable than must store each count (the `copies` setting) */ \
-    X(WORKERS, "no-worker")       /* no worker accepts calls */                                   \
-    X(DESCRIPTORS, "descriptors") /* workers are out of descriptors or memory */                  \
+#define READINESS_REASONS(X)                                                     \
+    X(STOPPING, "stopping") /* shutting down: accepts no new calls */            \
+    X(DOWN, "starting")     /* the state process is down or recovering */        \
+    X(HUNG, "hanging")      /* the state process makes no progress */            \
+    X(REMOVED, "removed")   /* the node was removed from its cluster */          \
+    X(FULL, "disk-full")                                                         \
+    X(JOINING, "joining")         /* the node must first catch up with a peer */ \
+    X(COPIES, "copies")           /* too few nodes for the `copies` setting */   \
+    X(WORKERS, "no-worker")       /* no worker accepts calls */                  \
+    X(DESCRIPTORS, "descriptors") /* workers are out of descriptors or memory */ \
     X(REFUSED, "refused")         /* the allow list has refused every call */
 
 #define READINESS_REASON(name, text) READINESS_##name,

@@ -47,8 +47,7 @@ struct received_report {
     struct public_key key;
     struct node_report report;
     uint64_t received_ms; /* arrival of the latest report; 0 if there is none */
-    /* start of the period in which this node's status reports have arrived without a
-     * timeout */
+    /* since when the sender's reports have arrived without a timeout */
     uint64_t up_since_ms;
     /* A removed node remains a peer until this time; 0 if it is not lingering. */
     uint64_t linger_until_ms;

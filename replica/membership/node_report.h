@@ -10,20 +10,19 @@
 
 /* The states of a node's etcd member, each with its name in `tallyctl cluster` and in
  * JSON. A state's position is its value on the wire, so never reorder or reuse one. */
-#define MEMBER_STATES(X)                                                                                                       \
-    X(UNKNOWN, "unknown") /* the node has not checked its member yet */                                                        \
-    X(OTHER, "other")     /* tally.conf names an external etcd */                                                              \
-    X(NONE, "none")       /* the node is not meant to run a member */                                                          \
-    X(MISSING, "missing") /* etcd is not installed */                                                                          \
-    X(BLOCKED, "blocked") /* a port is in use, or the disk is full */                                                          \
-    X(WAITS, "waits")     /* waiting to be added to the etcd cluster */                                                        \
-    X(STARTS, "starts")   /* running, but knows no leader */                                                                   \
-    X(LEARNS, "learns")   /* a learner: catching up, not yet a voter */                                                        \
-    X(WORKS, "works")                                                                                                          \
-    X(RESTARTS,                                                                                                                \
-      "restarts") /* the etcd member works, but is due to restart for new certificates or a new binary (etcd_warden/plan.h) */ \
-    X(FULL, "full")   /* the database has reached its quota */                                                                 \
-    X(FAILS, "fails") /* the etcd process keeps exiting */
+#define MEMBER_STATES(X)                                                       \
+    X(UNKNOWN, "unknown") /* the node has not checked its member yet */        \
+    X(OTHER, "other")     /* tally.conf names an external etcd */              \
+    X(NONE, "none")       /* the node is not meant to run a member */          \
+    X(MISSING, "missing") /* etcd is not installed */                          \
+    X(BLOCKED, "blocked") /* a port is in use, or the disk is full */          \
+    X(WAITS, "waits")     /* waiting to be added to the etcd cluster */        \
+    X(STARTS, "starts")   /* running, but knows no leader */                   \
+    X(LEARNS, "learns")   /* a learner: catching up, not yet a voter */        \
+    X(WORKS, "works")                                                          \
+    X(RESTARTS, "restarts") /* etcd works; restart due (etcd_warden/plan.h) */ \
+    X(FULL, "full")         /* the database has reached its quota */           \
+    X(FAILS, "fails")       /* the etcd process keeps exiting */
 #define MEMBER_STATE(name, text) ETCD_##name,
 enum etcd_state { MEMBER_STATES(MEMBER_STATE) ETCD_STATES };
 #undef MEMBER_STATE
