@@ -7,8 +7,8 @@
 
 enum {
     /* Maximum number of shared request ids (ids that may reach several nodes) in one etcd
-     * transaction. It also limits the ids in one block, because a claim covers whole
-     * blocks. */
+     * transaction. It also limits the ids in one log block, because a transaction numbers
+     * whole blocks. */
     FINAL_IDS_MAX = 120,
 };
 
@@ -31,7 +31,8 @@ void core_giver_event(struct core *core, enum giver_event event);
 /* Enters `epoch` if it is later than the current one. Counts that still wait for a FINAL
  * number of the old epoch keep their provisional numbers. */
 void core_enter_epoch(struct core *core, uint64_t epoch);
-/* Enters the newest epoch named by any stream that this node holds. */
+/* Enters the newest epoch (period of FINAL numbering) named in any log block that this
+ * node holds. */
 void core_enter_newest_epoch(struct core *core);
 /* Inspects an applied op from any node. An assignment (a record of FINAL numbers) of the
  * current epoch proves that the epoch was opened and that etcd reached the assignment's
@@ -47,11 +48,12 @@ bool core_apply_to_claims(struct core *core, const struct op *op, struct item *i
 /* Stops tracking a request's wait for a FINAL number, before the deduplication table
  * evicts it. Does nothing if `evicted` is NULL. */
 void core_untrack_request(struct core *core, struct request *evicted);
-/* Links a newly remembered request to its counter's claim, if it was counted in the
- * current epoch. Pass 0 as `epoch` if it was counted outside any epoch or will never get
- * a FINAL number. */
+/* Queues a request that was just added to the deduplication table for a FINAL number, if
+ * it was counted in the current epoch (numbering period). Pass 0 as `epoch` if it was
+ * counted outside any epoch or will never get a FINAL number. */
 void core_track_request(struct core *core, struct request *added, uint64_t epoch);
-/* Restarts the purge of voter ids from etcd. Call it when a vote has been forgotten. */
+/* Restarts the deletion of voter ids from etcd. Call it when a vote's voters have been
+ * deleted from the node's state. */
 void core_restart_voter_purge(struct core *core);
 /* Flags that a FINAL number has arrived or never will, so that waiting callers are
  * checked again. */
@@ -72,15 +74,16 @@ uint8_t core_members_format(const struct core *core);
 /* Returns true while the format that all members can read is unknown and no member has
  * reported an older version. */
 bool core_member_formats_unknown(const struct core *core);
-/* Returns true if a member has reported a version older than READS_SPELLINGS. */
+/* Returns true if a member runs a version from before READS_SPELLINGS, which matches
+ * different spellings of a voter's phone number. */
 bool core_has_older_member(const struct core *core);
-/* Returns true if nodes may currently disagree about core_has_older_member(), and so may
- * use different ids for one caller. */
+/* Returns true if nodes may currently disagree on whether some member runs an older
+ * version, and so may derive different voter ids for one caller. */
 bool core_versions_may_disagree(const struct core *core);
 /* Records that another node may count the request or voter `id` under the id `alias`. */
 void core_add_alias(struct core *core, const struct id *id, const struct id *alias);
-/* Returns how many id keys this request needs in etcd: 2 if it has an alias
- * (core_add_alias()), otherwise 1. */
+/* Returns how many id keys this request needs in etcd: 2 if another node may count it
+ * under a second id (core_add_alias()), otherwise 1. */
 size_t core_id_key_count(const struct core *core, const struct id *id);
 
 /* ---- checkpoints and snapshot install ---- */
@@ -92,7 +95,7 @@ struct final_saved {
     struct saved_claim *claims; /* the caller must free this array */
     size_t count;
 };
-/* maximum encoded bytes per claim: four 10-byte varints */
+/* maximum encoded bytes per counter that awaits FINAL numbers: four 10-byte varints */
 enum { FINAL_SAVED_CLAIM_MAX = 4 * 10 };
 /* Captures the state of FINAL numbering for a checkpoint. Errors: ERR_MEMORY. */
 enum err final_save(const struct core *core, struct final_saved *saved);
@@ -104,10 +107,11 @@ void final_encode(const struct final_saved *saved, const struct request *request
  * ERR_MEMORY. */
 enum err final_decode(struct core *core, struct reader *r, struct item **list,
                       size_t items, uint64_t requests);
-/* Carry the numbering state from the old core to the one that replaces it in a snapshot
- * install. Call them in this order: requests link to claims, and final_take_over() copies
- * the rest. final_move_claims() fails with ERR_NOT_FOUND if the new core lacks a counter,
- * or with ERR_MEMORY. */
+/* These functions carry the state of FINAL numbering over from `old` to `core`, which
+ * replaces it when a peer's snapshot is installed. Call them in the order declared:
+ * requests link to the per-counter claims, and final_take_over() copies the rest.
+ * final_move_claims() fails with ERR_NOT_FOUND if the new core lacks a counter, or with
+ * ERR_MEMORY. */
 enum err final_move_claims(struct core *core, const struct core *old);
 void final_move_request(struct core *core, const struct core *old, struct request *added);
 void final_take_over(struct core *core, const struct core *old);

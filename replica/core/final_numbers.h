@@ -38,20 +38,21 @@ uint64_t core_epoch(const struct core *core);
 void core_observe_epoch(struct core *core, uint64_t epoch);
 /* Starts a new epoch, after etcd has lost the current one or some of its numbers. */
 void core_new_epoch(struct core *core);
-/* Returns true if this node has yet to announce its epoch in a block. core_seal() then
- * makes a block even if there are no pending ops. */
+/* Returns true if this node has yet to announce its epoch (period of FINAL numbering) in
+ * a log block. core_seal() then makes a block even if there are no pending ops. */
 bool core_must_seal(const struct core *core);
 /* Starts a new epoch if two clusters have merged, that is, if this node's last block
  * belongs to an epoch with a different cluster name in etcd. Call it before each
  * core_seal(). */
 void core_merge_epochs(struct core *core);
 
-/* How far this node has caught up with a member. Numbers in a new epoch continue above
- * those of the previous one, so this node needs every assignment that members have
- * logged. Holding a member's first block of the epoch does not prove that, because an
- * earlier message may have been lost. */
+/* How far this node has caught up with a member's log. FINAL numbers in a new epoch
+ * (numbering period) continue above those of the previous one, so this node needs every
+ * number that members have logged. Holding a member's first block of the epoch does not
+ * prove that, because an earlier message may have been lost. */
 enum core_member {
-    /* The member is unreachable. Only its blocks show what it wrote itself. */
+    /* The member is unreachable, so what it has written is known only from those of its
+     * log blocks that have arrived here. */
     MEMBER_UNREACHABLE,
     /* The member is reachable, and either holds more than this node or has not yet
      * reported what it holds. */

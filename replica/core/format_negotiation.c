@@ -41,9 +41,9 @@ bool core_digests_comparable(const struct core *core, uint8_t peer_reads)
     return true;
 }
 
-/* An unreachable member has not reported its read level since this node started. But if
- * the component already holds data, every member must have reported a sufficient level
- * earlier. */
+/* An unreachable member may not have reported its read level (the newest data format that
+ * it can read) since this node started. But if the component (notes, for example) already
+ * holds data, every member must have reported a sufficient level earlier. */
 bool core_may_write(const struct core *core, const struct component *component)
 {
     size_t number = 1;

@@ -5,9 +5,9 @@
 
 #include "replica/core/parts.h"
 
-/* A node that has never had a peer defines the only order of counts. Streams record
- * whether their node had peers, so the status stays PROVISIONAL even after the peers are
- * removed from the configuration. */
+/* A node that has never had a peer orders all counts itself, so its numbers are FINAL.
+ * The log records whether the node had peers, so the status stays PROVISIONAL even after
+ * they are removed from the configuration. */
 enum status core_status(const struct core *core)
 {
     return core->trusted_count == 0 && !core->streams.provisional ? STATUS_FINAL

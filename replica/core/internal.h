@@ -14,7 +14,8 @@
 const struct crypto *core_crypto(const struct core *core);
 const struct key_pair *core_keys(const struct core *core);
 bool core_own_key(const struct core *core, const struct public_key *key);
-/* Returns the id of the stream that this run writes. */
+/* Returns the id of the stream (chain of log blocks) that this run of the process
+ * writes. */
 const struct id *core_current_stream(const struct core *core);
 uint64_t core_now(const struct core *core);
 uint64_t core_wall(const struct core *core);
@@ -23,10 +24,11 @@ bool core_has_left(const struct core *core, const struct public_key *key);
 /* Returns true if this run has caught up with every member at least once; false if there
  * are no peers. */
 bool core_has_caught_up(const struct core *core);
-/* Returns config.quota_ids_ms, or its default. */
+/* Returns how long a quota remembers request ids, in milliseconds: config.quota_ids_ms,
+ * or its default. */
 uint64_t core_quota_ids_ms(const struct core *core);
-/* Returns true if `stream` belongs to a member from which nothing has been received for
- * LEASE_TTL_MS (core_set_presence()). */
+/* Returns true if `stream` (a chain of log blocks) was written by a member from which
+ * nothing has been received for LEASE_TTL_MS (core_set_presence()). */
 bool core_is_silent(const struct core *core, const struct id *stream);
 /* Returns config.items_max, the number of counters that this node may create. */
 size_t core_names_max(const struct core *core);
@@ -37,7 +39,8 @@ size_t core_trusted_count(const struct core *core);
 /* ---- state ---- */
 
 struct counters *core_counters(const struct core *core);
-/* Returns the object that the component's store created. */
+/* Returns the in-memory state of a component (such as notes or limits), as created by its
+ * struct store. */
 void *core_component_state(const struct core *core, uint8_t component);
 /* Return the deduplication tables: one for this node's own requests, and one for requests
  * whose id may reach several nodes, built from the blocks of all nodes
@@ -50,8 +53,9 @@ void core_save_shared_requests(struct core *core);
 struct final *core_final(const struct core *core);
 /* Returns the position of this node's last durable block. */
 struct own_position core_last_position(const struct core *core);
-/* Returns true if a clone of this machine continued from the same point as `stream`. One
- * of the two streams is then the clone's, and the log does not show which. */
+/* Returns true if a clone of this machine continued the log from the point at which
+ * `stream` (one run's chain of log blocks) begins. One of the two continuations is then
+ * the clone's, and the log does not show which. */
 bool core_may_be_from_clone(const struct core *core, const struct stream *stream);
 /* Returns true if `position` lies within this node's own history, or is {0, 0}. */
 bool core_has_position(const struct core *core, struct own_position position);
@@ -61,16 +65,17 @@ bool core_has_position(const struct core *core, struct own_position position);
 /* Returns this core's counter with the same name as `item`, a counter of another core, or
  * NULL if there is none. */
 struct item *core_translate_item(const struct core *core, const struct item *item);
-/* Converts a position from the old core's numbering of this node's streams to the new
- * core's. */
+/* Converts a log position when a snapshot replaces the core (the node's in-memory state).
+ * A position names one of this node's runs by index, and the old and new cores may index
+ * them differently. */
 struct own_position core_translate_position(const struct core *core,
                                             const struct core *old,
                                             struct own_position position);
 
 /* ---- the pending block ---- */
 
-/* Add an op to the pending block: core_gather() for a counter op that counters_admit()
- * has accepted, core_write() for an op of any other component. */
+/* These add an op to the pending (not yet written) log block: core_gather() a counter op
+ * that counters_admit() has accepted, core_write() an op of any other component. */
 void core_gather(struct core *core, const struct op *op, struct item *item);
 void core_write(struct core *core, const struct op *op);
 /* Returns the id of the pending block's i-th op and sets *kind, or returns NULL if i is
@@ -85,15 +90,17 @@ size_t core_gathered_ids(const struct core *core);
 /* Returns true if the pending block can take `ops` more counter ops and stay within
  * `space` bytes. */
 bool core_fits(const struct core *core, size_t ops, size_t space);
-/* Defers the response until the pending block is durable and the nodes agree; the
- * component's settle() then completes it. A component's submit() calls this after adding
- * its ops, and returns the verdict. */
+/* Defers the response to a write until the pending log block is durable and the peers
+ * have acknowledged it; the component's settle() callback then completes the response. A
+ * component's submit() callback calls this after adding its ops, and returns the
+ * result. */
 enum core_verdict core_await(struct core *core, const struct msg_request *request,
                              uint64_t completion_id, struct msg_response *response);
 /* Returns true if every member is reachable and holds everything that this node holds, so
  * that none can receive an older write later. */
 bool core_all_in_sync(const struct core *core);
-/* Like core_await(), for a retry whose ops are already in the durable block `at`. */
+/* Defers the response to a retried write, whose ops are already in the durable log block
+ * `at`, until the peers have acknowledged that block. See core_await(). */
 enum core_verdict core_await_retry(struct core *core, const struct msg_request *request,
                                    uint64_t completion_id, const struct position *at,
                                    struct msg_response *response);

@@ -8,14 +8,20 @@
 #include "common/request/msg.h"
 
 enum giver {
-    GIVER_SELF,    /* this node: it has never had a peer, so its numbers are FINAL */
-    GIVER_EACH,    /* each node numbers its own counts: etcd is not configured */
-    GIVER_UPGRADE, /* as GIVER_EACH, until all members run a version with epochs */
+    GIVER_SELF, /* this node: it has never had a peer, so its numbers are FINAL */
+    GIVER_EACH, /* each node numbers its own counts: etcd is not configured */
+    /* each node numbers its own counts until all members run a version that can use
+     * etcd */
+    GIVER_UPGRADE,
 
     /* In the remaining states etcd is configured. They differ in what is known about the
      * current epoch (final/internal.h). */
-    GIVER_OPENING,     /* the epoch is not known to have been opened yet */
-    GIVER_VERIFYING,   /* the epoch was opened; etcd must confirm that it still has it */
+
+    /* etcd is not known to have this node's epoch (numbering period) yet */
+    GIVER_OPENING,
+    /* the epoch (numbering period) was put into etcd, which must confirm that it still
+     * has it */
+    GIVER_VERIFYING,
     GIVER_ETCD,        /* etcd assigns FINAL numbers */
     GIVER_UNREACHABLE, /* etcd has not responded for some time */
 
@@ -29,12 +35,14 @@ enum giver {
 
 /* Events that cause transitions between the states in which etcd is configured. */
 enum giver_event {
-    GIVER_ON_NEW_EPOCH,   /* this node entered a new epoch */
-    GIVER_ON_ASSIGNMENT,  /* FINAL numbers in the log prove that the epoch was opened */
+    GIVER_ON_NEW_EPOCH, /* this node entered a new epoch */
+    /* FINAL numbers in the log prove that the current epoch was put into etcd */
+    GIVER_ON_ASSIGNMENT,
     GIVER_ON_EPOCH_OPEN,  /* etcd has this node's epoch */
     GIVER_ON_LATER_EPOCH, /* etcd has an epoch that this node has yet to enter */
     GIVER_ON_TIMEOUT,     /* etcd has been failing for longer than callers wait */
-    /* etcd no longer has the epoch; like the next two events, this requires a new one */
+    /* etcd has lost the epoch (numbering period); like a rollback or bad data, this
+     * requires a new epoch */
     GIVER_ON_EPOCH_LOST,
     GIVER_ON_ROLLBACK,
     GIVER_ON_BAD_DATA,

@@ -13,21 +13,22 @@
 
 enum {
     CORE_MEMBERS_MAX = 16, /* maximum number of peers, not counting this node */
-    /* Maximum number of open streams per node; every HAVE lists them all. A stream is
-     * open until a later stream of the same node records where it ended. Every restart
-     * does that, so open streams accumulate only through old disk images or a stolen
-     * key. */
+    /* Maximum number of open streams per node; every status message to a peer (HAVE)
+     * lists them all. A stream, one run's chain of log blocks, is open until a later
+     * stream of the same node records where it ended. Every restart does that, so open
+     * streams accumulate only through old disk images or a stolen key. */
     CORE_OPEN_STREAMS = 4096,
-    /* Memory limit for proofs of forks. Proofs beyond it are kept only in the log. */
+    /* Memory limit for proofs of forks: pairs of different signed blocks for the same log
+     * position. Proofs beyond it are kept only in the log. */
     CORE_PROOF_BYTES = 4 * 1024 * 1024,
 };
 
 /* ---- membership ---- */
 
-/* Sets the peers whose new streams are accepted, in addition to this node's own. Copies
- * the keys. Streams that are already held can still be extended. With the first peer,
- * core_status() permanently becomes STATUS_PROVISIONAL, so check core_stream_outdated()
- * afterwards.
+/* Sets the public keys of the peers whose new streams (chains of log blocks) are
+ * accepted, in addition to this node's own. Copies the keys. Streams that are already
+ * held can still be extended. With the first peer, core_status() permanently becomes
+ * STATUS_PROVISIONAL, so check core_stream_outdated() afterwards.
  * Errors: ERR_MEMORY */
 enum err core_trust(struct core *core, const struct public_key *keys, size_t count);
 /* Returns true if `key` is this node's key or was passed to core_trust(). */
@@ -36,22 +37,24 @@ bool core_trusts(const struct core *core, const struct public_key *key);
  * the lowest read level (READS_* in op.h) among them, or 0 until all have reported one.
  * The core starts to write a newer format only when every member can read it. */
 void core_set_members(struct core *core, size_t members, uint8_t reads);
-/* Sets the lowest read level among the members that have reported one; UINT8_MAX if none
- * has. */
+/* Sets the lowest read level (newest data format that a node can read) among the members
+ * that have reported one; UINT8_MAX if none has. */
 void core_set_min_read_level(struct core *core, uint8_t reads);
-/* Returns the read level that this node advertises to its peers. */
+/* Returns the read level that this node advertises to its peers: the newest data format
+ * that they may send it. */
 uint8_t core_read_level(const struct core *core);
 /* Updates the liveness of members. Bit i of `silent` is set if nothing has been received
- * from member i of core_trust() for LEASE_TTL_MS; the slots of its calls then count as
- * free. `caught_up` is true once this run has caught up with every member at least
- * once. */
+ * from member i of core_trust() for LEASE_TTL_MS; its calls then no longer count against
+ * concurrent-call limits. `caught_up` is true once this run has caught up with every
+ * member at least once. */
 void core_set_presence(struct core *core, uint32_t silent, bool caught_up);
-/* Returns true once every member has reported its read level since startup. Until then
- * this node cannot tell which spelling of a phone number its peers use to identify a
- * voter. */
+/* Returns true once every member has reported which data formats it can read since this
+ * node started. Until then this node cannot tell which spelling of a phone number its
+ * peers use to identify a voter. */
 bool core_knows_members(const struct core *core);
-/* Sets whether any member has reported a read level below READS_SPELLINGS. This matters
- * while other members have not reported yet. */
+/* Sets whether any member runs a version from before READS_SPELLINGS, which matches
+ * different spellings of a voter's phone number. This matters while other members have
+ * not reported their versions yet. */
 void core_set_any_older(struct core *core, bool any);
 
 /* Marks the node as ready to serve. A joining node must not give out numbers before it
@@ -61,9 +64,9 @@ void core_open(struct core *core);
 /* Returns true if the node serves requests: after core_open(), or while it has no
  * peers. */
 bool core_is_open(const struct core *core);
-/* Returns true after core_open(), or once the node has written a block. Unlike for
- * core_is_open(), having no peers is not enough: the node may still get peers, and must
- * then join. */
+/* Returns true if the node has finished joining its cluster: it was marked ready by
+ * core_open(), or has written a log block. Unlike for core_is_open(), having no peers is
+ * not enough: the node may still get peers, and must then join. */
 bool core_has_joined(const struct core *core);
 /* Returns true if the checkpoint or log shows that the node was in the middle of joining,
  * so it may hold only some of its peers' blocks. A node that has ever counted does not
@@ -78,10 +81,10 @@ bool core_is_foreign(const struct core *core, const struct id *cluster);
 /* Sets the id to use instead of config.cluster if this node bootstraps the cluster. Has
  * no effect once the cluster id is known. */
 void core_propose_cluster_id(struct core *core, const struct id *cluster);
-/* Declares that this node starts a new cluster, because no peer holds any block. A node
- * without peers need not call it. A node that counts before reaching a peer cannot know
- * the cluster id; its stream then carries none, and belongs to whichever cluster accepts
- * it. */
+/* Declares that this node starts a new cluster, because no peer holds any log block. A
+ * node without peers need not call it. A node that counts before reaching a peer cannot
+ * know the cluster id; the blocks of that run then carry none, and belong to whichever
+ * cluster accepts them. */
 void core_bootstrap_cluster(struct core *core);
 
 /* ---- blocks from peers ---- */
@@ -89,12 +92,12 @@ void core_bootstrap_cluster(struct core *core);
 enum core_receive_result {
     /* The block continues its stream. Append it to the log; core_written() applies it. */
     CORE_ACCEPTED,
-    /* The block contradicts one that is held, so its stream has been frozen. Append it to
-     * the log as proof. */
+    /* The block differs from the one held for the same position, so its stream (chain of
+     * blocks) accepts no more. Append it to the log as proof of the fork. */
     CORE_FORKED,
     CORE_HELD, /* duplicate: the block is already held or accepted */
-    /* the block's predecessor is missing; this node's next HAVE message (its stream
-     * positions) requests it */
+    /* the block's predecessor is missing; peers send it when this node next reports what
+     * it holds */
     CORE_GAP,
     CORE_FROZEN, /* the block's stream has forked and accepts no more blocks */
     /* The block has an unknown format or op. Its stream stalls until this node is
@@ -141,15 +144,17 @@ enum err core_complete_proof(struct core *core, const uint8_t *bytes, size_t len
 
 /* ---- switching to a new stream ---- */
 
-/* Returns true if this run's stream has forked, or another process has written to it,
- * such as a resumed VM snapshot or a clone. */
+/* Returns true if this run can no longer append to its stream (its chain of log blocks),
+ * because the chain has forked or another process, such as a resumed VM snapshot or a
+ * clone, has written to it. */
 bool core_stream_lost(const struct core *core);
-/* Returns true if this run's stream declares its numbers FINAL, but the node has since
- * gained a peer. */
+/* Returns true if this run's stream (its chain of log blocks) is marked as written by a
+ * node without peers, whose numbers are FINAL without etcd, but the node has since gained
+ * a peer. */
 bool core_stream_outdated(const struct core *core);
-/* Continues the run in a new stream with the given random id. Call it as soon as
- * core_stream_lost() or core_stream_outdated() is true. There must be no pending ops or
- * unwritten blocks. */
+/* Starts a new stream (chain of log blocks) for this run, with the given random id. Call
+ * it as soon as the current one is unusable: when core_stream_lost() or
+ * core_stream_outdated() is true. There must be no pending ops or unwritten blocks. */
 void core_new_stream(struct core *core, const struct id *stream);
 
 /* ---- HAVE messages ---- */
@@ -158,52 +163,59 @@ void core_new_stream(struct core *core, const struct id *stream);
  * stream id [16], u64 number of the last block held, and that block's hash [32]. */
 enum { CORE_HAVE_ITEM = ID_BYTES + 8 + HASH_BYTES };
 void core_put_have(struct writer *w, const struct stream_end *end);
-/* Writes the items that every HAVE contains: the open streams and, with block number 0,
- * their predecessors that are not held. Ended streams are omitted, so that a HAVE does
- * not grow with every restart. Sets w->full if the items do not fit. */
+/* Writes the mandatory items of a HAVE message, which tells peers how far this node holds
+ * each stream (one run's chain of log blocks): the streams with no recorded end and, with
+ * block number 0, their predecessors that are not held. Ended streams are omitted, so
+ * that the message does not grow with every restart. Sets w->full if the items do not
+ * fit. */
 void core_have(const struct core *core, struct writer *w);
-/* Adds the positions of as many ended streams as fit to a HAVE message. A peer needs them
- * if it does not know those streams' successors. */
+/* Adds as many ended streams (block chains of finished runs) as fit to a HAVE message,
+ * which tells a peer what this node holds. The peer needs them if it lacks the later
+ * streams that record where they ended. */
 void core_have_ended(const struct core *core, struct writer *w);
-/* Returns the end of the same node's previous stream, as recorded in the first block of
- * `stream`, or NULL if there is none or it is unknown. Valid until the next block is
- * applied. */
+/* Returns the last block of the same node's previous stream (one run's chain of log
+ * blocks), as recorded in the first block of `stream`, or NULL if there is none or it is
+ * unknown. Valid until the next block is applied. */
 const struct stream_end *core_predecessor(const struct core *core,
                                           const struct id *stream);
-/* Like core_predecessor(), but also returns NULL if core_have() already lists the
- * predecessor. */
+/* Returns where the stream (one run's chain of log blocks) before `stream` ended, like
+ * core_predecessor(), but NULL if core_have() already reports that earlier stream to
+ * peers. */
 const struct stream_end *core_ended_predecessor(const struct core *core,
                                                 const struct id *stream);
 /* Computes a digest of the replicated state. Nodes that hold the same blocks have the
  * same digest. */
 void core_digest(struct core *core, struct hash *digest);
-/* Returns true if this node's digest can be compared with that of a peer at read level
- * `peer_reads`. It cannot if only one of the two omits components from its digest in
- * preparation for a downgrade. */
+/* Returns true if this node's state digest can be compared with that of a peer that reads
+ * data formats up to `peer_reads`. It cannot if only one of the two omits newer kinds of
+ * data from its digest in preparation for a downgrade. */
 bool core_digests_comparable(const struct core *core, uint8_t peer_reads);
-/* Writes the 16-byte ids of the frozen streams and returns the number of bytes written.
- * Sets *more if some did not fit. */
+/* Writes the 16-byte ids of the frozen streams (chains of log blocks that forked and
+ * accept no more) and returns the number of bytes written. Sets *more if some did not
+ * fit. */
 size_t core_list_frozen(const struct core *core, uint8_t *out, size_t size, bool *more);
 bool core_is_frozen(const struct core *core, const struct id *stream);
 
-/* Processes one stream position from a peer's HAVE message. Returns true if it
- * contradicts a held block: the stream has forked, and the peer needs our block as
- * proof. */
+/* Processes a peer's report of the last block that it holds of one stream (chain of log
+ * blocks). Returns true if that contradicts a block held here: the stream has forked, and
+ * the peer needs our block as proof. */
 bool core_receive_have_item(struct core *core, const struct stream_end *theirs);
-/* Reports that a peer has frozen `stream`, holds more of it than this node, or (if
- * `other` is set) holds a different block with the same number. If it is this run's
- * stream, core_stream_lost() becomes true, and the stream is marked *in doubt*: the
- * peer's blocks may extend ours or diverge from them. It is not in doubt if a peer has
- * already confirmed holding exactly our blocks. */
+/* Reports that a peer has found a fork in `stream` (a chain of log blocks), holds more of
+ * it than this node, or (if `other` is set) holds a different block with the same number.
+ * If this run writes that stream, core_stream_lost() becomes true, and the stream is
+ * marked *in doubt*: the peer's blocks may extend ours or diverge from them. It is not in
+ * doubt if a peer has already confirmed holding exactly our blocks. */
 void core_report_lost(struct core *core, const struct id *stream, bool other);
 /* Returns true if this run's stream is in doubt: a peer has blocks of it that may diverge
  * from ours (core_report_lost()). The caller must record that in the log, for the next
  * run. */
 bool core_stream_doubted(const struct core *core);
-/* Returns the number of open streams signed by `key`. */
+/* Returns how many streams (chains of log blocks, one per run) signed by `key` have no
+ * recorded end. */
 size_t core_open_streams(const struct core *core, const struct public_key *key);
-/* Returns true if the stream is signed by this node's key. Unlike the node's list of its
- * own streams, this survives the loss of its disk. */
+/* Returns true if the stream (one run's chain of log blocks) is signed by this node's
+ * key. Unlike the node's list of its own streams, this still works after the loss of its
+ * disk. */
 bool core_is_signed_by_self(const struct core *core, const struct id *stream);
 
 /* ---- synchronous replication ----
@@ -228,7 +240,8 @@ void core_set_nodes(struct core *core, unsigned nodes);
 void core_set_copied(struct core *core, const struct id *stream, uint64_t number);
 /* Returns true if a new count can be expected to reach the required number of nodes. */
 bool core_copies_available(const struct core *core);
-/* Refuses a write, with the reason why core_copies_available() is false. */
+/* Fills in `response` to refuse a write that cannot be replicated to the required number
+ * of nodes, with the reason. */
 void core_refuse_for_copies(const struct core *core, struct msg_response *response);
 
 /* ---- agreement ----
@@ -238,13 +251,13 @@ void core_refuse_for_copies(const struct core *core, struct msg_response *respon
  * at that point. The response is PROVISIONAL if a member is unreachable or does not agree
  * within half a second. */
 
-/* Reports how far the members agree on this node's blocks: `reachable` counts only
- * reachable members, and `all` every member. `in_sync` is true if every member is
- * reachable and holds everything that this node holds. Returns true if core_respond() has
- * a response ready. */
+/* Reports up to which position the members have acknowledged this node's log blocks:
+ * `reachable` considers only reachable members, and `all` every member. `in_sync` is true
+ * if every member is reachable and holds everything that this node holds. Returns true if
+ * core_respond() has a response ready. */
 bool core_set_agreed(struct core *core, struct own_position reachable,
                      struct own_position all, bool in_sync);
-/* Returns true if any response is waiting for agreement. */
+/* Returns true if any response is waiting for the peers to acknowledge its write. */
 bool core_awaits_agreement(const struct core *core);
 
 #endif

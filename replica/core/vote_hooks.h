@@ -6,9 +6,9 @@
 #include "replica/tables/requests.h"
 
 /* Sets *id to the id under which this node already knows the request or its voter, trying
- * every spelling of the caller's number, or to the id that a new one should get. Returns
- * false for a vote if this node is still waiting to receive a voter secret from another
- * node. */
+ * every spelling of the caller's phone number, or to the id that a new one should get.
+ * Returns false for a vote if this node has yet to receive, from another node, the secret
+ * with which voter ids are hashed. */
 bool core_resolve_request_id(struct core *core, const struct msg_request *request,
                              struct id *id);
 /* Updates the voters for a vote-related op that has just been applied to its counter.
@@ -36,11 +36,13 @@ int64_t core_numbered_total(const struct core *core, const struct request *reque
 /* Returns true if anything is known about a vote by this voter, even if no vote of theirs
  * is known to be valid. */
 bool core_has_voted(const struct core *core, const struct id *voter);
-/* Returns true if the voter got a FINAL number for a vote from a stream other than
- * `origin` (see vote_origin()). */
+/* Returns true if the voter got a FINAL number for a vote that was counted elsewhere: in
+ * a stream (one run's chain of log blocks) whose short id, vote_origin(), is not
+ * `origin`. */
 bool core_has_number_elsewhere(const struct core *core, const struct id *voter,
                                uint64_t origin);
-/* Returns a fingerprint of the set of forgotten votes; all zeros if there are none. */
+/* Returns a fingerprint of the set of votes whose voters have been deleted; all zeros if
+ * there are none. */
 struct id core_forgotten_fingerprint(const struct core *core);
 
 #endif

@@ -19,9 +19,10 @@ enum {
     SETTLED_MS = 10 * 1000, /* longer than any write waits for its response */
     /* how long an expired entry masks older writes that arrive late */
     EXPIRY_GRACE_MS = 60 * 1000,
-    /* old entries that one write drops at most; gather() removes the rest */
+    /* most old entries that one write drops; garbage collection removes the rest */
     DROPS_MAX = 15,
-    SCAN_KEYS = 16, /* keys scanned for garbage before each block */
+    /* keys scanned for obsolete entries before each log block is written */
+    SCAN_KEYS = 16,
 };
 
 /* ---- stored values ---- */
@@ -112,10 +113,10 @@ static void read_note(const struct core *core, const struct msg_request *request
                     : (struct msg_response){.id = request->id, .status = status};
 }
 
-/* Returns the base rank for a write to a key without entries. It is above the rank of an
- * expired entry that peers may not have dropped yet, and below that of any plain write
- * made now. It is rounded so that nearly simultaneous compare-and-set writes get the same
- * rank, and the first one wins. */
+/* Returns the rank (of a key's entries, the highest rank wins) for a write to a key
+ * without entries. It is above the rank of an expired entry that peers may not have
+ * dropped yet, and below that of any plain write made now. It is rounded so that nearly
+ * simultaneous compare-and-set writes get the same rank, and the first one wins. */
 static uint64_t base_rank(uint64_t now_ms)
 {
     const uint64_t then_ms =
@@ -235,7 +236,9 @@ static void collect_garbage(struct core *core, const struct ordered_map_cursor *
                           e.at.number == winner.at.number &&
                           id_equal(&e.at.stream, &winner.at.stream);
 
-        assert(wins || count > 0); /* The cursor returns the winning entry first. */
+        /* A key's first entry in iteration order is its winner, the one with the highest
+         * rank. */
+        assert(wins || count > 0);
         count++;
         if (!wins && (e.requested_ms + SETTLED_MS < now_ms || MUTANT(settle_at_once)) &&
             entries_is_ours_to_drop(core, &e.at))

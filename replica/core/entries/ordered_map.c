@@ -38,8 +38,9 @@ struct ordered_map {
     struct digest digest;
     struct key_counts names;
     void *index;
-    ordered_map_changed_fn *changed; /* NULL if there is no index */
-    struct node *walked;             /* last result of ordered_map_walk(), or NULL */
+    /* called after each change to update a secondary index; NULL if there is none */
+    ordered_map_changed_fn *changed;
+    struct node *walked; /* last result of ordered_map_walk(), or NULL */
     struct {
         bool active, count_written; /* count_written: the key count has been encoded */
         struct node *next;          /* next node to write; NULL when all are written */
@@ -269,7 +270,8 @@ bool ordered_map_set(struct ordered_map *map, const char *key, uint8_t key_len,
 void ordered_map_set_index(struct ordered_map *map, void *index,
                            ordered_map_changed_fn *changed)
 {
-    assert(RB_EMPTY(&map->order)); /* The index would miss existing keys. */
+    /* A secondary index attached to a non-empty map would miss the existing keys. */
+    assert(RB_EMPTY(&map->order));
     map->index = index;
     map->changed = changed;
 }
@@ -286,7 +288,8 @@ void *ordered_map_create(size_t items_max,
 {
     struct ordered_map *map = calloc(1, sizeof *map);
 
-    (void)items_max; /* items_max limits only counters. */
+    /* The items_max limit applies only to counters, not to this map's keys. */
+    (void)items_max;
     if (map != NULL)
         map->hash = hash;
     return map;
@@ -319,7 +322,8 @@ void ordered_map_digest(void *state, void (*hash)(struct hash *, const void *, s
 {
     const struct ordered_map *map = state;
 
-    (void)hash; /* The digest is updated on every change. */
+    /* No hash function is needed here: the map's digest is updated on every change. */
+    (void)hash;
     *digest = digest_bytes(&map->digest);
 }
 
@@ -337,7 +341,8 @@ size_t ordered_map_encoded_max(void *state)
 
 static void encode_one(struct writer *w, const struct node *node)
 {
-    assert(node->len > 0); /* Decoders reject tombstones. */
+    /* A deleted key (length 0) must never be encoded, because decoders reject it. */
+    assert(node->len > 0);
     write_u8(w, node->key_len);
     write_bytes(w, node->key, node->key_len);
     write_varint(w, node->len);

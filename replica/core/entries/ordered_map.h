@@ -35,7 +35,8 @@ void ordered_map_set_index(struct ordered_map *map, void *index,
 void *ordered_map_index(const struct ordered_map *map);
 
 size_t ordered_map_count(const struct ordered_map *map);
-/* Returns the number of keys per name (key_counts_by_name.h). */
+/* Returns how many of the map's keys belong to each name, such as a limit's
+ * (key_counts_by_name.h). */
 const struct key_counts *ordered_map_key_counts(const struct ordered_map *map);
 
 /* A key and its value, valid until that key changes. */

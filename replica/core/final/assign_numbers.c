@@ -1,6 +1,6 @@
-/* replica/core/final/assign_numbers.c: Derives FINAL numbers from a counter's keys in
- * etcd and logs them as assignments. Also recovers claims (etcd transactions that reserve
- * numbers) whose response was lost. */
+/* replica/core/final/assign_numbers.c: Derives FINAL (cluster-wide unique) numbers from a
+ * counter's keys in etcd and records them in the log. Also recovers claims (etcd
+ * transactions that reserve numbers) whose response was lost. */
 #include "replica/core/final/internal.h"
 
 #include <assert.h>
@@ -32,9 +32,10 @@ static void log_assignment(struct core *core, struct claim *claim,
     core_gather(core, &op, claim->item);
 }
 
-/* Translates a block position into this node's own history. Returns all zeros if the
- * block is unknown, or is not regarded as this node's own, so that its counts are in none
- * of the claims. */
+/* Converts a block's position from (stream id, block number) to (index among this node's
+ * own streams, block number); a stream is one run's chain of log blocks. Returns all
+ * zeros if the block is unknown or may be another machine's, so that this node is not
+ * waiting to number its counts. */
 static struct own_position own_position_of(const struct core *core,
                                            const struct position *until)
 {
@@ -64,10 +65,10 @@ static enum {
     return hash_equal(&block->hash, &reg->hash) ? BLOCK_SAME : BLOCK_DIFFERENT;
 }
 
-/* Recovers a claim that etcd applied but whose assignment was never logged, because the
- * response was lost or the process died. The current total yields its numbers only if no
- * node has claimed the counter since; otherwise the counter must be read again at the
- * claim's revision. */
+/* Recovers FINAL numbers that this node reserved in etcd but never logged, because the
+ * response was lost or the process died. The counter's current total yields them only if
+ * no node has reserved more since; otherwise the counter must be read again at the etcd
+ * revision of the reservation. */
 static void recover_unlogged_claim(struct core *core, struct claim *claim,
                                    const struct registers_sum *sum)
 {
@@ -93,10 +94,10 @@ static void recover_unlogged_claim(struct core *core, struct claim *claim,
     }
 }
 
-/* Gives up on FINAL numbers for the counts of earlier runs. Called when the register's
- * last claim comes from a run that is missing from this disk (which was lost, restored or
- * cloned). That run already claimed everything counted before it, so only the current
- * run's counts remain to be claimed. */
+/* Gives up on FINAL numbers for the counts of this node's earlier runs. Called when etcd
+ * shows that the node last reserved numbers in a run that is missing from this disk
+ * (which was lost, restored or cloned). That run already reserved numbers for everything
+ * counted before it, so only the current run's counts still need them. */
 static void abandon_earlier_runs(struct core *core, struct claim *claim)
 {
     static const struct assignment empty;

@@ -1,5 +1,6 @@
 /* replica/core/final/checkpoint.c: Saves and restores the state of FINAL numbering in
- * checkpoints, and carries it over to the new core in a snapshot install. */
+ * checkpoints, and carries it over when a peer's snapshot replaces this node's in-memory
+ * state (its core). */
 #include "replica/core/final/internal.h"
 
 #include <assert.h>
@@ -103,8 +104,8 @@ static enum err decode_states(struct core *core, struct reader *r, uint64_t coun
     return ERR_OK;
 }
 
-/* The epoch is not stored: the caller has already entered the newest epoch of the
- * checkpoint's streams. */
+/* The epoch (period of FINAL numbering) is not stored: the caller has already entered the
+ * newest one that the checkpoint's log blocks name. */
 enum err final_decode(struct core *core, struct reader *r, struct item **list,
                       size_t items, uint64_t requests)
 {
@@ -119,8 +120,8 @@ enum err final_decode(struct core *core, struct reader *r, struct item **list,
 
 /* ---- snapshot install ---- */
 
-/* If the new core is in a later epoch, the old core's open claims are dropped, and their
- * counts never get FINAL numbers. */
+/* If `core`, which replaces `old`, is in a later epoch (period of FINAL numbering), the
+ * counts that await FINAL numbers in `old` are not carried over, and never get them. */
 enum err final_move_claims(struct core *core, const struct core *old)
 {
     core_enter_newest_epoch(core);
@@ -172,12 +173,14 @@ void final_take_over(struct core *core, const struct core *old)
         to->epoch_key_read = false;
         to->proposed_epoch = 0;
     }
-    /* In the installed snapshot, a vote whose voter ids this node put into etcd may be
-     * forgotten (its voters deleted), so restart the purge of such ids. */
+    /* The snapshot installed from a peer may have deleted the voters of a vote whose
+     * voter ids this node put into etcd, so restart the deletion of such ids from
+     * etcd. */
     if (!MUTANT(keep_told))
         to->purge = (struct voter_purge){.step = PURGE_CHECK};
-    /* Abandon the in-flight etcd request, which refers to the old core's claims. Its
-     * response is ignored, and the next READ request shows whether it was applied. */
+    /* Abandon the in-flight etcd request, which points into the state that the snapshot
+     * replaces. Its response is ignored, and the next read from etcd shows whether it was
+     * applied. */
     to->in_flight = FINAL_REQ_NONE;
     to->entry_count = 0;
     to->dedupe.id_count = to->dedupe.duplicate_count = to->dedupe.queried_count = 0;

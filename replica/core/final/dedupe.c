@@ -1,6 +1,6 @@
 /* replica/core/final/dedupe.c: Counts a shared request (one whose id may reach several
- * nodes) only once in the cluster, by recording its id in etcd with the claim that covers
- * it. */
+ * nodes) only once in the cluster, by recording its id in the etcd transaction that
+ * reserves its FINAL number. */
 #include "replica/core/final/internal.h"
 
 #include <assert.h>
@@ -14,15 +14,16 @@
  * covers: all waiting counts, or only those up to a block if more request ids would not
  * fit. */
 struct extent {
-    struct own_position until; /* last block covered; {0, 0} for all blocks */
+    /* last log block whose counts the etcd transaction numbers; {0, 0} for all */
+    struct own_position until;
     size_t ids; /* number of etcd keys needed for the ids of the covered requests */
     bool any;   /* false if not even the oldest block's ids fit into the transaction */
 };
 
-/* Returns how many whole blocks of the claim fit within `max_ids` ids. If the claim is
- * `alone` in the request, its oldest block is covered even if it has too many ids, as
- * blocks written by released versions may. core_plan_claim() then chooses among those
- * ids. */
+/* Returns how many whole log blocks of a counter's waiting counts one etcd transaction
+ * can number, if it records at most `max_ids` request ids. If the counter is `alone` in
+ * the transaction, its oldest block is included even if it has too many ids, as blocks
+ * written by released versions may. core_plan_claim() then chooses among those ids. */
 static struct extent claim_extent(const struct core *core, const struct claim *claim,
                                   size_t max_ids, bool alone)
 {
@@ -63,9 +64,9 @@ static uint64_t covered_amount(const struct claim *claim, const struct extent *e
     return amount;
 }
 
-/* Returns the position and hash of one of this node's blocks. The hash is zero unless the
- * block is recent; in that case, losing the claim's response leaves the counts without
- * FINAL numbers. */
+/* Returns the position and hash of one of this node's log blocks, for storing in etcd
+ * when FINAL numbers are reserved. The hash is zero for an old block, whose counts then
+ * get no FINAL numbers if etcd's response is lost. */
 static struct stream_end own_block_end(const struct core *core,
                                        struct own_position position)
 {
@@ -81,7 +82,8 @@ static struct stream_end own_block_end(const struct core *core,
 }
 
 /* Returns true if `id` identifies a voter rather than an ordinary request. A voter's id
- * stays in etcd, with the name of the counter voted for, until the vote is forgotten. */
+ * stays in etcd, with the name of the counter voted for, until the operator deletes the
+ * vote's voters. */
 static bool is_voter_id(const struct core *core, const struct id *id)
 {
     /* Once a vote's voters have been deleted, core_has_voted() misses them, so also check
@@ -142,9 +144,10 @@ static void select_id(struct core *core, const struct request *request,
     d->ids[d->id_count++].key_id = *alias;
 }
 
-/* Selects the request ids that the next etcd transaction records: those in `extent` that
- * have this priority, or all for PRIORITY_COUNT. `amount_after` starts as the total
- * amount of the requests in `extent`. */
+/* Selects the request ids that the next etcd transaction records: those of the requests
+ * in `extent` (the log blocks that it numbers) that have this priority, or all of them if
+ * `priority` is PRIORITY_COUNT. `amount_after` starts as the total amount of the requests
+ * in `extent`. */
 static void select_ids(struct core *core, const struct claim *claim,
                        const struct extent *extent, uint64_t amount_after,
                        enum priority priority)
@@ -178,8 +181,8 @@ bool core_plan_claim(struct core *core, struct txn_counter *entry, size_t max_id
     entry->amount = claim->amount;
     if (extent.until.stream > 0) {
         covered = covered_amount(claim, &extent);
-        /* Include the amounts of requests evicted from the deduplication table, which
-         * precede all those in the claim's list. */
+        /* Include the amounts of requests evicted from the deduplication table, which are
+         * older than all of the counter's requests that are still listed as waiting. */
         entry->amount = (int64_t)((uint64_t)claim->amount -
                                   (uint64_t)claim->requests_amount + covered);
     }
@@ -193,9 +196,10 @@ bool core_plan_claim(struct core *core, struct txn_counter *entry, size_t max_id
     return true;
 }
 
-/* Returns the etcd lease for an id key, or 0 for a voter's key, which must last until it
- * is purged. Two kinds of voter keys do get the lease: those of an already forgotten
- * vote, because a purge may have scanned past them, and aliases, which matter only
+/* Returns the etcd lease that expires a request id's key, or 0 for a voter's key, which
+ * must last until the vote's voters are deleted. Two kinds of voter keys do get the
+ * lease: those of a vote whose voters are already deleted, because the cleanup of etcd
+ * may have scanned past them, and aliases (second ids for one caller), which matter only
  * briefly. */
 static uint64_t lease_for_id(const struct core *core, const struct dedupe_id *selected)
 {
@@ -206,9 +210,10 @@ static uint64_t lease_for_id(const struct core *core, const struct dedupe_id *se
                : core_final(core)->dedupe.lease;
 }
 
-/* Returns true if etcd may hold a purge marker (purge_voters.c) of this node that the
- * node does not know about. That happens if an earlier run put the marker and the disk
- * was then lost or restored from an older copy. */
+/* Returns true if etcd may hold a purge marker of this node (its record of the votes
+ * whose voter ids it has deleted from etcd) that the node does not know about. That
+ * happens if an earlier run put the marker and the disk was then lost or restored from an
+ * older copy. */
 static bool may_have_purge_marker(const struct core *core)
 {
     const struct id forgotten = core_forgotten_fingerprint(core);
@@ -240,9 +245,9 @@ void core_add_id_ops(struct core *core, struct kv_txn *txn)
         f->otherwise[txn->otherwise_count++] = (struct kv_op){.kind = KV_GET, .key = key};
         any_unleased = any_unleased || f->then[txn->then_count - 1].lease == 0;
     }
-    /* Other nodes may already have deleted the voters of this vote. Delete this node's
-     * purge marker (its record in etcd of finished purges), so that it purges these ids
-     * when it learns of that. */
+    /* This transaction puts voter ids into etcd, possibly of a vote whose voters other
+     * nodes have already deleted. Delete this node's purge marker (its record in etcd of
+     * finished deletions), so that it deletes these ids too once it learns of that. */
     if (any_unleased && may_have_purge_marker(core))
         f->then[txn->then_count++] =
             (struct kv_op){.kind = KV_DELETE_PREFIX, .key = core_purge_marker_key(core)};
@@ -277,8 +282,9 @@ enum err core_collect_duplicates(struct core *core, const struct kv_result *resu
     for (size_t i = 0; i < d->id_count; i++) {
         struct dedupe_id *duplicate = &d->duplicates[d->duplicate_count];
 
-        /* Skip ids that etcd did not have, and list a request only once even if both its
-         * id and its alias exist. */
+        /* Skip request ids that etcd did not have. List a request as a duplicate only
+         * once, even if etcd has both its id and its alias (a second id for the same
+         * caller). */
         if (results[i].count == 0 ||
             (d->duplicate_count > 0 && id_equal(&duplicate[-1].id, &d->ids[i].id)))
             continue;
@@ -452,7 +458,8 @@ void core_handle_duplicates_compacted(struct core *core)
 /* ---- publishing FINAL numbers to other nodes ---- */
 
 /* Logs the FINAL number of a request whose id may reach several nodes: as OP_VOTED for a
- * voter, otherwise as an OP_REPEATED with value 0, which subtracts nothing. */
+ * voter, otherwise as OP_REPEATED, the op that reverts a duplicate count, with 0 as the
+ * amount to subtract. */
 static void log_number(struct core *core, const struct request *request, int64_t number)
 {
     const struct vote_text vote = {.origin = core_request_origin(core, request)};
@@ -479,15 +486,16 @@ static void log_number(struct core *core, const struct request *request, int64_t
     core_gather(core, &op, item);
 }
 
-/* Returns true if one more op fits into the CORE_ASSIGNMENTS_BYTES that the log is known
- * to have free. All ops fit unless a block had more than FINAL_IDS_MAX ids. */
+/* Returns true if one more op fits into the log space reserved for handling one etcd
+ * response (CORE_ASSIGNMENTS_BYTES). All ops fit unless a block had more than
+ * FINAL_IDS_MAX request ids. */
 static bool has_log_space(const struct core *core)
 {
     return core_gathered_bytes(core) + BLOCK_OP_MAX <= CORE_ASSIGNMENTS_BYTES;
 }
 
-/* If log space runs out, other nodes do not learn the FINAL numbers of the claim's last
- * requests. */
+/* If log space runs out, other nodes do not learn the FINAL numbers of the last requests
+ * that the etcd transaction numbered. */
 void core_log_shared_numbers(struct core *core, const struct claim *claim,
                              const struct register_value *reg, int64_t total)
 {
@@ -496,8 +504,8 @@ void core_log_shared_numbers(struct core *core, const struct claim *claim,
         .until = {stream != NULL ? stream->own : 0, reg->until.number}};
     uint64_t amount_after = covered_amount(claim, &extent);
 
-    /* After a disk was restored or cloned, the claim recorded in etcd may have covered
-     * different counts from those in claim->first. */
+    /* After a disk was restored or cloned, the numbers reserved in etcd may have been for
+     * different counts from the waiting requests listed at claim->first. */
     if (extent.until.stream == 0 || amount_after != (uint64_t)reg->amount)
         return;
     for (const struct request *r = claim->first;

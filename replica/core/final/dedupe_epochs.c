@@ -1,5 +1,6 @@
 /* replica/core/final/dedupe_epochs.c: Detects duplicates of requests that were counted in
- * an earlier epoch. etcd may have lost their ids, so the log has to be consulted. */
+ * an earlier epoch (period of FINAL numbering). etcd may have lost their ids, so the log
+ * has to be consulted. */
 #include "replica/core/final/internal.h"
 
 #include <assert.h>
@@ -7,7 +8,8 @@
 
 #include "replica/block/mutant.h"
 
-/* Returns true if this node holds any stream written with this key. */
+/* Returns true if this node holds any log blocks written by the node with this public
+ * key. */
 static bool has_streams(const struct core *core, const struct public_key *key)
 {
     for (const struct stream *s = core_streams(core)->newest; s != NULL; s = s->older)

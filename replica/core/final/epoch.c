@@ -1,5 +1,5 @@
-/* replica/core/final/epoch.c: Enters and proposes epochs, and applies logged counts and
- * assignments to this node's claims. */
+/* replica/core/final/epoch.c: Enters and proposes epochs (periods of FINAL numbering),
+ * and tracks from logged ops which of this node's counts still await FINAL numbers. */
 #include "replica/core/final/internal.h"
 
 #include <assert.h>
@@ -7,9 +7,9 @@
 
 #include "replica/block/mutant.h"
 
-/* Adds the requests in the pending block to the claims of the epoch just entered, because
- * the block will be sealed in that epoch. If memory runs out, they keep their provisional
- * numbers. */
+/* Queues the requests in the pending (not yet written) log block for FINAL numbers,
+ * because that block will belong to the epoch (numbering period) just entered. If memory
+ * runs out, they keep their provisional numbers. */
 static void claim_pending_requests(struct core *core)
 {
     const struct id *id;
@@ -22,7 +22,7 @@ static void claim_pending_requests(struct core *core)
 
         if (request == NULL)
             continue;
-        /* A voter may call any node, so the id of a vote counted in an epoch must always
+        /* A voter may call any node, so a vote that gets its number from etcd must always
          * be deduplicated across nodes. */
         request->shared = request->shared || op.kind == OP_VOTE;
         claims_add_request(&core_final(core)->claims, request);
@@ -33,7 +33,8 @@ void core_giver_event(struct core *core, enum giver_event event)
 {
     enum giver *giver = &core_final(core)->giver, next = giver_row(*giver)->next[event];
 
-    /* Events apply only while etcd is configured. */
+    /* The state machine for the source of numbers takes events only in the states in
+     * which etcd is configured: GIVER_OPENING and later. */
     assert(*giver >= GIVER_OPENING && next >= GIVER_OPENING);
     core_final(core)->numbers_changed =
         core_final(core)->numbers_changed || next != *giver;
@@ -72,10 +73,10 @@ uint64_t core_epoch(const struct core *core)
 
 void core_observe_epoch(struct core *core, uint64_t epoch)
 {
-    /* One etcd transaction numbers whole blocks, and records at most FINAL_IDS_MAX ids of
-     * voters and of requests that may reach several nodes. A pending block that was
-     * started outside any epoch may have more. In that case, put off entering the epoch
-     * until the peer's next message. */
+    /* One etcd transaction numbers whole log blocks, and records at most FINAL_IDS_MAX
+     * ids of voters and of requests that may reach several nodes. A pending block that
+     * was started before any epoch (period of numbering by etcd) may have more. In that
+     * case, put off entering the peer's epoch until its next message. */
     if (core_gathered_ids(core) <= FINAL_IDS_MAX)
         core_enter_epoch(core, epoch);
 }
@@ -86,13 +87,13 @@ void core_enter_newest_epoch(struct core *core)
         core_enter_epoch(core, s->epoch);
 }
 
-/* Returns the stream in which the node with this key has entered the current epoch, or
- * NULL if this node holds none. */
+/* Returns the stream (one run's chain of log blocks) in which the node with this key
+ * announced the current epoch of FINAL numbering, or NULL if this node holds none. */
 static const struct stream *find_epoch_stream(const struct core *core,
                                               const struct public_key *key)
 {
-    /* Ignore forked streams: other nodes may hold a different block in place of the one
-     * that announces the epoch. */
+    /* Ignore a stream (chain of log blocks) that has forked: other nodes may hold a
+     * different block in place of the one that announces the epoch. */
     for (const struct stream *s = core_streams(core)->open; s != NULL; s = s->open_after)
         if (s->epoch == core_final(core)->epoch && !s->frozen &&
             memcmp(s->key.byte, key->byte, sizeof key->byte) == 0)
@@ -119,8 +120,8 @@ bool core_caught_up_with(const struct core *core, size_t member)
 
 bool core_must_seal(const struct core *core)
 {
-    /* If another process has written to this run's stream, the run abandons that stream,
-     * and the next one announces the epoch. */
+    /* If another process has written to this run's stream (its chain of log blocks), the
+     * run switches to a new stream, and announces the epoch there. */
     return core_final(core)->epoch > 0 && core_has_joined(core) &&
            core_status(core) == STATUS_PROVISIONAL && !core_stream_lost(core) &&
            !core_has_entered_epoch(core, &core_keys(core)->public);
@@ -161,9 +162,9 @@ static void apply_assignment(struct core *core, const struct op *op, struct item
     f->numbers_changed = true;
 }
 
-/* Applies an op that takes back a duplicate count. A request stays in the request table
- * for as long as its count can be taken back. If it is not there, the count came from a
- * run that is missing from this disk, and is in no claim. */
+/* Applies an op that reverts a duplicate count. A request stays in the deduplication
+ * table for as long as its count can be reverted. If it is not there, the count came from
+ * a run that is missing from this disk, and is not awaiting a FINAL number here. */
 static void apply_duplicate(struct core *core, const struct op *op)
 {
     struct request *request = requests_find(core_requests(core), &op->id);
@@ -226,9 +227,10 @@ void core_new_epoch(struct core *core)
     core_propose_epoch_after(core, core_final(core)->epoch);
 }
 
-/* When two clusters merge, all nodes enter the higher of their two epochs. But only one
- * cluster's nodes opened that epoch, so its start values ignore the numbers that the
- * other cluster gave out. A new epoch starts above both. */
+/* When two clusters merge, all nodes enter the higher of their two epochs (periods of
+ * FINAL numbering). But one cluster set the counters' start values for that epoch,
+ * ignoring the numbers that the other gave out. A new epoch starts above the numbers of
+ * both. */
 void core_merge_epochs(struct core *core)
 {
     const struct stream *own = streams_last_own(core_streams(core));

@@ -70,8 +70,9 @@ struct kv_bytes core_start_key(struct core *core, const char *name, uint8_t len)
     return final_keep_bytes(core_final(core), &w);
 }
 
-/* The value is the epoch number, which is unique. A revision would not identify an epoch,
- * because an etcd that was rolled back reaches the same revision again. */
+/* The value of etcd's epoch key is the unique number of the epoch (period of FINAL
+ * numbering). A revision would not identify an epoch, because an etcd that was rolled
+ * back reaches the same revision again. */
 struct kv_bytes core_epoch_value(struct core *core)
 {
     struct writer w = final_writer(core_final(core));

@@ -22,8 +22,9 @@ enum {
 };
 
 struct etcd_member_list {
-    uint64_t epoch; /* epoch in which the list was recorded; 0 if never */
-    size_t count;   /* 0 if the members are unknown */
+    /* epoch (numbering period) in which etcd stored the list; 0 if never */
+    uint64_t epoch;
+    size_t count; /* 0 if the members are unknown */
     uint64_t id[ETCD_MEMBERS_MAX];
 };
 

@@ -117,7 +117,8 @@ enum err registers_parse_id_key(const struct kv_bytes *key, struct id *request)
 
 void registers_encode_id(const struct id_record *record, struct writer *w)
 {
-    /* The amount is encoded after the counter's name, so it requires one. */
+    /* An amount is encoded after the counter's name, so a record with an amount must have
+     * a name. */
     assert(record->amount == 0 || record->name_len > 0);
     write_u8(w, record->amount != 0    ? ID_VERSION_AMOUNT
                 : record->name_len > 0 ? ID_VERSION_NAMED

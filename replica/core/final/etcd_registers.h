@@ -36,7 +36,7 @@
 #include "replica/core/etcd_kv.h"
 
 enum {
-    REGISTER_PREFIX_MAX = 64, /* maximum bytes of the configured PREFIX */
+    REGISTER_PREFIX_MAX = 64, /* maximum bytes of the configured prefix of etcd keys */
     REGISTER_NODE_BYTES = 16,
     REGISTER_NAME_HEX = 8,
     REGISTER_KEY_MAX = REGISTER_PREFIX_MAX + 1 + REGISTER_NAME_HEX + sizeof "/epoch" +
@@ -49,13 +49,15 @@ enum {
 
 /* The common prefix of all of a cluster's keys. */
 struct registers_prefix {
-    char text[REGISTER_PREFIX_MAX + 1 + REGISTER_NAME_HEX + 1]; /* "PREFIX/NAME" */
+    /* "PREFIX/NAME": the configured key prefix, then the cluster's name in hex */
+    char text[REGISTER_PREFIX_MAX + 1 + REGISTER_NAME_HEX + 1];
 };
 /* `prefix` has at most REGISTER_PREFIX_MAX bytes and no trailing slash. */
 struct registers_prefix registers_prefix(const char *prefix, uint32_t name);
 
-/* Each of these writes a key to `w`. If `node` is NULL, registers_key() writes the key of
- * the counter's start value, which is the prefix of all its registers. */
+/* Each of these functions writes an etcd key to `w`. registers_key() writes the key of
+ * `node`'s running sum for a counter or, if `node` is NULL, that of the counter's start
+ * value, which is a prefix of all the counter's keys. */
 void registers_epoch_key(const struct registers_prefix *prefix, struct writer *w);
 void registers_members_key(const struct registers_prefix *prefix, struct writer *w);
 void registers_heartbeat_key(const struct registers_prefix *prefix,
@@ -67,18 +69,22 @@ void registers_key(const struct registers_prefix *prefix, const char *counter,
  * of one counter: the node's last claim, and its running sum. */
 struct register_value {
     uint64_t epoch;
-    int64_t sum;    /* total amount that the node has claimed in this epoch */
-    int64_t amount; /* amount of the last claim, included in `sum` */
-    /* The last of the node's own blocks whose counts the claim numbered. */
+    int64_t sum; /* total amount for which the node has reserved numbers in this epoch */
+    /* amount of the node's last reservation of numbers, included in `sum` */
+    int64_t amount;
+    /* The last of the node's own log blocks for whose counts it has reserved FINAL
+     * numbers. */
     struct position until;
-    /* hash of block `until`, to tell it from a cloned machine's block */
+    /* hash of the log block at position `until`, to tell it from a cloned machine's
+     * block */
     struct hash hash;
 };
 void registers_encode(const struct register_value *reg, struct writer *w);
 /* Errors: ERR_MALFORMED. */
 enum err registers_decode(const struct kv_bytes *value, struct register_value *reg);
 
-/* A counter's start value and the epoch to which it applies. */
+/* The value from which a counter's FINAL numbers continue in an epoch (period of
+ * numbering), and that epoch. */
 struct start_value {
     uint64_t epoch;
     int64_t start;
@@ -118,17 +124,23 @@ struct registers_sum {
     /* etcd version of the start value's key; 0 if it is missing */
     uint64_t start_version;
     int64_t total;
-    uint64_t max_revision; /* highest mod revision of any of the keys */
-    uint64_t
-        max_other_revision; /* highest mod revision, ignoring this node's last claim */
+    /* highest etcd revision at which any of the counter's keys was modified */
+    uint64_t max_revision;
+    /* highest etcd revision that modified the counter's keys, ignoring this node's last
+     * write */
+    uint64_t max_other_revision;
     /* this node has a register (its own key for the counter), with value `own` */
     bool has_own;
     struct register_value own;
-    uint64_t own_revision; /* mod revision of this node's register; 0 if it has none */
-    uint64_t own_version;  /* version of this node's register */
+    /* etcd revision that last modified this node's key for the counter; 0 if it has
+     * none */
+    uint64_t own_revision;
+    /* etcd version (number of puts) of this node's key for the counter */
+    uint64_t own_version;
 };
-/* Sums up a counter's keys. `node` selects the register that is reported as `own`.
- * Returns ERR_MALFORMED for a key or value that no node of this cluster would write. */
+/* Sums up a counter's etcd keys: its start value and each node's running sum. That of
+ * `node` is also reported as `own`. Returns ERR_MALFORMED for a key or value that no node
+ * of this cluster would write. */
 enum err registers_sum(const struct kv_result *found, const struct public_key *node,
                        struct registers_sum *sum);
 

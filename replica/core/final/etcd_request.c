@@ -8,8 +8,9 @@
 #include "common/base/minmax.h"
 #include "replica/block/mutant.h"
 
-/* Writes the gets of the epoch, members, heartbeat and counter keys, which a READ request
- * and the failure branch of a CLAIM have in common. Returns the number of ops. */
+/* Writes the gets of the epoch, members, heartbeat and counter keys, which both a plain
+ * read and the failure branch of a CLAIM (the etcd transaction that reserves numbers)
+ * need. Returns the number of ops. */
 static size_t add_read_ops(struct core *core, struct kv_op *ops)
 {
     struct final *f = core_final(core);
@@ -64,8 +65,9 @@ static void build_put_members(struct core *core, struct kv_txn *txn)
     f->heartbeat_cached = false;
 }
 
-/* Returns the counter's start value for this epoch: the highest of its total before the
- * epoch, its last assigned number, and the total that an earlier epoch left in etcd. */
+/* Returns the value from which the counter's FINAL numbers continue in this epoch
+ * (numbering period): the highest of its total before the epoch, its last FINAL number,
+ * and the total that an earlier epoch left in etcd. */
 static int64_t start_value_for(const struct core *core, const struct claim *claim)
 {
     const struct numbering *n = &claim->item->numbering;
@@ -154,7 +156,8 @@ static void build_open(struct core *core, uint64_t version, struct kv_txn *txn)
     struct final *f = core_final(core);
     struct kv_bytes key = core_epoch_key(core);
 
-    /* Only the node that proposed an epoch may open it. */
+    /* Only the node that proposed an epoch (numbering period) may open it by putting its
+     * key into etcd. */
     assert(f->proposed_epoch != 0 && f->proposed_epoch == f->epoch);
     f->in_flight = FINAL_REQ_OPEN;
     f->compares[0] =
@@ -168,7 +171,8 @@ static void build_open(struct core *core, uint64_t version, struct kv_txn *txn)
     txn->then = f->then;
     txn->compare_count = 1;
     txn->then_count = MUTANT(note_later) ? 1 : 2;
-    f->proposed_epoch = 0; /* Never try to open an epoch twice, whatever the outcome. */
+    /* Never try twice to open an epoch (put its key into etcd), whatever the outcome. */
+    f->proposed_epoch = 0;
 }
 
 /* Adds a counter to the etcd request being built. Returns false if it does not fit. */
@@ -195,9 +199,9 @@ static bool add_entry(struct core *core, struct claim *claim, bool claiming)
     return true;
 }
 
-/* Fills the etcd request with the counters that have waited longest for FINAL numbers: if
- * `cached` is set, those whose keys are cached, for a CLAIM; otherwise those whose keys
- * need a READ. */
+/* Fills the etcd request with the counters that have waited longest for FINAL numbers. If
+ * `cached` is set, takes those whose etcd keys are cached, to reserve their numbers;
+ * otherwise those whose keys must be read first. */
 static void select_claims(struct core *core, bool cached)
 {
     struct final *f = core_final(core);
@@ -229,9 +233,9 @@ static bool should_use_etcd(const struct core *core)
            (core_trusted_count(core) > 0 || !MUTANT(leave_last));
 }
 
-/* Returns true if a request may be sent now. All of this node's blocks must be durable
- * first, so that the last claim has its assignment in the log and the next one covers
- * only durable counts. */
+/* Returns true if an etcd request may be sent now. All of this node's log blocks must be
+ * durable first, so that the numbers reserved last are in the log and the next ones are
+ * reserved only for durable counts. */
 static bool may_send(const struct core *core)
 {
     const struct final *f = core_final(core);
@@ -271,8 +275,9 @@ bool core_etcd_request(struct core *core, struct kv_request *request)
     f->sent_epoch = f->epoch;
     f->sent_max_revision = f->max_revision;
     f->sent_giver = f->giver;
-    /* The first step that applies wins. Establish that etcd can be trusted before
-     * claiming anything: its members, the epoch, then the recorded member list. */
+    /* Choose the next etcd request: the first branch that applies wins. Before reserving
+     * any numbers, establish that etcd can be trusted: check its members, the epoch key,
+     * then the member list recorded in it. */
     if (must_list_members(core)) {
         f->in_flight = FINAL_REQ_MEMBERS;
         *request = (struct kv_request){.kind = KV_MEMBERS};
@@ -299,8 +304,9 @@ bool core_etcd_request(struct core *core, struct kv_request *request)
         f->in_flight = FINAL_REQ_PURGE;
         return true;
     }
-    /* A CLAIM transaction compares key versions, so first read the keys that are not
-     * cached. This also resolves an earlier CLAIM whose outcome is unknown. */
+    /* The transaction that reserves numbers compares key versions, so first read the keys
+     * that are not cached. This also shows whether an earlier one with an unknown outcome
+     * was applied. */
     select_claims(core, false);
     if (f->entry_count > 0 || !f->heartbeat_cached) {
         build_read(core, &request->txn);

@@ -41,9 +41,10 @@ static enum err check_epoch_key(struct core *core, const struct kv_result *found
     return ERR_OK;
 }
 
-/* Handles an etcd that has a later epoch than this node, whose own epoch must not
- * overwrite it. Blocks of the later epoch normally arrive soon. If none does, all nodes
- * that entered it may be gone, so propose a still later one. */
+/* Handles an etcd that has a later epoch (period of FINAL numbering) than this node,
+ * whose own epoch must not overwrite it. Peers' log blocks normally announce the later
+ * epoch soon. If none does, all nodes that entered it may be gone, so propose a still
+ * later one. */
 static void handle_later_epoch(struct core *core, uint64_t etcd_epoch)
 {
     struct final *f = core_final(core);
@@ -57,8 +58,9 @@ static void handle_later_epoch(struct core *core, uint64_t etcd_epoch)
         core_propose_epoch_after(core, etcd_epoch);
 }
 
-/* Handles a read which shows that this node's epoch is not open in etcd. If the epoch was
- * known to be open before the request was sent, etcd has lost it. */
+/* Handles a read which shows that etcd does not have this node's epoch (period of FINAL
+ * numbering). If etcd was known to have it before the request was sent, etcd has lost
+ * it. */
 static void handle_epoch_not_open(struct core *core, uint64_t etcd_epoch)
 {
     struct final *f = core_final(core);
@@ -73,9 +75,9 @@ static void handle_epoch_not_open(struct core *core, uint64_t etcd_epoch)
         core_giver_event(core, GIVER_ON_EPOCH_LOST);
         return;
     }
-    /* Propose an epoch if there is none or its proposer has timed out. If the state has
-     * left GIVER_OPENING, the epoch was opened after the request was sent, and the
-     * response is merely stale. */
+    /* Propose an epoch (numbering period) if there is none, or if its proposer has not
+     * put it into etcd in time. If the state is no longer GIVER_OPENING, the epoch was
+     * put after this request was sent, and the response is merely stale. */
     if (f->giver == GIVER_OPENING && f->proposed_epoch == 0 &&
         (f->epoch == 0 || core_now(core) - f->entered_ms >= FINAL_OPEN_TIMEOUT_MS))
         core_new_epoch(core);
@@ -164,9 +166,10 @@ static void handle_reads(struct core *core, const struct kv_response *response)
         core_giver_event(core, GIVER_ON_BAD_DATA);
 }
 
-/* Returns true if a successful CLAIM transaction shows that etcd has lost FINAL numbers
- * that were in this node's log when it sent the request. The CLAIM has just overwritten
- * this node's register, so that key is judged by its previous revision. */
+/* Returns true if a successful CLAIM (the transaction that reserves FINAL numbers) shows
+ * that etcd has lost numbers that were in this node's log when it sent the request. The
+ * CLAIM has just overwritten this node's key for the counter, so that key is judged by
+ * its previous revision. */
 static bool claim_shows_rollback(const struct txn_counter *entry,
                                  const struct registers_sum *sum)
 {
@@ -174,9 +177,10 @@ static bool claim_shows_rollback(const struct txn_counter *entry,
            entry->register_revision < entry->assigned_revision && !MUTANT(trust_store);
 }
 
-/* Handles a successful CLAIM. Each counter has a result for its optional start put, its
- * register put, and the read of its keys. All counters are checked before any is
- * numbered, so that a rolled-back etcd gives out no number. */
+/* Handles a successful CLAIM, the etcd transaction that reserves FINAL numbers. Each
+ * counter has a result for the optional put of its start value, the put of this node's
+ * sum, and the read of its keys. All counters are checked before any is numbered, so that
+ * a rolled-back etcd gives out no number. */
 static void handle_claimed(struct core *core, const struct kv_response *response)
 {
     struct final *f = core_final(core);
@@ -299,10 +303,10 @@ static void handle_members(struct core *core, const struct kv_response *response
 }
 
 /* Returns false if the Raft term has changed since etcd listed its members. etcd may have
- * been bootstrapped again in between, so the response must be discarded.
- * If etcd twice refuses to list its members but responds to the READ after each refusal
- * (four steps of members_refusals), the list is unavailable to this user, and etcd is
- * trusted without it. */
+ * been bootstrapped again in between, so the response must be discarded. If etcd twice
+ * refuses to list its members but responds to a read after each refusal (members_refusals
+ * counts these four events), this etcd user may not see the list, and etcd is trusted
+ * without it. */
 static bool check_term(struct core *core, const struct kv_response *response)
 {
     struct final *f = core_final(core);
@@ -345,9 +349,12 @@ static void handle_success(struct core *core, enum final_request kind,
         if (core_handle_purge(core, response) != ERR_OK)
             core_giver_event(core, GIVER_ON_BAD_DATA);
     } else if (kind == FINAL_REQ_OPEN) {
-        f->epoch_key_read = false; /* The next READ shows whether the epoch is open. */
+        /* The next read of etcd's epoch key shows whether the attempt to put it
+         * succeeded. */
+        f->epoch_key_read = false;
     } else if (kind == FINAL_REQ_PUT_MEMBERS) {
-        return; /* The next READ shows what the members key holds. */
+        /* The next read from etcd shows which member list its members key holds. */
+        return;
     } else {
         handle_reads(core, response);
     }
@@ -360,15 +367,16 @@ void core_etcd_response(struct core *core, const struct kv_response *response)
 
     assert(!core_gathered(core));
     f->in_flight = FINAL_REQ_NONE;
-    /* The etcd request was sent by the core that this one replaced in a snapshot
-     * install. */
+    /* Ignore the response: a snapshot from a peer has replaced this node's state since
+     * the etcd request was sent. */
     if (kind == FINAL_REQ_NONE)
         return;
     if (kind == FINAL_REQ_MEMBERS) {
         handle_members(core, response);
         return;
     }
-    /* The response concerns claims and keys of an epoch that has ended. */
+    /* Ignore the response to a request that was sent in an earlier epoch (period of FINAL
+     * numbering). */
     if (f->sent_epoch != f->epoch)
         return;
     if (response->outcome == KV_OK) {

@@ -44,9 +44,9 @@ bool final_etcd_failing(const struct final *f)
 
 /* ---- source of numbers ---- */
 
-/* Returns true unless a member may be too old to read blocks that name an epoch. This
- * matters only before the first epoch: later, all members have already read such
- * blocks. */
+/* Returns true unless a cluster member may run a version too old to read log blocks that
+ * name an epoch (period of FINAL numbering). This matters only before the first epoch:
+ * later, all members have already read such blocks. */
 static bool members_support_epochs(const struct final *f)
 {
     return f->members_format >= BLOCK_FORMAT_EPOCH || f->epoch > 0 ||
@@ -81,7 +81,8 @@ void core_set_etcd_prefix(struct core *core, const char *prefix)
         return;
     memcpy(f->prefix, prefix, strlen(prefix) + 1);
     f->epoch_key_read = false;
-    /* Wake callers who wait for an etcd that may no longer be used. */
+    /* The etcd setting has changed, so wake the callers who wait for a FINAL number: etcd
+     * may no longer be used. */
     f->numbers_changed = true;
     if (final_is_open(f))
         core_giver_event(core, GIVER_ON_LATER_EPOCH);

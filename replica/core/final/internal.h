@@ -70,8 +70,9 @@ enum {
     ID_LEASE_TTL_S = 25 * 3600,
     ID_LEASE_USE_MS = 3600 * 1000,
     ID_LEASE_IDS_MAX = 4096,
-    FINAL_POLL_MS = 500, /* polling interval while the epoch is not open */
-    FINAL_BATCH_MS = 5,  /* maximum delay of an etcd transaction, to batch more callers */
+    /* interval for polling etcd until it has this node's epoch (numbering period) */
+    FINAL_POLL_MS = 500,
+    FINAL_BATCH_MS = 5, /* maximum delay of an etcd transaction, to batch more callers */
     /* Backoff after a failed request. It doubles with each failure, up to
      * FINAL_RETRY_MAX_MS. */
     FINAL_RETRY_MS = 50,
@@ -95,16 +96,17 @@ enum {
         256, /* number of this node's recent blocks whose hashes are kept */
 };
 
-/* A shared request (one whose id may reach several nodes) that a CLAIM records in
- * etcd. */
+/* A shared request (one whose id may reach several nodes), as recorded in etcd by the
+ * transaction that reserves its FINAL number. */
 struct dedupe_id {
     struct id id;
-    struct id key_id; /* the id in the etcd key: `id` or its alias */
+    /* the id in the etcd key: `id` or its alias, a second id for the same caller */
+    struct id key_id;
     struct item *item;
     struct id_record record; /* where the request was counted */
     /* The remaining members are set only if another node counted the request first. */
     uint64_t revision; /* etcd revision at which the request was first counted */
-    /* which read in the DUPLICATES transaction yields the original number */
+    /* index of the etcd read that yields a duplicate request's original number */
     size_t read_index;
     /* True if the request's original FINAL number, `first`, is known from other nodes'
      * blocks of an earlier epoch. etcd may have no record of the id. */
@@ -129,32 +131,36 @@ struct dedupe {
     struct dedupe_id
         duplicates[FINAL_IDS_MAX]; /* requests that were counted elsewhere first */
     size_t duplicate_count;
-    size_t queried_count; /* how many leading `duplicates` the in-flight request covers */
-    bool one_by_one;      /* read one revision per request, to find the compacted one */
+    /* how many of `duplicates`, from the first, the in-flight etcd request looks up */
+    size_t queried_count;
+    /* read one etcd revision per request, to find which one was compacted */
+    bool one_by_one;
     /* this node holds every count that members made before this epoch */
     bool holds_older_epochs;
     uint64_t lease;    /* etcd lease that expires the id keys; 0 if there is none */
     uint64_t lease_ms; /* when the lease was granted */
-    struct id_alias
-        aliases[FINAL_ALIASES_MAX]; /* ring buffer of the most recent aliases */
-    /* total added to `aliases`; reset whenever no count awaits a FINAL number */
+    /* ring buffer of recent aliases: second ids under which a voter may be counted */
+    struct id_alias aliases[FINAL_ALIASES_MAX];
+    /* entries ever added to the ring buffer `aliases`; reset whenever no count awaits a
+     * FINAL number */
     size_t alias_count;
     /* How many more ids may be attached to the lease. Limited because etcd deletes all
      * keys of a lease at once. */
     size_t lease_ids_left;
 };
 
-/* Progress of deleting the voter ids of forgotten votes from etcd. Every node does this,
- * because its own claims may have added ids before it learned that the vote was
- * forgotten. It scans the id keys in batches, then puts a marker that says which votes it
- * has purged. */
+/* Progress of deleting from etcd the voter ids of forgotten votes (closed votes whose
+ * record of voters was dropped). Every node does this, because it may have added ids
+ * before it learned that the vote was forgotten. It scans the id keys in batches, then
+ * puts a marker key that says which votes it has purged. */
 struct voter_purge {
     enum {
-        /* read this node's marker key to see whether the purge is already done */
+        /* read the etcd key in which this node records finished deletions of voter ids */
         PURGE_CHECK,
         /* delete the voter ids found in the last batch, and read the next batch */
         PURGE_SCAN,
-        /* delete the voter ids found in the final batch, and put the marker key */
+        /* delete the final batch of voter ids, and record in etcd that the deletion is
+         * done */
         PURGE_MARK,
         PURGE_DONE,
     } step;
@@ -183,12 +189,14 @@ struct txn_counter {
 
 struct final {
     char prefix[REGISTER_PREFIX_MAX + 1]; /* key prefix; "" if etcd is not configured */
-    /* Number of peers that are current members. Their keys come first in
-     * core_trusted(). */
+    /* Number of peers that are current cluster members. Their public keys come first in
+     * the list of trusted keys, core_trusted(). */
     size_t member_count;
     uint8_t
         members_format; /* newest block format that all members can read; 0 if unknown */
-    bool has_older_member; /* a member has reported a format below READS_SPELLINGS */
+    /* a member runs a version from before READS_SPELLINGS, which matches different
+     * spellings of a voter's phone number */
+    bool has_older_member;
     uint64_t
         versions_changed_ms; /* when members_format or has_older_member last changed */
     enum core_member member[CORE_MEMBERS_MAX];
@@ -197,8 +205,9 @@ struct final {
     uint64_t entered_ms; /* when this node entered the epoch */
     /* When etcd was first seen to have a later epoch than this node; 0 if never. */
     uint64_t later_epoch_ms;
-    uint64_t
-        proposed_epoch; /* epoch that this run proposed and may still open; 0 if none */
+    /* epoch (numbering period) that this run proposed and may still put into etcd; 0 if
+     * none */
+    uint64_t proposed_epoch;
     /* The epoch key has been read from etcd since this node entered the epoch, and since
      * its last completed attempt to put that key (OPEN). */
     bool epoch_key_read;
@@ -217,13 +226,15 @@ struct final {
     bool members_conflict;
     /* version of the etcd key that records the member list */
     uint64_t members_key_version;
-    bool heartbeat_cached;      /* heartbeat_version is believed to be current */
+    /* the cached etcd version of this node's heartbeat key is believed to be current */
+    bool heartbeat_cached;
     uint64_t heartbeat_version; /* version of this node's heartbeat key */
     uint64_t heartbeat_ms;      /* when the last heartbeat was acknowledged */
     /* Highest revision that etcd is known to have reached in this epoch. */
     uint64_t max_revision;
-    /* The source of numbers, provided that etcd is configured and all members support
-     * epochs. core_giver() covers the other cases. */
+    /* Where new counts get their numbers, and if from etcd, its health. Valid only if
+     * etcd is configured and all members support it; core_giver() covers the other
+     * cases. */
     enum giver giver;
 
     enum final_request {
@@ -241,13 +252,14 @@ struct final {
     uint64_t not_before_ms;
     unsigned failures;         /* consecutive failed requests */
     uint64_t failing_since_ms; /* when the first of those failed requests was sent */
-    /* Batching: the next CLAIM is delayed until as many requests wait as at the end of
-     * the last one, or until batch_deadline_ms. Callers who get their numbers are soon
-     * followed by new ones; without the delay these would miss the next CLAIM, and each
-     * CLAIM would serve only half of the callers. */
+    /* Batching: the next etcd transaction that reserves numbers is delayed until as many
+     * requests wait as at the end of the last one, or until batch_deadline_ms. Callers
+     * who get their numbers are soon followed by new ones; without the delay these would
+     * miss the next transaction, and each would serve only half of the callers. */
     size_t batch_target;
     uint64_t sent_ms, batch_deadline_ms;
-    /* Values of max_revision and giver when the in-flight request was sent. */
+    /* Highest known etcd revision, and state of the source of numbers (`giver`), when the
+     * in-flight request was sent. */
     uint64_t sent_max_revision;
     enum giver sent_giver;
     struct txn_counter entries[FINAL_COUNTERS_MAX];
@@ -281,9 +293,9 @@ struct final {
  * transaction. The counters' keys follow them. */
 enum { READ_EPOCH, READ_MEMBERS, READ_HEARTBEAT, READ_FIXED_COUNT };
 
-/* Transaction ops available for counters (three each) and ids (one each). The rest is
- * reserved for fixed ops, such as the heartbeat and the deletion of this node's purge
- * marker. */
+/* etcd transaction ops available for counters (three each) and request ids (one each).
+ * The rest is reserved for fixed ops, such as the heartbeat and the deletion of the key
+ * that records this node's cleanup of voter ids. */
 enum { FINAL_OPS_MAX = KV_OPS_MAX - 3 };
 static_assert(3 * FINAL_COUNTERS_MAX <= FINAL_OPS_MAX &&
                   3 + FINAL_IDS_MAX <= FINAL_OPS_MAX,
@@ -308,12 +320,13 @@ bool core_has_entered_epoch(const struct core *core, const struct public_key *ke
  * everything that the member had written or received before then. */
 bool core_caught_up_with(const struct core *core, size_t member);
 
-/* Returns true if all members have entered the current epoch and this node has caught up
- * with them. No number of an older epoch can then be given out, and this node holds all
- * that were. */
+/* Returns true if all members have announced the current epoch (period of FINAL
+ * numbering) and this node has caught up with their logs. No number of an older epoch can
+ * then be given out, and this node holds all that were. */
 bool core_all_have_entered(const struct core *core);
-/* Proposes and enters an epoch of the generation after `epoch`, which must be at least
- * this node's own. Does nothing if the generations are exhausted. */
+/* Proposes and enters a new epoch (period of FINAL numbering). Its generation, the top 16
+ * bits, is one above that of `epoch`, which must be at least this node's own. Does
+ * nothing if the generation would overflow. */
 void core_propose_epoch_after(struct core *core, uint64_t epoch);
 
 /* ---- etcd_keys.c: keys and values, stored in the request buffer ---- */
@@ -338,13 +351,13 @@ struct kv_bytes core_purge_marker_key(struct core *core);
 
 /* ---- dedupe.c ---- */
 
-/* Returns the alias under which another node may count the caller `id` concurrently, or
- * NULL if there is none. */
+/* Returns the alias of the caller `id`: a second id under which another node may count
+ * the same caller concurrently. Returns NULL if there is none. */
 const struct id *core_find_alias(const struct core *core, const struct id *id);
 /* Stores the counter's name in an id record. */
 void final_set_record_name(struct id_record *record, const struct item *item);
-/* Returns vote_origin() of this node's stream that holds the request's count, or 0 if the
- * stream is unknown. */
+/* Returns the short id (vote_origin()) of the stream, one run's chain of log blocks, that
+ * holds the request's count, or 0 if the stream is unknown. */
 uint64_t core_request_origin(const struct core *core, const struct request *request);
 
 /* Decides how many of entry->claim's waiting counts the next etcd transaction numbers,
@@ -361,8 +374,9 @@ bool core_needs_id_lease(const struct core *core);
 /* Stores a lease that etcd has just granted. */
 void core_set_id_lease(struct core *core, uint64_t lease);
 /* Logs the FINAL number of each voter, and each request whose id may reach several nodes,
- * that a successful claim numbered, so that all nodes learn them. `reg` is the value that
- * the claim wrote to etcd, and `total` the counter's total after it. */
+ * that a successful etcd transaction numbered, so that all nodes learn them. `reg` is the
+ * value that it wrote to this node's key for the counter, and `total` the counter's total
+ * after it. */
 void core_log_shared_numbers(struct core *core, const struct claim *claim,
                              const struct register_value *reg, int64_t total);
 /* Collects the requests that another node counted first, from the id keys that a failed
@@ -389,8 +403,8 @@ bool core_collect_logged_duplicates(struct core *core);
 
 /* ---- purge_voters.c ---- */
 
-/* Builds the next request that purges the voter ids of forgotten votes from etcd. Returns
- * false if the purge is done or not yet due. */
+/* Builds the next request that deletes from etcd the voter ids of votes closed with
+ * --forget. Returns false if the deletion is done or not yet due. */
 bool core_build_purge_txn(struct core *core, struct kv_txn *txn);
 /* Handles the response to core_build_purge_txn(). Errors: ERR_MALFORMED. */
 enum err core_handle_purge(struct core *core, const struct kv_response *response);

@@ -41,8 +41,9 @@ void claims_clear(struct claims *c)
     c->open_count = c->idle_count = 0;
 }
 
-/* Evicts the oldest idle claim if there are too many. A claim that has requests is kept,
- * because their counts are about to become durable. */
+/* Evicts the oldest idle claim (the cached etcd state of a counter with no counts to
+ * number) if there are too many. One that has requests is kept, because their counts are
+ * about to become durable. */
 static void drop_oldest_idle(struct claims *c)
 {
     struct claim *oldest = c->idle;
@@ -109,8 +110,8 @@ static void unlink_first_request(struct claims *c, struct claim *claim)
         claim->last = NULL;
 }
 
-/* The request table evicts in insertion order, so the request is either first in its
- * claim's list or not in the list at all. */
+/* The deduplication table evicts in insertion order, so the request is either first in
+ * its counter's list of waiting requests or not in that list at all. */
 void claims_evict_request(struct claims *c, struct request *request)
 {
     struct claim *claim = request->item->claim;
@@ -142,8 +143,9 @@ static void set_open(struct claims *c, struct claim *claim, bool open)
     claim->open = open;
 }
 
-/* Appends an empty span that begins at stream `from`, merging the two oldest spans if the
- * array is full. */
+/* Appends an empty span: a subtotal of the counts that await FINAL numbers, starting at
+ * this node's stream (one run's log blocks) number `from`. Merges the two oldest spans if
+ * the array is full. */
 static struct span *add_span(struct claim *claim, uint64_t from)
 {
     struct span *spans = claim->spans, *last;
@@ -166,7 +168,8 @@ static void change_amount(struct claim *claim, struct span *span, uint64_t chang
     claim->amount = (int64_t)((uint64_t)claim->amount + change);
 }
 
-/* Returns the span that covers `position`, appending one if none does. */
+/* Returns the span (per-run subtotal of the counts that await FINAL numbers) that covers
+ * the log block at `position`, appending one if none does. */
 static struct span *span_at(struct claim *claim, struct own_position position)
 {
     for (size_t i = 0; i < claim->span_count; i++)
@@ -228,10 +231,10 @@ static int64_t amount_until(const struct claim *claim, struct own_position until
     return (int64_t)amount;
 }
 
-/* Returns true if the assignment covers exactly the listed requests, whose total is
- * `amount`, plus at most some evicted requests that preceded them. After a disk was
- * restored or cloned, a claim may have covered fewer counts, or counts that a peer has
- * returned since. */
+/* Returns true if `assignment`, a log record of FINAL numbers reserved in etcd, covers
+ * exactly the waiting requests, whose total is `amount`, plus at most some older ones
+ * evicted from the deduplication table. After a disk was restored or cloned, it may cover
+ * fewer counts, or counts that a peer has sent back since. */
 static bool assignment_matches(const struct assignment *assignment,
                                const struct claim *claim, int64_t amount)
 {
@@ -240,10 +243,10 @@ static bool assignment_matches(const struct assignment *assignment,
             own_position_before(claim->settled, claim->last_evicted));
 }
 
-/* Removes the requests up to `until` from the claim and numbers them. The last one gets
- * the assignment's last number, and each earlier one that number minus the amounts
- * counted after it. If the assignment has no numbers or does not match, they keep their
- * provisional numbers. */
+/* Numbers a counter's waiting requests up to log position `until`, and unlinks them. The
+ * last one gets the last number in `assignment` (the log record of the numbers reserved
+ * in etcd), and each earlier one that number minus the amounts counted after it. If the
+ * record has no numbers or does not match, they keep their provisional numbers. */
 static void settle_requests(struct claims *c, struct claim *claim,
                             const struct assignment *assignment,
                             struct own_position until, bool final)
@@ -266,11 +269,12 @@ static void settle_requests(struct claims *c, struct claim *claim,
     }
 }
 
-/* Subtracts the settled counts from the claim's amount. The assignment's own amount can
- * be too large for that: it may include counts that a peer returned after a restore,
- * which were never added to the claim and follow the added ones in their stream. So spans
- * that end by `until` are dropped whole, and the remainder is taken from the listed
- * requests if these are complete. Subtraction is the last resort. */
+/* Subtracts the counts up to log position `until` from the amount that awaits FINAL
+ * numbers. The amount in `assignment`, the log record of their numbers, can be too large
+ * for that: it may include counts that a peer sent back after a restore, which were never
+ * added here and follow the added ones of their run. So the per-run subtotals (spans)
+ * that end by `until` are dropped whole, and the remainder is taken from the list of
+ * waiting requests if that is complete. Subtraction is the last resort. */
 static void settle_amount(struct claim *claim, const struct assignment *assignment,
                           struct own_position until)
 {
@@ -311,8 +315,8 @@ void claims_settle(struct claims *c, struct item *item,
     settle_amount(claim, assignment, until);
     claim->settled = until;
     set_open(c, claim, open);
-    /* Move the claim to the back, so that other counters go first. clang-tidy wrongly
-     * assumes that the list can be empty here. */
+    /* Move this counter to the back of the queue for FINAL numbers, so that others go
+     * first. clang-tidy wrongly assumes that the list can be empty here. */
     if (open) {
         DL_DELETE(c->open, claim); /* NOLINT(clang-analyzer-core.NullDereference) */
         DL_APPEND(c->open, claim);

@@ -10,7 +10,8 @@
     {                                                          \
         state, state, state, state, state, state, state, state \
     }
-/* Transitions of a state in which etcd cannot be trusted: only a new epoch ends it. */
+/* Transitions of a state in which etcd cannot be trusted: only a new epoch (a restart of
+ * FINAL numbering) ends it. */
 #define UNTIL_NEW_EPOCH(state)                                         \
     {                                                                  \
         GIVER_OPENING, state, state, state, state, state, state, state \

@@ -1,5 +1,5 @@
-/* replica/core/final/purge_voters.c: Deletes the voter ids of forgotten votes from etcd,
- * in batches. See struct voter_purge. */
+/* replica/core/final/purge_voters.c: Deletes the voter ids of forgotten votes (those
+ * closed with --forget) from etcd, in batches. See struct voter_purge. */
 #include "replica/core/final/internal.h"
 
 #include <assert.h>
@@ -13,8 +13,8 @@ uint64_t core_purge_due(const struct core *core)
     return purge->step == PURGE_DONE ? UINT64_MAX : purge->due_ms;
 }
 
-/* Writes a delete op for each voter id of a forgotten vote that the last batch found.
- * Returns the number of ops. */
+/* Writes an etcd delete op for each voter id that the last batch of the scan selected for
+ * deletion. Returns the number of ops. */
 static size_t add_delete_ops(struct core *core, struct kv_op *ops)
 {
     const struct voter_purge *purge = &core_final(core)->purge;
@@ -73,8 +73,8 @@ bool core_build_purge_txn(struct core *core, struct kv_txn *txn)
     return true;
 }
 
-/* Returns true if the purge marker in `found` covers exactly the votes that are now
- * forgotten. */
+/* Returns true if `found`, this node's record in etcd of the votes whose voter ids it has
+ * deleted, covers exactly the votes that are now forgotten (closed with --forget). */
 static bool marker_is_current(const struct core *core, const struct kv_result *found)
 {
     const struct id forgotten = core_forgotten_fingerprint(core);
@@ -101,9 +101,9 @@ static enum err handle_batch(struct core *core, const struct kv_result *batch)
     return ERR_OK;
 }
 
-/* If another vote was forgotten while the request was in flight, the step is back at
- * PURGE_CHECK. The response then cannot match the new set of votes, and the scan starts
- * over. */
+/* If the voters of another vote were deleted while this etcd request was in flight, the
+ * purge is back at its first step, PURGE_CHECK. The response then cannot match the new
+ * set of votes to purge, and the scan of etcd's voter ids starts over. */
 enum err core_handle_purge(struct core *core, const struct kv_response *response)
 {
     struct voter_purge *purge = &core_final(core)->purge;

@@ -50,8 +50,9 @@ static bool update_voters(struct core *core, const struct op *op, const struct v
         return voters_set_number(v, &op->id, text.origin, op->value, change);
     if (op->value != 0)
         return voters_supersede(v, &op->id, text.origin, &text.first, change);
-    /* An OP_OUTVOTED with value 0 means that the earlier vote in etcd is this same one,
-     * reported by a clone, so nothing changes. */
+    /* An OP_OUTVOTED reverts a voter's duplicate vote. With value 0, the earlier vote
+     * that etcd recorded is this same one, reported by a clone of the machine, so nothing
+     * changes. */
     *change = (struct vote_change){.revoked.key = NULL};
     return true;
 }
@@ -69,8 +70,8 @@ static bool apply_vote(struct core *core, const struct op *op, const struct orig
                               .epoch = op->epoch};
     struct vote_change change;
 
-    /* The count stays in the total: the corrections for duplicates became permanent when
-     * the vote's voters were deleted. */
+    /* The vote's voters have been deleted, so this count can no longer be checked for
+     * being a duplicate, and stays in the total. */
     if (core_vote_is_forgotten(core, &op->id))
         return true;
     return update_voters(core, op, &vote, &change) &&
@@ -144,9 +145,10 @@ static bool adjust_total_by_void(struct core *core, const struct void_amount *am
     return adjust_total(core, &vote, subtract);
 }
 
-/* Forgets a vote's voters on behalf of `request`. All corrections for duplicates are
- * undone here, and the request's OP_VOIDs then apply its own, so that every node ends up
- * with the same totals. If two requests forget the same vote, the smaller id wins. */
+/* Deletes a closed vote's voters on behalf of `request`. All duplicate votes are added
+ * back to the totals here; the request's OP_VOID ops then subtract the amounts that its
+ * node saw, so that every node ends up with the same totals. If two requests do this for
+ * one vote, the smaller id wins. */
 static bool forget_vote(struct core *core, struct closed_vote *closed,
                         const struct id *request)
 {
@@ -174,8 +176,9 @@ static bool apply_close(struct core *core, const struct op *op)
            voting_resize_buffer(v);
 }
 
-/* Applies an OP_VOID, which follows its OP_CLOSE in the same block. It is ignored unless
- * its request is the one that forgot the vote. */
+/* Applies an OP_VOID, which subtracts a closed vote's duplicate votes from a counter and
+ * follows its OP_CLOSE in the same block. It is ignored unless its request is the one
+ * that deleted the vote's voters. */
 static bool apply_void(struct core *core, const struct op *op)
 {
     struct void_amount amount = {.len = op->key_len, .amount = op->value};

@@ -6,9 +6,10 @@
 #include <stdlib.h>
 #include <string.h>
 
-/* Adds an OP_CLOSE to the empty pending block, followed by an OP_VOID for each sum of
- * duplicate votes. The OP_CLOSE must come first, because an OP_VOID applies only to a
- * vote that the same request has forgotten. */
+/* Adds the op that closes a vote (OP_CLOSE) to the empty pending block, followed by an
+ * OP_VOID for each sum of duplicate votes to subtract from a counter. The OP_CLOSE must
+ * come first, because an OP_VOID applies only after the same request has deleted the
+ * vote's voters. */
 static void add_close_ops(struct core *core, const struct core_closing *wanted,
                           const struct closed_vote *sums)
 {

@@ -23,7 +23,8 @@ struct void_amount {
 struct closed_vote {
     uint8_t len;
     char name[NAME_MAX_BYTES];
-    uint8_t suffix[ID_VOTE_BYTES]; /* the last bytes of all its voters' ids */
+    /* identifies the vote: the ids of all its voters end in these bytes */
+    uint8_t suffix[ID_VOTE_BYTES];
     /* id of the request that deleted the vote's voters; zero if the vote is only
      * closed */
     struct id forgotten_by;
@@ -42,7 +43,8 @@ void closed_votes_clear(struct closed_votes *table);
  * open. The pointer is valid until the table next changes. */
 struct closed_vote *closed_votes_find(const struct closed_votes *table,
                                       const struct id *voter);
-/* Returns a fingerprint of the set of forgotten votes; all zeros if there are none. */
+/* Returns a fingerprint of the set of votes whose voters have been deleted; all zeros if
+ * there are none. */
 struct id closed_votes_fingerprint(const struct closed_votes *table);
 /* Closes the named vote if it is still open, and returns its entry. Returns NULL if out
  * of memory. */

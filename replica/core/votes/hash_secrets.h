@@ -18,7 +18,8 @@
 enum {
     SECRET_BYTES = 16,
     SECRET_BOX_BYTES = SECRET_BYTES + BOX_OVERHEAD,
-    SECRETS_MAX = 4, /* maximum number of secrets that a node tries */
+    /* maximum number of hashing secrets under which a node looks up a voter */
+    SECRETS_MAX = 4,
 };
 
 struct secret {
@@ -46,7 +47,8 @@ bool secret_seal(const struct crypto *crypto, const struct secret *secret,
 bool secret_open(const struct crypto *crypto, const struct secret_copy *copy,
                  const struct key_pair *own, struct secret *secret);
 
-/* All copies in the log, sorted by recipient and then by id. A zeroed struct is empty. */
+/* All encrypted copies of the voter-hashing secrets in the log, sorted by recipient and
+ * then by id. A zeroed struct is empty. */
 struct secrets {
     struct secret_copy *list;
     size_t count, size;

@@ -48,10 +48,10 @@ static bool has_copy(const struct core *core, const struct public_key *node)
     return false;
 }
 
-/* Returns true if this node should create the cluster's secret. The member with the
- * smallest key does so as soon as all members can read votes, so that a secret exists
- * before anyone votes. It also does so if all existing copies are for keys that have been
- * lost. */
+/* Returns true if this node should create the secret with which the cluster hashes voter
+ * ids. The member with the smallest public key does so as soon as all members support
+ * votes, so that a secret exists before anyone votes. It also does so if the existing
+ * secrets are encrypted only for node keys that have been lost. */
 static bool should_create_secret(const struct core *core)
 {
     const struct public_key *own = &core_keys(core)->public;

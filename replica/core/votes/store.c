@@ -38,7 +38,8 @@ static void *voting_create(size_t items_max,
 {
     struct voting *v = calloc(1, sizeof *v);
 
-    (void)items_max; /* The number of voters is bounded by the counts that add them. */
+    /* The items_max limit is not needed: there cannot be more voters than counts. */
+    (void)items_max;
     if (v == NULL)
         return NULL;
     v->voters = voters_new(hash);

@@ -19,8 +19,9 @@ struct voting {
      * began. */
     uint8_t *encoded;
     size_t encoded_len; /* 0 once the buffer has been written to the snapshot */
-    /* The secrets that this node has decrypted or created, and the number of copies that
-     * existed when it last checked for new ones. See voter_ids.c. */
+    /* The secrets for hashing voter ids that this node has decrypted or created, and how
+     * many encrypted copies the log held when it last checked for new ones. See
+     * voter_ids.c. */
     struct secret own[SECRETS_MAX];
     size_t own_count, copies_seen;
 };

@@ -64,7 +64,7 @@ bool core_has_voters(const struct core *core)
 }
 
 /* Needs no random source: the secret is derived from this node's private key and the id
- * of its stream, which is never reused. */
+ * of this run's chain of log blocks, which is never reused. */
 void core_make_secret(struct core *core)
 {
     uint8_t bytes[SECRET_KEY_BYTES + ID_BYTES];

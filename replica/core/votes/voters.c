@@ -51,7 +51,8 @@ struct choice {
 struct packed_vote {
     struct id voter;
     uint64_t origin;
-    const struct choice *choice; /* NULL if the count has not arrived here yet */
+    /* the counter voted for; NULL if the vote's count has not arrived here yet */
+    const struct choice *choice;
     int64_t number;
     uint64_t stamp_ms : STAMP_BITS;
     uint64_t epoch : 16;         /* index into voters.epochs */
@@ -86,7 +87,8 @@ struct voters {
     } snapshot;
     struct {
         uint64_t left;
-        struct id voter; /* with `origin`: the last vote decoded */
+        /* voter of the last vote decoded, kept to check the sort order */
+        struct id voter;
         uint64_t origin;
     } decoding;
 };
@@ -129,7 +131,8 @@ static void end_snapshot(struct voters *v)
         page_release(v->snapshot.pages[i]);
     if (v->spare == NULL)
         v->spare = v->snapshot.pages;
-    /* The table has grown since the snapshot began, and has a larger spare array. */
+    /* The table has grown since the snapshot began, and already has a larger page array
+     * for the next snapshot. */
     else
         free(v->snapshot.pages);
     v->snapshot.pages = NULL;
@@ -398,8 +401,9 @@ static void digest_vote(struct voters *v, const struct packed_vote *entry, bool 
     digest_add(&v->digest, &hash, minus);
 }
 
-/* Returns true if vote `a` takes precedence over `b`. A vote numbered by etcd wins, then
- * the older one, then the one with the smaller origin. */
+/* Returns true if a voter's vote `a` takes precedence over their vote `b`. A vote
+ * numbered by etcd wins, then the older one, then the one with the smaller origin (id of
+ * the node run that counted it). */
 static bool takes_precedence(const struct packed_vote *a, const struct packed_vote *b)
 {
     if (a->final != b->final)
@@ -465,8 +469,8 @@ bool voters_has(const struct voters *v, const struct id *voter)
     return page != NULL && i < page->count && id_equal(&page->vote[i].voter, voter);
 }
 
-/* Returns the voter's entry for `origin`, inserting an empty one if necessary. Returns
- * NULL if out of memory. */
+/* Returns the entry for the voter's vote in the node run with id `origin`, inserting an
+ * empty one if necessary. Returns NULL if out of memory. */
 static struct packed_vote *get_or_add_entry(struct voters *v, const struct id *voter,
                                             uint64_t origin)
 {
@@ -525,7 +529,8 @@ static bool set_count(struct voters *v, struct packed_vote *entry,
     const struct choice *choice = intern_choice(v, vote);
     size_t epoch = epoch_index(v, vote->epoch);
 
-    assert(entry->choice == NULL); /* An entry gets its count only once. */
+    /* A vote's entry is filled in with its counter and amount only once. */
+    assert(entry->choice == NULL);
     if (choice == NULL || epoch == EPOCHS_MAX)
         return false;
     entry->choice = choice;
@@ -547,7 +552,7 @@ bool voters_add(struct voters *v, const struct vote *vote, struct vote_change *c
     bool counted;
 
     *change = (struct vote_change){.revoked = *vote};
-    /* Out of memory, or this stream has already counted the voter. */
+    /* Out of memory, or the same run of the same node has already counted this voter. */
     if (entry == NULL || entry->choice != NULL)
         return entry != NULL;
     digest_vote(v, entry, true);

@@ -18,8 +18,8 @@
 /* One count by a voter. */
 struct vote {
     struct id voter; /* a keyed hash, so its bits are effectively random */
-    /* vote_origin() of the stream that holds the count. A stream has at most one vote per
-     * voter. */
+    /* Short id (vote_origin()) of the stream, one run's chain of log blocks, that holds
+     * the count. A stream has at most one vote per voter. */
     uint64_t origin;
     /* The counter's name. NULL if the count itself has not arrived yet, only an op that
      * refers to it. */
@@ -51,9 +51,10 @@ void voters_free(struct voters *v);
 bool voters_clear(struct voters *v, size_t votes);
 size_t voters_count(const struct voters *v); /* includes invalid votes */
 
-/* Finds the voter's valid vote. If that has not arrived yet, finds a superseded one,
- * which carries the valid vote's number if known. vote->key lives as long as `v`. Returns
- * false if no count by this voter is here. */
+/* Finds the voter's valid vote, the one that counts. If that has not been replicated here
+ * yet, finds one that was rejected as its duplicate, which carries the valid vote's
+ * number if known. vote->key lives as long as `v`. Returns false if no count by this
+ * voter is here. */
 bool voters_find(const struct voters *v, const struct id *voter, struct vote *vote);
 /* Returns true if anything is known about a vote by this voter, even if no vote of theirs
  * is known to be valid. */
@@ -61,16 +62,17 @@ bool voters_has(const struct voters *v, const struct id *voter);
 /* Records a counted vote. The keys in *change live as long as both `v` and `vote`.
  * Returns false if out of memory. */
 bool voters_add(struct voters *v, const struct vote *vote, struct vote_change *change);
-/* Marks the voter's vote from `origin` as invalid, because etcd recorded an earlier one,
- * whose number is `first`. Returns false if out of memory. */
+/* Marks the voter's vote in the node run with id `origin` as invalid, because etcd
+ * recorded an earlier vote, whose number is `first`. Returns false if out of memory. */
 bool voters_supersede(struct voters *v, const struct id *voter, uint64_t origin,
                       const struct first_number *first, struct vote_change *change);
-/* Records the number that etcd assigned to the voter's vote from `origin`. Returns false
- * if out of memory. */
+/* Records the number that etcd assigned to the voter's vote in the node run with id
+ * `origin`. Returns false if out of memory. */
 bool voters_set_number(struct voters *v, const struct id *voter, uint64_t origin,
                        int64_t number, struct vote_change *change);
 
-/* Returns true if some voter's id ends in `suffix`. May scan the whole table. */
+/* Returns true if some voter's id ends in `suffix`, the bytes that identify a vote. May
+ * scan the whole table. */
 bool voters_any(const struct voters *v, const uint8_t suffix[ID_VOTE_BYTES]);
 
 typedef bool voters_void_fn(void *arg, const struct vote *vote);

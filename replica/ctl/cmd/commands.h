@@ -7,8 +7,8 @@
 #include "replica/block/component.h"
 #include "replica/ctl/lib/ctl.h"
 
-/* The commands that belong to no component. The help lists a command under "Other"
- * unless a group in commands.c names it. */
+/* The commands that belong to no component (a feature such as notes or limits). The help
+ * lists a command under "Other" unless a group in commands.c names it. */
 #define CTL_FIRST_COMMANDS(X) X(status) X(cluster) X(peers)
 #define CTL_COUNTERS_COMMANDS(X) \
     X(get) X(counters) X(count) X(add) X(set) X(import) X(retire)

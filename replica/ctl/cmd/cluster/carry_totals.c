@@ -66,8 +66,9 @@ enum ctl_exit ctl_cluster_sum_totals(struct ctl *ctl, struct ctl_cluster_totals 
 /* ---- adding archived totals to the cluster ---- */
 
 struct carry {
-    char old_cluster[ID_HEX + 1]; /* cluster id of the archived log */
-    const char *new_cluster;      /* id of the cluster that the node has joined */
+    /* id of the cluster in which the node counted before it joined the new one */
+    char old_cluster[ID_HEX + 1];
+    const char *new_cluster; /* id of the cluster that the node has joined */
     /* Path of the CLUSTER_JOIN_MARKER file, which records the name of the last counter
      * added. */
     char marker[CLUSTER_JOIN_MARKER_SIZE];
@@ -192,7 +193,9 @@ enum ctl_exit ctl_cluster_add_totals(const json_t *status,
             err_errno("remove", carry.marker);
             code = CTL_FAILED;
         }
-        sync(); /* The deleted marker must not reappear after a power failure. */
+        /* The marker file that requests adding the old totals was deleted, and must not
+         * reappear after a power failure. */
+        sync();
     }
     return code;
 }

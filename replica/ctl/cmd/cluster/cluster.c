@@ -1,6 +1,6 @@
 /* replica/ctl/cmd/cluster/cluster.c: `tallyctl cluster`: dispatches the subcommands, and
- * implements list, remove and adopt (which converts a cluster configured in tally.conf to
- * a roster). */
+ * implements list, remove and adopt (which converts the peers configured in tally.conf to
+ * a roster, the member list that the nodes maintain themselves). */
 #include "replica/ctl/cmd/cluster/cluster.h"
 
 #include <stdio.h>

@@ -46,8 +46,9 @@ struct ctl_cluster_totals {
     int64_t sum; /* sum of the counters' totals; INT64_MAX on overflow */
 };
 enum ctl_exit ctl_cluster_sum_totals(struct ctl *ctl, struct ctl_cluster_totals *totals);
-/* Adds the totals of every archived log that is marked for it (cluster/join.h) to the
- * cluster's totals. Safe to run again after an interruption. */
+/* Adds to the cluster's totals those that the node counted before `cluster join --add`,
+ * from the logs that the join archived (cluster/join.h). Safe to run again after an
+ * interruption. */
 enum ctl_exit ctl_cluster_add_totals(const json_t *status,
                                      struct ctl_cluster_totals *added);
 

@@ -32,10 +32,10 @@ struct join {
     struct invitation_token token;
     bool add, drop;
     bool has_blocks;    /* the node's log holds blocks */
-    bool has_roster;    /* the node already has a roster */
+    bool has_roster;    /* the node already has a roster (a cluster's member list) */
     bool knows_inviter; /* the node's roster includes the inviting node */
-    /* Whether the node applies with a new key, and whether it applies without its
-     * counts. */
+    /* Whether the node asks to join under a new key pair, and whether it asks to join
+     * without its existing log of counts. */
     bool new_key, without_counts;
     char local_host[ROSTER_ADDRESS_SIZE];
     char key[KEY_HEX_SIZE]; /* the public key in the join request, in hex */
@@ -112,8 +112,9 @@ static enum ctl_exit require_add_or_drop(struct join *j)
     return CTL_FAILED;
 }
 
-/* Checks whether the node may join without --add or --drop. A node that moves to another
- * cluster takes a new key, so that its old cluster no longer treats it as a member. */
+/* Checks whether the node may join without --add or --drop, which add its existing totals
+ * to the cluster's or discard them. A node that moves to another cluster takes a new key,
+ * so that its old cluster no longer treats it as a member. */
 static enum ctl_exit check_local_node(struct join *j)
 {
     const char *other = inspect_roster(j);
@@ -229,8 +230,9 @@ static void print_refusal(const struct join_response *response)
     }
 }
 
-/* Returns true if the refused request could succeed with a new key. That includes
- * ADMISSION_USED, if an earlier attempt with a new key may have used the invitation. */
+/* Returns true if the refused join request could succeed with a new node key. That
+ * includes a refusal because the invitation is already used (ADMISSION_USED), if an
+ * earlier attempt with a new key may have used it. */
 static bool needs_new_key(const struct join *j)
 {
     const enum admission_verdict verdict = j->response.verdict;
@@ -254,8 +256,8 @@ static enum ctl_exit negotiate_admission(struct join *j)
                 return require_add_or_drop(j);
             j->new_key = j->has_roster;
         } else if (needs_new_key(j) && (!j->has_blocks || j->drop)) {
-            /* --add is not enough here: the cluster already has the counts of a cloned or
-             * removed node. */
+            /* A cloned or removed node that has counts must discard them (--drop). It
+             * cannot add them (--add), because the cluster already has them. */
             j->new_key = true;
         } else {
             print_refusal(&j->response);
@@ -288,9 +290,9 @@ static void warn_about_nat(const struct join *j)
             roster_port(self->address, PORT_ETCD_MEMBERS));
 }
 
-/* Sends the cluster's roster to the local node. A node with an empty log also uses mode
- * "add" (unless --drop was given), because it may count a call just before it
- * switches. */
+/* Sends the cluster's member list to the local node, which then switches to that cluster.
+ * Unless --drop was given, even a node with an empty log is told to add its totals to the
+ * cluster's, because it may count a call just before it switches. */
 static enum ctl_exit send_roster_to_node(struct join *j)
 {
     const bool keep_log = !j->without_counts && (j->has_blocks || j->has_roster);

@@ -6,14 +6,16 @@
 
 struct import_entry {
     unsigned line;
-    char name[NAME_MAX_BYTES + 1]; /* "" if the line could not be parsed */
-    int64_t target;                /* the total in the file */
+    /* the counter's name; empty if the line could not be parsed */
+    char name[NAME_MAX_BYTES + 1];
+    int64_t target; /* the total in the file */
     /* The counter's total on the node before and after the import. In a dry run,
      * new_total is the predicted value. */
     int64_t old_total, new_total;
-    char *error;                 /* why the line was rejected; NULL if it was not */
-    bool is_sum, named_like_sum; /* copied from struct totals_file_row */
-    bool done;                   /* the line is fully applied, or needs no change */
+    char *error; /* why the line was rejected; NULL if it was not */
+    /* the line is a spreadsheet's sum row; it is a counter that is only named like one */
+    bool is_sum, named_like_sum;
+    bool done; /* the line is fully applied, or needs no change */
 };
 
 struct import {

@@ -39,7 +39,8 @@ struct totals_file_row {
     unsigned line;
     char name[NAME_MAX_BYTES + 1]; /* a valid counter name; "" if the row is rejected */
     int64_t total;                 /* from 0 to 2^62 */
-    bool is_sum; /* the row is the sum of other rows, not a counter; `name` may be "" */
+    /* the row is the sum of other rows, not a counter; its name may be empty */
+    bool is_sum;
     /* the row is a counter, although its name looks like the label of a sum */
     bool named_like_sum;
     char error[200]; /* why the row is rejected, in UTF-8; "" if it is accepted */
