@@ -21,7 +21,7 @@ add_executable(tallyd master/master.c)
 target_link_libraries(tallyd PRIVATE tally_server)
 
 # Asterisk's side of a call, as agicall and tests play it; no I/O.
-file(GLOB sources CONFIGURE_DEPENDS agicall/fake/*.c)
+file(GLOB sources CONFIGURE_DEPENDS agicall/fake_asterisk/*.c)
 add_library(tally_fake STATIC ${sources} agicall/histogram.c)
 target_link_libraries(tally_fake PUBLIC m)
 
@@ -31,8 +31,8 @@ add_executable(agicall ${sources})
 target_link_libraries(agicall PRIVATE tally_fake tally_common PkgConfig::UV PkgConfig::JANSSON)
 
 # Joins the pipes of Asterisk's AGI() with a node.
-add_library(tally_greeting STATIC relay/greeting.c)
-add_executable(tally-agi relay/relay.c relay/connect.c)
+add_library(tally_greeting STATIC agi_relay/greeting_from_agi_env.c)
+add_executable(tally-agi agi_relay/relay_main.c agi_relay/connect_to_node.c)
 target_link_libraries(tally-agi PRIVATE tally_greeting tally_common)
 add_dependencies(tallyd tally-agi) # So that who builds the node can install it.
 install(TARGETS tallyd RUNTIME DESTINATION sbin)

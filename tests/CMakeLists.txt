@@ -19,7 +19,7 @@ function(tally_test name labels timeout)
 endfunction()
 
 # What tests of replica/ share.
-add_library(tests_lib STATIC lib/cluster.c lib/golden.c lib/history.c lib/kv_text_format.c lib/memory_disk.c lib/node_pair.c lib/snapshot.c lib/temp_dir.c
+add_library(tests_lib STATIC lib/cluster.c lib/golden.c lib/history.c lib/etcd_kv_text_format.c lib/memory_disk.c lib/node_pair.c lib/encode_core_snapshot.c lib/temp_dir.c
     lib/released_worker_codecs.c lib/http_server.c)
 target_link_libraries(tests_lib PUBLIC tally_replica PkgConfig::UV)
 
@@ -87,8 +87,8 @@ add_executable(nng_client servers/nng_client.c)
 target_link_libraries(nng_client PRIVATE nng::nng)
 
 # A real etcd, asked as a node asks it, for tests/servers/test_etcd.py.
-add_executable(kv_client servers/kv_client.c)
-target_link_libraries(kv_client PRIVATE tests_lib tally_etcd)
+add_executable(etcd_kv_client servers/etcd_kv_client.c)
+target_link_libraries(etcd_kv_client PRIVATE tests_lib tally_etcd)
 
 # A log with a number that was given twice, for tests/servers/test_tallyctl.py.
 add_executable(duplicate_number_log servers/duplicate_number_log.c)
@@ -99,7 +99,7 @@ include(simulation/tests.cmake)
 
 # Everything that the Python tests run.
 add_custom_target(server_test_programs)
-add_dependencies(server_test_programs tallyd tallyctl agicall tally-agi nng_client kv_client store_client
+add_dependencies(server_test_programs tallyd tallyctl agicall tally-agi nng_client etcd_kv_client store_client
     duplicate_number_log resume faulty ${bench_programs})
 
 if(NOT TALLY_SANITIZE)

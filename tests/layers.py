@@ -56,8 +56,8 @@ LAYERS = {
     **dict.fromkeys(COMMANDS, REPLICA + SCRIPT + CTL),
     "replica/ctl/cmd/doctor": (*REPLICA, *SCRIPT, *CTL, "replica/ctl/cmd/top"),
     **stack((*REPLICA, *STATE, "replica/etcd_warden", *SCRIPT, "server/call"), SERVER),
-    **stack(COMMON, ("server/agicall/fake", "server/agicall")),
-    "server/relay": COMMON,
+    **stack(COMMON, ("server/agicall/fake_asterisk", "server/agicall")),
+    "server/agi_relay": COMMON,
 }
 # Private headers, and the only directories that may include them.
 PRIVATE_HEADERS = {

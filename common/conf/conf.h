@@ -1,5 +1,5 @@
 /* common/conf/conf.h: tally.conf, parsed once by the master before it forks.
- * The file is INI: [section] headers and "name = value" lines. common/text/lenient.h reads them, and says what begins a
+ * The file is INI: [section] headers and "name = value" lines. common/text/lenient_conf_lexer.h reads them, and says what begins a
  * comment. Sections: [node], [fastagi], [log], [metrics], [web], [programs], [etcd], [tally-agi], one [page NAME] per page
  * (common/conf/section_page.h), one [peer NAME] per other node of the cluster, and one [script NAME] per call script, whose lines
  * are kept as they are for common/script/script.h to compile.
@@ -78,7 +78,7 @@ struct conf_peer {
     unsigned address_line, key_line; /* 0: not said */
 };
 
-/* [programs]: the socket at which programs of a group may count (replica/dir/socket_dir.h). */
+/* [programs]: the socket at which programs of a group may count (replica/dir/api_socket_dir.h). */
 /* What programs of a group may do with notes. */
 enum conf_notes { CONF_NOTES_NO, CONF_NOTES_READ, CONF_NOTES_WRITE };
 

@@ -3,7 +3,7 @@
 #include <string.h>
 
 #include "common/conf/parse.h"
-#include "common/text/lenient.h"
+#include "common/text/lenient_conf_lexer.h"
 
 /* Parses a section header, that is, a line that starts with '['. */
 static enum err begin_section(struct conf_parse *p, const char *line)

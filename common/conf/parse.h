@@ -131,7 +131,7 @@ struct conf_named_section {
     /* Starts a new section called `name`, to which the following lines belong. */
     enum err (*begin)(struct conf_parse *p, const char *name);
     /* Adds the line "name = text" to the current section. `text` is raw and may still
-     * contain quotes and a comment; see common/text/lenient.h. */
+     * contain quotes and a comment; see common/text/lenient_conf_lexer.h. */
     enum err (*parse_line)(struct conf_parse *p, const char *name, const char *text);
     /* Calls `found` for every value in all sections of this kind, on behalf of
      * conf_each(). */

@@ -8,7 +8,7 @@
 #include <strings.h>
 
 #include "common/conf/parse.h"
-#include "common/text/lenient.h"
+#include "common/text/lenient_conf_lexer.h"
 #include "common/text/name.h"
 #include "common/text/nearest.h"
 

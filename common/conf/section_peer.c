@@ -5,7 +5,7 @@
 #include <strings.h>
 
 #include "common/conf/parse.h"
-#include "common/text/lenient.h"
+#include "common/text/lenient_conf_lexer.h"
 
 static enum err begin_peer(struct conf_parse *p, const char *name)
 {

@@ -5,7 +5,7 @@
 #include <string.h>
 
 #include "common/conf/parse.h"
-#include "common/text/lenient.h"
+#include "common/text/lenient_conf_lexer.h"
 
 static enum err begin_script(struct conf_parse *p, const char *name)
 {

@@ -5,7 +5,7 @@
 #include <unistd.h>
 
 #include "common/conf/parse.h"
-#include "common/text/lenient.h"
+#include "common/text/lenient_conf_lexer.h"
 #include "common/text/name.h"
 
 static enum err parse_name(struct conf_parse *p, void *field, const char *text)

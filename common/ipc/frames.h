@@ -1,5 +1,5 @@
 /* common/ipc/frames.h: one end of a connection: whole messages over a stream socket that does not block, in nng's protocol or,
- * with an end of an earlier version, in its frames (common/ipc/sp_framing.h). Has no descriptor of its own. The buffers are made
+ * with an end of an earlier version, in its frames (common/ipc/nng_sp_framing.h). Has no descriptor of its own. The buffers are made
  * once, none for a message. Logs nothing. */
 #ifndef COMMON_IPC_FRAMES_H
 #define COMMON_IPC_FRAMES_H
@@ -8,7 +8,7 @@
 #include <stdint.h>
 
 #include "common/base/err.h"
-#include "common/ipc/sp_framing.h"
+#include "common/ipc/nng_sp_framing.h"
 
 /* bytes[start..end) have come and were not taken yet, or were sent and not taken by the socket. */
 struct frames_buffer {

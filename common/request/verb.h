@@ -102,7 +102,7 @@ void verb_format_usage(const struct verb_spec *verb, char usage[VERB_USAGE_SIZE]
  *
  * `vote`, `of` and `default` are validated but not stored, and `id` and `once` are
  * ignored. To derive ids and keys from `id`, `once` and `of`, use verb_parse_request()
- * or, in a call, server/call/voter_args.h and server/call/note_step.h. */
+ * or, in a call, server/call/voter_id_args.h and server/call/note_step.h. */
 const char *verb_parse_option(enum verb_option option, const char *text, size_t len,
                               struct msg_request *request);
 

@@ -4,7 +4,7 @@
 #include <string.h>
 #include <strings.h>
 
-#include "common/text/lenient.h"
+#include "common/text/lenient_conf_lexer.h"
 #include "common/text/phone.h"
 
 enum {

@@ -3,7 +3,7 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "common/script/agi_line.h"
+#include "common/script/agi_command_line.h"
 #include "common/script/rules.h"
 #include "common/script/variable.h"
 

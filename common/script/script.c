@@ -4,7 +4,7 @@
 #include <string.h>
 #include <strings.h>
 
-#include "common/script/declarative.h"
+#include "common/script/declarative_count_script.h"
 #include "common/script/ready.h"
 #include "common/script/rules.h"
 #include "common/script/step.h"

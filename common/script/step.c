@@ -6,7 +6,7 @@
 #include <strings.h>
 
 #include "common/agi/agi.h"
-#include "common/script/agi_line.h"
+#include "common/script/agi_command_line.h"
 #include "common/script/dtmf_steps.h"
 #include "common/script/request_steps.h"
 #include "common/script/rules.h"

@@ -3,7 +3,7 @@
 #include <string.h>
 
 #include "common/agi/agi.h"
-#include "common/agi/variables.h"
+#include "common/agi/variable_references.h"
 #include "common/text/name.h"
 #include "common/text/nearest.h"
 

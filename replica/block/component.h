@@ -133,7 +133,7 @@ struct component {
                                 struct msg_response *response);
     /* Completes the response to a write request passed to core_await(). It is called once
      * the request's ops are durable and the wait for all nodes to see the same writes
-     * (core/peers.h) has ended. The id and status of *response are already set: FINAL if
+     * (core/peer_rules.h) has ended. The id and status of *response are already set: FINAL if
      * all nodes agree, otherwise PROVISIONAL. */
     void (*settle)(const struct core *core, const struct msg_request *request,
                    struct msg_response *response);

@@ -53,7 +53,7 @@ enum op_kind {
     /* Counter: when a named vote's list of voters is deleted, records how much duplicate
      * votes had added to this counter. value: that amount. text: see void_text_read(). */
     OP_VOID = 13,
-    /* Limits and notes, stored as entries under keys (entries.h): PUT adds an entry, DROP
+    /* Limits and notes, stored as entries under keys (replicated_entries.h): PUT adds an entry, DROP
      * removes one, and CLAIM adds one that supersedes only the entries that its node had
      * seen. id: the request or call.
      * PUT, CLAIM  value: expiry time, or 0. before: the entry's rank (sort order under
@@ -98,9 +98,9 @@ enum {
     /* From this level on, a node can also decode voter ids for other formats of a phone
      * number (common/request/voter_identity.h), checkpoints that list requests sent to
      * several nodes (tables/shared_request_ids.h), and counts' amounts stored in etcd
-     * (final/etcd_registers.h). */
+     * (final/etcd_counter_registers.h). */
     READS_SPELLINGS = 5,
-    READS_ENTRIES = 6, /* can also decode notes (entries/entries.h) */
+    READS_ENTRIES = 6, /* can also decode notes (entries/replicated_entries.h) */
     READS_LIMITS = 7,  /* can also decode call limits (entries/limit_index.h) */
 };
 /* Returns the oldest block format that can contain the op, or 0 if every format can. */

@@ -8,10 +8,10 @@
 
 #include "common/base/clock.h"
 #include "common/base/log.h"
-#include "replica/cluster/files.h"
+#include "replica/cluster/cluster_state_files.h"
 #include "replica/core/final_numbers.h"
-#include "replica/core/peers.h"
-#include "replica/membership/etcd_bootstrap.h"
+#include "replica/core/peer_rules.h"
+#include "replica/membership/etcd_bootstrap_decision.h"
 
 enum {
     /* Interval for polling the status of this node's etcd member, while it is not in a

@@ -7,7 +7,7 @@
 #ifndef REPLICA_CLUSTER_CLUSTER_H
 #define REPLICA_CLUSTER_CLUSTER_H
 #include "replica/cluster/warden_status.h"
-#include "replica/membership/non_members.h"
+#include "replica/membership/non_members_protocol.h"
 #include "replica/net/network.h"
 
 /* Peer and etcd settings: either as written in tally.conf, or the effective ones that

@@ -7,7 +7,7 @@
 #include <unistd.h>
 
 #include "common/base/log.h"
-#include "replica/cluster/files.h"
+#include "replica/cluster/cluster_state_files.h"
 #include "replica/dir/key.h"
 #include "replica/dir/state_dir.h"
 

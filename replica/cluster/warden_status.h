@@ -3,7 +3,7 @@
  * member to the state process. The master maps it before forking. */
 #ifndef REPLICA_CLUSTER_WARDEN_STATUS_H
 #define REPLICA_CLUSTER_WARDEN_STATUS_H
-#include "replica/membership/node_report.h"
+#include "replica/membership/node_report_gossip_msg.h"
 
 struct warden_status {
     struct node_report report;

@@ -4,7 +4,7 @@
 #include <string.h>
 
 #include "common/text/nearest.h"
-#include "replica/control/component_requests.h"
+#include "replica/control/component_verb_requests.h"
 #include "replica/control/request_handler.h"
 
 #define REQUESTS(X) \

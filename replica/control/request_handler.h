@@ -1,6 +1,6 @@
 /* replica/control/request_handler.h: Describes one type of control request to the state process
  * (replica/control/control.h). Each type's descriptor is at the end of the file that
- * implements it, and replica/control/control.c lists them all. component_requests.h generates the
+ * implements it, and replica/control/control.c lists them all. component_verb_requests.h generates the
  * descriptors for components. */
 #ifndef REPLICA_CONTROL_REQUEST_HANDLER_HANDLER_H
 #define REPLICA_CONTROL_REQUEST_HANDLER_HANDLER_H

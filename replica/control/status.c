@@ -11,7 +11,7 @@
 #include "replica/control/settings_shm.h"
 #include "replica/control/status_nodes.h"
 #include "replica/core/final_numbers.h"
-#include "replica/core/peers.h"
+#include "replica/core/peer_rules.h"
 #include "replica/dir/key.h"
 #include "replica/disk/archiver.h"
 

@@ -4,7 +4,7 @@
 
 #include "replica/cluster/join.h"
 #include "replica/dir/key.h"
-#include "replica/membership/etcd_bootstrap.h"
+#include "replica/membership/etcd_bootstrap_decision.h"
 
 enum { CLOSED_MAX = 24 }; /* most firewalled ports listed in one response */
 

@@ -3,7 +3,7 @@
 #include <jansson.h>
 #include <stdio.h>
 
-#include "replica/control/count.h"
+#include "replica/control/count_request.h"
 #include "replica/control/settings_shm.h"
 
 /* Converts an option's JSON value to the text it would have on tallyctl's command line.

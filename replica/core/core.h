@@ -19,7 +19,7 @@
  *   4. core_respond() responds later if the count must wait for peers or for etcd.
  * A change is therefore neither acknowledged nor readable before it is durable.
  *
- * This header has what a single node needs. See also peers.h (replication), final_numbers.h
+ * This header has what a single node needs. See also peer_rules.h (replication), final_numbers.h
  * (cluster-wide numbers from etcd), checkpoint.h, and block/component.h (the parts of the
  * state). */
 #ifndef REPLICA_CORE_CORE_H
@@ -252,7 +252,7 @@ int64_t core_slots_used(const struct core *core, const char *name, size_t len);
 struct core_stats {
     struct id cluster, stream;
     struct stream_end end; /* the last block that this node wrote */
-    /* chains of blocks no longer extended because they forked (peers.h) */
+    /* chains of blocks no longer extended because they forked (peer_rules.h) */
     uint64_t forks;
     /* chains of blocks that a clone of this node may also have written
      * (core_report_lost()) */

@@ -6,7 +6,7 @@
 #include "replica/block/streams.h"
 #include "replica/core/checkpoint.h"
 #include "replica/core/final_numbers.h"
-#include "replica/core/peers.h"
+#include "replica/core/peer_rules.h"
 #include "replica/tables/requests.h"
 
 /* ---- identity, clocks and membership ---- */

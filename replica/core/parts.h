@@ -11,12 +11,12 @@
  *   core.c           a core from its beginning to its end, and what is asked of it
  *   apply_counter.c  what an op does to its counter, and to what this node remembers
  *   apply.c          blocks into the state: the one way there is
- *   agreement.c      answers of other components than counters, which wait until all nodes agree
+ *   await_peer_agreement.c      answers of other components than counters, which wait until all nodes agree
  *   commit.c         gathered counts into a block, and answers, also those that wait for copies
  *   count.c          which counts and retirements are admitted; gathers them
  *   final/, votes/   what they gather
- *   dispatch.c       which component is asked
- *   peers.c          what peers send, and what they are told
+ *   request_dispatch.c       which component is asked
+ *   peer_rules.c          what peers send, and what they are told
  *   checkpoint.c     the state and what is the node's own as bytes, and back
  *   adopt.c          going over to another node's state */
 #ifndef REPLICA_CORE_PARTS_H
@@ -180,7 +180,7 @@ enum err core_apply_proof(struct core *core, const struct block *block,
 /* Whatever a record of the log is. */
 enum err core_apply_record(struct core *core, const uint8_t *bytes, size_t len);
 
-/* ---- agreement.c ---- */
+/* ---- await_peer_agreement.c ---- */
 
 /* Which component answers the question. NULL: none has its verb. */
 static inline const struct component *core_asked(const struct core *core,

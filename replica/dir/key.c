@@ -10,7 +10,7 @@
 #include <unistd.h>
 
 #include "common/base/log.h"
-#include "common/text/lenient.h"
+#include "common/text/lenient_conf_lexer.h"
 #include "replica/dir/state_dir.h"
 
 static const char prefix[] = "tally-key-1 ", any_prefix[] = "tally-key-";

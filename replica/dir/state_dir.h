@@ -4,7 +4,7 @@
  *     lock        locked by the master; contains its process id
  *     node.key    the node's key pair (key.h)
  *     restored    STATE_RESTORED: present after a restore
- *     nodes, invitations, etcd/   created by tallyctl cluster (cluster/files.h)
+ *     nodes, invitations, etcd/   created by tallyctl cluster (cluster/cluster_state_files.h)
  *     log/        segments and checkpoints (FORMAT.md)
  *     ipc/        sockets (common/ipc/ipc.h) */
 #ifndef REPLICA_DIR_STATE_DIR_H

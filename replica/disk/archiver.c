@@ -10,8 +10,8 @@
 #include <unistd.h>
 
 #include "common/base/log.h"
-#include "replica/disk/archive.h"
 #include "replica/disk/remove.h"
+#include "replica/disk/segment_archive.h"
 
 enum {
     PROBE_TIMEOUT_S = 2,      /* timeout of archiver_probe() */

@@ -9,7 +9,7 @@
 
 #include "common/base/clock.h"
 #include "common/base/log.h"
-#include "replica/cluster/files.h"
+#include "replica/cluster/cluster_state_files.h"
 #include "replica/dir/state_dir.h"
 #include "replica/etcd_warden/internal.h"
 

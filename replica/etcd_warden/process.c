@@ -15,7 +15,7 @@
 #include <unistd.h>
 
 #include "common/base/file_exists.h"
-#include "replica/cluster/files.h"
+#include "replica/cluster/cluster_state_files.h"
 #include "replica/etcd_warden/landlock.h"
 #include "replica/etcd_warden/member_status.h"
 

@@ -2,7 +2,7 @@
  * its child and supervises it.
  *
  * The warden reads the roster and the certificates that the state process writes
- * (cluster/files.h), and never sees the node's key. It is a separate process so that etcd
+ * (cluster/cluster_state_files.h), and never sees the node's key. It is a separate process so that etcd
  * keeps running while the state process recovers, and so that it can make blocking
  * calls. */
 #ifndef REPLICA_ETCD_WARDEN_WARDEN_H

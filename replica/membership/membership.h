@@ -12,7 +12,7 @@
 #define REPLICA_MEMBERSHIP_MEMBERSHIP_H
 #include "replica/membership/invitation.h"
 #include "replica/membership/join_msg.h"
-#include "replica/membership/node_report.h"
+#include "replica/membership/node_report_gossip_msg.h"
 
 enum {
     /* Interval between messages to each peer while nothing changes. */

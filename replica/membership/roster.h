@@ -11,7 +11,7 @@
 #define REPLICA_MEMBERSHIP_ROSTER_H
 #include "common/base/err.h"
 #include "common/base/id.h"
-#include "replica/membership/line_fields.h"
+#include "replica/membership/split_line_fields.h"
 
 #define ROSTER_FILE CONF_NODES_FILE /* in the state directory */
 

@@ -13,7 +13,7 @@
 #include "common/base/log.h"
 #include "common/base/minmax.h"
 #include "common/conf/value.h"
-#include "replica/net/route.h"
+#include "replica/net/peer_route_selection.h"
 #include "replica/net/sockets.h"
 
 enum {

@@ -8,7 +8,7 @@
  * PUSH and PULL, not PAIR1: nng 1.5.2's polyamorous PAIR1 panicked when connections ended while their
  * messages waited, which any stranger could bring about.
  * To a peer everything goes over the connection that this node makes, or over the peer's own if that one cannot be made
- * (route.h). What its queue does not take is lost: peers/peers.c sends again what is not acknowledged. */
+ * (peer_route_selection.h). What its queue does not take is lost: peers/peers.c sends again what is not acknowledged. */
 #ifndef REPLICA_NET_NETWORK_H
 #define REPLICA_NET_NETWORK_H
 #include <stdbool.h>

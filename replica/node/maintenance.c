@@ -9,7 +9,7 @@
 #include "replica/block/mutant.h"
 #include "replica/core/checkpoint.h"
 #include "replica/core/final_numbers.h"
-#include "replica/core/peers.h"
+#include "replica/core/peer_rules.h"
 
 /* ---- checkpoints ---- */
 

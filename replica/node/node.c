@@ -8,7 +8,7 @@
 
 #include "replica/block/mutant.h"
 #include "replica/core/checkpoint.h"
-#include "replica/core/peers.h"
+#include "replica/core/peer_rules.h"
 #include "replica/node/recovery.h"
 
 enum err node_open(const struct node_config *config, struct node_time now,

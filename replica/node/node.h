@@ -10,7 +10,7 @@
 #include "common/base/err.h"
 #include "common/request/msg.h"
 #include "replica/core/etcd_kv.h"
-#include "replica/core/peers.h"
+#include "replica/core/peer_rules.h"
 #include "replica/disk/disk.h"
 #include "replica/log/retention.h"
 #include "replica/log/wal.h"

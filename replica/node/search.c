@@ -2,7 +2,7 @@
 
 #include <string.h>
 
-#include "replica/core/peers.h"
+#include "replica/core/peer_rules.h"
 
 void search_clear(struct search *s)
 {

@@ -5,7 +5,7 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "replica/output/csv.h"
+#include "replica/output/csv_escape.h"
 #include "replica/output/out.h"
 
 /* ---- UTF-16 ---- */

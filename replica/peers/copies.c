@@ -2,7 +2,7 @@
 
 #include "common/base/log.h"
 #include "replica/block/streams.h"
-#include "replica/core/peers.h"
+#include "replica/core/peer_rules.h"
 #include "replica/peers/peer.h"
 
 /* Its last HAVE is of its present run. */

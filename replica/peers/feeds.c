@@ -6,7 +6,7 @@
 #include "common/base/log.h"
 #include "common/base/minmax.h"
 #include "replica/block/mutant.h"
-#include "replica/core/peers.h"
+#include "replica/core/peer_rules.h"
 #include "replica/peers/peer.h"
 
 enum {

@@ -6,8 +6,8 @@
 #include "replica/block/mutant.h"
 #include "replica/block/streams.h"
 #include "replica/core/final_numbers.h"
-#include "replica/core/peers.h"
-#include "replica/peers/agreement.h"
+#include "replica/core/peer_rules.h"
+#include "replica/peers/block_agreement_tracker.h"
 #include "replica/peers/copies.h"
 #include "replica/peers/peer.h"
 

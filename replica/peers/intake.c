@@ -5,7 +5,7 @@
 
 #include "common/base/log.h"
 #include "replica/block/streams.h"
-#include "replica/core/peers.h"
+#include "replica/core/peer_rules.h"
 #include "replica/peers/peer.h"
 
 enum { REFUSAL_SIZE = 256 };

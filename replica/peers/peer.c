@@ -4,7 +4,7 @@
 #include <utlist.h>
 
 #include "replica/block/mutant.h"
-#include "replica/core/peers.h"
+#include "replica/core/peer_rules.h"
 
 static struct progress *find(struct peer *peer, const struct id *stream)
 {

@@ -9,7 +9,7 @@
 #include "common/base/log.h"
 #include "replica/block/streams.h"
 #include "replica/link/link.h"
-#include "replica/peers/agreement.h"
+#include "replica/peers/block_agreement_tracker.h"
 #include "replica/peers/catchup.h"
 #include "replica/peers/feeds.h"
 #include "replica/peers/peers.h"

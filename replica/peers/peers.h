@@ -31,7 +31,7 @@
 #include <stdint.h>
 
 #include "common/base/err.h"
-#include "replica/core/peers.h"
+#include "replica/core/peer_rules.h"
 #include "replica/link/link.h"
 #include "replica/node/node.h"
 #include "replica/peers/transfer.h"

@@ -8,7 +8,7 @@
 #include "common/base/log.h"
 #include "common/ipc/shmem.h"
 #include "replica/core/final_numbers.h"
-#include "replica/core/peers.h"
+#include "replica/core/peer_rules.h"
 
 struct gauges {
     SHMEM_BUFFER(sizeof(struct gauges_view)) view;

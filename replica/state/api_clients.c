@@ -7,11 +7,11 @@
 
 #include "common/base/log.h"
 #include "common/request/refusal.h"
-#include "replica/control/component_requests.h"
-#include "replica/control/count.h"
+#include "replica/control/component_verb_requests.h"
+#include "replica/control/count_request.h"
 #include "replica/core/final_numbers.h"
-#include "replica/state/completion.h"
 #include "replica/state/doors.h"
+#include "replica/state/request_completion.h"
 
 /* Maximum requests per api_clients_receive() call, so that the next commit is not
  * delayed. */

@@ -14,7 +14,7 @@
 #include <sys/types.h>
 
 #include "common/base/err.h"
-#include "common/ipc/sp_framing.h"
+#include "common/ipc/nng_sp_framing.h"
 
 struct door;
 

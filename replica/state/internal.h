@@ -8,15 +8,15 @@
 #include <uv.h>
 
 #include "replica/cluster/cluster.h"
-#include "replica/cluster/final_numbers.h"
+#include "replica/cluster/final_numbers_etcd_io.h"
 #include "replica/control/control.h"
 #include "replica/disk/archiver.h"
 #include "replica/net/network.h"
 #include "replica/node/node.h"
 #include "replica/state/api_clients.h"
+#include "replica/state/serve_workers.h"
 #include "replica/state/state.h"
 #include "replica/state/unix_group_socket.h"
-#include "replica/state/workers.h"
 
 enum {
     MEMBERS_MS =

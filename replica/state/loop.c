@@ -1,4 +1,4 @@
-/* replica/state/loop.c: the state process: its loop. What workers (workers.h), programs (api_clients.h) and peers (network.h) send
+/* replica/state/loop.c: the state process: its loop. What workers (serve_workers.h), programs (api_clients.h) and peers (network.h) send
  * goes to the node, and the answers go back when they are durable. One turn: drain what has come, one commit, the answers,
  * what peers are to hear, then what is not on the way of a count. While it syncs, the next counts gather in the sockets. */
 #include "replica/state/internal.h"
@@ -13,7 +13,7 @@
 #include "common/base/minmax.h"
 #include "common/ipc/ipc.h"
 #include "replica/core/final_numbers.h"
-#include "replica/core/peers.h"
+#include "replica/core/peer_rules.h"
 #include "replica/dir/state_dir.h"
 #include "replica/node/node_time.h"
 

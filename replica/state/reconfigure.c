@@ -9,7 +9,7 @@
 
 #include "common/base/clock.h"
 #include "common/base/log.h"
-#include "replica/core/peers.h"
+#include "replica/core/peer_rules.h"
 #include "replica/node/node_time.h"
 
 /* Bytes that old log leaves free for all others on this file system. tallyctl doctor complains below half of it. */

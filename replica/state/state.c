@@ -15,12 +15,12 @@
 #include "common/base/log.h"
 #include "common/base/minmax.h"
 #include "replica/cluster/join.h"
-#include "replica/dir/disk_full.h"
+#include "replica/dir/disk_full_wait.h"
 #include "replica/dir/key.h"
 #include "replica/dir/state_dir.h"
 #include "replica/disk/dir_snapshot.h"
 #include "replica/node/node_time.h"
-#include "replica/state/completion.h"
+#include "replica/state/request_completion.h"
 #include "replica/state/tz_name.h"
 
 enum {

@@ -12,7 +12,7 @@
 #include "common/text/name.h"
 #include "replica/block/mutant.h"
 #include "replica/block/op_payload.h"
-#include "replica/tables/digest.h"
+#include "replica/tables/set_digest.h"
 
 enum {
     COUNTER_VERSION = 3,

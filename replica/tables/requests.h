@@ -8,7 +8,7 @@
 
 #include "common/base/id.h"
 #include "replica/block/component.h"
-#include "replica/tables/own_position.h"
+#include "replica/tables/own_block_position.h"
 
 struct request {
     struct id id;

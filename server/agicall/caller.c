@@ -10,7 +10,7 @@
 #include <unistd.h>
 
 #include "common/base/log.h"
-#include "server/agicall/fake/text.h"
+#include "server/agicall/fake_asterisk/text.h"
 
 enum {
     READ_BYTES = 64 * 1024,

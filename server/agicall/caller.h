@@ -12,7 +12,7 @@
 #include <uv.h>
 
 #include "common/base/err.h"
-#include "server/agicall/fake/fake.h"
+#include "server/agicall/fake_asterisk/fake.h"
 
 enum {
     CALLER_ADDRESSES_MAX = 8, /* of one name, tried in order, as Asterisk does */

@@ -9,7 +9,7 @@
 #include <string.h>
 
 #include "common/conf/conf.h"
-#include "server/agicall/fake/arguments.h"
+#include "server/agicall/fake_asterisk/agi_arguments.h"
 #include "server/agicall/stats.h"
 
 enum {

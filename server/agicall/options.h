@@ -5,8 +5,8 @@
 #include <stdint.h>
 
 #include "server/agicall/caller.h"
-#include "server/agicall/fake/env.h"
-#include "server/agicall/fake/url.h"
+#include "server/agicall/fake_asterisk/env.h"
+#include "server/agicall/fake_asterisk/url.h"
 #include "server/agicall/load.h"
 
 enum { OPTIONS_REPEATS_MAX = 64 }; /* of one option that may be repeated */

@@ -3,8 +3,8 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "server/call/error_text.h"
 #include "server/call/interpolate.h"
+#include "server/call/last_error_text.h"
 
 static bool is_within(int64_t number, int64_t max)
 {

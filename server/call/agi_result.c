@@ -4,8 +4,8 @@
 #include <string.h>
 
 #include "server/call/agi_command.h"
-#include "server/call/error_text.h"
 #include "server/call/interpolate.h"
+#include "server/call/last_error_text.h"
 
 static bool keys_allowed(const struct script_step *step, const struct agi_text *keys)
 {

@@ -4,9 +4,9 @@
 #include <string.h>
 
 #include "common/request/note_validation.h"
-#include "server/call/error_text.h"
 #include "server/call/interpolate.h"
-#include "server/call/voter_args.h"
+#include "server/call/last_error_text.h"
+#include "server/call/voter_id_args.h"
 
 /* A name that contains an empty variable is rejected: "vote-${digit}" was not meant to
  * count "vote-". */

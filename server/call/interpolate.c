@@ -7,10 +7,10 @@
 #include <string.h>
 #include <time.h>
 
-#include "common/agi/arguments.h"
-#include "common/agi/variables.h"
+#include "common/agi/dialplan_arguments.h"
+#include "common/agi/variable_references.h"
 #include "common/request/voter_identity.h"
-#include "server/call/error_text.h"
+#include "server/call/last_error_text.h"
 
 static char *variable_values(const struct call *call)
 {

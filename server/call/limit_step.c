@@ -5,7 +5,7 @@
 #include <string.h>
 
 #include "server/call/agi_command.h"
-#include "server/call/error_text.h"
+#include "server/call/last_error_text.h"
 
 static uint8_t copy_truncated(char *to, size_t size, const struct agi_text *text)
 {

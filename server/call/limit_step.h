@@ -1,7 +1,7 @@
 /* server/call/limit_step.h: The `limit` and `free` steps. No I/O.
  *
  * A call's leases on limit slots belong to one FastAGI connection, and the worker
- * releases them when it closes. The `dialplan` step (dialplan_step.h) keeps that connection
+ * releases them when it closes. The `dialplan` step (dialplan_gosub_step.h) keeps that connection
  * open, and stores its lease id in a channel variable. A later AGI() of the same call
  * finds the id there and *joins*: it sends its requests under that id, then disconnects.
  * So a call keeps only one connection open to a node, however many limits it passes. */
@@ -25,7 +25,7 @@ struct limit_step {
     /* why the script step `dialplan` cannot run at the call's position in Asterisk's
      * dialplan; NULL if it can */
     const char *unsupported;
-    /* Progress of the script step `dialplan` (dialplan_step.c). */
+    /* Progress of the script step `dialplan` (dialplan_gosub_step.c). */
     uint8_t stage;
     int64_t priority, argc;
     /* AGI command that the script step `dialplan` will send later, or NULL */

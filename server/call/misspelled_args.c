@@ -2,7 +2,7 @@
 
 #include <string.h>
 
-#include "common/agi/arguments.h"
+#include "common/agi/dialplan_arguments.h"
 #include "common/request/verb.h"
 #include "common/text/name.h"
 #include "common/text/nearest.h"

@@ -5,8 +5,8 @@
 #include <string.h>
 
 #include "server/call/agi_command.h"
-#include "server/call/error_text.h"
 #include "server/call/interpolate.h"
+#include "server/call/last_error_text.h"
 
 /* Sets the script variable ${note.NAME} for the current note. */
 static void set_script_variable(struct call *call, const struct step_args *args,

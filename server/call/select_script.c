@@ -2,8 +2,8 @@
 
 #include <string.h>
 
-#include "server/call/error_text.h"
 #include "server/call/interpolate.h"
+#include "server/call/last_error_text.h"
 #include "server/call/limit_step.h"
 #include "server/call/misspelled_args.h"
 

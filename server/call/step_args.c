@@ -3,12 +3,12 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "common/agi/arguments.h"
-#include "common/agi/variables.h"
+#include "common/agi/dialplan_arguments.h"
+#include "common/agi/variable_references.h"
 #include "common/request/note_validation.h"
 #include "server/call/count_step.h"
-#include "server/call/error_text.h"
 #include "server/call/interpolate.h"
+#include "server/call/last_error_text.h"
 
 /* ---- values and options ---- */
 

@@ -21,8 +21,8 @@
 #include "common/base/std_fds.h"
 #include "replica/control/control.h"
 #include "replica/control/settings_shm.h"
+#include "replica/dir/api_socket_dir.h"
 #include "replica/dir/key.h"
-#include "replica/dir/socket_dir.h"
 #include "replica/dir/state_dir.h"
 #include "replica/state/state.h"
 #include "server/master/reload.h"
@@ -30,7 +30,7 @@
 #include "server/master/spawn.h"
 #include "server/master/tree.h"
 #include "server/process/sandbox.h"
-#include "server/process/timezone.h"
+#include "server/process/worker_timezone_sync.h"
 #include "server/worker/worker.h"
 
 /* Milliseconds. */

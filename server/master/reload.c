@@ -8,9 +8,9 @@
 #include <unistd.h>
 
 #include "common/base/log.h"
-#include "replica/cluster/files.h"
+#include "replica/cluster/cluster_state_files.h"
 #include "replica/control/settings_shm.h"
-#include "replica/dir/socket_dir.h"
+#include "replica/dir/api_socket_dir.h"
 #include "replica/state/state.h"
 #include "replica/state/unix_group_socket.h"
 #include "server/master/service.h"

@@ -9,7 +9,7 @@
 
 #include "common/base/clock.h"
 #include "common/base/log.h"
-#include "server/metrics/text.h"
+#include "server/metrics/prometheus_text.h"
 #include "server/process/http_connections.h"
 #include "server/process/sandbox.h"
 

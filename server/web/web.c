@@ -17,9 +17,9 @@
 #include "common/base/log.h"
 #include "server/process/http_connections.h"
 #include "server/process/sandbox.h"
+#include "server/web/display_pages.h"
 #include "server/web/embedded_files.h"
 #include "server/web/overview_json.h"
-#include "server/web/pages.h"
 #include "server/web/response.h"
 #include "server/web/security.h"
 

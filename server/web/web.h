@@ -1,6 +1,6 @@
 /* server/web/web.h: The web process. It serves the overview page at /, its data at
  * /api/now (JSON, see overview_json.h) and /api/events (the same data as server-sent
- * events, on each change), and the [page NAME] pages (pages.h).
+ * events, on each change), and the [page NAME] pages (display_pages.h).
  * It holds no key, cannot open files and has no connection to the other processes: it
  * only reads shared memory that was mapped before the fork. It is single-threaded, and
  * builds the overview once a second for all viewers. */

@@ -10,7 +10,7 @@
 #include "common/base/log.h"
 #include "server/call/call.h"
 #include "server/worker/client.h"
-#include "server/worker/leases.h"
+#include "server/worker/limit_leases.h"
 #include "server/worker/master_handover.h"
 #include "server/worker/timers.h"
 #include "server/worker/worker.h"

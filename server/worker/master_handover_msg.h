@@ -15,7 +15,7 @@
 #include "common/base/byte.h"
 #include "common/base/err.h"
 #include "common/ipc/ipc.h"
-#include "server/process/timezone.h"
+#include "server/process/worker_timezone_sync.h"
 
 #define HANDOVER_MSG_PATH IPC_FOLDER "/master"
 

@@ -9,7 +9,7 @@
 #include "common/script/script.h"
 #include "server/listen/listen.h"
 #include "server/process/figures.h"
-#include "server/process/timezone.h"
+#include "server/process/worker_timezone_sync.h"
 
 /* What ends a worker, in any order: of several, the shortest time holds.
  * RETIRE: take no more calls, and end with the last one here. The master sends it, and bounds the time itself if it ends

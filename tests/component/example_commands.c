@@ -4,8 +4,8 @@
 #include <string.h>
 
 #include "replica/ctl/cmd/commands.h"
-#include "replica/ctl/lib/client/component_request.h"
-#include "replica/ctl/lib/client/listing.h"
+#include "replica/ctl/lib/client/component_verb_request.h"
+#include "replica/ctl/lib/client/paged_entry_listing.h"
 
 /* Sends the request whose verb has the same name as the command. */
 static enum ctl_exit request_run(struct ctl *ctl)

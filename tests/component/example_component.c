@@ -4,7 +4,7 @@
  * node wins. */
 #include <string.h>
 
-#include "replica/core/entries/entries.h"
+#include "replica/core/entries/replicated_entries.h"
 #include "replica/core/internal.h"
 
 enum { VERB_ENROL = VERBS_OF(COMPONENT_NAMES), VERB_STRIKE, VERB_ENROLLED };

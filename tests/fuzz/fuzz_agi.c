@@ -7,7 +7,7 @@
 #include <string.h>
 
 #include "common/agi/agi.h"
-#include "server/agicall/fake/words.h"
+#include "server/agicall/fake_asterisk/words.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 

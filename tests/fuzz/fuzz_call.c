@@ -8,7 +8,7 @@
 
 #include "common/agi/agi.h"
 #include "common/text/name.h"
-#include "server/agicall/fake/words.h"
+#include "server/agicall/fake_asterisk/words.h"
 #include "server/call/call.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);

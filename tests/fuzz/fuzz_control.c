@@ -7,7 +7,7 @@
 
 #include "common/text/name.h"
 #include "replica/control/control.h"
-#include "replica/control/count.h"
+#include "replica/control/count_request.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 

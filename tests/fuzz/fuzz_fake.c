@@ -6,8 +6,8 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "server/agicall/fake/fake.h"
-#include "server/agicall/fake/words.h"
+#include "server/agicall/fake_asterisk/fake.h"
+#include "server/agicall/fake_asterisk/words.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 

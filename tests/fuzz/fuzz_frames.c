@@ -1,6 +1,6 @@
 /* tests/fuzz/fuzz_frames.c: any bytes as what comes over a connection, cut anywhere. The first byte says which end reads them, and
  * the second how: so many bytes at a time, each time one more. What comes out is what went in, up to the first bytes
- * that are no greeting or message. What is expected is read here in another way than in common/ipc/sp_framing.c. */
+ * that are no greeting or message. What is expected is read here in another way than in common/ipc/nng_sp_framing.c. */
 #include <stdlib.h>
 #include <string.h>
 

@@ -13,7 +13,7 @@
 #include <stdlib.h>
 
 #include "replica/core/checkpoint.h"
-#include "replica/core/peers.h"
+#include "replica/core/peer_rules.h"
 #include "replica/link/pace.h"
 #include "replica/node/verify.h"
 #include "replica/peers/peers.h"

@@ -4,7 +4,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "common/text/lenient.h"
+#include "common/text/lenient_conf_lexer.h"
 #include "replica/ctl/cmd/import/totals_file.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);

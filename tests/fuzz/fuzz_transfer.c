@@ -6,11 +6,11 @@
 #include <string.h>
 
 #include "replica/core/checkpoint.h"
-#include "replica/core/peers.h"
+#include "replica/core/peer_rules.h"
 #include "replica/peers/transfer.h"
 #include "tests/fuzz/weak_crypto.h"
+#include "tests/lib/encode_core_snapshot.h"
 #include "tests/lib/history.h"
-#include "tests/lib/snapshot.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 

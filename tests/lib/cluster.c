@@ -7,7 +7,7 @@
 #include <string.h>
 
 #include "replica/core/checkpoint.h"
-#include "replica/core/peers.h"
+#include "replica/core/peer_rules.h"
 #include "tests/lib/history.h"
 #include "tests/lib/memory_disk.h"
 

@@ -5,7 +5,7 @@
 #include <stdlib.h>
 
 #include "replica/core/final/internal.h"
-#include "tests/lib/snapshot.h"
+#include "tests/lib/encode_core_snapshot.h"
 
 struct store *store;
 struct node a = {.name = 1}, b = {.name = 2};

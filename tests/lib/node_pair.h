@@ -8,7 +8,7 @@
 
 #include "replica/core/checkpoint.h"
 #include "replica/core/final_numbers.h"
-#include "replica/core/peers.h"
+#include "replica/core/peer_rules.h"
 #include "tests/lib/history.h"
 #include "tests/simulation/etcd/store.h"
 

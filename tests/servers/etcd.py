@@ -1,5 +1,5 @@
-"""Runs a real etcd on loopback, and kv_client, which sends etcd the same requests as a node. tests/lib/kv_text_format.h
-describes kv_client's line protocol."""
+"""Runs a real etcd on loopback, and etcd_kv_client, which sends etcd the same requests as a node. tests/lib/etcd_kv_text_format.h
+describes etcd_kv_client's line protocol."""
 
 import http.client
 import json
@@ -148,13 +148,13 @@ def three_members(folder):
 
 
 class KvClient:
-    """Runs kv_client with these arguments, one request at a time. If `folder` is given, kv_client logs to kv_client.log
+    """Runs etcd_kv_client with these arguments, one request at a time. If `folder` is given, etcd_kv_client logs to etcd_kv_client.log
     in that directory."""
 
     def __init__(self, *args, folder=None):
-        self.log_path = os.path.join(folder, "kv_client.log") if folder else os.devnull
+        self.log_path = os.path.join(folder, "etcd_kv_client.log") if folder else os.devnull
         with open(self.log_path, "ab") as log:
-            self._process = subprocess.Popen([os.path.join(BIN, "kv_client"), *args], stdin=subprocess.PIPE,
+            self._process = subprocess.Popen([os.path.join(BIN, "etcd_kv_client"), *args], stdin=subprocess.PIPE,
                                              stdout=subprocess.PIPE, stderr=log, text=True, preexec_fn=die_with_parent)
 
     def __enter__(self):
@@ -169,7 +169,7 @@ class KvClient:
         self._process.stdin.flush()
         answer = self._process.stdout.readline()
         if not answer.endswith("\n"):
-            raise AssertionError(f"kv_client ended with {self._process.wait()} at: {line}")
+            raise AssertionError(f"etcd_kv_client ended with {self._process.wait()} at: {line}")
         return answer[:-1]
 
     def health(self):
@@ -181,7 +181,7 @@ class KvClient:
         self._process.stdin.close()
         self._process.stdout.close()
         if self._process.wait(seconds(20)) != 0:
-            raise AssertionError(f"kv_client ended with {self._process.returncode}")
+            raise AssertionError(f"etcd_kv_client ended with {self._process.returncode}")
 
     def log(self):
         with open(self.log_path, encoding="utf-8", errors="replace") as file:

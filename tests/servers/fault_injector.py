@@ -11,7 +11,7 @@ import threading
 import time
 
 from etcd import Etcd
-from etcd_crash import crash_in_defragmentation, make_revisions_diverge
+from kill_etcd_during_compaction import crash_in_defragmentation, make_revisions_diverge
 from harness import SLOW, eventually
 from cluster_callers import ask
 from invariants import counts_of

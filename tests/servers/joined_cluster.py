@@ -84,7 +84,7 @@ class JoiningNode(Node):
 
 
 class ManagedEtcdMember:
-    """Adapts the etcd member that a node manages to the interface that etcd_crash.py expects."""
+    """Adapts the etcd member that a node manages to the interface that kill_etcd_during_compaction.py expects."""
 
     def __init__(self, node):
         self.node, self.pid, self.log_path = node, node.etcd_pid(), node.file("etcd", "log")

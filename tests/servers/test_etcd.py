@@ -28,7 +28,7 @@ class RealEtcd(ServerTest):
         return self.etcd
 
     def client(self, *args):
-        """Starts a kv_client process with these options. It is closed after the test."""
+        """Starts a etcd_kv_client process with these options. It is closed after the test."""
         client = KvClient(*args, self.etcd.url, folder=self.folder)
         self.addCleanup(client.close)
         return client
@@ -113,7 +113,7 @@ class Requests(RealEtcd):
         self.assertEqual((etcd.url, "-"), (url, text))
         self.assertGreater(took_us, 0)
         self.assertRegex(version, r"^3\.\d+\.\d+$")
-        self.assertEqual(["info", "warn", "info"], re.findall(r"kv_client: (\w+): ", client.log()))
+        self.assertEqual(["info", "warn", "info"], re.findall(r"etcd_kv_client: (\w+): ", client.log()))
 
 
 class Settings(RealEtcd):

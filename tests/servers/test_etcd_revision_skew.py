@@ -9,7 +9,7 @@ import pytest
 
 from cluster import Cluster
 from etcd import three_members
-from etcd_crash import make_revisions_diverge
+from kill_etcd_during_compaction import make_revisions_diverge
 from harness import eventually
 
 

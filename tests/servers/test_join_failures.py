@@ -14,7 +14,7 @@ import pytest
 
 from cluster import Member
 from etcd import Etcd
-from etcd_crash import Program, crash_in_compaction, key
+from kill_etcd_during_compaction import Program, crash_in_compaction, key
 from harness import BIN, LONG, TALLYCTL, alone, eventually, memory_kib, run
 from joined_cluster import JoinTest, JoiningNode, Load, ManagedEtcdMember
 from test_upgrade import WITH_VOTES, programs_of

@@ -74,7 +74,7 @@ class Etcd:
 
 
 class LineClient:
-    """A child process that speaks the line protocol of tests/lib/kv_text_format.h."""
+    """A child process that speaks the line protocol of tests/lib/etcd_kv_text_format.h."""
 
     def __init__(self, test, *command):
         self._process = subprocess.Popen([os.path.join(BIN, command[0]), *command[1:]], stdin=subprocess.PIPE,
@@ -180,7 +180,7 @@ class RequestGenerator:
 class Store(unittest.TestCase):
     def setUp(self):
         self.etcd = Etcd(self)
-        self.real = LineClient(self, "kv_client", self.etcd.url)
+        self.real = LineClient(self, "etcd_kv_client", self.etcd.url)
         self.simulated = LineClient(self, "store_client")
 
     def compare(self, line, why=""):

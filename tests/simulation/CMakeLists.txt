@@ -1,7 +1,7 @@
 # The simulator. Its copy of what it tests is compiled with mutants (replica/block/mutant.h),
 # which are all off unless one is asked for.
 set(tested block/*.c tables/*.c core/*.c disk/listing.c log/holes.c log/retention.c log/wal*.c node/*.c
-    link/*.c peers/*.c membership/*.c state/completion.c state/pending.c)
+    link/*.c peers/*.c membership/*.c state/request_completion.c state/pending_worker_requests.c)
 list(TRANSFORM tested PREPEND ${CMAKE_SOURCE_DIR}/replica/)
 file(GLOB_RECURSE tested CONFIGURE_DEPENDS ${tested})
 list(FILTER tested EXCLUDE REGEX "/(node/look|membership/tls_certificate)\\.c$")
@@ -13,7 +13,7 @@ target_link_libraries(tally_replica_mutants PUBLIC tally_common PkgConfig::SODIU
 file(GLOB sources CONFIGURE_DEPENDS etcd/*.c)
 list(FILTER sources EXCLUDE REGEX "/store_client\\.c$")
 add_library(sim_store STATIC ${sources} rng.c schedule.c)
-foreach(test test_final_numbers test_dedupe test_phone_spellings test_store test_store_net test_votes test_votes_golden)
+foreach(test test_final_numbers test_cross_node_request_dedupe test_phone_spellings test_store test_store_net test_votes test_votes_golden)
     target_link_libraries(${test} PRIVATE sim_store)
 endforeach()
 
@@ -23,7 +23,7 @@ target_link_libraries(store_client PRIVATE sim_store tests_lib)
 file(GLOB sources CONFIGURE_DEPENDS node/*.c cluster/*.c models/*.c joins/*.c)
 add_executable(sim main.c pool.c ${sources}
     history.c idmap.c format.c simdisk.c fastcrypto.c mutants.c trace.c ${CMAKE_SOURCE_DIR}/server/worker/asks.c
-    ${CMAKE_SOURCE_DIR}/tests/lib/snapshot.c ${CMAKE_SOURCE_DIR}/tests/lib/released_worker_codecs.c)
+    ${CMAKE_SOURCE_DIR}/tests/lib/encode_core_snapshot.c ${CMAKE_SOURCE_DIR}/tests/lib/released_worker_codecs.c)
 target_link_libraries(sim PRIVATE sim_store tally_replica_mutants tally_common PkgConfig::SODIUM)
 
 # What no tallyd does, for tests of servers.

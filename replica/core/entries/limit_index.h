@@ -10,7 +10,7 @@
 #define HASH_NONFATAL_OOM 1
 #include <uthash.h>
 
-#include "replica/core/entries/entries.h"
+#include "replica/core/entries/replicated_entries.h"
 
 enum lease_kind { LEASE_SLOT = 'p', LEASE_QUOTA = 'c' };
 

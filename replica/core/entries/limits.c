@@ -2,7 +2,7 @@
  * concurrent calls, and a quota caps the number of counts in a period.
  *
  * A node writes first and checks afterwards. It logs a lease for the request, ranked
- * above every lease it has seen, and waits until all nodes agree (core/peers.h). All
+ * above every lease it has seen, and waits until all nodes agree (core/peer_rules.h). All
  * nodes then see the same lower-ranking leases, and the request is refused if those leave
  * no capacity for it.
  *

@@ -11,7 +11,7 @@
 #include "common/base/minmax.h"
 #include "common/request/refusal.h"
 #include "replica/block/mutant.h"
-#include "replica/core/entries/entries.h"
+#include "replica/core/entries/replicated_entries.h"
 #include "replica/core/internal.h"
 
 enum {

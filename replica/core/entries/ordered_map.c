@@ -8,7 +8,7 @@
 #include "common/text/name.h"
 #include "replica/block/mutant.h"
 #include "replica/core/entries/key_counts_by_name.h"
-#include "replica/tables/digest.h"
+#include "replica/tables/set_digest.h"
 
 enum {
     ORDERED_MAP_VERSION = 1,

@@ -1,5 +1,5 @@
 /* replica/core/final/etcd_keys.c: Writes the keys and values of an etcd request into the
- * request buffer. etcd_registers.h defines their format. */
+ * request buffer. etcd_counter_registers.h defines their format. */
 #include "replica/core/final/internal.h"
 
 #include <assert.h>

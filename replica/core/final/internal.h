@@ -1,6 +1,6 @@
 /* replica/core/final/internal.h: The protocol that gets FINAL numbers for a cluster's
  * counts from etcd (etcd_kv.h). etcd_request.c chooses the next request, etcd_response.c interprets the
- * response, and etcd_registers.h describes the keys.
+ * response, and etcd_counter_registers.h describes the keys.
  *
  * A count goes through three steps, in this order:
  *   1. Its block becomes durable. So etcd never numbers a count that a crash could undo.
@@ -54,8 +54,8 @@
 
 #include "replica/block/block.h"
 #include "replica/core/etcd_kv.h"
+#include "replica/core/final/etcd_counter_registers.h"
 #include "replica/core/final/etcd_members.h"
-#include "replica/core/final/etcd_registers.h"
 #include "replica/core/final/number_claims.h"
 #include "replica/core/final_number_hooks.h"
 #include "replica/core/internal.h"

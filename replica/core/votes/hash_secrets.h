@@ -13,7 +13,7 @@
 #include "common/base/err.h"
 #include "common/base/id.h"
 #include "replica/block/crypto.h"
-#include "replica/tables/digest.h"
+#include "replica/tables/set_digest.h"
 
 enum {
     SECRET_BYTES = 16,

@@ -10,7 +10,7 @@
 
 #include "common/base/array.h"
 #include "common/text/name.h"
-#include "replica/tables/digest.h"
+#include "replica/tables/set_digest.h"
 
 /* Votes are stored by extendible hashing. A page holds the votes whose voter ids share
  * their first `bits` bits, sorted by voter and origin, and the table has a slot for each

@@ -9,7 +9,7 @@
 
 #include "common/text/name.h"
 #include "replica/ctl/lib/client/total_correction.h"
-#include "replica/ctl/lib/client/unknown_name.h"
+#include "replica/ctl/lib/client/unknown_counter_name.h"
 
 /* ---- arguments ---- */
 

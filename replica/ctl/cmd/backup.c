@@ -11,9 +11,9 @@
 #include <unistd.h>
 
 #include "common/base/clock.h"
+#include "replica/ctl/lib/backup/backup_member_list.h"
 #include "replica/ctl/lib/backup/copy.h"
 #include "replica/ctl/lib/backup/manifest.h"
-#include "replica/ctl/lib/backup/nodes.h"
 #include "replica/ctl/lib/history/history.h"
 #include "replica/ctl/lib/history/verify_report.h"
 #include "replica/ctl/lib/interrupt.h"

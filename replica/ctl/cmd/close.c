@@ -2,7 +2,7 @@
  * and, with --forget, deletes the record of who voted. */
 #include <stdio.h>
 
-#include "replica/ctl/lib/client/unknown_name.h"
+#include "replica/ctl/lib/client/unknown_counter_name.h"
 #include "replica/ctl/lib/ctl.h"
 
 static void print_result(const struct ctl *ctl, const json_t *response, const char *name)

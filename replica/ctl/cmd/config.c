@@ -8,9 +8,9 @@
 
 #include "common/conf/conf.h"
 #include "common/script/script.h"
-#include "common/text/lenient.h"
+#include "common/text/lenient_conf_lexer.h"
 #include "replica/ctl/lib/ctl.h"
-#include "replica/dir/socket_dir.h"
+#include "replica/dir/api_socket_dir.h"
 #include "replica/disk/archiver.h"
 
 /* Reads and validates the file as tallyd does, including its scripts. On failure returns

@@ -7,7 +7,7 @@
 
 #include "common/base/id.h"
 #include "common/request/verb.h"
-#include "replica/ctl/lib/client/component_request.h"
+#include "replica/ctl/lib/client/component_verb_request.h"
 #include "replica/ctl/lib/ctl.h"
 
 struct count_args {

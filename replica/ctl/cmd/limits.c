@@ -7,7 +7,7 @@
 
 #include "common/base/clock.h"
 #include "replica/ctl/cmd/commands.h"
-#include "replica/ctl/lib/client/listing.h"
+#include "replica/ctl/lib/client/paged_entry_listing.h"
 
 /* ---- tallyctl status ---- */
 

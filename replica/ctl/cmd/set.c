@@ -10,7 +10,7 @@
 #include <unistd.h>
 
 #include "replica/ctl/lib/client/total_correction.h"
-#include "replica/ctl/lib/client/unknown_name.h"
+#include "replica/ctl/lib/client/unknown_counter_name.h"
 
 /* the node's limit on a total's magnitude */
 static const int64_t total_max = (int64_t)1 << 62;

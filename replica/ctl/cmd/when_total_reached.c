@@ -7,7 +7,7 @@
 #include <string.h>
 
 #include "replica/ctl/lib/client/live.h"
-#include "replica/ctl/lib/client/unknown_name.h"
+#include "replica/ctl/lib/client/unknown_counter_name.h"
 #include "replica/ctl/lib/ctl.h"
 #include "replica/ctl/lib/exec_user_command.h"
 #include "replica/ctl/lib/interrupt.h"

@@ -275,7 +275,7 @@ const char *ctl_node_strerror(enum err err)
     }
 }
 
-/* The socket's folder belongs to the group whose programs may use it (replica/dir/socket_dir.h). Returns NULL if this
+/* The socket's folder belongs to the group whose programs may use it (replica/dir/api_socket_dir.h). Returns NULL if this
  * user cannot see that, or if the group has no name. */
 static const char *group_of(const char *socket)
 {

@@ -67,7 +67,7 @@ void archive_free(struct archive *a);
 typedef void archive_note_fn(void *arg, const struct archived *block, uint32_t counter,
                              const struct op *op);
 void archive_on_note(struct archive *a, archive_note_fn *noted, void *arg);
-/* Tell of each op of entries (entries.h) in a new block, whose node had seen that much, and of what its clock said. */
+/* Tell of each op of entries (replicated_entries.h) in a new block, whose node had seen that much, and of what its clock said. */
 typedef void archive_entry_fn(void *arg, struct archived *block, const struct op *op,
                               const struct held *seen, uint64_t stamp_ms);
 void archive_on_entry(struct archive *a, archive_entry_fn *entry, void *arg);

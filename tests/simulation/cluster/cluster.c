@@ -7,13 +7,13 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "replica/core/peers.h"
+#include "replica/core/peer_rules.h"
 #include "tests/simulation/broken.h"
 #include "tests/simulation/cluster/long_outage.h"
 #include "tests/simulation/cluster/sim_etcd.h"
-#include "tests/simulation/cluster/standalone.h"
+#include "tests/simulation/cluster/standalone_to_cluster_scenario.h"
 #include "tests/simulation/fastcrypto.h"
-#include "tests/simulation/models/deadlines.h"
+#include "tests/simulation/models/final_number_deadlines.h"
 #include "tests/simulation/models/limits.h"
 #include "tests/simulation/models/notes.h"
 #include "tests/simulation/trace.h"

@@ -131,9 +131,9 @@ enum cluster_event {
     EVENT_INJECT,
     EVENT_STORE,  /* store_net.h */
     EVENT_ETCD,   /* something may happen to etcd */
-    EVENT_TRIAL,  /* deadlines.h */
+    EVENT_TRIAL,  /* final_number_deadlines.h */
     EVENT_NOTE,   /* models/notes.h */
-    EVENT_ALONE,  /* standalone.h: of node `number` */
+    EVENT_ALONE,  /* standalone_to_cluster_scenario.h: of node `number` */
     EVENT_ABSENT, /* long_outage.h: of node `number` */
     EVENT_CALM,
     EVENT_LOOK,
@@ -152,8 +152,9 @@ struct packet {
 struct ask {
     struct msg_request req;
     unsigned tries;
-    uint64_t taken_ms, held_up_ms, most_ms; /* when the process took it: deadlines.h */
-    bool patient;                           /* a number must be FINAL */
+    uint64_t taken_ms, held_up_ms,
+        most_ms;  /* when the process took it: final_number_deadlines.h */
+    bool patient; /* a number must be FINAL */
     struct ask *prev, *next;
 };
 struct asks {
@@ -290,7 +291,7 @@ struct cluster {
     struct member *last;       /* all others are gone for good */
 };
 
-/* plan.c */
+/* plan_run_from_seed.c */
 void plan_draw(struct cluster *c);
 
 /* cluster.c */

@@ -13,7 +13,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "replica/core/peers.h"
+#include "replica/core/peer_rules.h"
 #include "replica/peers/peers.h"
 #include "tests/simulation/broken.h"
 #include "tests/simulation/fastcrypto.h"

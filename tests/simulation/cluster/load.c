@@ -6,8 +6,8 @@
 
 #include "tests/simulation/broken.h"
 #include "tests/simulation/cluster/cluster.h"
-#include "tests/simulation/cluster/standalone.h"
-#include "tests/simulation/models/deadlines.h"
+#include "tests/simulation/cluster/standalone_to_cluster_scenario.h"
+#include "tests/simulation/models/final_number_deadlines.h"
 #include "tests/simulation/models/limits.h"
 #include "tests/simulation/models/notes.h"
 #include "tests/simulation/models/votes.h"
@@ -258,7 +258,7 @@ enum err load_take(struct member *m, size_t most)
         take_out(&m->queue, ask);
         push(&m->taken, ask);
         sim_deadlines_on_request(m, ask);
-        /* replica/state/workers.c does so with all that are asked for the first time. Here the others may have waited at a worker since
+        /* replica/state/serve_workers.c does so with all that are asked for the first time. Here the others may have waited at a worker since
          * the node's last life. */
         if (ask->tries++ == 0)
             ask->req.heard = ask->patient ? node_position(m->process) : m->position;

@@ -5,12 +5,12 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "replica/core/peers.h"
+#include "replica/core/peer_rules.h"
 #include "tests/simulation/broken.h"
 #include "tests/simulation/cluster/cluster.h"
 #include "tests/simulation/cluster/sim_etcd.h"
-#include "tests/simulation/models/deadlines.h"
-#include "tests/simulation/models/generic_component.h"
+#include "tests/simulation/models/final_number_deadlines.h"
+#include "tests/simulation/models/generic_component_requests.h"
 #include "tests/simulation/models/limits.h"
 #include "tests/simulation/models/notes.h"
 #include "tests/simulation/mutants.h"

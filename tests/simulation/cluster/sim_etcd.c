@@ -3,11 +3,11 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "replica/core/final/etcd_registers.h"
+#include "replica/core/final/etcd_counter_registers.h"
 #include "replica/core/final_numbers.h"
 #include "tests/simulation/broken.h"
 #include "tests/simulation/cluster/cluster.h"
-#include "tests/simulation/cluster/etcd_members.h"
+#include "tests/simulation/cluster/etcd_members_failures.h"
 #include "tests/simulation/etcd/store.h"
 #include "tests/simulation/etcd/store_net.h"
 #include "tests/simulation/trace.h"
@@ -144,7 +144,7 @@ struct store *sim_etcd_store(const struct sim_etcd *e)
     return e->store;
 }
 
-/* Abandons any request in flight, as replica/cluster/final_numbers.c does. */
+/* Abandons any request in flight, as replica/cluster/final_numbers_etcd_io.c does. */
 void sim_etcd_configure(struct member *m)
 {
     const struct kv_response unknown = {.outcome = KV_UNKNOWN};

@@ -5,7 +5,7 @@
 #include <string.h>
 
 #include "common/base/byte.h"
-#include "replica/core/peers.h"
+#include "replica/core/peer_rules.h"
 #include "replica/link/pace.h"
 #include "tests/simulation/broken.h"
 #include "tests/simulation/cluster/cluster.h"

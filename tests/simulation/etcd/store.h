@@ -13,7 +13,7 @@
 #include <stdint.h>
 
 #include "replica/core/etcd_kv.h"
-#include "tests/simulation/etcd/revisions.h"
+#include "tests/simulation/etcd/member_revisions.h"
 
 enum {
     STORE_FIRST_REVISION = 1, /* revision of an empty store */

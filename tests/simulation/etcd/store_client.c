@@ -1,10 +1,10 @@
 /* tests/simulation/etcd/store_client.c: Sends requests to the simulated store, as
- * tests/servers/kv_client.c does to a real etcd.
+ * tests/servers/etcd_kv_client.c does to a real etcd.
  *
  *   store_client
  *
  * Reads one request per line from standard input, and prints one response per line, in
- * the formats of tests/lib/kv_text_format.h. The store starts with one member. Three more
+ * the formats of tests/lib/etcd_kv_text_format.h. The store starts with one member. Three more
  * commands exist only in this program:
  *   time MS           sets the clock; prints "time REVISION"
  *   compact REVISION  prints "done" or "refused"
@@ -15,7 +15,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "tests/lib/kv_text_format.h"
+#include "tests/lib/etcd_kv_text_format.h"
 #include "tests/simulation/etcd/store.h"
 
 /* Parses the number that follows `word`. Returns false if the line does not start with

@@ -2,7 +2,7 @@
 
 #include <stdlib.h>
 
-#include "tests/simulation/etcd/kv_copy.h"
+#include "tests/simulation/etcd/kv_deep_copy.h"
 #include "tests/simulation/must_alloc.h"
 
 /* The payload of one scheduled event. */

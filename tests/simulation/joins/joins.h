@@ -7,7 +7,7 @@
  *   check.c          invariant checks */
 #ifndef SIMULATION_JOINS_JOINS_H
 #define SIMULATION_JOINS_JOINS_H
-#include "replica/membership/non_members.h"
+#include "replica/membership/non_members_protocol.h"
 #include "tests/simulation/kind.h"
 #include "tests/simulation/rng.h"
 

@@ -4,7 +4,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "replica/core/final/etcd_registers.h"
+#include "replica/core/final/etcd_counter_registers.h"
 #include "replica/core/final_numbers.h"
 #include "tests/simulation/broken.h"
 #include "tests/simulation/cluster/cluster.h"

@@ -6,7 +6,7 @@
 #include <string.h>
 
 #include "tests/simulation/broken.h"
-#include "tests/simulation/cluster/standalone.h"
+#include "tests/simulation/cluster/standalone_to_cluster_scenario.h"
 #include "tests/simulation/must_alloc.h"
 #include "tests/simulation/trace.h"
 

@@ -6,9 +6,9 @@
 #include <string.h>
 
 #include "tests/simulation/broken.h"
-#include "tests/simulation/cluster/standalone.h"
+#include "tests/simulation/cluster/standalone_to_cluster_scenario.h"
 #include "tests/simulation/idmap.h"
-#include "tests/simulation/models/generic_component.h"
+#include "tests/simulation/models/generic_component_requests.h"
 #include "tests/simulation/must_alloc.h"
 #include "tests/simulation/trace.h"
 
@@ -510,7 +510,7 @@ void sim_notes_call(struct cluster *c)
 void sim_notes_plan(struct cluster *c)
 {
     /* Faults to disable. If peer lists differ, "all nodes" is undefined. If a node's log
-     * forks, a deletion may wait forever for the entry that it deletes (entries.h).
+     * forks, a deletion may wait forever for the entry that it deletes (replicated_entries.h).
      * Bursts of counts would use up time that is better spent on notes. */
     static const enum cluster_fault excluded[] = {
         CLUSTER_reload, CLUSTER_alone, CLUSTER_resume, CLUSTER_burst, CLUSTER_crowd};

@@ -2,7 +2,7 @@
  * from etcd once the operator has told them to forget who voted. */
 #include <string.h>
 
-#include "replica/core/final/etcd_registers.h"
+#include "replica/core/final/etcd_counter_registers.h"
 #include "replica/core/final_numbers.h"
 #include "tests/simulation/broken.h"
 #include "tests/simulation/cluster/cluster.h"

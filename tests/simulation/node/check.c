@@ -6,7 +6,7 @@
 
 #include "replica/block/mutant.h"
 #include "replica/core/checkpoint.h"
-#include "tests/lib/snapshot.h"
+#include "tests/lib/encode_core_snapshot.h"
 #include "tests/simulation/broken.h"
 #include "tests/simulation/idmap.h"
 #include "tests/simulation/node/sim.h"

@@ -5,7 +5,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "replica/state/completion.h"
+#include "replica/state/request_completion.h"
 #include "tests/simulation/broken.h"
 #include "tests/simulation/node/sim.h"
 #include "tests/simulation/trace.h"
@@ -15,7 +15,7 @@ enum { TURN_MESSAGES = 64, WELCOME_MS = 3, REPLY_MS = 2, RESTART_TRIES_MAX = 200
 /* A count that the node was asked for and has not answered. */
 struct counting {
     struct expected expected;
-    uint64_t ticket; /* of replica/state/pending.c */
+    uint64_t ticket; /* of replica/state/pending_worker_requests.c */
     struct counting *prev, *next;
 };
 
@@ -54,7 +54,7 @@ static struct counting *counting_new(struct sim *s, uint64_t ticket)
     return c;
 }
 
-/* For replica/state/pending.c: where a message goes says which worker's it is, and which connection's. */
+/* For replica/state/pending_worker_requests.c: where a message goes says which worker's it is, and which connection's. */
 static uint64_t address(unsigned worker, uint64_t generation)
 {
     return generation << 8 | worker;
@@ -507,7 +507,7 @@ static enum err count(struct sim *s, const struct msg_request *ask, uint64_t tic
     return commit_early(s);
 }
 
-/* For replica/state/pending.c. */
+/* For replica/state/pending_worker_requests.c. */
 static bool ask(void *arg, const struct msg_request *ask, uint64_t ticket)
 {
     struct sim *s = arg;

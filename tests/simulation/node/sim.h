@@ -9,7 +9,7 @@
 
 #include "common/request/msg.h"
 #include "replica/node/node.h"
-#include "replica/state/pending.h"
+#include "replica/state/pending_worker_requests.h"
 #include "server/worker/asks.h"
 #include "tests/simulation/history.h"
 #include "tests/simulation/kind.h"

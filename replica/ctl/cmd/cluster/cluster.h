@@ -11,7 +11,7 @@
 enum ctl_exit ctl_cluster_invite(struct ctl *ctl, const json_t *status);
 enum ctl_exit ctl_cluster_join(struct ctl *ctl, const json_t *status);
 
-/* ---- local_host.c: the local machine ---- */
+/* ---- host_address_etcd_install.c: the local machine ---- */
 
 /* Determines the address at which other nodes reach this one. Uses the first of:
  * --address, the roster, peer-listen, the best address of a network interface. Prints an
@@ -39,7 +39,7 @@ bool ctl_cluster_request_join(int fd, const struct invitation_token *token,
                               const uint8_t *request, size_t len,
                               struct join_response *response);
 
-/* ---- carry_totals.c: counts from before the join ---- */
+/* ---- carry_pre_join_totals.c: counts from before the join ---- */
 
 struct ctl_cluster_totals {
     uint64_t counters;

@@ -4,7 +4,7 @@
 #include <stdlib.h>
 
 #include "common/conf/conf.h"
-#include "replica/ctl/cmd/etcd/settings.h"
+#include "replica/ctl/cmd/etcd/etcd_server_settings.h"
 #include "replica/ctl/lib/ctl.h"
 
 static enum ctl_exit print_settings(const struct ctl *ctl, const struct conf *conf)

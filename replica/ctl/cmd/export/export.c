@@ -7,7 +7,7 @@
 
 #include "replica/ctl/cmd/export/sums_print.h"
 #include "replica/ctl/lib/history/history.h"
-#include "replica/output/csv.h"
+#include "replica/output/csv_escape.h"
 #include "replica/output/csv_print.h"
 #include "replica/output/spreadsheet.h"
 

@@ -4,7 +4,7 @@
 #define REPLICA_CTL_CMD_IMPORT_COLUMN_TITLES_H
 #include <stdbool.h>
 
-#include "replica/ctl/lib/input/cells.h"
+#include "replica/ctl/lib/input/name_and_total_cells.h"
 
 /* Returns true if `cell` is the title of a column of totals: it contains a known word and
  * no digit. */

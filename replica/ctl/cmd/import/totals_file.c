@@ -4,10 +4,10 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "common/text/lenient.h"
+#include "common/text/lenient_conf_lexer.h"
 #include "common/text/name.h"
 #include "replica/ctl/cmd/import/column_titles.h"
-#include "replica/ctl/lib/input/cells.h"
+#include "replica/ctl/lib/input/name_and_total_cells.h"
 
 enum { EXCERPT_MAX = 40 }; /* maximum bytes of input quoted in an error message */
 

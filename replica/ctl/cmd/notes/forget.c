@@ -7,7 +7,7 @@
 
 #include "common/request/refusal.h"
 #include "replica/ctl/lib/client/batch.h"
-#include "replica/ctl/lib/client/listing.h"
+#include "replica/ctl/lib/client/paged_entry_listing.h"
 #include "replica/ctl/lib/interrupt.h"
 
 enum { BATCH_SIZE = MSG_ITEMS_MAX };

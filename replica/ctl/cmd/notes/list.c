@@ -7,7 +7,7 @@
 #include "common/request/note_validation.h"
 #include "replica/ctl/cmd/notes/import.h"
 #include "replica/ctl/cmd/notes/notes_file.h"
-#include "replica/ctl/lib/client/listing.h"
+#include "replica/ctl/lib/client/paged_entry_listing.h"
 #include "replica/output/csv_print.h"
 #include "replica/output/spreadsheet.h"
 

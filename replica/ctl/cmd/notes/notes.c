@@ -7,8 +7,8 @@
 #include "common/request/note_validation.h"
 #include "replica/ctl/cmd/commands.h"
 #include "replica/ctl/cmd/notes/forget.h"
-#include "replica/ctl/lib/client/component_request.h"
-#include "replica/ctl/lib/client/listing.h"
+#include "replica/ctl/lib/client/component_verb_request.h"
+#include "replica/ctl/lib/client/paged_entry_listing.h"
 
 static void print_value(const struct ctl *ctl, const char *name, const json_t *response,
                         bool value_only)

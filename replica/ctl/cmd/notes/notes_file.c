@@ -3,8 +3,8 @@
 #include <string.h>
 #include <strings.h>
 
-#include "common/text/lenient.h"
-#include "replica/output/csv.h"
+#include "common/text/lenient_conf_lexer.h"
+#include "replica/output/csv_escape.h"
 
 enum { COLUMNS = 4 };
 

@@ -11,7 +11,7 @@
 #include <stdbool.h>
 #include <stddef.h>
 
-#include "replica/ctl/lib/input/cells.h"
+#include "replica/ctl/lib/input/name_and_total_cells.h"
 
 /* The header line of "tallyctl notes --format csv". */
 extern const char notes_file_header[];

@@ -14,9 +14,9 @@
 
 #include "replica/block/streams.h"
 #include "replica/ctl/cmd/restore/restored_log.h"
+#include "replica/ctl/lib/backup/backup_member_list.h"
 #include "replica/ctl/lib/backup/copy.h"
 #include "replica/ctl/lib/backup/manifest.h"
-#include "replica/ctl/lib/backup/nodes.h"
 #include "replica/ctl/lib/ctl.h"
 #include "replica/ctl/lib/history/verify_report.h"
 #include "replica/ctl/lib/interrupt.h"

@@ -13,8 +13,8 @@
 #include <uthash.h>
 
 #include "common/base/clock.h"
-#include "replica/ctl/lib/client/listing.h"
 #include "replica/ctl/lib/client/live.h"
+#include "replica/ctl/lib/client/paged_entry_listing.h"
 #include "replica/ctl/lib/exec_user_command.h"
 #include "replica/ctl/lib/interrupt.h"
 

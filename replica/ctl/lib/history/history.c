@@ -9,13 +9,13 @@
 #include <sodium.h>
 
 #include "common/base/clock.h"
-#include "replica/ctl/lib/history/archive.h"
-#include "replica/ctl/lib/history/number_lookup.h"
+#include "replica/ctl/lib/history/archived_segments.h"
+#include "replica/ctl/lib/history/final_number_lookup.h"
 #include "replica/ctl/lib/history/seek.h"
 #include "replica/ctl/lib/interrupt.h"
 #include "replica/dir/key.h"
 #include "replica/disk/dir_snapshot.h"
-#include "replica/log/with_archive.h"
+#include "replica/log/read_with_archive.h"
 #include "replica/node/checkpoint.h"
 
 /* ---- stream metadata ---- */

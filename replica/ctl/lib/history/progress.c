@@ -6,9 +6,9 @@
 #include <unistd.h>
 
 #include "common/base/clock.h"
-#include "replica/ctl/lib/history/archive.h"
+#include "replica/ctl/lib/history/archived_segments.h"
 #include "replica/ctl/lib/interrupt.h"
-#include "replica/log/with_archive.h"
+#include "replica/log/read_with_archive.h"
 #include "replica/output/out.h"
 
 enum {

@@ -6,7 +6,7 @@
 #include <stddef.h>
 #include <stdint.h>
 
-#include "replica/ctl/lib/history/archive.h"
+#include "replica/ctl/lib/history/archived_segments.h"
 #include "replica/disk/disk.h"
 
 struct progress {
@@ -27,7 +27,7 @@ enum err progress_open(const char *path, const char *what, struct disk **disk);
 /* The same for the log of a node, with what its archive has. *past: as history_archive_add() returns it, which also has `quiet`. */
 enum err progress_open_past(struct ctl *ctl, const char *what, bool quiet,
                             struct disk **disk, enum history_archive_status *past);
-/* The log's disk itself, for log/with_archive.h. */
+/* The log's disk itself, for log/read_with_archive.h. */
 const struct disk *progress_past(const struct disk *disk);
 /* Takes the line away again. */
 void progress_close(struct disk *disk);

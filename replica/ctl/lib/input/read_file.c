@@ -6,7 +6,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "common/text/lenient.h"
+#include "common/text/lenient_conf_lexer.h"
 
 enum { FILE_MAX = 64 * 1024 * 1024 }; /* bytes */
 

@@ -1,6 +1,6 @@
 /* tests/unit/common/ipc/test_sp_framing.c: Tests that the IPC wire format matches bytes
  * captured from nngcat and from the first release of Tally. */
-#include "common/ipc/sp_framing.h"
+#include "common/ipc/nng_sp_framing.h"
 
 #include <criterion/criterion.h>
 #include <criterion/parameterized.h>

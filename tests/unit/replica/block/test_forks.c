@@ -8,9 +8,9 @@
 #include "replica/block/forks.h"
 #include "replica/block/streams.h"
 #include "replica/core/checkpoint.h"
-#include "replica/core/peers.h"
+#include "replica/core/peer_rules.h"
+#include "tests/lib/encode_core_snapshot.h"
 #include "tests/lib/history.h"
-#include "tests/lib/snapshot.h"
 
 /* One goes on from the common block in five more, the other one in five other ones. */
 enum { COMMON = 1, BLOCKS = 6 };

@@ -8,9 +8,9 @@
 #include <string.h>
 
 #include "replica/core/checkpoint.h"
-#include "replica/core/peers.h"
+#include "replica/core/peer_rules.h"
+#include "tests/lib/encode_core_snapshot.h"
 #include "tests/lib/history.h"
-#include "tests/lib/snapshot.h"
 
 enum { REPLIES_MAX = 4096, ROOM = BLOCK_MAX };
 

@@ -1,7 +1,7 @@
 /* tests/unit/replica/dir/test_socket_dir.c: Tests which directories are accepted for the
  * API clients' group socket, and that existing files and directories are never
  * modified. */
-#include "replica/dir/socket_dir.h"
+#include "replica/dir/api_socket_dir.h"
 
 #include <criterion/criterion.h>
 #include <grp.h>

@@ -5,7 +5,7 @@
 #include <string.h>
 
 #include "replica/health/verdict_nodes.h"
-#include "replica/membership/etcd_bootstrap.h"
+#include "replica/membership/etcd_bootstrap_decision.h"
 
 /* ---- blocked ports ---- */
 

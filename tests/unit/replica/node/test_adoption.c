@@ -9,7 +9,7 @@
 
 #include "replica/block/block.h"
 #include "replica/core/checkpoint.h"
-#include "replica/core/peers.h"
+#include "replica/core/peer_rules.h"
 #include "replica/node/node.h"
 #include "tests/lib/history.h"
 #include "tests/lib/memory_disk.h"

@@ -7,12 +7,12 @@
 
 #include "replica/core/checkpoint.h"
 #include "replica/core/final_numbers.h"
-#include "replica/core/peers.h"
+#include "replica/core/peer_rules.h"
 #include "replica/node/checkpoint.h"
+#include "tests/lib/encode_core_snapshot.h"
 #include "tests/lib/golden.h"
 #include "tests/lib/history.h"
 #include "tests/lib/memory_disk.h"
-#include "tests/lib/snapshot.h"
 
 #define FIRST "0000000000000001.checkpoint"
 

@@ -9,7 +9,7 @@
 #include <string.h>
 
 #include "replica/core/checkpoint.h"
-#include "replica/core/peers.h"
+#include "replica/core/peer_rules.h"
 #include "replica/node/checkpoint.h"
 #include "replica/node/node.h"
 #include "replica/node/verify.h"

@@ -5,8 +5,8 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "common/text/lenient.h"
-#include "replica/output/csv.h"
+#include "common/text/lenient_conf_lexer.h"
+#include "replica/output/csv_escape.h"
 
 static void expect_cell(const char *text, const char *expected)
 {

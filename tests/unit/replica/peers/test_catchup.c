@@ -7,7 +7,7 @@
 
 #include "replica/block/streams.h"
 #include "replica/core/checkpoint.h"
-#include "replica/core/peers.h"
+#include "replica/core/peer_rules.h"
 #include "replica/node/verify.h"
 #include "tests/lib/cluster.h"
 #include "tests/lib/history.h"

@@ -2,7 +2,7 @@
  * disk of its own; time is the test's. Node 0 wants the copies, unless a test says otherwise. */
 #include <criterion/criterion.h>
 
-#include "replica/core/peers.h"
+#include "replica/core/peer_rules.h"
 #include "tests/lib/cluster.h"
 
 enum { WAIT_MS = 2000 };

@@ -5,7 +5,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "replica/core/peers.h"
+#include "replica/core/peer_rules.h"
 #include "tests/lib/history.h"
 
 enum { BLOCKS = 4 };

@@ -6,7 +6,7 @@
 
 #include "common/base/log.h"
 #include "replica/block/streams.h"
-#include "replica/core/peers.h"
+#include "replica/core/peer_rules.h"
 #include "replica/node/verify.h"
 #include "tests/lib/cluster.h"
 #include "tests/lib/history.h"

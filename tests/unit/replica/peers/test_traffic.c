@@ -5,7 +5,7 @@
 #include <string.h>
 
 #include "replica/block/streams.h"
-#include "replica/core/peers.h"
+#include "replica/core/peer_rules.h"
 #include "replica/link/link.h"
 #include "replica/link/pace.h"
 #include "tests/lib/cluster.h"

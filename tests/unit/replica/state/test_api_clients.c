@@ -8,7 +8,7 @@
 #include "common/base/clock.h"
 #include "common/base/log.h"
 #include "common/ipc/dial.h"
-#include "replica/state/completion.h"
+#include "replica/state/request_completion.h"
 #include "tests/unit/node_folder.h"
 
 enum { TIMEOUT_MS = 10000, SHORT_TIMEOUT_MS = 1 };

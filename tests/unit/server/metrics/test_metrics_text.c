@@ -4,7 +4,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "server/metrics/text.h"
+#include "server/metrics/prometheus_text.h"
 
 Test(metrics_text, label_values_are_escaped)
 {

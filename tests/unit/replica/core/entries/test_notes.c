@@ -5,9 +5,9 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "replica/core/entries/entries.h"
+#include "replica/core/entries/replicated_entries.h"
 #include "replica/core/internal.h"
-#include "replica/core/peers.h"
+#include "replica/core/peer_rules.h"
 #include "tests/lib/history.h"
 
 enum { NODES = 2, DAY_MS = 24 * 3600 * 1000, MINUTE_MS = 60 * 1000 };

@@ -5,11 +5,11 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "replica/core/final/etcd_registers.h"
+#include "replica/core/final/etcd_counter_registers.h"
 #include "replica/core/final_numbers.h"
-#include "replica/core/peers.h"
+#include "replica/core/peer_rules.h"
 #include "tests/lib/node_pair.h"
-#include "tests/simulation/etcd/kv_copy.h"
+#include "tests/simulation/etcd/kv_deep_copy.h"
 
 TestSuite(epoch, .init = set_up_pair, .fini = tear_down_pair);
 TestSuite(final, .init = set_up_final, .fini = tear_down_pair);

@@ -6,7 +6,7 @@
 #include <string.h>
 
 #include "common/request/voter_identity.h"
-#include "replica/core/peers.h"
+#include "replica/core/peer_rules.h"
 #include "tests/lib/node_pair.h"
 
 enum { GERMANY = 49 };

@@ -7,7 +7,7 @@
 
 #include "replica/core/checkpoint.h"
 #include "replica/core/final_numbers.h"
-#include "replica/core/peers.h"
+#include "replica/core/peer_rules.h"
 #include "tests/lib/node_pair.h"
 
 enum { VOTER = 5000 };

@@ -5,11 +5,11 @@
 #include <string.h>
 
 #include "replica/core/checkpoint.h"
-#include "replica/core/peers.h"
+#include "replica/core/peer_rules.h"
 #include "replica/core/votes/store.h"
+#include "tests/lib/encode_core_snapshot.h"
 #include "tests/lib/golden.h"
 #include "tests/lib/node_pair.h"
-#include "tests/lib/snapshot.h"
 
 enum { VOTER = 5000, LOG_MAX = 256 * 1024, FORGOTTEN = 9000 };
 

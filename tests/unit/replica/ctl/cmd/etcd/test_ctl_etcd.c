@@ -6,7 +6,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "replica/ctl/cmd/etcd/settings.h"
+#include "replica/ctl/cmd/etcd/etcd_server_settings.h"
 
 static struct conf conf;
 static struct conf_error error;

@@ -8,7 +8,7 @@
 #include <unistd.h>
 
 #include "replica/ctl/lib/history/history.h"
-#include "replica/log/with_archive.h"
+#include "replica/log/read_with_archive.h"
 #include "replica/node/verify.h"
 #include "tests/lib/temp_dir.h"
 #include "tests/unit/node_folder.h"

@@ -1,0 +1,49 @@
+/* common/agi/dialplan_arguments.h: Lenient parsing of the arguments of the dialplan's AGI() call.
+ * No I/O.
+ * Asterisk splits the arguments at commas and keeps their whitespace. Here, whitespace
+ * around an argument, and around the name and value of NAME=VALUE, is ignored. Names are
+ * case-insensitive, and ":" is accepted in place of "=". */
+#ifndef COMMON_AGI_DIALPLAN_ARGUMENTS_H
+#define COMMON_AGI_DIALPLAN_ARGUMENTS_H
+#include <stdbool.h>
+#include <stddef.h>
+
+#include "common/agi/agi.h"
+
+/* Returns `text` without leading and trailing whitespace. */
+struct agi_text argument_trim(struct agi_text text);
+
+/* Returns true if `text` equals `word`, ignoring case. */
+bool argument_equals(const struct agi_text *text, const char *word);
+
+/* Splits NAME=VALUE into its trimmed name and value. Returns false if the argument has no
+ * separator. */
+bool argument_split(const struct agi_text *argument, struct agi_text *name,
+                    struct agi_text *value);
+
+/* Looks up the argument NAME=VALUE. *value is empty if there is none. A VALUE such as
+ * "agi_callerid" is replaced by the AGI variable of that name (variable_references.h), so that the
+ * dialplan need not put untrusted caller data into AGI().
+ * Errors: ERR_EXISTS     the argument is repeated; *value is the first one's value
+ *         ERR_NOT_FOUND  *value names an unknown AGI variable, or one that is the same
+ *                        for all callers and so cannot tell them apart */
+enum err argument_value(const struct agi_env *env, const char *name,
+                        struct agi_text *value);
+
+/* If *value names an AGI variable, such as "agi_callerid", replaces it with that
+ * variable's value. `name` is the argument that the value belongs to.
+ * Errors: ERR_NOT_FOUND  the variable is unknown, or cannot tell callers apart */
+enum err argument_expand_variable(const struct agi_env *env, const char *name,
+                                  struct agi_text *value);
+
+/* Returns true if the text may have been supplied by the caller: it matches the caller ID
+ * number or name, or another per-call variable, either in full or between commas. A
+ * dialplan that puts ${CALLERID(num)} into AGI() lets a caller inject arguments with a
+ * number such as "4930123,by=99", so argument_value() ignores such arguments. */
+bool argument_is_from_caller(const struct agi_env *env, const struct agi_text *argument);
+
+/* Returns true if the argument results from a comma in caller data, that is, it matches
+ * part of a per-call variable (such as the caller ID) that contains a comma. */
+bool argument_is_injected(const struct agi_env *env, const struct agi_text *argument);
+
+#endif

@@ -1,0 +1,308 @@
+#include "replica/control/component_verb_requests.h"
+
+#include <sodium.h>
+#include <stdio.h>
+#include <string.h>
+
+#include "common/base/clock.h"
+#include "common/request/refusal.h"
+#include "replica/control/request_handler.h"
+#include "replica/control/verb_options.h"
+
+/* ---- responses ---- */
+
+/* Converts a stored value to a JSON string, or to null if it is empty, which means unset.
+ * Text that is not valid UTF-8, as a caller ID name may be, is decoded as Latin-1. */
+static json_t *json_text(const struct msg_text *text)
+{
+    char utf8[2 * TEXT_MAX_BYTES];
+    json_t *json = text->len > 0 ? json_stringn(text->bytes, text->len) : json_null();
+    size_t len = 0;
+
+    if (json != NULL)
+        return json;
+    for (size_t i = 0; i < text->len; i++) {
+        const unsigned char c = (unsigned char)text->bytes[i];
+
+        if (c >= 0x80)
+            utf8[len++] = (char)(0xc0 | c >> 6);
+        utf8[len++] = (char)(c >= 0x80 ? 0x80 | (c & 0x3f) : c);
+    }
+    return json_stringn(utf8, len);
+}
+
+static json_t *json_error_message(const struct verb_spec *verb,
+                                  const struct msg_request *request,
+                                  const struct msg_response *response)
+{
+    const bool denied = response->status == STATUS_DENIED;
+    char cause[REFUSAL_TEXT_SIZE], text[TEXT_MAX_BYTES];
+
+    if (response->status == STATUS_UNKNOWN)
+        return json_string(
+            "it is not yet known whether this was written: read it back, or try again");
+    if (!denied && response->status != STATUS_UNAVAILABLE)
+        return json_string("nothing was written: the node does not support this request");
+    snprintf(text, sizeof text, "nothing was written: %s%s",
+             denied && verb->denied_message != NULL
+                 ? verb->denied_message
+                 : refusal_format(request, response, cause),
+             denied ? "" : "; try again");
+    return json_text(&(struct msg_text){text, (uint8_t)strlen(text)});
+}
+
+static void set_result(json_t *json_response, const struct verb_spec *verb,
+                       const struct msg_response *response)
+{
+    if (verb->returns_number)
+        json_object_set_new(json_response, "number", json_integer(response->number));
+    else
+        json_object_set_new(json_response, "value", json_text(&response->text));
+}
+
+char *control_component_format_response(const struct msg_request *request,
+                                        const struct msg_response *response)
+{
+    const struct verb_spec *row = component_verb(request->verb);
+    const bool succeeded = status_has_number(response->status);
+    json_t *json = json_pack("{s:s}", "status", status_name(response->status));
+    char *text;
+
+    if (succeeded || response->status == STATUS_DENIED)
+        set_result(json, row, response);
+    if (!succeeded)
+        json_object_set_new(json, "error", json_error_message(row, request, response));
+    text = json != NULL ? json_dumps(json, JSON_COMPACT) : NULL;
+    json_decref(json);
+    return text;
+}
+
+/* ---- authorization ---- */
+
+static bool is_allowed(const struct control_view *view, enum conf_notes needed)
+{
+    return !view->about.for_group || view->about.notes >= needed;
+}
+
+static json_t *forbidden_response(enum conf_notes needed)
+{
+    return json_pack(
+        "{s:s, s:o}", "status", status_name(STATUS_ERROR), "error",
+        json_sprintf("API clients may do this only with notes = %s in [programs] of "
+                     "tally.conf",
+                     needed == CONF_NOTES_WRITE ? "write" : "read"));
+}
+
+/* ---- reading and writing one key ---- */
+
+static const char *request_name(const json_t *json)
+{
+    return json_string_value(json_object_get(json, "do"));
+}
+
+static json_t *do_read(const struct control_view *view, const json_t *json)
+{
+    const struct verb_spec *verb = component_verb_by_name(request_name(json));
+    struct control_options options;
+    struct msg_response response;
+    struct msg_request request;
+    char error[VERB_ERROR_SIZE];
+    json_t *json_response;
+
+    if (!is_allowed(view, CONF_NOTES_READ))
+        return forbidden_response(CONF_NOTES_READ);
+    if (!control_options_parse(json, verb, &options, &request, error))
+        return control_invalid(error);
+    core_set_wall(view->core, clock_wall_ms());
+    core_read(view->core, &request, &response);
+    json_response = json_pack("{s:s%}", "name", request.name, (size_t)request.name_len);
+    set_result(json_response, verb, &response);
+    return json_response;
+}
+
+static json_t *do_write(const struct control_view *view, const json_t *json)
+{
+    const struct verb_spec *verb = component_verb_by_name(request_name(json));
+    const struct control_ask *node = &view->about.ask;
+    struct control_options options;
+    struct msg_request request;
+    char error[VERB_ERROR_SIZE];
+
+    if (!is_allowed(view, CONF_NOTES_WRITE))
+        return forbidden_response(CONF_NOTES_WRITE);
+    if (!control_options_parse(json, verb, &options, &request, error))
+        return control_invalid(error);
+    if (node->run == NULL)
+        return control_error("the node is not running: nothing was changed");
+    node->run(node->arg, &request, options.wait_ms);
+    return NULL;
+}
+
+/* ---- listing keys ---- */
+
+/* Returns the component with this name, or NULL if there is none or it cannot list its
+ * keys. */
+static const struct component *find_listing(const char *name)
+{
+    for (size_t i = 1; i < COMPONENT_END; i++)
+        if (components[i]->next != NULL && strcmp(components[i]->name, name) == 0)
+            return components[i];
+    return NULL;
+}
+
+struct key {
+    char bytes[UINT8_MAX];
+    uint8_t len;
+};
+
+/* Parses the pagination cursor "after": the last key of the previous page. It is in
+ * hexadecimal because a key may contain bytes that a JSON string cannot. Returns false if
+ * it is malformed. */
+static bool read_after(const json_t *json, struct key *key)
+{
+    const json_t *after = json_object_get(json, "after");
+    size_t len = 0;
+
+    if (after != NULL &&
+        (!json_is_string(after) ||
+         sodium_hex2bin((unsigned char *)key->bytes, sizeof key->bytes,
+                        json_string_value(after), json_string_length(after), NULL, &len,
+                        NULL) != 0))
+        return false;
+    key->len = (uint8_t)len;
+    return true;
+}
+
+/* Returns the length of the name at the start of the item's key. */
+static size_t name_len(const struct listed_key *item)
+{
+    const char *end = memchr(item->key, '\0', item->key_len);
+
+    return end != NULL ? (size_t)(end - item->key) : item->key_len;
+}
+
+static void set_number(json_t *json, const char *member, uint64_t number)
+{
+    if (number > 0)
+        json_object_set_new(json, member, control_json_u64(number));
+}
+
+static void set_text(json_t *json, const char *member, const struct msg_text *text)
+{
+    if (text->len > 0)
+        json_object_set_new(json, member, json_text(text));
+}
+
+static json_t *json_listed(const struct listed_key *item)
+{
+    const size_t len = name_len(item), rest = item->key_len - len;
+    const char *of = item->key + len + (rest > 0);
+    json_t *json = json_pack("{s:s%, s:o}", "name", item->key, len, "value",
+                             json_text(&item->value));
+
+    set_text(json, "of", &(struct msg_text){of, (uint8_t)strnlen(of, rest - (rest > 0))});
+    set_number(json, "ends_ms", item->ends_ms);
+    set_number(json, "since_ms", item->since_ms);
+    set_number(json, "amount", (uint64_t)item->amount);
+    set_number(json, "max", (uint64_t)item->max);
+    set_text(json, "node", &item->node);
+    return json;
+}
+
+/* Parses the optional "name" filter. Keys with one name are contiguous, so an empty
+ * cursor *key is moved to just before them. Returns false if the name is invalid. */
+static bool read_name(const json_t *json, const char **name, struct key *key)
+{
+    const json_t *value = json_object_get(json, "name");
+    const size_t len = json_string_length(value);
+
+    *name = json_string_value(value);
+    if (value == NULL)
+        return true;
+    if (*name == NULL || !name_valid(*name, len))
+        return false;
+    if (key->len > 0)
+        return true;
+    /* No key contains 0xff, so decrementing the name's last byte and padding with 0xff
+     * gives a cursor after all smaller keys and before the name. */
+    memset(key->bytes, 0xff, sizeof key->bytes);
+    memcpy(key->bytes, *name, len);
+    key->bytes[len - 1]--;
+    key->len = sizeof key->bytes;
+    return true;
+}
+
+static bool matches_name(const struct listed_key *item, const char *name)
+{
+    const size_t len = name_len(item);
+
+    return name == NULL || (strlen(name) == len && memcmp(name, item->key, len) == 0);
+}
+
+static json_t *do_list(const struct control_view *view, const json_t *json)
+{
+    /* Keys scanned per request, at most: calls are blocked during the scan. */
+    enum { SCAN_MAX = 16 * CONTROL_PAGE_MAX };
+    const struct component *component = find_listing(request_name(json));
+    json_t *list, *json_response;
+    struct listed_key item;
+    size_t scanned = 0;
+    bool more = false;
+    struct key cursor;
+    const char *name;
+    char last[2 * sizeof cursor.bytes + 1];
+
+    if (!is_allowed(view, CONF_NOTES_READ))
+        return forbidden_response(CONF_NOTES_READ);
+    if (!read_after(json, &cursor))
+        return control_error("\"after\": expected the previous page's \"last\"");
+    if (!read_name(json, &name, &cursor))
+        return control_error("\"name\": expected a valid name");
+    core_set_wall(view->core, clock_wall_ms());
+    list = json_array();
+    while (component->next(view->core, cursor.bytes, cursor.len, &item) &&
+           matches_name(&item, name)) {
+        more = json_array_size(list) == CONTROL_LISTED_MAX || scanned++ == SCAN_MAX;
+        if (more)
+            break;
+        memcpy(cursor.bytes, item.key, item.key_len);
+        cursor.len = item.key_len;
+        if (!item.hidden && json_array_append_new(list, json_listed(&item)) != 0) {
+            json_decref(list);
+            return NULL;
+        }
+    }
+    json_response = json_pack("{s:o, s:b}", component->name, list, "more", more);
+    if (json_response != NULL && more) {
+        sodium_bin2hex(last, sizeof last, (const unsigned char *)cursor.bytes,
+                       cursor.len);
+        json_object_set_new(json_response, "last", json_string(last));
+    }
+    return json_response;
+}
+
+/* ---- dispatch ---- */
+
+bool control_component_request(const char *name, struct control_request *request)
+{
+    const struct verb_spec *verb = component_verb_by_name(name);
+    const struct component *component =
+        verb != NULL ? component_by_verb(verb->number) : find_listing(name);
+
+    if (component == NULL || (verb != NULL && verb->calls_only))
+        return false;
+    if (verb == NULL)
+        *request =
+            (struct control_request){.handler = do_list, .members = {"after", "name"}};
+    else if (!verb->writes)
+        *request = (struct control_request){.handler = do_read};
+    else
+        *request = (struct control_request){
+            .handler = do_write, .members = {"wait", verb->has_value ? "value" : NULL}};
+    request->name = name;
+    request->verb = verb;
+    /* Offer only the requests on notes (key-value pairs) on the API clients' socket:
+     * [programs] in tally.conf has no setting that grants access to other components. */
+    request->group_handler = component == &notes_component ? request->handler : NULL;
+    return true;
+}

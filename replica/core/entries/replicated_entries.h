@@ -1,0 +1,101 @@
+/* replica/core/entries/replicated_entries.h: Replicated sets of entries under keys, on which limits
+ * and notes are built: a lease on a slot is an entry, and so is a note's value. No I/O,
+ * no clock.
+ *
+ * One op puts an entry and another drops it. The state is the set of entries put but not
+ * dropped (an observed-remove set), so it does not depend on the order in which blocks
+ * arrive. A drop identifies the block that put its entry. If that block has not arrived,
+ * the drop is stored until it does; then both disappear.
+ *
+ * Order matters only if a stream forks: a drop of an entry from one branch stays stored
+ * forever on a node that later receives the other branch. */
+#ifndef REPLICA_CORE_ENTRIES_REPLICATED_ENTRIES_H
+#define REPLICA_CORE_ENTRIES_REPLICATED_ENTRIES_H
+#include "common/request/msg.h"
+#include "replica/block/component.h"
+#include "replica/core/entries/ordered_map.h"
+
+/* A key is NAME, or NAME "\0" OF for a request with of=OF. Limits append a suffix
+ * (limit_index.h). */
+enum { ENTRIES_KEY_MAX = NAME_MAX_BYTES + 1 + OF_MAX_BYTES + 2 + ID_BYTES };
+
+struct entry {
+    struct position at; /* the block that added the entry */
+    struct id id;       /* id of the request or call */
+    /* Sort order among the entries of a key; the highest comes first. For notes it
+     * exceeds every rank that the writing node had seen under the key: an OP_PUT write
+     * uses the node's wall clock in ms if that is higher, while a conditional write
+     * (OP_CLAIM) adds exactly 1, so that it ranks below anything put since. See
+     * next_rank() in notes.c and in limits.c. */
+    uint64_t rank;
+    uint64_t requested_ms; /* OP_CLAIM: the writer's wall clock; OP_PUT: equal to rank */
+    uint64_t ends_ms;      /* wall-clock expiry time; 0 if it never expires */
+    /* The enum op_kind that created this entry. OP_DROP marks a tombstone: a removal that
+     * arrived before the entry that it removes. */
+    uint8_t kind;
+    uint8_t text_len;
+    const char *text; /* points into the state */
+};
+
+/* Iterates over a key's entries, highest rank first. At equal rank, OP_PUT precedes
+ * OP_CLAIM, and earlier claims precede later ones. The entries are valid until the key
+ * changes.
+ *     struct entries_cursor c = entries_of(state, key, key_len);
+ *     while (entries_next(&c, &entry)) ... */
+struct entries_cursor {
+    struct reader reader;
+};
+struct entries_cursor entries_of(const struct ordered_map *state, const char *key,
+                                 uint8_t key_len);
+bool entries_next(struct entries_cursor *cursor, struct entry *entry);
+/* Finds the key's entry with the given id. Returns false if there is none. */
+bool entries_find(const struct ordered_map *state, const char *key, uint8_t key_len,
+                  const struct id *id, struct entry *entry);
+
+/* Build the op that puts or drops an entry. `kind` is OP_PUT, or OP_CLAIM for an entry
+ * that must supersede only what this node has seen. The op points into `key` and
+ * *entry. */
+struct op entries_put_op(uint8_t component, enum op_kind kind, const char *key,
+                         uint8_t key_len, const struct entry *entry);
+struct op entries_drop_op(uint8_t component, const char *key, uint8_t key_len,
+                          const struct entry *entry);
+
+/* ---- helpers for a component's read() and submit() ---- */
+
+/* Builds the key that the request refers to, and returns its length. */
+uint8_t entries_key(const struct msg_request *request, char key[ENTRIES_KEY_MAX]);
+/* Returns the status for a read of the request's name: STATUS_ERROR if the name is
+ * invalid, STATUS_UNAVAILABLE while the node is joining, and otherwise core_status(). */
+enum status entries_status(const struct core *core, const struct msg_request *request);
+/* Returns true if the request is a retry that has already put an entry. The retry has
+ * then been handled, and submit() must return *verdict. */
+bool entries_is_retry(struct core *core, uint8_t component,
+                      const struct msg_request *request, uint64_t completion_id,
+                      struct msg_response *response, enum core_verdict *verdict);
+/* Returns true if the key (a note's or limit's name plus the value of of=) exists or may
+ * be created. A name may have only as many keys as remain free for other names. A badly
+ * chosen of=, such as one that is unique per call, thus exhausts only its own name and
+ * not the node. */
+bool entries_may_add_key(const struct core *core, uint8_t component, const char *key,
+                         uint8_t key_len);
+/* Returns true if this node is responsible for dropping the entries that block `at` put:
+ * it wrote the block, or the node that did has left the cluster. */
+bool entries_is_ours_to_drop(const struct core *core, const struct position *at);
+/* Returns true if the pending block can take `ops` more entry ops and stay within `space`
+ * bytes. */
+bool entries_fit(const struct core *core, size_t ops, size_t space);
+/* Returns true if `ops` entry ops cannot be written now, because they do not fit in
+ * `space` bytes or too few nodes are available for replication. submit() must then return
+ * *verdict. */
+bool entries_cannot_write(const struct core *core, size_t ops, size_t space,
+                          struct msg_response *response, enum core_verdict *verdict);
+/* Adds ops to the pending block that drop the key's `count` highest-ranking entries. */
+void entries_drop_seen(struct core *core, uint8_t component, const char *key,
+                       uint8_t key_len, unsigned count);
+
+/* Implementations of the store, check and apply members of struct component. */
+extern const struct store entries_store;
+enum err entries_check(const struct op *op);
+bool entries_apply(struct core *core, const struct op *op, const struct origin *from);
+
+#endif

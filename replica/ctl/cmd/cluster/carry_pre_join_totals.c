@@ -1,0 +1,201 @@
+/* replica/ctl/cmd/cluster/carry_pre_join_totals.c: Sums the totals that a node counted before it
+ * joined a cluster, and adds them to the cluster's totals for `tallyctl cluster join
+ * --add`. */
+#include <fcntl.h>
+#include <inttypes.h>
+#include <stdio.h>
+#include <string.h>
+#include <unistd.h>
+
+#include "replica/cluster/cluster_state_files.h"
+#include "replica/cluster/join.h"
+#include "replica/ctl/cmd/cluster/cluster.h"
+#include "replica/ctl/lib/client/batch.h"
+#include "replica/ctl/lib/client/total_correction.h"
+#include "replica/dir/state_dir.h"
+
+enum { BATCH_SIZE = CONTROL_NAMES_MAX }; /* counters or corrections per request */
+
+/* Callback for one page of counters. `last` is the name of the last counter on the
+ * page. */
+typedef enum ctl_exit page_fn(void *arg, const json_t *counters, const char *last);
+
+/* Pages through a node's counters, BATCH_SIZE at a time: adds each page to *totals, and
+ * passes it to `fn` unless that is NULL. `after` is the cursor: the listing starts after
+ * this name, and it advances with each page. */
+static enum ctl_exit for_each_page(struct ctl_node *node, char after[NAME_MAX_BYTES + 1],
+                                   struct ctl_cluster_totals *totals, page_fn *fn,
+                                   void *arg)
+{
+    enum ctl_exit code = CTL_OK;
+
+    for (bool more = true; more && code == CTL_OK;) {
+        const json_t *counters, *counter;
+        json_t *page;
+        size_t i;
+
+        if (ctl_node_request(node,
+                             json_pack("{s:s, s:s, s:i, s:b}", "do", "counters", "after",
+                                       after, "limit", (int)BATCH_SIZE, "all", 1),
+                             &page) != ERR_OK)
+            return CTL_FAILED;
+        counters = json_object_get(page, "counters");
+        json_array_foreach(counters, i, counter)
+        {
+            snprintf(after, NAME_MAX_BYTES + 1, "%s", json_get_text(counter, "name", ""));
+            totals->counters++;
+            if (__builtin_add_overflow(totals->sum, json_get_number(counter, "total"),
+                                       &totals->sum))
+                totals->sum = INT64_MAX;
+        }
+        more = json_get_true(page, "more");
+        if (fn != NULL)
+            code = fn(arg, counters, after);
+        json_decref(page);
+    }
+    return code;
+}
+
+enum ctl_exit ctl_cluster_sum_totals(struct ctl *ctl, struct ctl_cluster_totals *totals)
+{
+    char after[NAME_MAX_BYTES + 1] = "";
+
+    return for_each_page(&ctl->node, after, totals, NULL, NULL);
+}
+
+/* ---- adding archived totals to the cluster ---- */
+
+struct carry {
+    /* id of the cluster in which the node counted before it joined the new one */
+    char old_cluster[ID_HEX + 1];
+    const char *new_cluster; /* id of the cluster that the node has joined */
+    /* Path of the CLUSTER_JOIN_MARKER file, which records the name of the last counter
+     * added. */
+    char marker[CLUSTER_JOIN_MARKER_SIZE];
+    struct ctl_batch_item batch[BATCH_SIZE];
+    size_t count;
+};
+
+static enum ctl_exit flush_batch(struct carry *carry)
+{
+    enum ctl_exit code =
+        carry->count > 0 ? ctl_batch_submit(carry->batch, carry->count) : CTL_OK;
+
+    for (size_t i = 0; i < carry->count && code == CTL_OK; i++) {
+        const struct ctl_batch_item *one = &carry->batch[i];
+
+        if (status_has_number(one->response.status))
+            continue;
+        ctl_complain("%.*s: %s. Run this command again to resume",
+                     (int)one->request.name_len, one->request.name,
+                     correction_strerror(&one->request, &one->response));
+        code = CTL_FAILED;
+    }
+    carry->count = 0;
+    return code;
+}
+
+/* Queues corrections that add `total` to counter `name`, in parts that fit into 32 bits.
+ * Each request id is derived from the name, the archived cluster id and the remaining
+ * amount, so a retry is not counted twice. */
+static enum ctl_exit add_total(struct carry *carry, const char *name, int64_t total)
+{
+    enum ctl_exit code = CTL_OK;
+
+    while (total != 0 && code == CTL_OK) {
+        const int64_t part = total > INT32_MAX    ? INT32_MAX
+                             : total < -INT32_MAX ? -INT32_MAX
+                                                  : total;
+        struct msg_request request =
+            correction_request(name, (int32_t)part, "counted before the node joined");
+        char text[80];
+        const int len =
+            snprintf(text, sizeof text, "join\n%s\n%" PRId64, carry->old_cluster, total);
+
+        correction_skip_final_wait(&request);
+        request.id = id_of_text(name, request.name_len, text, (size_t)len);
+        id_mark_correction(&request.id);
+        carry->batch[carry->count++] = (struct ctl_batch_item){.request = request};
+        total -= part;
+        if (carry->count == BATCH_SIZE)
+            code = flush_batch(carry);
+    }
+    return code;
+}
+
+/* Adds one page of totals, then records the page's last name in the marker file. The node
+ * deduplicates request ids only for a limited time, so a rerun must resume after the last
+ * completed page. */
+static enum ctl_exit add_page(void *arg, const json_t *counters, const char *last)
+{
+    struct carry *carry = arg;
+    enum ctl_exit code = CTL_OK;
+
+    for (size_t i = 0; i < json_array_size(counters) && code == CTL_OK; i++) {
+        const json_t *counter = json_array_get(counters, i);
+
+        code = add_total(arg, json_get_text(counter, "name", ""),
+                         json_get_number(counter, "total"));
+    }
+    if (code == CTL_OK)
+        code = flush_batch(carry);
+    if (code == CTL_OK && state_dir_put(carry->marker, last, strlen(last)) != ERR_OK) {
+        ctl_complain(
+            "cannot write %s: is the disk full? Run this command again to resume",
+            carry->marker);
+        code = CTL_FAILED;
+    }
+    return code;
+}
+
+/* Adds the totals of one archive directory. Opening the archive changes the working
+ * directory. The first request loads the archive into memory, after which this function
+ * changes back to the running node's directory. */
+static enum ctl_exit add_archive(const char *dir, struct carry *carry,
+                                 struct ctl_cluster_totals *added)
+{
+    const int cwd = open(".", O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+    enum ctl_exit code = CTL_FAILED;
+    struct ctl_node old = {.running = false};
+    json_t *status = NULL;
+    char after[NAME_MAX_BYTES + 1] = "";
+    size_t len;
+    const bool loaded =
+        cluster_files_read(carry->marker, after, NAME_MAX_BYTES, &len) == ERR_OK &&
+        ctl_node_open(&old, dir, "") == ERR_OK &&
+        ctl_node_request(&old, ctl_plain_request("status"), &status) == ERR_OK;
+
+    snprintf(carry->old_cluster, sizeof carry->old_cluster, "%s",
+             json_get_text(status, "cluster", ""));
+    /* A node that rejoins the cluster it was removed from has nothing to add: the cluster
+     * already has those counts. */
+    if (fchdir(cwd) == 0 && loaded)
+        code = strcmp(carry->old_cluster, carry->new_cluster) == 0
+                   ? CTL_OK
+                   : for_each_page(&old, after, added, add_page, carry);
+    json_decref(status);
+    ctl_node_close(&old);
+    close(cwd);
+    return code;
+}
+
+enum ctl_exit ctl_cluster_add_totals(const json_t *status,
+                                     struct ctl_cluster_totals *added)
+{
+    static struct carry carry;
+    char dir[CLUSTER_JOIN_ARCHIVE_SIZE];
+    enum ctl_exit code = CTL_OK;
+
+    carry.new_cluster = json_get_text(status, "cluster", "none");
+    while (code == CTL_OK && cluster_join_find_marker(dir, carry.marker)) {
+        code = add_archive(dir, &carry, added);
+        if (code == CTL_OK && unlink(carry.marker) != 0) {
+            err_errno("remove", carry.marker);
+            code = CTL_FAILED;
+        }
+        /* The marker file that requests adding the old totals was deleted, and must not
+         * reappear after a power failure. */
+        sync();
+    }
+    return code;
+}

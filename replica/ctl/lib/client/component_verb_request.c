@@ -1,0 +1,102 @@
+#include "replica/ctl/lib/client/component_verb_request.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "common/text/lenient_conf_lexer.h"
+#include "replica/block/component.h"
+
+/* How long the node may wait before it responds with status UNKNOWN. Shorter than
+ * tallyctl's own timeout, so that this response still arrives. */
+enum { NODE_WAIT_MS = CTL_TIMEOUT_MS - 1000 };
+
+static struct voter_text text_of(const char *text)
+{
+    return (struct voter_text){
+        .at = text, .len = text != NULL ? strlen(text) : 0, .from = VOTER_FROM_USER};
+}
+
+/* The node validates requests too, but its error messages cannot name command-line
+ * options such as --of. */
+enum ctl_exit ctl_component_parse_options(const struct ctl *ctl,
+                                          const struct verb_spec *verb, const char *name,
+                                          struct verb_args *given,
+                                          struct msg_request *request)
+{
+    char error[VERB_ERROR_SIZE];
+
+    given->name = text_of(name);
+    for (enum verb_option o = 0; o < VERB_OPTIONS; o++)
+        if (verb_accepts(verb, VERB_IN_CTL, o))
+            given->option[o] =
+                text_of(ctl_cmdline_option(ctl->cmdline, verb_options[o].name));
+    return verb_parse_request(verb, VERB_IN_CTL, given, request, error)
+               ? CTL_OK
+               : ctl_usage_error("%s", error);
+}
+
+enum ctl_exit ctl_component_parse(const struct ctl *ctl, const char *verb,
+                                  const char *arg, struct ctl_component_request *parsed)
+{
+    const struct verb_spec *row = component_verb_by_name(verb);
+    const char *equals = row->has_value ? strchr(arg, '=') : NULL;
+    const int len = (int)(equals != NULL ? (size_t)(equals - arg) : strlen(arg));
+    struct msg_request request;
+
+    if (row->writes && !ctl->node.running) {
+        ctl_complain("cannot write: the node is not running");
+        return CTL_UNREACHABLE;
+    }
+    if (row->has_value && equals == NULL)
+        return ctl_usage_error("%.80s: expected NAME=VALUE, such as %s", arg,
+                               row->example);
+    *parsed = (struct ctl_component_request){
+        .given.value = text_of(equals != NULL ? equals + 1 : NULL)};
+    snprintf(parsed->name, sizeof parsed->name, "%.*s", len, arg);
+    return ctl_component_parse_options(ctl, row, parsed->name, &parsed->given, &request);
+}
+
+json_t *ctl_component_to_json(const struct verb_spec *verb, const struct verb_args *given)
+{
+    json_t *request =
+        json_pack("{s:s, s:s}", "do", verb->name, verb->name_member, given->name.at);
+    int failed = 0;
+
+    if (verb->writes)
+        failed |= json_object_set_new(request, "wait", json_integer(NODE_WAIT_MS));
+    if (given->value.at != NULL)
+        failed |= json_object_set_new(request, "value", json_string(given->value.at));
+    for (enum verb_option o = 0; o < VERB_OPTIONS; o++) {
+        const char *text = given->option[o].at;
+
+        if (text != NULL)
+            failed |= json_object_set_new(request, verb_options[o].name,
+                                          verb_options[o].is_number
+                                              ? json_integer(strtoll(text, NULL, 10))
+                                              : json_string(text));
+    }
+    if (failed == 0)
+        return request;
+    json_decref(request);
+    return NULL;
+}
+
+enum ctl_exit ctl_component_reject_encoding(const struct verb_args *given)
+{
+    for (enum verb_option o = 0; o < VERB_OPTIONS; o++)
+        if (given->option[o].at != NULL && !lenient_is_utf8(given->option[o].at))
+            return ctl_usage_error("--%s: expected text in UTF-8", verb_options[o].name);
+    return ctl_usage_error("expected a value in UTF-8");
+}
+
+enum ctl_exit ctl_component_submit(struct ctl *ctl, const char *verb,
+                                   const struct ctl_component_request *parsed,
+                                   json_t **response)
+{
+    json_t *request = ctl_component_to_json(component_verb_by_name(verb), &parsed->given);
+
+    *response = NULL;
+    return request != NULL ? ctl_request(ctl, request, response)
+                           : ctl_component_reject_encoding(&parsed->given);
+}

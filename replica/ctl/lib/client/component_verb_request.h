@@ -1,0 +1,43 @@
+/* replica/ctl/lib/client/component_verb_request.h: Builds a request for a verb (an operation,
+ * such as "remember") of a component (a feature, such as notes) from the command line,
+ * and submits it to the node. */
+#ifndef REPLICA_CTL_LIB_CLIENT_COMPONENT_VERB_REQUEST_H
+#define REPLICA_CTL_LIB_CLIENT_COMPONENT_VERB_REQUEST_H
+#include "replica/ctl/lib/ctl.h"
+
+/* A request parsed from the command line. Do not copy the struct: its member `given`
+ * points into its own `name` buffer and into argv. */
+struct ctl_component_request {
+    struct verb_args given;
+    /* has one extra byte, so that an overlong name is detected rather than truncated */
+    char name[NAME_MAX_BYTES + 2];
+};
+
+/* Parses `arg`, which is NAME or NAME=VALUE, and the command-line options that the verb
+ * accepts. `verb` is the verb's name, such as "remember".
+ * Errors: CTL_USAGE        the argument or an option is invalid
+ *         CTL_UNREACHABLE  the verb is a write and the node is not running */
+enum ctl_exit ctl_component_parse(const struct ctl *ctl, const char *verb,
+                                  const char *arg, struct ctl_component_request *parsed);
+/* Submits a parsed request. `verb` may differ from the one it was parsed for, if both
+ * accept the same options. The caller owns *response.
+ * Errors: as ctl_request(), and CTL_USAGE */
+enum ctl_exit ctl_component_submit(struct ctl *ctl, const char *verb,
+                                   const struct ctl_component_request *parsed,
+                                   json_t **response);
+
+/* Fills in the arguments *given from `name` and the command-line options that `verb` (an
+ * operation, such as "remember") accepts, and validates them by parsing them into
+ * *request. given->value is left as the caller set it.
+ * Errors: CTL_USAGE */
+enum ctl_exit ctl_component_parse_options(const struct ctl *ctl,
+                                          const struct verb_spec *verb, const char *name,
+                                          struct verb_args *given,
+                                          struct msg_request *request);
+/* Builds the JSON request. Returns NULL if a string is not valid UTF-8. */
+json_t *ctl_component_to_json(const struct verb_spec *verb,
+                              const struct verb_args *given);
+/* Reports which string ctl_component_to_json() failed on. Returns CTL_USAGE. */
+enum ctl_exit ctl_component_reject_encoding(const struct verb_args *given);
+
+#endif

@@ -1,0 +1,20 @@
+/* replica/ctl/lib/client/paged_entry_listing.h: Fetches from the node, page by page, all entries that
+ * one of its features (a component) stores. `component` is the feature's name, such as
+ * "notes". */
+#ifndef REPLICA_CTL_LIB_CLIENT_PAGED_ENTRY_LISTING_H
+#define REPLICA_CTL_LIB_CLIENT_PAGED_ENTRY_LISTING_H
+#include "replica/ctl/lib/ctl.h"
+
+/* Called for each entry. Returns false to stop the listing. */
+typedef bool listing_fn(void *arg, const json_t *item);
+
+/* Builds the request for the page after `previous`, or for the first page if that is
+ * NULL. Only entries called `name` are listed, or all if it is NULL. */
+json_t *listing_request(const char *component, const char *name, const json_t *previous);
+
+/* Calls fn for each entry called `name`, or for every entry if `name` is NULL.
+ * Errors: as ctl_request() */
+enum ctl_exit listing_each(struct ctl *ctl, const char *component, const char *name,
+                           listing_fn *fn, void *arg);
+
+#endif

@@ -1,0 +1,25 @@
+/* replica/ctl/lib/history/archived_segments.h: Gives tallyctl commands access to old log segments,
+ * whether retained (kept in the log directory as .old files) or moved to the archive
+ * directory. */
+#ifndef REPLICA_CTL_LIB_HISTORY_ARCHIVED_SEGMENTS_H
+#define REPLICA_CTL_LIB_HISTORY_ARCHIVED_SEGMENTS_H
+#include <stdbool.h>
+
+#include "replica/ctl/lib/ctl.h"
+#include "replica/disk/disk.h"
+
+enum history_archive_status {
+    HISTORY_ARCHIVE_COMPLETE, /* Every archived segment was added, or there is no archive. */
+    HISTORY_ARCHIVE_UNREADABLE, /* The archive cannot be read. */
+    /* An archived log segment is damaged, so it and all older ones were left out.
+     * with_archive_damaged() names the file. */
+    HISTORY_ARCHIVE_DAMAGED,
+};
+
+/* Adds old log segments, both retained (.old files in the log directory) and archived, to
+ * a view of the log opened by with_archive_open(). Prints any problem unless `quiet` is
+ * set. */
+enum history_archive_status history_archive_add(struct ctl *ctl, struct disk *disk,
+                                                bool quiet);
+
+#endif

@@ -1,0 +1,43 @@
+/* replica/etcd_warden/etcd_http_client.h: The warden's blocking network client: sends HTTP requests to
+ * etcd members, and tests TCP ports of other nodes. Each function runs its whole batch
+ * concurrently, and blocks until the batch is done or WARDEN_REQUESTS_TIMEOUT_MS has
+ * passed. It returns early if SIGTERM, which the process keeps blocked, becomes
+ * pending. */
+#ifndef REPLICA_ETCD_WARDEN_ETCD_HTTP_CLIENT_H
+#define REPLICA_ETCD_WARDEN_ETCD_HTTP_CLIENT_H
+#include <jansson.h>
+
+#include "replica/membership/roster.h"
+
+enum { WARDEN_REQUESTS_TIMEOUT_MS = 1000, WARDEN_REQUESTS_MAX = 2 * ROSTER_MAX };
+
+struct warden_requests;
+
+/* Creates a client that authenticates with the TLS files of cluster/cluster_state_files.h. Returns NULL
+ * if out of memory. */
+struct warden_requests *warden_requests_new(void);
+/* Closes all connections and abandons the requests in flight. */
+void warden_requests_disconnect(struct warden_requests *r);
+/* Returns true once SIGTERM has arrived. SIGTERM interrupts only one batch: later ones,
+ * such as requests during shutdown, get the full timeout. */
+bool warden_requests_stopping(struct warden_requests *r);
+
+struct member_request {
+    /* "host:port" of the etcd member's node, as in the cluster's node list (roster) */
+    const char *address;
+    const char *path;
+    const char *body; /* POST body; NULL for a GET */
+    json_t *response; /* owned by the caller; NULL on timeout or error */
+};
+void warden_requests_send(struct warden_requests *r, struct member_request *list,
+                          size_t count);
+
+struct port_check {
+    const struct roster_node *node;
+    enum roster_port port;
+    enum { CHECK_OPEN, CHECK_REFUSED, CHECK_TIMED_OUT } result;
+};
+void warden_requests_check_ports(struct warden_requests *r, struct port_check *list,
+                                 size_t count);
+
+#endif

@@ -1,0 +1,45 @@
+/* replica/membership/etcd_bootstrap_decision.h: Decides from the nodes' reports when to bootstrap
+ * the cluster's etcd, and detects ports that a firewall blocks. No I/O.
+ *
+ * etcd's data is expendable, because the nodes' logs hold every number that was announced
+ * to a caller. So every failure that etcd cannot recover from by itself has the same
+ * repair: one node, the founder, starts a new *era* with an empty single-member etcd, and
+ * the other nodes join it.
+ *
+ * This happens only while all live nodes are reporting. A silent node may still be
+ * issuing numbers from the old etcd. Only the operator can rule that out, and does so by
+ * removing the node. */
+#ifndef REPLICA_MEMBERSHIP_ETCD_BOOTSTRAP_DECISION_H
+#define REPLICA_MEMBERSHIP_ETCD_BOOTSTRAP_DECISION_H
+#include "replica/membership/membership.h"
+
+enum {
+    /* A reason to bootstrap again must persist this long, because reports arrive with a
+     * delay. */
+    ETCD_BOOTSTRAP_CONFIRM_MS = 3000,
+    /* Minimum interval between two bootstraps by one node, if etcd has not worked in
+     * between. */
+    ETCD_BOOTSTRAP_BACKOFF_MS = 30000,
+    /* etcd is also bootstrapped again if it has been down this long for no known reason.
+     * A member with an 8 GiB database starts in less time. */
+    ETCD_BOOTSTRAP_OUTAGE_MS = 10 * 60 * 1000,
+};
+
+/* Bootstraps a new, empty etcd cluster (a new "era") if one is needed and this node is
+ * the one chosen to do so. Call after membership_tick().
+ * Errors: those of the save_founder() and save_roster() callbacks */
+enum err etcd_bootstrap_tick(struct membership *m, uint64_t now_ms);
+
+/* Returns true if all nodes that are not removed are reporting and use the current
+ * incarnation (era) of etcd, and at least one etcd member works. A new period (epoch) of
+ * assigning cluster-wide unique numbers can then be started. */
+bool etcd_bootstrap_all_use_etcd(const struct membership *m, uint64_t now_ms);
+
+/* Returns true if a firewall appears to block `port` between two nodes: `to` is running,
+ * but `from` reports that it cannot connect to that port. */
+bool etcd_bootstrap_port_blocked(const struct membership *m,
+                                 const struct roster_node *from,
+                                 const struct roster_node *to, enum roster_port port,
+                                 uint64_t now_ms);
+
+#endif

@@ -1,0 +1,80 @@
+/* replica/membership/node_report_gossip_msg.h: The report that each node gossips to its peers: the
+ * state of its etcd member, and the ports of other nodes that it cannot reach. No I/O.
+ *   LINK_NODES  u16 report length, the report, then the roster (roster.h). Later versions
+ *               may append fields to the report.
+ *   report      u8 state, u8 final, u64 era, u16 version, u16 min_version, u8 voters, u8
+ *               count; then `count` times: key_prefix [8], u8 timed_out, u8 refused */
+#ifndef REPLICA_MEMBERSHIP_NODE_REPORT_GOSSIP_MSG_H
+#define REPLICA_MEMBERSHIP_NODE_REPORT_GOSSIP_MSG_H
+#include "replica/membership/roster.h"
+
+/* The states of a node's etcd member, each with its name in `tallyctl cluster` and in
+ * JSON. A state's position is its value on the wire, so never reorder or reuse one. */
+#define MEMBER_STATES(X)                                                       \
+    X(UNKNOWN, "unknown") /* the node has not checked its member yet */        \
+    X(OTHER, "other")     /* tally.conf names an external etcd */              \
+    X(NONE, "none")       /* the node is not meant to run a member */          \
+    X(MISSING, "missing") /* etcd is not installed */                          \
+    X(BLOCKED, "blocked") /* a port is in use, or the disk is full */          \
+    X(WAITS, "waits")     /* waiting to be added to the etcd cluster */        \
+    X(STARTS, "starts")   /* running, but knows no leader */                   \
+    X(LEARNS, "learns")   /* a learner: catching up, not yet a voter */        \
+    X(WORKS, "works")                                                          \
+    X(RESTARTS, "restarts") /* etcd works; restart due (etcd_warden/plan.h) */ \
+    X(FULL, "full")         /* the database has reached its quota */           \
+    X(FAILS, "fails")       /* the etcd process keeps exiting */
+#define MEMBER_STATE(name, text) ETCD_##name,
+enum etcd_state { MEMBER_STATES(MEMBER_STATE) ETCD_STATES };
+#undef MEMBER_STATE
+
+enum {
+    NODE_REPORT_PREFIX_BYTES = 8,
+    /* Maximum encoded size of a report, in bytes. */
+    NODE_REPORT_MAX = 2 + 16 + ROSTER_LIVE_MAX * (NODE_REPORT_PREFIX_BYTES + 2),
+    NODES_MESSAGE_MAX = NODE_REPORT_MAX + ROSTER_TEXT_MAX,
+};
+
+/* The ports of another node that the reporting node could not connect to. The masks have
+ * one bit per port: 1 << enum roster_port. */
+struct unreachable_ports {
+    uint8_t key_prefix[NODE_REPORT_PREFIX_BYTES]; /* first bytes of that node's key */
+    uint8_t timed_out;                            /* ports that did not respond */
+    uint8_t refused; /* ports that refused: no listener, or a firewall reject */
+};
+
+struct node_report {
+    enum etcd_state state;
+    bool final; /* the node's callers get cluster-wide unique (FINAL) numbers */
+    /* the incarnation of the cluster's etcd that the other fields refer to */
+    uint64_t era;
+    uint16_t version;     /* of the etcd binary: 304 for 3.4.23; 0 if not installed */
+    uint16_t min_version; /* oldest etcd version that can join; 0 if unknown */
+    /* Number of voting etcd members, as last seen by this node's member; 0 if that member
+     * is not a voter or has no data. */
+    uint8_t voters;
+    uint8_t unreachable_count;
+    struct unreachable_ports unreachable[ROSTER_LIVE_MAX];
+};
+
+/* Returns the name of the state as a static string. */
+const char *node_report_state_name(enum etcd_state state);
+
+/* Records that `port` of `node` refused a connection or, if !refused, did not respond. */
+void node_report_add_unreachable(struct node_report *report,
+                                 const struct public_key *node, enum roster_port port,
+                                 bool refused);
+/* Returns the ports of `node` that the report lists as unreachable; all zero if it lists
+ * none. */
+struct unreachable_ports node_report_unreachable(const struct node_report *report,
+                                                 const struct public_key *node);
+
+/* Encodes a LINK_NODES gossip message: this node's status report, then its list of nodes
+ * unless `roster` is NULL. */
+void node_report_write(const struct node_report *report, const struct roster *roster,
+                       struct writer *w);
+/* Decodes a LINK_NODES message.
+ * Errors: ERR_MALFORMED, ERR_VERSION */
+enum err node_report_read(const uint8_t *bytes, size_t len, struct node_report *report,
+                          struct roster *roster);
+
+#endif

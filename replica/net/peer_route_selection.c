@@ -1,0 +1,145 @@
+#include "replica/net/peer_route_selection.h"
+
+#include <stdlib.h>
+#include <sys/socket.h>
+#include <unistd.h>
+
+#include "common/base/log.h"
+#include "replica/net/peer_connection.h"
+#include "replica/net/sockets.h"
+#include "replica/peers/peers.h"
+
+struct route *route_new(uv_loop_t *loop, const struct conf_peer *peer,
+                        void (*changed)(void *arg), void *arg)
+{
+    const struct dialer_config config = {
+        .loop = loop, .address = peer->address, .changed = changed, .arg = arg};
+    struct route *route = calloc(1, sizeof *route);
+
+    if (route == NULL)
+        return NULL;
+    route->peer = *peer;
+    route->loop = loop;
+    route->dialer = dialer_new(&config);
+    if (route->dialer != NULL)
+        return route;
+    free(route);
+    return NULL;
+}
+
+static void close_reverse(struct route *route)
+{
+    connection_close(route->reverse);
+    route->reverse = NULL;
+    route->reverse_pipe = 0;
+}
+
+void route_free(struct route *route)
+{
+    if (route == NULL)
+        return;
+    close_reverse(route);
+    dialer_free(route->dialer);
+    free(route);
+}
+
+/* ---- reverse path ---- */
+
+/* Starts sending over the peer's inbound connection. nng keeps reading from the pipe's
+ * descriptor, and we write to a duplicate. That is safe because nng never writes to a
+ * PULL pipe. */
+static void open_reverse(struct route *route, nng_pipe pipe)
+{
+    int fd = sockets_copy(pipe);
+
+    close_reverse(route);
+    if (fd < 0)
+        return;
+    route->reverse = connection_new(route->loop, AF_UNSPEC, route);
+    if (route->reverse == NULL || uv_tcp_open(&route->reverse->tcp, fd) != 0) {
+        close_reverse(route);
+        close(fd);
+        return;
+    }
+    connection_set_options(route->reverse);
+    route->reverse_pipe = nng_pipe_id(pipe);
+    route->is_new = true;
+}
+
+static void warn_reverse_once(struct route *route)
+{
+    if (route->warned)
+        return;
+    route->warned = true;
+    log_warn("peer %s cannot be reached at %s, but can connect to this node: replying "
+             "over its connection. Unless there is NAT in between, open that port there, "
+             "or fix address= in [peer %s]",
+             route->peer.name, route->peer.address, route->peer.name);
+}
+
+void route_retry_now(struct route *route)
+{
+    dialer_retry_now(route->dialer);
+}
+
+void route_on_inbound(struct route *route, nng_pipe pipe, uint64_t now_ms)
+{
+    if (dialer_is_up(route->dialer))
+        return;
+    dialer_retry_soon(route->dialer);
+    if (route->undialable_ms == 0 || now_ms - route->received_ms > PEERS_SILENT_MS)
+        route->undialable_ms = now_ms;
+    route->received_ms = now_ms;
+    if (now_ms - route->undialable_ms < ROUTE_REVERSE_DELAY_MS)
+        return;
+    if (route->reverse == NULL || route->reverse->broken ||
+        route->reverse_pipe != nng_pipe_id(pipe))
+        open_reverse(route, pipe);
+    if (route->reverse != NULL)
+        warn_reverse_once(route);
+}
+
+/* ---- path selection ---- */
+
+void route_tick(struct route *route, uint64_t now_ms, uint64_t *due_ms)
+{
+    dialer_tick(route->dialer, now_ms, due_ms);
+    if (route->reverse != NULL && (dialer_is_up(route->dialer) || route->reverse->broken))
+        close_reverse(route);
+    if (dialer_is_up(route->dialer)) {
+        route->undialable_ms = 0;
+        route->warned = false;
+    }
+}
+
+bool route_is_reverse(const struct route *route)
+{
+    return !dialer_is_up(route->dialer) && route->reverse != NULL &&
+           !route->reverse->broken;
+}
+
+bool route_is_unreachable(const struct route *route)
+{
+    return !route_is_open(route) && dialer_has_failed(route->dialer);
+}
+
+bool route_is_open(const struct route *route)
+{
+    return dialer_is_up(route->dialer) || route_is_reverse(route);
+}
+
+bool route_is_new(struct route *route)
+{
+    bool is_new = dialer_is_new(route->dialer) || route->is_new;
+
+    route->is_new = false;
+    return is_new;
+}
+
+void route_send(struct route *route, const uint8_t *bytes, size_t len)
+{
+    if (dialer_is_up(route->dialer))
+        dialer_send(route->dialer, bytes, len);
+    else if (route_is_reverse(route))
+        connection_send(route->reverse, bytes, len);
+}

@@ -1,0 +1,143 @@
+#include "replica/peers/block_agreement_tracker.h"
+
+#include "replica/block/mutant.h"
+#include "replica/core/peer_rules.h"
+#include "replica/peers/copies.h"
+#include "replica/peers/peer.h"
+
+/* How long this node waits for the blocks that a peer's HAVE message (its stream
+ * positions) lists. They may never arrive, so after this time a newer HAVE replaces that
+ * one. */
+enum { PENDING_TIMEOUT_MS = 1000 };
+
+static const struct own_position everything = {UINT64_MAX, UINT64_MAX};
+
+/* Returns the position up to which the peer holds the log blocks that this node wrote, or
+ * zero if the peer lacks some from an earlier run of this node. */
+static struct own_position held_by(const struct streams *streams, struct peer *peer)
+{
+    const struct stream *last = streams_last_own(streams);
+
+    if (last == NULL)
+        return (struct own_position){0};
+    for (const struct progress *progress = peer->open; progress != NULL;
+         progress = progress->open_after) {
+        const struct stream *stream =
+            streams_find(streams, &progress->said.position.stream);
+
+        if (stream != NULL && stream->own > 0 && stream != last && !stream->frozen &&
+            copies_held_by_peer(peer, stream) < stream->end.position.number)
+            return (struct own_position){0};
+    }
+    return (struct own_position){last->own, copies_held_by_peer(peer, last)};
+}
+
+/* Starts waiting on the peer's latest HAVE message (its report of the log blocks it
+ * holds): records how many of this node's own blocks the peer holds, and which of the
+ * peer's blocks this node still lacks. */
+static void adopt_latest_have(const struct core *core, struct peer *peer, uint64_t now_ms)
+{
+    struct agreement *a = &peer->agreement;
+
+    a->held = held_by(core_streams(core), peer);
+    a->pending_ms = now_ms;
+    a->has_newer = false;
+    a->complete = true;
+    a->count = 0;
+    for (const struct progress *progress = peer->open; progress != NULL;
+         progress = progress->open_after) {
+        const struct position *reported = &progress->said.position;
+
+        if (core_last_held(core, &reported->stream) >= reported->number ||
+            core_is_frozen(core, &reported->stream) || MUTANT(agree_early))
+            continue;
+        if (a->count == AGREEMENT_MISSING_MAX) {
+            /* This node lacks the peer's blocks in more streams (chains of log blocks)
+             * than the `missing` array can track. It cannot tell when it has caught up,
+             * so the position agreed with the peer does not advance. */
+            a->held = a->agreed;
+            a->count = 0;
+            a->complete = false;
+            return;
+        }
+        a->missing[a->count++] = *reported;
+    }
+}
+
+/* Removes the log blocks that have arrived from `missing`, the list of those that the
+ * peer reported and this node lacked. Once none are left, the peer counts as agreeing on
+ * all of this node's blocks that it held in that report. */
+static void remove_received(const struct core *core, struct agreement *a)
+{
+    size_t count = 0;
+
+    for (size_t i = 0; i < a->count; i++)
+        if (core_last_held(core, &a->missing[i].stream) < a->missing[i].number)
+            a->missing[count++] = a->missing[i];
+    a->count = count;
+    if (count == 0)
+        a->agreed = a->held;
+    a->caught_up = a->caught_up || (count == 0 && a->complete);
+}
+
+void agreement_on_have(struct peer *peer, const struct core *core)
+{
+    const struct own_position held = held_by(core_streams(core), peer);
+
+    peer->agreement.has_newer = true;
+    /* The peer holds less than before: it has lost its disk. */
+    if (own_position_before(held, peer->agreement.held))
+        peer->agreement.held = held;
+    if (own_position_before(held, peer->agreement.agreed))
+        peer->agreement.agreed = held;
+}
+
+/* Advances the position up to which one peer agrees on this node's log blocks. The peer's
+ * pending HAVE (its report of the blocks it holds) is finished before a newer one is
+ * adopted: under load every new HAVE names blocks that have not arrived yet, so always
+ * taking the newest would never reach agreement. */
+static void advance(const struct core *core, struct peer *peer, uint64_t now_ms)
+{
+    struct agreement *a = &peer->agreement;
+
+    remove_received(core, a);
+    if (a->has_newer && (a->count == 0 || now_ms - a->pending_ms >= PENDING_TIMEOUT_MS)) {
+        adopt_latest_have(core, peer, now_ms);
+        remove_received(core, a);
+    }
+}
+
+static struct own_position earlier(struct own_position a, struct own_position b)
+{
+    return own_position_before(a, b) ? a : b;
+}
+
+uint64_t agreement_update(const struct peers *p, uint64_t now_ms)
+{
+    struct core *core = node_core(p->config.node);
+    struct own_position reachable = everything, all = everything;
+    uint32_t silent = 0;
+    bool in_sync = true, caught_up = true;
+
+    for (size_t i = 0; i < p->count; i++) {
+        struct peer *peer = p->peer[i];
+
+        advance(core, peer, now_ms);
+        if (peer->here || peer->agreement.reachable_ms == 0)
+            peer->agreement.reachable_ms = now_ms;
+        /* peer->here stays true for PEERS_SILENT_MS after the peer's last message, so by
+         * the time the peer counts as unreachable, that much of the lifetime of its
+         * leases on call slots (LEASE_TTL_MS) has already passed. */
+        if (now_ms - peer->agreement.reachable_ms >= LEASE_TTL_MS - PEERS_SILENT_MS)
+            silent |= UINT32_C(1) << i;
+        caught_up = caught_up && peer->agreement.caught_up;
+        all = earlier(all, peer->agreement.agreed);
+        in_sync = in_sync && peer->here && peer->heard_have && peer_lacks(p, peer) == 0;
+        /* Just after startup, treat every peer as reachable: it takes a moment to
+         * connect. */
+        if (peer->here || now_ms - p->begun_ms < PEERS_SILENT_MS)
+            reachable = earlier(reachable, peer->agreement.agreed);
+    }
+    core_set_presence(core, silent, caught_up);
+    return core_set_agreed(core, reachable, all, in_sync) ? now_ms : UINT64_MAX;
+}

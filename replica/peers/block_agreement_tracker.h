@@ -1,0 +1,52 @@
+/* replica/peers/block_agreement_tracker.h: Tracks how far each peer agrees on this node's own blocks
+ * (see core_set_agreed()). A peer agrees on a block once it holds that block, and this node
+ * holds everything that the peer held at that moment. One HAVE message, the peer's
+ * version vector, establishes both. */
+#ifndef REPLICA_PEERS_BLOCK_AGREEMENT_TRACKER_H
+#define REPLICA_PEERS_BLOCK_AGREEMENT_TRACKER_H
+#include <stdbool.h>
+#include <stddef.h>
+#include <stdint.h>
+
+#include "common/base/id.h"
+#include "replica/tables/own_block_position.h"
+
+struct core;
+struct peer;
+struct peers;
+
+enum { AGREEMENT_MISSING_MAX = 8 };
+
+/* How far one peer agrees on this node's log blocks: it holds them, and this node holds
+ * all that the peer held at that moment. Zero-initialized, nothing is agreed. */
+struct agreement {
+    /* last of this node's log blocks that the peer holds, as of a report whose blocks
+     * this node all holds too */
+    struct own_position agreed;
+    /* From the peer's HAVE message (its report of the log blocks it holds) that this node
+     * is catching up with, not necessarily the latest: the peer holds this node's blocks
+     * up to `held`. The `count` entries of `missing` are the reported positions that this
+     * node has yet to reach. */
+    struct own_position held;
+    struct position missing[AGREEMENT_MISSING_MAX];
+    size_t count;
+    uint64_t pending_ms;   /* when this node began to wait for the blocks in `missing` */
+    uint64_t reachable_ms; /* when the peer was last reachable, or first checked */
+    /* all reported log blocks that this node lacks fit in the `missing` array */
+    bool complete;
+    /* At some time since startup, this node held everything that the peer held. */
+    bool caught_up;
+    /* the peer has reported newer positions than `held` and `missing` reflect */
+    bool has_newer;
+};
+
+/* Call after a HAVE message (the peer's stream positions) has been processed
+ * (holdings.c). */
+void agreement_on_have(struct peer *peer, const struct core *core);
+/* Tells the core (the node's state machine) up to which of this node's log blocks the
+ * peers are in sync with it, and which peers are silent. Call in every event loop
+ * iteration. Returns now_ms if a response that waited for the peers can now be sent, and
+ * otherwise UINT64_MAX. */
+uint64_t agreement_update(const struct peers *p, uint64_t now_ms);
+
+#endif

@@ -1,0 +1,90 @@
+#include "replica/peers/members_catch_up_state.h"
+
+#include <string.h>
+
+#include "replica/block/streams.h"
+#include "replica/core/final_numbers.h"
+#include "replica/core/peer_rules.h"
+#include "replica/peers/peer.h"
+
+/* Returns true if the peer's last HAVE message (its report of the log blocks it holds)
+ * lists the chain of blocks that it was writing when it entered `epoch`, a period of
+ * FINAL numbering. Such a report also covers everything that the peer wrote before that
+ * epoch. */
+static bool lists_epoch_start(const struct core *core, struct peer *peer, uint64_t epoch)
+{
+    for (const struct stream *s = core_streams(core)->open; s != NULL;
+         s = s->open_after) {
+        const struct progress *progress;
+
+        if (s->epoch != epoch || s->frozen ||
+            memcmp(s->key.byte, peer->config.key.byte, sizeof s->key.byte) != 0)
+            continue;
+        progress = peer_find_progress(peer, &s->end.position.stream);
+        if (progress != NULL && progress->said.position.number > 0)
+            return true;
+    }
+    return false;
+}
+
+/* Returns true if this node holds every log block that the peer held when it entered the
+ * current epoch (period of FINAL numbering). The result is cached for the epoch: any
+ * blocks that the peer receives later come from other nodes, which are checked in the
+ * same way. */
+static bool is_caught_up_with(const struct peers *p, struct peer *peer)
+{
+    const struct core *core = node_core(p->config.node);
+    const uint64_t epoch = core_epoch(core);
+
+    if (epoch == 0 || peer->told_epoch == epoch)
+        return epoch > 0;
+    if (!peer->heard_have || peer->epoch != epoch || peer_is_ahead(p, peer) > 0 ||
+        !lists_epoch_start(core, peer, epoch))
+        return false;
+    peer->told_epoch = epoch;
+    return true;
+}
+
+static enum core_member state_of(const struct peers *p, struct peer *peer,
+                                 uint64_t now_ms)
+{
+    if (is_caught_up_with(p, peer))
+        return MEMBER_CAUGHT_UP;
+    /* Just after startup, do not count a peer as unreachable: it takes a moment to
+     * connect. */
+    return peer->here || now_ms - p->begun_ms < PEERS_SILENT_MS ? MEMBER_AHEAD
+                                                                : MEMBER_UNREACHABLE;
+}
+
+void members_update(const struct peers *p, uint64_t now_ms)
+{
+    struct core *core = node_core(p->config.node);
+    uint64_t reads = core_read_level(core);
+    uint8_t least = UINT8_MAX;
+    bool older = false;
+
+    /* A newer block format may be written only once every peer can read it. */
+    for (size_t i = 0; i < p->count; i++) {
+        const struct peer *peer = p->peer[i];
+
+        if (peer->reads < reads)
+            reads = peer->reads;
+        if (peer->reads < least && (peer->reads > 0 || peer->heard_have))
+            least = peer->reads;
+        older = older ||
+                (peer->reads < READS_SPELLINGS && (peer->reads > 0 || peer->heard_have));
+    }
+    core_set_members(core, p->count, (uint8_t)reads);
+    core_set_any_older(core, older);
+    core_set_min_read_level(core, least);
+    for (size_t i = 0; i < p->count; i++) {
+        struct peer *peer = p->peer[i];
+
+        core_set_member_state(core, i, state_of(p, peer, now_ms));
+        /* Announce a new epoch (period of cluster-wide unique numbering) at once: the
+         * peer is waiting to hear that this node has entered it, and callers get no such
+         * numbers until it opens. */
+        if (peer->said_epoch != core_epoch(core) && !core_must_seal(core))
+            peer->wants_have_now = true;
+    }
+}

@@ -1,0 +1,249 @@
+#include "replica/state/pending_worker_requests.h"
+
+#include <stdlib.h>
+
+#include "common/request/refusal.h"
+#include "replica/block/component.h"
+#include "replica/state/request_completion.h"
+
+/* Workers assign correlation ids sequentially, so the id itself is an evenly distributed
+ * hash. */
+#define HASH_FUNCTION(key, len, hash) ((hash) = (unsigned)*(key))
+/* By default uthash exits when it runs out of memory. With this option, the item is
+ * simply not added (hh.tbl is NULL). */
+#define HASH_NONFATAL_OOM             1
+#include <uthash.h>
+
+enum {
+    /* Number of workers whose responses can be batched at once. If another worker needs
+     * an outbox, one is flushed and reused. */
+    OUTBOXES = 16,
+    OUTBOX_BYTES = 64 * 1024,
+    /* Space for the POSITION message (the node's current log position) that precedes each
+     * batch of responses. So a worker that has a response also knows a log position at or
+     * after the block that recorded its request. */
+    HEAD_BYTES = MSG_HEADER_SIZE + MSG_POSITION_SIZE,
+};
+
+struct pending_request {
+    struct completion completion;
+    struct pending *pending;
+    uint64_t worker; /* connection that gets the response */
+    uint64_t correlation_id;
+    uint8_t verb;
+    UT_hash_handle hh;
+};
+
+struct outbox {
+    uint64_t worker;
+    unsigned items; /* number of buffered responses; 0 if the outbox is free */
+    struct writer responses;
+};
+
+struct pending {
+    struct pending_config config;
+    struct pending_request *in_flight; /* hash table, keyed by correlation id */
+    struct outbox outboxes[OUTBOXES];
+    /* Round-robin index of the outbox to flush when all are in use. */
+    unsigned next_evicted;
+    uint8_t bytes[OUTBOXES][OUTBOX_BYTES];
+};
+
+struct pending *pending_new(const struct pending_config *config)
+{
+    struct pending *p = calloc(1, sizeof *p);
+
+    if (p != NULL)
+        p->config = *config;
+    return p;
+}
+
+void pending_free(struct pending *p)
+{
+    struct pending_request *entry, *next;
+
+    if (p == NULL)
+        return;
+    HASH_ITER(hh, p->in_flight, entry, next)
+    {
+        HASH_DEL(p->in_flight, entry);
+        free(entry);
+    }
+    free(p);
+}
+
+/* ---- responses ---- */
+
+static void send_outbox(struct pending *p, struct outbox *box)
+{
+    struct position position;
+    struct writer head;
+
+    if (box->items == 0)
+        return;
+    position = p->config.position(p->config.arg);
+    head = writer_of(box->responses.start - HEAD_BYTES, HEAD_BYTES);
+    msg_begin(&head, MSG_POSITION);
+    msg_put_position(&head, &position);
+    msg_end(&head, 1);
+    msg_end(&box->responses, box->items);
+    box->items = 0;
+    p->config.send(p->config.arg, box->worker, head.start,
+                   HEAD_BYTES + box->responses.len);
+}
+
+void pending_flush(struct pending *p)
+{
+    for (unsigned i = 0; i < OUTBOXES; i++)
+        send_outbox(p, &p->outboxes[i]);
+}
+
+/* Returns the worker's outbox, assigning one if necessary. It always has space for one
+ * more response. */
+static struct outbox *find_outbox(struct pending *p, uint64_t worker)
+{
+    struct outbox *box = NULL;
+    unsigned i;
+
+    for (i = 0; i < OUTBOXES; i++) {
+        if (p->outboxes[i].items > 0 && p->outboxes[i].worker == worker)
+            return &p->outboxes[i];
+        if (p->outboxes[i].items == 0 && box == NULL)
+            box = &p->outboxes[i];
+    }
+    if (box == NULL) {
+        box = &p->outboxes[p->next_evicted++ % OUTBOXES];
+        send_outbox(p, box);
+    }
+    i = (unsigned)(box - p->outboxes);
+    box->worker = worker;
+    box->responses = writer_of(p->bytes[i] + HEAD_BYTES, OUTBOX_BYTES - HEAD_BYTES);
+    msg_begin(&box->responses, MSG_RESPONSE);
+    return box;
+}
+
+static void buffer_response(struct pending *p, uint64_t worker, uint64_t correlation_id,
+                            const struct msg_response *result)
+{
+    struct outbox *box = find_outbox(p, worker);
+    struct msg_response response = *result;
+
+    response.correlation_id = correlation_id;
+    msg_put_response(&box->responses, &response);
+    box->items++;
+    if (box->items == MSG_ITEMS_MAX ||
+        box->responses.size - box->responses.len < MSG_RESPONSE_SIZE + TEXT_MAX_BYTES)
+        send_outbox(p, box);
+}
+
+/* Completion callback: buffers the node's response for the worker and frees the
+ * request. */
+static void on_complete(struct completion *completion,
+                        const struct msg_response *response)
+{
+    struct pending_request *entry = (struct pending_request *)completion;
+    struct pending *p = entry->pending;
+    struct msg_response packed = *response;
+    uint8_t cause[REFUSAL_WIRE_SIZE];
+
+    if (response->status == STATUS_DENIED && !response->closed &&
+        p->config.denied != NULL)
+        p->config.denied(p->config.arg);
+    refusal_pack(entry->verb, &packed, cause);
+    buffer_response(p, entry->worker, entry->correlation_id, &packed);
+    HASH_DEL(p->in_flight, entry);
+    free(entry);
+}
+
+/* ---- requests ---- */
+
+/* Returns false if the request uses a verb or option that only a later version
+ * supports. */
+static bool is_supported(const struct msg_request *request)
+{
+    const bool has_note_options =
+        request->compares || request->text.len > 0 || request->old.len > 0;
+
+    if (request->held)
+        return false;
+    if (request->verb == VERB_COUNT)
+        return !has_note_options;
+    if (request->verb == VERB_GET)
+        return !has_note_options && request->for_ms == 0 && request->max == 0;
+    return component_by_verb(request->verb) != NULL;
+}
+
+/* If `request` is a resend of a request that is still in flight, returns the original.
+ * Otherwise returns NULL. */
+static struct pending_request *find_in_flight(const struct pending *p,
+                                              const struct msg_request *request)
+{
+    struct pending_request *entry = NULL;
+
+    if (request->resent)
+        HASH_FIND(hh, p->in_flight, &request->correlation_id,
+                  sizeof request->correlation_id, entry);
+    return entry;
+}
+
+/* Adds a request to the in-flight table. Returns NULL if out of memory. */
+static struct pending_request *add_request(struct pending *p, uint64_t worker,
+                                           const struct msg_request *request)
+{
+    struct pending_request *entry = malloc(sizeof *entry);
+
+    if (entry == NULL)
+        return NULL;
+    *entry = (struct pending_request){.completion = {on_complete},
+                                      .pending = p,
+                                      .worker = worker,
+                                      .correlation_id = request->correlation_id,
+                                      .verb = request->verb};
+    HASH_ADD(hh, p->in_flight, correlation_id, sizeof entry->correlation_id, entry);
+    if (entry->hh.tbl != NULL)
+        return entry;
+    free(entry);
+    return NULL;
+}
+
+/* Submits a request that is not in flight yet. Returns false if no more requests should
+ * be submitted now; if the reason is lack of memory, also sets *err. */
+static bool submit_new(struct pending *p, uint64_t worker,
+                       const struct msg_request *request, enum err *err)
+{
+    struct pending_request *entry;
+
+    if (!is_supported(request)) {
+        buffer_response(
+            p, worker, request->correlation_id,
+            &(struct msg_response){.id = request->id, .status = STATUS_ERROR});
+        return true;
+    }
+    entry = add_request(p, worker, request);
+    if (entry != NULL)
+        return p->config.submit(p->config.arg, request,
+                                completion_to_id(&entry->completion));
+    *err = ERR_MEMORY;
+    return false;
+}
+
+enum err pending_receive(struct pending *p, uint64_t worker, struct reader *r,
+                         unsigned items)
+{
+    enum err err = ERR_OK;
+    struct msg_request request;
+
+    for (unsigned i = 0; i < items; i++) {
+        struct pending_request *entry;
+
+        err = msg_read_request(r, &request);
+        if (err != ERR_OK)
+            return err;
+        entry = find_in_flight(p, &request);
+        if (entry != NULL)
+            entry->worker = worker;
+        else if (!submit_new(p, worker, &request, &err))
+            return err;
+    }
+    return reader_done(r) ? ERR_OK : ERR_MALFORMED;
+}

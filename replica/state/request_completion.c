@@ -1,0 +1,14 @@
+#include "replica/state/request_completion.h"
+
+uint64_t completion_to_id(struct completion *completion)
+{
+    return (uint64_t)(uintptr_t)completion;
+}
+
+void completion_deliver(void *arg, uint64_t id, const struct msg_response *response)
+{
+    struct completion *completion = (struct completion *)(uintptr_t)id;
+
+    (void)arg;
+    completion->complete(completion, response);
+}

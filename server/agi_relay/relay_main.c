@@ -1,0 +1,279 @@
+/* server/agi_relay/relay_main.c: The tally-agi program, which the dialplan runs with AGI(). It
+ * relays between Asterisk's pipes and a node's FastAGI socket, so that the node serves
+ * the call as if it had come through agi://. If a node is down or refuses the call, it
+ * fails over to the next one.
+ * Source: Asterisk res/res_agi.c. launch_script() passes the AGI() arguments in argv. On
+ * hangup, run_agi() sends a program SIGHUP, whereas a FastAGI server gets the line
+ * HANGUP. The exit code determines AGISTATUS. */
+#include <errno.h>
+#include <poll.h>
+#include <signal.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/signalfd.h>
+#include <sys/socket.h>
+#include <unistd.h>
+
+#include "common/base/std_fds.h"
+#include "server/agi_relay/connect_to_node.h"
+#include "server/agi_relay/greeting_from_agi_env.h"
+
+enum {
+    GREETING_MAX = 1 << 20, /* bytes; the upper bound of the greeting-size setting */
+    CHUNK_SIZE = 16 * 1024,
+    EXIT_NO_NODE = 1, /* sets AGISTATUS to FAILURE, as a failed agi:// does */
+    EXIT_USAGE = 2,
+};
+
+static const char usage[] =
+    "usage, in the dialplan: AGI(tally-agi,[-c,FILE,]SCRIPT[,ARGUMENT...])\n"
+    "Relays the call to a Tally node, as AGI(agi://NODE/SCRIPT,ARGUMENT...) does.\n"
+    "FILE (default /etc/tally/tally.conf) lists the nodes to try, in order:\n"
+    "  [tally-agi]\n"
+    "  node = /run/tally/agi\n"
+    "  node = 192.0.2.7\n"
+    "Without such lines, the local node is used. AGISTATUS is FAILURE if no node takes the\n"
+    "call; Asterisk's console shows why.\n";
+
+static bool write_all(int fd, const char *bytes, size_t len)
+{
+    while (len > 0) {
+        ssize_t written = write(fd, bytes, len);
+
+        if (written < 0 && errno != EINTR)
+            return false;
+        if (written > 0) {
+            bytes += written;
+            len -= (size_t)written;
+        }
+    }
+    return true;
+}
+
+/* Reads up to `size` bytes, retrying on EINTR. Returns 0 on end of file or on error. */
+static size_t read_some(int fd, char *bytes, size_t size)
+{
+    ssize_t got;
+
+    do
+        got = read(fd, bytes, size);
+    while (got < 0 && errno == EINTR);
+    return got > 0 ? (size_t)got : 0;
+}
+
+/* ---- Greeting ---- */
+
+/* Reads Asterisk's AGI environment from standard input. Returns its length, or 0 if no
+ * complete one arrived. *len is the total number of bytes in `text`, which may include
+ * data that followed the environment. */
+static size_t read_greeting(char text[GREETING_MAX], size_t *len)
+{
+    size_t end = 0, got = 1;
+
+    *len = 0;
+    while (end == 0 && got > 0 && *len < GREETING_MAX) {
+        got = read_some(STDIN_FILENO, text + *len, GREETING_MAX - *len);
+        *len += got;
+        end = greeting_end(text, *len);
+    }
+    return end;
+}
+
+/* The first bytes to send to a node. */
+struct greeting {
+    char *text; /* NULL if Asterisk sent no environment, or allocation failed */
+    size_t len;
+    bool has_extra; /* `text` includes data that followed the environment */
+};
+
+static struct greeting make_greeting(const struct greeting_args *args)
+{
+    char *text = malloc(GREETING_MAX);
+    size_t len = 0, end = text != NULL ? read_greeting(text, &len) : 0;
+    struct greeting g = {.has_extra = len > end};
+
+    if (end > 0)
+        g.text = malloc(greeting_size(end, args) + len - end);
+    if (g.text != NULL) {
+        g.len = greeting_write(text, end, args, g.text);
+        memcpy(g.text + g.len, text + end, len - end);
+        g.len += len - end;
+    }
+    free(text);
+    return g;
+}
+
+/* ---- Relay ---- */
+
+struct relay {
+    int node, signals;
+    bool mid_line;       /* the data sent to the node ends in a partial line */
+    bool hangup_pending; /* SIGHUP arrived, but HANGUP has not been sent yet */
+    bool sent_extra;     /* the node was sent data beyond the greeting */
+    bool responded;      /* the node has sent data */
+    bool closed;         /* the node has closed the connection */
+    bool reset;          /* the node closed with unread data (connection reset) */
+    bool done;           /* Asterisk or the node has disconnected */
+};
+
+static bool forward_from_asterisk(struct relay *r)
+{
+    char chunk[CHUNK_SIZE];
+    size_t len = read_some(STDIN_FILENO, chunk, sizeof chunk);
+
+    if (len == 0)
+        return false;
+    r->mid_line = chunk[len - 1] != '\n';
+    r->sent_extra = true;
+    return write_all(r->node, chunk, len);
+}
+
+static bool forward_from_node(struct relay *r)
+{
+    char chunk[CHUNK_SIZE];
+    size_t len;
+
+    errno = 0;
+    len = read_some(r->node, chunk, sizeof chunk);
+    r->responded |= len > 0;
+    r->closed = len == 0;
+    r->reset = len == 0 && (errno == ECONNRESET || errno == EPIPE);
+    return len > 0 && write_all(STDOUT_FILENO, chunk, len);
+}
+
+/* Sends a pending HANGUP line to the node, but only at a line boundary, so that it does
+ * not corrupt an AGI response. Returns false if the write fails. */
+static bool send_hangup(struct relay *r)
+{
+    static const char line[] = "HANGUP\n";
+
+    if (!r->hangup_pending || r->mid_line)
+        return true;
+    r->hangup_pending = false;
+    r->sent_extra = true;
+    return write_all(r->node, line, sizeof line - 1);
+}
+
+/* Waits for data from Asterisk or the node, or for SIGHUP, and forwards it. */
+static void relay(struct relay *r)
+{
+    enum { ASTERISK, NODE, SIGNALS, COUNT };
+    struct pollfd from[COUNT] = {[ASTERISK] = {.fd = STDIN_FILENO, .events = POLLIN},
+                                 [NODE] = {.fd = r->node, .events = POLLIN},
+                                 [SIGNALS] = {.fd = r->signals, .events = POLLIN}};
+    struct signalfd_siginfo signal;
+    bool connected = poll(from, COUNT, -1) >= 0 || errno == EINTR;
+
+    if (from[SIGNALS].revents != 0 &&
+        read(r->signals, &signal, sizeof signal) == sizeof signal)
+        r->hangup_pending = true;
+    if (connected && from[ASTERISK].revents != 0)
+        connected = forward_from_asterisk(r);
+    if (connected && from[NODE].revents != 0)
+        connected = forward_from_node(r);
+    r->done = !connected || !send_hangup(r);
+}
+
+/* Sends the greeting and relays until the node responds or the call ends. Returns false
+ * only if the node cannot have started the call, because it did not read the whole
+ * greeting; only then can another node take over without counting twice. A node that
+ * reads the greeting and closes silently may have counted, since a script need not send
+ * any command. */
+static bool offer_call(struct relay *r, const struct greeting *greeting)
+{
+    r->sent_extra = greeting->has_extra;
+    if (!write_all(r->node, greeting->text, greeting->len))
+        return false;
+    while (!r->responded && !r->done)
+        relay(r);
+    return r->responded || r->sent_extra || !r->closed ||
+           !(r->reset || relay_was_refused(r->node));
+}
+
+/* Offers the call to each configured node in turn. Returns true once one accepts it. */
+static bool find_node(struct relay *r, const struct conf *conf,
+                      const struct greeting *greeting)
+{
+    const char *address;
+
+    for (size_t i = 0; (address = relay_node_address(conf, i)) != NULL; i++) {
+        *r = (struct relay){.signals = r->signals, .hangup_pending = r->hangup_pending};
+        r->node = relay_connect(address);
+        if (r->node < 0)
+            continue;
+        if (offer_call(r, greeting))
+            return true;
+        close(r->node);
+        fprintf(stderr,
+                "tally-agi: the node at %s refused the call: is this machine listed in "
+                "allow= in its [fastagi]?\n",
+                address);
+    }
+    return false;
+}
+
+/* Returns a signalfd for SIGHUP, or -1, so that a hangup is handled in the poll loop.
+ * Also ignores SIGPIPE, so that writing to a closed pipe fails with EPIPE. */
+static int setup_signals(void)
+{
+    sigset_t hangup;
+
+    signal(SIGPIPE, SIG_IGN);
+    sigemptyset(&hangup);
+    sigaddset(&hangup, SIGHUP);
+    return sigprocmask(SIG_BLOCK, &hangup, NULL) == 0
+               ? signalfd(-1, &hangup, SFD_CLOEXEC | SFD_NONBLOCK)
+               : -1;
+}
+
+/* Reads the node addresses from tally.conf. Errors are printed to standard error, and the
+ * valid lines still apply. Returns false if the file yields no usable addresses. If no
+ * file was given with -c and the default file is missing or unreadable, returns true with
+ * *conf set to NULL. */
+static bool read_conf(const char *path, bool explicit_path, struct conf **conf)
+{
+    struct conf_error error;
+    enum err err;
+
+    *conf = NULL;
+    if (!explicit_path && access(path, R_OK) != 0)
+        return true;
+    err = conf_read_nodes(path, conf, &error);
+    if (error.text[0] != '\0')
+        fprintf(stderr, "tally-agi: %s\n", error.text);
+    return err == ERR_OK;
+}
+
+int main(int argc, char **argv)
+{
+    struct greeting_args args = {argv + 1, argc > 1 ? (size_t)argc - 1 : 0};
+    const char *path = CONF_DEFAULT_PATH;
+    bool explicit_path = args.count > 1 && strcmp(args.words[0], "-c") == 0;
+    bool help = args.count > 0 && strcmp(args.words[0], "--help") == 0;
+    struct relay r = {0};
+    struct greeting greeting;
+    struct conf *conf;
+    bool found;
+
+    std_fds_ensure_open();
+    if (help || isatty(STDIN_FILENO)) {
+        fputs(usage, help ? stdout : stderr);
+        return help ? 0 : EXIT_USAGE;
+    }
+    r.signals = setup_signals();
+    if (explicit_path) {
+        path = args.words[1];
+        args.words += 2;
+        args.count -= 2;
+    }
+    if (r.signals < 0 || !read_conf(path, explicit_path, &conf))
+        return EXIT_NO_NODE;
+    greeting = make_greeting(&args);
+    found = greeting.text != NULL && find_node(&r, conf, &greeting);
+    free(greeting.text);
+    conf_free(conf);
+    while (found && !r.done)
+        relay(&r);
+    return found ? 0 : EXIT_NO_NODE;
+}
