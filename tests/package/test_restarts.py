@@ -5,8 +5,8 @@ import time
 import pytest
 
 from harness import LONG, eventually
-from restart_test_helpers import (DEB, DRAIN, EVENTS, HANGUP_SPREAD, HELD_CALLS, NEWER_DEB, RATE, RestartTest, install, master_pid,
-                      node_status, old_worker_calls, restart)
+from restart_test_helpers import (DEB, DRAIN, EVENTS, HANGUP_SPREAD, HELD_CALLS, NEWER_DEB, RATE, RestartTest,
+                                  install, master_pid, node_status, old_worker_calls, restart)
 from long_call_generator import SCRIPT
 
 # Shell script that builds a newer, broken package: its tallyd links against a library that does not exist.

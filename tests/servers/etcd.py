@@ -1,5 +1,5 @@
-"""Runs a real etcd on loopback, and etcd_kv_client, which sends etcd the same requests as a node. tests/lib/etcd_kv_text_format.h
-describes etcd_kv_client's line protocol."""
+"""Runs a real etcd on loopback, and etcd_kv_client, which sends etcd the same requests as a node.
+tests/lib/etcd_kv_text_format.h describes etcd_kv_client's line protocol."""
 
 import http.client
 import json
@@ -148,8 +148,8 @@ def three_members(folder):
 
 
 class KvClient:
-    """Runs etcd_kv_client with these arguments, one request at a time. If `folder` is given, etcd_kv_client logs to etcd_kv_client.log
-    in that directory."""
+    """Runs etcd_kv_client with these arguments, one request at a time. If `folder` is given, it logs to
+    etcd_kv_client.log in that directory."""
 
     def __init__(self, *args, folder=None):
         self.log_path = os.path.join(folder, "etcd_kv_client.log") if folder else os.devnull

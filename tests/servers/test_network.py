@@ -302,7 +302,7 @@ class Addresses(Networked):
         self.named(net, {"n2.tally.test": b.host.address6})
         self.acquainted([a, b])
         self.wait_connected([a, b], 10)
-        time.sleep(self.constant("WIRE_GOOD_MS") / 1000 + 1)  # the age of the connection is what is tested
+        time.sleep(self.constant("DIALER_STABLE_MS") / 1000 + 1)  # the age of the connection is what is tested
         b.kill()
         b.launch()
         self.wait_connected([a, b], 8)

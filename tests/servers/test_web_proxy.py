@@ -119,7 +119,7 @@ class InBrowser(ProxyTest):
         self.start_node()
         port = self.proxy(f"location = /votes {{ proxy_pass http://127.0.0.1:{self.web_port}/; }}")
         self.window.open(f"http://127.0.0.1:{port}/votes")
-        self.assertIn("a / has to be at its end", self.text())
+        self.assertIn("the path must end with a /", self.text())
         self.window.console_messages()
 
     def test_only_a_configured_site_can_embed_the_page_in_a_frame(self):
