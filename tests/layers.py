@@ -37,7 +37,7 @@ def stack(below: tuple[str, ...], folders: tuple[str, ...]) -> dict[str, tuple[s
 COMMON = under("common", "base text conf request ipc")
 SCRIPT = under("common", "agi script")
 CORE = under("replica", "block tables core")
-CORE_PLUGINS = under("replica/core", "final votes entries")
+CORE_PLUGINS = under("replica/core", "final_numbers televotes entries")
 NODE = under("replica", "disk log node link peers net membership etcd dir cluster output health control")
 STATE = under("replica", "shm state")
 CTL = ("replica/ctl/lib", *under("replica/ctl/lib", "input client history backup"), "replica/ctl/cmd")
@@ -68,7 +68,7 @@ PRIVATE_HEADERS = {
     "server/worker/internal.h": ("server/worker",),
     "replica/core/internal.h": ("replica/core", *CORE_PLUGINS),
     "replica/core/final_number_hooks.h": ("replica/core", *CORE_PLUGINS[:2]),
-    "replica/core/vote_hooks.h": ("replica/core", *CORE_PLUGINS[:2]),
+    "replica/core/televote_hooks.h": ("replica/core", *CORE_PLUGINS[:2]),
 }
 INCLUDE = re.compile(r'^#include "([^"]+)"', re.MULTILINE)
 

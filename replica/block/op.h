@@ -47,7 +47,7 @@ enum op_kind {
      * id: the secret's id. text: the ciphertext. */
     OP_SECRET = 11,
     /* Voting: close the vote that `key` identifies (value 0), or forget its voters (value
-     * 1); see votes/closed_votes.h. Forgetting is followed, in the same block and with
+     * 1); see televotes/closed_votes.h. Forgetting is followed, in the same block and with
      * the same id, by an OP_VOID for each counter that had duplicate votes. */
     OP_CLOSE = 12,
     /* Counter: when a named vote's list of voters is deleted, records how much duplicate
@@ -98,7 +98,7 @@ enum {
     /* From this level on, a node can also decode voter ids for other formats of a phone
      * number (common/request/voter_identity.h), checkpoints that list requests sent to
      * several nodes (tables/shared_request_ids.h), and counts' amounts stored in etcd
-     * (final/etcd_counter_registers.h). */
+     * (final_numbers/etcd_counter_registers.h). */
     READS_SPELLINGS = 5,
     READS_ENTRIES = 6, /* can also decode notes (entries/replicated_entries.h) */
     READS_LIMITS = 7,  /* can also decode call limits (entries/limit_index.h) */

@@ -154,7 +154,7 @@ struct core_retirement {
 enum core_verdict core_retire(struct core *core, const struct core_retirement *wanted,
                               size_t space, enum status *status);
 
-/* A request to close a vote (votes/closed_votes.h). */
+/* A request to close a vote (televotes/closed_votes.h). */
 struct core_closing {
     struct id id; /* random request id */
     bool forget;  /* also delete the vote's list of voters */

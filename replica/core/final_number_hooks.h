@@ -1,4 +1,4 @@
-/* replica/core/final_number_hooks.h: The interface between FINAL numbering (final/) and the rest
+/* replica/core/final_number_hooks.h: The interface between FINAL numbering (final_numbers/) and the rest
  * of the core. final_numbers.h has the functions that the node calls. */
 #ifndef REPLICA_CORE_FINAL_NUMBER_HOOKS_H
 #define REPLICA_CORE_FINAL_NUMBER_HOOKS_H

@@ -1,5 +1,5 @@
 /* replica/core/final_numbers.h: The part of the core (core.h) that gets FINAL numbers for a
- * cluster. final/internal.h describes the protocol, and replica/etcd/ does the I/O.
+ * cluster. final_numbers/internal.h describes the protocol, and replica/etcd/ does the I/O.
  *
  * A node claims numbers for its durable counts in etcd, and logs the result as an
  * assignment. An *epoch* is a period in which etcd's record of the numbers is unbroken.
@@ -10,7 +10,7 @@
 #include "replica/core/etcd_kv.h"
 
 /* Maximum log space, in bytes, for the ops that result from one etcd response. 40 is
- * FINAL_COUNTERS_MAX and 120 is FINAL_IDS_MAX; final/internal.h asserts that. */
+ * FINAL_COUNTERS_MAX and 120 is FINAL_IDS_MAX; final_numbers/internal.h asserts that. */
 enum {
     CORE_ASSIGNMENTS_BYTES = BLOCK_FIXED_MAX + 40 * BLOCK_GROUP_MAX + 120 * BLOCK_OP_MAX
 };

@@ -15,7 +15,7 @@ enum giver {
     GIVER_UPGRADE,
 
     /* In the remaining states etcd is configured. They differ in what is known about the
-     * current epoch (final/internal.h). */
+     * current epoch (final_numbers/internal.h). */
 
     /* etcd is not known to have this node's epoch (numbering period) yet */
     GIVER_OPENING,

@@ -6,7 +6,7 @@
  *   block.c, then forks.c, then streams.c
  *   internal.c       what FINAL numbers, votes and entries may see
  *   entries/         limits and notes
- *   final/, votes/   these, as far as they only look or remember
+ *   final_numbers/, televotes/   these, as far as they only look or remember
  *   format_negotiation.c        which components may be written
  *   core.c           a core from its beginning to its end, and what is asked of it
  *   apply_counter.c  what an op does to its counter, and to what this node remembers
@@ -14,7 +14,7 @@
  *   await_peer_agreement.c      answers of other components than counters, which wait until all nodes agree
  *   commit.c         gathered counts into a block, and answers, also those that wait for copies
  *   count.c          which counts and retirements are admitted; gathers them
- *   final/, votes/   what they gather
+ *   final_numbers/, televotes/   what they gather
  *   request_dispatch.c       which component is asked
  *   peer_rules.c          what peers send, and what they are told
  *   checkpoint.c     the state and what is the node's own as bytes, and back
@@ -24,7 +24,7 @@
 #include "replica/block/forks.h"
 #include "replica/core/final_number_hooks.h"
 #include "replica/core/internal.h"
-#include "replica/core/vote_hooks.h"
+#include "replica/core/televote_hooks.h"
 #include "replica/tables/shared_request_ids.h"
 #include "replica/tables/waits.h"
 

@@ -8,8 +8,8 @@
 #include "replica/log/holes.h"
 #include "replica/node/checkpoint_adoption.h"
 #include "replica/node/compaction.h"
+#include "replica/node/file_preallocation.h"
 #include "replica/node/node.h"
-#include "replica/node/preallocation.h"
 #include "replica/node/rejected_checkpoints.h"
 #include "replica/node/search.h"
 

@@ -7,7 +7,7 @@
 #include "tests/simulation/broken.h"
 #include "tests/simulation/history.h"
 #include "tests/simulation/idmap.h"
-#include "tests/simulation/models/votes.h"
+#include "tests/simulation/models/televotes.h"
 
 /* With real signatures one block in so many is verified, besides each stream's first. */
 enum { VERIFY_EVERY = 8 };

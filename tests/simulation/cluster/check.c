@@ -15,7 +15,7 @@
 #include "tests/simulation/format.h"
 #include "tests/simulation/history.h"
 #include "tests/simulation/models/final_number_deadlines.h"
-#include "tests/simulation/models/votes.h"
+#include "tests/simulation/models/televotes.h"
 #include "tests/simulation/trace.h"
 
 /* Log segments that a node keeps when all peers have all, at most: from the one where the older checkpoint stands to

@@ -10,7 +10,7 @@
 #include "tests/simulation/models/final_number_deadlines.h"
 #include "tests/simulation/models/limits.h"
 #include "tests/simulation/models/notes.h"
-#include "tests/simulation/models/votes.h"
+#include "tests/simulation/models/televotes.h"
 #include "tests/simulation/trace.h"
 
 enum { OPEN_MAX = 6000, TRIES_MAX = 8, AGAIN_MS = 3000 };

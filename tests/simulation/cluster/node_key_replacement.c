@@ -4,7 +4,7 @@
 
 #include "common/base/id.h"
 #include "tests/simulation/broken.h"
-#include "tests/simulation/models/votes.h"
+#include "tests/simulation/models/televotes.h"
 
 /* Returns true if the person's vote would be counted. Such a vote stays in the in-memory
  * log block, which is never written. If `respelled`, the person votes with their phone

@@ -3,8 +3,8 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "replica/core/final/etcd_counter_registers.h"
 #include "replica/core/final_numbers.h"
+#include "replica/core/final_numbers/etcd_counter_registers.h"
 #include "tests/simulation/broken.h"
 #include "tests/simulation/cluster/cluster.h"
 #include "tests/simulation/cluster/etcd_members_failures.h"

@@ -4,12 +4,12 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "replica/core/final/etcd_counter_registers.h"
 #include "replica/core/final_numbers.h"
+#include "replica/core/final_numbers/etcd_counter_registers.h"
 #include "tests/simulation/broken.h"
 #include "tests/simulation/cluster/cluster.h"
 #include "tests/simulation/cluster/sim_etcd.h"
-#include "tests/simulation/models/votes.h"
+#include "tests/simulation/models/televotes.h"
 #include "tests/simulation/trace.h"
 
 /* The range of FINAL numbers, first to last inclusive, that one assignment (a log record

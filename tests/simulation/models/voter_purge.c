@@ -2,13 +2,13 @@
  * from etcd once the operator has told them to forget who voted. */
 #include <string.h>
 
-#include "replica/core/final/etcd_counter_registers.h"
 #include "replica/core/final_numbers.h"
+#include "replica/core/final_numbers/etcd_counter_registers.h"
 #include "tests/simulation/broken.h"
 #include "tests/simulation/cluster/cluster.h"
 #include "tests/simulation/cluster/sim_etcd.h"
 #include "tests/simulation/etcd/store.h"
-#include "tests/simulation/models/votes.h"
+#include "tests/simulation/models/televotes.h"
 
 /* Time after which all etcd leases have expired. A voter key that is written after the
  * vote was forgotten has a lease, so it disappears without a purge. */

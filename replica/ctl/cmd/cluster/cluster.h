@@ -11,7 +11,7 @@
 enum ctl_exit ctl_cluster_invite(struct ctl *ctl, const json_t *status);
 enum ctl_exit ctl_cluster_join(struct ctl *ctl, const json_t *status);
 
-/* ---- host_address_etcd_install.c: the local machine ---- */
+/* ---- host_prerequisites.c: the local machine ---- */
 
 /* Determines the address at which other nodes reach this one. Uses the first of:
  * --address, the roster, peer-listen, the best address of a network interface. Prints an

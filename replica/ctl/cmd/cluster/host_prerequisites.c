@@ -1,0 +1,212 @@
+/* replica/ctl/cmd/cluster/host_prerequisites.c: Finds the local machine's address and installs
+ * etcd on it, for `tallyctl cluster`. */
+#include <arpa/inet.h>
+#include <ifaddrs.h>
+#include <net/if.h>
+#include <spawn.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/wait.h>
+#include <unistd.h>
+
+#include "common/base/file_exists.h"
+#include "replica/ctl/cmd/cluster/cluster.h"
+#include "replica/health/verdict_nodes.h"
+
+/* ---- local address ---- */
+
+/* Finds the interface of the IPv4 default route; "" if there is none. Source: proc(5). */
+static void find_default_route(char device[IF_NAMESIZE])
+{
+    FILE *routes = fopen("/proc/net/route", "re");
+    char line[256], destination[16];
+    bool found = false;
+
+    while (routes != NULL && !found && fgets(line, sizeof line, routes) != NULL)
+        found = sscanf(line, "%15s %15s", device, destination) == 2 &&
+                strcmp(destination, "00000000") == 0;
+    if (!found)
+        device[0] = '\0';
+    if (routes != NULL)
+        fclose(routes);
+}
+
+/* Ranks an interface address by how likely other machines can reach it: higher is better,
+ * and 0 is unusable. `route` is the interface of the default route. */
+static int rank_address(const struct ifaddrs *ifa, const char *route)
+{
+    const struct sockaddr_in6 *in6 = (const struct sockaddr_in6 *)ifa->ifa_addr;
+
+    if (ifa->ifa_addr == NULL || (ifa->ifa_flags & IFF_LOOPBACK) != 0 ||
+        (ifa->ifa_flags & IFF_UP) == 0)
+        return 0;
+    if (ifa->ifa_addr->sa_family == AF_INET6)
+        return IN6_IS_ADDR_LINKLOCAL(&in6->sin6_addr) ? 0 : 1;
+    if (ifa->ifa_addr->sa_family != AF_INET)
+        return 0;
+    return strcmp(ifa->ifa_name, route) == 0 ? 3 : 2;
+}
+
+static bool find_best_address(char host[ROSTER_ADDRESS_SIZE])
+{
+    const struct ifaddrs *best = NULL;
+    char route[IF_NAMESIZE];
+    struct ifaddrs *all;
+
+    if (getifaddrs(&all) != 0)
+        return false;
+    find_default_route(route);
+    for (const struct ifaddrs *ifa = all; ifa != NULL; ifa = ifa->ifa_next)
+        if (rank_address(ifa, route) > (best != NULL ? rank_address(best, route) : 0))
+            best = ifa;
+    if (best != NULL && best->ifa_addr->sa_family == AF_INET)
+        inet_ntop(AF_INET, &((struct sockaddr_in *)best->ifa_addr)->sin_addr, host,
+                  ROSTER_ADDRESS_SIZE);
+    else if (best != NULL)
+        inet_ntop(AF_INET6, &((struct sockaddr_in6 *)best->ifa_addr)->sin6_addr, host,
+                  ROSTER_ADDRESS_SIZE);
+    freeifaddrs(all);
+    return best != NULL;
+}
+
+void ctl_cluster_listen_host(const json_t *status, char host[ROSTER_ADDRESS_SIZE])
+{
+    roster_host(json_get_text(status, "peer_listen", "0.0.0.0:0"), host);
+    if (strcmp(host, "0.0.0.0") == 0 || strcmp(host, "::") == 0)
+        host[0] = '\0';
+}
+
+static const char *address_in_roster(const json_t *status)
+{
+    const json_t *node;
+    size_t i;
+
+    json_array_foreach(json_object_get(json_object_get(status, "nodes"), "list"), i, node)
+    {
+        if (json_get_true(node, "self"))
+            return json_get_text(node, "address", NULL);
+    }
+    return NULL;
+}
+
+bool ctl_cluster_own_address(const struct ctl *ctl, const json_t *status,
+                             char address[ROSTER_ADDRESS_SIZE])
+{
+    const char *given = ctl->cmdline->option[CTL_OPT_ADDRESS],
+               *listen = json_get_text(status, "peer_listen", NULL);
+    const unsigned port = listen != NULL ? roster_port(listen, PORT_PEERS) : ROSTER_PORT;
+    char host[ROSTER_ADDRESS_SIZE];
+
+    if (given == NULL)
+        given = address_in_roster(status);
+    if (given != NULL && roster_address_valid(given)) {
+        memcpy(address, given, strlen(given) + 1);
+        return true;
+    }
+    ctl_cluster_listen_host(status, host);
+    if (given == NULL && host[0] == '\0' && !find_best_address(host)) {
+        ctl_complain(
+            "this machine has only a loopback address: connect it to a network, or "
+            "use --address");
+        return false;
+    }
+    if (roster_format_address(given != NULL ? given : host, port, address))
+        return true;
+    ctl_complain(
+        "%.128s with port %u: expected an address of this machine, such as 192.0.2.1, "
+        "and a port of at most 65532",
+        given != NULL ? given : host, port);
+    return false;
+}
+
+/* ---- installing etcd ---- */
+
+static bool is_in_path(const char *program)
+{
+    char path[PATH_MAX];
+
+    return file_exists_in_path(program, path);
+}
+
+/* Runs a command and returns true if it succeeds. Its stdout is redirected to stderr, so
+ * that stdout carries only tallyctl's own output. */
+static bool run_command(char *const *argv)
+{
+    posix_spawn_file_actions_t actions;
+    int status = -1;
+    pid_t pid;
+
+    posix_spawn_file_actions_init(&actions);
+    posix_spawn_file_actions_adddup2(&actions, STDERR_FILENO, STDOUT_FILENO);
+    posix_spawn_file_actions_addchdir_np(&actions, "/");
+    if (posix_spawnp(&pid, argv[0], &actions, NULL, argv, environ) == 0)
+        waitpid(pid, &status, 0);
+    posix_spawn_file_actions_destroy(&actions);
+    return status == 0;
+}
+
+/* Asks the user whether to install etcd. Without a terminal the answer is yes: there is
+ * nobody to ask, and a cluster needs etcd. */
+static bool confirm_install(void)
+{
+    char answer[16];
+
+    if (!isatty(STDIN_FILENO)) {
+        fputs("etcd is missing: installing Debian's package etcd-server.\n", stderr);
+        return true;
+    }
+    fputs("etcd is missing. Install Debian's package etcd-server now? [Y/n] ", stderr);
+    return fgets(answer, sizeof answer, stdin) != NULL &&
+           strchr("\nyY", answer[strspn(answer, " \t")]) != NULL;
+}
+
+static bool install_package(void)
+{
+    static char *const mask[] = {"systemctl", "--quiet", "mask", "etcd.service", NULL},
+                       *const get[] = {"apt-get",
+                                       "install",
+                                       "-y",
+                                       "-qq",
+                                       "--no-install-recommends",
+                                       "etcd-server",
+                                       NULL},
+                       *const update[] = {"apt-get", "update", "-qq", NULL};
+
+    /* Mask etcd.service so that the package does not start an etcd of its own. Without
+     * systemd there is no service to mask. */
+    if (is_in_path("systemctl"))
+        (void)run_command(mask);
+    return run_command(get) || (run_command(update) && run_command(get));
+}
+
+/* Returns true if tally.conf names an external etcd. Returns false with -d, because the
+ * location of tally.conf is then unknown. */
+static bool has_external_etcd(const struct ctl *ctl)
+{
+    const char *option = ctl->cmdline->option[CTL_OPT_CONF];
+    struct conf_error error;
+    char path[PATH_MAX];
+    struct conf *conf;
+    bool named;
+
+    if (ctl->cmdline->option[CTL_OPT_DIR] != NULL ||
+        !ctl_resolve_path(ctl, option != NULL ? option : ctl_default_conf, path) ||
+        conf_read_lenient(path, &conf, &error) != ERR_OK)
+        return false;
+    named = conf->etcd.named;
+    conf_free(conf);
+    return named;
+}
+
+void ctl_cluster_install_etcd(const struct ctl *ctl)
+{
+    if (ctl->cmdline->option[CTL_OPT_NO_INSTALL] != NULL || is_in_path("etcd") ||
+        has_external_etcd(ctl))
+        return;
+    if (geteuid() == 0 && is_in_path("apt-get") && confirm_install() && install_package())
+        return;
+    ctl_complain(
+        "numbers are PROVISIONAL until etcd is installed. On Debian, run as root: %s",
+        VERDICT_INSTALL_ETCD);
+}

@@ -1,0 +1,300 @@
+/* tests/unit/replica/core/final_numbers/test_cross_node_request_dedupe.c: Tests deduplication across nodes: a
+ * request that reaches several nodes with the same id is counted once and gets one
+ * number. */
+#include <criterion/criterion.h>
+#include <stdio.h>
+
+#include "replica/core/final_numbers.h"
+#include "replica/core/peer_rules.h"
+#include "tests/lib/node_pair.h"
+
+TestSuite(dedupe, .init = set_up_final, .fini = tear_down_pair);
+
+static int64_t total(const struct node *node, const char *counter)
+{
+    struct msg_request request = {.name_len = (uint8_t)strlen(counter)};
+    struct msg_response response;
+
+    memcpy(request.name, counter, request.name_len);
+    core_get(node->core, &request, &response);
+    return response.total;
+}
+
+Test(dedupe, a_retry_on_another_node_is_counted_once)
+{
+    call_shared(&a, 3, "hits", 2);
+    drain_etcd_requests(&a);
+    expect_response(3, STATUS_FINAL, 12);
+    cr_expect_not(responses[3].repeat);
+    call_shared(&b, 3, "hits", 2);
+    drain_etcd_requests(&b);
+    expect_response(3, STATUS_FINAL, 12);
+    cr_expect(responses[3].repeat, "the caller is reported as a repeat");
+    call(&b, 4, "hits", 1);
+    run_for(STEP_MS);
+    expect_response(4, STATUS_FINAL, 13);
+    cr_expect_eq(total(&a, "hits"), 13);
+    cr_expect_eq(total(&b, "hits"), 13);
+}
+
+Test(dedupe, the_node_that_claims_an_id_first_keeps_the_count)
+{
+    call_shared(&a, 3, "hits", 1);
+    call_shared(&a, 4, "hits", 1);
+    call_shared(&b, 4, "hits", 1);
+    drain_etcd_requests(&b);
+    expect_response(4, STATUS_FINAL, 11);
+    responses[4].status = 0;
+    run_for(STEP_MS);
+    expect_response(3, STATUS_FINAL, 12);
+    expect_response(4, STATUS_FINAL, 11);
+    cr_expect_eq(total(&a, "hits"), 12);
+    cr_expect_eq(total(&b, "hits"), 12);
+}
+
+Test(dedupe, a_retry_gets_the_original_number_even_if_the_first_node_is_down)
+{
+    call_shared(&a, 7, "hits", 1);
+    drain_etcd_requests(&a);
+    call(&a, 3, "hits", 1);
+    call_shared(&a, 4, "hits", 1);
+    call(&a, 5, "hits", 3);
+    claim_and_lose_response(&a);
+    call(&b, 6, "hits", 1);
+    drain_etcd_requests(&b);
+    call_shared(&b, 4, "hits", 1);
+    drain_etcd_requests(&b);
+    expect_response(4, STATUS_FINAL, 13);
+    expect_response(6, STATUS_FINAL, 17);
+}
+
+/* Counts caller 3 on node a, compacts away the etcd revision that holds their number, and
+ * then retries the request on node b. */
+static void retry_after_compaction(void)
+{
+    call_shared(&a, 3, "hits", 1);
+    drain_etcd_requests(&a);
+    call(&a, 4, "hits", 1);
+    drain_etcd_requests(&a);
+    cr_assert(store_compact(store, store_revision(store)));
+    call_shared(&b, 3, "hits", 1);
+    drain_etcd_requests(&b);
+}
+
+Test(dedupe, a_retry_gets_UNKNOWN_once_etcd_has_compacted_the_original_revision)
+{
+    retry_after_compaction();
+    expect_response(3, STATUS_UNKNOWN, 0);
+    call_shared(&b, 3, "hits", 1);
+    expect_response(3, STATUS_UNKNOWN, 0);
+    run_for(STEP_MS);
+    cr_expect_eq(total(&b, "hits"), 12, "but the caller is counted once");
+}
+
+Test(dedupe, a_retry_whose_number_is_lost_does_not_wait_for_replication)
+{
+    retry_after_compaction();
+    core_set_copies(b.core, 2, WAIT_MS);
+    call_shared(&b, 3, "hits", 1);
+    expect_response(3, STATUS_UNKNOWN, 0);
+}
+
+/* Node b has the log block with the original count, but not the record of the FINAL
+ * (cluster-wide unique) number that it got. */
+Test(dedupe, a_retry_gets_the_original_provisional_number_if_the_final_one_is_lost)
+{
+    call_shared(&a, 3, "hits", 1);
+    commit(&a);
+    replicate(&a, &b);
+    drain_etcd_requests(&a);
+    call(&a, 4, "hits", 1);
+    drain_etcd_requests(&a);
+    cr_assert(store_compact(store, store_revision(store)));
+    responses[3].status = 0;
+    for (int calls = 0; calls < 2; calls++) {
+        call_shared(&b, 3, "hits", 1);
+        drain_etcd_requests(&b);
+        expect_response(3, STATUS_PROVISIONAL, 11);
+        cr_expect(responses[3].repeat);
+    }
+}
+
+Test(dedupe, ids_that_exceed_one_claim_are_spread_over_several)
+{
+    /* more request ids than fit in one etcd transaction (FINAL_IDS_MAX, 120) */
+    const uint64_t first = 10, past = CALLERS_MAX;
+
+    for (uint64_t i = first; i < past; i++)
+        call_shared(&a, i, "votes", 1);
+    run_for(STEP_MS);
+    for (uint64_t i = first; i < past; i++)
+        call_shared(&b, i, "votes", 1);
+    run_for(STEP_MS);
+    for (uint64_t i = first; i < past; i++)
+        expect_response(i, STATUS_FINAL, (int64_t)(i - first + 1));
+    cr_expect_eq(total(&b, "votes"), (int64_t)(past - first));
+}
+
+Test(dedupe, a_duplicate_keeps_the_original_number_across_restarts)
+{
+    call_shared(&a, 3, "hits", 1);
+    drain_etcd_requests(&a);
+    call_shared(&b, 3, "hits", 1);
+    drain_etcd_requests(&b);
+    restart_from_log(&b, 11);
+    call_shared(&b, 3, "hits", 1);
+    expect_response(3, STATUS_FINAL, 11);
+    restart_from_checkpoint(&b, 12);
+    call_shared(&b, 3, "hits", 1);
+    expect_response(3, STATUS_FINAL, 11);
+    cr_expect_eq(total(&b, "hits"), 10);
+}
+
+Test(dedupe, a_duplicate_counted_just_before_a_restart_is_detected_afterwards)
+{
+    call_shared(&a, 3, "hits", 1);
+    drain_etcd_requests(&a);
+    call_shared(&b, 3, "hits", 1);
+    restart_from_checkpoint(&b, 11);
+    run_for(2000);
+    call_shared(&b, 3, "hits", 1);
+    expect_response(3, STATUS_FINAL, 11);
+    cr_expect_eq(total(&b, "hits"), 11);
+}
+
+Test(dedupe, a_count_that_a_clone_has_claimed_is_not_taken_back)
+{
+    struct node clone;
+
+    call_shared(&a, 3, "hits", 1);
+    start_clone(&clone, 11);
+    cr_assert_eq(history_replay(&a.log, clone.core), ERR_OK);
+    /* The cloned node reads the current epoch (numbering period) from etcd. */
+    send_etcd_request(&clone);
+    call(&clone, 4, "hits", 1);
+    drain_etcd_requests(&clone);
+    expect_response(4, STATUS_FINAL, 12);
+    drain_etcd_requests(&a);
+    expect_response(3, STATUS_FINAL, 11);
+    cr_expect_eq(total(&a, "hits"), 11);
+    free_node(&clone);
+}
+
+/* Wipes etcd, and then starts a new epoch (period of numbering) as the operator would. */
+static void lose_etcd(void)
+{
+    store_reset(store, ETCD_CLUSTER_ID + 1);
+    run_for(6000);
+    cr_assert(giver_row(stats_of(&a).giver)->needs_new_epoch);
+    core_new_epoch(a.core);
+    run_for(2000);
+    cr_assert_eq(stats_of(&b).giver, GIVER_ETCD);
+}
+
+Test(dedupe, ids_are_deduplicated_across_nodes_after_etcd_loses_its_data)
+{
+    call_shared(&a, 3, "hits", 1);
+    call_shared(&a, 4, "hits", 1);
+    run_for(STEP_MS);
+    restart_from_checkpoint(&b, 11);
+    lose_etcd();
+    call_shared(&b, 3, "hits", 1);
+    expect_response(3, STATUS_FINAL, 11);
+    cr_expect(responses[3].repeat);
+    restart_from_log(&b, 12);
+    call_shared(&b, 4, "hits", 1);
+    expect_response(4, STATUS_FINAL, 12);
+    cr_expect_eq(total(&b, "hits"), 12);
+}
+
+/* Node b restarts while its peer is unreachable, and writes a checkpoint before it learns
+ * which data formats the peer can read. */
+Test(dedupe, ids_survive_loss_of_etcd_on_a_node_that_restarted_without_its_peer)
+{
+    call_shared(&a, 3, "hits", 1);
+    run_for(STEP_MS);
+    peer_read_level = 0;
+    restart_from_log(&b, 11);
+    restart_from_checkpoint(&b, 12);
+    core_set_members(b.core, 1, READS_ENTRIES);
+    lose_etcd();
+    call_shared(&b, 3, "hits", 1);
+    expect_response(3, STATUS_FINAL, 11);
+    cr_expect_eq(total(&b, "hits"), 11);
+}
+
+Test(dedupe, an_id_that_never_got_a_final_number_survives_loss_of_etcd)
+{
+    call_shared(&a, 3, "hits", 1);
+    lose_etcd();
+    call_shared(&b, 3, "hits", 1);
+    expect_response(3, STATUS_PROVISIONAL, 11);
+    core_set_number_wait(b.core, WAIT_MS, true);
+    call_shared(&b, 3, "hits", 1);
+    expect_response(3, STATUS_UNKNOWN, 0);
+    cr_expect_eq(total(&b, "hits"), 11);
+}
+
+/* After etcd loses its data, node b enters a new epoch (period of numbering) and counts a
+ * retried request. Only then does it receive the original count, which node a made in the
+ * old epoch. */
+Test(dedupe, a_duplicate_is_taken_back_when_its_original_from_an_old_epoch_arrives_late)
+{
+    call_shared(&a, 3, "hits", 1);
+    drain_etcd_requests(&a);
+    core_new_epoch(b.core);
+    call_shared(&b, 3, "hits", 1);
+    store_reset(store, ETCD_CLUSTER_ID + 1);
+    run_for(3000);
+    call_shared(&b, 3, "hits", 1);
+    expect_response(3, STATUS_FINAL, 11);
+    cr_expect_eq(total(&a, "hits"), 11);
+    cr_expect_eq(total(&b, "hits"), 11);
+}
+
+Test(dedupe, reusing_an_id_with_another_amount_or_counter_is_an_error_on_any_node)
+{
+    call_shared(&a, 3, "hits", 1);
+    drain_etcd_requests(&a);
+    replicate(&a, &b);
+    call_shared(&b, 3, "hits", 4);
+    expect_response(3, STATUS_ERROR, 0);
+    call_shared(&b, 3, "other", 1);
+    expect_response(3, STATUS_ERROR, 0);
+    call_shared(&b, 3, "hits", 1);
+    expect_response(3, STATUS_FINAL, 11);
+}
+
+Test(dedupe, reusing_an_id_with_another_amount_is_an_error_even_if_only_etcd_knows_the_id)
+{
+    call_shared(&a, 3, "hits", 1);
+    drain_etcd_requests(&a);
+    call_shared(&b, 3, "hits", 4);
+    drain_etcd_requests(&b);
+    expect_response(3, STATUS_ERROR, 0);
+    call_shared(&b, 3, "hits", 4);
+    expect_response(3, STATUS_ERROR, 0);
+    run_for(STEP_MS);
+    call_shared(&b, 3, "hits", 4);
+    expect_response(3, STATUS_ERROR, 0);
+    call_shared(&b, 3, "hits", 1);
+    expect_response(3, STATUS_FINAL, 11);
+    cr_expect_eq(total(&b, "hits"), 11);
+}
+
+Test(dedupe, an_id_is_still_deduplicated_after_24_hours)
+{
+    const uint64_t hour = UINT64_C(3600) * 1000;
+
+    call_shared(&a, 3, "hits", 1);
+    drain_etcd_requests(&a);
+    now_ms += 24 * hour;
+    store_set_time(store, now_ms);
+    call_shared(&b, 3, "hits", 1);
+    run_for(STEP_MS);
+    expect_response(3, STATUS_FINAL, 11);
+    now_ms += 2 * hour;
+    store_set_time(store, now_ms);
+    restart_from_log(&a, 11);
+    cr_expect_eq(total(&a, "hits"), 11);
+}
