@@ -21,7 +21,7 @@ void call_error_set(struct call *call, const char *format, ...)
     va_list args;
 
     if (call->error == NULL)
-        call->error = malloc(2 * CALL_ERROR_SIZE);
+        call->error = malloc((size_t)2 * CALL_ERROR_SIZE);
     if (call->error == NULL)
         return;
     va_start(args, format);

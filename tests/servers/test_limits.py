@@ -197,8 +197,8 @@ class Quotas(LimitTest):
                          "faxes of 4930123456 is at 1: adding 1 would exceed max 1")
         node.wait_log("faxes is at 1")
         self.assertNotIn("4930123456", node.log())
-        self.assertEqual([self.hold(node, "trunk=1", "of=acme").heard.variables.get("TALLY_ERROR") for _ in range(2)][1],
-                         "trunk of acme is full: 1 of 1 slots in use")
+        _, refused = (self.hold(node, "trunk=1", "of=acme") for _ in range(2))
+        self.assertEqual(refused.heard.variables.get("TALLY_ERROR"), "trunk of acme is full: 1 of 1 slots in use")
         self.assertIn('faxes of a"b\\c is at 0',
                       node.ctl("count", "faxes", "--of", 'a"b\\c', "--by", "2", "--max", "1", check=False).stderr)
 
