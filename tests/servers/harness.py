@@ -16,6 +16,7 @@ started are ended, by process group: every tallyd leads one of its own.
 import atexit
 import contextlib
 import ctypes
+import fcntl
 import glob
 import os
 import random
@@ -243,6 +244,18 @@ class Node:
                 stdout=log, stderr=log, start_new_session=True, preexec_fn=self.enter, env=self.env)
         self.groups.append(self.master.pid)
         return self
+
+    def launch_stopped_before_recovery(self):
+        """Start tallyd, stop its state process with SIGSTOP before it recovers, and return that process's pid."""
+        offset = len(self.log())
+        # A lease on the key blocks the state process in open() until the signal has been sent.
+        with open(os.path.join(self.state, "node.key"), "rb") as key:
+            fcntl.fcntl(key, fcntl.F_SETSIG, signal.SIGURG)  # The default, SIGIO, would kill this process.
+            fcntl.fcntl(key, fcntl.F_SETLEASE, fcntl.F_WRLCK)
+            state = self.launch().state_pid()
+            os.kill(state, signal.SIGSTOP)
+        assert "recovered" not in self.log()[offset:]
+        return state
 
     def start(self):
         """Start tallyd and wait until it answers a call."""

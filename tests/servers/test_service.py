@@ -78,19 +78,10 @@ class Service(ServerTest):
         node, manager = self.managed(**settings)
         node.start()
         manager.next()
-        for _ in range(50):
-            node.stop()
-            manager.next()
-            self.assertIsNone(manager.said())
-            begin = len(node.log())
-            node.launch()
-            state = node.state_pid()
-            os.kill(state, signal.SIGSTOP)
-            if "recovered" not in node.log()[begin:]:
-                return node, manager, state
-            os.kill(state, signal.SIGCONT)
-            manager.next()
-        self.fail("the state process was always too quick to be stopped")
+        node.stop()
+        manager.next()
+        self.assertIsNone(manager.said())
+        return node, manager, node.launch_stopped_before_recovery()
 
     def test_a_service_is_not_ready_before_its_counts_are_recovered(self):
         node, manager, state = self.recovering()

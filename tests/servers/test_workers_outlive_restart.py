@@ -75,16 +75,8 @@ class Restart(ServerTest):
     def test_a_count_waits_beyond_answer_time_during_recovery_but_not_afterwards(self):
         node = self.kept_node(fastagi=SHORT).start()
         early, late = self.talker(node), self.talker(node)
-        for _ in range(50):
-            node.leave()
-            offset = len(node.log())
-            state = node.launch().state_pid()
-            os.kill(state, signal.SIGSTOP)
-            if "recovered" not in node.log()[offset:]:
-                break
-            os.kill(state, signal.SIGCONT)
-        else:
-            self.fail("the state process was always too quick to be stopped")
+        node.leave()
+        state = node.launch_stopped_before_recovery()
         early.ask()
         self.assertWaits(early, 62 if LONG else ANSWER_S + 0.5)
         os.kill(state, signal.SIGCONT)
