@@ -11,6 +11,12 @@
 #include "common/base/clock.h"
 #include "common/base/tcp_mss.h"
 
+/* libcurl before 7.87 lacks options that this client relies on, and gets slower
+ * substitutes. One test defines this macro to run them on any version. */
+#if LIBCURL_VERSION_NUM < 0x075700 && !defined(OLD_LIBCURL)
+#define OLD_LIBCURL
+#endif
+
 struct etcd_http {
     uv_loop_t *loop;
     const struct etcd_http_config *config;
@@ -26,7 +32,7 @@ struct transfer {
     CURL *easy;
     struct curl_slist *headers, *connect_to;
     char *body;
-    etcd_http_done_fn *done;
+    etcd_http_done_fn *done; /* NULL once it has been called */
     void *arg;
     uint64_t started_us;
     unsigned send_attempts; /* how many times libcurl has started to send it */
@@ -34,6 +40,9 @@ struct transfer {
     char *response;
     size_t response_len, response_size;
     struct transfer *prev, *next;
+    uv_timer_t deadline; /* started only with OLD_LIBCURL */
+    size_t body_offset;  /* OLD_LIBCURL: bytes of the body that libcurl has read */
+    bool resolving;      /* OLD_LIBCURL: a DNS lookup is in progress */
 };
 
 struct socket_watcher {
@@ -64,13 +73,16 @@ static enum etcd_error classify_error(const struct transfer *transfer, CURLcode 
 {
     switch (code) {
     case CURLE_OK:
-        return ETCD_ERR_NONE;
+        return transfer->send_attempts > 1 ? ETCD_ERR_BROKEN : ETCD_ERR_NONE;
     case CURLE_COULDNT_RESOLVE_HOST:
         return ETCD_ERR_DNS;
     case CURLE_COULDNT_CONNECT:
         return classify_connect_error(transfer);
     case CURLE_OPERATION_TIMEDOUT:
         return ETCD_ERR_TIMEOUT;
+#if LIBCURL_VERSION_NUM < 0x073e00 /* libcurl 7.62 merged these two codes. */
+    case CURLE_SSL_CACERT:
+#endif
     case CURLE_PEER_FAILED_VERIFICATION:
         return ETCD_ERR_SERVER_CERT;
     case CURLE_SSL_CERTPROBLEM:
@@ -96,6 +108,11 @@ static const char *error_message(const struct transfer *transfer, CURLcode code)
 
 /* ---- requests ---- */
 
+static void on_closed(uv_handle_t *handle)
+{
+    free(handle->data);
+}
+
 static void free_transfer(struct transfer *transfer)
 {
     DL_DELETE(transfer->http->transfers, transfer);
@@ -105,8 +122,102 @@ static void free_transfer(struct transfer *transfer)
     curl_slist_free_all(transfer->connect_to);
     free(transfer->body);
     free(transfer->response);
-    free(transfer);
+    uv_close((uv_handle_t *)&transfer->deadline, on_closed);
 }
+
+static void report_result(struct transfer *transfer, CURLcode code)
+{
+    struct etcd_http *http = transfer->http;
+    long status = 0, connections = 0;
+    struct etcd_http_response response = {
+        .error = classify_error(transfer, code),
+        .sent = transfer->send_attempts > 0,
+        .message = error_message(transfer, code),
+        .body = transfer->response,
+        .len = transfer->response_len,
+        .latency_us = clock_mono_us() - transfer->started_us,
+    };
+
+    curl_easy_getinfo(transfer->easy, CURLINFO_RESPONSE_CODE, &status);
+    response.status = (unsigned)status;
+    curl_easy_getinfo(transfer->easy, CURLINFO_NUM_CONNECTS, &connections);
+    response.new_connection = connections > 0;
+    http->in_callback = true;
+    transfer->done(transfer->arg, &response);
+    http->in_callback = false;
+    transfer->done = NULL;
+}
+
+#ifdef OLD_LIBCURL
+
+/* libcurl retries a request if a reused connection breaks before the first byte of the
+ * response, but the server may already have executed it. Supplying the body through
+ * callbacks prevents that, because a retry has to rewind it. */
+static size_t on_read_body(char *buffer, size_t item_size, size_t count, void *arg)
+{
+    struct transfer *transfer = arg;
+    const char *rest = transfer->body + transfer->body_offset;
+    const size_t len = strnlen(rest, item_size * count);
+
+    memcpy(buffer, rest, len);
+    transfer->body_offset += len;
+    transfer->send_attempts = 1;
+    return len;
+}
+
+static int on_rewind_body(void *arg, curl_off_t offset, int origin)
+{
+    struct transfer *transfer = arg;
+
+    (void)offset;
+    (void)origin;
+    if (transfer->send_attempts == 0)
+        return CURL_SEEKFUNC_OK;
+    transfer->send_attempts++;
+    return CURL_SEEKFUNC_FAIL;
+}
+
+static int on_resolve(void *resolver, void *reserved, void *arg)
+{
+    struct transfer *transfer = arg;
+
+    (void)resolver;
+    (void)reserved;
+    transfer->resolving = true;
+    return 0;
+}
+
+/* Replaces libcurl's timeout. Ending a transfer waits for its DNS lookup, which would
+ * block the event loop, so such a transfer lives on until on_new_socket() aborts it. */
+static void on_deadline(uv_timer_t *timer)
+{
+    struct transfer *transfer = timer->data;
+
+    snprintf(transfer->message, sizeof transfer->message, "%s timed out",
+             transfer->resolving ? "Resolving" : "Operation");
+    report_result(transfer, CURLE_OPERATION_TIMEDOUT);
+    if (!transfer->resolving)
+        free_transfer(transfer);
+}
+
+/* Has the request sent at most once, by HTTP or HTTPS only, and within the timeout. */
+static bool set_delivery(struct transfer *transfer, uint64_t timeout_ms)
+{
+    CURL *easy = transfer->easy;
+
+    curl_easy_setopt(easy, CURLOPT_READFUNCTION, on_read_body);
+    curl_easy_setopt(easy, CURLOPT_READDATA, transfer);
+    curl_easy_setopt(easy, CURLOPT_SEEKFUNCTION, on_rewind_body);
+    curl_easy_setopt(easy, CURLOPT_SEEKDATA, transfer);
+    curl_easy_setopt(easy, CURLOPT_RESOLVER_START_FUNCTION, on_resolve);
+    curl_easy_setopt(easy, CURLOPT_RESOLVER_START_DATA, transfer);
+    uv_update_time(transfer->http->loop);
+    uv_timer_start(&transfer->deadline, on_deadline, timeout_ms, 0);
+    return curl_easy_setopt(easy, CURLOPT_PROTOCOLS,
+                            (long)(CURLPROTO_HTTP | CURLPROTO_HTTPS)) == CURLE_OK;
+}
+
+#else
 
 /* Aborts libcurl's automatic retry. libcurl resends a request if a reused connection
  * breaks before the first byte of the response, but the server may already have executed
@@ -122,6 +233,23 @@ static int on_before_send(void *arg, char *peer, char *own, int peer_port, int o
     (void)own_port;
     return transfer->send_attempts++ == 0 ? CURL_PREREQFUNC_OK : CURL_PREREQFUNC_ABORT;
 }
+
+static bool set_delivery(struct transfer *transfer, uint64_t timeout_ms)
+{
+    CURL *easy = transfer->easy;
+
+    curl_easy_setopt(easy, CURLOPT_PREREQFUNCTION, on_before_send);
+    curl_easy_setopt(easy, CURLOPT_PREREQDATA, transfer);
+    if (transfer->body != NULL)
+        curl_easy_setopt(easy, CURLOPT_POSTFIELDS, transfer->body);
+    curl_easy_setopt(easy, CURLOPT_TIMEOUT_MS, (long)timeout_ms);
+    /* Without this option, ending a request waits for its DNS lookup and blocks the event
+     * loop. */
+    curl_easy_setopt(easy, CURLOPT_QUICK_EXIT, 1L);
+    return curl_easy_setopt(easy, CURLOPT_PROTOCOLS_STR, "http,https") == CURLE_OK;
+}
+
+#endif
 
 static size_t on_body_data(char *bytes, size_t item_size, size_t len, void *arg)
 {
@@ -186,7 +314,7 @@ static bool set_url(CURL *easy, const struct etcd_http_request *request)
 
 static bool set_tls_files(CURL *easy, const struct etcd_http_config *tls)
 {
-#if LIBCURL_VERSION_NUM >= 0x075700 /* libcurl 7.87 */
+#ifndef OLD_LIBCURL
     /* libcurl caches CA certificates for a day, but a configured CA file may be replaced,
      * so disable the cache. That is cheap because connections are reused. The system's CA
      * store is large, and stays cached. */
@@ -216,10 +344,12 @@ static bool set_connect_to(struct transfer *transfer)
 
 static int on_new_socket(void *arg, curl_socket_t fd, curlsocktype purpose)
 {
-    (void)arg;
+    struct transfer *transfer = arg;
+
     (void)purpose;
+    transfer->resolving = false;
     tcp_mss_clamp(fd);
-    return CURL_SOCKOPT_OK;
+    return transfer->done != NULL ? CURL_SOCKOPT_OK : CURL_SOCKOPT_ERROR;
 }
 
 static void set_callbacks(struct transfer *transfer)
@@ -229,10 +359,9 @@ static void set_callbacks(struct transfer *transfer)
     curl_easy_setopt(easy, CURLOPT_PRIVATE, transfer);
     curl_easy_setopt(easy, CURLOPT_ERRORBUFFER, transfer->message);
     curl_easy_setopt(easy, CURLOPT_SOCKOPTFUNCTION, on_new_socket);
+    curl_easy_setopt(easy, CURLOPT_SOCKOPTDATA, transfer);
     curl_easy_setopt(easy, CURLOPT_WRITEFUNCTION, on_body_data);
     curl_easy_setopt(easy, CURLOPT_WRITEDATA, transfer);
-    curl_easy_setopt(easy, CURLOPT_PREREQFUNCTION, on_before_send);
-    curl_easy_setopt(easy, CURLOPT_PREREQDATA, transfer);
 }
 
 static bool set_options(struct transfer *transfer,
@@ -246,18 +375,14 @@ static bool set_options(struct transfer *transfer,
     curl_easy_setopt(easy, CURLOPT_NOSIGNAL, 1L);
     curl_easy_setopt(easy, CURLOPT_HTTP_VERSION, (long)CURL_HTTP_VERSION_1_1);
     curl_easy_setopt(easy, CURLOPT_TCP_KEEPALIVE, 1L);
-    curl_easy_setopt(easy, CURLOPT_TIMEOUT_MS, (long)request->timeout_ms);
-    /* Without this option, ending a request waits for its DNS lookup and blocks the event
-     * loop. */
-    curl_easy_setopt(easy, CURLOPT_QUICK_EXIT, 1L);
     if (transfer->body != NULL) {
-        curl_easy_setopt(easy, CURLOPT_POSTFIELDS, transfer->body);
+        curl_easy_setopt(easy, CURLOPT_POST, 1L);
         curl_easy_setopt(easy, CURLOPT_POSTFIELDSIZE_LARGE,
                          (curl_off_t)strlen(transfer->body));
     }
     return curl_easy_setopt(easy, CURLOPT_PROXY, "") == CURLE_OK &&
-           curl_easy_setopt(easy, CURLOPT_PROTOCOLS_STR, "http,https") == CURLE_OK &&
-           set_url(easy, request) && set_headers(transfer, request->token) &&
+           set_delivery(transfer, request->timeout_ms) && set_url(easy, request) &&
+           set_headers(transfer, request->token) &&
            set_tls_files(easy, transfer->http->config) && set_connect_to(transfer);
 }
 
@@ -276,6 +401,8 @@ enum err etcd_http_send(struct etcd_http *http, const struct etcd_http_request *
     transfer->arg = arg;
     transfer->started_us = clock_mono_us();
     transfer->easy = curl_easy_init();
+    uv_timer_init(http->loop, &transfer->deadline);
+    transfer->deadline.data = transfer;
     DL_APPEND(http->transfers, transfer);
     if (!set_options(transfer, request) ||
         curl_multi_add_handle(http->multi, transfer->easy) != CURLM_OK) {
@@ -283,29 +410,6 @@ enum err etcd_http_send(struct etcd_http *http, const struct etcd_http_request *
         return ERR_MEMORY;
     }
     return ERR_OK;
-}
-
-static void complete_transfer(struct transfer *transfer, CURLcode code)
-{
-    struct etcd_http *http = transfer->http;
-    long status = 0, connections = 0;
-    struct etcd_http_response response = {
-        .error = classify_error(transfer, code),
-        .sent = transfer->send_attempts > 0,
-        .message = error_message(transfer, code),
-        .body = transfer->response,
-        .len = transfer->response_len,
-        .latency_us = clock_mono_us() - transfer->started_us,
-    };
-
-    curl_easy_getinfo(transfer->easy, CURLINFO_RESPONSE_CODE, &status);
-    response.status = (unsigned)status;
-    curl_easy_getinfo(transfer->easy, CURLINFO_NUM_CONNECTS, &connections);
-    response.new_connection = connections > 0;
-    http->in_callback = true;
-    transfer->done(transfer->arg, &response);
-    http->in_callback = false;
-    free_transfer(transfer);
 }
 
 /* ---- event loop integration ---- */
@@ -320,7 +424,9 @@ static void drive_curl(struct etcd_http *http, curl_socket_t socket, int events)
         struct transfer *transfer;
 
         curl_easy_getinfo(message->easy_handle, CURLINFO_PRIVATE, (char **)&transfer);
-        complete_transfer(transfer, message->data.result);
+        if (transfer->done != NULL)
+            report_result(transfer, message->data.result);
+        free_transfer(transfer);
     }
 }
 
@@ -337,11 +443,6 @@ static void on_ready(uv_poll_t *poll, int status, int events)
     flags |= (events & UV_READABLE) != 0 ? CURL_CSELECT_IN : 0;
     flags |= (events & UV_WRITABLE) != 0 ? CURL_CSELECT_OUT : 0;
     drive_curl(watcher->http, watcher->socket, flags);
-}
-
-static void on_closed(uv_handle_t *handle)
-{
-    free(handle->data);
 }
 
 static struct socket_watcher *watch_socket(struct etcd_http *http, curl_socket_t socket)

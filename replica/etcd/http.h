@@ -1,5 +1,5 @@
 /* replica/etcd/http.h: An HTTP/1.1 client for a libuv loop, built on libcurl. Connections
- * are kept alive and reused. It never retries a request, follows no redirects, and
+ * are kept alive and reused. It never resends a POST, follows no redirects, and
  * ignores proxy settings in the environment. */
 #ifndef REPLICA_ETCD_HTTP_H
 #define REPLICA_ETCD_HTTP_H

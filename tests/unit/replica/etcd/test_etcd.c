@@ -2,6 +2,7 @@
  * are slow, drop connections, send bad responses or are down. */
 #include <criterion/criterion.h>
 #include <netdb.h>
+#include <semaphore.h>
 #include <stdlib.h>
 #include <string.h>
 #include <time.h>
@@ -15,7 +16,7 @@
 #define HEADER       "\"header\":{\"cluster_id\":\"3\",\"revision\":\"7\",\"raft_term\":\"2\"}"
 #define SUCCESS_BODY "{" HEADER ",\"succeeded\":true}"
 
-enum { TIMEOUT_MS = 5000, SHORT_TIMEOUT_MS = 100, DNS_DELAY_MS = 1500 };
+enum { TIMEOUT_MS = 5000, SHORT_TIMEOUT_MS = 100 };
 
 static uv_loop_t loop;
 static struct http_server first, second;
@@ -26,6 +27,7 @@ static const struct kv_request empty_txn = {.kind = KV_TXN};
 static unsigned outcomes[KV_UNKNOWN + 1], logins, ignored;
 static const char *version;
 static uint64_t clock_offset_ms;
+static sem_t dns_may_answer;
 
 /* These functions replace common/base/clock.c, so that tests can advance the monotonic
  * clock through clock_offset_ms. */
@@ -52,17 +54,17 @@ uint64_t clock_wall_ms(void)
     return now_us(CLOCK_REALTIME) / 1000;
 }
 
-/* Overrides the resolver that libcurl uses: every lookup fails after DNS_DELAY_MS. */
+/* Overrides the resolver that libcurl uses: every lookup blocks until the test posts
+ * dns_may_answer, and then fails. */
 int getaddrinfo(const char *name, const char *service, const struct addrinfo *hints,
                 struct addrinfo **found)
 {
-    const struct timespec slow = {DNS_DELAY_MS / 1000, DNS_DELAY_MS % 1000 * 1000000L};
-
     (void)name;
     (void)service;
     (void)hints;
     (void)found;
-    nanosleep(&slow, NULL);
+    sem_wait(&dns_may_answer);
+    sem_post(&dns_may_answer);
     return EAI_NONAME;
 }
 
@@ -382,14 +384,16 @@ Test(etcd, a_version_that_can_lose_data_gives_a_warning)
 
 Test(etcd, a_slow_dns_lookup_does_not_block_the_loop)
 {
-    uint64_t start_ms = clock_mono_ms();
-
+    sem_init(&dns_may_answer, 0, 0);
     config.endpoints[0] = "http://slow.example:2379";
     config.endpoint_count = 1;
     open_etcd();
-    expect_outcome(SHORT_TIMEOUT_MS, KV_REFUSED);
-    cr_assert_lt(clock_mono_ms() - start_ms, DNS_DELAY_MS);
+    send_request(SHORT_TIMEOUT_MS);
+    while (outcomes[KV_REFUSED] == 0 && uv_run(&loop, UV_RUN_ONCE) != 0)
+        ;
+    cr_assert_eq(outcomes[KV_REFUSED], 1);
     expect_error(ETCD_ERR_TIMEOUT);
+    sem_post(&dns_may_answer);
     expect_outcome(TIMEOUT_MS, KV_REFUSED);
     expect_error(ETCD_ERR_DNS);
 }
