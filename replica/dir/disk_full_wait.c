@@ -1,6 +1,7 @@
 #include "replica/dir/disk_full_wait.h"
 
 #include <poll.h>
+#include <stddef.h>
 #include <signal.h>
 #include <stdbool.h>
 #include <sys/statvfs.h>

@@ -1,27 +1,37 @@
 #include "replica/etcd_warden/landlock.h"
 
 #include <fcntl.h>
-#include <linux/landlock.h>
 #include <stddef.h>
 #include <stdint.h>
 #include <sys/syscall.h>
 #include <unistd.h>
 
-/* All file system access rights of Landlock ABI version 1. */
-#define ALL_RIGHTS  ((LANDLOCK_ACCESS_FS_MAKE_SYM << 1) - 1)
-#define FILE_RIGHTS (LANDLOCK_ACCESS_FS_READ_FILE | LANDLOCK_ACCESS_FS_EXECUTE)
+/* Version 1 of the kernel's Landlock ABI. It is declared here because a machine's kernel
+ * is often newer than its headers, which lack linux/landlock.h before Linux 5.13. */
+#ifndef SYS_landlock_create_ruleset
+#define SYS_landlock_create_ruleset 444
+#define SYS_landlock_add_rule       445
+#define SYS_landlock_restrict_self  446
+#endif
+enum { RULE_PATH_BENEATH = 1 };
+enum { RIGHT_EXECUTE = 1 << 0, RIGHT_READ_FILE = 1 << 2, RIGHT_READ_DIR = 1 << 3 };
+enum { FILE_RIGHTS = RIGHT_READ_FILE | RIGHT_EXECUTE, ALL_RIGHTS = (1 << 13) - 1 };
+
+struct __attribute__((packed)) path_beneath_rule {
+    uint64_t allowed_access;
+    int32_t parent_fd;
+};
 
 /* Grants `rights` beneath `path`. A path that cannot be opened is skipped, and counts as
  * success. */
 static bool allow(int ruleset, const char *path, uint64_t rights)
 {
-    const struct landlock_path_beneath_attr rule = {
-        .allowed_access = rights, .parent_fd = open(path, O_PATH | O_CLOEXEC)};
+    const struct path_beneath_rule rule = {.allowed_access = rights,
+                                           .parent_fd = open(path, O_PATH | O_CLOEXEC)};
     bool ok = true;
 
     if (rule.parent_fd >= 0) {
-        ok = syscall(SYS_landlock_add_rule, ruleset, LANDLOCK_RULE_PATH_BENEATH, &rule,
-                     0) == 0;
+        ok = syscall(SYS_landlock_add_rule, ruleset, RULE_PATH_BENEATH, &rule, 0) == 0;
         close(rule.parent_fd);
     }
     return ok;
@@ -32,7 +42,7 @@ bool landlock_enter(const char *program, const char *dir)
     /* /run is included because /etc/resolv.conf may be a link into it. */
     static const char *const system_dirs[] = {"/usr", "/bin",  "/lib", "/lib64",
                                               "/etc", "/proc", "/sys", "/run"};
-    const struct landlock_ruleset_attr handled = {.handled_access_fs = ALL_RIGHTS};
+    const uint64_t handled = ALL_RIGHTS; /* struct landlock_ruleset_attr */
     const int ruleset =
         (int)syscall(SYS_landlock_create_ruleset, &handled, sizeof handled, 0);
     bool ok;
@@ -41,7 +51,7 @@ bool landlock_enter(const char *program, const char *dir)
         return true;
     ok = allow(ruleset, program, FILE_RIGHTS) && allow(ruleset, dir, ALL_RIGHTS);
     for (size_t i = 0; i < sizeof system_dirs / sizeof *system_dirs && ok; i++)
-        ok = allow(ruleset, system_dirs[i], FILE_RIGHTS | LANDLOCK_ACCESS_FS_READ_DIR);
+        ok = allow(ruleset, system_dirs[i], FILE_RIGHTS | RIGHT_READ_DIR);
     ok = ok && syscall(SYS_landlock_restrict_self, ruleset, 0) == 0;
     close(ruleset);
     return ok;

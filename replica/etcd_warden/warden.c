@@ -161,7 +161,7 @@ static void reap(struct warden *w, uint64_t now_ms)
     if (WIFSIGNALED(status) &&
         (WTERMSIG(status) == SIGKILL || WTERMSIG(status) == SIGTERM)) {
         log_warn("etcd (pid %d) was killed by SIG%s", (int)w->pid,
-                 sigabbrev_np(WTERMSIG(status)));
+                 WTERMSIG(status) == SIGKILL ? "KILL" : "TERM");
     } else {
         const enum log_level level = status == 0 ? LOG_LEVEL_INFO : LOG_LEVEL_WARN;
 

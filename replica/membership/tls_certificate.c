@@ -79,7 +79,7 @@ static bool set_fields(X509 *cert, bool is_root, const struct public_key *node,
                        uint64_t era, EVP_PKEY *subject)
 {
     return cert != NULL && subject != NULL &&
-           X509_set_version(cert, X509_VERSION_3) == 1 &&
+           X509_set_version(cert, 2 /* X.509 v3 */) == 1 &&
            ASN1_INTEGER_set(X509_get_serialNumber(cert), is_root ? 1 : 2) == 1 &&
            set_name(X509_get_issuer_name(cert), "tally", node, era) &&
            set_name(X509_get_subject_name(cert), is_root ? "tally" : "etcd", node, era) &&

@@ -122,14 +122,14 @@ void limit_step_put_lease_id(const struct limit_step *limit, struct agi_command 
 static bool parse_lease_id(const struct limit_step *limit, const struct agi_text *value,
                            struct id *id)
 {
-    static const char digits[16] = "0123456789abcdef";
+    static const char digits[] = "0123456789abcdef";
     enum { HEX = 2 * ID_BYTES };
 
     if (value->len != HEX + 1U + limit->thread_len ||
         memcmp(value->at + HEX + 1, limit->thread, limit->thread_len) != 0)
         return false;
     for (size_t i = 0; i < HEX; i++) {
-        const char *digit = memchr(digits, value->at[i], sizeof digits);
+        const char *digit = memchr(digits, value->at[i], sizeof digits - 1);
 
         if (digit == NULL)
             return false;

@@ -3,6 +3,7 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <inttypes.h>
+#include <poll.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -90,7 +91,7 @@ void service_alive(uint64_t more_ms)
 /* The name of the sockets in the manager's store. Masters of all versions use it, and so does the unit. */
 #define SOCKETS "calls"
 
-enum { DROP_WAIT_US = 1000000 };
+enum { DROP_WAIT_MS = 1000 };
 
 bool service_keeps(void)
 {
@@ -168,10 +169,27 @@ void service_keep_sockets(const struct listeners *listeners)
     record_stored();
 }
 
+/* Waits until the service manager has processed all earlier notifications, which it shows
+ * by closing the descriptor sent with this one. sd_notify_barrier() does the same, but
+ * needs libsystemd 246. Returns a negative errno value on failure. */
+static int await_manager(void)
+{
+    int ends[2], result;
+
+    if (pipe2(ends, O_CLOEXEC) != 0)
+        return -errno;
+    result = sd_pid_notify_with_fds(0, 0, "BARRIER=1", &ends[1], 1);
+    close(ends[1]);
+    if (result > 0 && poll(&(struct pollfd){.fd = ends[0]}, 1, DROP_WAIT_MS) == 0)
+        result = -ETIMEDOUT;
+    close(ends[0]);
+    return result;
+}
+
 void service_drop_sockets(void)
 {
     if (!service_keeps())
         return;
     remove_sockets();
-    told(sd_notify_barrier(0, DROP_WAIT_US));
+    told(await_manager());
 }

@@ -1,6 +1,5 @@
 #include "server/metrics/metrics.h"
 
-#include <microhttpd.h>
 #include <signal.h>
 #include <stdarg.h>
 #include <stdio.h>
@@ -11,6 +10,7 @@
 #include "common/base/log.h"
 #include "server/metrics/prometheus_text.h"
 #include "server/process/http_connections.h"
+#include "server/process/mhd.h"
 #include "server/process/sandbox.h"
 
 enum {

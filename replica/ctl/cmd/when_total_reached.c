@@ -5,6 +5,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <unistd.h>
 
 #include "replica/ctl/lib/client/live.h"
 #include "replica/ctl/lib/client/unknown_counter_name.h"
@@ -94,7 +95,7 @@ static enum ctl_exit run_until_success(const struct when *w, int64_t total)
 
     setenv("TALLY_COUNTER", w->name, 1);
     setenv_number("TALLY_TOTAL", total);
-    while (!exec_command(w->command, w->cwd, error)) {
+    while (!exec_command(w->command, w->cwd, STDOUT_FILENO, error)) {
         if (interrupt_seen())
             return CTL_FAILED;
         ctl_complain("%.64s %s: trying again in %u s", w->command[0], error, backoff_s);

@@ -1,23 +1,44 @@
 #include "replica/ctl/lib/exec_user_command.h"
 
-#include <signal.h>
-#include <spawn.h>
+#include <errno.h>
+#include <fcntl.h>
 #include <stdio.h>
 #include <string.h>
 #include <sys/wait.h>
 #include <unistd.h>
 
-bool exec_command(char *const *argv, const char *cwd, char error[EXEC_ERROR_SIZE])
+/* Starts the command and returns 0, or an errno value. posix_spawn() cannot change
+ * directory before glibc 2.29. The child reports a failure through a pipe, which a
+ * successful exec closes. */
+static int spawn(char *const *argv, const char *cwd, int out, pid_t *pid)
 {
-    posix_spawn_file_actions_t actions;
-    pid_t pid;
-    int status, failed = posix_spawn_file_actions_init(&actions);
+    int report[2], failed = 0;
 
-    if (failed == 0 && cwd[0] != '\0')
-        failed = posix_spawn_file_actions_addchdir_np(&actions, cwd);
-    if (failed == 0)
-        failed = posix_spawnp(&pid, argv[0], &actions, NULL, argv, environ);
-    posix_spawn_file_actions_destroy(&actions);
+    if (pipe2(report, O_CLOEXEC) != 0)
+        return errno;
+    *pid = fork();
+    if (*pid < 0)
+        failed = errno;
+    if (*pid == 0) {
+        if ((out == STDOUT_FILENO || dup2(out, STDOUT_FILENO) >= 0) &&
+            (cwd[0] == '\0' || chdir(cwd) == 0))
+            execvp(argv[0], argv);
+        failed = errno;
+        _exit(write(report[1], &failed, sizeof failed) < 0 ? 126 : 127);
+    }
+    close(report[1]);
+    if (*pid > 0 && TEMP_FAILURE_RETRY(read(report[0], &failed, sizeof failed)) > 0)
+        waitpid(*pid, NULL, 0);
+    close(report[0]);
+    return failed;
+}
+
+bool exec_command(char *const *argv, const char *cwd, int out,
+                  char error[EXEC_ERROR_SIZE])
+{
+    pid_t pid = -1;
+    int status, failed = spawn(argv, cwd, out, &pid);
+
     if (failed != 0)
         snprintf(error, EXEC_ERROR_SIZE, "cannot be run: %s", strerror(failed));
     else if (waitpid(pid, &status, 0) < 0)

@@ -1,5 +1,5 @@
-/* replica/ctl/lib/exec_user_command.h: Runs a user-supplied hook command, for tallyctl when and
- * tallyctl watch. */
+/* replica/ctl/lib/exec_user_command.h: Runs another program, such as the hook command of
+ * tallyctl when and tallyctl watch. */
 #ifndef REPLICA_CTL_LIB_EXEC_USER_COMMAND_H
 #define REPLICA_CTL_LIB_EXEC_USER_COMMAND_H
 #include <stdbool.h>
@@ -7,8 +7,10 @@
 enum { EXEC_ERROR_SIZE = 128 };
 
 /* Runs `argv` with this process's environment and waits for it to exit. It runs in `cwd`,
- * or in the current directory if that is "". Returns true if its exit status is 0;
- * otherwise `error` describes the failure, for example "ended with 1". */
-bool exec_command(char *const *argv, const char *cwd, char error[EXEC_ERROR_SIZE]);
+ * or in the current directory if that is "", and its standard output is the descriptor
+ * `out`. Returns true if its exit status is 0; otherwise `error` describes the failure,
+ * for example "exited with status 1". */
+bool exec_command(char *const *argv, const char *cwd, int out,
+                  char error[EXEC_ERROR_SIZE]);
 
 #endif

@@ -1,8 +1,9 @@
 #include "replica/ctl/lib/move_aside_state_dir.h"
 
 #include <dirent.h>
-#include <fcntl.h>
+#include <mntent.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 #include <sys/stat.h>
 
@@ -42,14 +43,28 @@ static void append_quoted(char *to, size_t size, const char *word)
     append(to, size, "'");
 }
 
+/* Reads the mount table, because a bind mount can have the same device number as its
+ * parent, and statx() reports mount points only from Linux 5.8. */
+static bool is_mount_point(const char *dir)
+{
+    char path[PATH_MAX];
+    FILE *table = realpath(dir, path) ? setmntent("/proc/self/mounts", "re") : NULL;
+    const struct mntent *mount;
+    bool found = false;
+
+    if (table == NULL)
+        return false;
+    while (!found && (mount = getmntent(table)) != NULL)
+        found = strcmp(mount->mnt_dir, path) == 0;
+    endmntent(table);
+    return found;
+}
+
 static bool is_symlink_or_mount(const char *dir)
 {
     struct stat own;
-    struct statx mount;
 
-    return (lstat(dir, &own) == 0 && S_ISLNK(own.st_mode)) ||
-           (statx(AT_FDCWD, dir, 0, STATX_TYPE, &mount) == 0 &&
-            (mount.stx_attributes & STATX_ATTR_MOUNT_ROOT) != 0);
+    return (lstat(dir, &own) == 0 && S_ISLNK(own.st_mode)) || is_mount_point(dir);
 }
 
 /* Picks the first unused name among path+suffix, path+suffix+"2", and so on. If the

@@ -1,15 +1,14 @@
 /* replica/ctl/cmd/cluster/host_prerequisites.c: Finds the local machine's address and installs
  * etcd on it, for `tallyctl cluster`. */
-#include <spawn.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-#include <sys/wait.h>
 #include <unistd.h>
 
 #include "common/base/file_exists.h"
 #include "replica/cluster/own_address.h"
 #include "replica/ctl/cmd/cluster/cluster.h"
+#include "replica/ctl/lib/exec_user_command.h"
 #include "replica/health/verdict_nodes.h"
 
 /* ---- local address ---- */
@@ -109,17 +108,9 @@ static bool is_in_path(const char *program)
  * that stdout carries only tallyctl's own output. */
 static bool run_command(char *const *argv)
 {
-    posix_spawn_file_actions_t actions;
-    int status = -1;
-    pid_t pid;
+    char error[EXEC_ERROR_SIZE];
 
-    posix_spawn_file_actions_init(&actions);
-    posix_spawn_file_actions_adddup2(&actions, STDERR_FILENO, STDOUT_FILENO);
-    posix_spawn_file_actions_addchdir_np(&actions, "/");
-    if (posix_spawnp(&pid, argv[0], &actions, NULL, argv, environ) == 0)
-        waitpid(pid, &status, 0);
-    posix_spawn_file_actions_destroy(&actions);
-    return status == 0;
+    return exec_command(argv, "/", STDERR_FILENO, error);
 }
 
 /* Asks the user whether to install etcd. Without a terminal the answer is yes: there is

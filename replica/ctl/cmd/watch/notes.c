@@ -172,7 +172,7 @@ static bool run_command(const struct watch *w, struct watched_note *entry)
     setenv("TALLY_NOTE", w->name, 1);
     setenv("TALLY_OF", entry->of, 1);
     setenv("TALLY_VALUE", entry->value, 1);
-    ok = command != NULL && exec_command(argv, w->ctl->cwd, error);
+    ok = command != NULL && exec_command(argv, w->ctl->cwd, STDOUT_FILENO, error);
     free(command);
     entry->backoff_ms = ok                               ? 0
                         : next_backoff_ms < RETRY_MAX_MS ? next_backoff_ms
