@@ -1,6 +1,7 @@
 #!/bin/sh
-# Installs the Debian packages that Tally needs and that are missing; does nothing, and needs
-# neither root nor a network, where all of them are there.
+# Installs the Debian or Ubuntu packages that Tally needs and that are missing; does nothing, and needs
+# neither root nor a network, where all of them are there. With dnf, zypper or pacman, it only prints
+# the command that installs what the build lacks.
 #
 #   sh deploy/setup.sh            what building and running needs
 #   sh deploy/setup.sh --quick    also what `sh tests/run.sh` needs
@@ -16,10 +17,12 @@
 # Exit code: 0 all there, 1 something is missing and could not be installed, 2 usage.
 set -eu
 
-# What each is for stands in CMakeLists.txt beside the line that finds it.
-build_packages="gcc libc6-dev cmake ninja-build pkgconf libnng-dev libsodium-dev libuv1-dev
+# CMakeLists.txt has the oldest usable version of each library.
+build_packages="gcc libc6-dev cmake ninja-build libnng-dev libsodium-dev libuv1-dev
     libinih-dev libjansson-dev libcurl4-openssl-dev libssl-dev libseccomp-dev libbsd-dev
     libmicrohttpd-dev libncurses-dev libsystemd-dev uthash-dev"
+# On Ubuntu 22.04, installing pkgconf would remove pkg-config.
+command -v pkg-config >/dev/null || build_packages="$build_packages pkgconf"
 # Beyond them, what makes a Debian package.
 package_packages="debhelper dpkg-dev fakeroot"
 # The test runners. nanomsg has to be linked before libnng for Criterion's sake.
@@ -65,14 +68,55 @@ for option; do
     esac
 done
 
-if ! command -v dpkg-query >/dev/null || ! command -v apt-get >/dev/null; then
-    say "this is not a Debian system, so nothing was looked for and nothing is installed."
-    say "Tally is built and tested on Debian 12. Elsewhere, install what these packages hold:"
-    say "    $(echo $packages)"
-    [ "$check" = yes ] && exit 1
-    say "then go on with the option --no-install."
+# other_system: prints the command that installs the missing build dependencies, and exits. The packages of the tests and
+# of the Debian package have no counterparts here.
+other_system() {
+    if [ "$etcd" = yes ]; then
+        command -v etcd >/dev/null && exit 0
+        say "etcd is missing: install version 3.4 or later, from your distribution or https://etcd.io, in PATH"
+        exit 1
+    fi
+    if [ "$packages" != "$build_packages" ]; then
+        say "the tests, the benchmark and the packaging are set up only on Debian, where they need:"
+        say "    $(echo $packages)"
+        exit 1
+    fi
+    query='rpm -q --whatprovides' note=
+    packages='gcc cmake libsodium-devel libuv-devel libcurl-devel libseccomp-devel libbsd-devel libmicrohttpd-devel
+        ncurses-devel systemd-devel uthash-devel'
+    if command -v dnf >/dev/null; then
+        install='dnf install'
+        packages="$packages ninja-build pkgconf-pkg-config inih-devel jansson-devel openssl-devel"
+        if [ -z "$(rpm -E '%{?rhel}')" ]; then
+            packages="$packages nng-devel"
+        else
+            note='First enable EPEL, and CRB (PowerTools on version 8). They lack nng: build and install nng 1.x from'
+            note="$note source, with -DCMAKE_POSITION_INDEPENDENT_CODE=ON. The portable build needs none of this."
+        fi
+    elif command -v zypper >/dev/null; then
+        install='zypper install'
+        packages="$packages ninja pkg-config libinih-devel libjansson-devel libopenssl-devel nng-devel"
+        note='Leap 15 needs gcc 8 or later, which is not its default. The portable build needs none of this.'
+    elif command -v pacman >/dev/null; then
+        install='pacman -S' query='pacman -T'
+        packages='gcc cmake ninja pkgconf nng libsodium libuv libinih jansson curl openssl libseccomp libbsd libmicrohttpd
+            ncurses systemd-libs uthash'
+    else
+        say "found none of apt-get, dnf, zypper and pacman. Install your system's counterparts of these Debian packages:"
+        say "    $(echo $packages)"
+        exit 1
+    fi
+    wanted=
+    for package in $packages; do
+        $query "$package" >/dev/null 2>&1 || wanted="$wanted $package"
+    done
+    [ -n "$wanted" ] || exit 0
+    say "packages are missing. As root, run:"
+    say "    $install$wanted"
+    [ -z "$note" ] || say "$note"
     exit 1
-fi
+}
+command -v dpkg-query >/dev/null && command -v apt-get >/dev/null || other_system
 
 folder=${TALLY_BUILD:-$(cd "$(dirname "$0")/.." && pwd)/build}
 log=$folder/setup.log
