@@ -1,4 +1,4 @@
-cmake_minimum_required(VERSION 3.25)
+cmake_minimum_required(VERSION 3.20)
 project(tally VERSION 0.2.0 LANGUAGES C)
 
 # Build types and compilers are chosen by CMakePresets.json; a plain `cmake -B build` gives the
@@ -19,10 +19,11 @@ set(CMAKE_RUNTIME_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR}/bin)
 
 set(TALLY_SANITIZE "" CACHE STRING "Sanitizers to build with: empty, address,undefined or thread")
 option(TALLY_FUZZ "Build the libFuzzer targets (clang only)" OFF)
-option(TALLY_TESTS "Build the tests" ON)
+option(TALLY_TESTS "Build the tests, as the presets do" OFF)
+option(TALLY_WERROR "Treat warnings as errors, as the presets do" ON)
 
 add_compile_options(-Wall -Wextra -Wconversion -Wshadow -Wstrict-prototypes -Wmissing-prototypes
-    -Wvla -Wformat=2 -Werror -fno-common -fno-omit-frame-pointer)
+    -Wvla -Wformat=2 $<$<BOOL:${TALLY_WERROR}>:-Werror> -fno-common -fno-omit-frame-pointer)
 # Without optimisation gcc takes a buffer that is filled a line later for one that never is.
 add_compile_options($<$<AND:$<CONFIG:Debug>,$<C_COMPILER_ID:GNU>>:-Wno-maybe-uninitialized>)
 add_compile_definitions(_GNU_SOURCE TALLY_VERSION="${PROJECT_VERSION}")
@@ -55,19 +56,48 @@ endif()
 
 find_package(PkgConfig REQUIRED)
 find_package(Threads REQUIRED)
-find_package(nng CONFIG REQUIRED)                            # libnng-dev
-pkg_check_modules(SODIUM REQUIRED IMPORTED_TARGET libsodium) # libsodium-dev
-pkg_check_modules(CRYPTO REQUIRED IMPORTED_TARGET libcrypto>=3.0) # libssl-dev
-pkg_check_modules(UV REQUIRED IMPORTED_TARGET libuv)         # libuv1-dev
-pkg_check_modules(INIH REQUIRED IMPORTED_TARGET inih)        # libinih-dev
-pkg_check_modules(JANSSON REQUIRED IMPORTED_TARGET jansson)  # libjansson-dev
-pkg_check_modules(CURL REQUIRED IMPORTED_TARGET libcurl>=7.87) # libcurl4-openssl-dev
-pkg_check_modules(SECCOMP REQUIRED IMPORTED_TARGET libseccomp) # libseccomp-dev
-pkg_check_modules(MICROHTTPD REQUIRED IMPORTED_TARGET libmicrohttpd) # libmicrohttpd-dev
-pkg_check_modules(SYSTEMD REQUIRED IMPORTED_TARGET libsystemd) # libsystemd-dev
-pkg_check_modules(BSD REQUIRED IMPORTED_TARGET libbsd)       # libbsd-dev
-pkg_check_modules(NCURSES REQUIRED IMPORTED_TARGET ncursesw) # libncurses-dev
-find_path(UTHASH_INCLUDE uthash.h REQUIRED)                  # uthash-dev
+
+# require(NAME MODULE) defines the target PkgConfig::NAME, or adds the module to the list `missing`.
+set(missing "")
+macro(require name module)
+    pkg_check_modules(${name} IMPORTED_TARGET ${module})
+    if(NOT ${name}_FOUND)
+        list(APPEND missing ${module})
+    endif()
+endmacro()
+require(SODIUM libsodium>=1.0.16)         # crypto_core_ed25519_is_valid_point()
+require(CRYPTO libcrypto>=1.1.1)          # Ed25519 certificates
+require(UV libuv>=1.19)                   # uv_stream_get_write_queue_size()
+require(INIH inih)
+require(JANSSON jansson>=2.11)            # json_sprintf()
+require(CURL libcurl>=7.61)
+require(SECCOMP libseccomp>=2.5)          # SCMP_FLTATR_CTL_OPTIMIZE
+require(MICROHTTPD libmicrohttpd>=0.9.59)
+require(SYSTEMD libsystemd)
+require(BSD libbsd)
+require(NCURSES ncursesw)
+
+# nng accepts only a request for its own major version, so this excludes nng 2, which drops calls that Tally uses.
+find_package(nng 1.5 CONFIG QUIET)
+if(NOT nng_FOUND)
+    list(APPEND missing "nng>=1.5 and <2.0 (to use your own build, pass -DCMAKE_PREFIX_PATH=DIR)")
+endif()
+
+find_path(UTHASH_INCLUDE uthash.h)
+if(UTHASH_INCLUDE)
+    file(STRINGS ${UTHASH_INCLUDE}/uthash.h uthash_survives_oom REGEX HASH_NONFATAL_OOM)
+    include_directories(SYSTEM ${UTHASH_INCLUDE})
+endif()
+if(NOT uthash_survives_oom)
+    list(APPEND missing "uthash>=2.1 (it is only headers: to use your own copy, pass -DUTHASH_INCLUDE=DIR)")
+endif()
+
+if(missing)
+    list(JOIN missing "\n  " missing)
+    message(FATAL_ERROR "These libraries are missing, or have the wrong version:\n  ${missing}\n"
+        "Run `sh deploy/setup.sh`, which installs or names this system's packages. If they are too old, use the "
+        "portable build: see deploy/docs/install.md.")
+endif()
 
 add_subdirectory(common)
 add_subdirectory(replica)

@@ -108,11 +108,11 @@ if [ "$compile" = yes ]; then
     mkdir -p "$build"
     log=$build/run-build.log
     say "building (the first build takes a few minutes)"
-    # The tests need packages of their own: a build folder that has them keeps them.
-    tests=-DTALLY_TESTS=OFF
-    [ ! -f "$build/CMakeCache.txt" ] || tests=
+    # An existing build directory keeps its options. In a new one, the tests would need more packages, and -Werror would
+    # stop at a newer compiler's warnings.
     # At a SIGTERM, ninja ends its compilers, too.
-    if ! { (cd "$root" && bound TERM cmake --preset release -B "$build" $tests) &&
+    if ! { { [ -f "$build/build.ninja" ] ||
+        (cd "$root" && bound TERM cmake --preset release -B "$build" -DTALLY_TESTS=OFF -DTALLY_WERROR=OFF); } &&
         (bound TERM ninja -C "$build" tallyd tallyctl agicall); } >"$log" 2>&1 </dev/null; then
         tail -n 30 "$log" >&2
         die "the build failed; full log: $log"

@@ -10,8 +10,8 @@ file(GLOB_RECURSE sources CONFIGURE_DEPENDS
     link/*.c peers/*.c net/*.c membership/*.c dir/*.c cluster/*.c
     output/*.c health/*.c control/*.c shm/*.c state/*.c)
 add_library(tally_replica STATIC ${sources})
-target_link_libraries(tally_replica PUBLIC tally_common PkgConfig::JANSSON
-    PRIVATE tally_etcd PkgConfig::CRYPTO PkgConfig::UV Threads::Threads)
+target_link_libraries(tally_replica PUBLIC tally_common PkgConfig::JANSSON PkgConfig::UV
+    PRIVATE tally_etcd PkgConfig::CRYPTO)
 
 file(GLOB sources CONFIGURE_DEPENDS etcd_warden/*.c)
 add_library(tally_warden STATIC ${sources})
