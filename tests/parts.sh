@@ -181,6 +181,12 @@ part_breakage() { # injected disk errors and allocation failures
     server_tests breakage "$few_jobs" breakage
 }
 
+part_toolchains() { # only with --long: the quick tier with the newest gcc, clang and Debian's nng; a build for glibc 2.28
+    # shellcheck source=tests/toolchains.sh
+    . tests/toolchains.sh
+    test_toolchains
+}
+
 tier_quick() {
     if build release; then
         run_ctest quick-ctest release -L '^quick$'

@@ -1,0 +1,82 @@
+# shellcheck shell=sh
+# The "toolchains" part of the test suite: builds with the oldest and the newest tools that Tally supports. The tools
+# come from conda-forge and are kept in build/toolchains; delete that directory to get newer versions.
+# tests/parts.sh sources this file and calls test_toolchains.
+. deploy/debian/root.sh
+
+tools=$TALLY_BUILD/toolchains
+multiarch=$(gcc -print-multiarch)
+conda_target=$(uname -m)-conda-linux-gnu
+
+# install_tools NAME PACKAGE...
+install_tools() {
+    tools_prefix=$tools/$1
+    shift
+    [ "$(cat "$tools_prefix/complete" 2>/dev/null)" != "$*" ] || return 0
+    rm -rf "$tools_prefix"
+    micromamba create -q -y -r "$tools/micromamba" -p "$tools_prefix" -c conda-forge "$@" &&
+        echo "$*" >"$tools_prefix/complete"
+}
+
+# build_old: builds and installs as a user of Rocky Linux 8 would, with CMake 3.20, gcc 8, glibc 2.28, Linux 4.18 headers,
+# OpenSSL 1.1.1 and libuv 1.41. libcurl is 7.64, the oldest that conda-forge built with this OpenSSL. The other libraries
+# are this machine's; their headers are linked one by one, so that none of its C library's or kernel's can be found.
+build_old() {
+    old=$tools/old libraries=$tools/old-libraries headers=$tools/old-headers
+    install_tools old cmake=3.20 gcc_impl_linux-64=8 sysroot_linux-64=2.28 || return
+    install_tools old-libraries libcurl=7.64 openssl=1.1.1 libuv=1.41 || return
+    mkdir -p "$headers"
+    for header in bsd ini.h jansson.h jansson_config.h microhttpd.h nng seccomp.h seccomp-syscalls.h sodium sodium.h \
+        systemd uthash.h utlist.h; do
+        ln -sfn "/usr/include/$header" "$headers/$header"
+    done
+    # Debian's libbsd.so is a linker script, whose absolute paths would be looked up in the sysroot.
+    ln -sfn "/usr/lib/$multiarch/libbsd.so.0" "$headers/libbsd.so"
+    "$old/bin/cmake" --list-presets >/dev/null &&
+        PKG_CONFIG_PATH=$libraries/lib/pkgconfig "$old/bin/cmake" -G Ninja -B "$tools/build-old" \
+            -DCMAKE_C_COMPILER="$old/bin/$conda_target-gcc" -DCMAKE_LIBRARY_ARCHITECTURE="$multiarch" \
+            -DCMAKE_C_FLAGS="-isystem $headers -Werror=implicit-function-declaration -Werror=incompatible-pointer-types" \
+            -DCMAKE_EXE_LINKER_FLAGS="-L$headers -Wl,--allow-shlib-undefined" -DCMAKE_BUILD_TYPE=Debug &&
+        ninja --quiet -C "$tools/build-old" &&
+        "$old/bin/cmake" --install "$tools/build-old" --prefix "$tools/installed-old" >/dev/null
+}
+
+# build_new NAME COMPILER LINKER_FLAGS OPTION...: the release preset, with this machine's headers and libraries.
+build_new() {
+    new_dir=$tools/build-$1 compiler=$tools/new/bin/$2 linker_flags=$3
+    shift 3
+    install_tools new gcc_impl_linux-64 clang || return
+    "$compiler" --version | head -n 1
+    cmake --preset release -B "$new_dir" --log-level=WARNING -DCMAKE_C_COMPILER="$compiler" \
+        -DCMAKE_C_FLAGS="--sysroot=/ -isystem /usr/include/$multiarch" \
+        -DCMAKE_EXE_LINKER_FLAGS="-B/usr/lib/$multiarch -Wl,-rpath-link,/usr/lib/$multiarch $linker_flags" \
+        -DCMAKE_MODULE_LINKER_FLAGS="-B/usr/lib/$multiarch" "$@" >/dev/null &&
+        ninja --quiet -k 0 -C "$new_dir"
+}
+
+# build_new_gcc: also uses Debian 13's nng, which needs that release's C library and loader at run time.
+build_new_gcc() {
+    keep_root trixie "$tools/trixie" --variant=extract --include=libnng-dev || return
+    lib=$tools/trixie/usr/lib/$multiarch
+    build_new gcc "$conda_target-gcc" \
+        "-Wl,--allow-shlib-undefined,--disable-new-dtags,-rpath,$lib,--dynamic-linker,$lib/ld-linux-x86-64.so.2" \
+        -Dnng_DIR="$lib/cmake/nng"
+}
+
+# quick_tier_of NAME: runs the quick tier's tests on that build.
+quick_tier_of() (
+    export TALLY_AFTER_QUICK=no TALLY_BIN="$tools/build-$1/bin"
+    run_ctest "toolchain-$1-ctest" "toolchains/build-$1" -L '^quick$'
+    # shellcheck disable=SC2154 # tests/parts.sh sets many_jobs.
+    pytest_step "toolchain-$1-pytest" -n "$many_jobs" -m 'quick and not long' tests/servers
+)
+
+test_toolchains() {
+    if ! command -v micromamba >/dev/null || [ "$multiarch" != x86_64-linux-gnu ]; then
+        skip toolchains "other toolchains need micromamba, on x86-64"
+        return
+    fi
+    step toolchain-old build_old || :
+    ! step toolchain-gcc build_new_gcc || quick_tier_of gcc
+    ! step toolchain-clang build_new clang clang '' || quick_tier_of clang
+}
