@@ -14,6 +14,17 @@ settings() { grep -v '^\(#\|$\)' "$1"; }
 url_in_include() { [ ! -f "$include" ] || sed -n 's/^TALLY=//p' "$include" | head -n 1; }
 checksum() { grep -v -e '^TALLY=' -e "^$checksum_label" "$1" | cksum | cut -d ' ' -f 1; }
 
+# values SECTION NAME: prints each value of that setting in tally.conf.
+values() {
+    awk -v section="[$1]" -v name="$2=" '
+        { sub(/[ \t][;#].*|\r/, ""); bare = tolower($0); gsub(/[ \t]/, "", bare) }
+        bare ~ /^\[/ { inside = bare == section }
+        inside && index(bare, name) == 1 { sub(/^[^=]*=[ \t]*"?/, ""); sub(/"?[ \t]*$/, ""); print }' "$conf"
+}
+
+# has_run: true if the node has been started before. A relative state directory begins at that of tally.conf.
+has_run() (cd "${conf%/*}" && [ -e "$(values node state)/node.key" ])
+
 # choose_port: sets $port, and $reason if the port is not the default.
 choose_port() {
     port=4573
@@ -23,7 +34,7 @@ choose_port() {
         port=$(url_in_include | sed -n 's|^agi://127\.0\.0\.1:\([0-9]\{2,3\}73\)$|\1|p')
         port=${port:-4573} reason="$include names that port"
         return 0
-    elif [ -e /var/lib/tally/node.key ]; then
+    elif has_run; then
         return 0 # Dialplans already call this node.
     elif has_freepbx; then
         reason="FreePBX needs port 4573"
@@ -39,15 +50,23 @@ choose_port() {
 
 # url_of_node: prints the URL of the first TCP address in [fastagi], or nothing if there are only UNIX sockets.
 url_of_node() {
-    awk '{ $0 = tolower($0); sub(/[ \t];.*/, ""); gsub(/[ \t\r]/, "") }
-        /^\[/ { in_fastagi = /^\[fastagi\]/ }
-        in_fastagi && sub(/^listen=/, "") { listens = 1; if (address == "" && !/^\//) address = $0 }
-        END {
-            if (!listens) address = "127.0.0.1:4573"
-            sub(/^0\.0\.0\.0:/, "127.0.0.1:", address)
-            sub(/^\[::\]:/, "[::1]:", address)
-            if (address != "") print "agi://" address
-        }' "$conf"
+    addresses=$(values fastagi listen)
+    echo "${addresses:-127.0.0.1:4573}" | sed 's/^0\.0\.0\.0:/127.0.0.1:/; s/^\[::\]:/[::1]:/; /^\//d; s|^|agi://|; q'
+}
+
+# move_node: puts $port into tally.conf, unless the administrator has chosen the addresses.
+move_node() {
+    addresses=$(values fastagi listen)
+    if [ -z "$addresses" ]; then
+        printf '\n[fastagi]\nlisten = 127.0.0.1:%s\n' "$port" >>"$conf"
+    elif [ "$addresses" = 127.0.0.1:4573 ] && grep -qxF "listen = $addresses" "$conf"; then
+        sed -i --follow-symlinks "s/^listen = 127\.0\.0\.1:4573\$/listen = 127.0.0.1:$port/" "$conf"
+    else
+        ! echo "$addresses" | grep -q ':4573$' ||
+            echo "Warning: $reason. Change that port to $port in $conf and $include, and restart Tally."
+        return 0
+    fi
+    echo "Tally listens on port $port, because $reason. See listen in $conf."
 }
 
 # write_include URL: replaces the file atomically, because Asterisk may reload at any time.
@@ -62,12 +81,11 @@ write_include() {
 # An administrator may have deleted the file, and dpkg respects that.
 [ -f "$conf" ] || exit 0
 
-if [ "$(settings "$conf")" = "$(settings "$share/tally.conf")" ]; then
+# A first installation may find a tally.conf that was put there beforehand. A witness takes no calls.
+if [ "$(settings "$conf")" = "$(settings "$share/tally.conf")" ] ||
+    { [ ! -f "$include" ] && [ "$(values fastagi workers)" != 0 ]; }; then
     choose_port
-    if [ "$port" != 4573 ]; then
-        sed -i --follow-symlinks "s/^listen = 127\.0\.0\.1:4573\$/listen = 127.0.0.1:$port/" "$conf"
-        echo "Tally listens on port $port, because $reason. See listen in $conf."
-    fi
+    [ "$port" = 4573 ] || move_node
 fi
 
 if [ -f "$include" ]; then

@@ -96,9 +96,10 @@ class Configure(ServerTest):
         super().setUp()
         self.conf, self.include = (f"{self.folder}/etc/tally/{name}.conf" for name in ("tally", "extensions_tally"))
         self.template = f"{self.folder}/share/extensions_tally.conf"
-        write(self.conf, shipped("tally.conf"))
+        self.shipped = shipped("tally.conf").replace("/var/lib/", f"{self.folder}/var/lib/")
+        write(self.conf, self.shipped)
         write(self.template, shipped("asterisk/extensions_tally.conf"))
-        write(f"{self.folder}/share/tally.conf", shipped("tally.conf"))
+        write(f"{self.folder}/share/tally.conf", self.shipped)
         write(f"{self.folder}/share/ports.sh", """
             has_freepbx() { [ -n "$FREEPBX" ]; }
             listening() { echo "$TAKEN" | grep -qw "$1"; }
@@ -106,21 +107,35 @@ class Configure(ServerTest):
 
     def configure(self, taken="", freepbx=""):
         """Returns the listen addresses in tally.conf and the URLs in the include file."""
-        run_script(self.folder, shipped("configure.sh"), programs={"dirname": f"echo {self.folder}/share"},
-                   TAKEN=taken, FREEPBX=freepbx)
+        self.output = run_script(self.folder, shipped("configure.sh"), TAKEN=taken, FREEPBX=freepbx,
+                                 programs={"dirname": f"echo {self.folder}/share"})
         found = run("sed", "-n", r"s/^\(listen = \|TALLY=\)//p", self.conf, self.include, check=False)
-        return found.stdout.split()
+        return found.stdout.splitlines()
 
     def test_a_new_node_takes_the_first_free_port_and_keeps_it_if_the_shipped_file_comes_back(self):
         chosen = ["127.0.0.1:4773", "agi://127.0.0.1:4773"]
         self.assertEqual(self.configure(taken="4573 4673"), chosen)
         self.assertEqual(self.configure(taken="4773"), chosen)
-        write(self.conf, shipped("tally.conf"))
+        write(self.conf, self.shipped)
         self.assertEqual(self.configure(), chosen)
 
     def test_an_existing_node_keeps_4573(self):
         write(f"{self.folder}/var/lib/tally/node.key")
         self.assertEqual(self.configure(taken="4573", freepbx="yes"), ["127.0.0.1:4573", "agi://127.0.0.1:4573"])
+
+    def test_a_new_node_with_a_prepared_configuration_leaves_4573_to_freepbx(self):
+        for text in "[node]\nstate = new", self.shipped.replace("#country", "country"):
+            run("rm", "-f", self.include)
+            write(self.conf, text)
+            for _ in range(2):
+                self.assertEqual(self.configure(freepbx="yes"), ["127.0.0.1:4673", "agi://127.0.0.1:4673"])
+
+    def test_an_existing_node_with_its_own_state_directory_and_a_witness_are_not_moved(self):
+        write(f"{self.folder}/etc/tally/My State/node.key")
+        for text in '[ Node ]\n State="My State" # here\n', "[node]\nstate = new\n[fastagi]\nworkers = 0\n":
+            run("rm", "-f", self.include)
+            write(self.conf, text)
+            self.assertEqual(self.configure(taken="4573", freepbx="yes"), ["agi://127.0.0.1:4573"])
 
     def test_an_upgrade_does_not_move_the_node_to_the_port_of_another_node_that_the_dialplan_calls(self):
         self.configure()
@@ -128,11 +143,13 @@ class Configure(ServerTest):
         self.assertEqual(self.configure(taken="4573 4583"), ["127.0.0.1:4573", "agi://127.0.0.1:4583"])
 
     def test_an_edited_configuration_is_kept_and_gives_the_url(self):
-        for addresses, urls in ((["0.0.0.0:4573"], ["agi://127.0.0.1:4573"]), ([], ["agi://127.0.0.1:4573"]),
+        for addresses, urls in ((["0.0.0.0:4573"], ["agi://127.0.0.1:4573"]),
+                                (['"127.0.0.1:5000" # ours'], ["agi://127.0.0.1:5000"]),
                                 (["/tmp/agi", "[::]:5000"], ["agi://[::1]:5000"]), (["/tmp/agi"], [])):
             run("rm", "-f", self.include)
             write(self.conf, "[web]\nlisten=127.0.0.1:80\n[fastagi]\n" + "".join(f"listen = {a}\n" for a in addresses))
             self.assertEqual(self.configure(freepbx="yes"), addresses + urls)
+            self.assertEqual("Warning: FreePBX needs port 4573" in self.output, addresses == ["0.0.0.0:4573"])
 
     def test_an_upgrade_replaces_the_include_file_unless_more_than_its_url_was_edited(self):
         self.configure()
