@@ -31,10 +31,13 @@ struct id watch_id(const uint8_t *tag, const uint8_t *hash)
     return id;
 }
 
-struct id watch_id_of_call(const uint8_t *tag, const char *unique_id, size_t len)
+struct id watch_id_of_call(const uint8_t *tag, struct msg_text name,
+                           const char *unique_id, size_t len)
 {
+    const struct id salt =
+        id_of_text((const char *)tag, WATCH_TAG_BYTES, name.bytes, name.len);
     const struct id hash =
-        id_of_text((const char *)tag, WATCH_TAG_BYTES, len > 0 ? unique_id : "", len);
+        id_of_text((const char *)salt.byte, ID_BYTES, len > 0 ? unique_id : "", len);
 
     return watch_id(tag, hash.byte);
 }

@@ -6,7 +6,7 @@
  * still exist. Each Asterisk is known by a random *tag*, which it keeps in a global
  * variable. The tag is also a secret: only its holders are listed or released with it.
  *
- * The id of a watched call is the tag, a hash of the call's unique id, and a fixed mark.
+ * The id of a watched call is the tag, a hash that identifies its channel, and a fixed mark.
  * Its leases store the name under which Asterisk finds the channel. So the log needs no
  * new format, and a restarted node knows which of its slots are watched. */
 #ifndef COMMON_REQUEST_WATCH_H
@@ -66,7 +66,10 @@ bool watch_read_holder(struct reader *r, struct watch_holder *holder);
 
 /* Returns the id of a watched call from its tag and hash. */
 struct id watch_id(const uint8_t *tag, const uint8_t *hash);
-struct id watch_id_of_call(const uint8_t *tag, const char *unique_id, size_t len);
+/* `name` is the one that the call's leases store. Neither it nor the unique id identifies a
+ * channel by itself: DAHDI reuses names, and AMI and ARI clients may reuse unique ids. */
+struct id watch_id_of_call(const uint8_t *tag, struct msg_text name,
+                           const char *unique_id, size_t len);
 bool watch_id_is_watched(const struct id *id);
 
 /* Returns true if the name has 1 to WATCH_NAME_MAX bytes, none of which Asterisk would

@@ -303,6 +303,15 @@ static bool finish_opening(struct call *call, enum step_next *next)
     return true;
 }
 
+/* Returns the name by which a watcher looks up the call. Asterisk also finds a channel by
+ * its unique id, but has to scan all channels. */
+static struct msg_text holder_name(const struct limit_step *limit)
+{
+    return limit->channel_is_safe
+               ? (struct msg_text){limit->channel, limit->channel_len}
+               : (struct msg_text){limit->unique_id, limit->unique_id_len};
+}
+
 static enum step_next finish_limit_request(struct call *call)
 {
     const struct limit_step *limit = call->limit;
@@ -312,10 +321,9 @@ static enum step_next finish_limit_request(struct call *call)
     char given[NAME_MAX_BYTES + 32];
     enum step_next next = STEP_NEXT_REQUEST;
 
-    /* Asterisk also finds a channel by its unique id, but has to scan all channels. */
-    request->text = limit->channel_is_safe || !watch_id_is_watched(&request->id)
-                        ? (struct msg_text){limit->channel, limit->channel_len}
-                        : (struct msg_text){limit->unique_id, limit->unique_id_len};
+    request->text = watch_id_is_watched(&request->id)
+                        ? holder_name(limit)
+                        : (struct msg_text){limit->channel, limit->channel_len};
     if (expected != NULL) {
         snprintf(given, sizeof given, "%.*s=%.*s", request->name_len, request->name,
                  value->len, value->at);
@@ -346,8 +354,9 @@ enum step_next limit_step_next(struct call *call, struct agi_text *line)
         return build_location_query(call, line) ? STEP_NEXT_COMMAND
                                                 : fail_step(call, "", "out of memory");
     if (has_tag(limit))
-        limit->lease_id = watch_id_of_call(watcher_tag(limit->watcher), limit->unique_id,
-                                           limit->unique_id_len);
+        limit->lease_id =
+            watch_id_of_call(watcher_tag(limit->watcher), holder_name(limit),
+                             limit->unique_id, limit->unique_id_len);
     step_args_build_request(args, &call->out.request);
     call->out.request.id = limit->lease_id;
     return args->verb->number == VERB_LIMIT ? finish_limit_request(call)

@@ -326,8 +326,9 @@ static enum stage on_lookup(struct watcher *w, const struct agi_response *r)
     valid = r->code == 200 && (is_text(last, "0") || is_text(last, "1"));
     w->tag_cleared = valid && is_text(last, "1");
     for (size_t i = 0; i < w->batch && (valid || MUTANT(trust_garbled)); i++) {
-        const struct id id = watch_id_of_call(w->tag, field[i].at, field[i].len);
         const struct holder holder = w->holders[w->next + i];
+        const struct msg_text name = {holder.name, (uint8_t)strlen(holder.name)};
+        const struct id id = watch_id_of_call(w->tag, name, field[i].at, field[i].len);
 
         if (memcmp(id.byte + WATCH_TAG_BYTES, holder.hash, WATCH_HASH_BYTES) != 0 &&
             (field[i].len == 0 || !MUTANT(trust_name)))

@@ -65,6 +65,16 @@ class Watcher(LimitTest):
         eventually(lambda: asterisk.running_watchers() == 0, 10, "the watcher ends")
         self.assertNotRegex(node.log(), "warn|error")
 
+    def test_a_retry_with_the_unique_id_of_an_ended_call_has_its_own_slot(self):
+        node = self.node().start()
+        asterisk = self.asterisk(node)
+        first = self.expect_watched(asterisk, "trunk=5", unique_id="job-7")
+        asterisk.hang_up(first)
+        retry = self.expect_watched(asterisk, "trunk=5", unique_id="job-7")
+        self.wait_rounds(asterisk, 3)
+        self.assertEqual([call["call"] for call in json.loads(node.ctl("--json", "limits").stdout)["calls"]],
+                         [retry.name])
+
     def test_one_call_keeps_its_id_through_several_limits_cleared_globals_and_free(self):
         node = self.node().start()
         asterisk = self.asterisk(node)

@@ -326,14 +326,19 @@ static void run_conn(struct sim_watchers *s, struct conn *conn)
 
 /* ---- calls ---- */
 
+static struct msg_text name_of(struct call *call)
+{
+    return (struct msg_text){call->name,
+                             (uint8_t)sprintf(call->name, "DAHDI/%u", call->channel)};
+}
+
 static void request_slot(struct sim_watchers *s, struct call *call, enum limit_mode mode)
 {
     struct member *m = member_of(s, call->conn.pbx);
     struct msg_request request = request_of(s, call);
 
     request.amount = (int32_t)mode;
-    request.text = (struct msg_text){
-        call->name, (uint8_t)sprintf(call->name, "DAHDI/%u", call->channel)};
+    request.text = name_of(call);
     call->state = REQUESTING;
     call->requested_ms = s->cluster->now_ms;
     call->epoch = epoch_of(m);
@@ -360,13 +365,13 @@ static void start_call(struct sim_watchers *s, struct pbx *pbx)
     for (struct call *call = s->call; call < s->call + s->calls; call++) {
         used[call->channel] |= call->state != ENDED && call->conn.pbx == pbx;
     }
-    new->id = watch_id_of_call(pbx->tag, unique_id,
-                               (size_t)sprintf(unique_id, "%zu", s->calls++));
     new->ends_ms =
         s->cluster->now_ms + (rng_chance(&s->rng, 1, 8) ? rng_between(&s->rng, 1, 90000)
                                                         : rng_wide(&s->rng, 100, 8000));
     while (used[new->channel])
         new->channel++;
+    new->id = watch_id_of_call(pbx->tag, name_of(new), unique_id,
+                               (size_t)sprintf(unique_id, "%zu", s->calls++));
     conn_open(s, &new->conn, pbx);
     request_slot(s, new, LIMIT_CAN_CHECK);
 }

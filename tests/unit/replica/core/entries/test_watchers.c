@@ -26,13 +26,13 @@ TestSuite(watchers, .init = start_node, .fini = stop_node);
 
 static struct msg_request request_of(enum verb verb, unsigned call, int32_t amount)
 {
-    return (struct msg_request){
-        .verb = (uint8_t)verb,
-        .id = watch_id_of_call(tag, (const char *)&call, sizeof call),
-        .amount = amount,
-        .name = "trunk",
-        .name_len = 5,
-        .old = {address, sizeof address}};
+    return (struct msg_request){.verb = (uint8_t)verb,
+                                .id = watch_id_of_call(tag, (struct msg_text){"", 0},
+                                                       (const char *)&call, sizeof call),
+                                .amount = amount,
+                                .name = "trunk",
+                                .name_len = 5,
+                                .old = {address, sizeof address}};
 }
 
 static struct msg_response acquire(unsigned call, const char *name, int64_t max,
