@@ -151,7 +151,7 @@ static enum err load_roster(struct cluster *c)
 }
 
 enum err cluster_open(struct cluster *c, const struct key_pair *key, const char *name,
-                      const struct warden_status_shm *warden_shm)
+                      const struct warden_status_shm *warden_shm, uv_loop_t *loop)
 {
     const enum err err = cluster_files_read_invitations(&c->membership.invitations);
 
@@ -172,6 +172,7 @@ enum err cluster_open(struct cluster *c, const struct key_pair *key, const char 
     snprintf(c->membership.config.name, sizeof c->membership.config.name, "%s", name);
     c->non_members = (struct non_members){
         .membership = &c->membership, .crypto = &crypto_real, .key = &c->key};
+    c->removed_nodes = (struct removed_nodes){.membership = &c->membership, .loop = loop};
     if (err != ERR_OK && err != ERR_NOT_FOUND) {
         log_warn(
             "the file " INVITATIONS_FILE
@@ -317,6 +318,7 @@ void cluster_set_network(struct cluster *c, struct network *network)
     c->network = network;
     memset(c->down_since_ms, 0, sizeof c->down_since_ms);
     memset(c->introduce_ms, 0, sizeof c->introduce_ms);
+    removed_nodes_reset(&c->removed_nodes);
     if (cluster_has_roster(c)) {
         const struct id id = roster_cluster_id(&c->membership.roster);
 
@@ -508,6 +510,31 @@ static bool lacks_own_address(const struct cluster *c)
     return own_address_is_missing(host);
 }
 
+/* Lists as removed the keys that signed this node's log while it ran alone, before
+ * `tallyctl restore --new-key` replaced them. Peers would otherwise refuse those blocks. */
+static void list_former_keys(struct cluster *c, uint64_t now_ms)
+{
+    const struct roster *roster = &c->membership.roster;
+
+    if (membership_is_removed(&c->membership))
+        return;
+    for (const struct stream *s = core_streams(c->core)->table;
+         s != NULL && roster->count < ROSTER_MAX; s = s->hh.next) {
+        if (s->provisional || roster_find(roster, &s->key) != NULL)
+            continue;
+        /* A failure has been logged, and a later call retries. */
+        (void)membership_merge(&c->membership,
+                               &(struct roster){.count = 1,
+                                                .node = {{.key = s->key,
+                                                          .inviter = s->key,
+                                                          .order = 2,
+                                                          .name = "former",
+                                                          .address = ROSTER_NO_ADDRESS,
+                                                          .removed = true}}},
+                               now_ms);
+    }
+}
+
 uint64_t cluster_tick(struct cluster *c, uint64_t now_ms)
 {
     struct node_report report = {.state = ETCD_OTHER};
@@ -525,6 +552,8 @@ uint64_t cluster_tick(struct cluster *c, uint64_t now_ms)
     if (now_ms >= c->membership.next_gossip_ms) {
         update_certificates(c);
         c->address_missing = lacks_own_address(c);
+        list_former_keys(c, now_ms);
+        removed_nodes_tick(&c->removed_nodes, now_ms);
     }
     if (cluster_runs_etcd(c)) {
         warden_status_read(c->warden_shm, &c->warden_status);

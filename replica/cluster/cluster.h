@@ -6,6 +6,7 @@
  * membership/; this module connects it to the disk, the network and the clock. */
 #ifndef REPLICA_CLUSTER_CLUSTER_H
 #define REPLICA_CLUSTER_CLUSTER_H
+#include "replica/cluster/removed_nodes.h"
 #include "replica/cluster/warden_status.h"
 #include "replica/membership/non_members_protocol.h"
 #include "replica/net/network.h"
@@ -26,6 +27,7 @@ struct cluster {
     struct key_pair key;
     struct membership membership;
     struct non_members non_members;
+    struct removed_nodes removed_nodes;
     struct cluster_settings configured; /* as written in tally.conf */
     const struct warden_status_shm *warden_shm;
     struct warden_status warden_status;
@@ -56,7 +58,7 @@ struct cluster {
  * Errors: ERR_MALFORMED  the roster file is unusable or lost; logged with advice
  *         those of state_dir_put() */
 enum err cluster_open(struct cluster *c, const struct key_pair *key, const char *name,
-                      const struct warden_status_shm *warden_shm);
+                      const struct warden_status_shm *warden_shm, uv_loop_t *loop);
 /* Writes this node's name: the one in the roster, or else the one in tally.conf. */
 void cluster_name(const struct cluster *c, char name[ROSTER_NAME_SIZE]);
 

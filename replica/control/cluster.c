@@ -319,7 +319,7 @@ static json_t *do_adopt(const struct control_view *view, const json_t *json)
         node.inviter = node.key;
         memcpy(node.name, p->name, sizeof node.name);
         snprintf(node.address, sizeof node.address, "%s",
-                 p->gone ? "none:4574" : p->address);
+                 p->gone ? ROSTER_NO_ADDRESS : p->address);
         if (!roster_address_valid(node.address))
             return error_response(json_sprintf(
                 "[peer %s]: cannot use the address %s: %s", p->name, node.address,

@@ -218,6 +218,21 @@ enum err membership_confirm(struct membership *m, const struct public_key *key,
     return ERR_OK;
 }
 
+bool membership_must_notify(const struct membership *m, const struct roster_node *node)
+{
+    const struct roster *roster = &m->roster;
+
+    if (!node->removed || strcmp(node->address, ROSTER_NO_ADDRESS) == 0 ||
+        find_live(roster, "", node->address) != NULL || membership_is_removed(m) ||
+        proofs_find(&m->proofs, &m->config.own_key) == NULL || MUTANT(abandon_removed))
+        return false;
+    /* Even the oldest image of a node knows its inviter and the founding nodes. */
+    for (size_t i = 0; i < roster->count && roster->node[i].order == 1; i++)
+        if (!roster->node[i].removed)
+            return false;
+    return !roster_is_live(roster, &node->inviter);
+}
+
 size_t membership_introduce(const struct membership *m, const struct public_key *to,
                             uint8_t out[INTRODUCTION_MAX])
 {

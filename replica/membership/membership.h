@@ -159,8 +159,11 @@ bool membership_join_pending(const struct membership *m,
 enum err membership_confirm(struct membership *m, const struct public_key *key,
                             struct membership_time now);
 
+/* Returns true if `node` was removed and may know none of the live nodes, so that it will
+ * not learn of its removal unless this node sends it an introduction. */
+bool membership_must_notify(const struct membership *m, const struct roster_node *node);
 /* Writes an introduction (membership_msg.h) for a peer that does not seem to know this
- * node. Returns its length, or 0 if this node has no proof of its admission. */
+ * node, or for a removed node. Returns its length, or 0 if this node has no proof of its admission. */
 size_t membership_introduce(const struct membership *m, const struct public_key *to,
                             uint8_t out[INTRODUCTION_MAX]);
 /* Adds the sender of an introduction to the roster, if its chain of proofs leads to a

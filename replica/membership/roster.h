@@ -13,7 +13,9 @@
 #include "common/base/id.h"
 #include "replica/membership/split_line_fields.h"
 
-#define ROSTER_FILE CONF_NODES_FILE /* in the state directory */
+#define ROSTER_FILE       CONF_NODES_FILE /* in the state directory */
+/* The address of a removed node that is listed only for its key. */
+#define ROSTER_NO_ADDRESS "none:4574"
 
 enum {
     ROSTER_MAX = CONF_MEMBERS_MAX, /* nodes, including removed ones */

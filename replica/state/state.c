@@ -139,7 +139,8 @@ static enum err open_cluster(struct state *s, struct node_config *config)
 
     s->copies_wait_ms = conf->copies_wait_ms;
     state_take_written(s, conf->copies, &conf->etcd, conf->peers, conf->peer_count);
-    err = cluster_open(&s->cluster, &config->core.key, conf->own_name, s->warden_status);
+    err = cluster_open(&s->cluster, &config->core.key, conf->own_name, s->warden_status,
+                       &s->loop);
     cluster_name(&s->cluster, s->name);
     static_assert(sizeof config->core.node_name == sizeof s->name, "one limit");
     memcpy(config->core.node_name, s->name, sizeof s->name);

@@ -186,6 +186,15 @@ class Adding(MembershipTest):
         self.wait_total([new, *old], 1 + 2 + 3 + 4)
 
     @pytest.mark.long
+    def test_join_warns_if_it_cannot_record_what_it_has_added(self):
+        first, second = self.made(2)
+        second.stop()
+        third = self.machine(3)
+        count_alone(third, 3)
+        self.assertIn("they are counted twice", third.join(first.invite()[0], "--add", code=None))
+        self.wait_total([first], 3)
+
+    @pytest.mark.long
     def test_the_halves_of_a_split_cluster_merge_including_the_counts_of_a_node_that_only_one_knew(self):
         first, second = self.pair()
         first.stop()
@@ -223,6 +232,17 @@ class Absence(MembershipTest):
         self.assertConsecutiveFinal([second, newer], 4)
         self.assertNotIn("unknown node", second.log())
 
+    def test_a_removed_node_that_knows_no_remaining_member_learns_of_its_removal(self):
+        first, second = self.made(2)
+        first.stop()
+        second.cluster("remove", "n1", "--force")
+        newer = self.machine(3)
+        self.assertIn("has joined", newer.join(second.invite()[0], code=None))
+        newer.cluster("remove", "n2")
+        second.kill()
+        first.start().wait_problem("was removed from its cluster.*join --add", 90)
+        self.assertEqual(list(newer.listed()), ["n3"])
+
     def test_a_restored_node_proves_its_membership_to_an_inviter_that_was_restored_from_before_the_join(self):
         first, second = self.pair()
         backups = {first: os.path.join(self.folder, "of-first")}
@@ -255,11 +275,27 @@ class Absence(MembershipTest):
         eventually(lambda: first.listed()["n1"]["etcd"] == "works", 30, "the old etcd runs")
         self.assertEqual(first.hear("hits", "wait=2s"), (3, "PROVISIONAL"))
         first.wait_problem("no contact with n2, which this node must reach once .* cluster remove n2")
+        self.assertIn("may issue duplicate numbers", first.cluster("invite", "--no-install"))
         self.wait_well([first, second.start()])
         self.assertConsecutiveFinal([first, second], 6)
+        self.assertNotIn("warning", first.cluster("invite", "--no-install"))
 
 
 class Files(MembershipTest):
+    def test_a_node_that_was_restored_with_new_keys_founds_a_cluster(self):
+        restored = self.machine(1)
+        for name in ("first", "second"):
+            backup = os.path.join(self.folder, name)
+            count_alone(restored, 1)
+            restored.ctl("backup", backup)
+            restored.stop()
+            shutil.rmtree(restored.state)
+            restored.ctl("restore", backup, "--new-key", "--skip", "0")
+            restored.start()
+        nodes = self.join_all([restored, self.machine(2)])
+        self.wait_total(nodes, 2)
+        self.assertConsecutiveFinal(nodes, 3)
+
     def test_a_member_needs_its_roster_and_the_last_one_is_restored_only_with_skip(self):
         first, second = self.pair()
         second.stop()

@@ -16,6 +16,7 @@
 
 enum {
     TICK_MS = 250,
+    NOTIFY_MS = 10000, /* interval between introductions to removed machines */
     FIRST_WALL_S = 1800000000,
     ADMIN_CHECK_MS =
         20000, /* interval between the operator's checks after the fault phase */
@@ -277,6 +278,36 @@ static void count(struct machine *m)
     m->written += !m->membership.draining && !membership_is_removed(&m->membership);
 }
 
+/* Returns true if `m` could reach the removed machine `to`, which knows none of the nodes
+ * that stay and so connects to none of them. */
+static bool is_stranded(const struct machine *m, const struct machine *to)
+{
+    for (const struct machine *other = m->world->machine; other < joins_end(m->world);
+         other++)
+        if ((m->live & other->bit) != 0 && strcmp(other->address, to->address) == 0)
+            return false;
+    return joins_is_node(m) && !membership_is_removed(&m->membership) &&
+           ((to->live | to->removed) & m->live) == 0 &&
+           proofs_find(&m->membership.proofs, &m->key.public) != NULL;
+}
+
+/* Introduces `m` to removed machines, as cluster/removed_nodes.c does. */
+static void notify_removed(struct machine *m)
+{
+    for (struct machine *to = m->world->machine; to < joins_end(m->world); to++) {
+        if ((m->removed & to->bit) == 0 || to->live == 0)
+            continue;
+        if (!membership_must_notify(
+                &m->membership, roster_find(&m->membership.roster, &to->key.public))) {
+            if (is_stranded(m, to))
+                broken("machine %u never contacts the removed machine %u", m->number,
+                       to->number);
+        } else if (joins_can_reach(m, to)) {
+            joins_introduce(m, to);
+        }
+    }
+}
+
 static void tick_machine(struct machine *m)
 {
     struct node_report report;
@@ -293,6 +324,8 @@ static void tick_machine(struct machine *m)
     /* A disk error can be ignored: the next tick retries. */
     (void)etcd_bootstrap_tick(&m->membership, joins_time(m).mono_ms);
     joins_refresh(m);
+    if (m->world->now_ms % NOTIFY_MS == 0)
+        notify_removed(m);
 }
 
 /* ---- network ---- */

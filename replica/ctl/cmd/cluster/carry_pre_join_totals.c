@@ -215,6 +215,11 @@ static enum ctl_exit add_new_part(const char *dir, struct ctl_node *old,
     }
     if (code == CTL_OK && locked)
         code = added_positions_write(streams, positions);
+    else if (code == CTL_OK)
+        ctl_complain(
+            "warning: cannot record which counts were added while a node is down "
+            "or has format = 4. If an earlier image or backup of this machine "
+            "joins with --add, they are counted twice");
     if (locked && (code == CTL_OK || (!started && after[0] == '\0')) &&
         added_positions_unlock() != CTL_OK)
         code = CTL_FAILED;

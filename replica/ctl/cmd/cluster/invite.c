@@ -91,6 +91,17 @@ static void warn_if_address_missing(const json_t *status, const char *address)
                      host);
 }
 
+/* A new node knows no more than this one, so it cannot reveal that this machine's log and
+ * etcd were rolled back, and FINAL numbers resume as soon as it has joined. */
+static void warn_if_unverified(const json_t *status)
+{
+    if (json_get_true(json_object_get(status, "nodes"), "unverified") &&
+        json_get_number(json_object_get(status, "peers"), "connected") == 0)
+        ctl_complain("warning: this node has not reached a peer since it started. If its "
+                     "disk is an old image or backup, the cluster may issue duplicate "
+                     "numbers once a new node joins: start the other nodes first");
+}
+
 enum ctl_exit ctl_cluster_invite(struct ctl *ctl, const json_t *status)
 {
     struct invitation_token token;
@@ -115,6 +126,7 @@ enum ctl_exit ctl_cluster_invite(struct ctl *ctl, const json_t *status)
         code = check_listening(ctl);
     if (code == CTL_OK) {
         warn_if_address_missing(status, token.address);
+        warn_if_unverified(status);
         ctl_cluster_install_etcd(ctl);
     }
     if (code == CTL_OK && ctl->json)
