@@ -71,6 +71,7 @@ done
 # other_system: prints the command that installs the missing build dependencies, and exits. The packages of the tests and
 # of the Debian package have no counterparts here.
 other_system() {
+    one_line=$(printf '%s' "$packages" | tr -s ' \n' ' ')
     if [ "$etcd" = yes ]; then
         command -v etcd >/dev/null && exit 0
         say "etcd is missing: install version 3.4 or later, from your distribution or https://etcd.io, in PATH"
@@ -78,7 +79,7 @@ other_system() {
     fi
     if [ "$packages" != "$build_packages" ]; then
         say "the tests, the benchmark and the packaging are set up only on Debian, where they need:"
-        say "    $(echo $packages)"
+        say "    $one_line"
         exit 1
     fi
     query='rpm -q --whatprovides' note=
@@ -103,7 +104,7 @@ other_system() {
             ncurses systemd-libs uthash'
     else
         say "found none of apt-get, dnf, zypper and pacman. Install your system's counterparts of these Debian packages:"
-        say "    $(echo $packages)"
+        say "    $one_line"
         exit 1
     fi
     wanted=
@@ -116,7 +117,7 @@ other_system() {
     [ -z "$note" ] || say "$note"
     exit 1
 }
-command -v dpkg-query >/dev/null && command -v apt-get >/dev/null || other_system
+if ! command -v dpkg-query >/dev/null || ! command -v apt-get >/dev/null; then other_system; fi
 
 folder=${TALLY_BUILD:-$(cd "$(dirname "$0")/.." && pwd)/build}
 log=$folder/setup.log

@@ -182,7 +182,7 @@ part_breakage() { # injected disk errors and allocation failures
 }
 
 part_toolchains() { # only with --long: the quick tier with the newest gcc, clang and Debian's nng; a build for glibc 2.28
-    # shellcheck source=tests/toolchains.sh
+    # shellcheck source=/dev/null
     . tests/toolchains.sh
     test_toolchains
 }
