@@ -131,6 +131,13 @@ static int parse(const char *host, struct in6_addr *address)
                                                      : AF_UNSPEC;
 }
 
+bool own_address_is_name(const char *host)
+{
+    struct in6_addr address;
+
+    return host[0] != '\0' && parse(host, &address) == AF_UNSPEC;
+}
+
 bool own_address_is_missing(const char *host)
 {
     char canonical[INET6_ADDRSTRLEN];

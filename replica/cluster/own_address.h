@@ -5,6 +5,9 @@
 #define REPLICA_CLUSTER_OWN_ADDRESS_H
 #include "replica/membership/roster.h"
 
+/* Returns true if `host` is a DNS name, and not an IP address or "". */
+bool own_address_is_name(const char *host);
+
 /* Returns true if `host` is an IP address that no interface has. Returns false for a DNS
  * name, a wildcard or a loopback address, and if the interfaces cannot be listed. */
 bool own_address_is_missing(const char *host);

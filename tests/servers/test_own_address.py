@@ -68,11 +68,22 @@ class OwnAddress(JoinTest):
         self.route_ipv6(hosts[1])
         hosts[1].sysctl("ipv6/ip_nonlocal_bind", "1")
         for address, expected in (("fd77::99", "does not have the address fd77::99"),
+                                  ("n2.example", "n2.example is a name"),
                                   (hosts[1].address, "IP addresses of the same version"),
                                   (f"[{hosts[1].address6}]:5000", "Set peer-listen")):
             self.assertIn(expected, second.join(token, "--address", address, code=1))
         second.join(token, "--address", hosts[1].address6)
         self.assertEqual(addresses(first)["n2"], f"[{hosts[1].address6}]:4574")
+
+    def test_join_changes_nothing_if_the_inviters_recorded_address_is_unreachable(self):
+        hosts = self.hosts(3)
+        hosts[2].ip("address", "del", f"{hosts[2].address}/24", "dev", "net0")
+        first, second, third = (self.machine(host.number + 1, host=host) for host in hosts)
+        self.join_all([first, second])
+        token, = json.loads(first.ctl("--json", "cluster", "invite", "--no-install", "--address",
+                                      hosts[0].address6).stdout)["invitations"]
+        self.assertIn(f"the cluster knows n1 as {hosts[0].address}:4574", third.join(token, code=1))
+        self.assertEqual(third.hear("hits"), (1, "FINAL"))
 
     def test_a_reload_sets_peer_listen_on_a_node_that_listens_without_it(self):
         host, = self.hosts(1)

@@ -39,6 +39,9 @@ void ctl_cluster_install_etcd(const struct ctl *ctl);
 int ctl_cluster_connect(const char *address, const char *from,
                         char remote[ROSTER_ADDRESS_SIZE],
                         char local[ROSTER_ADDRESS_SIZE]);
+/* Checks that the inviting node accepts connections at its address in the roster. Prints
+ * an error and returns false if it does not. */
+bool ctl_cluster_check_inviter(const struct roster_node *inviter);
 /* Sends an encoded join request over a socket from ctl_cluster_connect(), and waits for
  * the response. Prints an error and returns false if no usable response arrives. */
 bool ctl_cluster_request_join(int fd, const struct invitation_token *token,

@@ -107,27 +107,58 @@ static void print_connect_error(const char *address, const char *host, const cha
     fprintf(stderr, "If it is a firewall: %s\n", advice);
 }
 
-int ctl_cluster_connect(const char *address, const char *from,
-                        char remote[ROSTER_ADDRESS_SIZE], char local[ROSTER_ADDRESS_SIZE])
+/* Tries all addresses of HOST:PORT. Returns a connected socket, or -1 with errno set, or
+ * with *unresolved set to the error of getaddrinfo(). */
+static int connect_any(const char *address, const char *from, int *unresolved)
 {
     const struct addrinfo hints = {.ai_socktype = SOCK_STREAM,
                                    .ai_flags = AI_NUMERICSERV};
     char host[ROSTER_ADDRESS_SIZE];
     struct addrinfo *all;
-    int fd = -1, failed;
+    int fd = -1, error;
 
     roster_host(address, host);
-    failed = getaddrinfo(host, strrchr(address, ':') + 1, &hints, &all);
-    if (failed != 0) {
-        ctl_complain("%s: %s. Is that the address that tallyctl cluster invite printed?",
-                     host, gai_strerror(failed));
+    *unresolved = getaddrinfo(host, strrchr(address, ':') + 1, &hints, &all);
+    if (*unresolved != 0)
         return -1;
-    }
     for (const struct addrinfo *ai = all; ai != NULL && fd < 0; ai = ai->ai_next)
         fd = connect_to(ai, from);
-    if (fd < 0)
-        print_connect_error(address, host, from, errno);
+    error = errno;
     freeaddrinfo(all);
+    errno = error;
+    return fd;
+}
+
+bool ctl_cluster_check_inviter(const struct roster_node *inviter)
+{
+    int unresolved;
+    const int fd = connect_any(inviter->address, "", &unresolved);
+
+    if (fd >= 0) {
+        close(fd);
+        return true;
+    }
+    ctl_complain("the cluster knows %s as %s, and this machine cannot connect to that "
+                 "address (%s). Nodes connect only to the addresses that tallyctl "
+                 "cluster lists: make those reachable, then run this command again",
+                 inviter->name, inviter->address,
+                 unresolved != 0 ? gai_strerror(unresolved) : strerror(errno));
+    return false;
+}
+
+int ctl_cluster_connect(const char *address, const char *from,
+                        char remote[ROSTER_ADDRESS_SIZE], char local[ROSTER_ADDRESS_SIZE])
+{
+    char host[ROSTER_ADDRESS_SIZE];
+    int unresolved, fd;
+
+    roster_host(address, host);
+    fd = connect_any(address, from, &unresolved);
+    if (unresolved != 0)
+        ctl_complain("%s: %s. Is that the address that tallyctl cluster invite printed?",
+                     host, gai_strerror(unresolved));
+    else if (fd < 0)
+        print_connect_error(address, host, from, errno);
     if (fd < 0)
         return -1;
     socket_host(fd, false, host);

@@ -86,6 +86,12 @@ bool ctl_cluster_source_host(const struct ctl *ctl, const json_t *status,
             return false;
         }
     }
+    if (own_address_is_name(host)) {
+        ctl_complain("%s is a name, but the cluster records the IP address from which a "
+                     "node joins: give one of this machine's addresses in %s",
+                     host, given != NULL ? "--address" : "peer-listen");
+        return false;
+    }
     if (!own_address_is_missing(host))
         return true;
     ctl_complain(

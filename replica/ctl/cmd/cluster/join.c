@@ -38,6 +38,7 @@ struct join {
      * without its existing log of counts. */
     bool new_key, without_counts;
     char local_host[ROSTER_ADDRESS_SIZE];
+    char inviter_address[ROSTER_ADDRESS_SIZE]; /* where the inviting node was reached */
     char key[KEY_HEX_SIZE]; /* the public key in the join request, in hex */
     struct join_response response;
 };
@@ -135,8 +136,8 @@ static enum ctl_exit check_local_node(struct join *j)
 
 /* ---- requesting admission ---- */
 
-static enum ctl_exit make_join_request(struct join *j, const char *inviter_address,
-                                       uint8_t bytes[JOIN_REQUEST_MAX], size_t *len)
+static enum ctl_exit make_join_request(struct join *j, uint8_t bytes[JOIN_REQUEST_MAX],
+                                       size_t *len)
 {
     char invitation[KEY_HEX_SIZE], fingerprint[KEY_FINGERPRINT_SIZE];
     struct key_pair pair;
@@ -148,7 +149,7 @@ static enum ctl_exit make_join_request(struct join *j, const char *inviter_addre
     key_format(&pair.public, invitation, fingerprint);
     code = ctl_request(j->ctl,
                        json_pack("{s:s, s:s, s:s, s:b, s:b}", "do", "apply", "invitation",
-                                 invitation, "reached", inviter_address, "new_key",
+                                 invitation, "reached", j->inviter_address, "new_key",
                                  j->new_key, "empty", j->without_counts),
                        &response);
     if (code != CTL_OK)
@@ -163,7 +164,7 @@ static enum ctl_exit make_join_request(struct join *j, const char *inviter_addre
 
 static enum ctl_exit request_admission(struct join *j)
 {
-    char from[ROSTER_ADDRESS_SIZE], inviter_address[ROSTER_ADDRESS_SIZE];
+    char from[ROSTER_ADDRESS_SIZE];
     uint8_t request[JOIN_REQUEST_MAX];
     enum ctl_exit code;
     size_t len;
@@ -171,10 +172,10 @@ static enum ctl_exit request_admission(struct join *j)
 
     if (!ctl_cluster_source_host(j->ctl, j->status, from))
         return CTL_FAILED;
-    fd = ctl_cluster_connect(j->token.address, from, inviter_address, j->local_host);
+    fd = ctl_cluster_connect(j->token.address, from, j->inviter_address, j->local_host);
     if (fd < 0)
         return CTL_FAILED;
-    code = make_join_request(j, inviter_address, request, &len);
+    code = make_join_request(j, request, &len);
     if (code == CTL_OK &&
         !ctl_cluster_request_join(fd, &j->token, request, len, &j->response))
         code = CTL_FAILED;
@@ -277,6 +278,17 @@ static enum ctl_exit negotiate_admission(struct join *j)
         }
         j->without_counts = true;
     }
+}
+
+/* The join completes when the node connects to the inviter's address in the roster, which
+ * may be on another network than the one in the token. */
+static bool can_reach_inviter(const struct join *j)
+{
+    const struct roster_node *inviter =
+        roster_find(&j->response.roster, &j->token.inviter);
+
+    return inviter == NULL || strcmp(inviter->address, j->inviter_address) == 0 ||
+           ctl_cluster_check_inviter(inviter);
 }
 
 /* ---- switching the local node over ---- */
@@ -526,6 +538,8 @@ enum ctl_exit ctl_cluster_join(struct ctl *ctl, const json_t *status)
         code = negotiate_admission(&j);
     if (code != CTL_OK)
         return code;
+    if (!can_reach_inviter(&j))
+        return CTL_FAILED;
     warn_about_nat(&j);
     ctl_cluster_install_etcd(ctl);
     code = send_roster_to_node(&j);
