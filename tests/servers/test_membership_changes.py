@@ -315,6 +315,7 @@ class Files(MembershipTest):
         first.ctl("backup", "--with-key", backups[1])
         restores = [run(TALLYCTL, "-d", f"{backup}.restored", "restore", backup, check=False) for backup in backups]
         self.assertEqual([done.returncode for done in restores], [0, 2])
+        self.assertRegex(restores[0].stderr, "unless a peer has survived.*--skip")
         self.assertIn("--skip", restores[1].stderr)
 
 

@@ -297,6 +297,9 @@ static enum ctl_exit ask_skip(struct restore *r)
 {
     char line[32] = "";
 
+    if (!r->skip_said && r->shared)
+        ctl_complain("warning: unless a peer has survived, numbers issued after the "
+                     "backup will be issued again. In that case, restore with --skip N");
     if (r->skip_said || r->shared)
         return CTL_OK;
     if (isatty(STDIN_FILENO) != 1 || isatty(STDERR_FILENO) != 1)
