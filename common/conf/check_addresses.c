@@ -19,6 +19,10 @@ static int try_bind(const struct conf_listen *at)
         ((struct sockaddr_in *)&any_port)->sin_port = 0;
     else
         return 0;
+    /* Listeners set IPV6_V6ONLY, so they cannot bind to an IPv4-mapped address. */
+    if (at->addr.ss_family == AF_INET6 &&
+        IN6_IS_ADDR_V4MAPPED(&((struct sockaddr_in6 *)&any_port)->sin6_addr))
+        return EADDRNOTAVAIL;
     fd = socket(at->addr.ss_family, SOCK_STREAM | SOCK_CLOEXEC, 0);
     if (fd < 0)
         return errno == EAFNOSUPPORT ? errno : 0;

@@ -352,6 +352,9 @@ class Check(ServerTest):
                 self.assertCheckFails(r"tally.conf:\d+: listen = 192.0.2.1:80: this machine has no such address",
                                       log=f"[{section}]\nlisten = 192.0.2.1:80")
 
+    def test_an_ipv4_mapped_listen_address_is_refused(self):
+        self.assertCheckFails("this machine has no such address", log="[web]\nlisten = [::ffff:127.0.0.1]:8080")
+
     def test_an_unreadable_file_is_reported(self):
         self.assertCheckFails(r"tally.conf:\d+: ca = /no/such/file: tallyd cannot read this file: No such file",
                               log="[etcd]\nendpoint = https://127.0.0.1:1\nca = /no/such/file")
