@@ -129,7 +129,7 @@ static void check_firewall(struct checker *c, const json_t *node)
     const char *name = json_get_text(node, "name", "?"),
                *address = json_get_text(node, "address", "");
     char ports[NAMES_SIZE] = "", port[ROSTER_NAME_SIZE + 32], what[TEXT_SIZE],
-         remedy[FIREWALL_HINTS_SIZE];
+         hints[FIREWALL_HINTS_SIZE], remedy[TEXT_SIZE];
     const json_t *closed;
     size_t i;
 
@@ -143,9 +143,13 @@ static void check_firewall(struct checker *c, const json_t *node)
     if (ports[0] == '\0' || !roster_address_valid(address) ||
         json_get_true(node, "address_missing"))
         return;
-    snprintf(what, sizeof what, "%s is running, but a firewall blocks access to its %s",
-             name, ports);
-    firewall_hints_format(name, address, remedy);
+    snprintf(what, sizeof what, "%s is running, but connections fail to its %s", name,
+             ports);
+    firewall_hints_format(name, address, hints);
+    snprintf(remedy, sizeof remedy,
+             "check the routes to %s, and that peer-listen there, if set, accepts "
+             "connections to that address. If it is a firewall: %s",
+             address, hints);
     report_problem(c, what, remedy);
 }
 

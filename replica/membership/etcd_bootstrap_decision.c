@@ -162,9 +162,10 @@ bool etcd_bootstrap_port_blocked(const struct membership *m,
                                  *target = membership_recent_report(m, &to->key, now_ms);
     struct unreachable_ports ports;
 
-    /* If `to` has only just come up, the report of `from` may still describe the time
-     * when `to` was down. */
+    /* If either node has only just come back, the report of `from` may still describe the
+     * time when it was down or disconnected. */
     if (reporter == NULL || target == NULL ||
+        now_ms - reporter->up_since_ms < MEMBERSHIP_TIMEOUT_MS ||
         now_ms - target->up_since_ms < MEMBERSHIP_TIMEOUT_MS)
         return false;
     ports = node_report_unreachable(&reporter->report, &to->key);

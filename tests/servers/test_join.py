@@ -334,9 +334,9 @@ class OnHosts(JoinTest):
         invitations = nodes[0].invite(2)
         nodes[1].join(invitations[0])
         output = nodes[2].join(invitations[1], code=1)
-        self.assertRegex(output, "Numbers are FINAL.*n1 is running, but a firewall blocks access to its port 4577 from "
+        self.assertRegex(output, "Numbers are FINAL.*n1 is running, but connections fail to its port 4577 from "
                                  "n[23].*ufw allow 4574,4576,4577/tcp firewall-cmd")
-        nodes[0].wait_problem("blocks access to its port 4577 from n2, port 4577 from n3")
+        nodes[0].wait_problem("connections fail to its port 4577 from n2, port 4577 from n3")
         line = re.search(r"(?m)^ +(nft .*)$", nodes[0].ctl("status", check=False).stdout)[1]
         self.assertEqual(run_on(nodes[0], "sh", "-c", line).stderr, "")
         self.wait_well(nodes)

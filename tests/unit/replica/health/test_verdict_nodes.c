@@ -59,10 +59,10 @@ Test(blocked_ports, no_firewall_is_blamed_if_a_node_is_down_or_has_just_restarte
         report_unreachable(false);
         membership.reports[i].received_ms = NOW_MS - MEMBERSHIP_TIMEOUT_MS;
         cr_assert_not(is_blocked());
+        report_unreachable(false);
+        membership.reports[i].up_since_ms = NOW_MS - MEMBERSHIP_TIMEOUT_MS + 1;
+        cr_assert_not(is_blocked());
     }
-    report_unreachable(false);
-    membership.reports[1].up_since_ms = NOW_MS - MEMBERSHIP_TIMEOUT_MS + 1;
-    cr_assert_not(is_blocked());
 }
 
 /* ---- reported problems ---- */
@@ -159,7 +159,7 @@ Test(verdict_nodes, blocked_ports_are_reported_per_node_with_firewall_commands)
                                   5002));
     expect_problems(
         1,
-        "ATTENTION: c is running, but a firewall blocks access to its port 5003 from a, port 5002 from b\n");
+        "ATTENTION: c is running, but connections fail to its port 5003 from a, port 5002 from b\n");
     expect_problems(1, "ufw allow 5000,5002,5003/tcp\n");
 }
 
