@@ -141,13 +141,14 @@ static json_t *status_etcd(const struct control_view *view)
      * requests, and so can look healthy. */
     gives_numbers = f->giver == GIVER_ETCD && !has_error && !f->etcd_fails;
     return json_pack(
-        "{s:b, s:b, s:s, s:s, s:o, s:o, s:o, s:s, s:b, s:o, s:o, s:o}", "troubled",
+        "{s:b, s:b, s:s, s:s, s:o, s:o, s:o, s:s, s:b, s:o, s:o, s:o, s:b}", "troubled",
         has_error, "reached", health.reached, "endpoint", health.endpoint, "version",
         health.version, "answer_us", control_json_u64(health.latency_us), "answers",
         control_json_times(final_numbers_latencies(view->about.final_numbers)), "failed",
         control_json_u64(final_numbers_failed(view->about.final_numbers)), "says",
         health.message, "numbers", gives_numbers, "epoch", control_json_u64(f->epoch),
-        "doubt", json_doubt(f->giver), "waiting", control_json_u64(f->unnumbered));
+        "doubt", json_doubt(f->giver), "waiting", control_json_u64(f->unnumbered),
+        "overdue", gives_numbers && f->overdue);
 }
 
 /* Returns the state of the log archive, or JSON null if old log files are deleted

@@ -186,6 +186,7 @@ void core_stats(const struct core *core, struct core_stats *stats)
                                  .giver = core_giver(core),
                                  .epoch = core_epoch(core),
                                  .unnumbered = final_unnumbered_count(core->final),
+                                 .overdue = final_is_overdue(core->final, core->now_ms),
                                  .etcd_fails = final_etcd_failing(core->final)};
     if (own != NULL)
         stats->end = own->end;

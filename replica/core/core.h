@@ -300,6 +300,7 @@ struct core_stats {
     uint64_t epoch;
     /* counters with durable counts that await FINAL numbers from etcd */
     size_t unnumbered;
+    bool overdue;    /* one of them has waited far longer than a caller does */
     bool etcd_fails; /* an etcd request failed, and no quorum has responded since */
 };
 void core_stats(const struct core *core, struct core_stats *stats);

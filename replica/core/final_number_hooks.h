@@ -20,6 +20,8 @@ void final_free(struct final *f);
 void final_clear(struct final *f);
 /* Returns how many counters have durable counts that still wait for FINAL numbers. */
 size_t final_unnumbered_count(const struct final *f);
+/* Returns true if one of those counters has waited far longer than a caller does. */
+bool final_is_overdue(const struct final *f, uint64_t now_ms);
 /* Returns true from a failed etcd request until the next success of a request that needs
  * etcd's quorum. */
 bool final_etcd_failing(const struct final *f);

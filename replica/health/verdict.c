@@ -347,6 +347,20 @@ static void check_etcd(struct verdict *v, const json_t *status)
                     message);
 }
 
+static void check_overdue(struct verdict *v, const json_t *status)
+{
+    const json_t *etcd = json_object_get(status, "etcd");
+
+    if (json_get_true(etcd, "overdue"))
+        add_problem(v, VERDICT_ATTENTION,
+                    "FINAL numbers are overdue although etcd works: %" JSON_INTEGER_FORMAT
+                    " counters are waiting\n"
+                    "wait if that count is falling, as after an import. Otherwise this "
+                    "node has to catch up with a peer first: find it with tallyctl "
+                    "peers, and start or remove it",
+                    json_get_number(etcd, "waiting"));
+}
+
 /* Warns if the node cannot listen for peers. A node without peers gets no warning: its
  * peer-listen may have been set for later use. */
 static void check_listening(struct verdict *v, const json_t *status)
@@ -651,6 +665,7 @@ enum verdict_word verdict_of(const json_t *status, const json_t *peers,
     check_undeletable_file(&v, status);
     check_cloned(&v, status);
     check_etcd(&v, status);
+    check_overdue(&v, status);
     verdict_nodes_check(status, on_cluster_problem, &v);
     check_listening(&v, status);
     check_forks(&v, status);

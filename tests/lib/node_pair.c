@@ -229,6 +229,31 @@ void set_up_final_without_members(void)
     set_up_final();
 }
 
+struct core *begin_snapshot_install(struct node *node, uint64_t stream,
+                                    const struct node *peer)
+{
+    size_t max = core_encoded_max(peer->core);
+    struct writer w = writer_of(malloc(max), max);
+    struct core *core = new_core(node, stream);
+    struct reader r;
+
+    core_encode_state(peer->core, &w);
+    cr_assert_not(w.full);
+    r = reader_of(w.start, w.len);
+    cr_assert_eq(core_adopt(core, node->core, &r, SIZE_MAX), ERR_OK);
+    cr_assert_eq(core_adopt_own(core, node->core), ERR_OK);
+    cr_assert_eq(core_adopt_requests(core, node->core, SIZE_MAX), ERR_OK);
+    free((void *)w.start);
+    return core;
+}
+
+void finish_snapshot_install(struct node *node, struct core *core)
+{
+    core_take_over(core, node->core);
+    core_free(node->core);
+    node->core = core;
+}
+
 void start_clone(struct node *clone, uint64_t stream)
 {
     *clone = (struct node){.name = a.name};

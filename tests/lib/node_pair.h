@@ -72,6 +72,11 @@ struct core *new_core(const struct node *node, uint64_t stream);
  * log. `stream` identifies the chain of log blocks that the new run writes. */
 void restart_from_checkpoint(struct node *node, uint64_t stream);
 void restart_from_log(struct node *node, uint64_t stream);
+/* Makes `node` install a snapshot of `peer`, as it does after falling too far behind. Until
+ * the second call, the node continues with its old core. */
+struct core *begin_snapshot_install(struct node *node, uint64_t stream,
+                                    const struct node *peer);
+void finish_snapshot_install(struct node *node, struct core *core);
 /* Starts another machine with the key of node `a` and an empty log. */
 void start_clone(struct node *clone, uint64_t stream);
 void free_node(struct node *node);

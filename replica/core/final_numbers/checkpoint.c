@@ -158,20 +158,22 @@ void final_take_over(struct core *core, const struct core *old)
 {
     struct final *to = core_final(core);
     const struct final *from = core_final(old);
-    const struct claims claims = to->claims;
-    const uint64_t epoch = to->epoch, entered_ms = to->entered_ms,
-                   seen = to->max_revision;
-    const enum giver giver = to->giver;
+    struct claims claims;
+    uint64_t epoch, seen;
+    enum giver giver;
 
+    /* `old` may have heard of a later epoch since final_move_claims(). */
+    core_enter_epoch(core, from->epoch);
+    claims = to->claims;
+    epoch = to->epoch;
+    seen = to->max_revision;
+    giver = to->giver;
     *to = *from;
     to->claims = claims;
-    to->epoch = epoch;
-    if (from->epoch != epoch) {
-        to->entered_ms = entered_ms;
+    if (epoch > from->epoch) {
+        final_reset_epoch(to, epoch, core_now(core));
         to->giver = giver;
         to->max_revision = seen;
-        to->epoch_key_read = false;
-        to->proposed_epoch = 0;
     }
     /* The snapshot installed from a peer may have deleted the voters of a vote whose
      * voter ids this node put into etcd, so restart the deletion of such ids from

@@ -8,16 +8,6 @@
 
 #include "replica/block/mutant.h"
 
-/* Returns true if this node holds any log blocks written by the node with this public
- * key. */
-static bool has_streams(const struct core *core, const struct public_key *key)
-{
-    for (const struct stream *s = core_streams(core)->newest; s != NULL; s = s->older)
-        if (memcmp(s->key.byte, key->byte, sizeof key->byte) == 0)
-            return true;
-    return false;
-}
-
 bool core_may_put_ids(struct core *core)
 {
     struct dedupe *d = &core_final(core)->dedupe;
@@ -26,8 +16,8 @@ bool core_may_put_ids(struct core *core)
     if (d->id_count == 0 || d->holds_older_epochs)
         return true;
     for (size_t i = 0; i < core_final(core)->member_count && caught_up; i++)
-        caught_up =
-            core_caught_up_with(core, i) || !has_streams(core, &core_trusted(core)[i]);
+        caught_up = core_caught_up_with(core, i) ||
+                    !core_has_streams_of(core, &core_trusted(core)[i]);
     d->holds_older_epochs = caught_up;
     return caught_up;
 }

@@ -41,15 +41,10 @@ void core_giver_event(struct core *core, enum giver_event event)
     *giver = next;
 }
 
-void core_enter_epoch(struct core *core, uint64_t epoch)
+void final_reset_epoch(struct final *f, uint64_t epoch, uint64_t now_ms)
 {
-    struct final *f = core_final(core);
-
-    if (epoch <= f->epoch)
-        return;
-    claims_clear(&core_final(core)->claims);
     f->epoch = epoch;
-    f->entered_ms = core_now(core);
+    f->entered_ms = now_ms;
     f->proposed_epoch = f->max_revision = 0;
     f->epoch_key_read = f->heartbeat_cached = f->members_recorded = f->members_conflict =
         false;
@@ -58,12 +53,22 @@ void core_enter_epoch(struct core *core, uint64_t epoch)
     f->etcd_term = 0;
     f->heartbeat_version = f->heartbeat_ms = f->heartbeat_revision = 0;
     f->later_epoch_ms = f->leases.overdue = 0;
-    core_giver_event(core, GIVER_ON_NEW_EPOCH);
     /* Release callers who wait for a FINAL number of the previous epoch. */
     f->numbers_changed = true;
     f->dedupe.duplicate_count = f->dedupe.queried_count = 0;
-    f->dedupe.holds_older_epochs = false;
+    f->dedupe.holds_older_epochs = f->all_had_entered = false;
     f->purge = (struct voter_purge){.step = PURGE_CHECK};
+}
+
+void core_enter_epoch(struct core *core, uint64_t epoch)
+{
+    struct final *f = core_final(core);
+
+    if (epoch <= f->epoch)
+        return;
+    claims_clear(&f->claims);
+    final_reset_epoch(f, epoch, core_now(core));
+    core_giver_event(core, GIVER_ON_NEW_EPOCH);
     claim_pending_requests(core);
 }
 
@@ -205,6 +210,28 @@ bool core_all_have_entered(const struct core *core)
         if (!core_caught_up_with(core, i))
             return false;
     return core_has_entered_epoch(core, &core_keys(core)->public);
+}
+
+bool core_has_streams_of(const struct core *core, const struct public_key *key)
+{
+    for (const struct stream *s = core_streams(core)->newest; s != NULL; s = s->older)
+        if (memcmp(s->key.byte, key->byte, sizeof key->byte) == 0)
+            return true;
+    return false;
+}
+
+/* Once this node has caught up with all members, it holds blocks of each. A member without
+ * any has therefore joined since, and has given out no number of an earlier epoch. It
+ * announces the epoch only after it has caught up itself, which may take long. */
+bool core_may_put_starts(const struct core *core)
+{
+    if (!core_final(core)->all_had_entered)
+        return false;
+    for (size_t i = 0; i < core_final(core)->member_count; i++)
+        if (!core_caught_up_with(core, i) &&
+            core_has_streams_of(core, &core_trusted(core)[i]))
+            return false;
+    return true;
 }
 
 void core_propose_epoch_after(struct core *core, uint64_t epoch)

@@ -202,27 +202,22 @@ static bool add_entry(struct core *core, struct claim *claim, bool claiming)
 
 /* Fills the etcd request with the counters that have waited longest for FINAL numbers. If
  * `cached` is set, takes those whose etcd keys are cached, to reserve their numbers;
- * otherwise those whose keys must be read first. */
+ * otherwise those whose keys must be read first. Skips counters that need a start value
+ * which this node cannot compute yet. */
 static void select_claims(struct core *core, bool cached)
 {
     struct final *f = core_final(core);
 
     f->entry_count = f->dedupe.id_count = 0;
-    for (struct claim *c = core_final(core)->claims.open; c != NULL; c = c->next)
-        if (c->cached == cached && !add_entry(core, c, cached))
+    for (struct claim *c = f->claims.open; c != NULL; c = c->next) {
+        if (c->queued_ms == 0)
+            c->queued_ms = core_now(core);
+        if (c->cached != cached ||
+            (cached && !c->has_start && !core_may_put_starts(core)))
+            continue;
+        if (!add_entry(core, c, cached))
             return;
-}
-
-/* Returns false if a counter in the etcd request needs a start value for this epoch and
- * this node cannot compute one yet, because it has not caught up with all members. */
-static bool may_put_starts(const struct core *core)
-{
-    const struct final *f = core_final(core);
-
-    for (size_t i = 0; i < f->entry_count; i++)
-        if (!f->entries[i].claim->has_start)
-            return core_all_have_entered(core);
-    return true;
+    }
 }
 
 /* Returns true if this node should send requests to etcd in its current state. */
@@ -266,6 +261,7 @@ bool core_etcd_request(struct core *core, struct kv_request *request)
 {
     struct final *f = core_final(core);
 
+    f->awaits_members = false;
     if (!may_send(core))
         return false;
     if (core_final(core)->claims.open == NULL)
@@ -291,6 +287,7 @@ bool core_etcd_request(struct core *core, struct kv_request *request)
             build_read(core, &request->txn);
         return true;
     }
+    f->all_had_entered = f->all_had_entered || core_all_have_entered(core);
     if (f->heartbeat_cached && !f->members_recorded) {
         build_put_members(core, &request->txn);
         return true;
@@ -321,8 +318,10 @@ bool core_etcd_request(struct core *core, struct kv_request *request)
     select_claims(core, true);
     /* With no counters to number, the transaction only writes the heartbeat key, so wait
      * until that is due. */
-    if (f->entry_count == 0 && core_now(core) - f->heartbeat_ms < FINAL_HEARTBEAT_MS)
+    if (f->entry_count == 0 && core_now(core) - f->heartbeat_ms < FINAL_HEARTBEAT_MS) {
+        f->awaits_members = f->claims.open != NULL;
         return false;
+    }
     if (f->entry_count == 0 && final_may_skip_heartbeat(f)) {
         build_read(core, &request->txn);
         return true;
@@ -335,7 +334,7 @@ bool core_etcd_request(struct core *core, struct kv_request *request)
         f->entry_count = 0;
         return true;
     }
-    if (!may_put_starts(core) || !core_may_put_ids(core)) {
+    if (!core_may_put_ids(core)) {
         f->not_before_ms = core_now(core) + FINAL_RETRY_MS;
         return false;
     }
@@ -351,7 +350,7 @@ bool core_etcd_request(struct core *core, struct kv_request *request)
 uint64_t core_etcd_request_due(const struct core *core)
 {
     const struct final *f = core_final(core);
-    uint64_t due = f->not_before_ms;
+    uint64_t due = f->awaits_members ? f->sent_ms + FINAL_RETRY_MS : f->not_before_ms;
 
     if (!should_use_etcd(core) || f->in_flight != FINAL_REQ_NONE)
         return UINT64_MAX;

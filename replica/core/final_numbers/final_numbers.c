@@ -37,6 +37,14 @@ size_t final_unnumbered_count(const struct final *f)
     return claims_open_count(&f->claims);
 }
 
+bool final_is_overdue(const struct final *f, uint64_t now_ms)
+{
+    const struct claim *oldest = f->claims.open;
+
+    return oldest != NULL && oldest->queued_ms != 0 &&
+           now_ms >= oldest->queued_ms + FINAL_OVERDUE_MS;
+}
+
 bool final_etcd_failing(const struct final *f)
 {
     return f->failures > 0;

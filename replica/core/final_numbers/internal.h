@@ -48,7 +48,8 @@
  *
  * In a new epoch, a counter's numbers continue above everything counted, assigned or
  * claimed before. The first node to claim the counter in the epoch writes that value as
- * its start, and must first have caught up with every member just like the proposer. */
+ * its start, and must first have caught up with every member just like the proposer,
+ * except for empty members that joined later. Other counters do not wait for that. */
 #ifndef REPLICA_CORE_FINAL_NUMBERS_INTERNAL_H
 #define REPLICA_CORE_FINAL_NUMBERS_INTERNAL_H
 #include <assert.h>
@@ -88,6 +89,7 @@ enum {
     /* etcd is considered unreachable after failing for this long, or for the callers'
      * timeout if that is longer. A leader election takes less. */
     FINAL_UNREACHABLE_MS = 3000,
+    FINAL_OVERDUE_MS = 10000, /* a counter that waits this long for numbers is reported */
     /* If the node that proposed an epoch has not opened it in etcd after this long, a new
      * epoch is proposed. */
     FINAL_OPEN_TIMEOUT_MS = 10000,
@@ -231,6 +233,10 @@ struct final {
 
     uint64_t epoch;      /* this node's current epoch; 0 if none */
     uint64_t entered_ms; /* when this node entered the epoch */
+    /* core_all_have_entered() has been true at some time since the epoch opened. */
+    bool all_had_entered;
+    /* No request was sent, because every open claim waits for core_may_put_starts(). */
+    bool awaits_members;
     /* When etcd was first seen to have a later epoch than this node; 0 if never. */
     uint64_t later_epoch_ms;
     /* epoch (numbering period) that this run proposed and may still put into etcd; 0 if
@@ -365,6 +371,13 @@ bool core_caught_up_with(const struct core *core, size_t member);
  * numbering) and this node has caught up with their logs. No number of an older epoch can
  * then be given out, and this node holds all that were. */
 bool core_all_have_entered(const struct core *core);
+/* Returns true if this node knows enough to compute start values for the open epoch. */
+bool core_may_put_starts(const struct core *core);
+/* Returns true if this node holds any block written by the node with this key. */
+bool core_has_streams_of(const struct core *core, const struct public_key *key);
+/* Sets the current epoch and discards what was learned in the previous one, except for the
+ * claims and the giver. */
+void final_reset_epoch(struct final *f, uint64_t epoch, uint64_t now_ms);
 /* Proposes and enters a new epoch (period of FINAL numbering). Its generation, the top 16
  * bits, is one above that of `epoch`, which must be at least this node's own. Does
  * nothing if the generation would overflow. */

@@ -132,6 +132,7 @@ static void set_open(struct claims *c, struct claim *claim, bool open)
     if (open) {
         DL_DELETE(c->idle, claim);
         DL_APPEND(c->open, claim);
+        claim->queued_ms = 0;
         c->idle_count--;
         c->open_count++;
     } else {
@@ -314,6 +315,8 @@ void claims_settle(struct claims *c, struct item *item,
     settle_requests(c, claim, assignment, until, final);
     settle_amount(claim, assignment, until);
     claim->settled = until;
+    claim->compacted = false;
+    claim->queued_ms = 0;
     set_open(c, claim, open);
     /* Move this counter to the back of the queue for FINAL numbers, so that others go
      * first. clang-tidy wrongly assumes that the list can be empty here. */

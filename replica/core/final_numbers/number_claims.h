@@ -23,6 +23,8 @@ struct claim {
     struct item *item; /* the counter; item->claim points back here */
     bool open;         /* there are durable counts without FINAL numbers */
     int64_t amount;    /* total amount of the counts without FINAL numbers */
+    /* when the claim was first seen at its current place in the queue; 0 if not yet */
+    uint64_t queued_ms;
     /* position of the last count without a FINAL number, or a later position */
     struct own_position counted;
     /* The amount that awaits FINAL numbers, broken down by stream (one run's chain of log

@@ -59,6 +59,16 @@ static enum verdict_word with_status(const char *text, char what[512])
     return word;
 }
 
+Test(ctl_verdict, overdue_final_numbers_are_reported)
+{
+    char what[512];
+
+    cr_expect_eq(with_status("{\"etcd\": {\"overdue\": true, \"waiting\": 3}}", what),
+                 VERDICT_ATTENTION);
+    cr_expect_str_eq(
+        what, "FINAL numbers are overdue although etcd works: 3 counters are waiting");
+}
+
 Test(ctl_verdict, a_node_that_no_peer_can_reach_says_so)
 {
     char what[512];

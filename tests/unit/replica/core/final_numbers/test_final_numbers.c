@@ -97,6 +97,70 @@ Test(final, a_retry_gets_the_original_number)
     expect_response(1, STATUS_FINAL, 5);
 }
 
+/* ---- members that have not caught up ---- */
+
+/* Gives node a another member, which has not written any block yet. */
+static void add_empty_member(void)
+{
+    const struct public_key keys[] = {history_key(b.name).public, history_key(9).public};
+
+    cr_assert_eq(core_trust(a.core, keys, 2), ERR_OK);
+    core_set_members(a.core, 2, peer_read_level);
+    core_set_member_state(a.core, 1, MEMBER_UNREACHABLE);
+}
+
+Test(final, a_new_counter_does_not_wait_for_a_member_that_is_still_joining)
+{
+    add_empty_member();
+    call(&a, 3, "new", 1);
+    drain_etcd_requests(&a);
+    expect_response(3, STATUS_FINAL, 1);
+}
+
+Test(final, a_new_counter_waits_for_a_member_that_may_predate_the_epoch)
+{
+    restart_from_log(&a, 60);
+    add_empty_member();
+    run_for(1000);
+    call(&a, 3, "new", 1);
+    run_for(WAIT_MS + STEP_MS);
+    expect_response(3, STATUS_PROVISIONAL, 1);
+}
+
+Test(final, a_counter_that_waits_for_a_member_is_reported_and_delays_no_other)
+{
+    core_set_member_state(a.core, 0, MEMBER_AHEAD);
+    call(&a, 3, "new", 1);
+    drain_etcd_requests(&a);
+    cr_expect_gt(core_etcd_request_due(a.core), now_ms, "it does not spin");
+    call(&a, 4, "hits", 1);
+    drain_etcd_requests(&a);
+    expect_response(4, STATUS_FINAL, 11);
+    cr_expect_not(stats_of(&a).overdue);
+    run_for(11000);
+    expect_response(3, STATUS_PROVISIONAL, 1);
+    cr_expect(stats_of(&a).overdue);
+    core_set_member_state(a.core, 0, MEMBER_CAUGHT_UP);
+    run_for(STEP_MS);
+    cr_expect_not(stats_of(&a).overdue);
+}
+
+/* ---- snapshot install ---- */
+
+Test(final, an_epoch_entered_during_a_snapshot_install_is_kept)
+{
+    struct core *next;
+
+    restart_from_log(&a, 60);
+    run_for(1000);
+    call(&b, 3, "hits", 1);
+    next = begin_snapshot_install(&a, 60, &b);
+    core_new_epoch(b.core);
+    core_observe_epoch(a.core, core_epoch(b.core));
+    finish_snapshot_install(&a, next);
+    cr_expect_eq(core_epoch(a.core), core_epoch(b.core));
+}
+
 /* ---- lost and delayed etcd messages ---- */
 
 Test(final, a_number_is_recovered_after_a_lost_response)
@@ -134,6 +198,14 @@ Test(final, a_number_stays_provisional_if_etcd_has_compacted_the_lost_claim)
     call(&a, 5, "hits", 1);
     drain_etcd_requests(&a);
     expect_response(5, STATUS_FINAL, 13);
+
+    /* The next lost claim is newer than the compaction. */
+    call(&a, 6, "hits", 1);
+    claim_and_lose_response(&a);
+    call(&b, 7, "hits", 1);
+    drain_etcd_requests(&b);
+    run_for(1000);
+    expect_response(6, STATUS_FINAL, 14);
 }
 
 /* Times out the node's next etcd request and returns a copy of it, so that the test can

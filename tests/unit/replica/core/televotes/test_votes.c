@@ -362,26 +362,6 @@ Test(votes_with_etcd, voters_that_a_restored_node_put_into_etcd_are_purged)
     cr_expect_eq(ids_in_etcd(), 0);
 }
 
-/* Makes `node` install a snapshot of `peer`, as it does after falling too far behind. */
-static void install_snapshot(struct node *node, uint64_t stream, const struct node *peer)
-{
-    size_t max = core_encoded_max(peer->core);
-    struct writer w = writer_of(malloc(max), max);
-    struct core *new = new_core(node, stream);
-    struct reader r;
-
-    core_encode_state(peer->core, &w);
-    cr_assert_not(w.full);
-    r = reader_of(w.start, w.len);
-    cr_assert_eq(core_adopt(new, node->core, &r, SIZE_MAX), ERR_OK);
-    cr_assert_eq(core_adopt_own(new, node->core), ERR_OK);
-    cr_assert_eq(core_adopt_requests(new, node->core, SIZE_MAX), ERR_OK);
-    core_take_over(new, node->core);
-    core_free(node->core);
-    node->core = new;
-    free((void *)w.start);
-}
-
 /* Node a puts a voter into etcd after node b has deleted that vote's voters from etcd.
  * Only from b's snapshot does node a learn that the voters are to be deleted. */
 Test(votes_with_etcd, voters_are_purged_when_a_peers_snapshot_has_forgotten_the_vote)
@@ -396,7 +376,7 @@ Test(votes_with_etcd, voters_are_purged_when_a_peers_snapshot_has_forgotten_the_
     drain_etcd_requests(&a);
     cr_assert_eq(ids_in_etcd(), 1);
     replicate(&a, &b);
-    install_snapshot(&a, 62, &b);
+    finish_snapshot_install(&a, begin_snapshot_install(&a, 62, &b));
     run_for(1000);
     cr_expect_eq(ids_in_etcd(), 0);
 }
