@@ -85,6 +85,18 @@ static json_t *json_unlisted(const struct cluster *c)
     return json_null();
 }
 
+/* Returns true if `tallyctl restore --new-key` put this node on the list, and it has invited
+ * nobody since. No other node knows its key then. */
+static bool is_unadmitted(const struct roster *roster, const struct public_key *key)
+{
+    const struct roster_node *self = roster_find(roster, key);
+
+    for (size_t i = 0; i < roster->count; i++)
+        if (&roster->node[i] != self && roster_same_key(&roster->node[i].inviter, key))
+            return false;
+    return self != NULL && self->order > 1 && roster_same_key(&self->inviter, key);
+}
+
 json_t *control_status_nodes(const struct cluster *c, uint64_t now_ms)
 {
     const struct roster *roster;
@@ -105,10 +117,11 @@ json_t *control_status_nodes(const struct cluster *c, uint64_t now_ms)
             if (!roster->node[i].removed)
                 add_closed_ports(c, &roster->node[i], to, now_ms, closed);
     }
-    return json_pack("{s:o, s:o, s:b, s:b, s:s, s:o, s:b, s:b, s:b}", "list", list,
+    return json_pack("{s:o, s:o, s:b, s:b, s:s, s:o, s:b, s:b, s:b, s:b}", "list", list,
                      "closed", closed, "removed", membership_is_removed(&c->membership),
                      "runs_etcd", cluster_runs_etcd(c), "says", c->warden_status.reason,
                      "unlisted", json_unlisted(c), "to_add",
                      cluster_join_find_marker(folder, mark), "to_renumber",
-                     c->must_renumber, "unverified", cluster_distrusts_etcd(c));
+                     c->must_renumber, "unverified", cluster_distrusts_etcd(c),
+                     "unadmitted", is_unadmitted(roster, &c->key.public));
 }

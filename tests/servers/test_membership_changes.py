@@ -281,21 +281,37 @@ class Absence(MembershipTest):
         self.assertNotIn("warning", first.cluster("invite", "--no-install"))
 
 
-class Files(MembershipTest):
-    def test_a_node_that_was_restored_with_new_keys_founds_a_cluster(self):
-        restored = self.machine(1)
-        for name in ("first", "second"):
-            backup = os.path.join(self.folder, name)
-            count_alone(restored, 1)
-            restored.ctl("backup", backup)
-            restored.stop()
-            shutil.rmtree(restored.state)
-            restored.ctl("restore", backup, "--new-key", "--skip", "0")
-            restored.start()
-        nodes = self.join_all([restored, self.machine(2)])
-        self.wait_total(nodes, 2)
-        self.assertConsecutiveFinal(nodes, 3)
+class NewKey(MembershipTest):
+    def restored_from(self, node, number):
+        """Return a new machine on which a backup of `node` was restored with a new key."""
+        backup, restored = os.path.join(self.folder, f"for-{number}"), self.machine(number, start=False)
+        node.ctl("backup", backup)
+        restored.node_settings = "join-wait = 1s"
+        restored.write_conf()
+        restored.ctl("restore", backup, "--new-key", "--skip", "10")
+        return restored.start()
 
+    def test_a_node_whose_log_has_former_keys_founds_a_cluster_and_a_copy_drops_its_counts(self):
+        lost = self.machine(1)
+        count_alone(lost, 1)
+        founder = self.restored_from(self.restored_from(lost, 2), 3)
+        copy = self.restored_from(founder, 4)
+        self.assertIn("has joined", copy.join(founder.invite()[0], "--drop", code=None))
+        self.wait_well([founder, copy])
+        self.wait_total([founder, copy], 21)
+
+    def test_a_copy_of_a_member_joins_beside_it(self):
+        first, second = self.made(2)
+        count_alone(second, 2)
+        copy = self.restored_from(second, 3)
+        invitation, = first.invite()
+        self.assertIn("Use --add", copy.join(invitation, code=1))
+        self.assertIn("has joined", copy.join(invitation, "--add", code=None))
+        self.wait_well([first, second, copy])
+        self.wait_total([first, second, copy], 12)
+
+
+class Files(MembershipTest):
     def test_a_member_needs_its_roster_and_the_last_one_is_restored_only_with_skip(self):
         first, second = self.pair()
         second.stop()

@@ -77,7 +77,7 @@ static const json_t *node_list(const json_t *status)
 }
 
 /* Sets j->has_roster and j->knows_inviter. Returns the name of another live node in this
- * node's roster, or NULL if there is none or this node was removed. */
+ * node's roster, or NULL if there is none or this node is not a member. */
 static const char *inspect_roster(struct join *j)
 {
     const char *other = NULL;
@@ -85,6 +85,10 @@ static const char *inspect_roster(struct join *j)
     size_t i;
 
     j->has_roster = node_list(j->status) != NULL;
+    /* The roster of such a node lists the backed-up node as removed, and claims its
+     * address. It must be replaced, not merged into the cluster's. */
+    if (json_get_true(json_object_get(j->status, "nodes"), "unadmitted"))
+        return NULL;
     json_array_foreach(node_list(j->status), i, node)
     {
         struct public_key key;
@@ -122,7 +126,8 @@ static enum ctl_exit check_local_node(struct join *j)
 
     j->has_blocks = json_get_number(j->status, "streams") > 0;
     j->new_key = j->has_roster && !j->knows_inviter;
-    j->without_counts = j->new_key && !(j->add && j->has_blocks);
+    j->without_counts =
+        j->has_roster ? j->new_key && !(j->add && j->has_blocks) : j->drop;
     if (!j->new_key || j->add || j->drop)
         return CTL_OK;
     if (other == NULL)
