@@ -188,6 +188,8 @@ class Administrator:
         code, output = self._cluster(node, "invite", "--no-install")
         if code != 0:
             raise Refused(output)
+        if re.search(DUPLICATES_WARNING, output):
+            self.ledger.allow_repeats_except(self._held_by([node])[0])
         node.invitation = re.search(r"cluster join '?([^\s']+)", output)[1]
 
     def join(self, node, inviter, *options):
@@ -308,13 +310,6 @@ class Administrator:
             if all(report.get("verdict") == "ok" and {entry["key"] for entry in listed(report)} == keys
                    for report in reports.values()):
                 return True
-            # A node cannot learn of its removal if it knows no remaining member. Only `remove` has said what to do.
-            if all(reports[member].get("verdict") == "ok" for member in self.members):
-                known = {reports[member]["key"] for member in self.members}
-                for node in filter(self.ledger.is_warned_of, nodes):
-                    if listed(reports[node]) and not known & {entry["key"] for entry in listed(reports[node])}:
-                        self._attempt(self.join, node, self.members[0], "--add")
-                        return False
             for node, report in reports.items():
                 # The durations and counts in a description change while the problem stays the same.
                 kinds = [(node, re.sub(r"\b\d[\d.]* ?\w*", "", problem["what"])) for problem in report["problems"]]

@@ -23,7 +23,7 @@ class Entry:
     receipt: str
     in_cluster: bool  # False if the node had yet to join, so that it numbered its calls independently.
     acknowledged: bool = False  # The receipt was counted.
-    may_repeat: bool = False  # No member's disk held the count after a disk was lost, or after a removal that warned.
+    may_repeat: bool = False  # No member's disk held the count after a disk was lost, or after a command that warned.
 
 
 class Ledger:
@@ -80,9 +80,6 @@ class Ledger:
         for warning in self._warnings:
             if warning[0] is node:
                 warning[2] = min(warning[2], time.monotonic())
-
-    def is_warned_of(self, node):
-        return any(warned is node and end == math.inf for warned, _, end in self._warnings)
 
     def _is_excused(self, entry):
         return entry.may_repeat or any(node is entry.hit.node and entry.hit.ended > start and entry.hit.started < end
