@@ -17,9 +17,10 @@ enum {
      * id has at most WATCH_NAME_MAX. Source: res/res_agi.c, handle_getvariablefull(). */
     LOOKUPS_MAX = 48,
     /* Asterisk hangs up the watcher unless this timeout is extended, which happens every
-     * AUTOHANGUP_ROUNDS. That ends a watcher whose node has vanished without closing. */
-    AUTOHANGUP_S = 60,
-    AUTOHANGUP_ROUNDS = 10,
+     * AUTOHANGUP_ROUNDS. If the node has vanished without closing, the HANGUP line then
+     * breaks the connection, in time for a new watcher to renew the leases. */
+    AUTOHANGUP_S = 25,
+    AUTOHANGUP_ROUNDS = 4,
     POLL_MIN_MS = 4,
     POLL_MAX_MS = 100,
 };

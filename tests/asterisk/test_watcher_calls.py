@@ -4,6 +4,7 @@ tests/servers/test_watcher.py."""
 import json
 import os
 import re
+import signal
 import socket
 import unittest
 
@@ -110,6 +111,25 @@ class WatcherCalls(AsteriskTest):
         with open(os.path.join(self.rig_folder(), "pid"), encoding="ascii") as file:
             os.kill(int(file.read()), 9)
         self.expect_slots()
+
+    def test_a_watcher_that_timed_out_or_was_hung_up_is_replaced_when_its_connection_breaks(self):
+        self.dial("out-2")
+        self.expect("FINAL 1 MINE")
+        self.dial("out-3")
+        self.expect("FINAL 2 MINE")
+        os.killpg(self.node_.master.pid, signal.SIGSTOP)
+        old = self.watchers()
+        for name in old:
+            self.ami_action("AbsoluteTimeout", Channel=name, Timeout="0.001")
+        eventually(lambda: "AGI Tx >> HANGUP" in self.log()[self.log_offset:], 20, "the watcher times out")
+        self.node_.kill()
+        new = eventually(lambda: set(self.watchers()) - set(old), 20, "there is a new watcher")
+        self.hang_up(re.escape(new.pop()))
+        self.node_.start()
+        self.hang_up(r"Local/out-3@.*;1")
+        self.expect_slots(trunk=1)
+        self.hang_up(r"Local/out-2@.*;1")
+        self.expect_end()
 
     def test_a_call_takes_a_cleared_tag_from_the_running_watcher(self):
         self.dial("out-2")
