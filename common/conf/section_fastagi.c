@@ -187,12 +187,6 @@ bool conf_allows(const struct conf *conf, const struct sockaddr_storage *addr)
            networks_contain(conf->asterisks, conf->asterisk_count, family, &client);
 }
 
-static bool is_loopback(const struct in6_addr *addr)
-{
-    return IN6_IS_ADDR_LOOPBACK(addr) ||
-           (IN6_IS_ADDR_V4MAPPED(addr) && addr->s6_addr[12] == 127);
-}
-
 static bool is_remotely_reachable(const struct conf_listen *listen)
 {
     const struct sockaddr_in *in = (const struct sockaddr_in *)&listen->addr;
@@ -200,13 +194,14 @@ static bool is_remotely_reachable(const struct conf_listen *listen)
 
     if (listen->addr.ss_family == AF_INET)
         return ntohl(in->sin_addr.s_addr) >> 24 != 127;
-    return listen->addr.ss_family == AF_INET6 && !is_loopback(&in6->sin6_addr);
+    return listen->addr.ss_family == AF_INET6 && !value_ip_is_loopback(&in6->sin6_addr);
 }
 
 static bool allows_remote_clients(const struct conf *conf)
 {
     for (size_t i = 0; i < conf->allow_count; i++)
-        if (conf->allow[i].family == AF_UNSPEC || !is_loopback(&conf->allow[i].addr))
+        if (conf->allow[i].family == AF_UNSPEC ||
+            !value_ip_is_loopback(&conf->allow[i].addr))
             return true;
     return conf->asterisk_count > 0;
 }

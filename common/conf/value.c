@@ -439,3 +439,9 @@ void value_ip_format(const struct in6_addr *addr, char out[INET6_ADDRSTRLEN])
     else
         inet_ntop(AF_INET6, addr, out, INET6_ADDRSTRLEN);
 }
+
+bool value_ip_is_loopback(const struct in6_addr *addr)
+{
+    return IN6_IS_ADDR_LOOPBACK(addr) ||
+           (IN6_IS_ADDR_V4MAPPED(addr) && addr->s6_addr[12] == 127);
+}

@@ -83,5 +83,7 @@ void value_network_format(const struct conf_network *network,
 
 /* Formats an IP address without a port; an IPv4-mapped one is written as plain IPv4. */
 void value_ip_format(const struct in6_addr *addr, char out[INET6_ADDRSTRLEN]);
+/* Returns true for ::1 and for IPv4-mapped addresses in 127.0.0.0/8. */
+bool value_ip_is_loopback(const struct in6_addr *addr);
 
 #endif

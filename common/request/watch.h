@@ -64,6 +64,10 @@ void watch_put_holder(struct writer *w, const struct watch_holder *holder);
 /* Returns false at the end of the page, and if the holder is malformed or its name unsafe. */
 bool watch_read_holder(struct reader *r, struct watch_holder *holder);
 
+/* A tag has this bit in its first byte if its Asterisk connects from a loopback address, and
+ * so does not survive a reboot of the node's machine. */
+enum { WATCH_TAG_LOOPBACK = 1 };
+
 /* Returns the id of a watched call from its tag and hash. */
 struct id watch_id(const uint8_t *tag, const uint8_t *hash);
 /* `name` is the one that the call's leases store. Neither it nor the unique id identifies a

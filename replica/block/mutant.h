@@ -155,7 +155,9 @@
     X(open_for_each_call, "every call without a watcher opens one")                      \
     X(mix_asterisks, "a watcher gets the holders of another Asterisk")                   \
     X(deny_unchecked, "a redial is refused for the slot of its ended call")              \
-    X(free_watched_after_boot, "watched calls lose their slots when the node reboots")   \
+    X(free_watched_after_boot, "watched calls lose their slots with the node's workers") \
+    X(free_remote_after_boot, "a reboot releases the slots of a remote Asterisk")        \
+    X(keep_loopback_after_boot, "watched calls that died in a reboot keep their slots")  \
     X(look_once, "a holder that is missing once is released")                            \
     X(trust_name, "a holder lives while any channel has its name")                       \
     X(trust_garbled, "a malformed response shows that holders are missing")              \

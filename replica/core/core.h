@@ -275,6 +275,9 @@ size_t core_asterisks(const struct core *core,
 bool core_has_slots(const struct core *core);
 /* Returns true if an earlier run of this node left a slot that no worker has renewed. */
 bool core_has_inherited_slots(const struct core *core);
+/* Releases the watched slots of the Asterisks on this node's machine. Call it before the
+ * first request after a reboot. */
+void core_release_loopback_slots(const struct core *core);
 /* Returns the number of slots in use in the named limit, or 0 if there is no such
  * limit. */
 int64_t core_slots_used(const struct core *core, const char *name, size_t len);

@@ -78,7 +78,7 @@ struct state {
         peers_due_ms; /* until then it waits for the peers that are to hold copies; see awaits_peers() */
     uint64_t members_due_ms; /* and until then for all to say which version they are */
     uint64_t etcd_due_ms;    /* and until then for etcd: see awaits_etcd() */
-    uint64_t slots_due_ms;   /* next state_save_peer_slots() */
+    uint64_t slots_due_ms;   /* next state_save_slots() */
     /* The slots of earlier runs may be released as soon as none of their workers is left. */
     bool slots_end_with_workers;
     /* Error of a retire or close request. The process exits once tallyctl has its response. */
@@ -115,8 +115,8 @@ struct retention_limits state_limits_of(const struct state *s, unsigned days,
 
 /* Loads what the previous run recorded about its own call slots and those of its peers. */
 void state_load_slots(struct state *s);
-/* Periodically saves how long each peer's call slots still count. */
-void state_save_peer_slots(struct state *s, uint64_t now_ms);
+/* Periodically saves the uptime, and how long each peer's call slots still count. */
+void state_save_slots(struct state *s, uint64_t now_ms);
 /* Returns true while requests must wait because slots of an earlier run are in the log,
  * and the master does not know yet whether any worker has survived. Once it knows that
  * none has, this releases those slots. */

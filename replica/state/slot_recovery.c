@@ -1,7 +1,7 @@
 /* replica/state/slot_recovery.c: Decides which call slots in the log still count after the
  * state process has started. This node's own do if a worker has survived, or if nothing is
- * known about the previous run. A peer's do if the previous process was in contact with
- * it moments ago. */
+ * known about the previous run. Watched ones do unless their Asterisk has died in a reboot.
+ * A peer's do if the previous process was in contact with it moments ago. */
 #include "replica/state/internal.h"
 
 #include <fcntl.h>
@@ -36,9 +36,41 @@ static struct path path_of(const struct network *network, size_t index)
     return path;
 }
 
-/* Every run leaves this empty file, which declares that its slots end with its workers.
- * Release 5e97553 does not: it granted slots that count for LEASE_TTL_MS after any start. */
+/* Every run leaves this file, which declares that its slots end with its workers.
+ * Release 5e97553 does not: it granted slots that count for LEASE_TTL_MS after any start.
+ * While there are slots, it holds a recent reading of the monotonic clock, which only a
+ * reboot sets back. The service's sandbox hides the kernel's boot id. */
 #define OWN_PATH PATH_PREFIX "own"
+
+/* Returns true if the machine has certainly rebooted since the last save_uptime(). */
+static bool has_rebooted(void)
+{
+    const int fd = open(OWN_PATH, O_RDONLY | O_NOFOLLOW | O_CLOEXEC);
+    uint8_t bytes[sizeof(uint64_t)];
+    struct reader r = reader_of(bytes, sizeof bytes);
+    bool rebooted;
+
+    if (fd < 0)
+        return false;
+    rebooted =
+        read(fd, bytes, sizeof bytes) == sizeof bytes && read_u64(&r) > clock_mono_ms();
+    close(fd);
+    return rebooted;
+}
+
+/* Errors are ignored: without the reading, slots expire after LEASE_TTL_MS. */
+static void save_uptime(uint64_t now_ms)
+{
+    const int fd = open(OWN_PATH, O_WRONLY | O_NOFOLLOW | O_CLOEXEC);
+    uint8_t bytes[sizeof(uint64_t)];
+    struct writer w = writer_of(bytes, sizeof bytes);
+
+    if (fd < 0)
+        return;
+    write_u64(&w, now_ms);
+    (void)!write(fd, bytes, sizeof bytes);
+    close(fd);
+}
 
 void state_load_slots(struct state *s)
 {
@@ -46,7 +78,10 @@ void state_load_slots(struct state *s)
     int fd;
 
     s->slots_end_with_workers = s->restored || access(OWN_PATH, F_OK) == 0;
-    if ((fd = open(OWN_PATH, O_WRONLY | O_CREAT | O_NOFOLLOW | O_CLOEXEC, 0600)) >= 0)
+    if (has_rebooted())
+        core_release_loopback_slots(node_core(s->node));
+    if ((fd = open(OWN_PATH, O_WRONLY | O_CREAT | O_TRUNC | O_NOFOLLOW | O_CLOEXEC,
+                   0600)) >= 0)
         close(fd);
     for (size_t i = 0; s->network != NULL && i < network_count(s->network); i++) {
         const struct path path = path_of(s->network, i);
@@ -77,13 +112,13 @@ static void save_peer_slots(const struct network *network, size_t index, uint64_
     close(fd);
 }
 
-void state_save_peer_slots(struct state *s, uint64_t now_ms)
+void state_save_slots(struct state *s, uint64_t now_ms)
 {
-    if (s->network == NULL || now_ms < s->slots_due_ms ||
-        !core_has_slots(node_core(s->node)))
+    if (now_ms < s->slots_due_ms || !core_has_slots(node_core(s->node)))
         return;
     s->slots_due_ms = now_ms + SAVE_INTERVAL_MS;
-    for (size_t i = 0; i < network_count(s->network); i++)
+    save_uptime(now_ms);
+    for (size_t i = 0; s->network != NULL && i < network_count(s->network); i++)
         save_peer_slots(s->network, i, now_ms);
 }
 

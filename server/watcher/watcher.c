@@ -194,6 +194,7 @@ static int format_command(struct watcher *w)
 #define FORMAT(...) snprintf(w->buffer, sizeof w->buffer, __VA_ARGS__)
 #define TAG_GLOBAL  WATCHER_TAG_GLOBAL "%s"
     const char *mark = w->node_mark;
+    struct id random = w->link->random;
     char fresh[sizeof w->tag_text];
 
     switch (w->stage) {
@@ -202,8 +203,9 @@ static int format_command(struct watcher *w)
     case READ_TAGS:
         return (int)strlen(w->buffer);
     case STORE_TAG:
-        sodium_bin2hex(fresh, sizeof fresh,
-                       w->tag_text[0] != '\0' ? w->tag : w->link->random.byte,
+        random.byte[0] &= (uint8_t)~WATCH_TAG_LOOPBACK;
+        random.byte[0] |= w->link->loopback ? WATCH_TAG_LOOPBACK : 0;
+        sodium_bin2hex(fresh, sizeof fresh, w->tag_text[0] != '\0' ? w->tag : random.byte,
                        WATCH_TAG_BYTES);
         return FORMAT("GET FULL VARIABLE \"${SET(GLOBAL(" TAG_GLOBAL
                       ")=${IF(${ISNULL(${" TAG_GLOBAL "})}?%s:${" TAG_GLOBAL

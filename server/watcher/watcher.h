@@ -31,6 +31,7 @@ enum {
 /* What only the worker knows about a connection. */
 struct watcher_link {
     struct id random;
+    bool loopback; /* Asterisk has connected from a loopback address */
     /* HOST or HOST:PORT, at which Asterisk reaches this node; empty if unknown */
     char host[WATCHER_HOST_SIZE];
 };

@@ -325,8 +325,8 @@ void conn_answered(void *owner, const struct msg_response *response)
     conn_act(c, &todo);
 }
 
-/* Supplies the random id, and this node's address if the call's URL has none. A UNIX socket
- * has no address that Asterisk could connect to. */
+/* Supplies what only the worker knows, including this node's address if the call's URL has
+ * none. A UNIX socket has no address that Asterisk could connect to. */
 static void complete_link(struct conn *c)
 {
     struct watcher_link *link = call_link(c->call);
@@ -338,6 +338,7 @@ static void complete_link(struct conn *c)
     if (link == NULL)
         return;
     link->random = draw_id(c->worker);
+    link->loopback = value_ip_is_loopback(&c->peer);
     if (link->host[0] != '\0' || c->peer_port == 0 ||
         getsockname(c->watch.fd, (struct sockaddr *)&storage, &len) != 0)
         return;

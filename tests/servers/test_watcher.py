@@ -3,7 +3,9 @@ one, and `sim --limits` those that need races or expiry."""
 
 import json
 import os
+import pathlib
 import signal
+import struct
 import unittest
 from concurrent.futures import ThreadPoolExecutor
 
@@ -196,6 +198,24 @@ class Watcher(LimitTest):
             asterisk.hang_up(ending)
             eventually(lambda: node.calls() and in_use(node) == {"trunk": 1}, 20, "only the ended call is released")
         self.assertNotIn("calls still in progress", node.log())
+
+    def test_a_reboot_releases_the_slots_of_a_local_asterisk_and_a_restart_does_not(self):
+        node = self.node().start()
+        uptime = pathlib.Path(node.state, "ipc", "slots-own")
+        local, remote = self.asterisk(node), self.asterisk(node)
+        self.expect_watched(local, "local=1")
+        # A tag shows whether its Asterisk connects through loopback, so this one passes for remote.
+        remote.globals = {name: "00" * 6 for name in local.globals} | {"TALLY_WATCHER": "yes"}
+        self.expect_watched(remote, "remote=1")
+        eventually(uptime.read_bytes, 10, "the node saves the uptime")
+        node.kill()
+        local.kill()
+        self.assertEqual(in_use(node.start()), {"local": 1, "remote": 1})
+        saved, = struct.unpack("<Q", eventually(uptime.read_bytes, 10, "the node saves the uptime"))
+        node.kill()
+        uptime.write_bytes(struct.pack("<Q", saved + 86400 * 1000))  # The clock now seems to have been set back.
+        self.assertEqual(in_use(node.start()), {"remote": 1})
+        self.expect_watched(self.asterisk(node), "local=1")
 
     @pytest.mark.long
     def test_calls_of_both_kinds_continue_through_an_upgrade_and_a_rollback(self):

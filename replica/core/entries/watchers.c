@@ -179,14 +179,27 @@ static void serve_watcher(const struct core *core, struct asterisk *a,
         a->watched_until_ms = 0;
 }
 
-static void on_closed(const struct core *core, struct asterisk *a,
-                      const struct msg_request *request)
+static void release_all(const struct core *core, struct asterisk *a)
 {
-    if ((!is_current(a, request) && !MUTANT(trust_old_watcher)) || MUTANT(ignore_closed))
-        return;
     a->watched_until_ms = 0;
     for (struct lease *lease = a->holders; lease != NULL; lease = lease->next_holder)
         lease_release(core, lease);
+}
+
+void core_release_loopback_slots(const struct core *core)
+{
+    leases_classify(core);
+    for (struct asterisk *a = index_of(core)->asterisks; a != NULL; a = a->hh.next)
+        if (((a->tag[0] & WATCH_TAG_LOOPBACK) != 0 || MUTANT(free_remote_after_boot)) &&
+            !MUTANT(keep_loopback_after_boot))
+            release_all(core, a);
+}
+
+static void on_closed(const struct core *core, struct asterisk *a,
+                      const struct msg_request *request)
+{
+    if ((is_current(a, request) || MUTANT(trust_old_watcher)) && !MUTANT(ignore_closed))
+        release_all(core, a);
 }
 
 static enum watch_state state_for_call(const struct core *core, struct asterisk *a,

@@ -468,6 +468,7 @@ static void reboot(struct sim_limits *l, const struct member *m)
         call->rebooted_in = m->run;
     }
     node_end_earlier_calls(m->process);
+    sim_watchers_reboot(l->watchers, m->node);
 }
 
 void sim_limits_on_start(const struct member *m)

@@ -477,6 +477,24 @@ static void kill_asterisk(struct sim_watchers *s, struct pbx *pbx)
     pbx->lost_ms = pbx->opened_ms = 0;
 }
 
+void sim_watchers_reboot(struct sim_watchers *s, unsigned node)
+{
+    core_release_loopback_slots(node_core(s->cluster->member[node]->process));
+    for (struct pbx *pbx = s->pbx; pbx < s->pbx + PBXS; pbx++) {
+        if (pbx->node != node || (pbx->tag[0] & WATCH_TAG_LOOPBACK) == 0)
+            continue;
+        for (const struct call *call = s->call; call < s->call + s->calls; call++) {
+            if (is_of(call, pbx) && has_slot(s, call))
+                broken("a call that died in a reboot keeps its watched slot");
+        }
+        for (struct conn *w = s->watcher; w < s->watcher + WATCHERS_MAX; w++) {
+            if (w->pbx == pbx)
+                conn_close(w);
+        }
+        kill_asterisk(s, pbx);
+    }
+}
+
 static void disturb_watcher(struct sim_watchers *s, struct conn *w)
 {
     struct pbx *pbx = w->pbx;

@@ -23,6 +23,8 @@ void sim_watchers_tick(struct sim_watchers *s);
 /* Returns false if the request did not come from this model. */
 bool sim_watchers_on_response(struct sim_watchers *s, const struct msg_request *request,
                               const struct msg_response *response);
+/* The node has just started after a reboot, which has killed the Asterisks on its machine. */
+void sim_watchers_reboot(struct sim_watchers *s, unsigned node);
 /* Call when all calls have ended longer ago than a lease lasts. */
 void sim_watchers_check_drained(const struct sim_watchers *s);
 
