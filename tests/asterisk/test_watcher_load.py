@@ -2,6 +2,7 @@
 
 import atexit
 import collections
+import contextlib
 import os
 import random
 import re
@@ -16,12 +17,13 @@ import unittest
 import pytest
 
 from cluster import Cluster
-from harness import SEED, assert_latency, eventually, free_port, raise_descriptor_limit
+from harness import BIN, SEED, assert_latency, eventually, free_port, raise_descriptor_limit
 from limit_callers import in_use
+from netns import Net
 from one_asterisk import DIRECTORY, RIG
-from test_cluster import Relay
+from pbx import Manager
 from test_limits_cluster import wait_limits
-from test_upgrade import SystemdMember
+from test_upgrade import WITH_LIMITS, SystemdMember, programs_of
 from test_watcher_calls import include_file
 
 pytestmark = pytest.mark.long
@@ -33,24 +35,27 @@ DIALPLAN = r"""
 
 [calls]
 exten => _X.,1,AGI(${TALLY}/limit,trunk=${CUT(EXTEN,-,1)})
- same => n,Verbose(1,mark <${TALLY_STATUS}> ${CUT(EXTEN,-,2)} <${STACK_PEEK(1,p,1)}>)
+ same => n,Verbose(1,mark <${TALLY_STATUS}> ${CUT(EXTEN,-,2)} <${STACK_PEEK(1,p,1)}> ${CUT(UNIQUEID,.,1)})
  same => n,GotoIf($["${TALLY_STATUS}" = "DENIED"]?full)
  same => n,Wait(${CUT(EXTEN,-,2)})
  same => n(full),Hangup()
 """
-Call = collections.namedtuple("Call", "status begin end in_gosub")
+Call = collections.namedtuple("Call", "status begin end in_gosub created")
+SILENCE = 25  # Seconds for which a node keeps the slots of an Asterisk that it cannot reach.
 
 
 class Asterisk:
-    """An Asterisk that calls one node."""
+    """An Asterisk that calls one node, over loopback or from `host`, a netns.Host."""
 
-    def __init__(self, node):
+    def __init__(self, node, host=None):
         self.env = dict(os.environ, AMI_PORT=str(free_port()),
                         RIG_DIALPLAN=os.path.join(node.folder, "extensions.conf"))
+        self.host, address = host, node.host.address if host else "127.0.0.1"
         self.folder = os.path.join(DIRECTORY, "srv", "rig-" + self.env["AMI_PORT"])
         with open(self.env["RIG_DIALPLAN"], "w", encoding="utf-8") as file:
-            file.write(DIALPLAN + include_file().replace(":4573", f":{node.port}"))
+            file.write(DIALPLAN + include_file().replace("127.0.0.1:4573", f"{address}:{node.port}"))
         self.earlier_calls, self.manager = [], None
+        self.losses = []  # (begin, end, only in GOSUB) of the faults that are documented to cost calls their slots
         atexit.register(self.close)
         self.start()
 
@@ -59,11 +64,12 @@ class Asterisk:
                        stdout=subprocess.DEVNULL, check=True, timeout=120)
 
     def start(self):
-        self.rig("start")
+        with self.host.namespace if self.host else contextlib.nullcontext():
+            self.rig("start")
+            manager = socket.create_connection(("127.0.0.1", int(self.env["AMI_PORT"])))
         self.rig("cli", "agi set debug off")
         with open(os.path.join(self.folder, "pid"), encoding="ascii") as file:
             self.pid = int(file.read())
-        manager = socket.create_connection(("127.0.0.1", int(self.env["AMI_PORT"])))
         manager.sendall(b"Action: Login\r\nUsername: rig\r\nSecret: rig\r\nEvents: off\r\n\r\n")
         threading.Thread(target=self._discard, args=(manager,), daemon=True).start()
         self.manager = manager
@@ -98,11 +104,18 @@ class Asterisk:
     def calls(self, killed_at=float("inf")):
         """Return each call's status, and an interval in which the call certainly existed and knew that status."""
         found = []
-        for second, ms, status, duration, frame in re.findall(
-                r"(?m)^\[(.{19})\.(\d+)\] .* app_verbose.c: mark <(\w*)> ([\d.]+) <(\d*)>$", self.log()):
+        for second, ms, status, duration, frame, created in re.findall(
+                r"(?m)^\[(.{19})\.(\d+)\] .* app_verbose.c: mark <(\w*)> ([\d.]+) <(\d*)> (\d+)$", self.log()):
             begin = time.mktime(time.strptime(second, "%Y-%m-%d %H:%M:%S")) + (int(ms) + 1) / 1000
-            found.append(Call(status, begin, min(begin + float(duration) - 0.002, killed_at), bool(frame)))
+            end = min(begin + float(duration) - 0.002, killed_at)
+            found.append(Call(status, begin, end, bool(frame), int(created)))
         return self.earlier_calls + found
+
+    def guaranteed_calls(self):
+        """Like calls(), but an interval ends at the first fault that may have cost the call its slot."""
+        return [call._replace(end=min([call.end] + [begin for begin, end, only_gosub in self.losses
+                                                    if call.created < end and (call.in_gosub or not only_gosub)]))
+                for call in self.calls()]
 
     def kill_and_start(self):
         killed_at = time.time()
@@ -110,6 +123,14 @@ class Asterisk:
         self.earlier_calls = self.calls(killed_at)
         self.rig("stop")
         self.start()
+
+    def settle(self):
+        """Wait until a second watcher, which a slow start can cause, has ended, and until the log is written."""
+        ami = Manager(int(self.env["AMI_PORT"]))
+        ami.action("Events", EventMask="off")
+        eventually(lambda: len(ami.get("", "CHANNELS(^UnicastRTP/)").split()) == 1, 30, "one watcher runs")
+        ami.cli("dialplan set global LOG_MARK settled")
+        eventually(lambda: re.search(r"LOG_MARK.*\n", self.log()), 30, "the log is written")
 
     def cpu_seconds(self):
         with open(f"/proc/{self.pid}/stat", encoding="ascii") as file:
@@ -127,9 +148,9 @@ def peak(calls):
 
 
 class WatcherLoad(Cluster):
-    def asterisk(self, node):
+    def asterisk(self, node, host=None):
         self.assertTrue(DIRECTORY, "ASTERISK_DIR is not set: use `sh tests/run.sh --only asterisk`")
-        asterisk = Asterisk(node)
+        asterisk = Asterisk(node, host)
         self.addCleanup(asterisk.close)
         return asterisk
 
@@ -144,7 +165,7 @@ class WatcherLoad(Cluster):
             eventually(lambda n=placed: in_use(node, "trunk") == n, 30, f"{placed} calls have a slot")
         eventually(lambda: asterisk.log().count(", \"3600.000\") in new stack") == holders, 30, "all calls wait")
         self.assertEqual({(call.status, call.in_gosub) for call in asterisk.calls()}, {("FINAL", False)})
-        time.sleep(3)  # A second watcher, if a slow start caused one, ends.
+        asterisk.settle()
         logged, cpu, begun = len(asterisk.log()), asterisk.cpu_seconds(), time.monotonic()
         time.sleep(35)  # This outlasts a lease.
         share = (asterisk.cpu_seconds() - cpu) / (time.monotonic() - begun)
@@ -170,71 +191,86 @@ class WatcherLoad(Cluster):
         self.assertGreater(min(delays), 0)
         assert_latency(max(delays), 1.5)
 
-    def linked_cluster(self):
-        """Return three nodes, and for each pair of them the relays through which they connect."""
-        members = [SystemdMember(os.path.join(self.folder, name), name) for name in ("n1", "n2", "n3")]
-        self.nodes += members
-        links = collections.defaultdict(list)
-        for member in members:
-            peers = []
-            for other in members:
-                if other is not member:
-                    relay = Relay(other.peer_port)
-                    self.addCleanup(relay.close)
-                    links[frozenset((member.name, other.name))].append(relay)
-                    peers.append((other.name, f"127.0.0.1:{relay.port}", other.key))
-            member.knows(*peers).launch()
-        for member in members:
-            self.wait_counting(member)
-        wait_limits(members)
-        return members, list(links.values())
+    def start_site(self):
+        """Start three nodes of the last release, and an Asterisk for each. All six have a host of their own."""
+        self.net = Net(6, SEED)
+        self.addCleanup(self.net.close)
+        for number, host in enumerate(self.net.hosts[:3], 1):
+            member = SystemdMember(os.path.join(self.folder, f"n{number}"), f"n{number}", host=host,
+                                   more=f"[fastagi]\nlisten = {host.address}:4573\nallow = 127.0.0.1\n"
+                                        f"allow = {self.net.hosts[2 + number].address}")
+            member.programs = programs_of(WITH_LIMITS)
+            self.nodes.append(member)
+        wait_limits(self.acquainted(self.nodes))
+        return self.nodes, [self.asterisk(member, host) for member, host in zip(self.nodes, self.net.hosts[3:])]
 
-    @staticmethod
-    def inject_fault(kind, rng, member, asterisk, link):
+    def cut(self, one, other, duration):
+        self.net.link(one.host, other.host, cut=True)
+        time.sleep(duration)
+        self.net.link(one.host, other.host, cut=False)
+
+    def inject_fault(self, kind, rng, member, asterisk):
+        begun = time.time()
         if kind == "asterisk":
             asterisk.kill_and_start()
-        elif kind == "upgrade":
+        elif kind in ("upgrade", "restart"):
+            member.programs = BIN if kind == "upgrade" else member.programs
             member.restart()
-        elif kind == "node":
-            member.kill()
-            time.sleep(rng.uniform(0, 3))
-            member.start()
-        elif kind == "link":
-            for relay in link:
-                relay.passes.clear()
-            time.sleep(rng.uniform(0.2, 8))
-            for relay in link:
-                relay.passes.set()
+        elif kind == "peer link":
+            self.cut(member, rng.choice([other for other in self.nodes if other is not member]), rng.uniform(0.2, 8))
+        elif kind == "asterisk link":
+            self.cut(member, asterisk, rng.uniform(0.2, 8))
+        elif kind == "asterisk link, for long":
+            self.cut(member, asterisk, SILENCE + 10)
+            asterisk.losses.append((begun + SILENCE - 2, time.time(), False))
+        elif kind == "state":
+            os.kill(member.state_pid(), signal.SIGKILL)
         else:
-            os.kill(member.state_pid() if kind == "state" else member.workers(1)[0], signal.SIGKILL)
+            if kind == "worker":
+                os.kill(eventually(lambda: member.pids("worker"), 20, "a worker runs")[-1], signal.SIGKILL)
+            else:
+                member.close()  # This includes the workers that an upgrade has left.
+                eventually(lambda: not member.tree(), 5, "the killed processes are gone")
+                time.sleep(rng.uniform(0, 3))
+                member.start()
+            asterisk.losses.append((begun, time.time(), True))
 
     def test_three_asterisks_never_hold_more_than_30_final_slots_and_get_all_30_after_the_faults(self):
-        members, links = self.linked_cluster()
-        asterisks = [self.asterisk(member) for member in members]
-        rng, faults = random.Random(SEED), []
+        members, asterisks = self.start_site()
+        rng, faults, all_kinds_tried = random.Random(SEED), [], threading.Event()
+        self.addCleanup(all_kinds_tried.set)
 
         def place_calls(rng, left):
-            while left > 0:
+            while left > 0 or not all_kinds_tried.is_set():
                 left -= rng.choice(asterisks).dial(30, rng.uniform(1, 4) if rng.random() < 0.99 else 40)
                 time.sleep(rng.uniform(0, 0.1))
+
+        def inject_round(*extra):
+            kinds = ("asterisk", "worker", "state", "node", "restart", "peer link", "asterisk link")
+            todo = [(kind, rng.randrange(3)) for kind in kinds] + list(extra)
+            for kind, index in rng.sample(todo, len(todo)):
+                time.sleep(rng.uniform(1, 4))
+                self.inject_fault(kind, rng, members[index], asterisks[index])
+                faults.append(kind)
 
         load = threading.Thread(target=place_calls, args=(random.Random(SEED + 1), 30 * PERCENT), daemon=True)
         load.start()
         eventually(lambda: in_use(members[0], "trunk") == 30, 30, "the limit is reached")
-        while load.is_alive() or len(faults) < 6:
-            for kind in rng.sample(("asterisk", "worker", "state", "node", "upgrade", "link"), 6):
-                time.sleep(rng.uniform(1, 4))
-                index = rng.randrange(3)
-                self.inject_fault(kind, rng, members[index], asterisks[index], rng.choice(links))
-                faults.append(kind)
+        inject_round(*(("upgrade", index) for index in range(3)))
+        inject_round(("asterisk link, for long", rng.randrange(3)))
+        all_kinds_tried.set()
+        while load.is_alive():
+            inject_round()
         eventually(lambda: all(m.calls() and not in_use(m) for m in members) or time.sleep(0.5), 60,
                    "all slots are free")
         eventually(lambda: all(m.status()["peers"]["connected"] == 2 for m in members), 20, "all are connected")
-        calls = [call for asterisk in asterisks for call in asterisk.calls()]
-        most = peak([call for call in calls if call.status == "FINAL"])
+        calls = [call for asterisk in asterisks for call in asterisk.guaranteed_calls()]
+        final = [call for call in calls if call.status == "FINAL"]
+        most, most_watched = peak(final), peak([call for call in final if not call.in_gosub])
         print(f"seed {SEED}: {dict(collections.Counter(call.status for call in calls))}, "
-              f"{sum(call.in_gosub for call in calls)} in GOSUB, at most {most} with FINAL; {len(faults)} faults")
-        self.assertTrue(25 <= most <= 30, f"seed {SEED}: {most}")
+              f"{sum(call.in_gosub for call in calls)} in GOSUB, at most {most} with FINAL, "
+              f"and {most_watched} of those watched; faults: {faults}")
+        self.assertTrue(25 <= most_watched <= most <= 30, f"seed {SEED}: {most_watched}, {most}")
         before = [len(asterisk.calls()) for asterisk in asterisks]
 
         def statuses():
