@@ -137,12 +137,11 @@ static bool zero_from(const char *name, uint64_t offset)
 static unsigned fill(unsigned segments, size_t bytes)
 {
     static char payload[BLOCK_MAX];
-    unsigned made = 0, frames = 0;
+    unsigned frames = 0;
 
     memset(payload, 'x', sizeof payload);
     do {
-        if (add_segment())
-            made++;
+        (void)add_segment();
         snprintf(payload, sizeof payload, "%u", frames++);
         cr_assert_eq(wal_append(wal, payload, bytes), ERR_OK);
         sync_log();
