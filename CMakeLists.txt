@@ -20,7 +20,8 @@ set(CMAKE_RUNTIME_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR}/bin)
 set(TALLY_SANITIZE "" CACHE STRING "Sanitizers to build with: empty, address,undefined or thread")
 option(TALLY_FUZZ "Build the libFuzzer targets (clang only)" OFF)
 option(TALLY_TESTS "Build the tests, as the presets do" OFF)
-option(TALLY_WERROR "Treat warnings as errors, as the presets do" ON)
+# Off by default, because a newer compiler's new warnings must not stop a user's build.
+option(TALLY_WERROR "Treat warnings as errors, as the presets do" OFF)
 
 add_compile_options(-Wall -Wextra -Wconversion -Wshadow -Wstrict-prototypes -Wmissing-prototypes
     -Wvla -Wformat=2 $<$<BOOL:${TALLY_WERROR}>:-Werror> -fno-common -fno-omit-frame-pointer)
