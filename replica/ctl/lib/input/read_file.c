@@ -1,13 +1,13 @@
 #include "replica/ctl/lib/input/read_file.h"
 
 #include <errno.h>
-#include <iconv.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
 #include "common/text/lenient_conf_lexer.h"
 #include "replica/ctl/lib/input/file_type.h"
+#include "replica/ctl/lib/input/utf16.h"
 
 enum { FILE_MAX = 64 * 1024 * 1024 }; /* bytes */
 
@@ -29,34 +29,14 @@ static bool read_stream(FILE *file, char **text, size_t *len)
     return ferror(file) == 0;
 }
 
-/* Returns iconv's name for the encoding of UTF-16 text. Without a byte order mark, the
- * zero byte of the first character gives the byte order. */
-static const char *utf16_encoding(const char *text)
+/* Replaces the UTF-16 buffer *text with a UTF-8 one, or with NULL if it is invalid. */
+static bool convert_utf16(char **text, size_t *len)
 {
-    return text[0] == '\0' ? "UTF-16BE" : text[1] == '\0' ? "UTF-16LE" : "UTF-16";
-}
+    char *utf16 = *text;
 
-/* Replaces the UTF-16 buffer *text with a UTF-8 one. */
-static bool utf16_to_utf8(char **text, size_t *len)
-{
-    /* Two bytes of UTF-16 become at most three of UTF-8. */
-    const size_t size = *len / 2 * 3 + 1;
-    iconv_t converter = iconv_open("UTF-8", utf16_encoding(*text));
-    char *from = *text, *utf8 = malloc(size), *to = utf8;
-    size_t in_left = *len, out_left = size;
-    bool ok = converter != (iconv_t)-1 && utf8 != NULL &&
-              iconv(converter, &from, &in_left, &to, &out_left) != (size_t)-1;
-
-    if (converter != (iconv_t)-1)
-        iconv_close(converter);
-    if (!ok) {
-        free(utf8);
-        return false;
-    }
-    free(*text);
-    *text = utf8;
-    *len = size - out_left;
-    return true;
+    *text = utf16_to_utf8(utf16, *len, len);
+    free(utf16);
+    return *text != NULL;
 }
 
 bool read_file_text(const struct ctl *ctl, const char *arg, char **text, size_t *len)
@@ -83,7 +63,7 @@ bool read_file_text(const struct ctl *ctl, const char *arg, char **text, size_t 
         fclose(file);
     if (!ok || *len > FILE_MAX)
         return false;
-    if (lenient_is_utf16(*text, *len) && !utf16_to_utf8(text, len)) {
+    if (lenient_is_utf16(*text, *len) && !convert_utf16(text, len)) {
         ctl_complain("%s is damaged or truncated UTF-16: save it as UTF-8", path);
         return false;
     }
