@@ -8,6 +8,7 @@
 struct warden_status {
     struct node_report report;
     char reason[400]; /* why the member is not running, for the operator; or "" */
+    bool landlock;    /* whether Landlock confines the member */
 };
 
 struct warden_status_shm;

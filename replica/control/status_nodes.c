@@ -117,11 +117,14 @@ json_t *control_status_nodes(const struct cluster *c, uint64_t now_ms)
             if (!roster->node[i].removed)
                 add_closed_ports(c, &roster->node[i], to, now_ms, closed);
     }
-    return json_pack("{s:o, s:o, s:b, s:b, s:s, s:o, s:b, s:b, s:b, s:b}", "list", list,
-                     "closed", closed, "removed", membership_is_removed(&c->membership),
-                     "runs_etcd", cluster_runs_etcd(c), "says", c->warden_status.reason,
-                     "unlisted", json_unlisted(c), "to_add",
-                     cluster_join_find_marker(folder, mark), "to_renumber",
-                     c->must_renumber, "unverified", cluster_distrusts_etcd(c),
-                     "unadmitted", is_unadmitted(roster, &c->key.public));
+    return json_pack(
+        "{s:o, s:o, s:b, s:b, s:s, s:o, s:b, s:b, s:b, s:b, s:o}", "list", list, "closed",
+        closed, "removed", membership_is_removed(&c->membership), "runs_etcd",
+        cluster_runs_etcd(c), "says", c->warden_status.reason, "unlisted",
+        json_unlisted(c), "to_add", cluster_join_find_marker(folder, mark), "to_renumber",
+        c->must_renumber, "unverified", cluster_distrusts_etcd(c), "unadmitted",
+        is_unadmitted(roster, &c->key.public), "landlock",
+        c->warden_status.report.state == ETCD_WORKS
+            ? json_boolean(c->warden_status.landlock)
+            : json_null());
 }

@@ -37,6 +37,13 @@ static bool allow(int ruleset, const char *path, uint64_t rights)
     return ok;
 }
 
+bool landlock_available(void)
+{
+    enum { CREATE_RULESET_VERSION = 1 }; /* only asks for the ABI version */
+
+    return syscall(SYS_landlock_create_ruleset, NULL, 0, CREATE_RULESET_VERSION) > 0;
+}
+
 bool landlock_enter(const char *program, const char *dir)
 {
     /* /run is included because /etc/resolv.conf may be a link into it. */

@@ -10,4 +10,7 @@
  * but rejects the rules. */
 bool landlock_enter(const char *program, const char *dir);
 
+/* Returns true if this process can use Landlock. A seccomp filter may hide it. */
+bool landlock_available(void);
+
 #endif

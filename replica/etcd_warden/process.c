@@ -30,6 +30,7 @@ enum {
      * files. */
     FREE_SPACE_MIN = 160 * 1024 * 1024,
     ENV_MAX = 40,
+    RELEASE_MIN = 304000, /* Debian 11 and Ubuntu 22.04 ship etcd 3.3. */
 };
 
 /* ---- starting and stopping a process ---- */
@@ -125,6 +126,8 @@ static void query_version(struct warden_binary *binary)
     version = strstr(text, prefix);
     binary->release =
         version != NULL ? member_status_release(version + sizeof prefix - 1) : 0;
+    if (binary->release < RELEASE_MIN)
+        binary->release = 0;
     copy_first_line(text, binary->output);
 }
 

@@ -17,6 +17,7 @@
 #include "common/base/log.h"
 #include "replica/cluster/cluster_state_files.h"
 #include "replica/etcd_warden/internal.h"
+#include "replica/etcd_warden/landlock.h"
 #include "replica/membership/tls_certificate.h"
 
 enum {
@@ -318,10 +319,12 @@ static void publish_status(struct loop_state *s, struct warden_status_shm *shm,
     report->voters = s->is_founder ? 1 : s->has_data ? w->voters : 0;
     if (state != ETCD_WORKS && state != ETCD_RESTARTS)
         report->min_version = 0;
+    s->status.landlock = landlock_available();
     s->status.reason[0] = '\0';
     if (state == ETCD_BLOCKED && w->binary.release == 0)
         snprintf(s->status.reason, sizeof s->status.reason,
-                 "%.100s --version printed: %s", w->binary.path, w->binary.output);
+                 "Tally needs etcd 3.4 or later, but %.100s --version printed: %s",
+                 w->binary.path, w->binary.output);
     else if (state == ETCD_BLOCKED || state == ETCD_FAILS)
         snprintf(s->status.reason, sizeof s->status.reason, "%s", w->reason);
     warden_status_publish(shm, &s->status);

@@ -161,10 +161,11 @@ static void check_etcd_failure(struct checker *c, const json_t *node)
 
     if (member_equals(node, "etcd", "missing")) {
         snprintf(what, sizeof what, "etcd is not installed on %s", name);
-        snprintf(remedy, sizeof remedy,
-                 "Tally starts etcd automatically once it is installed. Run on %s:\n"
-                 "  %s",
-                 name, VERDICT_INSTALL_ETCD);
+        snprintf(
+            remedy, sizeof remedy,
+            "Tally starts etcd automatically once it is installed on %s. Outside Debian, "
+            "and before Debian 12, %s. Otherwise, run:\n  %s",
+            name, VERDICT_DOWNLOAD_ETCD, VERDICT_INSTALL_ETCD);
     } else if ((member_equals(node, "etcd", "blocked") ||
                 member_equals(node, "etcd", "fails")) &&
                json_get_true(node, "self")) {

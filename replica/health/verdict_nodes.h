@@ -7,6 +7,10 @@
 /* Shell command that installs etcd for Tally to run. Debian's own service is masked
  * because it would start a second, unneeded etcd. */
 #define VERDICT_INSTALL_ETCD "systemctl mask etcd && apt-get install -y etcd-server"
+/* What to do instead on other systems, and on Debian before 12, whose etcd is too old. */
+#define VERDICT_DOWNLOAD_ETCD                                                 \
+    "copy the program etcd from https://github.com/etcd-io/etcd/releases to " \
+    "/usr/local/bin. Use one version on all nodes, 3.4 or later"
 
 typedef void verdict_report_fn(void *arg, enum verdict_word severity, const char *what,
                                const char *remedy);

@@ -275,7 +275,10 @@ enum err sandbox_enter(size_t more_bytes)
         log_warn("/proc is not available: continuing without a memory limit");
     else if (setrlimit(RLIMIT_DATA, &data) != 0)
         return err_errno("set", "RLIMIT_DATA");
-    return load_filter(SCMP_ACT_KILL_PROCESS, add_rules);
+    /* Linux before 4.14 (API level 3) cannot kill the whole process. There the call is
+     * denied with SIGSYS, whose default action does the same. */
+    return load_filter(seccomp_api_get() >= 3 ? SCMP_ACT_KILL_PROCESS : SCMP_ACT_TRAP,
+                       add_rules);
 }
 
 #endif

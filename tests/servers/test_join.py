@@ -1,5 +1,7 @@
 """Tests tallyctl cluster invite and join: the commands, their messages, and which machines are rejected."""
 
+import ctypes
+import errno
 import json
 import os
 import re
@@ -256,7 +258,10 @@ class EtcdProcess(JoinTest):
         first, second = self.with_own_path(1), self.machine(2)
         output = second.join(first.invite()[0], code=1)
         self.assertRegex(output, "n2 has joined n1. Numbers are PROVISIONAL.*etcd is not installed on n1.*apt-get")
+        self.assertIn("github.com/etcd-io/etcd/releases", output)
         self.assertEqual(second.hear(), (1, "PROVISIONAL"))
+        self.stand_in("echo etcd Version: 3.3.25")
+        first.wait_problem(r"needs etcd 3\.4 or later, but .* 3\.3\.25")
         with socket.create_server((first.address, self.peer_port + 3)):
             self.stand_in("", then_etcd=True)
             first.wait_problem(f"etcd does not start on this node: it cannot listen on port {self.peer_port + 3}")
@@ -269,6 +274,28 @@ class EtcdProcess(JoinTest):
         if read_text(first.file("etcd", "seen")) and "landlock" not in self.security_modules():
             self.skipTest("all else is well, but this kernel has no Landlock to keep etcd from the node's key")
         self.assertEqual(read_text(first.file("etcd", "seen")), "")
+
+    def test_a_kernel_without_seccomp_and_landlock_serves_calls_and_doctor_warns(self):
+        old, new = self.machine(1, start=False), self.machine(2)
+        library, enter = ctypes.CDLL("libseccomp.so.2"), old.enter
+        library.seccomp_init.restype = ctypes.c_void_p
+
+        def enter_without_them():
+            enter()
+            allow, fail = 0x7fff0000, 0x50000 | errno.ENOSYS
+            rules = ctypes.c_void_p(library.seccomp_init(allow))
+            for name in (b"seccomp", b"landlock_create_ruleset"):
+                assert library.seccomp_rule_add(rules, fail, library.seccomp_syscall_resolve_name(name), 0) == 0
+            assert library.seccomp_load(rules) == 0
+        old.enter = enter_without_them
+        self.assertConsecutiveFinal(self.join_all([old.start(), new]), 1)
+
+        def warnings(node):
+            lines = map(json.loads, node.ctl("--json", "doctor", check=False).stdout.splitlines())
+            return [(line["check"], line["ok"]) for line in lines if line["degraded"]]
+        eventually(lambda: warnings(old) == [("seccomp", True), ("Landlock", True)], 20, "doctor reports both")
+        self.assertRegex(old.ctl("doctor", check=False).stdout, r"warn +Landlock +etcd could read the node key")
+        self.assertEqual(warnings(new), [])
 
     @staticmethod
     def security_modules():

@@ -153,6 +153,26 @@ static bool install_package(void)
     return run_command(get) || (run_command(update) && run_command(get));
 }
 
+/* Returns true if apt offers etcd 3.4 or later, as it does from Debian 12 and Ubuntu
+ * 24.04. On Ubuntu, /etc/debian_version names the Debian release that it branched from. */
+static bool has_etcd_package(void)
+{
+    FILE *file = fopen("/etc/debian_version", "re");
+    char version[32] = "";
+    long number;
+
+    if (file == NULL)
+        return false;
+    if (fgets(version, sizeof version, file) == NULL)
+        version[0] = '\0';
+    fclose(file);
+    version[strcspn(version, "/")] = '\0';
+    number = strtol(version, NULL, 10);
+    return number > 0
+               ? number >= 12
+               : strcmp(version, "bullseye") != 0 && strcmp(version, "bookworm") != 0;
+}
+
 /* Returns true if tally.conf names an external etcd. Returns false with -d, because the
  * location of tally.conf is then unknown. */
 static bool has_external_etcd(const struct ctl *ctl)
@@ -174,12 +194,15 @@ static bool has_external_etcd(const struct ctl *ctl)
 
 void ctl_cluster_install_etcd(const struct ctl *ctl)
 {
+    /* The service's PATH has /usr/local/bin, but that of sudo may not. */
     if (ctl->cmdline->option[CTL_OPT_NO_INSTALL] != NULL || is_in_path("etcd") ||
-        has_external_etcd(ctl))
+        access("/usr/local/bin/etcd", X_OK) == 0 || has_external_etcd(ctl))
         return;
-    if (geteuid() == 0 && is_in_path("apt-get") && confirm_install() && install_package())
-        return;
-    ctl_complain(
-        "numbers are PROVISIONAL until etcd is installed. On Debian, run as root: %s",
-        VERDICT_INSTALL_ETCD);
+    if (!has_etcd_package())
+        ctl_complain("numbers are PROVISIONAL until etcd is installed. As root, %s",
+                     VERDICT_DOWNLOAD_ETCD);
+    else if (geteuid() != 0 || !is_in_path("apt-get") || !confirm_install() ||
+             !install_package())
+        ctl_complain("numbers are PROVISIONAL until etcd is installed. Run as root: %s",
+                     VERDICT_INSTALL_ETCD);
 }

@@ -2,11 +2,9 @@
  * through its console (asterisk -rx). It places no call, and never connects to the URL,
  * which may belong to another server. */
 #include <netdb.h>
-#include <spawn.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-#include <sys/wait.h>
 #include <unistd.h>
 
 #include "common/base/tcp_listener.h"
@@ -29,32 +27,11 @@ static const char *const watcher_modules[] = {
  * is its output, which the caller frees; otherwise it is NULL. */
 static int run_console(const char *command, char **output)
 {
-    static char script[] = "PATH=$PATH:/usr/sbin; cd / && exec timeout 10 asterisk -nrx "
-                           "\"$0\" </dev/null 2>&1";
-    char *const argv[] = {"sh", "-c", script, (char *)command, NULL};
-    posix_spawn_file_actions_t actions;
-    FILE *file = tmpfile();
-    size_t size = 0;
-    int status, code = -1;
-    pid_t pid;
+    static const char script[] =
+        "PATH=$PATH:/usr/sbin; cd / && exec timeout 10 asterisk -nrx "
+        "\"$0\" </dev/null 2>&1";
 
-    *output = NULL;
-    if (file == NULL)
-        return -1;
-    posix_spawn_file_actions_init(&actions);
-    posix_spawn_file_actions_adddup2(&actions, fileno(file), STDOUT_FILENO);
-    if (posix_spawn(&pid, "/bin/sh", &actions, NULL, argv, environ) == 0 &&
-        waitpid(pid, &status, 0) == pid && WIFEXITED(status))
-        code = WEXITSTATUS(status);
-    posix_spawn_file_actions_destroy(&actions);
-    rewind(file);
-    if (code == 0 && getdelim(output, &size, '\0', file) < 0) {
-        free(*output);
-        *output = NULL;
-        code = -1;
-    }
-    fclose(file);
-    return code;
+    return doctor_capture(script, command, output);
 }
 
 /* Returns the rest of the first line that begins with `prefix`, ignoring indentation, or

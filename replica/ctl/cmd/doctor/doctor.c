@@ -10,10 +10,13 @@
 
 static void print_line(const json_t *line)
 {
-    bool ok = json_get_true(line, "ok");
+    bool ok = json_get_true(line, "ok"), degraded = json_get_true(line, "degraded");
     const char *remedy = json_get_text(line, "do", NULL);
 
-    printf("%s%-7s%s %-11s ", ctl_color(ok ? CTL_GOOD : CTL_WARN), ok ? "ok" : "CHANGE",
+    printf("%s%-7s%s %-11s ", ctl_color(ok && !degraded ? CTL_GOOD : CTL_WARN),
+           degraded ? "warn"
+           : ok     ? "ok"
+                    : "CHANGE",
            ctl_color(CTL_PLAIN), json_get_text(line, "check", NULL));
     ctl_print_wrapped(json_get_text(line, "what", NULL), 20, 20);
     if (ok)
@@ -117,9 +120,10 @@ static void check_keys(struct doctor *d)
 static void examine(struct doctor *d)
 {
     static void (*const checks[])(struct doctor * d) = {
-        check_serving, doctor_directory,   doctor_key,   doctor_room,         doctor_sync,
-        doctor_clock,  doctor_descriptors, doctor_ports, check_counter_limit, check_keys,
-        doctor_etcd,   doctor_asterisk,    doctor_sounds};
+        check_serving,      doctor_directory,    doctor_key,         doctor_room,
+        doctor_sync,        doctor_clock,        doctor_descriptors, doctor_ports,
+        doctor_protections, check_counter_limit, check_keys,         doctor_etcd,
+        doctor_asterisk,    doctor_sounds};
 
     processes_look(&d->processes);
     if (d->ctl->node.running)
@@ -167,7 +171,7 @@ const struct ctl_command ctl_doctor_command = {
         "Checks disk sync speed (with a temporary file), free space, the permissions of\n"
         "the state directory and key, and the clock. With a configuration, also checks\n"
         "file descriptors, ports, and the local Asterisk's dialplan, modules and sounds.\n"
-        "If the node is running, also checks etcd: latency, version and database.\n\n"
+        "If the node is running, also checks its sandbox, its systemd unit and etcd.\n\n"
         "Example: before the first call\n"
         "  tallyctl doctor\n",
     .run = doctor_run,

@@ -15,13 +15,20 @@ struct doctor {
     const struct conf *conf; /* NULL: only the state directory is known */
     struct processes processes;
     json_t *status; /* of a node that runs; NULL: it does not, or does not answer */
-    json_t *lines;  /* {"check", "ok", "what", "do"} */
+    json_t *lines;  /* {"check", "ok", "degraded", "what", "do"} */
     bool ill;
 };
 
 /* Add a line. remedy: what to change; NULL: nothing, all is well. */
 void doctor_say(struct doctor *d, const char *check, const char *remedy,
                 const char *format, ...) __attribute__((format(printf, 4, 5)));
+/* Adds a line about a protection or guarantee that this system cannot provide. It does
+ * not affect the exit status, because only another system would fix it. */
+void doctor_warn(struct doctor *d, const char *check, const char *format, ...)
+    __attribute__((format(printf, 3, 4)));
+/* Runs a shell script with `arg` as $0. Returns its exit status, or -1. If that is 0,
+ * *output is its standard output, which the caller frees; otherwise it is NULL. */
+int doctor_capture(const char *script, const char *arg, char **output);
 
 /* replica/ctl/cmd/doctor/disk.c: the state directory and its disk. */
 void doctor_directory(struct doctor *d);
@@ -32,6 +39,8 @@ void doctor_sync(struct doctor *d);
 void doctor_clock(struct doctor *d);
 void doctor_descriptors(struct doctor *d);
 void doctor_ports(struct doctor *d);
+/* replica/ctl/cmd/doctor/protections.c: what needs a recent kernel or systemd. */
+void doctor_protections(struct doctor *d);
 /* replica/ctl/cmd/doctor/etcd.c: etcd, if the node runs and asks one. */
 void doctor_etcd(struct doctor *d);
 /* replica/ctl/cmd/doctor/asterisk.c: the dialplan and modules of the local Asterisk. */

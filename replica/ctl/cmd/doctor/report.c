@@ -4,17 +4,35 @@
 
 #include "replica/ctl/cmd/doctor/doctor.h"
 
+__attribute__((format(printf, 5, 0))) static void
+add_line(struct doctor *d, const char *check, const char *remedy, bool degraded,
+         const char *format, va_list args)
+{
+    char what[1024];
+
+    vsnprintf(what, sizeof what, format, args);
+    json_array_append_new(d->lines,
+                          json_pack("{s:s, s:b, s:b, s:s, s:s}", "check", check, "ok",
+                                    remedy == NULL, "degraded", degraded, "what", what,
+                                    "do", remedy != NULL ? remedy : ""));
+    d->ill = d->ill || remedy != NULL;
+}
+
 void doctor_say(struct doctor *d, const char *check, const char *remedy,
                 const char *format, ...)
 {
-    char what[1024];
     va_list args;
 
     va_start(args, format);
-    vsnprintf(what, sizeof what, format, args);
+    add_line(d, check, remedy, false, format, args);
     va_end(args);
-    json_array_append_new(d->lines, json_pack("{s:s, s:b, s:s, s:s}", "check", check,
-                                              "ok", remedy == NULL, "what", what, "do",
-                                              remedy != NULL ? remedy : ""));
-    d->ill = d->ill || remedy != NULL;
+}
+
+void doctor_warn(struct doctor *d, const char *check, const char *format, ...)
+{
+    va_list args;
+
+    va_start(args, format);
+    add_line(d, check, NULL, true, format, args);
+    va_end(args);
 }

@@ -6,6 +6,7 @@
 #include <netinet/in.h>
 #include <poll.h>
 #include <pthread.h>
+#include <seccomp.h>
 #include <signal.h>
 #include <stdlib.h>
 #include <sys/mman.h>
@@ -132,6 +133,13 @@ static int start_program(void)
 
 Test(sandbox, it_can_start_no_program)
 {
+    is_killed(start_program);
+}
+
+Test(sandbox, a_kernel_without_the_action_kill_process_still_enforces_the_filter)
+{
+    cr_assert_eq(seccomp_api_set(2), 0);
+    ends_with(nothing, 7);
     is_killed(start_program);
 }
 

@@ -1,0 +1,36 @@
+/* replica/ctl/cmd/doctor/capture.c: Captures the output of a command for a check. */
+#include <spawn.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <sys/wait.h>
+#include <unistd.h>
+
+#include "replica/ctl/cmd/doctor/doctor.h"
+
+int doctor_capture(const char *script, const char *arg, char **output)
+{
+    char *const argv[] = {"sh", "-c", (char *)script, (char *)arg, NULL};
+    posix_spawn_file_actions_t actions;
+    FILE *file = tmpfile();
+    size_t size = 0;
+    int status, code = -1;
+    pid_t pid;
+
+    *output = NULL;
+    if (file == NULL)
+        return -1;
+    posix_spawn_file_actions_init(&actions);
+    posix_spawn_file_actions_adddup2(&actions, fileno(file), STDOUT_FILENO);
+    if (posix_spawn(&pid, "/bin/sh", &actions, NULL, argv, environ) == 0 &&
+        waitpid(pid, &status, 0) == pid && WIFEXITED(status))
+        code = WEXITSTATUS(status);
+    posix_spawn_file_actions_destroy(&actions);
+    rewind(file);
+    if (code == 0 && getdelim(output, &size, '\0', file) < 0) {
+        free(*output);
+        *output = NULL;
+        code = -1;
+    }
+    fclose(file);
+    return code;
+}

@@ -1,0 +1,119 @@
+/* replica/ctl/cmd/doctor/protections.c: Reports the protections and guarantees that a
+ * running node lacks because its kernel or systemd is too old. */
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "replica/ctl/cmd/doctor/doctor.h"
+
+enum { TEXT_MAX = 8192, UNIT_MAX = 256 };
+
+/* Reads the start of /proc/PID/NAME. Returns false if the file is empty or unreadable. */
+static bool read_proc(pid_t pid, const char *name, char text[TEXT_MAX])
+{
+    char path[64];
+    size_t len = 0;
+    FILE *file;
+
+    snprintf(path, sizeof path, "/proc/%d/%s", (int)pid, name);
+    file = fopen(path, "re");
+    if (file != NULL) {
+        len = fread(text, 1, TEXT_MAX - 1, file);
+        fclose(file);
+    }
+    text[len] = '\0';
+    return len > 0;
+}
+
+/* Returns the number after `label` in /proc/PID/status, or -1 if there is none. */
+static long status_number(const char *status, const char *label)
+{
+    const char *at = strstr(status, label);
+
+    return at != NULL ? strtol(at + strlen(label), NULL, 10) : -1;
+}
+
+static void check_seccomp(struct doctor *d)
+{
+    /* Linux counts the filters from 5.9 on. Workers inherit those of the master. */
+    static const char count[] = "\nSeccomp_filters:";
+    char master[TEXT_MAX], worker[TEXT_MAX];
+
+    if (!read_proc(d->processes.master, "status", master) ||
+        !read_proc(d->processes.worker, "status", worker))
+        return;
+    if (status_number(worker, count) >= 0
+            ? status_number(worker, count) > status_number(master, count)
+            : status_number(worker, "\nSeccomp:") > 0)
+        doctor_say(d, "seccomp", NULL, "workers cannot open files or run programs");
+    else
+        doctor_warn(d, "seccomp",
+                    "a compromised worker could read the node key, because the kernel or "
+                    "container does not allow seccomp filters");
+}
+
+static void check_landlock(struct doctor *d)
+{
+    const json_t *landlock =
+        json_object_get(json_object_get(d->status, "nodes"), "landlock");
+
+    if (json_is_true(landlock))
+        doctor_say(d, "Landlock", NULL, "etcd cannot read the node key or the log");
+    else if (json_is_false(landlock))
+        doctor_warn(d, "Landlock",
+                    "etcd could read the node key and the log. Preventing that needs "
+                    "Linux 5.13 with Landlock enabled, and a libseccomp and container "
+                    "runtime that know its system calls");
+}
+
+/* Finds the packaged unit that runs the process. Returns false if there is none. */
+static bool find_unit(pid_t pid, char unit[UNIT_MAX])
+{
+    char groups[TEXT_MAX];
+    const char *at;
+
+    if (!read_proc(pid, "cgroup", groups))
+        return false;
+    at = strstr(groups, "/tally@");
+    if (at == NULL)
+        at = strstr(groups, "/tally.service");
+    return at != NULL && sscanf(at, "/%255[^/\n']", unit) == 1;
+}
+
+/* systemd ignores the settings of a unit that it does not know. Distributions backport
+ * some, so this asks for the values in effect instead of the version. */
+static void check_systemd(struct doctor *d)
+{
+    static const char *const hardening[] = {
+        "\nProtectClock=yes",      "\nProtectHostname=yes", "\nProtectKernelLogs=yes",
+        "\nProtectProc=invisible", "\nProcSubset=pid",      "\nRestrictSUIDSGID=yes"};
+    char unit[UNIT_MAX], missing[256] = "", *shown;
+
+    if (!find_unit(d->processes.master, unit) ||
+        doctor_capture("exec systemctl show -- \"$0\" </dev/null 2>&1", unit, &shown) !=
+            0)
+        return;
+    if (strstr(shown, "\nRestartKillSignal=2\n") != NULL)
+        doctor_say(d, "systemd", NULL, "restarts and upgrades keep calls");
+    else
+        doctor_warn(d, "systemd",
+                    "restarts and upgrades refuse new callers for up to drain-time, and "
+                    "then drop the remaining calls. Keeping them needs "
+                    "RestartKillSignal=SIGINT and systemd 244");
+    for (size_t i = 0; i < sizeof hardening / sizeof *hardening; i++)
+        if (strstr(shown, hardening[i]) == NULL)
+            snprintf(missing + strlen(missing), sizeof missing - strlen(missing), " %s",
+                     hardening[i] + 1);
+    if (missing[0] != '\0')
+        doctor_warn(d, "systemd",
+                    "this hardening is not in effect:%s. The full set needs systemd 247",
+                    missing);
+    free(shown);
+}
+
+void doctor_protections(struct doctor *d)
+{
+    check_seccomp(d);
+    check_landlock(d);
+    check_systemd(d);
+}
