@@ -14,7 +14,18 @@ install(FILES asterisk/extensions.conf asterisk/extensions-one-node.conf cluster
 # configure.sh chooses the port, and copies extensions_tally.conf to /etc/tally with the node's URL.
 file(GLOB include_files CONFIGURE_DEPENDS asterisk/extensions_tally*.conf)
 install(FILES ${include_files} ports.sh tally.conf DESTINATION ${CMAKE_INSTALL_DATADIR}/tally)
-install(PROGRAMS configure.sh DESTINATION ${CMAKE_INSTALL_DATADIR}/tally)
+install(PROGRAMS configure.sh restart_instances.sh DESTINATION ${CMAKE_INSTALL_DATADIR}/tally)
+
+# The portable build names its loader and libraries in the programs themselves. Unlike a wrapper script, this leaves
+# /proc/self/exe and the environment alone. DT_RPATH, unlike DT_RUNPATH, also applies to the libraries' dependencies.
+set(TALLY_LOADER "" CACHE STRING "For package.sh --portable: the installed path of the bundled dynamic loader")
+if(TALLY_LOADER)
+    get_filename_component(bundled ${TALLY_LOADER} DIRECTORY)
+    foreach(program tallyd tallyctl agicall tally-agi)
+        target_sources(${program} PRIVATE ${CMAKE_CURRENT_SOURCE_DIR}/portable/runtime.c)
+        target_link_options(${program} PRIVATE LINKER:--dynamic-linker=${TALLY_LOADER},-rpath=${bundled},--disable-new-dtags)
+    endforeach()
+endif()
 
 # One unit for the node of a machine, and a template for several of them: tally@NAME has /etc/tally/NAME.conf and
 # /var/lib/tally-NAME. They are written when they are installed, because `cmake --install --prefix` chooses the folder

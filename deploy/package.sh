@@ -2,7 +2,10 @@
 # Builds the Debian package: build/tally_VERSION_ARCH.deb.
 #
 #   sh deploy/package.sh [--release NAME [--arch arm64]] [--no-install]
+#   sh deploy/package.sh --portable [--no-install]
 #
+#   --portable      build for other distributions instead, with this machine's libraries bundled:
+#                   build/portable/tally-VERSION-TIME.ARCH.tar.gz and .rpm
 #   --release NAME  build for Debian 12 (bookworm) or 13 (trixie), on either: build/NAME/tally_VERSION_ARCH.deb. This needs
 #                   root. The first run puts a Debian of that release into build/roots/NAME, which later runs use again
 #   --arch arm64    with --release, build for 64-bit ARM machines, by a cross compiler:
@@ -20,7 +23,7 @@ bad_usage() { say "$1; sh deploy/package.sh --help tells the options"; exit 2; }
 
 top=$(cd "$(dirname "$0")/.." && pwd)
 build=${TALLY_BUILD:-$top/build}
-install=yes release='' arch=''
+install=yes release='' arch='' portable=no
 while [ $# -gt 0 ]; do
     case $1 in
     --release)
@@ -32,6 +35,7 @@ while [ $# -gt 0 ]; do
         arch=$2
         shift
         ;;
+    --portable) portable=yes ;;
     --no-install) install=no ;;
     -h | --help) usage; exit 0 ;;
     *) bad_usage "unknown option $1" ;;
@@ -39,6 +43,7 @@ while [ $# -gt 0 ]; do
     shift
 done
 [ -z "$arch" ] || [ -n "$release" ] || bad_usage "--arch needs --release, too"
+[ "$portable" = no ] || [ -z "$release" ] || bad_usage "--portable cannot be combined with --release"
 
 # What the package is built from.
 sources='CMakeLists.txt common replica server deploy README.md'
@@ -86,14 +91,14 @@ built_or_die() {
     die "the build failed; all of it: $2"
 }
 
-# take FROM TO: move the new package to TO and print its path. Earlier packages are kept for a rollback, but moved aside so
-# that TO/tally_*.deb matches only the new one.
+# take FROM TO PATTERN: move the new package to TO and print its path. Earlier packages are kept for a rollback, but moved
+# aside so that TO/PATTERN matches only the new one.
 take() {
     mkdir -p "$2"
-    for file in "$2"/tally_*.deb; do
+    for file in "$2"/$3; do
         [ ! -e "$file" ] || { mkdir -p "$2/previous" && mv "$file" "$2/previous/"; }
     done
-    for file in "$1"/tally_*.deb; do
+    for file in "$1"/$3; do
         mv "$file" "$2/" && printf '%s\n' "$2/${file##*/}"
     done
 }
@@ -107,7 +112,7 @@ build_here() {
     # Without its own check (-d), which asks for a C++ compiler, too.
     (cd "$build/package/tally" && dpkg-buildpackage -d -b -us -uc) >"$build/package/build.log" 2>&1 </dev/null || code=$?
     built_or_die "$code" "$build/package/build.log"
-    take "$build/package" "$build"
+    take "$build/package" "$build" 'tally_*.deb'
 }
 
 # install_needs ROOT: what debian/control names, and the cross compiler.
@@ -150,8 +155,16 @@ build_in_root() {
     code=0
     in_root "$root" sh -c "cd /srv/package/tally && dpkg-buildpackage ${arch:+-a $arch} -b -us -uc" >>"$log" 2>&1 || code=$?
     built_or_die "$code" "$log"
-    take "$root/srv/package" "$build/$name"
+    take "$root/srv/package" "$build/$name" 'tally_*.deb'
 }
 
 find_version
-if [ -n "$release" ]; then build_in_root; else build_here; fi
+if [ "$portable" = yes ]; then
+    # shellcheck source=deploy/portable/build.sh
+    . "$top/deploy/portable/build.sh"
+    build_portable
+elif [ -n "$release" ]; then
+    build_in_root
+else
+    build_here
+fi

@@ -10,6 +10,7 @@
 #   sh deploy/setup.sh --long     also what `sh tests/run.sh --long` needs
 #   sh deploy/setup.sh --bench    also what the benchmark compares Tally with, and draws with
 #   sh deploy/setup.sh --package  what building the Debian package needs beyond it
+#   sh deploy/setup.sh --portable what building the portable archive and RPM needs beyond it
 #   sh deploy/setup.sh --etcd     only etcd, for a cluster on this machine (run.sh --nodes). Installing its package
 #                                 would start a service, so it is unpacked in build/etcd-server; needs no root
 #   sh deploy/setup.sh --check    install nothing: name what is missing, exit 1 if anything is
@@ -46,8 +47,8 @@ test_packages="$quick_packages git $redis_libraries $php_libraries $sipp_librari
 # These are unpacked instead of installed. tests/servers/harness.py puts them on PATH.
 test_servers="etcd-server nginx prometheus redis-tools php8.2-cli systemd-container sip-tester"
 
-# Containers, and a machine of another architecture.
-long_packages="podman podman-compose runc qemu-system-arm cpio"
+# Containers, a machine of another architecture, and the portable RPM.
+long_packages="podman podman-compose runc qemu-system-arm cpio rpm rpmlint"
 
 usage() { sed -n '2,/^set /{/^set /d;s/^# \{0,1\}//;p}' "$0"; }
 say() { printf 'setup: %s\n' "$*" >&2; }
@@ -61,6 +62,7 @@ for option; do
     --bench) packages="$build_packages $redis_libraries etcd-client python3-matplotlib python3-pytest"
         servers="etcd-server redis-tools" ;;
     --package) packages="$build_packages $package_packages" ;;
+    --portable) packages="$build_packages rpm" ;;
     --etcd) etcd=yes ;;
     --check) check=yes ;;
     -h | --help) usage; exit 0 ;;

@@ -162,7 +162,7 @@ part_asterisk() { # calls from a real Asterisk, which is installed in a chroot i
     run_pytest asterisk "$many_jobs" asterisk tests/asterisk
 }
 
-part_package() { # the Debian package on a booted Debian 12; with --long, also Debian 13, ARM and the container
+part_package() { # the Debian package on a booted Debian 12; with --long, also Debian 13, the portable build, ARM and the container
     build release server_test_programs || return 0
     # shellcheck source=tests/package/part.sh
     . tests/package/part.sh

@@ -6,6 +6,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <unistd.h>
 #include <utlist.h>
 
 #include "common/base/clock.h"
@@ -312,6 +313,21 @@ static bool set_url(CURL *easy, const struct etcd_http_request *request)
     return set;
 }
 
+/* Debian's libcurl looks only for Debian's CA bundle, but the portable build brings it to
+ * the Red Hat family and SUSE. */
+static bool set_system_ca(CURL *easy)
+{
+    static const char *const bundles[] = {"/etc/pki/tls/certs/ca-bundle.crt",
+                                          "/etc/ssl/ca-bundle.pem"};
+
+    if (access("/etc/ssl/certs/ca-certificates.crt", F_OK) == 0)
+        return true;
+    for (size_t i = 0; i < sizeof bundles / sizeof *bundles; i++)
+        if (access(bundles[i], F_OK) == 0)
+            return curl_easy_setopt(easy, CURLOPT_CAINFO, bundles[i]) == CURLE_OK;
+    return true;
+}
+
 static bool set_tls_files(CURL *easy, const struct etcd_http_config *tls)
 {
 #ifndef OLD_LIBCURL
@@ -321,9 +337,10 @@ static bool set_tls_files(CURL *easy, const struct etcd_http_config *tls)
     if (tls->ca != NULL)
         curl_easy_setopt(easy, CURLOPT_CA_CACHE_TIMEOUT, 0L);
 #endif
-    return (tls->ca == NULL ||
-            (curl_easy_setopt(easy, CURLOPT_CAINFO, tls->ca) == CURLE_OK &&
-             curl_easy_setopt(easy, CURLOPT_CAPATH, NULL) == CURLE_OK)) &&
+    return (tls->ca == NULL
+                ? set_system_ca(easy)
+                : curl_easy_setopt(easy, CURLOPT_CAINFO, tls->ca) == CURLE_OK &&
+                      curl_easy_setopt(easy, CURLOPT_CAPATH, NULL) == CURLE_OK) &&
            (tls->cert == NULL ||
             curl_easy_setopt(easy, CURLOPT_SSLCERT, tls->cert) == CURLE_OK) &&
            (tls->key == NULL ||

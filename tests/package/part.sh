@@ -19,25 +19,25 @@ make_newer() {
 # What an installed Debian has of what is used here, and dig. What the package needs is there already, since the machines
 # that are booted from it reach no mirror.
 bare=systemd,systemd-sysv,dbus,procps,nftables,bind9-dnsutils
-# make_debian RELEASE FOLDER DEB OFFERED: a Debian to boot, for tests of that package. OFFERED are packages that tests install
-# there.
+# make_debian RELEASE FOLDER INSTALLED OFFERED: a Debian to boot. INSTALLED is a comma-separated list of its packages. OFFERED
+# are packages that tests install there.
 make_debian() {
-    [ "$(cat "$2/complete" 2>/dev/null)" != "$bare $4" ] || return 0
-    make_root "$1" "$2" --variant=minbase \
-        --include="$bare,$(dpkg-deb -f "$3" Depends | sed 's/([^)]*)//g; s/|[^,]*//g; s/ //g')" || return 1
+    [ "$(cat "$2/complete" 2>/dev/null)" != "$3 $4" ] || return 0
+    make_root "$1" "$2" --variant=minbase --include="$3" || return 1
     # shellcheck disable=SC2086
     [ -z "$4" ] || chroot "$2" apt-get install -y --no-install-recommends --download-only $4 </dev/null || return 1
     # Each machine has a name of its own.
     rm -f "$2/etc/hostname"
     echo '127.0.0.1 localhost' >"$2/etc/hosts"
-    echo "$bare $4" >"$2/complete"
+    echo "$3 $4" >"$2/complete"
 }
 
 # test_machines NAME RELEASE DIRECTORY DEB NEWER OFFERED MARKERS PATH...: tests a package on booted machines.
 test_machines() (
     machines=$1 offered=$6 selection=$7
     export TALLY_DEBIAN="$3" TALLY_DEB="$4" TALLY_NEWER_DEB="$5"
-    step "$machines-install" make_debian "$2" "$3" "$4" "$offered" || exit 0
+    depends=$(dpkg-deb -f "$4" Depends | sed 's/([^)]*)//g; s/|[^,]*//g; s/ //g')
+    step "$machines-install" make_debian "$2" "$3" "$bare,$depends" "$offered" || exit 0
     shift 7
     # shellcheck disable=SC2154 # tests/parts.sh sets many_jobs.
     run_pytest "$machines" "$many_jobs" "$selection" "$@"
@@ -82,6 +82,18 @@ test_arm64() {
     fi
     step package-arm64-call \
         sh tests/package/arm64.sh "$(echo "$arm"/tally_*.deb)" "$TALLY_BUILD/roots/trixie-arm64" "$TALLY_RESULTS/arm64" || :
+}
+
+# test_portable: the portable archive and RPM on Debian 11. The second build, which only relinks, is the upgrade.
+test_portable() {
+    portable=$TALLY_BUILD/portable bullseye=$TALLY_BUILD/debian-bullseye
+    rm -rf "$portable/previous"
+    step portable-build sh deploy/package.sh --portable --no-install || return 0
+    step portable-rebuild sh deploy/package.sh --portable --no-install || return 0
+    step portable-rpmlint rpmlint --strict --rpmlintrc tests/package/rpmlintrc "$portable"/tally-*.rpm || :
+    step portable-install make_debian bullseye "$bullseye" systemd,systemd-sysv,dbus,procps,man-db,rpm etcd-server || return 0
+    step portable env TALLY_DEBIAN="$bullseye" TALLY_PORTABLE="$portable" \
+        /usr/bin/python3 -m pytest --junit-xml="$TALLY_RESULTS/portable.xml" tests/package/test_portable.py || :
 }
 
 # keep_podman: it has its images, volumes and networks in the build folder from here on. It uses runc, if that is there, since
@@ -136,6 +148,7 @@ test_packages() {
         'not platform' tests/package
     [ "$TALLY_LONG" = 1 ] || return 0
     test_release trixie
+    test_portable
     test_container
     test_arm64
 }

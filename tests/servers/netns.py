@@ -37,7 +37,11 @@ class Namespace:
     """With it, the thread that uses it is inside: what sockets it makes, and what processes it starts, stay
     there."""
 
-    def __init__(self):
+    def __init__(self, pid=None):
+        """Creates a network namespace, or opens that of the process `pid`."""
+        if pid:
+            self.fd = os.open(f"/proc/{pid}/ns/net", os.O_RDONLY)
+            return
         _check(_libc.unshare(CLONE_NEWNET), "unshare")
         try:
             self.fd = os.open("/proc/thread-self/ns/net", os.O_RDONLY)

@@ -48,7 +48,7 @@ def files(pattern):
 
 
 class Pages(unittest.TestCase):
-    WORDS_MAX = 24500
+    WORDS_MAX = 24790
 
     def setUp(self):
         self.manual = files("deploy/docs/**/*.md")

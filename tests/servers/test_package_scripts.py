@@ -194,6 +194,7 @@ class Unit(ServerTest):
         os.makedirs(os.path.join(self.folder, "run/systemd/system"))
         write(f"{self.folder}/usr/share/tally/configure.sh")
         os.chmod(f"{self.folder}/usr/share/tally/configure.sh", 0o755)
+        shutil.copy(os.path.join(ROOT, "deploy", "restart_instances.sh"), f"{self.folder}/usr/share/tally")
         systemctl = """case "$*" in
             list-units*) printf 'tally@%s.service loaded %s - Tally\\n' down failed up active ;;
             *is-enabled*) echo disabled ;;

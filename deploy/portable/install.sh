@@ -1,0 +1,105 @@
+#!/bin/sh
+# Installs, upgrades or downgrades the portable build of Tally in /opt/tally, and starts it. Run it as root.
+#
+#   sh install.sh
+#   sh /opt/tally/install.sh --remove    remove the programs, but keep the configuration and the data
+#
+# Exit status: 0 success, 1 failure, 2 usage error.
+set -eu
+umask 022
+PATH=$PATH:/usr/sbin:/sbin
+
+usage() { sed -n '2,/^set /{/^set /d;s/^# \{0,1\}//;p}' "$0"; }
+die() { printf 'install.sh: %s\n' "$*" >&2; exit 1; }
+
+here=$(cd "$(dirname "$0")" && pwd)
+# Lists the files outside /opt/tally that this script has installed.
+manifest=/opt/tally/manifest
+
+check_host() {
+    systemd=$(systemctl --version 2>/dev/null | sed -n '1s/^systemd \([0-9]*\).*/\1/p')
+    [ "${systemd:-0}" -ge 239 ] ||
+        die "Tally's service needs systemd 239 or later, but this system has ${systemd:-none}. Use the container instead"
+    # The unit of an installation from source would take precedence over this one.
+    for path in /usr/local/lib/systemd/system/tally.service $(cat "$here/manifest"); do
+        if { [ -e "$path" ] || [ -L "$path" ]; } && ! grep -qsxF "$path" "$manifest"; then
+            die "$path belongs to another installation of Tally. Remove that first, but do not purge its data"
+        fi
+    done
+}
+
+# replace FROM TO: copies a file or a symbolic link atomically.
+replace() {
+    mkdir -p "${2%/*}"
+    rm -f "$2.new"
+    cp -P --no-preserve=mode "$1" "$2.new"
+    mv -T "$2.new" "$2"
+}
+
+# copy_build FROM TO: the copy belongs to root and is readable by all, however the archive was unpacked.
+copy_build() {
+    rm -rf "$2.new"
+    mkdir -p /opt/tally
+    cp -RP "$1" "$2.new"
+    chmod -R u=rwX,go=rX "$2.new"
+    mv -T "$2.new" "$2"
+}
+
+# relabel PATH...: applies the default SELinux labels. The policy knows bin, sbin and lib anywhere below /opt.
+relabel() { ! command -v restorecon >/dev/null || restorecon -R "$@"; }
+
+# remove_builds KEEP: removes all builds except the directory KEEP.
+remove_builds() {
+    for other in /opt/tally/[0-9]*+[0-9]*-[0-9]*; do
+        [ "$other" = "$1" ] || rm -rf "$other"
+    done
+}
+
+install_build() {
+    [ -d "$here/opt/tally" ] || die "$here is not an unpacked archive of Tally"
+    check_host
+    home=/opt/tally/$(ls "$here/opt/tally")
+    [ -d "$home" ] || copy_build "$here$home" "$home"
+    relabel /opt/tally
+    if ! output=$("$home/sbin/tallyd" --version 2>&1); then
+        [ "$(readlink -f /opt/tally/current)" = "$(readlink -f "$home")" ] || rm -rf "$home"
+        rmdir --ignore-fail-on-non-empty /opt/tally
+        die "this build does not run on this machine ($(uname -m), Linux $(uname -r)), so nothing was changed: $output"
+    fi
+    # Record the files before creating them, so that an interrupted installation can be repeated.
+    touch "$manifest"
+    sort -u -o "$manifest" "$manifest" "$here/manifest"
+    replace "$here/install.sh" /opt/tally/install.sh
+    while read -r path; do
+        if grep -qxF "$path" "$here/manifest"; then
+            replace "$here$path" "$path"
+            [ -L "$path" ] || relabel "$path"
+        else
+            rm -f "$path"
+        fi
+    done <"$manifest"
+    replace "$here/manifest" "$manifest"
+    "$home/share/tally/activate.sh" ||
+        die "Tally is installed but did not start. See: journalctl -u tally. To roll back, install the previous archive"
+    remove_builds "$home"
+    echo "Installed $output in $home. To check it, run: tallyctl doctor"
+}
+
+remove_installation() {
+    [ -f "$manifest" ] || die "this script has not installed Tally here. To remove the RPM, run: rpm -e tally"
+    [ ! -e /opt/tally/current ] || /opt/tally/current/share/tally/activate.sh --stop
+    xargs rm -f /opt/tally/current <"$manifest"
+    remove_builds ''
+    rm -f "$manifest" /opt/tally/install.sh
+    rmdir --ignore-fail-on-non-empty /opt/tally
+    [ ! -d /run/systemd/system ] || systemctl daemon-reload
+}
+
+case $* in
+'') action=install_build ;;
+--remove) action=remove_installation ;;
+-h | --help) usage; exit 0 ;;
+*) echo "install.sh: unexpected argument: $*" >&2; usage >&2; exit 2 ;;
+esac
+[ "$(id -u)" -eq 0 ] || die "run this as root"
+"$action"

@@ -1,0 +1,317 @@
+"""Tests the portable archive and RPM on a booted Debian 11, which lacks the libraries that Tally is built with.
+
+TALLY_PORTABLE is the output directory of two runs of `package.sh --portable`: the second build is the upgrade."""
+
+import contextlib
+import glob
+import json
+import os
+import re
+import shutil
+import socket
+import subprocess
+import sys
+import tempfile
+import types
+
+import pytest
+
+from harness import ROOT, TMP, die_with_parent, eventually, run, seconds
+from limit_callers import LimitCall
+from long_call_generator import SCRIPT
+from machines import Lan
+from netns import Namespace
+from restart_test_helpers import RestartTest, master_pid, restart
+
+pytestmark = [pytest.mark.long, pytest.mark.platform]
+
+BUILDS = os.environ.get("TALLY_PORTABLE", "")
+SERVER = "192.0.2.254"  # the network's own address, where the tests run DNS and etcd
+CONF = "/etc/tally/tally.conf"
+
+
+def built(which, suffix):
+    return max(glob.glob(os.path.join(BUILDS, {"old": "previous", "new": ""}[which], f"tally-*{suffix}")))
+
+
+def home(which):
+    """Returns the directory into which a build installs."""
+    return "/opt/tally/" + re.fullmatch(r"tally-(.*)\.\w+\.rpm", os.path.basename(built(which, ".rpm")))[1]
+
+
+def unpack(machine, which):
+    """Unpacks an archive as an ordinary user with a strict umask, and returns the command that installs it."""
+    archive = machine.put(built(which, ".tar.gz"))
+    machine.sh(f"cd /tmp; umask 077; setpriv --reuid=nobody tar xf {archive}; rm {archive}")
+    return f"sh /tmp/{os.path.basename(archive).removesuffix('.tar.gz')}/install.sh"
+
+
+def install_archive(machine, which="old"):
+    return machine.sh(unpack(machine, which), limit=120)
+
+
+def install_rpm(machine, which="old"):
+    # Debian's packages are not in rpm's database, so it cannot check dependencies.
+    return machine.sh(f"rpm -U --oldpackage --nodeps {machine.put(built(which, '.rpm'))}", limit=120)
+
+
+def call(machine, host="127.0.0.1"):
+    """Counts once, and returns the number and its status."""
+    output = machine.run("agicall", "--json", f"agi://{host}/count", "hits").stdout
+    return json.loads(output)["number"], re.search(r'"TALLY_STATUS":"(\w+)"', output)[1]
+
+
+def append(machine, path, text):
+    machine.write(path, machine.read(path) + text)
+
+
+def warnings(machine, check):
+    lines = map(json.loads, machine.run("tallyctl", "--json", "doctor", check=False).stdout.splitlines())
+    return [line["what"] for line in lines if line["check"] == check and line["degraded"]]
+
+
+def join(machine, invitation):
+    """Returns the command's output. Its exit status is 1 if numbers are not FINAL yet."""
+    return machine.sh(re.search(r"tallyctl cluster join \S+", invitation)[0], check=False, limit=120)
+
+
+def files_of_tally(machine):
+    return machine.sh("find /opt /usr /etc/systemd -name '*tally*' -o -name 'agicall*'")
+
+
+class PortableTest(RestartTest):
+    def boot(self, name="vm"):
+        machine = self.switch_on(name).wait_up()
+        machine.sh("rm -f /etc/resolv.conf")
+        return machine
+
+    def lan(self, *machines):
+        lan = Lan()
+        self.addCleanup(lan.close)
+        for number, machine in enumerate(machines, 1):
+            lan.plug(machine, f"192.0.2.{number}")
+        return lan
+
+    @contextlib.contextmanager
+    def server(self, lan, *command):
+        with subprocess.Popen([*lan.enter(), *command], stdin=subprocess.DEVNULL, stdout=subprocess.PIPE, text=True,
+                              stderr=subprocess.DEVNULL, preexec_fn=die_with_parent) as process:
+            try:
+                yield process
+            finally:
+                process.kill()
+
+
+class Archive(PortableTest):
+    def setUp(self):
+        super().setUp()
+        self.machine = self.boot()
+
+    def test_it_serves_a_call_a_limit_and_a_page(self):
+        machine = self.machine
+        self.assertNotRegex(machine.sh("ldconfig -p"), r"libnng|libsodium|libuv\.|libcurl|libcrypto.so.3|libjansson")
+        self.assertIn("#tryinclude /etc/tally/extensions_tally.conf", install_archive(machine))
+        self.assertEqual(call(machine), (1, "FINAL"))
+        self.assertEqual(machine.sh("systemctl is-enabled tally; stat -c %U /var/lib/tally"), "enabled\ntally\n")
+        self.assertEqual(machine.sh("find /opt/tally ! -type l '(' ! -user root -o ! -perm -004 -o -perm /022 ')'"), "")
+        self.assertEqual(warnings(machine, "systemd") + warnings(machine, "seccomp"), [])
+        self.assertIn("OLDER SYSTEMS", machine.sh("man tallyd"))
+        machine.sh("test -f /usr/share/doc/tally/index.md; test -f /usr/share/tally/extensions_tally_freepbx.conf")
+
+        machine.write(CONF, "[node]\nstate = /var/lib/tally\n"
+                            "[web]\nlisten = 127.0.0.1:8080\n[page lobby]\ntitle = Now serving\ncounter = hits\n")
+        restart(machine)
+
+        network = Namespace(machine.pid)
+        self.addCleanup(network.close)
+
+        def connect(limit):
+            with network:
+                return socket.create_connection(("127.0.0.1", 4573), seconds(limit))
+        node = types.SimpleNamespace(connect=connect, url=lambda path="": f"agi://127.0.0.1/{path}")
+        calls = [LimitCall(node, "trunk=1") for _ in range(2)]
+        self.addCleanup(calls[0].end)
+        self.assertEqual([one.status for one in calls], ["FINAL", "DENIED"])
+        get = r"exec 3<>/dev/tcp/127.0.0.1/8080; printf 'GET /lobby HTTP/1.0\r\nHost: localhost\r\n\r\n' >&3; cat <&3"
+        eventually(lambda: "Now serving" in machine.run("bash", "-c", get, check=False).stdout, 20, "the page loads")
+
+    def test_it_uses_the_host_s_names_and_time_zone_but_none_of_its_libraries(self):
+        machine = self.machine
+        machine.write("/etc/nsswitch.conf", "passwd: compat\ngroup: compat\nhosts: files hesiod dns\n")
+        machine.write("/etc/resolv.conf", f"nameserver {SERVER}\n")
+        append(machine, "/etc/hosts", "127.0.0.1 in-hosts\n")
+        machine.sh("ln -sf /usr/share/zoneinfo/Asia/Kolkata /etc/localtime")
+        install_archive(machine)
+        self.assertEqual(call(machine, "in-hosts"), (1, "FINAL"))
+        self.assertIn("+05:30", machine.sh("tallyctl export --format json"))
+        machine.sh("printf 'imported,7\\n' | iconv -t UTF-16 >/srv/totals.csv")
+        lan = self.lan(machine)
+        with tempfile.NamedTemporaryFile("w", dir=TMP) as zone:
+            print("in-dns.example.net. IN A 127.0.0.1", file=zone, flush=True)
+            dns_py = os.path.join(ROOT, "tests", "asterisk", "dns.py")
+            with self.server(lan, sys.executable, "-B", dns_py, SERVER, zone.name) as dns:
+                self.assertEqual(dns.stdout.readline(), "ready\n")
+                trace = machine.sh("""export LD_DEBUG=libs LD_LIBRARY_PATH=/lib/$(uname -m)-linux-gnu
+                                      agicall agi://in-dns.example.net/count hits
+                                      tallyctl import /srv/totals.csv --yes
+                                      tallyd -n""")
+        self.assertEqual(machine.sh("tallyctl get hits; tallyctl get imported"), "2\n7\n")
+        loaded = re.findall(r"calling init: (\S+)", trace)
+        for pid in machine.sh("pgrep tallyd").split():
+            loaded += re.findall(r"(?m) r-xp .* (/\S+)$", machine.sh(f"cat /proc/{pid}/maps"))
+        self.assertEqual({os.path.dirname(path) for path in loaded}, {home("old") + "/lib", home("old") + "/sbin"})
+        self.assertEqual(machine.sh(f"readlink /proc/{master_pid(machine)}/exe"), home("old") + "/sbin/tallyd\n")
+        self.assertEqual(sorted(machine.sh("env -i /usr/bin/tallyctl when hits 1 -- /usr/bin/env").split()),
+                         ["TALLY_COUNTER=hits", "TALLY_TOTAL=2"])
+
+    def test_every_library_is_listed_with_its_version_and_license(self):
+        install_archive(self.machine)
+        bundled = "/usr/share/doc/tally/bundled"
+        rows = [line.split("\t") for line in self.machine.sh(f"tail -n +2 {bundled}/versions.tsv").splitlines()]
+        self.assertEqual(sorted(row[0] for row in rows), sorted(self.machine.sh("ls /opt/tally/current/lib").split()))
+        for _, package, version, _, _ in rows:
+            self.assertEqual(run("dpkg-query", "-W", "-f", "${Version}", package).stdout, version)
+        self.machine.sh(f"cd {bundled}; wc common-licenses/LGPL-2.1 " + " ".join(f"{row[1]}.copyright" for row in rows))
+
+    def test_the_installer_refuses_an_unsuitable_system_and_changes_nothing(self):
+        machine, install = self.machine, unpack(self.machine, "old")
+        for prepare, undo, cause in (
+                ("echo 'echo systemd 219' >/usr/sbin/systemctl; chmod +x /usr/sbin/systemctl", "rm /usr/sbin/systemctl",
+                 "needs systemd 239 or later, but this system has 219"),
+                ("touch /usr/bin/tallyctl", "rm /usr/bin/tallyctl", "/usr/bin/tallyctl belongs to another"),
+                ("mount -t tmpfs -o noexec tmpfs /opt", "umount /opt", "does not run on this machine.*denied")):
+            machine.sh(prepare)
+            refused = machine.run("sh", "-c", install, check=False)
+            self.assertEqual(refused.returncode, 1)
+            self.assertRegex(refused.stderr, cause)
+            machine.sh(undo)
+            self.assertEqual(files_of_tally(machine), "")
+
+    def test_it_runs_and_reports_what_is_missing_under_a_systemd_like_version_239(self):
+        machine = self.machine
+        install_archive(machine)
+        # That version ignores these settings, and its allow list lacks the newer system calls.
+        machine.sh(r"""cd /usr/lib/systemd/system
+            sed -Ei 's/^(RestartKillSignal|OOMPolicy|Protect(Clock|Hostname|KernelLogs|Proc)|ProcSubset)=/Unknown&/
+                     s/^RestrictSUIDSGID=/Unknown&/
+                     s/^SystemCallErrorNumber=/SystemCallFilter=~clone3 faccessat2 close_range rseq\n&/' tally.service
+            systemctl daemon-reload
+            systemctl restart tally""")
+        self.assertEqual(call(machine), (1, "FINAL"))
+        restarts, hardening = warnings(machine, "systemd")
+        self.assertRegex(restarts, "restarts and upgrades .* drop the remaining calls.*systemd 244")
+        self.assertIn("ProtectProc=invisible", hardening)
+        restart(machine)
+        self.assertEqual(call(machine), (2, "FINAL"))
+
+
+class Lifecycle(PortableTest):
+    def check_lifecycle(self, install, remove):
+        machine = self.boot()
+        machine.sh("touch /etc/freepbx.conf")
+        self.assertIn("port 4673, because FreePBX", install(machine))
+        self.assertEqual(call(machine, "127.0.0.1:4673"), (1, "FINAL"))
+        conf = f"[node]\nstate = /var/lib/tally\n[fastagi]\nlisten = 127.0.0.1:4573\n{SCRIPT}"
+        machine.write(CONF, conf)
+        machine.write("/etc/tally/east.conf",
+                      "[node]\nstate = /var/lib/tally-east\n[fastagi]\nlisten = 127.0.0.1:4601\n")
+        machine.sh("systemctl restart tally; systemctl enable --now tally@east")
+        held, new_calls = self.start_calls(machine, "hold", 20, 0), self.start_calls(machine, "come", 10, 1)
+        for which in ("new", "new", "old"):
+            if install is install_rpm and machine.sh("readlink -f /opt/tally/current").strip() == home(which):
+                continue  # Unlike the installer, rpm refuses to install a version again.
+            self.run_event(machine, lambda machine, which=which: install(machine, which), 20)
+            self.assertEqual(machine.sh("ls -d /opt/tally/[0-9]*"), home(which) + "\n")
+            for unit in ("tally", "tally@east"):
+                self.assertEqual(machine.sh(f"readlink /proc/{master_pid(machine, unit)}/exe"),
+                                 home(which) + "/sbin/tallyd\n")
+        self.assertCallsIntact(machine, held.calls() + new_calls.calls())
+        self.assertEqual(call(machine), (2, "FINAL"))
+
+        with self.assertRaisesRegex(AssertionError, "belongs to another installation|installed from the archive"):
+            (install_archive if install is install_rpm else install_rpm)(machine, "new")
+        self.assertIn("data and keys in /var/lib/tally", machine.sh(remove, limit=120))
+        self.assertEqual(machine.sh("ps -C tallyd -o stat= | grep -v Z || :") + files_of_tally(machine), "")
+        install(machine, "new")
+        self.assertEqual((call(machine), machine.read(CONF)), ((3, "FINAL"), conf))
+
+    def test_the_archive_keeps_calls_and_counts_across_an_upgrade_and_a_downgrade(self):
+        self.check_lifecycle(install_archive, "sh /opt/tally/install.sh --remove")
+
+    def test_the_rpm_keeps_calls_and_counts_across_an_upgrade_and_a_downgrade(self):
+        self.check_lifecycle(install_rpm, "rpm -e tally")
+
+    def test_the_rpm_is_installed_upgraded_and_removed_in_a_root_that_is_not_booted(self):
+        machine = self.boot()
+        old, new = (machine.put(built(which, ".rpm")) for which in ("old", "new"))
+        self.assertEqual({line.split()[0] for line in machine.sh(f"rpm -qp --requires --provides {old}").splitlines()
+                          if not line.startswith(("rpmlib(", "tally"))},
+                         {"/bin/sh", "systemd", "coreutils", "findutils", "gawk", "grep", "sed"})
+        output = machine.run("unshare", "--mount", "sh", "-ec", f"""
+            mount -t tmpfs tmpfs /run
+            rpm -i --nodeps {old}
+            rpm -U --nodeps {new}
+            rpm -V --nodeps tally
+            systemctl is-enabled tally
+            tallyd -n
+            rpm -e tally""", limit=120)
+        self.assertIn("\nenabled\n", output.stdout)
+        self.assertNotIn("scriptlet", output.stderr)
+        self.assertEqual(files_of_tally(machine), "")
+
+
+class Cluster(PortableTest):
+    def pair(self):
+        machines = [self.boot(name) for name in ("one", "two")]
+        lan = self.lan(*machines)
+        for machine in machines:
+            # OpenSSL would refuse to work with this file.
+            machine.write("/etc/ssl/openssl.cnf", "config_diagnostics = 1\nopenssl_conf = init\n[init]\n"
+                                                  "providers = list\n[list]\nfips = fips\n[fips]\nactivate = 1\n")
+            machine.sh("mkdir -p /usr/lib/ssl; ln -sf /etc/ssl/openssl.cnf /usr/lib/ssl/")
+            install_archive(machine)
+        return lan, *machines
+
+    def assertFinal(self, *machines):
+        for machine in machines:
+            eventually(lambda: machine.run("tallyctl", "status", check=False).returncode == 0, 90, "the node is OK")
+        self.assertEqual([call(machine) for machine in machines * 2], [(number, "FINAL") for number in (1, 2, 3, 4)])
+
+    @staticmethod
+    def install_etcd(machine):
+        """Stands in for the static binary of an etcd release: this machine's etcd, with its C library."""
+        etcd = shutil.which("etcd")
+        files = [etcd, *re.findall(r"(/\S+) \(", run("ldd", etcd).stdout)]
+        machine.sh(f"mkdir /usr/local/etcd; mv {' '.join(map(machine.put, files))} /usr/local/etcd")
+        machine.write("/srv/etcd", '#!/bin/sh\nd=/usr/local/etcd\nexec $d/ld-* --library-path $d $d/etcd "$@"\n')
+        machine.sh("chmod 755 /srv/etcd; mv /srv/etcd /usr/local/bin/")
+
+    def test_it_says_how_to_get_etcd_and_then_gives_final_numbers(self):
+        _, one, two = self.pair()
+        invited = one.sh("tallyctl cluster invite")
+        self.assertRegex(invited, "github.com/etcd-io/etcd/releases to /usr/local/bin")
+        self.assertNotIn("apt-get", invited)
+        self.assertIn("etcd/releases", join(two, invited))
+        one.sh("dpkg-deb --fsys-tarfile /var/cache/apt/archives/etcd-server_*.deb | tar -C / -x ./usr/bin/etcd")
+        eventually(lambda: re.search(r"needs etcd 3\.4 or later, but /usr/bin/etcd .* 3\.3\.",
+                                     " ".join(one.sh("tallyctl status", check=False).split())), 60, "3.3 is refused")
+        self.install_etcd(one)
+        self.install_etcd(two)
+        self.assertFinal(one, two)
+
+    def test_an_external_etcd_is_verified_with_the_ca_bundle_of_red_hat_and_of_suse(self):
+        lan, one, two = self.pair()
+        folder = tempfile.mkdtemp(dir=TMP)
+        self.addCleanup(shutil.rmtree, folder)
+        run("openssl", "req", "-x509", "-newkey", "rsa:2048", "-nodes", "-subj", "/CN=etcd", "-addext",
+            "subjectAltName=DNS:etcd.example.net", "-keyout", f"{folder}/key", "-out", f"{folder}/ca")
+        for machine, bundle in ((one, "/etc/pki/tls/certs/ca-bundle.crt"), (two, "/etc/ssl/ca-bundle.pem")):
+            machine.sh(f"rm -rf /etc/ssl/certs; install -D -m 644 {machine.put(f'{folder}/ca')} {bundle}")
+            append(machine, "/etc/hosts", f"{SERVER} etcd.example.net\n")
+            append(machine, CONF, "\n[etcd]\nendpoint = https://etcd.example.net\n")
+            restart(machine)
+        url = f"https://{SERVER}:2379"
+        with self.server(lan, "etcd", f"--data-dir={folder}/data", f"--listen-client-urls={url}",
+                         f"--advertise-client-urls={url}", f"--cert-file={folder}/ca", f"--key-file={folder}/key"):
+            join(two, one.sh("tallyctl cluster invite"))
+            self.assertFinal(one, two)
