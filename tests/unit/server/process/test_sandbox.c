@@ -138,6 +138,8 @@ Test(sandbox, it_can_start_no_program)
 
 Test(sandbox, a_kernel_without_the_action_kill_process_still_enforces_the_filter)
 {
+    /* libseccomp learns the number of seccomp(2) only when it probes the kernel. */
+    cr_assert_geq(seccomp_api_get(), 2);
     cr_assert_eq(seccomp_api_set(2), 0);
     ends_with(nothing, 7);
     is_killed(start_program);
