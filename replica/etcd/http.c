@@ -314,11 +314,11 @@ static bool set_url(CURL *easy, const struct etcd_http_request *request)
 }
 
 /* Debian's libcurl looks only for Debian's CA bundle, but the portable build brings it to
- * the Red Hat family and SUSE. */
+ * the Red Hat family and SUSE. Fedora 44 drops the link /etc/pki/tls/certs/ca-bundle.crt. */
 static bool set_system_ca(CURL *easy)
 {
-    static const char *const bundles[] = {"/etc/pki/tls/certs/ca-bundle.crt",
-                                          "/etc/ssl/ca-bundle.pem"};
+    static const char *const bundles[] = {
+        "/etc/pki/ca-trust/extracted/pem/tls-ca-bundle.pem", "/etc/ssl/ca-bundle.pem"};
 
     if (access("/etc/ssl/certs/ca-certificates.crt", F_OK) == 0)
         return true;
