@@ -14,8 +14,8 @@ struct warden_binary {
     char path[PATH_MAX]; /* "" if etcd is not installed */
     struct stat file;
     unsigned generation; /* incremented when the binary may have changed */
-    /* 304023 for 3.4.23; 0 if `etcd --version` printed no supported version, in which case `output`
-     * has the first line that it did print. */
+    /* 304023 for 3.4.23; 0 if `etcd --version` printed no supported version, in which
+     * case `output` has the first line that it did print. */
     uint32_t release;
     char output[WARDEN_REASON_SIZE];
 };

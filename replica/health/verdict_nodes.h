@@ -10,7 +10,8 @@
 /* What to do instead on other systems, and on Debian before 12, whose etcd is too old. */
 #define VERDICT_DOWNLOAD_ETCD                                                 \
     "copy the program etcd from https://github.com/etcd-io/etcd/releases to " \
-    "/usr/local/bin. Use one version on all nodes, 3.4 or later"
+    "/usr/local/bin. Use one minor version on all nodes, 3.4 or later, "      \
+    "in its latest patch release"
 
 typedef void verdict_report_fn(void *arg, enum verdict_word severity, const char *what,
                                const char *remedy);
