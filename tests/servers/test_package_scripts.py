@@ -31,7 +31,7 @@ def run_script(root, script, *args, programs=None, **variables):
     for name, code in (programs or {}).items():
         write(f"{root}/bin/{name}", f"#!/bin/sh\n{code}\n")
         os.chmod(f"{root}/bin/{name}", 0o755)
-    script = re.sub(r"(?<![\w/])/(var|etc|run|usr|lib)/", root + r"/\1/", script)
+    script = re.sub(r"(?<![\w/])/(var|etc|run|usr|lib|opt)/", root + r"/\1/", script)
     return subprocess.run(["sh", "-c", script, "sh", *args], check=True, text=True, stdin=subprocess.DEVNULL,
                           stdout=subprocess.PIPE, timeout=seconds(30),
                           env={**os.environ, "PATH": f"{root}/bin:{os.environ['PATH']}", **variables}).stdout
@@ -211,6 +211,14 @@ class Unit(ServerTest):
         write(policy, "#!/bin/sh\nexit 101\n")
         os.chmod(policy, 0o755)
         self.assertEqual(restarted(), [])
+
+
+class Preinst(ServerTest):
+    def test_the_package_is_not_unpacked_over_the_portable_build(self):
+        run_script(self.folder, shipped("debian/tally.preinst"), "install")
+        write(f"{self.folder}/opt/tally/manifest")
+        with self.assertRaises(subprocess.CalledProcessError):
+            run_script(self.folder, shipped("debian/tally.preinst"), "install")
 
 
 class Chroots(ServerTest):
