@@ -16,7 +16,7 @@ bundle_libraries() {
     bundled=$1/share/doc/tally/bundled
     mkdir -p "$1/lib" "$bundled"
     # Debian's copyright files refer to these texts.
-    cp -RL /usr/share/common-licenses "$bundled/"
+    cp -RP /usr/share/common-licenses "$bundled/"
     printf 'library\tDebian package\tversion\tsource package\tsource version\n' >"$bundled/versions.tsv"
     needed=$(env -u LD_LIBRARY_PATH -u LD_PRELOAD ldd "$1"/bin/* "$1"/sbin/*)
     case $needed in *'not found'*) die "ldd cannot find a library: $needed" ;; esac
@@ -39,7 +39,7 @@ stage_portable() {
     home=$1/opt/tally/$id
     DESTDIR=$1 cmake --install "$work" --prefix /opt/tally/current --strip >>"$log"
     mv "$1/opt/tally/current" "$home"
-    install -m 755 "$top/deploy/portable/activate.sh" "$home/share/tally/"
+    install -m 755 "$top/deploy/portable/service.sh" "$home/share/tally/"
     install -m 644 "$top/LICENSE" "$home/share/doc/tally/"
     # The units are not links, because systemd reads them before /opt may be mounted.
     install -D -m 644 "$top/deploy/debian/tally.sysusers" "$1/usr/lib/sysusers.d/tally.conf"

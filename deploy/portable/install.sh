@@ -36,12 +36,21 @@ replace() {
     mv -T "$2.new" "$2"
 }
 
-# copy_build FROM TO: the copy belongs to root and is readable by all, however the archive was unpacked.
+# /opt/tally may be a mount point, or hold the administrator's files.
+remove_top_if_empty() { rmdir /opt/tally 2>/dev/null || :; }
+
+# copy_build FROM TO: the copy belongs to root and is readable by all, however the archive was unpacked. It replaces an
+# installed copy of the same build, which may be damaged.
 copy_build() {
-    rm -rf "$2.new"
+    rm -rf "$2.new" "$2.old"
     mkdir -p /opt/tally
-    cp -RP "$1" "$2.new"
+    if ! output=$(cp -RP "$1" "$2.new" 2>&1); then
+        rm -rf "$2.new"
+        remove_top_if_empty
+        die "cannot copy the build, so nothing was changed: $(echo "$output" | head -n 1)"
+    fi
     chmod -R u=rwX,go=rX "$2.new"
+    [ ! -d "$2" ] || mv -T "$2" "$2.old"
     mv -T "$2.new" "$2"
 }
 
@@ -59,11 +68,11 @@ install_build() {
     [ -d "$here/opt/tally" ] || die "$here is not an unpacked archive of Tally"
     check_host
     home=/opt/tally/$(ls "$here/opt/tally")
-    [ -d "$home" ] || copy_build "$here$home" "$home"
+    copy_build "$here$home" "$home"
     relabel /opt/tally
     if ! output=$("$home/sbin/tallyd" --version 2>&1); then
         [ "$(readlink -f /opt/tally/current)" = "$(readlink -f "$home")" ] || rm -rf "$home"
-        rmdir --ignore-fail-on-non-empty /opt/tally
+        remove_top_if_empty
         die "this build does not run on this machine ($(uname -m), Linux $(uname -r)), so nothing was changed: $output"
     fi
     # Record the files before creating them, so that an interrupted installation can be repeated.
@@ -79,7 +88,12 @@ install_build() {
         fi
     done <"$manifest"
     replace "$here/manifest" "$manifest"
-    "$home/share/tally/activate.sh" ||
+    [ -L /opt/tally/current ] || "$home/share/tally/service.sh" setup
+    # Switch atomically, and only to files that are on disk. Running processes keep the libraries that they have mapped.
+    sync -f "$home"
+    ln -sfn "${home##*/}" /opt/tally/current.new
+    mv -T /opt/tally/current.new /opt/tally/current
+    "$home/share/tally/service.sh" restart ||
         die "Tally is installed but did not start. See: journalctl -u tally. To roll back, install the previous archive"
     remove_builds "$home"
     echo "Installed $output in $home. To check it, run: tallyctl doctor"
@@ -87,11 +101,11 @@ install_build() {
 
 remove_installation() {
     [ -f "$manifest" ] || die "this script has not installed Tally here. To remove the RPM, run: rpm -e tally"
-    [ ! -e /opt/tally/current ] || /opt/tally/current/share/tally/activate.sh --stop
+    [ ! -e /opt/tally/current ] || /opt/tally/current/share/tally/service.sh disable
     xargs rm -f /opt/tally/current <"$manifest"
     remove_builds ''
     rm -f "$manifest" /opt/tally/install.sh
-    rmdir --ignore-fail-on-non-empty /opt/tally
+    remove_top_if_empty
     [ ! -d /run/systemd/system ] || systemctl daemon-reload
 }
 

@@ -36,17 +36,20 @@ if [ -e /opt/tally/manifest ]; then
     echo "Tally was installed from the archive. First run: sh /opt/tally/install.sh --remove" >&2
     exit 1
 fi
+if [ "$1" -eq 1 ] && [ -e /usr/local/lib/systemd/system/tally.service ]; then
+    echo "Tally was installed from source, and the unit in /usr/local would take precedence. Remove that first" >&2
+    exit 1
+fi
 
 %post
-%{home}/share/tally/activate.sh
+[ "$1" -gt 1 ] || %{home}/share/tally/service.sh setup
+%{home}/share/tally/service.sh restart
 
 %preun
-[ "$1" -gt 0 ] || %{home}/share/tally/activate.sh --stop || :
+[ "$1" -gt 0 ] || %{home}/share/tally/service.sh disable || :
 
 %postun
 [ "$1" -gt 0 ] || [ ! -d /run/systemd/system ] || systemctl daemon-reload || :
 
 %files -f %{manifest}
-%dir /opt/tally
-%ghost /opt/tally/current
-%{home}
+/opt/tally

@@ -13,6 +13,7 @@ import subprocess
 import sys
 import tempfile
 import types
+import urllib.request
 
 import pytest
 
@@ -28,6 +29,7 @@ pytestmark = [pytest.mark.long, pytest.mark.platform]
 BUILDS = os.environ.get("TALLY_PORTABLE", "")
 SERVER = "192.0.2.254"  # the network's own address, where the tests run DNS and etcd
 CONF = "/etc/tally/tally.conf"
+urlopen = urllib.request.build_opener(urllib.request.ProxyHandler({})).open
 
 
 def built(which, suffix):
@@ -82,7 +84,7 @@ def files_of_tally(machine):
 class PortableTest(RestartTest):
     def boot(self, name="vm"):
         machine = self.switch_on(name).wait_up()
-        machine.sh("rm -f /etc/resolv.conf")
+        machine.sh(f"rm -f /etc/resolv.conf; echo nameserver {SERVER} >/etc/resolv.conf")
         return machine
 
     def lan(self, *machines):
@@ -101,6 +103,15 @@ class PortableTest(RestartTest):
             finally:
                 process.kill()
 
+    @contextlib.contextmanager
+    def dns(self, lan, record):
+        with tempfile.NamedTemporaryFile("w", dir=TMP) as zone:
+            print(record, file=zone, flush=True)
+            dns_py = os.path.join(ROOT, "tests", "asterisk", "dns.py")
+            with self.server(lan, sys.executable, "-B", dns_py, SERVER, zone.name) as dns:
+                self.assertEqual(dns.stdout.readline(), "ready\n")
+                yield
+
 
 class Archive(PortableTest):
     def setUp(self):
@@ -114,7 +125,7 @@ class Archive(PortableTest):
         self.assertEqual(call(machine), (1, "FINAL"))
         self.assertEqual(machine.sh("systemctl is-enabled tally; stat -c %U /var/lib/tally"), "enabled\ntally\n")
         self.assertEqual(machine.sh("find /opt/tally ! -type l '(' ! -user root -o ! -perm -004 -o -perm /022 ')'"), "")
-        self.assertEqual(warnings(machine, "systemd") + warnings(machine, "seccomp"), [])
+        self.assertRegex(machine.sh("tallyctl doctor", check=False), r"\nok +seccomp .*\nok +systemd .*\nok ")
         self.assertIn("OLDER SYSTEMS", machine.sh("man tallyd"))
         machine.sh("test -f /usr/share/doc/tally/index.md; test -f /usr/share/tally/extensions_tally_freepbx.conf")
 
@@ -132,29 +143,28 @@ class Archive(PortableTest):
         calls = [LimitCall(node, "trunk=1") for _ in range(2)]
         self.addCleanup(calls[0].end)
         self.assertEqual([one.status for one in calls], ["FINAL", "DENIED"])
-        get = r"exec 3<>/dev/tcp/127.0.0.1/8080; printf 'GET /lobby HTTP/1.0\r\nHost: localhost\r\n\r\n' >&3; cat <&3"
-        eventually(lambda: "Now serving" in machine.run("bash", "-c", get, check=False).stdout, 20, "the page loads")
+
+        def get(path):
+            with network, contextlib.suppress(OSError), urlopen(f"http://127.0.0.1:8080{path}") as response:
+                return response.read().decode()
+            return ""
+        eventually(lambda: re.search('"Now serving".*"total":1}', get("/lobby.json")), 20, "the page shows the total")
+        self.assertIn("<!DOCTYPE html>", get("/lobby"))
 
     def test_it_uses_the_host_s_names_and_time_zone_but_none_of_its_libraries(self):
         machine = self.machine
         machine.write("/etc/nsswitch.conf", "passwd: compat\ngroup: compat\nhosts: files hesiod dns\n")
-        machine.write("/etc/resolv.conf", f"nameserver {SERVER}\n")
         append(machine, "/etc/hosts", "127.0.0.1 in-hosts\n")
         machine.sh("ln -sf /usr/share/zoneinfo/Asia/Kolkata /etc/localtime")
         install_archive(machine)
         self.assertEqual(call(machine, "in-hosts"), (1, "FINAL"))
-        self.assertIn("+05:30", machine.sh("tallyctl export --format json"))
+        self.assertIn("+05:30", machine.sh("tallyctl export"))
         machine.sh("printf 'imported,7\\n' | iconv -t UTF-16 >/srv/totals.csv")
-        lan = self.lan(machine)
-        with tempfile.NamedTemporaryFile("w", dir=TMP) as zone:
-            print("in-dns.example.net. IN A 127.0.0.1", file=zone, flush=True)
-            dns_py = os.path.join(ROOT, "tests", "asterisk", "dns.py")
-            with self.server(lan, sys.executable, "-B", dns_py, SERVER, zone.name) as dns:
-                self.assertEqual(dns.stdout.readline(), "ready\n")
-                trace = machine.sh("""export LD_DEBUG=libs LD_LIBRARY_PATH=/lib/$(uname -m)-linux-gnu
-                                      agicall agi://in-dns.example.net/count hits
-                                      tallyctl import /srv/totals.csv --yes
-                                      tallyd -n""")
+        with self.dns(self.lan(machine), "in-dns.example.net. IN A 127.0.0.1"):
+            trace = machine.sh("""export LD_DEBUG=libs LD_LIBRARY_PATH=/lib/$(uname -m)-linux-gnu
+                                  agicall agi://in-dns.example.net/count hits
+                                  tallyctl import /srv/totals.csv --yes
+                                  tallyd -n""")
         self.assertEqual(machine.sh("tallyctl get hits; tallyctl get imported"), "2\n7\n")
         loaded = re.findall(r"calling init: (\S+)", trace)
         for pid in machine.sh("pgrep tallyd").split():
@@ -179,6 +189,7 @@ class Archive(PortableTest):
                 ("echo 'echo systemd 219' >/usr/sbin/systemctl; chmod +x /usr/sbin/systemctl", "rm /usr/sbin/systemctl",
                  "needs systemd 239 or later, but this system has 219"),
                 ("touch /usr/bin/tallyctl", "rm /usr/bin/tallyctl", "/usr/bin/tallyctl belongs to another"),
+                ("mount -t tmpfs -o size=4M tmpfs /opt", "test ! -e /opt/tally; umount /opt", "No space left"),
                 ("mount -t tmpfs -o noexec tmpfs /opt", "umount /opt", "does not run on this machine.*denied")):
             machine.sh(prepare)
             refused = machine.run("sh", "-c", install, check=False)
@@ -186,6 +197,16 @@ class Archive(PortableTest):
             self.assertRegex(refused.stderr, cause)
             machine.sh(undo)
             self.assertEqual(files_of_tally(machine), "")
+
+    def test_installing_again_repairs_a_damaged_build_on_a_file_system_of_its_own(self):
+        machine = self.machine
+        machine.sh("mkdir /opt/tally; mount -t tmpfs -o mode=755 tmpfs /opt/tally")
+        install_archive(machine)
+        machine.sh("rm /opt/tally/current/lib/libnng.so.1 /usr/bin/agicall")
+        install_archive(machine)
+        self.assertEqual(call(machine), (1, "FINAL"))
+        machine.sh("sh /opt/tally/install.sh --remove")
+        self.assertEqual(machine.sh("ls -A /opt/tally"), "")
 
     def test_it_runs_and_reports_what_is_missing_under_a_systemd_like_version_239(self):
         machine = self.machine
@@ -232,7 +253,9 @@ class Lifecycle(PortableTest):
             (install_archive if install is install_rpm else install_rpm)(machine, "new")
         self.assertIn("data and keys in /var/lib/tally", machine.sh(remove, limit=120))
         self.assertEqual(machine.sh("ps -C tallyd -o stat= | grep -v Z || :") + files_of_tally(machine), "")
-        install(machine, "new")
+        machine.sh("systemctl mask tally")
+        self.assertIn("tally.service is masked, so it is not started", install(machine, "new"))
+        machine.sh("systemctl unmask tally; systemctl start tally")
         self.assertEqual((call(machine), machine.read(CONF)), ((3, "FINAL"), conf))
 
     def test_the_archive_keeps_calls_and_counts_across_an_upgrade_and_a_downgrade(self):
@@ -247,8 +270,14 @@ class Lifecycle(PortableTest):
         self.assertEqual({line.split()[0] for line in machine.sh(f"rpm -qp --requires --provides {old}").splitlines()
                           if not line.startswith(("rpmlib(", "tally"))},
                          {"/bin/sh", "systemd", "coreutils", "findutils", "gawk", "grep", "sed"})
+        machine.sh("install -D /usr/lib/os-release /usr/local/lib/systemd/system/tally.service")
+        self.assertRaisesRegex(AssertionError, "installed from source", install_rpm, machine)
+        machine.sh("rm /usr/local/lib/systemd/system/tally.service")
         output = machine.run("unshare", "--mount", "sh", "-ec", f"""
             mount -t tmpfs tmpfs /run
+            rpm -i --nodeps --noscripts {old}
+            tallyd --version
+            rpm -e --noscripts tally
             rpm -i --nodeps {old}
             rpm -U --nodeps {new}
             rpm -V --nodeps tally
@@ -266,16 +295,16 @@ class Cluster(PortableTest):
         lan = self.lan(*machines)
         for machine in machines:
             # OpenSSL would refuse to work with this file.
-            machine.write("/etc/ssl/openssl.cnf", "config_diagnostics = 1\nopenssl_conf = init\n[init]\n"
-                                                  "providers = list\n[list]\nfips = fips\n[fips]\nactivate = 1\n")
-            machine.sh("mkdir -p /usr/lib/ssl; ln -sf /etc/ssl/openssl.cnf /usr/lib/ssl/")
+            machine.sh("mkdir /usr/lib/ssl")
+            machine.write("/usr/lib/ssl/openssl.cnf", "config_diagnostics = 1\nopenssl_conf = init\n[init]\n"
+                                                      "providers = list\n[list]\nfips = fips\n[fips]\nactivate = 1\n")
             install_archive(machine)
         return lan, *machines
 
-    def assertFinal(self, *machines):
+    def assertFinal(self, *machines, first=1):
         for machine in machines:
             eventually(lambda: machine.run("tallyctl", "status", check=False).returncode == 0, 90, "the node is OK")
-        self.assertEqual([call(machine) for machine in machines * 2], [(number, "FINAL") for number in (1, 2, 3, 4)])
+        self.assertEqual([call(machine) for machine in machines * 2], [(first + n, "FINAL") for n in range(4)])
 
     @staticmethod
     def install_etcd(machine):
@@ -299,19 +328,24 @@ class Cluster(PortableTest):
         self.install_etcd(two)
         self.assertFinal(one, two)
 
+        install_archive(one, "new")
+        install_archive(two, "new")
+        self.assertFinal(one, two, first=5)
+
     def test_an_external_etcd_is_verified_with_the_ca_bundle_of_red_hat_and_of_suse(self):
         lan, one, two = self.pair()
         folder = tempfile.mkdtemp(dir=TMP)
         self.addCleanup(shutil.rmtree, folder)
         run("openssl", "req", "-x509", "-newkey", "rsa:2048", "-nodes", "-subj", "/CN=etcd", "-addext",
             "subjectAltName=DNS:etcd.example.net", "-keyout", f"{folder}/key", "-out", f"{folder}/ca")
-        for machine, bundle in ((one, "/etc/pki/tls/certs/ca-bundle.crt"), (two, "/etc/ssl/ca-bundle.pem")):
+        for machine, bundle in ((one, "/etc/pki/ca-trust/extracted/pem/tls-ca-bundle.pem"),
+                                (two, "/etc/ssl/ca-bundle.pem")):
             machine.sh(f"rm -rf /etc/ssl/certs; install -D -m 644 {machine.put(f'{folder}/ca')} {bundle}")
-            append(machine, "/etc/hosts", f"{SERVER} etcd.example.net\n")
             append(machine, CONF, "\n[etcd]\nendpoint = https://etcd.example.net\n")
             restart(machine)
         url = f"https://{SERVER}:2379"
-        with self.server(lan, "etcd", f"--data-dir={folder}/data", f"--listen-client-urls={url}",
-                         f"--advertise-client-urls={url}", f"--cert-file={folder}/ca", f"--key-file={folder}/key"):
+        etcd = self.server(lan, "etcd", f"--data-dir={folder}/data", f"--listen-client-urls={url}",
+                           f"--advertise-client-urls={url}", f"--cert-file={folder}/ca", f"--key-file={folder}/key")
+        with etcd, self.dns(lan, f"etcd.example.net. IN A {SERVER}"):
             join(two, one.sh("tallyctl cluster invite"))
             self.assertFinal(one, two)
