@@ -207,6 +207,35 @@ class Failures(LimitTest):
         self.node_.start()
         self.expect_slots()
 
+    def fail_watcher(self, watcher, retries):
+        """Kills the node, and hangs up the watcher after that many retries. Returns the watchers that replace it."""
+        start = len(self.ami.events)
+        self.ami.action("Setvar", Channel=watcher, Variable="TALLY_RETRIES", Value=retries)
+        self.node_.kill()
+        self.ami.wait(lambda: self.ami.find("Newexten", start, Channel=watcher, Application="Wait"), "it retries")
+        self.ami.action("Hangup", Channel=watcher)
+        self.ami.wait(lambda: self.ami.find("Hangup", start, Channel=watcher), "the watcher ends")
+        return [event["Channel"] for event in self.ami.find("Newchannel", start)]
+
+    def test_watcher_retries_for_a_call_that_runs_no_dialplan_and_its_replacement_continues_the_count(self):
+        self.use(ON_TRUNK_LEG + "exten => 64,1,Dial(PJSIP/201)\n")
+        call, second = self.call("61").talks_to("trunk1"), self.call("64").talks_to("201")
+        call.transfer("64", replaces=second)
+        second.ends()
+        eventually(lambda: self.ami.get("", "SYSINFO(numcalls)") == "0", 30, "only the called parties remain")
+        watcher, = eventually(lambda: len(found := self.ami.get("", "CHANNELS(^UnicastRTP/)").split()) == 1 and found,
+                              30, "one watcher runs")
+        start = len(self.ami.events)
+        watcher, = self.fail_watcher(watcher, retries=100)
+        self.node_.start()
+
+        def counts():
+            events = self.ami.find("VarSet", start, Channel=watcher, Variable="TALLY_RETRIES")
+            return [event["Value"] for event in events]
+        self.ami.wait(lambda: "0" in counts(), "the new watcher connects")
+        self.assertGreater(int(counts()[0]), 100)
+        self.assertEqual(self.fail_watcher(watcher, retries=750), [])
+
     def test_slots_are_released_when_asterisk_is_killed(self):
         self.use(TRUNK_HOOK)
         self.call("0301").talks_to("trunk1")
