@@ -147,6 +147,14 @@ class Destinations(PbxTest):
             call.hang_up()
         self.expect_slots()
 
+    def test_limit_with_a_key_applies_to_each_key(self):
+        self.use(DESTINATION="tally-limit,s,1(support=1,of=agi_callerid)")
+        for caller_id in "030111", "030222":
+            self.call_in("5551", caller_id).talks_to("201")
+        self.assertEqual(self.call_in("5551", "030111").status(), 486)
+        self.use(DESTINATION="tally-limit,s,1(support=1,of=agi_callerid,by=2)")
+        self.assertEqual(self.call_in("5551", "030333").talks_to("201").statuses(), ["ERROR"])
+
     def test_blacklist_rejects_listed_numbers_in_any_format_and_prefixes(self):
         self.use(DESTINATION=target("blacklist"))
         self.remember_as_the_guide_does()
