@@ -64,7 +64,7 @@ void removed_nodes_tick(struct removed_nodes *r, uint64_t now_ms)
         struct removed_nodes_backoff *b = &r->backoff[r->index];
 
         b->until_ms = r->next_ms - ATTEMPT_MS +
-                      (ATTEMPT_MS << min_u64(b->sent++, BACKOFF_SHIFT_MAX));
+                      ((uint64_t)ATTEMPT_MS << min_u64(b->sent++, BACKOFF_SHIFT_MAX));
     }
     if (r->dialer != NULL &&
         (r->sent || dialer_has_failed(r->dialer) || now_ms >= r->next_ms))

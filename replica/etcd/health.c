@@ -68,14 +68,14 @@ const char *etcd_health_check_database(const char *text, size_t len, uint64_t no
     double started_s = metric_value(text, len, "process_start_time_seconds");
     double compacted = metric_value(text, len, "etcd_debugging_mvcc_compact_revision");
 
-    if (limit > 0 && bytes * 100 > limit * NEARLY_FULL_PERCENT)
+    if (limit > 0 && bytes * 100 > limit * (double)NEARLY_FULL_PERCENT)
         return "its database is nearly full, and etcd rejects writes once it is full. "
                "Using a member's endpoint as URL, run " ETCD_RECLAIM_COMMANDS
                ", and start etcd with --auto-compaction-retention=24h and a larger "
                "--quota-backend-bytes";
     /* The compact revision is -1 if etcd has never compacted. */
     if (compacted < 0 && started_s > 0 &&
-        (double)now_ms / 1000 - started_s > COMPACTION_DUE_S)
+        (double)now_ms / 1000 - started_s > (double)COMPACTION_DUE_S)
         return "etcd keeps all its history until its database is full: start it with "
                "--auto-compaction-retention=24h";
     return "";

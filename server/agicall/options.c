@@ -190,7 +190,7 @@ static double rate_of(int option)
     double value = strtod(optarg, &end);
 
     if (optarg[0] < '0' || optarg[0] > '9' || *end != '\0' || !(value > 0) ||
-        value > RATE_MAX)
+        value > (double)RATE_MAX)
         refuse("--%s takes calls per second, above 0 and up to %d, not '%s'",
                option_name(option), RATE_MAX, optarg);
     return value;

@@ -105,7 +105,8 @@ static void hide_votes(json_t *counters)
     }
     json_array_foreach(counters, i, counter)
     {
-        double share = sum > 0 ? PAGE_JSON_SHARE_SCALE * votes_of(counter) / sum : 0;
+        double share =
+            sum > 0 ? (double)PAGE_JSON_SHARE_SCALE * votes_of(counter) / sum : 0;
 
         json_object_set_new(counter, "total", json_integer((json_int_t)(share + 0.5)));
     }

@@ -304,7 +304,7 @@ static void delay(char **folders, size_t count)
 
         for (size_t i = 0; i + 1 < count; i++)
             while (door_get(others[i], "delay") < number) {
-                if (samples_now() > answered + PATIENCE_S)
+                if (samples_now() > answered + (double)PATIENCE_S)
                     fail("delay", "a count does not arrive");
                 usleep(LOOK_US);
             }
@@ -332,9 +332,9 @@ static void catchup(const char *folder)
         total = door_get(d, "load");
         if (total == first)
             begun = samples_now();
-        if (samples_now() > opened + PATIENCE_S)
+        if (samples_now() > opened + (double)PATIENCE_S)
             fail("catchup", "it does not get there");
-        sleep_until(asked + CALL_US / 1e6);
+        sleep_until(asked + (double)CALL_US / 1e6);
     }
     begun = samples_now() - begun;
     printf("{\"counts\": %" PRId64 ", \"seconds\": %.3f, \"rate\": %.0f", total - first,

@@ -43,7 +43,7 @@ bool joins_inject(struct joins *w, enum joins_fault fault, uint64_t one_in)
 {
     const bool injected = w->has[fault] && rng_chance(&w->rng, 1, one_in);
 
-    w->stats[JOINS_INJECTED + fault] += injected;
+    w->stats[JOINS_INJECTED + (int)fault] += injected;
     return injected;
 }
 

@@ -63,7 +63,7 @@ static void check_latency(struct doctor *d, const json_t *etcd)
     if (isnan(median_us))
         return;
     doctor_say(d, "etcd",
-               median_us > SLOW_US
+               median_us > (double)SLOW_US
                    ? "callers wait for etcd: give it disks that sync quickly, and "
                      "keep its members close to each other and to the nodes"
                    : NULL,

@@ -54,6 +54,9 @@ Test(calendar, periods_end_by_the_local_clock)
 
 Test(calendar, the_date_is_local)
 {
+    struct calendar midnight;
+
     setenv("TZ", BERLIN, 1);
-    cr_expect_str_eq(calendar_at(utc_ms("2026-12-31 23:00")).date, "20270101");
+    midnight = calendar_at(utc_ms("2026-12-31 23:00"));
+    cr_expect_str_eq(midnight.date, "20270101");
 }

@@ -165,6 +165,13 @@ static struct node_figures figures(void)
     return f;
 }
 
+static void expect_unremovable(const char *file)
+{
+    struct node_figures f = figures();
+
+    cr_expect_str_eq(f.stays, file);
+}
+
 static int64_t grown; /* counts that were taken */
 
 /* 500 callers at once, each with a tag of so many bytes: their answers are in `replies`. */
@@ -1240,7 +1247,7 @@ Test(node, an_old_segment_that_cannot_be_removed_ends_nothing_and_goes_once_it_c
         checkpoint();
     }
     cr_expect_eq(figures().first, 0, "a log has no gaps");
-    cr_expect_str_eq(figures().stays, "0000000000000001.log");
+    expect_unremovable("0000000000000001.log");
     crash();
     start();
     cr_expect_eq(total("grown"), grown);
@@ -1248,7 +1255,7 @@ Test(node, an_old_segment_that_cannot_be_removed_ends_nothing_and_goes_once_it_c
     count("a");
     checkpoint();
     cr_expect_geq(figures().first, 4 * SEGMENT);
-    cr_expect_str_eq(figures().stays, "");
+    expect_unremovable("");
 }
 
 Test(node,
@@ -1264,7 +1271,7 @@ Test(node,
     }
     cr_expect_eq(checkpoints(numbers), 3);
     cr_expect_geq(figures().first, 4 * SEGMENT);
-    cr_expect_str_eq(figures().stays, "0000000000000001.checkpoint");
+    expect_unremovable("0000000000000001.checkpoint");
     crash();
     start();
     cr_expect_eq(total("grown"), grown);
