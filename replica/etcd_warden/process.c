@@ -14,6 +14,7 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
+#include "common/base/clock.h"
 #include "common/base/file_exists.h"
 #include "replica/cluster/cluster_state_files.h"
 #include "replica/cluster/own_address.h"
@@ -22,6 +23,9 @@
 
 enum {
     VERSION_TIMEOUT_MS = 10000,
+    /* Delay before an unusable binary is queried again. The exit of each query wakes the
+     * main loop, which would otherwise spin. */
+    VERSION_RETRY_MS = 5000,
     /* Time between SIGTERM and SIGKILL. It is short because etcd loses nothing when
      * killed, and callers are waiting while a node restarts. */
     STOP_TIMEOUT_MS = 200,
@@ -142,10 +146,12 @@ void warden_process_find(struct warden_binary *binary)
     }
     if (binary->file.st_ino == before.st_ino &&
         binary->file.st_mtime == before.st_mtime &&
-        binary->file.st_size == before.st_size && binary->release > 0)
+        binary->file.st_size == before.st_size &&
+        (binary->release > 0 || clock_mono_ms() < binary->retry_ms))
         return;
     binary->generation++;
     query_version(binary);
+    binary->retry_ms = clock_mono_ms() + VERSION_RETRY_MS;
 }
 
 /* ---- starting a member ---- */

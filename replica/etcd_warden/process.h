@@ -18,10 +18,11 @@ struct warden_binary {
      * case `output` has the first line that it did print. */
     uint32_t release;
     char output[WARDEN_REASON_SIZE];
+    uint64_t retry_ms; /* when to query the version again if `release` is 0 */
 };
 
-/* Searches PATH for etcd. Runs `etcd --version` if the file has changed or its version is
- * still unknown. */
+/* Searches PATH for etcd. Runs `etcd --version` if the file has changed, and every few
+ * seconds while its version is unknown or too old. */
 void warden_process_find(struct warden_binary *binary);
 
 /* Returns the free space on etcd's disk, or INT64_MAX if it is unknown. */

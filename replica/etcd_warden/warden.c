@@ -18,6 +18,7 @@
 #include "replica/cluster/cluster_state_files.h"
 #include "replica/etcd_warden/internal.h"
 #include "replica/etcd_warden/landlock.h"
+#include "replica/health/verdict_nodes.h"
 #include "replica/membership/tls_certificate.h"
 
 enum {
@@ -323,7 +324,7 @@ static void publish_status(struct loop_state *s, struct warden_status_shm *shm,
     s->status.reason[0] = '\0';
     if (state == ETCD_BLOCKED && w->binary.release == 0)
         snprintf(s->status.reason, sizeof s->status.reason,
-                 "Tally needs etcd 3.4 or later, but %.100s --version printed: %s",
+                 VERDICT_ETCD_UNSUPPORTED ", but %.100s --version printed: %s",
                  w->binary.path, w->binary.output);
     else if (state == ETCD_BLOCKED || state == ETCD_FAILS)
         snprintf(s->status.reason, sizeof s->status.reason, "%s", w->reason);

@@ -169,11 +169,14 @@ static void check_etcd_failure(struct checker *c, const json_t *node)
     } else if ((member_equals(node, "etcd", "blocked") ||
                 member_equals(node, "etcd", "fails")) &&
                json_get_true(node, "self")) {
-        snprintf(what, sizeof what, "etcd does not start on this node: %s",
-                 json_get_text(c->nodes, "says", ""));
-        snprintf(remedy, sizeof remedy,
-                 "fix the cause, and Tally starts etcd automatically. Its full output is "
-                 "in etcd/log in the state directory");
+        const char *reason = json_get_text(c->nodes, "says", "");
+
+        snprintf(what, sizeof what, "etcd does not start on this node: %s", reason);
+        snprintf(remedy, sizeof remedy, "%s",
+                 strstr(reason, VERDICT_ETCD_UNSUPPORTED) != NULL
+                     ? VERDICT_DOWNLOAD_ETCD ". Tally then starts it automatically"
+                     : "fix the cause, and Tally starts etcd automatically. Its full "
+                       "output is in etcd/log in the state directory");
     } else if (member_equals(node, "etcd", "blocked") ||
                member_equals(node, "etcd", "fails")) {
         snprintf(what, sizeof what, "etcd does not start on %s", name);

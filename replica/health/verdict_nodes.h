@@ -12,6 +12,8 @@
     "copy the program etcd from https://github.com/etcd-io/etcd/releases to " \
     "/usr/local/bin. Use one minor version on all nodes, 3.4 or later, "      \
     "in its latest patch release"
+/* The start of the reason that the warden gives if the installed etcd is unusable. */
+#define VERDICT_ETCD_UNSUPPORTED "Tally needs etcd 3.4 or later"
 
 typedef void verdict_report_fn(void *arg, enum verdict_word severity, const char *what,
                                const char *remedy);

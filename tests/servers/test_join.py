@@ -260,8 +260,12 @@ class EtcdProcess(JoinTest):
         self.assertRegex(output, "n2 has joined n1. Numbers are PROVISIONAL.*etcd is not installed on n1.*apt-get")
         self.assertIn("github.com/etcd-io/etcd/releases", output)
         self.assertEqual(second.hear(), (1, "PROVISIONAL"))
-        self.stand_in("echo etcd Version: 3.3.25")
+        installed = time.monotonic()
+        self.stand_in("echo >>etcd/queries; echo etcd Version: 3.3.25")
         first.wait_problem(r"needs etcd 3\.4 or later, but .* 3\.3\.25")
+        first.wait_problem(r"3\.3\.25 copy .*github.com/etcd-io/etcd/releases")
+        queries = os.path.getsize(first.file("etcd", "queries"))
+        self.assertLessEqual(queries, 1 + (time.monotonic() - installed) / 4, "the version is queried in a busy loop")
         with socket.create_server((first.address, self.peer_port + 3)):
             self.stand_in("", then_etcd=True)
             first.wait_problem(f"etcd does not start on this node: it cannot listen on port {self.peer_port + 3}")
