@@ -213,12 +213,21 @@ class Unit(ServerTest):
         self.assertEqual(restarted(), [])
 
 
-class Preinst(ServerTest):
+class BesideThePortableBuild(ServerTest):
     def test_the_package_is_not_unpacked_over_the_portable_build(self):
         run_script(self.folder, shipped("debian/tally.preinst"), "install")
         write(f"{self.folder}/opt/tally/manifest")
         with self.assertRaises(subprocess.CalledProcessError):
             run_script(self.folder, shipped("debian/tally.preinst"), "install")
+
+    def test_purging_a_removed_package_keeps_the_data_that_the_portable_build_uses(self):
+        files = [f"{self.folder}/{path}" for path in
+                 ("var/lib/tally/FORMAT", "var/lib/tally/node.key", "etc/tally/extensions_tally.conf")]
+        for path in files:
+            write(path, "tally state 1\n")
+        os.makedirs(f"{self.folder}/opt/tally/current")
+        self.assertIn("so it stays", run_script(self.folder, shipped("debian/tally.postrm"), "purge"))
+        self.assertEqual([path for path in files if not os.path.exists(path)], [])
 
 
 class Chroots(ServerTest):
