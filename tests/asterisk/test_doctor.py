@@ -3,6 +3,7 @@
 import json
 import os
 import select
+import signal
 import socket
 
 from harness import ROOT, TALLYCTL, free_port, run
@@ -56,3 +57,10 @@ class Doctor(AsteriskTest):
         self.assertIn("is not agi://HOST[:PORT]", self.with_global("TALLY", url + "/"))
         self.rig("stop")
         self.assertRegex(self.findings(), r"^ok not checked: it is not running")
+
+    def test_doctor_reports_a_frozen_asterisk(self):
+        with open(os.path.join(self.rig_folder(), "pid"), encoding="utf-8") as file:
+            pid = int(file.read())
+        os.kill(pid, signal.SIGSTOP)
+        self.addCleanup(os.kill, pid, signal.SIGCONT)
+        self.assertEqual(self.findings(), "CHANGE its console has not responded within 10 s")

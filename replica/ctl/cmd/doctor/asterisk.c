@@ -15,8 +15,8 @@
 #define WATCHER_CONTEXT "tally-watch"
 #define THEN_RELOAD     ", and run: asterisk -rx 'dialplan reload'"
 
-/* Exit codes of timeout(1) and sh(1). */
-enum { EXIT_TIMED_OUT = 124, EXIT_NOT_FOUND = 127 };
+/* Exit codes of sh(1) and timeout(1), whose code after a SIGKILL depends on its version. */
+enum { EXIT_TIMED_OUT = 124, EXIT_NOT_FOUND = 127, EXIT_KILLED = 137 };
 
 static const char *const watcher_modules[] = {
     "app_dial",         "app_originate", "app_stack",    "chan_rtp",
@@ -27,9 +27,11 @@ static const char *const watcher_modules[] = {
  * is its output, which the caller frees; otherwise it is NULL. */
 static int run_console(const char *command, char **output)
 {
+    /* The console survives SIGTERM while it waits for a frozen Asterisk. Without
+     * --foreground, timeout would kill itself too. */
     static const char script[] =
-        "PATH=$PATH:/usr/sbin; cd / && exec timeout 10 asterisk -nrx "
-        "\"$0\" </dev/null 2>&1";
+        "PATH=$PATH:/usr/sbin; cd / && exec timeout --foreground -s KILL 10 "
+        "asterisk -nrx \"$0\" </dev/null 2>&1";
 
     return doctor_capture(script, command, output);
 }
@@ -261,7 +263,7 @@ void doctor_asterisk(struct doctor *d)
         code = run_console("dialplan show " WATCHER_CONTEXT, &context);
     if (code == 0)
         check_dialplan(d, modules, globals, context);
-    else if (code == EXIT_TIMED_OUT)
+    else if (code == EXIT_TIMED_OUT || code == EXIT_KILLED)
         doctor_say(d, "asterisk", "check Asterisk's log",
                    "its console has not responded within 10 s");
     else if (code != EXIT_NOT_FOUND)
