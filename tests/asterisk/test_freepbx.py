@@ -1,5 +1,6 @@
 """SIP calls through the hooks and subroutines of extensions_tally_freepbx.conf, used as deploy/docs/freepbx.md says."""
 
+import json
 import re
 import shlex
 
@@ -154,6 +155,23 @@ class Destinations(PbxTest):
         self.assertEqual(self.call_in("5551", "030111").status(), 486)
         self.use(DESTINATION="tally-limit,s,1(support=1,of=agi_callerid,by=2)")
         self.assertEqual(self.call_in("5551", "030333").talks_to("201").statuses(), ["ERROR"])
+
+    def test_limit_ignores_the_arguments_of_the_dialplan_that_calls_it(self):
+        self.use("[macro-dialout-one-predial-hook]\nexten => s,1,Gosub(tally-limit,s,1(phones=1))\n same => n,LEAVE()")
+        self.assertEqual(self.call("201").talks_to("201").statuses(), ["FINAL"])
+
+    def test_status_reports_an_invalid_limit_while_others_succeed_and_until_it_is_corrected(self):
+        def errors():
+            status = json.loads(self.node_.ctl("--json", "status", check=False).stdout)
+            return [line["error"] for line in status["calls"]["failing_lines"]]
+        self.use(DESTINATION="tally-limit,s,1(support=ten)", TALLY_MAX_1=30)
+        for _ in range(3):
+            self.call_in("5551").rings("201")
+            self.call("0301").rings("trunk1")
+        self.assertRegex(eventually(errors, 10, "status reports the limit")[0], "^support=ten: ")
+        self.use(DESTINATION="tally-limit,s,1(support=10)")
+        self.call_in("5551").rings("201")
+        eventually(lambda: not errors(), 10, "the report ends")
 
     def test_blacklist_rejects_listed_numbers_in_any_format_and_prefixes(self):
         self.use(DESTINATION=target("blacklist"))
