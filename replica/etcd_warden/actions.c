@@ -20,6 +20,8 @@ enum {
     /* After its data is wiped, a member waits this long before rejoining, so that another
      * learner can go first. */
     REJOIN_DELAY_MS = 1000,
+    /* Minimum time between starts, in case etcd is killed each time, as by the OOM killer. */
+    START_INTERVAL_MS = 1000,
     DEFRAGMENT_TIMEOUT_MS = 2 * 60 * 1000,
     BODY_SIZE = 2 * ROSTER_URL_SIZE,
 };
@@ -228,6 +230,7 @@ static void start_member(struct warden *w, const struct step *step,
     if (pid < 0)
         return;
     w->pid = pid;
+    w->next_start_ms = clock_mono_ms() + START_INTERVAL_MS;
     w->loaded = w->current;
     w->isolated = config.isolated;
     w->quota_bytes = config.quota_bytes;

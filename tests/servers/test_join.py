@@ -279,6 +279,14 @@ class EtcdProcess(JoinTest):
             self.skipTest("all else is well, but this kernel has no Landlock to keep etcd from the node's key")
         self.assertEqual(read_text(first.file("etcd", "seen")), "")
 
+    def test_an_etcd_that_is_killed_at_every_start_is_not_restarted_in_a_busy_loop(self):
+        first, second = self.with_own_path(1), self.machine(2)
+        second.join(first.invite()[0], code=1)
+        installed = time.monotonic()
+        self.stand_in('[ "$1" != --version ] || { echo etcd Version: 3.4.23; exit; }; kill -KILL $$')
+        eventually(lambda: first.log().count("was killed by SIGKILL") >= 3, 60, "etcd is started three times")
+        self.assertLessEqual(first.log().count("was killed by SIGKILL"), 1.1 + time.monotonic() - installed)
+
     def test_a_kernel_without_seccomp_and_landlock_serves_calls_and_doctor_warns(self):
         old, new = self.machine(1, start=False), self.machine(2)
         library, enter = ctypes.CDLL("libseccomp.so.2"), old.enter
