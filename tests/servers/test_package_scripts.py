@@ -220,14 +220,17 @@ class BesideThePortableBuild(ServerTest):
         with self.assertRaises(subprocess.CalledProcessError):
             run_script(self.folder, shipped("debian/tally.preinst"), "install")
 
-    def test_purging_a_removed_package_keeps_the_data_that_the_portable_build_uses(self):
+    def test_purging_a_removed_package_keeps_the_data_that_a_portable_or_source_installation_uses(self):
         files = [f"{self.folder}/{path}" for path in
                  ("var/lib/tally/FORMAT", "var/lib/tally/node.key", "etc/tally/extensions_tally.conf")]
         for path in files:
             write(path, "tally state 1\n")
-        os.makedirs(f"{self.folder}/opt/tally/current")
-        self.assertIn("so it stays", run_script(self.folder, shipped("debian/tally.postrm"), "purge"))
-        self.assertEqual([path for path in files if not os.path.exists(path)], [])
+        for prefix in ("usr", "usr/local"):
+            unit = f"{self.folder}/{prefix}/lib/systemd/system/tally.service"
+            write(unit)
+            self.assertIn("so it stays", run_script(self.folder, shipped("debian/tally.postrm"), "purge"))
+            self.assertEqual([path for path in files if not os.path.exists(path)], [])
+            os.remove(unit)
 
 
 class Chroots(ServerTest):
