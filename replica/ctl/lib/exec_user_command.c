@@ -2,6 +2,7 @@
 
 #include <errno.h>
 #include <fcntl.h>
+#include <signal.h>
 #include <stdio.h>
 #include <string.h>
 #include <sys/wait.h>
@@ -20,6 +21,8 @@ static int spawn(char *const *argv, const char *cwd, int out, pid_t *pid)
     if (*pid < 0)
         failed = errno;
     if (*pid == 0) {
+        /* tallyctl ignores SIGPIPE, but a pipeline needs it to end its writers. */
+        signal(SIGPIPE, SIG_DFL);
         if ((out == STDOUT_FILENO || dup2(out, STDOUT_FILENO) >= 0) &&
             (cwd[0] == '\0' || chdir(cwd) == 0))
             execvp(argv[0], argv);

@@ -1,5 +1,6 @@
 /* tests/unit/replica/ctl/lib/test_exec_user_command.c: Tests running another program. */
 #include <criterion/criterion.h>
+#include <signal.h>
 #include <sys/wait.h>
 #include <unistd.h>
 
@@ -17,6 +18,15 @@ Test(exec_command, the_command_gets_its_directory_and_standard_output)
     close(ends[1]);
     cr_assert_gt(read(ends[0], output, sizeof output - 1), 0);
     cr_assert_str_eq(output, "/dev\n");
+}
+
+Test(exec_command, the_command_does_not_inherit_an_ignored_sigpipe)
+{
+    char *const argv[] = {"sh", "-c", "kill -PIPE $$", NULL};
+
+    signal(SIGPIPE, SIG_IGN);
+    cr_assert_not(exec_command(argv, "", STDOUT_FILENO, error));
+    cr_assert_str_eq(error, "was killed by signal 13");
 }
 
 Test(exec_command, a_failure_to_start_differs_from_exit_status_127)
