@@ -139,6 +139,9 @@ static void report_result(struct transfer *transfer, CURLcode code)
         .latency_us = clock_mono_us() - transfer->started_us,
     };
 
+    /* Older versions of libcurl name an unusable CA file on a second line. */
+    for (char *at = transfer->message; (at = strchr(at, '\n')) != NULL;)
+        *at = ' ';
     curl_easy_getinfo(transfer->easy, CURLINFO_RESPONSE_CODE, &status);
     response.status = (unsigned)status;
     curl_easy_getinfo(transfer->easy, CURLINFO_NUM_CONNECTS, &connections);
