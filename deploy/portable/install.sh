@@ -79,6 +79,8 @@ install_build() {
     touch "$manifest"
     sort -u -o "$manifest" "$manifest" "$here/manifest"
     replace "$here/install.sh" /opt/tally/install.sh
+    # --remove needs this copy to stop the nodes even if the build has been deleted.
+    replace "$home/share/tally/service.sh" /opt/tally/service.sh
     while read -r path; do
         if grep -qxF "$path" "$here/manifest"; then
             replace "$here$path" "$path"
@@ -101,10 +103,10 @@ install_build() {
 
 remove_installation() {
     [ -f "$manifest" ] || die "this script has not installed Tally here. To remove the RPM, run: rpm -e tally"
-    [ ! -e /opt/tally/current ] || /opt/tally/current/share/tally/service.sh disable
+    [ ! -e /opt/tally/service.sh ] || sh /opt/tally/service.sh disable
     xargs rm -f /opt/tally/current <"$manifest"
     remove_builds ''
-    rm -f "$manifest" /opt/tally/install.sh
+    rm -f "$manifest" /opt/tally/install.sh /opt/tally/service.sh
     remove_top_if_empty
     [ ! -d /run/systemd/system ] || systemctl daemon-reload
 }

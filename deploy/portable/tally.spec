@@ -46,7 +46,7 @@ fi
 %{home}/share/tally/service.sh restart
 
 %preun
-[ "$1" -gt 0 ] || %{home}/share/tally/service.sh disable || :
+[ "$1" -gt 0 ] || %{home}/share/tally/service.sh disable || systemctl stop tally.service 'tally@*.service' || :
 
 %postun
 [ "$1" -gt 0 ] || [ ! -d /run/systemd/system ] || systemctl daemon-reload || :

@@ -205,8 +205,8 @@ class Archive(PortableTest):
         machine.sh("rm /opt/tally/current/lib/libnng.so.1 /usr/bin/agicall")
         install_archive(machine)
         self.assertEqual(call(machine), (1, "FINAL"))
-        machine.sh("sh /opt/tally/install.sh --remove")
-        self.assertEqual(machine.sh("ls -A /opt/tally"), "")
+        machine.sh(f"rm -r {home('old')}; sh /opt/tally/install.sh --remove")
+        self.assertEqual(machine.sh("ls -A /opt/tally; ps -C tallyd -o stat= | grep -v Z || :"), "")
 
     def test_it_runs_and_reports_what_is_missing_under_a_systemd_like_version_239(self):
         machine = self.machine
@@ -324,6 +324,7 @@ class Cluster(PortableTest):
         one.sh("dpkg-deb --fsys-tarfile /var/cache/apt/archives/etcd-server_*.deb | tar -C / -x ./usr/bin/etcd")
         eventually(lambda: re.search(r"needs etcd 3\.4 or later, but /usr/bin/etcd .* 3\.3\.",
                                      " ".join(one.sh("tallyctl status", check=False).split())), 60, "3.3 is refused")
+        self.assertRegex(one.sh("tallyctl cluster invite"), "etcd is too old.*etcd/releases")
         self.install_etcd(one)
         self.install_etcd(two)
         self.assertFinal(one, two)

@@ -192,13 +192,26 @@ static bool has_external_etcd(const struct ctl *ctl)
     return named;
 }
 
+static void warn_if_etcd_is_too_old(void)
+{
+    static char script[] = "PATH=/usr/local/bin:$PATH; etcd --version 2>&1 </dev/null | "
+                           "grep -q '^etcd Version: 3\\.[0-3]\\.'";
+    char *const argv[] = {"sh", "-c", script, NULL};
+
+    if (!has_etcd_package() && run_command(argv))
+        ctl_complain(
+            "the installed etcd is too old, so numbers are PROVISIONAL. As root, %s",
+            VERDICT_DOWNLOAD_ETCD);
+}
+
 void ctl_cluster_install_etcd(const struct ctl *ctl)
 {
-    /* The service's PATH has /usr/local/bin, but that of sudo may not. */
-    if (ctl->cmdline->option[CTL_OPT_NO_INSTALL] != NULL || is_in_path("etcd") ||
-        access("/usr/local/bin/etcd", X_OK) == 0 || has_external_etcd(ctl))
+    if (ctl->cmdline->option[CTL_OPT_NO_INSTALL] != NULL || has_external_etcd(ctl))
         return;
-    if (!has_etcd_package())
+    /* The service's PATH has /usr/local/bin, but that of sudo may not. */
+    if (is_in_path("etcd") || access("/usr/local/bin/etcd", X_OK) == 0)
+        warn_if_etcd_is_too_old();
+    else if (!has_etcd_package())
         ctl_complain("numbers are PROVISIONAL until etcd is installed. As root, %s",
                      VERDICT_DOWNLOAD_ETCD);
     else if (geteuid() != 0 || !is_in_path("apt-get") || !confirm_install() ||
