@@ -151,12 +151,12 @@ class Settings(RealEtcd):
 
         def expect_refusal(args, *phrases, response="refused"):
             client = self.client(*args)
-            self.expect(client, (PUT_A, response))
+            self.assertIn(client.ask(PUT_A), response.split("|"))
             self.expect_health_error(client, *phrases)
             return client
         expect_refusal(files, "failed verification", "configure the CA file")
-        # The connection may close before the client has read the TLS alert, so the outcome is "unknown".
-        client = expect_refusal(("--ca", tls.ca), "certificate", response="unknown")
+        # The outcome is "unknown" unless the client notices the rejection before it sends, as an old libcurl may.
+        client = expect_refusal(("--ca", tls.ca), "certificate", response="unknown|refused")
         self.assertRegex(client.health()[4], "this node's certificate|a different client certificate")
         expect_refusal(("--ca", f"{self.folder}/none.pem"), "none.pem", "cannot be used")
         self.etcd.url = self.etcd.url.replace("https", "http")
