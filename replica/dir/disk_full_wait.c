@@ -1,9 +1,9 @@
 #include "replica/dir/disk_full_wait.h"
 
 #include <poll.h>
-#include <stddef.h>
 #include <signal.h>
 #include <stdbool.h>
+#include <stddef.h>
 #include <sys/statvfs.h>
 
 #include "common/base/log.h"
