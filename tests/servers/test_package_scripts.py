@@ -88,6 +88,15 @@ class Purge(JoinTest):
         self.assertEqual(self.purge(node.state), ["FORMAT", "notes.txt", "old", "old/FORMAT", "old/lock"])
         self.assertEqual(node.start().hear(), (1, "FINAL"))
 
+    def test_purge_keeps_the_data_of_a_node_that_another_supervisor_runs(self):
+        node = self.machine(1)
+        node.hear()
+        os.makedirs(f"{self.folder}/var/lib")
+        os.symlink(node.state, f"{self.folder}/var/lib/tally")
+        run_script(self.folder, shipped("debian/tally.postrm"), "purge")
+        node.stop()
+        self.assertEqual(node.start().hear(), (2, "FINAL"))
+
 
 class Configure(ServerTest):
     """configure.sh, on a machine where the ports in TAKEN are in use."""
