@@ -79,8 +79,6 @@ install_build() {
     touch "$manifest"
     sort -u -o "$manifest" "$manifest" "$here/manifest"
     replace "$here/install.sh" /opt/tally/install.sh
-    # --remove needs this copy to stop the nodes even if the build has been deleted.
-    replace "$home/share/tally/service.sh" /opt/tally/service.sh
     while read -r path; do
         if grep -qxF "$path" "$here/manifest"; then
             replace "$here$path" "$path"
@@ -90,6 +88,9 @@ install_build() {
         fi
     done <"$manifest"
     replace "$here/manifest" "$manifest"
+    # --remove needs this copy to stop the nodes even if the build has been deleted. It fails without the
+    # units, so it is installed after them and removed before them.
+    replace "$home/share/tally/service.sh" /opt/tally/service.sh
     [ -L /opt/tally/current ] || "$home/share/tally/service.sh" setup
     # Switch atomically, and only to files that are on disk. Running processes keep the libraries that they have mapped.
     sync -f "$home"
@@ -104,9 +105,9 @@ install_build() {
 remove_installation() {
     [ -f "$manifest" ] || die "this script has not installed Tally here. To remove the RPM, run: rpm -e tally"
     [ ! -e /opt/tally/service.sh ] || sh /opt/tally/service.sh disable
-    xargs rm -f /opt/tally/current <"$manifest"
+    xargs rm -f /opt/tally/service.sh /opt/tally/current <"$manifest"
     remove_builds ''
-    rm -f "$manifest" /opt/tally/install.sh /opt/tally/service.sh
+    rm -f "$manifest" /opt/tally/install.sh
     remove_top_if_empty
     [ ! -d /run/systemd/system ] || systemctl daemon-reload
 }

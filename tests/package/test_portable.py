@@ -208,6 +208,18 @@ class Archive(PortableTest):
         machine.sh(f"rm -r {home('old')}; sh /opt/tally/install.sh --remove")
         self.assertEqual(machine.sh("ls -A /opt/tally; ps -C tallyd -o stat= | grep -v Z || :"), "")
 
+    def test_an_interrupted_installation_or_removal_can_be_removed(self):
+        machine, remove = self.machine, "sh /opt/tally/install.sh --remove"
+        # A directory in the place of a file stops the script before it installs the units, or after it removes them.
+        machine.sh("mkdir /usr/bin/agicall.new")
+        self.assertRaisesRegex(AssertionError, "Is a directory", install_archive, machine)
+        machine.sh(f"rmdir /usr/bin/agicall.new; {remove}")
+        install_archive(machine)
+        machine.sh("rm /usr/sbin/tallyd; mkdir /usr/sbin/tallyd")
+        self.assertRaisesRegex(AssertionError, "Is a directory", machine.sh, remove)
+        machine.sh(f"rmdir /usr/sbin/tallyd; {remove}")
+        self.assertEqual(files_of_tally(machine), "")
+
     def test_it_runs_and_reports_what_is_missing_under_a_systemd_like_version_239(self):
         machine = self.machine
         install_archive(machine)
