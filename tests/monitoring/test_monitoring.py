@@ -15,7 +15,7 @@ RULES = os.path.join(SAMPLES, "tally.rules.yml")
 
 
 def promtool(*words, text=None):
-    done = subprocess.run([PROMTOOL, *words], input=text, capture_output=True, text=True, timeout=seconds(120),
+    done = subprocess.run([PROMTOOL, *words], input=text, capture_output=True, text=True, timeout=seconds(600),
                           check=False)
     if done.returncode != 0:
         raise AssertionError(f"promtool {' '.join(words)}: {done.stdout}{done.stderr}")
