@@ -164,12 +164,15 @@ class Destinations(PbxTest):
         def errors():
             status = json.loads(self.node_.ctl("--json", "status", check=False).stdout)
             return [line["error"] for line in status["calls"]["failing_lines"]]
-        self.use(DESTINATION="tally-limit,s,1(support=ten)", TALLY_MAX_1=30)
+        self.use(DESTINATION="tally-limit,s,1(trunk1=ten)", TALLY_MAX_1=30)
         for _ in range(3):
             self.call_in("5551").rings("201")
             self.call("0301").rings("trunk1")
-        self.assertRegex(eventually(errors, 10, "status reports the limit")[0], "^support=ten: ")
+        self.assertRegex(eventually(errors, 10, "status reports the limit")[0], "^trunk1=ten: ")
         self.use(DESTINATION="tally-limit,s,1(support=10)")
+        self.call_in("5551").rings("201")
+        self.assertTrue(errors())
+        self.use(DESTINATION="tally-limit,s,1(trunk1=30)")
         self.call_in("5551").rings("201")
         eventually(lambda: not errors(), 10, "the report ends")
 
