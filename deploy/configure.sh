@@ -30,10 +30,17 @@ choose_port() {
     port=4573
     if [ -f "$include" ]; then
         # If an upgrade has put the shipped tally.conf back, the node must stay where the dialplan calls it. A port that
-        # this function would not choose belongs to another node.
-        port=$(url_in_include | sed -n 's|^agi://127\.0\.0\.1:\([0-9]\{2,3\}73\)$|\1|p')
-        port=${port:-4573} reason="$include names that port"
-        return 0
+        # this function would not choose may belong to another node.
+        called=$(url_in_include | sed -n 's|^agi://127\.0\.0\.1:\([0-9]*\)$|\1|p')
+        case $called in '' | ??73 | ???73)
+            port=${called:-4573} reason="$include names that port"
+            return 0
+            ;;
+        esac
+        echo "Warning: $include names port $called, but $conf does not." \
+            "If that is this node's port, set listen in [fastagi], and restart Tally."
+        has_freepbx || return 0
+        reason="FreePBX needs port 4573"
     elif has_run; then
         return 0 # Dialplans already call this node.
     elif has_freepbx; then
@@ -54,13 +61,13 @@ url_of_node() {
     echo "${addresses:-127.0.0.1:4573}" | sed 's/^0\.0\.0\.0:/127.0.0.1:/; s/^\[::\]:/[::1]:/; /^\//d; s|^|agi://|; q'
 }
 
-# move_node: puts $port into tally.conf, unless the administrator has chosen the addresses.
+# move_node: puts $port into tally.conf, unless the administrator has chosen another port or specific addresses.
 move_node() {
     addresses=$(values fastagi listen)
     if [ -z "$addresses" ]; then
         printf '\n[fastagi]\nlisten = 127.0.0.1:%s\n' "$port" >>"$conf"
-    elif [ "$addresses" = 127.0.0.1:4573 ] && grep -qxF "listen = $addresses" "$conf"; then
-        sed -i --follow-symlinks "s/^listen = 127\.0\.0\.1:4573\$/listen = 127.0.0.1:$port/" "$conf"
+    elif [ "$addresses" = 127.0.0.1:4573 ] || [ "$addresses" = 0.0.0.0:4573 ]; then
+        sed -i --follow-symlinks "/^\s*listen\s*=[[:space:]\"]*$addresses/Is/:4573/:$port/" "$conf"
     else
         ! echo "$addresses" | grep -q ':4573$' ||
             echo "Warning: $reason. Change that port to $port in $conf and $include, and restart Tally."

@@ -138,6 +138,10 @@ class Configure(ServerTest):
             write(self.conf, text)
             for _ in range(2):
                 self.assertEqual(self.configure(freepbx="yes"), ["127.0.0.1:4673", "agi://127.0.0.1:4673"])
+        for line in "listen = 0.0.0.0:4573\n", "listen = 127.0.0.1:4573\r\n", ' Listen="0.0.0.0:4573" # all\n':
+            run("rm", "-f", self.include)
+            write(self.conf, "[node]\nstate = new\n[fastagi]\n" + line)
+            self.assertEqual(self.configure(freepbx="yes")[-1], "agi://127.0.0.1:4673")
 
     def test_an_existing_node_with_its_own_state_directory_and_a_witness_are_not_moved(self):
         write(f"{self.folder}/etc/tally/My State/node.key")
@@ -150,15 +154,17 @@ class Configure(ServerTest):
         self.configure()
         run("sed", "-i", "s|^TALLY=.*|TALLY=agi://127.0.0.1:4583|", self.include)
         self.assertEqual(self.configure(taken="4573 4583"), ["127.0.0.1:4573", "agi://127.0.0.1:4583"])
+        self.assertRegex(self.output, "Warning: .* names port 4583")
+        self.assertEqual(self.configure(freepbx="yes"), ["127.0.0.1:4673", "agi://127.0.0.1:4583"])
 
     def test_an_edited_configuration_is_kept_and_gives_the_url(self):
-        for addresses, urls in ((["0.0.0.0:4573"], ["agi://127.0.0.1:4573"]),
+        for addresses, urls in ((["192.0.2.1:4573"], ["agi://192.0.2.1:4573"]),
                                 (['"127.0.0.1:5000" # ours'], ["agi://127.0.0.1:5000"]),
                                 (["/tmp/agi", "[::]:5000"], ["agi://[::1]:5000"]), (["/tmp/agi"], [])):
             run("rm", "-f", self.include)
             write(self.conf, "[web]\nlisten=127.0.0.1:80\n[fastagi]\n" + "".join(f"listen = {a}\n" for a in addresses))
             self.assertEqual(self.configure(freepbx="yes"), addresses + urls)
-            self.assertEqual("Warning: FreePBX needs port 4573" in self.output, addresses == ["0.0.0.0:4573"])
+            self.assertEqual("Warning: FreePBX needs port 4573" in self.output, addresses == ["192.0.2.1:4573"])
 
     def test_an_upgrade_replaces_the_include_file_unless_more_than_its_url_was_edited(self):
         self.configure()
