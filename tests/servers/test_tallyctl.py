@@ -373,7 +373,7 @@ class Tallyctl(ServerTest):
     def test_a_folder_that_is_no_state_directory_is_refused(self):
         done = run(TALLYCTL, "-d", self.folder, "status", check=False)
         self.assertEqual(done.returncode, 1)
-        self.assertIn("not a state directory", done.stderr)
+        self.assertRegex(done.stderr, "not a state directory.*first start")
         done = run(TALLYCTL, "-d", os.path.join(self.folder, "none"), "status", check=False)
         self.assertEqual(done.returncode, 1)
         self.assertIn("No such file", done.stderr)

@@ -76,7 +76,9 @@ enum err ctl_node_open(struct ctl_node *node, const char *state_dir, const char 
     if (chdir(state_dir) != 0)
         return complain_of_folder(state_dir);
     if (access("FORMAT", F_OK) != 0 && errno == ENOENT) {
-        fprintf(stderr, "tallyctl: %s is not a state directory: it has no FORMAT file\n",
+        fprintf(stderr,
+                "tallyctl: %s is not a state directory: it has no FORMAT file. "
+                "If the node failed at its first start, its log says why\n",
                 state_dir);
         return ERR_NOT_FOUND;
     }
