@@ -1,8 +1,8 @@
 #!/bin/sh
 # Manages the services of the portable build, for install.sh and the RPM. Each command is safe to run again.
 #
-#   service.sh setup      on a first installation: create the user and tally.conf, and enable tally.service
-#   service.sh restart    once /opt/tally/current leads to this build: start or restart the nodes with it
+#   service.sh setup      on a first installation: create the user and enable tally.service
+#   service.sh restart    once /opt/tally/current leads to this build: create tally.conf if missing, and restart the nodes
 #   service.sh disable    before the files are removed: stop and disable all nodes
 set -eu
 umask 022
@@ -15,18 +15,24 @@ booted() { [ -d /run/systemd/system ]; }
 case ${1:-} in
 setup)
     systemd-sysusers /usr/lib/sysusers.d/tally.conf
-    [ -e /etc/tally/tally.conf ] || install -D -m 644 "$share/tally.conf" /etc/tally/tally.conf
     case $(systemctl is-enabled tally.service || :) in
-    masked*) echo "tally.service is masked, so it is not started." ;;
+    masked*) ;;
     *) systemctl --quiet enable tally.service ;;
     esac
     ;;
 restart)
+    # Purging the Debian package deletes this file even if the portable build has replaced the package.
+    if [ ! -e /etc/tally/tally.conf ] && [ ! -L /etc/tally/tally.conf ]; then
+        install -D -m 644 "$share/tally.conf" /etc/tally/tally.conf
+        echo "/etc/tally/tally.conf was missing, so it was created with the default settings."
+    fi
     "$share/configure.sh"
     booted || exit 0
     "$share/restart_instances.sh" systemctl
     if systemctl --quiet is-enabled tally.service || systemctl --quiet is-active tally.service; then
         systemctl restart tally.service
+    else
+        echo "tally.service is $(systemctl is-enabled tally.service), so it is not started."
     fi
     ;;
 disable)

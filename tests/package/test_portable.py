@@ -208,6 +208,17 @@ class Archive(PortableTest):
         machine.sh(f"rm -r {home('old')}; sh /opt/tally/install.sh --remove")
         self.assertEqual(machine.sh("ls -A /opt/tally; ps -C tallyd -o stat= | grep -v Z || :"), "")
 
+    def test_installing_again_replaces_a_missing_configuration_and_reports_a_disabled_service(self):
+        machine = self.machine
+        machine.sh("touch /etc/freepbx.conf")
+        install_archive(machine)
+        self.assertEqual(call(machine, "127.0.0.1:4673"), (1, "FINAL"))
+        # Purging the Debian package and rebooting leaves this state.
+        machine.sh(f"rm {CONF}; systemctl disable --now tally")
+        self.assertRegex(install_archive(machine), r"(?s)tally.conf was missing.*is disabled, so it is not started")
+        machine.sh("systemctl start tally")
+        self.assertEqual(call(machine, "127.0.0.1:4673"), (2, "FINAL"))
+
     def test_an_interrupted_installation_or_removal_can_be_removed(self):
         machine, remove = self.machine, "sh /opt/tally/install.sh --remove"
         # A directory in the place of a file stops the script before it installs the units, or after it removes them.
