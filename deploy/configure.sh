@@ -14,32 +14,37 @@ settings() { grep -v '^\(#\|$\)' "$1"; }
 url_in_include() { [ ! -f "$include" ] || sed -n 's/^TALLY=//p' "$include" | head -n 1; }
 checksum() { grep -v -e '^TALLY=' -e "^$checksum_label" "$1" | cksum | cut -d ' ' -f 1; }
 
-# values SECTION NAME: prints each value of that setting in tally.conf.
+# values SECTION NAME [FILE]: prints each value of that setting in FILE, by default tally.conf.
 values() {
-    awk -v section="[$1]" -v name="$2=" '
-        { sub(/[ \t][;#].*|\r/, ""); bare = tolower($0); gsub(/[ \t]/, "", bare) }
-        bare ~ /^\[/ { inside = bare == section }
-        inside && index(bare, name) == 1 { sub(/^[^=]*=[ \t]*"?/, ""); sub(/"?[ \t]*$/, ""); print }' "$conf"
+    LC_ALL=C awk -v section="[$1]" -v name="^$2[=:]" '
+        { sub(/^\357\273\277/, ""); sub(/[ \t][;#].*|\r/, ""); bare = tolower($0); gsub(/[ \t]/, "", bare) }
+        bare ~ /^\[/ { inside = index(bare, section) == 1 }
+        inside && bare ~ name { sub(/^[^=:]*(=>?|:)[ \t]*["\047]?/, ""); sub(/["\047]?[ \t]*$/, ""); print }' "${3:-$conf}"
 }
 
 # has_run: true if the node has been started before. A relative state directory begins at that of tally.conf.
-has_run() (cd "${conf%/*}" && [ -e "$(values node state)/node.key" ])
+# The default directory is checked regardless, because tallyd accepts more syntax than values() does.
+has_run() (cd "${conf%/*}" && { [ -e /var/lib/tally/node.key ] || [ -e "$(values node state)/node.key" ]; })
 
 # choose_port: sets $port, and $reason if the port is not the default.
 choose_port() {
     port=4573
     if [ -f "$include" ]; then
-        # If an upgrade has put the shipped tally.conf back, the node must stay where the dialplan calls it. A port that
-        # this function would not choose may belong to another node.
+        # If an upgrade has put the shipped tally.conf back, the node must stay where the dialplan calls it. That port
+        # may belong to another node, unless this function could have chosen it or the replaced file names it.
         called=$(url_in_include | sed -n 's|^agi://127\.0\.0\.1:\([0-9]*\)$|\1|p')
-        case $called in '' | ??73 | ???73)
-            port=${called:-4573} reason="$include names that port"
-            return 0
-            ;;
-        esac
-        echo "Warning: $include names port $called, but $conf does not." \
-            "If that is this node's port, set listen in [fastagi], and restart Tally."
-        has_freepbx || return 0
+        [ "${called:-4573}" != 4573 ] || return 0
+        previous=$([ ! -f "$conf.dpkg-old" ] || values fastagi listen "$conf.dpkg-old" | sed -n '1s/.*://p')
+        if ! grep -qis "^\s*listen.*:$called\b" "${conf%/*}"/*.conf; then
+            case $called in ??73 | ???73 | "$previous")
+                port=$called reason="$include names that port"
+                return 0
+                ;;
+            esac
+            echo "Warning: $include names port $called, but $conf does not." \
+                "If that is this node's port, set listen in [fastagi], and restart Tally."
+        fi
+        [ "${previous:-4573}" != 4573 ] && has_freepbx || return 0
         reason="FreePBX needs port 4573"
     elif has_run; then
         return 0 # Dialplans already call this node.
@@ -67,7 +72,7 @@ move_node() {
     if [ -z "$addresses" ]; then
         printf '\n[fastagi]\nlisten = 127.0.0.1:%s\n' "$port" >>"$conf"
     elif [ "$addresses" = 127.0.0.1:4573 ] || [ "$addresses" = 0.0.0.0:4573 ]; then
-        sed -i --follow-symlinks "/^\s*listen\s*=[[:space:]\"]*$addresses/Is/:4573/:$port/" "$conf"
+        sed -i --follow-symlinks "/^\s*listen\s*[=:][[:space:]>\"']*$addresses\b/Is/:4573/:$port/" "$conf"
     else
         ! echo "$addresses" | grep -q ':4573$' ||
             echo "Warning: $reason. Change that port to $port in $conf and $include, and restart Tally."

@@ -138,7 +138,8 @@ class Configure(ServerTest):
             write(self.conf, text)
             for _ in range(2):
                 self.assertEqual(self.configure(freepbx="yes"), ["127.0.0.1:4673", "agi://127.0.0.1:4673"])
-        for line in "listen = 0.0.0.0:4573\n", "listen = 127.0.0.1:4573\r\n", ' Listen="0.0.0.0:4573" # all\n':
+        for line in ("listen = 0.0.0.0:4573\n", "listen = 127.0.0.1:4573\r\n", ' Listen="0.0.0.0:4573" # all\n',
+                     "listen => '0.0.0.0:4573'\n"):
             run("rm", "-f", self.include)
             write(self.conf, "[node]\nstate = new\n[fastagi]\n" + line)
             self.assertEqual(self.configure(freepbx="yes")[-1], "agi://127.0.0.1:4673")
@@ -155,7 +156,30 @@ class Configure(ServerTest):
         run("sed", "-i", "s|^TALLY=.*|TALLY=agi://127.0.0.1:4583|", self.include)
         self.assertEqual(self.configure(taken="4573 4583"), ["127.0.0.1:4573", "agi://127.0.0.1:4583"])
         self.assertRegex(self.output, "Warning: .* names port 4583")
-        self.assertEqual(self.configure(freepbx="yes"), ["127.0.0.1:4673", "agi://127.0.0.1:4583"])
+        self.assertEqual(self.configure(freepbx="yes"), ["127.0.0.1:4573", "agi://127.0.0.1:4583"])
+        write(f"{self.folder}/etc/tally/other.conf", "[fastagi]\nlisten = 127.0.0.1:4773\n")
+        run("sed", "-i", "/^TALLY=/s/4583/4773/", self.include)
+        self.assertEqual(self.configure(freepbx="yes"), ["127.0.0.1:4573", "agi://127.0.0.1:4773"])
+
+    def test_a_node_whose_configuration_dpkg_replaced_does_not_return_to_4573(self):
+        self.configure()
+        run("sed", "-i", "/^TALLY=/s/4573/5000/", self.include)
+        for before, after in (5000, 5000), (4673, 4673), (4573, 4573):
+            write(self.conf, self.shipped)
+            write(f"{self.conf}.dpkg-old", self.shipped.replace(":4573", f":{before}"))
+            self.assertEqual(self.configure(freepbx="yes"), [f"127.0.0.1:{after}", "agi://127.0.0.1:5000"])
+
+    def test_an_existing_node_is_recognized_in_any_syntax_that_tallyd_accepts(self):
+        def check(text, port):
+            run("rm", "-f", self.include)
+            write(self.conf, text)
+            self.assertEqual(self.configure(taken="4573"), [f"agi://127.0.0.1:{port}"], text)
+        write(f"{self.folder}/etc/tally/own/node.key")
+        for text in "\ufeff[node]\nstate = own\n", "[node];x\nstate: own\n", "[node]\nstate => 'own'\n":
+            check(text, 4573)
+            check(text + "[fastagi]\nlisten => 0.0.0.0:5000\n", 5000)
+        write(f"{self.folder}/var/lib/tally/node.key")
+        check(f"[node]\nstate = \u201c{self.folder}/var/lib/tally\u201d\n", 4573)
 
     def test_an_edited_configuration_is_kept_and_gives_the_url(self):
         for addresses, urls in ((["192.0.2.1:4573"], ["agi://192.0.2.1:4573"]),
