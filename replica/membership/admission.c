@@ -240,12 +240,32 @@ size_t membership_introduce(const struct membership *m, const struct public_key 
     uint8_t nonce[BOX_NONCE_BYTES];
 
     proofs_chain(&m->proofs, &m->config.own_key, &introduction.chain);
+    /* A removed node needs its own signature only if it has been reset to an earlier image.
+     * It may have founded another cluster since, from which it must not be removed. */
+    for (size_t i = 0; i < introduction.chain.count && !roster_is_live(&m->roster, to);
+         i++)
+        if (roster_same_key(&introduction.chain.all[i].inviter, to))
+            introduction.chain.count = i;
     if (introduction.chain.count == 0 || membership_is_removed(m))
         return 0;
     introduction.sender = *roster_find(&m->roster, &m->config.own_key);
     m->config.random(nonce, sizeof nonce);
     return introduction_seal(&introduction, m->config.crypto, m->config.key, to, nonce,
                              out);
+}
+
+/* Returns true if this node signed the chain as a member of another cluster. A machine that
+ * is reset to an earlier image keeps its key, but then has a different inviter. */
+static bool is_from_former_cluster(const struct membership *m,
+                                   const struct roster_node *signer,
+                                   const struct admission_proofs *chain)
+{
+    const struct admission_proof *own = proofs_find(chain, &signer->key);
+
+    if (!roster_same_key(&signer->key, &m->config.own_key))
+        return false;
+    return own != NULL ? roster_find(&m->roster, &own->inviter) == NULL
+                       : !roster_same_key(&signer->inviter, &signer->key);
 }
 
 enum err membership_accept_introduction(struct membership *m,
@@ -265,7 +285,9 @@ enum err membership_accept_introduction(struct membership *m,
         return ERR_AGAIN;
     signer = proofs_find_signer(&introduction->chain, &sender->key, &m->roster,
                                 m->config.crypto);
-    if (signer == NULL || membership_is_removed(m) || MUTANT(ignore_introduction))
+    if (signer == NULL || membership_is_removed(m) ||
+        is_from_former_cluster(m, signer, &introduction->chain) ||
+        MUTANT(ignore_introduction))
         return ERR_REFUSED;
     if (!signer->removed || MUTANT(trust_removed_signer))
         return membership_merge(m, &only, now_ms);

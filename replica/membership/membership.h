@@ -163,12 +163,13 @@ enum err membership_confirm(struct membership *m, const struct public_key *key,
  * not learn of its removal unless this node sends it an introduction. */
 bool membership_must_notify(const struct membership *m, const struct roster_node *node);
 /* Writes an introduction (membership_msg.h) for a peer that does not seem to know this
- * node, or for a removed node. Returns its length, or 0 if this node has no proof of its admission. */
+ * node, or for a removed node. Returns its length, or 0 if this node has no suitable proof
+ * of its admission. */
 size_t membership_introduce(const struct membership *m, const struct public_key *to,
                             uint8_t out[INTRODUCTION_MAX]);
 /* Adds the sender of an introduction to the roster, if its chain of proofs leads to a
  * live node. This is how a node that was down meets the nodes that joined meanwhile.
- * Errors: ERR_REFUSED  the chain is invalid, or leads to a removed node
+ * Errors: ERR_REFUSED  the chain is invalid, of another cluster, or leads to a removed node
  *         ERR_AGAIN    this node has only just started
  *         those of save_roster() */
 enum err membership_accept_introduction(struct membership *m,
