@@ -81,7 +81,7 @@ static bool apply_vote(struct core *core, const struct op *op, const struct orig
 
 bool core_may_vote(const struct core *core)
 {
-    return core_trusted_count(core) == 0 || core_members_format(core) >= FORMAT_VOTES ||
+    return core_members_can_read(core, READS_VOTES) ||
            voters_count(core_voters(core)) > 0;
 }
 

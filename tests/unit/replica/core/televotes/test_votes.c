@@ -109,6 +109,15 @@ Test(votes, voting_is_unavailable_until_every_member_can_read_votes)
     expect_response(1, STATUS_PROVISIONAL, 1);
 }
 
+Test(votes, the_first_vote_is_accepted_while_a_member_that_could_read_votes_is_down)
+{
+    core_set_members(a.core, 1, 0);
+    core_set_member_levels(
+        a.core, &(struct member_levels){{{history_key(2).public, READS_VOTES}}});
+    call_to_vote(&a, 1, VOTER, "song-1");
+    expect_response(1, STATUS_PROVISIONAL, 1);
+}
+
 static void close_vote(struct node *node, uint64_t id, bool forget)
 {
     const struct core_closing closing = {
