@@ -111,7 +111,7 @@ static enum ctl_exit require_add_or_drop(struct join *j)
     ctl_complain(
         "this node has already counted %" PRId64 " on its own, in %" PRIu64
         " counter%s. Use --add to add that to the cluster's totals, or --drop to "
-        "discard it. Both move its log, including notes and votes, to old/ in its "
+        "discard it. Both move its log, including notes, quotas and voters, to old/ in its "
         "state directory",
         totals.sum, totals.counters, totals.counters == 1 ? "" : "s");
     return CTL_FAILED;
