@@ -125,7 +125,8 @@ static enum err load_roster(struct cluster *c)
     struct public_key self;
     enum err err = cluster_files_read_roster(ROSTER_FILE, &c->membership.roster, &self);
 
-    if (err == ERR_NOT_FOUND)
+    c->started_alone = err == ERR_NOT_FOUND;
+    if (c->started_alone)
         return check_no_roster(c);
     if (err == ERR_OK && cluster_keys_valid(&c->membership.roster)) {
         /* The member list file was copied from another node, so correct its "self" line.
@@ -510,17 +511,39 @@ static bool lacks_own_address(const struct cluster *c)
     return own_address_is_missing(host);
 }
 
-/* Lists as removed the keys that signed this node's log while it ran alone, before
- * `tallyctl restore --new-key` replaced them. Peers would otherwise refuse those blocks. */
+static bool all_have_reported(const struct membership *m, uint64_t now_ms)
+{
+    for (const struct roster_node *node = m->roster.node;
+         node < m->roster.node + m->roster.count; node++)
+        if (!node->removed && membership_recent_report(m, &node->key, now_ms) == NULL)
+            return false;
+    return true;
+}
+
+static bool is_joining(const struct membership *m, const struct public_key *key)
+{
+    for (size_t i = 0; i < m->invitations.count; i++)
+        if (roster_same_key(&m->invitations.all[i].invitee.key, key) &&
+            membership_join_pending(m, &m->invitations.all[i], clock_wall_ms() / 1000))
+            return true;
+    return false;
+}
+
+/* Lists as removed the keys that signed this node's log before it founded the cluster:
+ * those that `tallyctl restore --new-key` replaced, and those of former peers. The new
+ * peers would otherwise refuse these blocks. A former peer may still be a member if the
+ * roster was merely lost, so it is listed only if no other node's roster has it. */
 static void list_former_keys(struct cluster *c, uint64_t now_ms)
 {
     const struct roster *roster = &c->membership.roster;
 
-    if (membership_is_removed(&c->membership))
+    if (membership_is_removed(&c->membership) ||
+        !all_have_reported(&c->membership, now_ms))
         return;
     for (const struct stream *s = core_streams(c->core)->table;
          s != NULL && roster->count < ROSTER_MAX; s = s->hh.next) {
-        if (s->provisional || roster_find(roster, &s->key) != NULL)
+        if ((s->provisional && !c->started_alone) ||
+            roster_find(roster, &s->key) != NULL || is_joining(&c->membership, &s->key))
             continue;
         /* A failure has been logged, and a later call retries. */
         (void)membership_merge(&c->membership,

@@ -35,6 +35,7 @@ struct cluster {
     struct network *network; /* NULL until cluster_set_network() */
     /* The value of membership.generation at the last cluster_settings(). */
     uint64_t applied_generation;
+    bool started_alone;   /* this process started without a roster */
     bool certs_current;   /* etcd's TLS files match the roster */
     bool address_missing; /* see struct node_report */
     bool join_staged;     /* cluster_join_stage() has succeeded (join.h) */

@@ -21,6 +21,13 @@ def count_alone(node, times):
         assert node.hear("hits", "wait=0s")[0] is not None
 
 
+def discard_roster(node):
+    """Make a stopped member run alone, as its error message advises if the file nodes is lost."""
+    for name in ("nodes", "admissions"):
+        os.remove(node.file(name))
+    shutil.rmtree(node.file("etcd"))
+
+
 class MembershipTest(JoinTest):
     def wait_total(self, nodes, total):
         for node in nodes:
@@ -32,6 +39,15 @@ class MembershipTest(JoinTest):
         self.assertConsecutiveFinal(nodes, 1)
         self.wait_total(nodes, 2)
         return nodes
+
+    def restored_from(self, node, number, skip=10):
+        """Return a new machine on which a backup of `node` was restored with a new key."""
+        backup, restored = os.path.join(self.folder, f"for-{number}"), self.machine(number, start=False)
+        node.ctl("backup", backup)
+        restored.node_settings = "join-wait = 1s"
+        restored.write_conf()
+        restored.ctl("restore", backup, "--new-key", "--skip", str(skip))
+        return restored.start()
 
 
 class Removal(MembershipTest):
@@ -282,15 +298,6 @@ class Absence(MembershipTest):
 
 
 class NewKey(MembershipTest):
-    def restored_from(self, node, number):
-        """Return a new machine on which a backup of `node` was restored with a new key."""
-        backup, restored = os.path.join(self.folder, f"for-{number}"), self.machine(number, start=False)
-        node.ctl("backup", backup)
-        restored.node_settings = "join-wait = 1s"
-        restored.write_conf()
-        restored.ctl("restore", backup, "--new-key", "--skip", "10")
-        return restored.start()
-
     def test_a_node_whose_log_has_former_keys_founds_a_cluster_and_a_copy_drops_its_counts(self):
         lost = self.machine(1)
         count_alone(lost, 1)
@@ -299,6 +306,22 @@ class NewKey(MembershipTest):
         self.assertIn("has joined", copy.join(founder.invite()[0], "--drop", code=None))
         self.wait_well([founder, copy])
         self.wait_total([founder, copy], 21)
+
+    @pytest.mark.long
+    def test_the_original_of_a_founder_keeps_its_key_if_another_node_completes_its_join_first(self):
+        original = self.machine(1)
+        count_alone(original, 1)
+        founder, third = self.restored_from(original, 2), self.machine(3)
+        tokens = founder.invite(2)
+        # This directory keeps the admitted node from saving its roster, so its join stays pending.
+        os.mkdir(original.file("entry.keep.new"))
+        original.join(tokens[0], code=1)
+        os.rmdir(original.file("entry.keep.new"))
+        with third.begin("join", tokens[1], "--no-install") as join:
+            eventually(lambda: third.listed().get("n2", {}).get("etcd"), 30, "the founder has sent its roster")
+            self.assertNotIn("new key", original.join(tokens[0]))
+            finish(join)
+        self.wait_total([original, founder, third], 11)
 
     def test_a_copy_of_a_member_joins_beside_it(self):
         first, second = self.made(2)
@@ -312,6 +335,37 @@ class NewKey(MembershipTest):
 
 
 class Files(MembershipTest):
+    @pytest.mark.long
+    def test_a_node_without_its_roster_founds_a_cluster_that_has_its_former_peers_counts_but_does_not_remove_them(self):
+        first, second = self.machine(1), self.machine(2)
+        count_alone(first, 1)
+        self.assertConsecutiveFinal(self.join_all([first, second]), 2)
+        third = self.machine(3)
+        third.join(first.invite()[0])
+        self.assertConsecutiveFinal([third], 4)
+        self.wait_total([second], 4)
+        for node in (first, second, third):
+            node.stop()
+        discard_roster(second)
+        nodes = self.join_all([second.start(), self.machine(4)])
+        self.wait_total(nodes, 4)
+        self.assertConsecutiveFinal(nodes, 5)
+        offset = len(second.log())
+        first.start()
+        eventually(lambda: "does not authenticate" in second.log()[offset:], 90, "the former peer is ignored")
+        self.assertFalse(first.status()["nodes"]["removed"])
+
+    @pytest.mark.long
+    def test_a_node_without_its_roster_removes_nobody_by_inviting_a_former_peer(self):
+        nodes = first, second, third = [self.machine(number) for number in (1, 2, 3)]
+        count_alone(first, 1)
+        self.wait_total(self.join_all(nodes), 1)
+        second.stop()
+        discard_roster(second)
+        third.join(second.start().invite()[0], code=None)
+        self.wait_well(nodes, 120)
+        self.assertConsecutiveFinal(nodes, 2)
+
     def test_a_member_needs_its_roster_and_the_last_one_is_restored_only_with_skip(self):
         first, second = self.pair()
         second.stop()
