@@ -229,6 +229,9 @@ const struct streams *core_streams(const struct core *core);
  * there is none. Continue with counters_next(). */
 struct item *core_seek_counter(struct core *core, const char *name, size_t len,
                                bool past);
+/* Updates the voters for a vote-related op, and corrects the totals for duplicate votes.
+ * Does not add the op's own amount to its counter. Returns false if out of memory. */
+bool core_apply_vote(struct core *core, const struct op *op, const struct origin *from);
 /* Returns true if this node has a record of at least one voter. */
 bool core_has_voters(const struct core *core);
 /* Returns true if this node has a record of a voter in the named vote. May scan all

@@ -11,9 +11,6 @@
  * with which voter ids are hashed. */
 bool core_resolve_request_id(struct core *core, const struct msg_request *request,
                              struct id *id);
-/* Updates the voters for a vote-related op that has just been applied to its counter.
- * Returns false if out of memory. */
-bool core_apply_vote(struct core *core, const struct op *op, const struct origin *from);
 /* Returns true if the vote that this voter id belongs to is closed. */
 bool core_vote_is_closed(const struct core *core, const struct id *voter);
 /* Returns true if the vote that this voter id belongs to is closed and its voters have

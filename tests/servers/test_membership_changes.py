@@ -202,6 +202,30 @@ class Adding(MembershipTest):
         self.wait_total([new, *old], 1 + 2 + 3 + 4)
 
     @pytest.mark.long
+    def test_a_voter_who_was_counted_on_both_sides_of_a_partition_is_added_once(self):
+        def vote(node, song, voter):
+            self.assertIsNotNone(node.hear(song, f"once={voter}", "vote=final", "wait=0s")[0])
+
+        def results(node):
+            return [node.total(song) for song in ("song-1", "song-2")]
+
+        first, second = self.pair()
+        vote(second, "song-2", "early")
+        eventually(lambda: results(first) == [0, 1], 30, "the first vote is replicated")
+        first.stop()
+        vote(second, "song-2", "twice")
+        second.stop()
+        vote(first.start(), "song-1", "twice")
+        copy = self.restored_from(first, 3, skip=0)
+        self.wait_well([first, second.start()])
+        vote(second, "song-1", "late")
+        eventually(lambda: results(first) == results(second) and sum(results(first)) == 3, 30, "each voter counts once")
+        new = self.machine(4)
+        for node in (copy, second):
+            node.join(new.invite()[0], "--add")
+        eventually(lambda: results(new) == results(first), 30, "the new cluster has the results of the old one")
+
+    @pytest.mark.long
     def test_join_warns_if_it_cannot_record_what_it_has_added(self):
         first, second = self.made(2)
         second.stop()

@@ -10,6 +10,7 @@
 #include "common/base/clock.h"
 #include "common/request/refusal.h"
 #include "replica/cluster/join.h"
+#include "replica/core/core.h"
 #include "replica/ctl/lib/client/batch.h"
 #include "replica/dir/key.h"
 #include "replica/log/read_with_archive.h"
@@ -188,13 +189,29 @@ enum ctl_exit added_positions_write(const struct streams *streams,
 struct rest {
     json_t *positions; /* advanced with each block that is summed */
     json_t *amounts;
+    /* Receives only the ops about voters, so its totals are the corrections for duplicate
+     * votes, which no block records. */
+    struct core *votes;
+    bool beyond; /* read the blocks beyond the positions, and not those up to them */
 };
+
+static bool add_amount(json_t *amounts, const char *key, int key_len, uint64_t amount)
+{
+    char name[NAME_MAX_BYTES + 1];
+
+    if (amount == 0)
+        return true;
+    snprintf(name, sizeof name, "%.*s", key_len, key);
+    amount += (uint64_t)json_get_number(amounts, name);
+    return json_object_set_new(amounts, name, json_integer((json_int_t)amount)) == 0;
+}
 
 static enum err sum_frame(void *arg, const struct wal_frame *frame)
 {
     const struct rest *rest = arg;
-    char id[ID_HEX + 1], name[NAME_MAX_BYTES + 1];
+    char id[ID_HEX + 1];
     struct position at;
+    uint64_t position;
     struct block block;
     struct op op;
     enum err err;
@@ -203,26 +220,57 @@ static enum err sum_frame(void *arg, const struct wal_frame *frame)
         !block_peek(frame->bytes, frame->len, &at))
         return ERR_OK;
     id_format(&at.stream, id);
-    if (at.number != json_get_unsigned(rest->positions, id) + 1)
+    position = json_get_unsigned(rest->positions, id);
+    if (rest->beyond ? at.number != position + 1 : at.number > position)
         return ERR_OK;
     err = block_decode(frame->bytes, frame->len, &crypto_real, &block);
     if (err != ERR_OK)
         return err;
     for (struct block_cursor c = block_ops(&block); block_next_op(&c, &op);) {
-        uint64_t amount = (uint64_t)op_amount(&op);
+        const struct origin from = {.at = at, .stamp_ms = block.stamp_ms};
 
-        if (amount == 0)
-            continue;
-        snprintf(name, sizeof name, "%.*s", (int)op.key_len, op.key);
-        amount += (uint64_t)json_get_number(rest->amounts, name);
-        if (json_object_set_new(rest->amounts, name, json_integer((json_int_t)amount)) !=
-            0)
+        if (op_has_voter_id(&op) && !core_apply_vote(rest->votes, &op, &from))
+            return ERR_MEMORY;
+        if (rest->beyond &&
+            !add_amount(rest->amounts, op.key, op.key_len, (uint64_t)op_amount(&op)))
             return ERR_MEMORY;
     }
-    return json_object_set_new(rest->positions, id,
-                               json_integer((json_int_t)at.number)) == 0
-               ? ERR_OK
-               : ERR_MEMORY;
+    if (rest->beyond && json_object_set_new(rest->positions, id,
+                                            json_integer((json_int_t)at.number)) != 0)
+        return ERR_MEMORY;
+    return ERR_OK;
+}
+
+/* Reads the blocks on one side of the positions. The corrections that the earlier blocks
+ * cause have been added already, so they are subtracted from those of all blocks. */
+static enum err sum_side(struct disk *disk, struct rest *rest, bool beyond)
+{
+    struct wal_end end;
+    enum err err;
+
+    rest->beyond = beyond;
+    err = wal_scan(disk, NULL, sum_frame, rest, &end);
+    for (const struct item *item = core_seek_counter(rest->votes, "", 0, false);
+         item != NULL && err == ERR_OK; item = counters_next(item))
+        if (!add_amount(rest->amounts, item->key, item->key_len,
+                        beyond ? (uint64_t)item->total : -(uint64_t)item->total))
+            err = ERR_MEMORY;
+    return err;
+}
+
+static enum err sum_log(struct disk *disk, struct rest *rest)
+{
+    enum err err;
+
+    rest->votes = core_new(
+        &(struct core_config){.crypto = &crypto_real, .requests = CORE_REQUESTS});
+    if (rest->votes == NULL)
+        return ERR_MEMORY;
+    err = sum_side(disk, rest, false);
+    if (err == ERR_OK)
+        err = sum_side(disk, rest, true);
+    core_free(rest->votes);
+    return err;
 }
 
 static uint64_t count_beyond(const struct streams *streams, const json_t *positions)
@@ -241,9 +289,8 @@ static uint64_t count_beyond(const struct streams *streams, const json_t *positi
 enum ctl_exit added_positions_sum_rest(const char *dir, const struct streams *streams,
                                        const json_t *positions, json_t *amounts)
 {
-    struct rest rest = {json_deep_copy(positions), amounts};
+    struct rest rest = {.positions = json_deep_copy(positions), .amounts = amounts};
     char log[PATH_MAX];
-    struct wal_end end;
     struct disk *disk;
     enum err err = ERR_OK;
     uint64_t missing;
@@ -253,7 +300,7 @@ enum ctl_exit added_positions_sum_rest(const char *dir, const struct streams *st
         (err = with_archive_open(log, &disk)) == ERR_OK) {
         /* Retained segments that cannot be read show up as missing blocks below. */
         (void)with_archive_add(disk, NULL, 0);
-        err = wal_scan(disk, NULL, sum_frame, &rest, &end);
+        err = sum_log(disk, &rest);
         with_archive_close(disk);
     }
     missing = count_beyond(streams, rest.positions);
