@@ -1,6 +1,10 @@
 #!/bin/sh
 # Chooses the FastAGI port of a new node, and writes the file that Asterisk's dialplan includes. The package runs this as
 # root before it starts the service. It is safe to run again.
+#
+#   configure.sh [--create]    --create first creates tally.conf if it is missing
+#
+# An existing node's tally.conf is changed only if this installation has just replaced it, and then only to keep the port.
 set -eu
 umask 022
 
@@ -10,7 +14,6 @@ share=$(dirname "$0")
 conf=/etc/tally/tally.conf include=/etc/tally/extensions_tally.conf
 checksum_label='; Upgrades replace this file, except for its URL, unless you edit other lines. Checksum: '
 
-settings() { grep -v '^\(#\|$\)' "$1"; }
 url_in_include() { [ ! -f "$include" ] || sed -n 's/^TALLY=//p' "$include" | head -n 1; }
 checksum() { grep -v -e '^TALLY=' -e "^$checksum_label" "$1" | cksum | cut -d ' ' -f 1; }
 
@@ -26,31 +29,36 @@ values() {
 # The default directory is checked regardless, because tallyd accepts more syntax than values() does.
 has_run() (cd "${conf%/*}" && { [ -e /var/lib/tally/node.key ] || [ -e "$(values node state)/node.key" ]; })
 
+# port_in_include: prints the port that the dialplan calls, if it is on this machine.
+port_in_include() { url_in_include | sed -n 's|^agi://127\.0\.0\.1:\([0-9][0-9]*\)$|\1|p'; }
+
+# configured PORT: true if the configuration of any node on this machine names the port.
+configured() { grep -qis "^\s*listen.*:$1\b" "${conf%/*}"/*.conf; }
+
+# replaced_by_dpkg: true if dpkg has put the shipped tally.conf back since it unpacked this version. A backup from an
+# earlier upgrade says nothing about the current port.
+replaced_by_dpkg() {
+    [ -f "$conf.dpkg-old" ] && [ -z "$(find "$share/tally.conf" -newercc "$conf.dpkg-old")" ] &&
+        cmp -s "$conf" "$share/tally.conf"
+}
+
 # choose_port: sets $port, and $reason if the port is not the default.
 choose_port() {
+    port=
+    if [ -n "$created" ]; then
+        port=$(port_in_include) reason="$include names that port"
+    elif replaced_by_dpkg; then
+        port=$(values fastagi listen "$conf.dpkg-old" | sed -n 's/^[^/].*://p' | head -n 1)
+        reason="the replaced $conf.dpkg-old names that port"
+    fi
+    [ -z "$port" ] || configured "$port" || return 0
+
     port=4573
-    if [ -f "$include" ]; then
-        # If an upgrade has put the shipped tally.conf back, the node must stay where the dialplan calls it. That port
-        # may belong to another node, unless this function could have chosen it or the replaced file names it.
-        called=$(url_in_include | sed -n 's|^agi://127\.0\.0\.1:\([0-9]*\)$|\1|p')
-        [ "${called:-4573}" != 4573 ] || return 0
-        previous=$([ ! -f "$conf.dpkg-old" ] || values fastagi listen "$conf.dpkg-old" | sed -n '1s/.*://p')
-        if ! grep -qis "^\s*listen.*:$called\b" "${conf%/*}"/*.conf; then
-            case $called in ??73 | ???73 | "$previous")
-                port=$called reason="$include names that port"
-                return 0
-                ;;
-            esac
-            echo "Warning: $include names port $called, but $conf does not." \
-                "If that is this node's port, set listen in [fastagi], and restart Tally."
-        fi
-        [ "${previous:-4573}" != 4573 ] && has_freepbx || return 0
-        reason="FreePBX needs port 4573"
-    elif has_run; then
+    if has_run; then
         return 0 # Dialplans already call this node.
     elif has_freepbx; then
         reason="FreePBX needs port 4573"
-    elif listening 4573; then
+    elif [ ! -f "$include" ] && listening 4573; then
         reason="$(program_on 4573) is listening on port 4573"
     else
         return 0
@@ -66,18 +74,21 @@ url_of_node() {
     echo "${addresses:-127.0.0.1:4573}" | sed 's/^0\.0\.0\.0:/127.0.0.1:/; s/^\[::\]:/[::1]:/; /^\//d; s|^|agi://|; q'
 }
 
-# move_node: puts $port into tally.conf, unless the administrator has chosen another port or specific addresses.
-move_node() {
+# uses_default_port: true if the node takes calls on port 4573 of the loopback or wildcard address.
+uses_default_port() {
     addresses=$(values fastagi listen)
-    if [ -z "$addresses" ]; then
+    [ "$(values fastagi workers)" != 0 ] &&
+        echo "${addresses:-127.0.0.1:4573}" | grep -Eqx '(127\.0\.0\.1|0\.0\.0\.0|\[::1?\]):4573'
+}
+
+# move_node: replaces port 4573 with $port in both files.
+move_node() {
+    if [ -z "$(values fastagi listen)" ]; then
         printf '\n[fastagi]\nlisten = 127.0.0.1:%s\n' "$port" >>"$conf"
-    elif [ "$addresses" = 127.0.0.1:4573 ] || [ "$addresses" = 0.0.0.0:4573 ]; then
-        sed -i --follow-symlinks "/^\s*listen\s*[=:][[:space:]>\"']*$addresses\b/Is/:4573/:$port/" "$conf"
     else
-        ! echo "$addresses" | grep -q ':4573$' ||
-            echo "Warning: $reason. Change that port to $port in $conf and $include, and restart Tally."
-        return 0
+        sed -i --follow-symlinks "/^\s*listen\s*[=:]/Is/:4573\b/:$port/" "$conf"
     fi
+    [ "$(port_in_include)" != 4573 ] || sed -i --follow-symlinks "/^TALLY=/s/:4573\$/:$port/" "$include"
     echo "Tally listens on port $port, because $reason. See listen in $conf."
 }
 
@@ -90,15 +101,27 @@ write_include() {
     mv "$include.new" "$include"
 }
 
+created=
+if [ "${1:-}" = --create ] && [ ! -e "$conf" ] && [ ! -L "$conf" ]; then
+    install -D -m 644 "$share/tally.conf" "$conf"
+    echo "$conf was missing, so it was created with the default settings."
+    created=yes
+fi
 # An administrator may have deleted the file, and dpkg respects that.
 [ -f "$conf" ] || exit 0
 
-# A first installation may find a tally.conf that was put there beforehand. A witness takes no calls.
-if [ "$(settings "$conf")" = "$(settings "$share/tally.conf")" ] ||
-    { [ ! -f "$include" ] && [ "$(values fastagi workers)" != 0 ]; }; then
+if uses_default_port; then
     choose_port
-    [ "$port" = 4573 ] || move_node
+    if [ "$port" != 4573 ]; then
+        move_node
+    elif has_freepbx; then
+        echo "Warning: FreePBX needs port 4573, but this existing node keeps it." \
+            "Change the port in $conf and $include, and restart Tally."
+    fi
 fi
+called=$(port_in_include)
+[ "${called:-4573}" = 4573 ] || configured "$called" || echo "Warning: $include names port $called, but $conf does not." \
+    "If that is this node's port, set listen in [fastagi], and restart Tally."
 
 if [ -f "$include" ]; then
     if grep -qxF "$checksum_label$(checksum "$include")" "$include" && [ "$(grep -c '^TALLY=' "$include")" -eq 1 ]; then

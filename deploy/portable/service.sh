@@ -22,11 +22,7 @@ setup)
     ;;
 restart)
     # Purging the Debian package deletes this file even if the portable build has replaced the package.
-    if [ ! -e /etc/tally/tally.conf ] && [ ! -L /etc/tally/tally.conf ]; then
-        install -D -m 644 "$share/tally.conf" /etc/tally/tally.conf
-        echo "/etc/tally/tally.conf was missing, so it was created with the default settings."
-    fi
-    "$share/configure.sh"
+    "$share/configure.sh" --create
     booted || exit 0
     "$share/restart_instances.sh" systemctl
     if systemctl --quiet is-enabled tally.service || systemctl --quiet is-active tally.service; then

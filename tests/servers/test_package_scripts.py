@@ -10,7 +10,7 @@ import subprocess
 import pytest
 
 from fake_systemd import SystemdNode
-from harness import ROOT, TALLYCTL, ServerTest, die_with_parent, run, seconds
+from harness import ROOT, TALLYCTL, ServerTest, die_with_parent, eventually, run, seconds
 from joined_cluster import JoinTest
 
 
@@ -114,23 +114,33 @@ class Configure(ServerTest):
             listening() { echo "$TAKEN" | grep -qw "$1"; }
             program_on() { echo node; }""")
 
-    def configure(self, taken="", freepbx=""):
+    def configure(self, *args, taken="", freepbx=""):
         """Returns the listen addresses in tally.conf and the URLs in the include file."""
-        self.output = run_script(self.folder, shipped("configure.sh"), TAKEN=taken, FREEPBX=freepbx,
+        self.output = run_script(self.folder, shipped("configure.sh"), *args, TAKEN=taken, FREEPBX=freepbx,
                                  programs={"dirname": f"echo {self.folder}/share"})
         found = run("sed", "-n", r"s/^\(listen = \|TALLY=\)//p", self.conf, self.include, check=False)
         return found.stdout.splitlines()
 
-    def test_a_new_node_takes_the_first_free_port_and_keeps_it_if_the_shipped_file_comes_back(self):
+    def test_a_new_node_takes_the_first_free_port_and_keeps_it_if_its_configuration_is_recreated(self):
         chosen = ["127.0.0.1:4773", "agi://127.0.0.1:4773"]
         self.assertEqual(self.configure(taken="4573 4673"), chosen)
         self.assertEqual(self.configure(taken="4773"), chosen)
-        write(self.conf, self.shipped)
-        self.assertEqual(self.configure(), chosen)
+        write(f"{self.folder}/var/lib/tally/node.key")
+        os.remove(self.conf)
+        self.assertEqual(self.configure("--create"), chosen)
+        write(self.conf, "[fastagi]\nlisten = 127.0.0.1:5000\n")
+        self.assertEqual(self.configure("--create")[0], "127.0.0.1:5000")
 
     def test_an_existing_node_keeps_4573(self):
         write(f"{self.folder}/var/lib/tally/node.key")
         self.assertEqual(self.configure(taken="4573", freepbx="yes"), ["127.0.0.1:4573", "agi://127.0.0.1:4573"])
+        self.assertIn("Warning: FreePBX needs port 4573", self.output)
+
+    def test_a_new_node_with_a_prepared_include_file_leaves_4573_to_freepbx(self):
+        for before, after in ("192.0.2.1:4573", "192.0.2.1:4573"), ("127.0.0.1:4573", "127.0.0.1:4673"):
+            write(self.conf, self.shipped)
+            write(self.include, f"[globals]\nTALLY=agi://{before}\n")
+            self.assertEqual(self.configure(freepbx="yes"), ["127.0.0.1:4673", f"agi://{after}"])
 
     def test_a_new_node_with_a_prepared_configuration_leaves_4573_to_freepbx(self):
         for text in "[node]\nstate = new", self.shipped.replace("#country", "country"):
@@ -139,10 +149,11 @@ class Configure(ServerTest):
             for _ in range(2):
                 self.assertEqual(self.configure(freepbx="yes"), ["127.0.0.1:4673", "agi://127.0.0.1:4673"])
         for line in ("listen = 0.0.0.0:4573\n", "listen = 127.0.0.1:4573\r\n", ' Listen="0.0.0.0:4573" # all\n',
-                     "listen => '0.0.0.0:4573'\n"):
+                     "listen => '0.0.0.0:4573'\n", "listen = 127.0.0.1:4573\nlisten = [::]:4573\nlisten = /tmp/agi\n"):
             run("rm", "-f", self.include)
             write(self.conf, "[node]\nstate = new\n[fastagi]\n" + line)
             self.assertEqual(self.configure(freepbx="yes")[-1], "agi://127.0.0.1:4673")
+            self.assertNotIn(":4573", run("cat", self.conf).stdout)
 
     def test_an_existing_node_with_its_own_state_directory_and_a_witness_are_not_moved(self):
         write(f"{self.folder}/etc/tally/My State/node.key")
@@ -151,23 +162,35 @@ class Configure(ServerTest):
             write(self.conf, text)
             self.assertEqual(self.configure(taken="4573", freepbx="yes"), ["agi://127.0.0.1:4573"])
 
-    def test_an_upgrade_does_not_move_the_node_to_the_port_of_another_node_that_the_dialplan_calls(self):
-        self.configure()
-        run("sed", "-i", "s|^TALLY=.*|TALLY=agi://127.0.0.1:4583|", self.include)
-        self.assertEqual(self.configure(taken="4573 4583"), ["127.0.0.1:4573", "agi://127.0.0.1:4583"])
-        self.assertRegex(self.output, "Warning: .* names port 4583")
-        self.assertEqual(self.configure(freepbx="yes"), ["127.0.0.1:4573", "agi://127.0.0.1:4583"])
-        write(f"{self.folder}/etc/tally/other.conf", "[fastagi]\nlisten = 127.0.0.1:4773\n")
-        run("sed", "-i", "/^TALLY=/s/4583/4773/", self.include)
-        self.assertEqual(self.configure(freepbx="yes"), ["127.0.0.1:4573", "agi://127.0.0.1:4773"])
+    def test_an_existing_node_keeps_4573_whichever_port_the_include_file_names(self):
+        self.configure(taken="4573")
+        write(f"{self.folder}/var/lib/tally/node.key")
+        write(self.conf, self.shipped)
+        for freepbx in "", "yes":
+            self.assertEqual(self.configure(taken="4573", freepbx=freepbx), ["127.0.0.1:4573", "agi://127.0.0.1:4673"])
+            self.assertRegex(self.output, "Warning: .* names port 4673")
 
-    def test_a_node_whose_configuration_dpkg_replaced_does_not_return_to_4573(self):
-        self.configure()
-        run("sed", "-i", "/^TALLY=/s/4573/5000/", self.include)
-        for before, after in (5000, 5000), (4673, 4673), (4573, 4573):
+    def test_a_recreated_configuration_does_not_take_the_port_of_another_node(self):
+        write(f"{self.folder}/etc/tally/other.conf", "[fastagi]\nlisten = 127.0.0.1:4773\n")
+        write(self.include, "TALLY=agi://127.0.0.1:4773\n")
+        os.remove(self.conf)
+        self.assertEqual(self.configure("--create"), ["127.0.0.1:4573", "agi://127.0.0.1:4773"])
+
+    def test_a_node_keeps_its_port_if_dpkg_replaced_its_configuration_in_this_upgrade(self):
+        write(f"{self.folder}/var/lib/tally/node.key")
+        backup, unpacked = f"{self.conf}.dpkg-old", f"{self.folder}/share/tally.conf"
+        for port in 4573, 5000:
+            run("rm", "-f", self.include)
             write(self.conf, self.shipped)
-            write(f"{self.conf}.dpkg-old", self.shipped.replace(":4573", f":{before}"))
-            self.assertEqual(self.configure(freepbx="yes"), [f"127.0.0.1:{after}", "agi://127.0.0.1:5000"])
+            write(backup, self.shipped.replace(":4573", f":{port}"))
+            self.assertEqual(self.configure(freepbx="yes"), [f"127.0.0.1:{port}", f"agi://127.0.0.1:{port}"])
+
+        def unpack_next_version():
+            write(unpacked, self.shipped)
+            return os.stat(unpacked).st_ctime_ns > os.stat(backup).st_ctime_ns
+        write(self.conf, self.shipped)
+        eventually(unpack_next_version, 10, "the backup is older than the package's files")
+        self.assertEqual(self.configure()[0], "127.0.0.1:4573")
 
     def test_an_existing_node_is_recognized_in_any_syntax_that_tallyd_accepts(self):
         def check(text, port):
@@ -188,7 +211,6 @@ class Configure(ServerTest):
             run("rm", "-f", self.include)
             write(self.conf, "[web]\nlisten=127.0.0.1:80\n[fastagi]\n" + "".join(f"listen = {a}\n" for a in addresses))
             self.assertEqual(self.configure(freepbx="yes"), addresses + urls)
-            self.assertEqual("Warning: FreePBX needs port 4573" in self.output, addresses == ["192.0.2.1:4573"])
 
     def test_an_upgrade_replaces_the_include_file_unless_more_than_its_url_was_edited(self):
         self.configure()
