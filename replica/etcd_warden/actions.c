@@ -129,20 +129,23 @@ static void save_voters(struct warden *w, uint8_t voters)
     w->voters = voters;
 }
 
-/* etcd syncs its commit index only with the next log entry. A member that is killed before
- * it has synced the removal of a voter waits for that one's vote when it restarts. So the
- * lower number is recorded only after a further entry: the deletion of an absent key. */
+/* etcd syncs its commit index only with the next log entry, which an idle cluster does not
+ * write. A member that is killed before then restarts with the previous set of voters, and
+ * may wait for a vote that never comes. So each change is followed by a further entry: the
+ * deletion of an absent key. A lower number is recorded only after that. */
 void warden_update_voters(struct warden *w, uint8_t voters)
 {
-    if (voters < w->voters) {
-        json_t *response = warden_probe_request(
-            w->requests, w->self, "/v3/kv/deleterange", "{\"key\":\"AA==\"}");
+    json_t *response;
 
-        if (response == NULL)
-            return;
-        json_decref(response);
-    }
-    save_voters(w, voters);
+    if (voters == w->voters)
+        return;
+    if (voters > w->voters)
+        save_voters(w, voters);
+    response = warden_probe_request(w->requests, w->self, "/v3/kv/deleterange",
+                                    "{\"key\":\"AA==\"}");
+    if (response != NULL)
+        save_voters(w, voters);
+    json_decref(response);
 }
 
 void warden_save_release(struct warden *w, uint32_t release)

@@ -87,6 +87,23 @@ class Voters(JoinTest):
         self.wait_well([first, second])
 
     @pytest.mark.long
+    def test_two_of_three_resume_after_a_power_failure_with_no_call_since_a_promotion(self):
+        nodes = self.made()
+        self.assertConsecutiveFinal(nodes, 1)
+        nodes[1].kill()
+        shutil.rmtree(nodes[1].file("etcd"))
+        nodes[1].start()
+        nodes[1].wait_log("(?s)it has lost its data.*to join the others", 60)
+        self.wait_well(nodes)
+        for node in nodes:
+            os.killpg(node.master.pid, signal.SIGSTOP)
+        for node in nodes:
+            node.kill()
+        for node in nodes[1:]:
+            node.start()
+        eventually(lambda: nodes[1].hear()[1] == "FINAL", 60, "two members elect a leader")
+
+    @pytest.mark.long
     def test_the_failures_of_a_former_member_do_not_fail_a_later_join(self):
         broken = os.path.join(self.folder, "broken")
         self.stand_in(f'[ "$1" = --version ] || {{ [ ! -e {broken} ] && /bin/sleep 3; }} || exit 1', then_etcd=True)
