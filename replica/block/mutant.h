@@ -80,6 +80,8 @@
     X(start_unnoted, "numbers that were said are not looked at when an epoch begins")    \
     X(start_untaken, "nor those that etcd gave")                                         \
     X(trust_members, "nor those in blocks that are still on their way")                  \
+    X(trust_empty, "a member without blocks is never awaited for a start value")         \
+    X(await_joiner, "a new counter waits for a member that is still joining")            \
     X(number_later, "a lost answer is made up for by the total of now")                  \
     X(trust_store, "an etcd that went back is believed")                                 \
     X(count_everywhere, "a request that reaches two nodes counts twice")                 \

@@ -37,6 +37,7 @@ static const uint64_t noticed_by[MUTANT_COUNT] = {
     [MUTANT_keep_old_image] = 29,    [MUTANT_count_on_removed] = 37,
     [MUTANT_keep_hung] = 84,         [MUTANT_invite_for_ever] = 163,
     [MUTANT_deny_unchecked] = 33,    [MUTANT_rank_first] = 33,
+    [MUTANT_trust_empty] = 40,       [MUTANT_await_joiner] = 40,
 };
 
 enum mutant mutant_active;

@@ -221,15 +221,16 @@ bool core_has_streams_of(const struct core *core, const struct public_key *key)
 }
 
 /* Once this node has caught up with all members, it holds blocks of each. A member without
- * any has therefore joined since, and has given out no number of an earlier epoch. It
- * announces the epoch only after it has caught up itself, which may take long. */
+ * any has therefore joined since, and its key has signed no number of an earlier epoch. It
+ * announces the epoch only after it has caught up itself, which may take long. If it brings
+ * the log of a removed node, it then proposes a new epoch, which starts above that log. */
 bool core_may_put_starts(const struct core *core)
 {
-    if (!core_final(core)->all_had_entered)
+    if (!core_final(core)->all_had_entered && !MUTANT(trust_empty))
         return false;
     for (size_t i = 0; i < core_final(core)->member_count; i++)
         if (!core_caught_up_with(core, i) &&
-            core_has_streams_of(core, &core_trusted(core)[i]))
+            (core_has_streams_of(core, &core_trusted(core)[i]) || MUTANT(await_joiner)))
             return false;
     return true;
 }

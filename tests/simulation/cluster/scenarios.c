@@ -12,6 +12,8 @@ enum { NEVER_MS = 24 * 3600 * 1000, THIN_BYTES_PER_MS = 50 };
 enum action {
     END,
     CALLS,   /* `amount` simultaneous counts */
+    PROBE,   /* a count that must get a FINAL number within `amount` ms */
+    ADMIT,   /* adds the node to the peer lists of the others */
     ISOLATE, /* cuts the node off from its peers, but not from etcd */
     THIN,    /* slows the links to the node */
     HEAL,    /* repairs all links */
@@ -71,6 +73,17 @@ static const struct step hidden_numbers[] = {
     {2000, ETCD, .amount = SIM_ETCD_STOP}, {10000, ETCD, .amount = SIM_ETCD_START_EMPTY},
     {100, NEW_EPOCH, B}, {3000, CALLS, B, 5}, {8000, HEAL},
     {5000, CALLS, A, 100}, {5000, END}};
+
+/* A counter needs a start value twice while a node holds no block of some member. B has
+ * lost them with its disk, hears the epoch over a slow link, and must wait. C has yet to
+ * write one, and nobody may wait for it. */
+static const struct step empty_members[] = {
+    {8000, CALLS, A, 700},
+    {2000, ETCD, .amount = SIM_ETCD_STOP}, {10000, ETCD, .amount = SIM_ETCD_START_EMPTY},
+    {100, NEW_EPOCH, A}, {5000, WIPE, B}, {0, THIN, B}, {100, START, B}, {400, ISOLATE, B},
+    {62000, CALLS, B, 5}, {2000, HEAL},
+    {6000, NEW_EPOCH, A}, {4000, ISOLATE, C}, {0, ADMIT, C}, {1000, PROBE, A, 3000},
+    {4000, START, C}, {0, END}};
 
 /* A clone reserves the numbers for counts that the original machine is still waiting to
  * number. */
@@ -147,11 +160,13 @@ static const struct scenario {
     unsigned nodes;
     unsigned call_ms; /* mean interval between random counts */
     bool votes;
+    bool joiner; /* the last node is not a member until ADMIT */
 } scenarios[] = {
     {&kind_cluster, 4, forgotten_vote, 2, NEVER_MS, .votes = true},
     {&kind_cluster, 16, hidden_numbers, 3, NEVER_MS},
     {&kind_cluster, 28, overtaking_clone, 2, 300},
     {&kind_cluster, 52, stale_etcd_member, 3, 500},
+    {&kind_cluster, 40, empty_members, 3, NEVER_MS, .joiner = true},
     {&kind_cluster, 8, forked_checkpoint, 3, NEVER_MS},
     {&kind_cluster, 32, retries_after_restore, 2, 50},
     {&kind_cluster, 44, interrupted_catch_up, 2, NEVER_MS},
@@ -195,7 +210,9 @@ static void replace_plan(struct cluster *c, const struct scenario *s)
         .etcd_goes = etcd,
         .number_wait_ms = 5000,
         .late_fails = p->late_fails,
+        .unlisted = s->joiner,
     };
+    p->late[s->nodes - 1] = s->joiner;
 }
 
 void scenario_plan(struct cluster *c)
@@ -253,6 +270,16 @@ static void request_checkpoints(struct cluster *c)
     }
 }
 
+static void admit(struct cluster *c, unsigned node)
+{
+    for (unsigned i = 0; i < c->plan.nodes; i++) {
+        trace_actor(c->member[i]->name);
+        trace(TRACE_LISTED, node, 0);
+        c->member[i]->listed[node] = true;
+        member_reload(c->member[i]);
+    }
+}
+
 static void perform(struct cluster *c, const struct step *step)
 {
     struct member *m = c->member[step->node];
@@ -265,6 +292,12 @@ static void perform(struct cluster *c, const struct step *step)
     case CALLS:
         for (unsigned i = 0; i < step->amount; i++)
             load_count(m);
+        break;
+    case PROBE:
+        load_waiting(m, step->amount, true);
+        break;
+    case ADMIT:
+        admit(c, m->node);
         break;
     case ISOLATE:
     case THIN:
