@@ -85,17 +85,18 @@ static void check_address(struct checker *c, const json_t *node)
         name, json_get_text(node, "address", "?"));
     snprintf(
         remedy, sizeof remedy,
-        "give the machine that address back. To keep a new one, run tallyctl cluster "
-        "remove %s on another node, and join again with --add. A clone must join "
-        "with --drop instead. Behind NAT, check that the peers are up and the ports "
-        "are forwarded",
+        "give the machine that address back; if no other node is left, that is the only "
+        "way. To keep a new one, run tallyctl cluster remove %s on another node, and "
+        "join again with --add. A clone must join with --drop instead. Behind NAT, check "
+        "that the peers are up and the ports are forwarded",
         name);
     report_problem(c, what, remedy);
 }
 
 /* If callers are not getting cluster-wide unique (FINAL) numbers, reports the unreachable
  * nodes: without those nodes etcd may have lost quorum, or FINAL numbering cannot
- * start. */
+ * start. A node that is catching up with a peer reports none, because the transfer can
+ * fill a slow link and make healthy nodes look silent. */
 static void check_unreachable(struct checker *c)
 {
     char names[NAMES_SIZE] = "", what[TEXT_SIZE], remedy[TEXT_SIZE];
@@ -108,7 +109,8 @@ static void check_unreachable(struct checker *c)
             member_equals(node, "etcd", ""))
             append(names, sizeof names, " ", json_get_text(node, "name", "?"));
     }
-    if (c->final || names[0] == '\0')
+    if (c->final || names[0] == '\0' ||
+        (json_get_true(c->status, "joining") && !is_isolated(c)))
         return;
     snprintf(
         what, sizeof what, "no contact with %s%s", names,

@@ -80,10 +80,12 @@ static void log_stranger(struct network *n, uint64_t now_ms)
     if (n->logged_ms != 0 && now_ms - n->logged_ms < LOG_MS)
         return;
     remote_text(n->receiving, from);
-    log_warn("%s sent a message that does not authenticate as any peer's (%llu since the "
-             "last report): if it is a node of this cluster, its key here or this node's "
-             "key there is wrong or missing",
-             from, (unsigned long long)n->unsaid);
+    log_warn(
+        "%s sent a message that does not authenticate as any peer's (%llu since the "
+        "last report): that is normal for a moment while a node joins. If it continues "
+        "and the sender is a node of this cluster, its key here or this node's key "
+        "there is wrong or missing",
+        from, (unsigned long long)n->unsaid);
     n->logged_ms = now_ms;
     n->unsaid = 0;
 }

@@ -290,7 +290,7 @@ bool ctl_cluster_request_join(int fd, const struct invitation_token *token,
     else if (err == ERR_IO)
         ctl_complain(
             "%s does not recognize this invitation: was it created there, less than "
-            "an hour ago?",
+            "an hour ago? If so, the network may be congested: try again",
             host);
     else if (err != ERR_OK)
         ctl_complain("%s runs a newer version of Tally: upgrade this node to match",

@@ -151,6 +151,16 @@ Test(verdict_nodes, removal_is_advised_only_if_numbers_are_not_final)
     expect_problems(1, "\n  tallyctl cluster remove b c\n");
 }
 
+Test(verdict_nodes, removal_is_not_advised_while_this_node_catches_up_with_a_peer)
+{
+    json_object_set_new(status, "joining", json_true());
+    lose_final_numbers();
+    take_down(1);
+    expect_problems(1, "\nwait: ");
+    take_down(2);
+    expect_problems(1, "\n  tallyctl cluster remove b c\n");
+}
+
 Test(verdict_nodes, blocked_ports_are_reported_per_node_with_firewall_commands)
 {
     json_object_set_new(nodes, "closed",
