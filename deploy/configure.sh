@@ -107,6 +107,11 @@ if [ "${1:-}" = --create ] && [ ! -e "$conf" ] && [ ! -L "$conf" ]; then
     echo "$conf was missing, so it was created with the default settings."
     created=yes
 fi
+# The Debian package's preinst leaves this marker, because dpkg does not report that it has restored the file.
+if [ -e /run/tally-conf-missing ]; then
+    rm /run/tally-conf-missing
+    created=yes
+fi
 # An administrator may have deleted the file, and dpkg respects that.
 [ -f "$conf" ] || exit 0
 

@@ -192,6 +192,18 @@ class Configure(ServerTest):
         eventually(unpack_next_version, 10, "the backup is older than the package's files")
         self.assertEqual(self.configure()[0], "127.0.0.1:4573")
 
+    def test_a_node_keeps_its_port_if_dpkg_restores_its_deleted_configuration(self):
+        chosen = self.configure(freepbx="yes")
+        write(f"{self.folder}/var/lib/tally/node.key")
+        os.makedirs(f"{self.folder}/run")
+        os.remove(self.conf)
+        run_script(self.folder, shipped("debian/tally.preinst"), "upgrade", "0.2.0", "0.3.0")
+        write(self.conf, self.shipped)
+        self.assertEqual(self.configure(freepbx="yes"), chosen)
+        # A later change by the administrator is kept.
+        write(self.conf, self.shipped)
+        self.assertEqual(self.configure()[0], "127.0.0.1:4573")
+
     def test_an_existing_node_is_recognized_in_any_syntax_that_tallyd_accepts(self):
         def check(text, port):
             run("rm", "-f", self.include)
