@@ -54,9 +54,10 @@ build_new() {
         ninja --quiet -k 0 -C "$new_dir"
 }
 
-# build_new_gcc: also uses Debian 13's nng, which needs that release's C library and loader at run time.
+# build_new_gcc: also uses Debian 13's nng, which needs that release's C library and loader at run time. Criterion
+# comes from there too: both load Mbed TLS, and two versions of it cannot share a process.
 build_new_gcc() {
-    keep_root trixie "$tools/trixie" --variant=extract --include=libnng-dev || return
+    keep_root trixie "$tools/trixie" --variant=extract --include=libnng-dev,libcriterion3 || return
     lib=$tools/trixie/usr/lib/$multiarch
     build_new gcc "$conda_target-gcc" \
         "-Wl,--allow-shlib-undefined,--disable-new-dtags,-rpath,$lib,--dynamic-linker,$lib/ld-linux-x86-64.so.2" \

@@ -258,9 +258,12 @@ Test(sandbox, an_assertion_still_ends_it_with_sigabrt)
 
 static int take_memory(void)
 {
-    for (int i = 0; i < 64; i++)
-        if (malloc(MIB) == NULL)
+    for (int i = 0; i < 64; i++) {
+        void *volatile memory = malloc(MIB); /* gcc 16 removes an unused allocation */
+
+        if (memory == NULL)
             return 7;
+    }
     return 1;
 }
 
