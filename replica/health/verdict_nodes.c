@@ -85,10 +85,10 @@ static void check_address(struct checker *c, const json_t *node)
         name, json_get_text(node, "address", "?"));
     snprintf(
         remedy, sizeof remedy,
-        "give the machine that address back; if no other node is left, that is the only "
-        "way. To keep a new one, run tallyctl cluster remove %s on another node, and "
-        "join again with --add. A clone must join with --drop instead. Behind NAT, check "
-        "that the peers are up and the ports are forwarded",
+        "give the machine that address back. To keep a new one, run tallyctl cluster "
+        "remove %s on another node, and join again with --add; if no other node is left, "
+        "see /usr/share/doc/tally/troubleshooting.md. A clone must join with --drop "
+        "instead. Behind NAT, check that the peers are up and the ports are forwarded",
         name);
     report_problem(c, what, remedy);
 }
