@@ -38,6 +38,11 @@ class Trunks(PbxTest):
         second.legs[0].hang_up()
         self.expect_slots(trunk1=1)
 
+    def test_a_quoted_maximum_is_applied(self):
+        self.use(TALLY_MAX_1='"1"')
+        self.call("0301").talks_to("trunk1")
+        self.assertEqual(self.call("0302").talks_to("trunk2").statuses(), ["DENIED"])
+
     def test_failover_releases_the_slot_of_the_first_trunk(self):
         for failure, maxima, slots in (("reject", MAXIMA, {"trunk2": 1}), ("hang_up", {"TALLY_MAX_1": 1}, {})):
             self.use(CONTINUE_IF_BUSY="on", **maxima)
