@@ -323,7 +323,7 @@ void cluster_set_network(struct cluster *c, struct network *network)
     if (cluster_has_roster(c)) {
         const struct id id = roster_cluster_id(&c->membership.roster);
 
-        core_propose_cluster_id(c->core, &id);
+        core_propose_cluster_id(node_core(c->node), &id);
         peers_set_roster(network_peers(network), membership_is_removed(&c->membership));
     }
 }
@@ -353,7 +353,7 @@ bool cluster_receive_non_member(void *arg, const struct network_guest *incoming)
         .bytes = incoming->bytes,
         .len = incoming->len,
         .host = incoming->host,
-        .cluster = core_cluster(c->core),
+        .cluster = core_cluster(node_core(c->node)),
         .now = {clock_mono_ms(), clock_wall_ms() / 1000},
         .respond = incoming->answer,
         .arg = incoming->arg};
@@ -410,14 +410,14 @@ static void check_peer_connections(struct cluster *c, struct node_report *report
  * counts. */
 static void tick_drain(struct cluster *c, uint64_t now_ms)
 {
-    const struct stream *own = streams_last_own(core_streams(c->core));
+    const struct stream *own = streams_last_own(core_streams(node_core(c->node)));
     const struct position end = own != NULL ? own->end.position : (struct position){0};
     bool stopped = c->membership.draining && !cluster_has_changed(c);
 
-    if (stopped && core_giver(c->core) == GIVER_ETCD) {
+    if (stopped && core_giver(node_core(c->node)) == GIVER_ETCD) {
         struct core_stats stats;
 
-        core_stats(c->core, &stats);
+        core_stats(node_core(c->node), &stats);
         stopped = stats.unnumbered == 0;
     }
     membership_drain_tick(&c->membership, stopped ? &end : NULL, now_ms);
@@ -439,7 +439,7 @@ static size_t live_nodes_before_self(const struct cluster *c)
  * if an epoch was started. */
 static bool start_epoch_if_needed(struct cluster *c, uint64_t now_ms)
 {
-    if (!giver_row(core_giver(c->core))->needs_new_epoch ||
+    if (!giver_row(core_giver(node_core(c->node)))->needs_new_epoch ||
         !etcd_bootstrap_all_use_etcd(&c->membership, now_ms)) {
         c->distrust_since_ms = 0;
         return false;
@@ -450,9 +450,9 @@ static bool start_epoch_if_needed(struct cluster *c, uint64_t now_ms)
         (c->last_epoch_ms != 0 && now_ms - c->last_epoch_ms < EPOCH_BACKOFF_MS))
         return false;
     log_info("%s: FINAL numbers resume in a new epoch, above all known numbers",
-             giver_row(core_giver(c->core))->reason);
+             giver_row(core_giver(node_core(c->node)))->reason);
     c->last_epoch_ms = now_ms;
-    core_new_epoch(c->core);
+    core_new_epoch(node_core(c->node));
     return true;
 }
 
@@ -473,7 +473,7 @@ static bool all_are_connected(const struct cluster *c)
  * epoch was started. */
 static bool renumber_if_needed(struct cluster *c)
 {
-    const enum giver giver = core_giver(c->core);
+    const enum giver giver = core_giver(node_core(c->node));
 
     if (!c->must_renumber)
         return false;
@@ -483,12 +483,12 @@ static bool renumber_if_needed(struct cluster *c)
         (void)cluster_files_remove_tree(CLUSTER_JOIN_RENUMBER);
         return false;
     }
-    if (giver != GIVER_ETCD || !core_is_open(c->core) || !all_are_connected(c))
+    if (giver != GIVER_ETCD || !core_is_open(node_core(c->node)) || !all_are_connected(c))
         return false;
     log_info("FINAL numbers continue in a new epoch, above the counts that this node has "
              "delivered");
     c->renumbering = true;
-    core_new_epoch(c->core);
+    core_new_epoch(node_core(c->node));
     return true;
 }
 
@@ -497,7 +497,7 @@ static bool is_steady(const struct cluster *c, const struct node_report *report)
     if (c->membership.draining || (c->must_renumber && all_are_connected(c)))
         return false;
     return report->state == ETCD_OTHER || membership_is_removed(&c->membership) ||
-           (core_giver(c->core) == GIVER_ETCD &&
+           (core_giver(node_core(c->node)) == GIVER_ETCD &&
             (report->state == ETCD_WORKS || report->state == ETCD_NONE));
 }
 
@@ -540,7 +540,7 @@ static void list_former_keys(struct cluster *c, uint64_t now_ms)
     if (membership_is_removed(&c->membership) ||
         !all_have_reported(&c->membership, now_ms))
         return;
-    for (const struct stream *s = core_streams(c->core)->table;
+    for (const struct stream *s = core_streams(node_core(c->node))->table;
          s != NULL && roster->count < ROSTER_MAX; s = s->hh.next) {
         if ((s->provisional && !c->started_alone) ||
             roster_find(roster, &s->key) != NULL || is_joining(&c->membership, &s->key))
@@ -582,7 +582,7 @@ uint64_t cluster_tick(struct cluster *c, uint64_t now_ms)
         warden_status_read(c->warden_shm, &c->warden_status);
         report = c->warden_status.report;
     }
-    report.final = core_number_status(c->core) == STATUS_FINAL;
+    report.final = core_number_status(node_core(c->node)) == STATUS_FINAL;
     report.address_missing = c->address_missing;
     check_peer_connections(c, &report, now_ms);
     tick_drain(c, now_ms);

@@ -31,7 +31,9 @@ struct cluster {
     struct cluster_settings configured; /* as written in tally.conf */
     const struct warden_status_shm *warden_shm;
     struct warden_status warden_status;
-    struct core *core; /* the node's state machine; NULL until its log has been opened */
+    /* NULL until the log has been opened. Do not keep its core: installing a peer's
+     * checkpoint replaces that. */
+    struct node *node;
     struct network *network; /* NULL until cluster_set_network() */
     /* The value of membership.generation at the last cluster_settings(). */
     uint64_t applied_generation;

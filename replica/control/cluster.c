@@ -234,10 +234,10 @@ static json_t *json_handover(struct cluster *c, const json_t *names, size_t inde
 {
     const struct peer_figures *f = &peer->figures;
     const struct position *end = membership_drain(&c->membership, &peer->key, now_ms);
-    const bool drains =
-        f->reads >= READS_MEMBERSHIP && core_read_level(c->core) >= READS_MEMBERSHIP;
+    const bool drains = f->reads >= READS_MEMBERSHIP &&
+                        core_read_level(node_core(c->node)) >= READS_MEMBERSHIP;
     const bool holds_end =
-        end != NULL && core_last_held(c->core, &end->stream) >= end->number;
+        end != NULL && core_last_held(node_core(c->node), &end->stream) >= end->number;
     /* Blocks that the peer receives after its own last one come from nodes that stay. */
     const bool complete =
         f->connected && (drains ? holds_end && f->caught_up : f->known && f->ahead == 0);
@@ -406,7 +406,7 @@ static bool share_other_node(const struct roster *a, const struct roster *b,
  * refuse those blocks. Returns false if the roster is full. */
 static bool add_unknown_signers(const struct cluster *c, struct roster *roster)
 {
-    for (const struct stream *s = core_streams(c->core)->table; s != NULL;
+    for (const struct stream *s = core_streams(node_core(c->node))->table; s != NULL;
          s = s->hh.next) {
         const struct roster_node *signer = roster_find(&c->membership.roster, &s->key);
         struct roster_node removed;

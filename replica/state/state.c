@@ -177,7 +177,7 @@ static enum err open_node(struct state *s)
     if (err == ERR_OK)
         err = node_open(&config, start, &s->node);
     if (err == ERR_OK) {
-        s->cluster.core = node_core(s->node);
+        s->cluster.node = s->node;
         s->cluster.membership.own_etcd_checked = verified_log_end_check(s->node);
         member_levels_load(node_core(s->node));
     }

@@ -254,6 +254,26 @@ class Adding(MembershipTest):
 
 
 class Absence(MembershipTest):
+    def test_a_node_that_has_installed_a_checkpoint_gives_final_numbers_and_can_remove_its_peer(self):
+        first = self.machine(1, more="[log]\nsegment-size = 1m\nkeep-size = 0")
+        oldest = first.file("log", "0000000000000001.log")
+        self.assertTrue(os.path.exists(oldest))
+        count_alone(first, 2)
+        totals = os.path.join(self.folder, "totals.csv")
+        for total in range(1, 7):
+            with open(totals, "w", encoding="ascii") as file:
+                file.writelines(f"{i:064},{total}\n" for i in range(6000))
+            first.ctl("import", totals, "--yes")
+            first.ctl("checkpoint")
+        eventually(lambda: not os.path.exists(oldest), 10, "the log no longer has the first counts")
+        second = self.machine(2)
+        self.join_all([first, second])
+        self.assertIn("installed a peer's checkpoint", second.log())
+        self.assertConsecutiveFinal([first, second], 3)
+        second.cluster("remove", "n1")
+        self.wait_well([second])
+        self.assertConsecutiveFinal([second], 5)
+
     def test_a_node_that_was_down_meets_a_node_whose_inviter_has_left(self):
         first, second = self.pair()
         second.stop()
