@@ -254,18 +254,20 @@ size_t membership_introduce(const struct membership *m, const struct public_key 
                              out);
 }
 
-/* Returns true if this node signed the chain as a member of another cluster. A machine that
+/* Returns true if `signer` signed the chain as a member of another cluster. A machine that
  * is reset to an earlier image keeps its key, but then has a different inviter. */
 static bool is_from_former_cluster(const struct membership *m,
                                    const struct roster_node *signer,
                                    const struct admission_proofs *chain)
 {
-    const struct admission_proof *own = proofs_find(chain, &signer->key);
+    const struct admission_proof *proof = proofs_find(chain, &signer->key);
+    const struct roster_node *inviter =
+        proof != NULL ? roster_find(&m->roster, &proof->inviter) : NULL;
 
-    if (!roster_same_key(&signer->key, &m->config.own_key))
-        return false;
-    return own != NULL ? roster_find(&m->roster, &own->inviter) == NULL
-                       : !roster_same_key(&signer->inviter, &signer->key);
+    if (inviter != NULL)
+        return roster_is_former_key(inviter);
+    return roster_same_key(&signer->key, &m->config.own_key) &&
+           (proof != NULL || !roster_same_key(&signer->inviter, &signer->key));
 }
 
 enum err membership_accept_introduction(struct membership *m,

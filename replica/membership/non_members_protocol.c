@@ -14,14 +14,6 @@ static bool has_key_prefix(const struct non_member_message *msg,
            memcmp(msg->bytes, key->byte, LINK_HINT_BYTES) == 0;
 }
 
-/* Returns true for a key that is listed only because it signed blocks before the cluster
- * was founded. Its node was never a member, and may belong to another cluster that still
- * lists this node: a removal notice would remove it from that one. */
-static bool is_former_key(const struct roster_node *node)
-{
-    return node->order > 1 && strcmp(node->address, ROSTER_NO_ADDRESS) == 0;
-}
-
 /* Classifies the claimed sender of a message by the key prefix in its header, and stores
  * the full key in *key. The claim is not authenticated yet. */
 static enum sender_kind find_sender(const struct membership *m,
@@ -41,7 +33,9 @@ static enum sender_kind find_sender(const struct membership *m,
     }
     for (size_t i = 0; i < m->roster.count; i++) {
         *key = m->roster.node[i].key;
-        if (m->roster.node[i].removed && !is_former_key(&m->roster.node[i]) &&
+        /* A removal notice to a former key would remove its node from another cluster that
+         * still lists this node. */
+        if (m->roster.node[i].removed && !roster_is_former_key(&m->roster.node[i]) &&
             has_key_prefix(msg, key) && !MUTANT(no_farewell))
             return REMOVED;
     }

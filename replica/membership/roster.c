@@ -34,6 +34,11 @@ bool roster_is_live(const struct roster *roster, const struct public_key *key)
     return node != NULL && !node->removed;
 }
 
+bool roster_is_former_key(const struct roster_node *node)
+{
+    return node->order > 1 && strcmp(node->address, ROSTER_NO_ADDRESS) == 0;
+}
+
 size_t roster_live_count(const struct roster *roster)
 {
     size_t count = 0;

@@ -57,6 +57,9 @@ const struct roster_node *roster_find(const struct roster *roster,
                                       const struct public_key *key);
 /* Returns true if a node has this key and has not been removed. */
 bool roster_is_live(const struct roster *roster, const struct public_key *key);
+/* Returns true for a key that is listed only because it signed blocks before the cluster
+ * was founded. Its node was never a member. */
+bool roster_is_former_key(const struct roster_node *node);
 size_t roster_live_count(const struct roster *roster);
 
 /* Adds a node, or merges it into the existing entry with the same key. If the roster is

@@ -8,7 +8,7 @@
 #include "replica/membership/membership.h"
 #include "tests/lib/history.h"
 
-enum { RESET = 1, SENDER, OLD_FOUNDER, OTHER, NODES };
+enum { RESET = 1, SENDER, OLD_FOUNDER, OTHER, RESTORED, NODES };
 
 static struct key_pair keys[NODES];
 static struct membership reset, sender;
@@ -107,5 +107,32 @@ Test(introductions, a_removed_founder_that_has_founded_another_cluster_admits_no
     list(&sender, SENDER, RESET, false);
     list(&reset, RESET, RESET, false);
     list(&reset, OTHER, RESET, false);
+    cr_expect_not(sender_is_admitted());
+}
+
+/* The old founder was restored with a new key, so its old key is listed as a former one. */
+static void found_again(void)
+{
+    list(&sender, OLD_FOUNDER, OLD_FOUNDER, false);
+    list(&reset, RESTORED, RESTORED, false);
+    list(&reset, OLD_FOUNDER, OLD_FOUNDER, true);
+    snprintf(reset.roster.node[1].address, ROSTER_ADDRESS_SIZE, ROSTER_NO_ADDRESS);
+    list(&sender, RESET, OLD_FOUNDER, false);
+    list(&reset, RESET, RESTORED, false);
+}
+
+Test(introductions, a_former_member_that_has_joined_the_restored_founder_admits_nobody)
+{
+    found_again();
+    list(&sender, SENDER, RESET, false);
+    cr_expect_not(sender_is_admitted());
+}
+
+Test(introductions, a_signature_that_a_peer_made_under_the_former_founder_admits_nobody)
+{
+    found_again();
+    list(&sender, OTHER, OLD_FOUNDER, false);
+    list(&reset, OTHER, RESTORED, false);
+    list(&sender, SENDER, OTHER, false);
     cr_expect_not(sender_is_admitted());
 }
