@@ -398,7 +398,7 @@ static void check_forks(struct verdict *v, const json_t *status)
 static void check_stuck(struct verdict *v, const json_t *status)
 {
     static const char rebuild_steps[] =
-        "save its counts with tallyctl export; stop tallyd, move the log directory "
+        "stop tallyd, save its counts with tallyctl export, move the log directory "
         "out of its state directory, start it, and wait until it has caught up";
     const char *stuck = json_get_text(status, "stuck", NULL),
                *stream = json_get_text(status, "stuck_stream", "?");
@@ -489,8 +489,8 @@ static void check_peer_integrity(struct verdict *v, const json_t *peer, const ch
             "%" JSON_INTEGER_FORMAT " blocks from peer %s were refused\n"
             "check tallyd's log for the cause. If it says \"of another cluster\", "
             "both nodes counted before they were joined, and only one can keep its "
-            "counts: usually the one that callers used. On the other, save the "
-            "counts with tallyctl export, stop tallyd, move the log directory out "
+            "counts: usually the one that callers used. On the other, stop tallyd, "
+            "save the counts with tallyctl export, move the log directory out "
             "of its state directory, and start it again",
             json_get_number(peer, "refused"), name);
     if (json_get_number(peer, "forged") > 0 && !json_get_true(peer, "connected"))

@@ -186,7 +186,7 @@ class Forked(Cluster):
         words = " ".join(said.stdout.split())
         self.assertIn("this node cannot catch up automatically: peers' checkpoints would overwrite "
                       f"its copy of stream {stream}, which has forked", words)
-        self.assertIn("save its counts with tallyctl export; stop tallyd, move the log directory out of its "
+        self.assertIn("stop tallyd, save its counts with tallyctl export, move the log directory out of its "
                       "state directory, start it, and wait until it has caught up; then use tallyctl add to "
                       "restore the exported counts made in that stream since the machine was cloned", words)
         self.assertRegex(c.log(), "alarm: a peer's checkpoint contradicts this node's log because a stream has forked")
