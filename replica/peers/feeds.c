@@ -58,19 +58,16 @@ void feeds_rewind(struct peer *peer, bool from_start)
     for (struct progress *progress = peer->open; progress != NULL;
          progress = progress->open_after) {
         progress->sent = progress->have;
+        progress->next_found = false;
         progress->passed = from_start ? 0 : progress->passed;
     }
     feed_rewind(&peer->own, from_start ? 0 : peer->own.low);
     feed_rewind(&peer->relay, from_start ? 0 : peer->relay.low);
 }
 
-/* What was not taken before is not in the log any more, and has to be found missing: so its losses are forgotten. */
 void feeds_pass(struct peer *peer, uint64_t lsn)
 {
     feeds_rewind(peer, false);
-    for (struct progress *progress = peer->open; progress != NULL;
-         progress = progress->open_after)
-        progress->losses = 0;
     peer->own.low = peer->own.low > lsn ? peer->own.low : lsn;
     peer->relay.low = peer->relay.low > lsn ? peer->relay.low : lsn;
 }
@@ -168,10 +165,13 @@ static void feed_frame(struct peer *peer, struct feed *feed, bool own,
     if (own == feed->relay || !block_peek(frame->bytes, frame->len, &position))
         return;
     progress = peer_progress(peer, &position.stream);
-    if (progress != NULL && position.number > progress->sent + 1 && progress->passed == 0)
+    if (progress == NULL)
+        return;
+    if (position.number == progress->have + 1)
+        progress->next_found = true;
+    if (position.number > progress->sent + 1 && progress->passed == 0)
         progress->passed = position.number;
-    if (progress == NULL || position.number != progress->sent + 1 ||
-        peer_takes_no_more(peer, progress) ||
+    if (position.number != progress->sent + 1 || peer_takes_no_more(peer, progress) ||
         is_held_back(feed, progress, position.number, frame->lsn, now_ms))
         return;
     batch_add(batch, frame->bytes, frame->len);

@@ -349,8 +349,9 @@ static bool is_next_block_gone(const struct peers *p, const struct peer *peer,
                                   : &peer->relay;
     uint64_t read = feed_read(feed);
 
+    /* Blocks that the peer refuses are held back, which does not mean they are gone. */
     if (progress->proof_ms != 0 || peer_takes_no_more(peer, progress) ||
-        progress->losses > 1)
+        (progress->losses > 1 && progress->next_found))
         return false;
     if (progress->gone)
         return true;

@@ -39,6 +39,7 @@ struct progress {
      * this stream is sent until then, and after more than one loss a single block. */
     unsigned losses;
     uint64_t lost_ms, retry_ms;
+    bool next_found; /* a feed has read block `have` + 1 since the last rewind */
     bool open; /* in peer.open */
     struct progress *open_before, *open_after;
     UT_hash_handle hh;

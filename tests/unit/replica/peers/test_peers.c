@@ -129,6 +129,29 @@ Test(peers, a_node_whose_disk_is_full_stops_no_other_and_catches_up_once_it_has_
     cluster_free(c);
 }
 
+Test(peers, a_refused_block_that_becomes_unreadable_is_replaced_by_a_checkpoint)
+{
+    struct cluster *c = cluster_new(2, 1);
+    char file[DISK_NAME_MAX + 1];
+    uint64_t refused_lsn, offset;
+
+    cluster_run(c, 3000);
+    memory_disk_set_room(cluster_disk(c, 1), 0);
+    do {
+        cluster_fill(c, 0, "hits", false, 1);
+        refused_lsn = wal_mark(node_wal(cluster_node(c, 0))).lsn - 1000;
+        cluster_run(c, 20000);
+    } while (cluster_equal(c));
+    cluster_count(c, 0, "hits");
+    wal_place(node_wal(cluster_node(c, 0)), refused_lsn, file, &offset);
+    memory_disk_flip(cluster_disk(c, 0), file, offset);
+    cluster_run(c, 60000);
+    memory_disk_set_room(cluster_disk(c, 1), 8 << 20);
+    cluster_run(c, 120000);
+    cr_expect(cluster_equal(c));
+    cluster_free(c);
+}
+
 Test(peers, nodes_that_were_apart_agree_again_by_themselves)
 {
     struct cluster *c = cluster_new(3, 1);
