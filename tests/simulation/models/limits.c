@@ -221,6 +221,9 @@ static void check_listed(const struct sim_limits *l, const struct member *m,
         return;
     if (call->freed_in == m->run || call->rebooted_in == m->run)
         broken("a call that its node knows to have ended still has a slot there");
+    /* A node that has space again may store an old lease before it hears of the release. */
+    if (lags && !m->log_exhausted && c->now_ms - l->exhausted_ms[m->node] < SPREAD_MS)
+        return;
     if (!call->waits && ended_ms > free_after_ms &&
         awake_ms(l, call->node) > free_after_ms && awake_ms(l, m->node) > free_after_ms &&
         (is_own || c->now_ms - l->connected_since_ms > free_after_ms))
