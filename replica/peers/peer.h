@@ -40,7 +40,7 @@ struct progress {
     unsigned losses;
     uint64_t lost_ms, retry_ms;
     bool next_found; /* a feed has read block `have` + 1 since the last rewind */
-    bool open; /* in peer.open */
+    bool open;       /* in peer.open */
     struct progress *open_before, *open_after;
     UT_hash_handle hh;
 };
