@@ -119,7 +119,7 @@ class TrunksWithoutMacros(PbxTest):
         self.use(**MAXIMA)
         ringing = self.call("0301")
         leg = ringing.rings("trunk1")
-        self.use(TALLY_TIMEOUT=1, **MAXIMA)
+        self.use(TALLY_TIMEOUT='"1"', **MAXIMA)  # Administrators often quote values.
         self.freeze_node()
         leg.reject()
         for call in ringing.talks_to("trunk2"), self.call("0302").talks_to("trunk1"):
