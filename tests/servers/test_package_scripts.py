@@ -197,7 +197,7 @@ class Configure(ServerTest):
         write(f"{self.folder}/var/lib/tally/node.key")
         os.makedirs(f"{self.folder}/run")
         os.remove(self.conf)
-        run_script(self.folder, shipped("debian/tally.preinst"), "upgrade", "0.2.0", "0.3.0")
+        run_script(self.folder, shipped("debian/tally.preinst"), "upgrade", "0.1.0", "0.3.0")
         write(self.conf, self.shipped)
         self.assertEqual(self.configure(freepbx="yes"), chosen)
         # A later change by the administrator is kept.
