@@ -147,6 +147,12 @@ void plan_observe(struct plan_view *v, const struct member_status *status,
     track(v, h, TIMER_STUCK,
           v->running && v->leader_reachable && v->own->leader != v->leader->id, now_ms);
     track(v, h, TIMER_REMOVED, v->self->removed, now_ms);
+    if (learner == NULL && h->since_ms[TIMER_LEARNER] != 0 &&
+        now_ms - h->since_ms[TIMER_LEARNER] >= PLAN_LEARNER_FIRST_MS)
+        h->had_slow_learner = true;
+    v->learner_timeout_ms = h->had_slow_learner || MUTANT(keep_stuck_learner)
+                                ? PLAN_LEARNER_MS
+                                : PLAN_LEARNER_FIRST_MS;
     track(v, h, TIMER_LEARNER, learner != NULL, now_ms);
     track(v, h, TIMER_LEARNER_UNREACHABLE, learner != NULL && !is_reachable(v, learner),
           now_ms);
@@ -198,7 +204,7 @@ static const char *removal_reason(const struct plan_view *v, const struct member
         return "its node was removed";
     if (member->learner &&
         (v->elapsed_ms[TIMER_LEARNER_UNREACHABLE] >= PLAN_LEARNER_UNREACHABLE_MS ||
-         v->elapsed_ms[TIMER_LEARNER] >= PLAN_LEARNER_MS))
+         v->elapsed_ms[TIMER_LEARNER] >= v->learner_timeout_ms))
         return "it does not catch up, and blocks others from joining";
     if (node != NULL && !roster_is_etcd_member(v->roster, &node->key) &&
         has_all_wanted_voters(v))

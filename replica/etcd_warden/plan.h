@@ -46,8 +46,11 @@ enum {
     PLAN_STUCK_MS = 30000,
     PLAN_LOAD_BYTES_PER_MS = 16 * 1024,
     /* A learner blocks all other joins, so it is removed after being unreachable for
-     * PLAN_LEARNER_UNREACHABLE_MS, or if it has not caught up within PLAN_LEARNER_MS. */
+     * PLAN_LEARNER_UNREACHABLE_MS, or if it has not caught up in time. The first attempt
+     * is short: a learner never catches up with a leader that has returned to an old disk
+     * image. Later attempts get PLAN_LEARNER_MS, in case the line is slow. */
     PLAN_LEARNER_UNREACHABLE_MS = 20000,
+    PLAN_LEARNER_FIRST_MS = 60000,
     PLAN_LEARNER_MS = 15 * 60 * 1000,
     /* etcd keeps one day of history, from which a retried request recovers the counter
      * value that it first got. Once the database reaches PLAN_LARGE_BYTES or half its
@@ -78,6 +81,7 @@ enum plan_timer {
 struct plan_history {
     uint64_t since_ms[PLAN_TIMERS]; /* when each condition became true; 0 while false */
     bool responded;
+    bool had_slow_learner; /* an earlier learner stayed for PLAN_LEARNER_FIRST_MS */
 };
 
 struct plan_view {
@@ -111,6 +115,7 @@ struct plan_view {
     /* The members that respond and follow the leader: one bit per index in its list. */
     unsigned healthy;
     uint64_t elapsed_ms[PLAN_TIMERS];
+    uint64_t learner_timeout_ms;
 };
 static_assert(ROSTER_MAX <= 64, "a set of nodes fits into 64 bits");
 

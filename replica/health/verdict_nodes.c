@@ -222,10 +222,11 @@ static const char *next_step(const char *state)
                   "catching up. If etcd has no leader for 10 minutes while all nodes "
                   "run, Tally reinitializes it"},
         {"starts", "wait: if it does not find the leader within 30 s, plus a minute per "
-                   "GiB of data, Tally replaces it. If etcd has no leader for 10 minutes "
-                   "while all nodes run, Tally reinitializes it"},
-        {"learns", "wait: it is copying etcd's data. If that takes more than 15 minutes, "
-                   "Tally starts the copy again"},
+                   "GiB of data, Tally replaces it. A new member gets up to 15 minutes. "
+                   "If etcd has no leader for 10 minutes while all nodes run, Tally "
+                   "reinitializes it"},
+        {"learns", "wait: it is copying etcd's data. If that takes more than a minute, "
+                   "Tally starts the copy again, and then allows it 15 minutes"},
         {"restarts", "wait: it restarts within 40 s, to load new certificates or a new "
                      "etcd version"},
         {"full", "wait: Tally reinitializes etcd a few seconds after all nodes are "

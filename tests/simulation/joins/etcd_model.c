@@ -289,6 +289,11 @@ static void inject_faults(struct machine *m)
         m->member.hung = true;
     if (m->voters == ROSTER_ETCD_MEMBERS && joins_inject(w, JOINS_stuck, 600))
         m->member.stuck = true;
+    /* A second attempt would outlast the time that a history gets to settle. */
+    if (m->data->learner == m->bit && m->data->leader != NULL &&
+        !m->data->leader->member.history.had_slow_learner &&
+        joins_inject(w, JOINS_stuck, 100))
+        m->member.stuck = true;
     if (m->member.image_era == m->data->era && m->voters > 1 &&
         joins_inject(w, JOINS_image, 100)) {
         m->data = new_etcd(m, m->data->era);

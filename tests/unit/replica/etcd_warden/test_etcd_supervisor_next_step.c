@@ -260,10 +260,20 @@ Test(warden_plan, a_leader_with_an_outdated_roster_keeps_a_member_that_it_does_n
 Test(warden_plan, an_unreachable_or_slow_learner_is_removed)
 {
     set_up_view(1, "va--");
-    EXPECT_AFTER(PLAN_LEARNER_MS, STEP_REMOVE, 2);
+    EXPECT_AFTER(PLAN_LEARNER_FIRST_MS, STEP_REMOVE, 2);
     set_up_view(1, "va--");
     view.unreachable = 2;
     EXPECT_AFTER(PLAN_LEARNER_UNREACHABLE_MS, STEP_REMOVE, 2);
+}
+
+Test(warden_plan, a_slow_learner_gets_more_time_at_its_second_attempt)
+{
+    set_up_view(1, "va--");
+    EXPECT_AFTER(PLAN_LEARNER_FIRST_MS, STEP_REMOVE, 2);
+    status[0].count--;
+    EXPECT(STEP_NONE, 0);
+    status[0].count++;
+    EXPECT_AFTER(PLAN_LEARNER_MS, STEP_REMOVE, 2);
 }
 
 Test(warden_plan, a_fourth_voter_is_removed_once_the_three_wanted_ones_vote)
