@@ -311,7 +311,8 @@ static void remove_set(struct machine *m, unsigned set)
     for (struct machine *other = m->world->machine; other < joins_end(m->world); other++)
         if ((set & other->bit) != 0 && other != m)
             keys[count++] = other->key.public;
-    if (count == 0)
+    /* The command is refused on a node that knows of its own removal. */
+    if (count == 0 || membership_is_removed(&m->membership))
         return;
     trace_actor(m->actor);
     trace(TRACE_REMOVES, set & ~m->bit, 0);

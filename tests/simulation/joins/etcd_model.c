@@ -60,7 +60,7 @@ static bool can_lead(const struct machine *m, const struct joins_etcd *etcd)
 }
 
 /* Holds an election if necessary, and updates the cluster version: the lowest version
- * among the voters. */
+ * among the members that have started. */
 static void run_raft(struct machine *m)
 {
     struct joins_etcd *etcd = m->data;
@@ -73,7 +73,8 @@ static void run_raft(struct machine *m)
         return;
     etcd->version = m->version;
     for (struct machine *other = m->world->machine; other < joins_end(m->world); other++)
-        if ((etcd->voters & other->bit) != 0 && other->version < etcd->version)
+        if (is_listed(etcd, other) && other->version < etcd->version &&
+            (etcd->learner != other->bit || etcd->learner_started))
             etcd->version = other->version;
 }
 
