@@ -275,6 +275,8 @@ class Package(unittest.TestCase):
         machine.run("systemctl", "enable", "--now", "tally@east")
         # What an admin keeps beside a state directory, and in it; the copy of tally.conf names the state of today.
         self.assertEqual(self.number(), 1)
+        eventually(lambda: os.path.exists(machine.path("/var/lib/tally/log/0000000000000002.log")), 30,
+                   "the spare segment has its final name, so no file vanishes during the copy")
         machine.sh("""
             tallyctl backup /var/lib/tally-backup
             cp -a /var/lib/tally /var/lib/tally-old

@@ -257,8 +257,8 @@ class Absence(MembershipTest):
     def test_a_node_that_has_installed_a_checkpoint_gives_final_numbers_and_can_remove_its_peer(self):
         first = self.machine(1, more="[log]\nsegment-size = 1m\nkeep-size = 0")
         oldest = first.file("log", "0000000000000001.log")
-        self.assertTrue(os.path.exists(oldest))
         count_alone(first, 2)
+        self.assertTrue(os.path.exists(oldest))
         totals = os.path.join(self.folder, "totals.csv")
         for total in range(1, 7):
             with open(totals, "w", encoding="ascii") as file:
