@@ -237,7 +237,7 @@ static void start_member(struct warden *w, const struct step *step,
     w->loaded = w->current;
     w->isolated = config.isolated;
     w->quota_bytes = config.quota_bytes;
-    w->history = (struct plan_history){.responded = false};
+    plan_member_started(&w->history, step);
     log_write(w->failures > 0 ? LOG_LEVEL_DEBUG : LOG_LEVEL_INFO,
               "started %s (pid %d) %s", w->binary.path, (int)pid, step->reason);
 }

@@ -132,14 +132,40 @@ static void track(struct plan_view *v, struct plan_history *history,
     v->elapsed_ms[timer] = condition ? now_ms - *since_ms : 0;
 }
 
+static void observe_learner(struct plan_view *v, struct plan_history *h, uint64_t now_ms)
+{
+    const struct member *learner = own_learner(v);
+    const uint64_t id = learner != NULL ? learner->id : 0;
+
+    /* One learner can replace another between two observations. */
+    if (id != h->learner) {
+        h->had_slow_learner |= h->learner != 0 && now_ms - h->since_ms[TIMER_LEARNER] >=
+                                                      PLAN_LEARNER_FIRST_MS;
+        h->since_ms[TIMER_LEARNER] = h->since_ms[TIMER_LEARNER_UNREACHABLE] = 0;
+        h->learner = id;
+    }
+    v->learner_timeout_ms = h->had_slow_learner || MUTANT(keep_stuck_learner)
+                                ? PLAN_LEARNER_MS
+                                : PLAN_LEARNER_FIRST_MS;
+    track(v, h, TIMER_LEARNER, learner != NULL, now_ms);
+    track(v, h, TIMER_LEARNER_UNREACHABLE, learner != NULL && !is_reachable(v, learner),
+          now_ms);
+    if (v->is_leader && (learner == NULL || member_status_voters(v->leader) > 1))
+        h->resumed = false;
+    v->learner_inherited = h->resumed && !MUTANT(keep_old_learner);
+}
+
+void plan_member_started(struct plan_history *h, const struct step *step)
+{
+    *h = (struct plan_history){.resumed = step->kind == STEP_RESUME ||
+                                          (step->kind == STEP_RESTART && h->resumed)};
+}
+
 void plan_observe(struct plan_view *v, const struct member_status *status,
                   struct plan_history *h, uint64_t now_ms)
 {
-    const struct member *learner;
-
     v->own = &status[v->self - v->roster->node];
     find_leader(v, status);
-    learner = own_learner(v);
     h->responded = v->running && (h->responded || v->own->id != 0);
     track(v, h, TIMER_LEADERLESS, v->running && v->leader == NULL && v->own->leader == 0,
           now_ms);
@@ -147,15 +173,7 @@ void plan_observe(struct plan_view *v, const struct member_status *status,
     track(v, h, TIMER_STUCK,
           v->running && v->leader_reachable && v->own->leader != v->leader->id, now_ms);
     track(v, h, TIMER_REMOVED, v->self->removed, now_ms);
-    if (learner == NULL && h->since_ms[TIMER_LEARNER] != 0 &&
-        now_ms - h->since_ms[TIMER_LEARNER] >= PLAN_LEARNER_FIRST_MS)
-        h->had_slow_learner = true;
-    v->learner_timeout_ms = h->had_slow_learner || MUTANT(keep_stuck_learner)
-                                ? PLAN_LEARNER_MS
-                                : PLAN_LEARNER_FIRST_MS;
-    track(v, h, TIMER_LEARNER, learner != NULL, now_ms);
-    track(v, h, TIMER_LEARNER_UNREACHABLE, learner != NULL && !is_reachable(v, learner),
-          now_ms);
+    observe_learner(v, h, now_ms);
     v->stale = v->running && (v->stale || (v->isolated && !must_isolate(v)));
     track(v, h, TIMER_STALE, v->stale, now_ms);
 }
@@ -202,6 +220,8 @@ static const char *removal_reason(const struct plan_view *v, const struct member
         return NULL;
     if (node != NULL && node->removed)
         return "its node was removed";
+    if (member->learner && v->learner_inherited)
+        return "it was added before the only voter restarted, so its log may differ";
     if (member->learner &&
         (v->elapsed_ms[TIMER_LEARNER_UNREACHABLE] >= PLAN_LEARNER_UNREACHABLE_MS ||
          v->elapsed_ms[TIMER_LEARNER] >= v->learner_timeout_ms))

@@ -17,7 +17,8 @@
  * A sole voter has a quorum by itself, so on an old disk image it continues a Raft log
  * that the real cluster has continued differently. Contact between the two crashes or
  * corrupts members. A sole voter is therefore *isolated*: it rejects all peers until the
- * cluster evidently grows from it. */
+ * cluster evidently grows from it. For the same reason it never promotes a learner that it
+ * finds in its data at startup. */
 #ifndef REPLICA_ETCD_WARDEN_PLAN_H
 #define REPLICA_ETCD_WARDEN_PLAN_H
 #include <assert.h>
@@ -47,8 +48,8 @@ enum {
     PLAN_LOAD_BYTES_PER_MS = 16 * 1024,
     /* A learner blocks all other joins, so it is removed after being unreachable for
      * PLAN_LEARNER_UNREACHABLE_MS, or if it has not caught up in time. The first attempt
-     * is short: a learner never catches up with a leader that has returned to an old disk
-     * image. Later attempts get PLAN_LEARNER_MS, in case the line is slow. */
+     * is short: a learner may never catch up with a leader that has returned to a snapshot
+     * of its memory. Later attempts get PLAN_LEARNER_MS, in case the line is slow. */
     PLAN_LEARNER_UNREACHABLE_MS = 20000,
     PLAN_LEARNER_FIRST_MS = 60000,
     PLAN_LEARNER_MS = 15 * 60 * 1000,
@@ -77,11 +78,15 @@ enum plan_timer {
     PLAN_TIMERS
 };
 
-/* What plan_observe() remembers between calls. Zero it whenever the member starts. */
+/* What plan_observe() remembers between calls. */
 struct plan_history {
     uint64_t since_ms[PLAN_TIMERS]; /* when each condition became true; 0 while false */
     bool responded;
+    uint64_t learner;      /* id of the learner that the timers refer to; 0 if none */
     bool had_slow_learner; /* an earlier learner stayed for PLAN_LEARNER_FIRST_MS */
+    /* The member started on data that may be an old image, and has yet to lead without a
+     * learner from that data. */
+    bool resumed;
 };
 
 struct plan_view {
@@ -116,6 +121,7 @@ struct plan_view {
     unsigned healthy;
     uint64_t elapsed_ms[PLAN_TIMERS];
     uint64_t learner_timeout_ms;
+    bool learner_inherited; /* the learner may predate the start of this sole voter */
 };
 static_assert(ROSTER_MAX <= 64, "a set of nodes fits into 64 bits");
 
@@ -146,6 +152,8 @@ struct step {
     const char *reason; /* reason for the log; a static string */
 };
 
+/* Resets the history. Call whenever `step` has started the member. */
+void plan_member_started(struct plan_history *history, const struct step *step);
 /* Completes the view from the status of each node's member, by roster index. May also set
  * v->stale. `status` must outlive the view. */
 void plan_observe(struct plan_view *v, const struct member_status *status,

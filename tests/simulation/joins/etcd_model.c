@@ -154,7 +154,7 @@ static void start_member(struct machine *m, const struct step *step)
     m->member.trusted = m->live;
     m->member.isolated = step->isolate;
     m->member.version = m->version;
-    m->member.history = (struct plan_history){.responded = false};
+    plan_member_started(&m->member.history, step);
     if (step->isolate || m->data->voters != m->bit || m->data->learner != 0)
         return;
     for (struct machine *other = m->world->machine; other < joins_end(m->world); other++)
@@ -206,7 +206,7 @@ static void send_to_leader(struct machine *m, struct machine *leader,
         return;
     if (step->kind == STEP_ADD) {
         etcd->learner = m->bit;
-        etcd->learner_started = false;
+        etcd->learner_started = etcd->learner_diverged = false;
     } else if (step->kind == STEP_JOIN && m->version >= etcd->version &&
                !leader->member.isolated) {
         m->data = etcd;
@@ -214,6 +214,8 @@ static void send_to_leader(struct machine *m, struct machine *leader,
         etcd->learner_started = true;
         start_member(m, step);
     } else if (step->kind == STEP_PROMOTE && follows(target, leader)) {
+        if (etcd->learner_diverged)
+            broken("machine %u promotes a learner whose log has diverged", m->number);
         etcd->voters |= etcd->learner;
         etcd->learner = 0;
         m->voters = (uint8_t)set_size(etcd->voters);
@@ -295,6 +297,11 @@ static void inject_faults(struct machine *m)
         !m->data->leader->member.history.had_slow_learner &&
         joins_inject(w, JOINS_stuck, 100))
         m->member.stuck = true;
+    if (m->data->voters == m->bit && m->data->learner != 0 && m->data->learner_started &&
+        joins_inject(w, JOINS_image, 50)) {
+        m->data->learner_diverged = true;
+        m->member.running = false;
+    }
     if (m->member.image_era == m->data->era && m->voters > 1 &&
         joins_inject(w, JOINS_image, 100)) {
         m->data = new_etcd(m, m->data->era);

@@ -129,6 +129,7 @@ struct joins_etcd {
     uint64_t era;
     unsigned voters, learner; /* sets of machines */
     bool learner_started, lock_stuck;
+    bool learner_diverged; /* the sole voter has returned to an image of this join */
     struct machine *leader; /* NULL if there is none */
     uint16_t version;       /* minimum etcd version that a new member needs */
     bool full;

@@ -276,6 +276,14 @@ Test(warden_plan, a_slow_learner_gets_more_time_at_its_second_attempt)
     EXPECT_AFTER(PLAN_LEARNER_MS, STEP_REMOVE, 2);
 }
 
+Test(warden_plan, a_learner_does_not_inherit_the_deadline_of_its_predecessor)
+{
+    set_up_view(1, "va--");
+    EXPECT_AFTER(PLAN_LEARNER_FIRST_MS, STEP_REMOVE, 2);
+    set_members(1, "v-a-");
+    EXPECT_AFTER(PLAN_LEARNER_MS, STEP_REMOVE, 3);
+}
+
 Test(warden_plan, a_fourth_voter_is_removed_once_the_three_wanted_ones_vote)
 {
     set_up_view(1, "vvvv");
@@ -404,6 +412,25 @@ Test(warden_plan, a_sole_voter_yields_to_a_leader_of_more_voters)
     view.self = &roster.node[2];
     view.voters = 3;
     EXPECT(STEP_NONE, 0);
+}
+
+Test(warden_plan, a_sole_voter_removes_a_learner_that_it_finds_in_its_data)
+{
+    set_up_view(1, "vl--");
+    plan_member_started(&history, &(struct step){.kind = STEP_RESUME});
+    set_members(2, "dvv-");
+    next_step();
+    plan_member_started(&history, &(struct step){.kind = STEP_RESTART});
+    set_members(1, "vl--");
+    EXPECT(STEP_REMOVE, 2);
+    set_members(1, "v---");
+    EXPECT(STEP_NONE, 0);
+    plan_member_started(&history, &(struct step){.kind = STEP_RESTART});
+    set_members(1, "vl--");
+    EXPECT(STEP_PROMOTE, 2);
+    set_up_view(1, "vvl-");
+    plan_member_started(&history, &(struct step){.kind = STEP_RESUME});
+    EXPECT(STEP_PROMOTE, 3);
 }
 
 /* ---- the database ---- */
