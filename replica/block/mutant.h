@@ -218,6 +218,8 @@
     X(keep_stuck, "an etcd member that does not follow the leader is not replaced")   \
     X(keep_stuck_learner, "a learner that never catches up stays for 15 minutes")     \
     X(keep_old_learner, "a sole etcd voter promotes the learner of an old image")     \
+    X(keep_stalled, "an etcd leader that cannot commit is reported as working")       \
+    X(stall_when_idle, "an idle etcd leader is reported as stalled")                  \
     X(keep_old_image, "an etcd member keeps the data of an old image")                \
     X(open_old_image, "a sole etcd voter accepts peers")                              \
     X(found_newer, "the node with the newer etcd begins")

@@ -129,23 +129,29 @@ static void save_voters(struct warden *w, uint8_t voters)
     w->voters = voters;
 }
 
+/* Appends an entry to the Raft log that changes nothing: the deletion of an absent key.
+ * Returns true once it is committed. */
+static bool write_empty_entry(struct warden *w)
+{
+    json_t *response = warden_probe_request(w->requests, w->self, "/v3/kv/deleterange",
+                                            "{\"key\":\"AA==\"}");
+
+    json_decref(response);
+    return response != NULL;
+}
+
 /* etcd syncs its commit index only with the next log entry, which an idle cluster does not
  * write. A member that is killed before then restarts with the previous set of voters, and
- * may wait for a vote that never comes. So each change is followed by a further entry: the
- * deletion of an absent key. A lower number is recorded only after that. */
+ * may wait for a vote that never comes. So each change is followed by a further entry. A
+ * lower number is recorded only after that. */
 void warden_update_voters(struct warden *w, uint8_t voters)
 {
-    json_t *response;
-
     if (voters == w->voters)
         return;
     if (voters > w->voters)
         save_voters(w, voters);
-    response = warden_probe_request(w->requests, w->self, "/v3/kv/deleterange",
-                                    "{\"key\":\"AA==\"}");
-    if (response != NULL)
+    if (write_empty_entry(w))
         save_voters(w, voters);
-    json_decref(response);
 }
 
 void warden_save_release(struct warden *w, uint32_t release)
@@ -323,6 +329,9 @@ static bool may_start(const struct warden *w)
 
 void warden_execute_step(struct warden *w, const struct step *step)
 {
+    /* The response may time out on a slow link, so the commit index shows the result. */
+    if (step->test_write)
+        (void)write_empty_entry(w);
     /* Without a usable binary, the member could not start again. It is stopped only if it
      * would otherwise go on trusting outdated certificates. */
     if (step->kind == STEP_RESTART && w->binary.release == 0) {

@@ -22,7 +22,8 @@ struct member {
 /* The status of one etcd member. All zero if the member did not respond. */
 struct member_status {
     uint64_t id;
-    uint64_t leader; /* the leader's id; 0 if the member knows no leader */
+    uint64_t leader;       /* the leader's id; 0 if the member knows no leader */
+    uint64_t commit_index; /* of the last Raft log entry that it knows to be committed */
     /* The database's current revision, and its size in bytes without free pages. */
     uint64_t revision, db_bytes;
     uint64_t file_bytes; /* size of the database file, which counts against the quota */

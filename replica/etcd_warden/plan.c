@@ -155,6 +155,25 @@ static void observe_learner(struct plan_view *v, struct plan_history *h, uint64_
     v->learner_inherited = h->resumed && !MUTANT(keep_old_learner);
 }
 
+static void observe_commits(struct plan_view *v, struct plan_history *h, uint64_t now_ms)
+{
+    const bool leads = v->is_leader && member_status_voters(v->leader) > 1;
+
+    if (v->own->id != 0 && v->own->commit_index != h->commit_index) {
+        h->commit_index = v->own->commit_index;
+        h->without_commit_ms = 0;
+    } else if (leads) {
+        h->without_commit_ms += min_u64(now_ms - h->observed_ms, PLAN_OBSERVATION_MS);
+    }
+    h->observed_ms = now_ms;
+    v->without_commit_ms = leads ? h->without_commit_ms : 0;
+}
+
+bool plan_is_stalled(const struct plan_view *v)
+{
+    return v->without_commit_ms >= PLAN_STALLED_MS && !MUTANT(keep_stalled);
+}
+
 void plan_member_started(struct plan_history *h, const struct step *step)
 {
     *h = (struct plan_history){.resumed = step->kind == STEP_RESUME ||
@@ -174,6 +193,7 @@ void plan_observe(struct plan_view *v, const struct member_status *status,
           v->running && v->leader_reachable && v->own->leader != v->leader->id, now_ms);
     track(v, h, TIMER_REMOVED, v->self->removed, now_ms);
     observe_learner(v, h, now_ms);
+    observe_commits(v, h, now_ms);
     v->stale = v->running && (v->stale || (v->isolated && !must_isolate(v)));
     track(v, h, TIMER_STALE, v->stale, now_ms);
 }
@@ -446,5 +466,7 @@ struct step plan_next(const struct plan_view *v)
     struct step step = choose_step(v);
 
     step.isolate = must_isolate(v);
+    step.test_write =
+        v->without_commit_ms >= PLAN_TEST_WRITE_MS && !MUTANT(stall_when_idle);
     return step;
 }

@@ -53,6 +53,13 @@ enum {
     PLAN_LEARNER_UNREACHABLE_MS = 20000,
     PLAN_LEARNER_FIRST_MS = 60000,
     PLAN_LEARNER_MS = 15 * 60 * 1000,
+    /* Voters whose Raft logs have diverged keep a leader, but it commits nothing. So a
+     * leader of several voters is sent a test write after PLAN_TEST_WRITE_MS without a
+     * commit, and is *stalled* after PLAN_STALLED_MS. An interval between observations
+     * counts for at most PLAN_OBSERVATION_MS, because the machine may have been paused. */
+    PLAN_TEST_WRITE_MS = 60000,
+    PLAN_STALLED_MS = 90000,
+    PLAN_OBSERVATION_MS = 15000,
     /* etcd keeps one day of history, from which a retried request recovers the counter
      * value that it first got. Once the database reaches PLAN_LARGE_BYTES or half its
      * quota, the history is compacted to this many revisions: one hour at 100 calls a
@@ -87,6 +94,10 @@ struct plan_history {
     /* The member started on data that may be an old image, and has yet to lead without a
      * learner from that data. */
     bool resumed;
+    /* The member's commit index, and how long it has led without advancing it. That time
+     * adds up over elections. */
+    uint64_t commit_index, without_commit_ms;
+    uint64_t observed_ms; /* time of the last call */
 };
 
 struct plan_view {
@@ -122,6 +133,9 @@ struct plan_view {
     uint64_t elapsed_ms[PLAN_TIMERS];
     uint64_t learner_timeout_ms;
     bool learner_inherited; /* the learner may predate the start of this sole voter */
+    /* How long this node's member has led several voters without a commit; 0 if it does
+     * not lead. */
+    uint64_t without_commit_ms;
 };
 static_assert(ROSTER_MAX <= 64, "a set of nodes fits into 64 bits");
 
@@ -149,6 +163,7 @@ struct step {
         LOCK_FORCED,   /* take the lock from its holder, and run even if that fails */
     } lock;
     bool isolate;       /* if the step starts the member, it must reject all peers */
+    bool test_write;    /* before the step, propose a log entry that changes nothing */
     const char *reason; /* reason for the log; a static string */
 };
 
@@ -159,6 +174,9 @@ void plan_member_started(struct plan_history *history, const struct step *step);
 void plan_observe(struct plan_view *v, const struct member_status *status,
                   struct plan_history *history, uint64_t now_ms);
 struct step plan_next(const struct plan_view *v);
+/* Returns true if this node's member leads but cannot commit. Only a new etcd cluster is
+ * a safe repair: after an election, voters with diverged logs could serve different data. */
+bool plan_is_stalled(const struct plan_view *v);
 /* Returns the id of a healthy voter, preferably a wanted one, that can take over from this
  * node's member as the leader. Returns 0 if there is none, or if another member leads. */
 uint64_t plan_successor(const struct plan_view *v);

@@ -45,7 +45,7 @@ struct loop_state {
     uint64_t changed_ms; /* when the roster or the member's state last changed */
     uint64_t next_full_check_ms;
     bool roots_known; /* w.current.roots belongs to w.roster */
-    bool has_data, is_founder, revision_lags;
+    bool has_data, is_founder, revision_lags, stalled;
     bool healthy;
 };
 
@@ -202,6 +202,8 @@ static enum etcd_state member_state(const struct loop_state *s)
         return ETCD_NONE;
     if (w->pid != 0 && own->leader != 0 && (own->learner || own->full))
         return own->learner ? ETCD_LEARNS : ETCD_FULL;
+    if (w->pid != 0 && s->stalled)
+        return ETCD_STALLED;
     if (w->pid != 0 && own->leader != 0)
         return w->history.since_ms[TIMER_STALE] != 0 ? ETCD_RESTARTS : ETCD_WORKS;
     if (w->pid == 0 && w->binary.path[0] == '\0')
@@ -473,6 +475,7 @@ static void run_iteration(struct loop_state *s, struct warden_status_shm *shm)
     else
         s->revision_lags = false;
     view.revision_lags = s->revision_lags;
+    s->stalled = plan_is_stalled(&view);
     step = plan_next(&view);
     warden_execute_step(&s->w, &step);
     publish_status(s, shm, clock_mono_ms());

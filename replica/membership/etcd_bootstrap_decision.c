@@ -13,7 +13,7 @@ struct summary {
     /* every node not removed has sent a recent, usable report on the current incarnation
      * (era) of etcd */
     bool complete;
-    bool works, full, blocked;
+    bool works, full, stalled, blocked;
     unsigned usable_voters, voters;
     uint16_t min_version;
 };
@@ -22,6 +22,7 @@ static void add_report(struct summary *s, const struct node_report *report)
 {
     s->works = s->works || report->state == ETCD_WORKS || report->state == ETCD_RESTARTS;
     s->full = s->full || report->state == ETCD_FULL;
+    s->stalled = s->stalled || report->state == ETCD_STALLED;
     /* A voting etcd member that cannot start (port in use, disk full, etcd uninstalled)
      * still has its data, and will resume once the operator has fixed the cause. */
     s->blocked = s->blocked || (report->voters > 0 && (report->state == ETCD_BLOCKED ||
@@ -86,6 +87,8 @@ static const char *bootstrap_reason(const struct membership *m, const struct sum
         return "the cluster has none yet";
     if (s->full)
         return "its database is full";
+    if (s->stalled)
+        return "it has a leader, but does not commit writes";
     if (founder->report.version < s->min_version ||
         (founder->report.version == s->min_version && MUTANT(begin_in_vain)))
         return "this node's etcd is older than the others, and could not join them";
@@ -130,7 +133,7 @@ enum err etcd_bootstrap_tick(struct membership *m, uint64_t now_ms)
     const struct received_report *founder = s.complete ? choose_founder(m, now_ms) : NULL;
     const char *reason = NULL;
 
-    if (s.works && !s.full)
+    if (s.works && !s.full && !s.stalled)
         m->bootstrapped_ms = 0;
     track_since(&m->etcd_down_ms, s.complete && !s.works && !s.blocked, now_ms);
     if (founder != NULL && roster_same_key(&founder->key, &m->config.own_key))
@@ -167,6 +170,9 @@ bool etcd_bootstrap_port_blocked(const struct membership *m,
     if (reporter == NULL || target == NULL ||
         now_ms - reporter->up_since_ms < MEMBERSHIP_TIMEOUT_MS ||
         now_ms - target->up_since_ms < MEMBERSHIP_TIMEOUT_MS)
+        return false;
+    /* A member accepts no clients before it has joined, so its listen queue fills up. */
+    if (port == PORT_ETCD_CLIENTS && target->report.state == ETCD_STARTS)
         return false;
     ports = node_report_unreachable(&reporter->report, &to->key);
     return (ports.timed_out & 1U << port) != 0 ||

@@ -23,7 +23,8 @@
     X(WORKS, "works")                                                          \
     X(RESTARTS, "restarts") /* etcd works; restart due (etcd_warden/plan.h) */ \
     X(FULL, "full")         /* the database has reached its quota */           \
-    X(FAILS, "fails")       /* the etcd process keeps exiting */
+    X(FAILS, "fails")       /* the etcd process keeps exiting */               \
+    X(STALLED, "stalled")   /* the member leads, but cannot commit */
 #define MEMBER_STATE(name, text) ETCD_##name,
 enum etcd_state { MEMBER_STATES(MEMBER_STATE) ETCD_STATES };
 #undef MEMBER_STATE

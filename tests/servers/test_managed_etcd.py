@@ -10,7 +10,7 @@ import signal
 import pytest
 
 from harness import eventually, run
-from joined_cluster import JoinTest, ManagedEtcdMember
+from joined_cluster import JoinTest, Load, ManagedEtcdMember, finish
 
 pytestmark = [pytest.mark.cluster, pytest.mark.slow]
 
@@ -27,6 +27,10 @@ def voters(node):
         return None
     return sorted(member["peerURLs"][0].split("/")[2].split(":")[0]
                   for member in members if not member.get("isLearner"))
+
+
+def find_pid(node, pattern):
+    return next((pid for pid, title in node.tree().items() if re.search(pattern, title)), None)
 
 
 @contextlib.contextmanager
@@ -68,7 +72,7 @@ class Voters(JoinTest):
         self.stand_in('[ "$1$CHILD" ] || { CHILD=1 /usr/bin/setpriv --pdeathsig KILL "$0"; exit; }',
                       then_etcd=True)
         first, second, third = self.join_all([self.with_own_path(1), self.machine(2), self.machine(3)])
-        wardens = [pid for node in (first, second) for pid, title in node.tree().items() if "warden" in title]
+        wardens = [find_pid(first, "warden"), find_pid(second, "warden")]
         states, member = [first.state_pid(), second.state_pid()], ManagedEtcdMember(first)
         # Any write to etcd would sync the removal, so the wardens act only once the state processes are stopped.
         with stopped(wardens):
@@ -162,6 +166,62 @@ class Voters(JoinTest):
         first.start().wait_log("its data is from before the other members joined", 30)
         self.wait_well([first, second, third])
         self.assertEqual([second.etcd_pid(), third.etcd_pid()], pids)
+
+
+class ImageOfAJoin(JoinTest):
+    """The only voter returns to an image from when the second node's member was a learner, whose log is then ahead."""
+
+    def take_image(self):
+        # The warden does not notice when this loop restarts etcd, as it does not notice a return to a memory snapshot.
+        self.stand_in('[ "$1$CHILD" ] || while :; do CHILD=1 /usr/bin/setpriv --pdeathsig KILL "$0"; done',
+                      then_etcd=True)
+        first, second = self.join_all([self.with_own_path(1), self.machine(2)])
+        third, pid = self.machine(3, start=False), find_pid(first, "^etcd/")
+        third.env = {**os.environ, "PATH": os.path.join(self.folder, "later")}
+        with stopped([find_pid(second, "warden")]):
+            joining = third.start().begin("join", first.invite()[0], "--no-install")
+            self.addCleanup(finish, joining, None)
+            self.addCleanup(joining.kill)
+            eventually(lambda: find_pid(first, "^etcd/") not in (pid, None), 30, "the member restarts")
+            eventually(lambda: first.listed()["n1"]["etcd"] == "works", 30, "the member accepts peers")
+            os.kill(find_pid(first, "warden"), signal.SIGSTOP)
+        eventually(lambda: second.listed()["n2"]["etcd"] == "learns", 30, "the learner runs")
+        with stopped([find_pid(first, "^etcd/")]):
+            run("cp", "-a", "--sparse=always", first.file("etcd"), os.path.join(self.folder, "image"))
+        self.assertConsecutiveFinal([first] * 20, 1)
+        return first, second, third
+
+    def restore_image(self, node):
+        shutil.rmtree(node.file("etcd"))
+        os.rename(os.path.join(self.folder, "image"), node.file("etcd"))
+
+    def assertRecovers(self, nodes):
+        os.symlink("bin", os.path.join(self.folder, "later"))
+        self.wait_well(nodes)
+        with Load(nodes) as load:
+            eventually(lambda: len(load.answers) > 100, 30, "calls go on")
+        self.assertAllFinal(load, "etcd commits")
+        self.assertConsecutiveFinal(nodes, 21)
+
+    @pytest.mark.long
+    def test_after_a_start_on_a_disk_image_the_learner_joins_again(self):
+        first, *others = self.take_image()
+        first.kill()
+        self.restore_image(first)
+        self.assertRecovers([first.start(), *others])
+        self.assertNotIn("bootstrapping etcd again", first.log())
+
+    @pytest.mark.long
+    def test_after_a_return_to_a_memory_snapshot_the_stalled_etcd_is_reinitialized(self):
+        first, *others = self.take_image()
+        with stopped([find_pid(first, "^/bin/sh")]):
+            os.kill(find_pid(first, "^etcd/"), signal.SIGKILL)
+            self.restore_image(first)
+        os.kill(find_pid(first, "warden"), signal.SIGCONT)
+        first.wait_log("was promoted to voter", 30)
+        with Load([first]):
+            first.wait_log("bootstrapping etcd again on this node: it has a leader, but does not commit", 150)
+        self.assertRecovers([first, *others])
 
 
 class FirstOfAPair(JoinTest):

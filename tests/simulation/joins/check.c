@@ -153,7 +153,7 @@ static bool is_known_to_work(const struct machine *m, const struct machine *othe
            m->world->now_ms - other->quorum_since_ms >
                JOINS_LATE_MS + MEMBERSHIP_TIMEOUT_MS &&
            other->data->era == m->membership.roster.era && !other->data->full &&
-           other->data->version <= m->version;
+           !other->data->stalled && other->data->version <= m->version;
 }
 
 void joins_check_era(const struct machine *m)
@@ -208,7 +208,7 @@ static const char *find_problem(const struct machine *m, const struct machine *o
         proofs_find(&m->saved_proofs, &m->key.public) == NULL)
         return "has no proof of its admission";
     if ((m->wanted & other->bit) != 0 &&
-        (other->quorum_since_ms == 0 || other->data->full))
+        (other->quorum_since_ms == 0 || other->data->full || other->data->stalled))
         return "wants a member of etcd that does not work";
     if ((m->wanted & other->bit) != 0 && other->data->voters != m->wanted)
         return "wants other voters than etcd has";

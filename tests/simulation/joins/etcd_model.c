@@ -1,7 +1,7 @@
 /* tests/simulation/joins/etcd_model.c: Model of etcd for the membership simulation
  * (joins.h). The wardens run the real etcd_warden/plan.c. A member follows the leader
  * while the two accept each other's certificates, and the leader lasts while a majority of
- * the voters follow it. The Raft log is not modelled. */
+ * the voters follow it. Of the Raft log, only the commit index is modelled. */
 #include <assert.h>
 
 #include "tests/simulation/broken.h"
@@ -141,6 +141,7 @@ static void probe(struct machine *m, size_t index, struct plan_view *view,
     if (!follows(other, other->data->leader))
         return;
     status->leader = member_id(other->data->leader);
+    status->commit_index = other->data->commit_index;
     if (other == m || other->data->leader == other)
         list_members(other, status);
 }
@@ -150,7 +151,7 @@ static void probe(struct machine *m, size_t index, struct plan_view *view,
 static void start_member(struct machine *m, const struct step *step)
 {
     m->member.running = true;
-    m->member.hung = false;
+    m->member.hung = m->member.stalled = false;
     m->member.trusted = m->live;
     m->member.isolated = step->isolate;
     m->member.version = m->version;
@@ -187,12 +188,21 @@ static void remove_member(const struct machine *m, struct machine *leader,
         broken("machine %u removes a voter that the quorum depends on", m->number);
 }
 
+/* Appends an entry to the Raft log. Returns true if it is committed. */
+static bool commit(struct machine *leader)
+{
+    if (leader == NULL || !can_lead(leader, leader->data) || leader->data->stalled)
+        return false;
+    leader->data->commit_index++;
+    return true;
+}
+
 /* Returns false if the step has to wait for the restart lock. */
 static bool take_lock(struct machine *leader, const struct step *step)
 {
-    if (leader != NULL && step->lock == LOCK_FORCED)
+    if (step->lock == LOCK_FORCED && commit(leader))
         leader->data->lock_stuck = false;
-    return step->lock != LOCK_REQUIRED || (leader != NULL && !leader->data->lock_stuck);
+    return step->lock != LOCK_REQUIRED || (commit(leader) && !leader->data->lock_stuck);
 }
 
 /* Executes the steps that are requests to the leader. */
@@ -202,7 +212,7 @@ static void send_to_leader(struct machine *m, struct machine *leader,
     struct machine *target = step->member != 0 ? &m->world->machine[step->member - 1] : m;
     struct joins_etcd *etcd = leader->data;
 
-    if (!can_lead(leader, etcd))
+    if (!can_lead(leader, etcd) || etcd->stalled)
         return;
     if (step->kind == STEP_ADD) {
         etcd->learner = m->bit;
@@ -260,6 +270,9 @@ static void run_warden(struct machine *m)
     plan_observe(&view, status, &m->member.history, joins_time(m).mono_ms);
     step = plan_next(&view);
     leader = view.leader != NULL ? &m->world->machine[view.leader->id - 1] : NULL;
+    m->member.stalled = plan_is_stalled(&view);
+    if (step.test_write)
+        commit(m);
     if (!take_lock(leader, &step))
         return;
     if (step.kind == STEP_BOOTSTRAP) {
@@ -288,6 +301,9 @@ static void inject_faults(struct machine *m)
         m->member.image_era = m->data->era;
     if (joins_inject(w, JOINS_jam, 300))
         m->data->lock_stuck = true;
+    if (m->data->leader == m && m->data->voters != m->bit &&
+        joins_inject(w, JOINS_stall, 600))
+        m->data->stalled = true;
     if (m->member.history.responded && joins_inject(w, JOINS_hang, 600))
         m->member.hung = true;
     if (m->voters == ROSTER_ETCD_MEMBERS && joins_inject(w, JOINS_stuck, 600))
@@ -342,8 +358,12 @@ struct node_report joins_etcd_tick(struct machine *m)
         report.state = m->data != NULL ? ETCD_STARTS : ETCD_WAITS;
     else if ((m->data->voters & m->bit) == 0)
         report.state = ETCD_LEARNS;
+    else if (m->data->full)
+        report.state = ETCD_FULL;
     else
-        report.state = m->data->full ? ETCD_FULL : ETCD_WORKS;
+        report.state = m->member.stalled ? ETCD_STALLED : ETCD_WORKS;
+    if (report.state == ETCD_STALLED && !m->data->stalled)
+        broken("machine %u reports a stall, although etcd can commit", m->number);
     if (report.state != ETCD_WORKS && report.state != ETCD_FULL)
         m->quorum_since_ms = 0;
     else if (m->quorum_since_ms == 0)

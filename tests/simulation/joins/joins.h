@@ -30,6 +30,7 @@
     X(hang, "an etcd member stops responding until it is restarted")                \
     X(stuck, "an etcd member never starts serving with its data")                   \
     X(image, "an etcd member gets back the data that it had as the sole voter")     \
+    X(stall, "etcd keeps its leader, but commits nothing")                          \
     X(jam, "etcd's restart lock is never released")                                 \
     X(full, "etcd's database is full")                                              \
     X(upgrade, "a machine gets a newer etcd")
@@ -69,6 +70,7 @@ struct joins_member {
     unsigned trusted;
     uint16_t version;
     bool isolated;
+    bool stalled;        /* the warden's last verdict */
     uint64_t revoked_ms; /* when it last trusted no removed node */
     struct plan_history history;
 };
@@ -129,10 +131,11 @@ struct joins_etcd {
     uint64_t era;
     unsigned voters, learner; /* sets of machines */
     bool learner_started, lock_stuck;
-    bool learner_diverged; /* the sole voter has returned to an image of this join */
+    bool learner_diverged;  /* the sole voter has returned to an image of this join */
     struct machine *leader; /* NULL if there is none */
     uint16_t version;       /* minimum etcd version that a new member needs */
-    bool full;
+    bool full, stalled;
+    uint64_t commit_index;
 };
 
 /* An invitation to join the cluster, and how it was really used, against which the

@@ -433,6 +433,64 @@ Test(warden_plan, a_sole_voter_removes_a_learner_that_it_finds_in_its_data)
     EXPECT(STEP_PROMOTE, 3);
 }
 
+/* ---- a leader that cannot commit ---- */
+
+static struct plan_view observe_for(uint64_t ms)
+{
+    struct plan_view observed = view;
+
+    plan_observe(&observed, status, &history, now_ms);
+    for (const uint64_t end_ms = now_ms + ms; now_ms < end_ms;) {
+        now_ms += 1000;
+        plan_observe(&observed, status, &history, now_ms);
+    }
+    return observed;
+}
+
+static bool is_stalled_after(uint64_t ms)
+{
+    const struct plan_view observed = observe_for(ms);
+
+    return plan_is_stalled(&observed);
+}
+
+Test(warden_plan, an_idle_leader_is_tested_and_is_stalled_only_if_it_commits_nothing)
+{
+    set_up_view(1, "vvv-");
+    for (status[0].commit_index = 1; status[0].commit_index <= 2;
+         status[0].commit_index++) {
+        observe_for(PLAN_TEST_WRITE_MS - 1000);
+        cr_assert_not(next_step().test_write);
+        observe_for(1000);
+        cr_assert(next_step().test_write);
+        cr_assert_not(is_stalled_after(PLAN_STALLED_MS - PLAN_TEST_WRITE_MS - 1000));
+        cr_assert(is_stalled_after(1000));
+    }
+}
+
+Test(warden_plan, neither_a_follower_nor_a_sole_voter_gets_test_writes)
+{
+    set_up_view(2, "vvv-");
+    cr_assert_not(is_stalled_after(PLAN_STALLED_MS));
+    cr_assert_not(next_step().test_write);
+    set_up_view(1, "v---");
+    cr_assert_not(is_stalled_after(PLAN_STALLED_MS));
+    cr_assert_not(next_step().test_write);
+}
+
+Test(warden_plan, only_observed_time_as_the_leader_counts_towards_a_stall)
+{
+    set_up_view(1, "vvv-");
+    observe_for(PLAN_TEST_WRITE_MS - 1000);
+    now_ms += 10 * PLAN_STALLED_MS;
+    cr_assert_not(is_stalled_after(0));
+    lose_leader();
+    cr_assert_not(is_stalled_after(PLAN_STALLED_MS));
+    set_members(1, "vvv-");
+    cr_assert_not(is_stalled_after(0));
+    cr_assert(is_stalled_after(PLAN_STALLED_MS - PLAN_TEST_WRITE_MS));
+}
+
 /* ---- the database ---- */
 
 Test(warden_plan, a_large_database_is_compacted_at_most_once_per_interval)

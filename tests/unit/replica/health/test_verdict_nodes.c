@@ -34,6 +34,19 @@ static bool is_blocked(void)
                                        NOW_MS);
 }
 
+Test(blocked_ports, the_client_port_of_a_member_that_has_not_joined_is_not_blocked)
+{
+    report_unreachable(false);
+    node_report_add_unreachable(&membership.reports[0].report, &to.key, PORT_ETCD_CLIENTS,
+                                false);
+    cr_assert(
+        etcd_bootstrap_port_blocked(&membership, &from, &to, PORT_ETCD_CLIENTS, NOW_MS));
+    membership.reports[1].report.state = ETCD_STARTS;
+    cr_assert_not(
+        etcd_bootstrap_port_blocked(&membership, &from, &to, PORT_ETCD_CLIENTS, NOW_MS));
+    cr_assert(is_blocked());
+}
+
 Test(blocked_ports, an_unresponsive_port_is_blocked_in_that_direction_only)
 {
     report_unreachable(false);
@@ -206,9 +219,10 @@ Test(verdict_nodes, the_operator_is_told_to_wait_if_no_action_is_needed)
 Test(verdict_nodes, each_waiting_state_names_its_deadline_and_next_step)
 {
     static const char *const states[][2] = {
-        {"waits", "10 minutes"},   {"starts", "Tally replaces it"},
-        {"learns", "15 minutes"},  {"restarts", "within 40 s"},
-        {"full", "reinitializes"}, {"unknown", "systemctl restart tally"}};
+        {"waits", "10 minutes"},     {"starts", "Tally replaces it"},
+        {"learns", "15 minutes"},    {"restarts", "within 40 s"},
+        {"full", "reinitializes"},   {"unknown", "systemctl restart tally"},
+        {"stalled", "reinitializes"}};
 
     for (size_t i = 0; i < sizeof states / sizeof *states; i++) {
         set_field(2, "etcd", json_string(states[i][0]));
