@@ -392,7 +392,16 @@ void joins_admin_tick(struct joins *w)
         invite_and_join(w, pick_machine(w, may_invite));
 }
 
-/* Has each node remove the peers that will never report to it again. A live peer that has
+/* Returns true if `m` lists `other` at the address of a clone that had applied before. */
+static bool has_wrong_address(const struct machine *m, const struct machine *other)
+{
+    const struct roster_node *node =
+        roster_find(&m->membership.roster, &other->key.public);
+
+    return node != NULL && strcmp(node->address, other->address) != 0;
+}
+
+/* Has each node remove the peers that it will never reach again. A live peer that has
  * already removed the node is spared, because the protocol must tell the node of its
  * removal without the operator's help. */
 void joins_admin_remove_silent(struct joins *w)
@@ -401,8 +410,9 @@ void joins_admin_remove_silent(struct joins *w)
         unsigned silent = 0;
 
         for (struct machine *other = w->machine; other < joins_end(w); other++)
-            if (other->dead || ((other->removed & m->bit) == 0 &&
-                                (!joins_is_node(other) || (other->live & m->bit) == 0)))
+            if (other->dead || has_wrong_address(m, other) ||
+                ((other->removed & m->bit) == 0 &&
+                 (!joins_is_node(other) || (other->live & m->bit) == 0)))
                 silent |= other->bit;
         if (joins_is_node(m))
             remove_set(m, silent & m->live);

@@ -144,6 +144,15 @@ void joins_check_drained(const struct joins_removal *removal, const struct posit
 
 /* ---- eras ---- */
 
+/* An old image can work by itself while the real etcd of its era is stalled. */
+static bool is_stalled(const struct joins *w, uint64_t era)
+{
+    for (size_t i = 0; i < w->etcd_count; i++)
+        if (w->etcd[i].era == era && w->etcd[i].stalled)
+            return true;
+    return false;
+}
+
 /* Returns true if `m` must know that the etcd on `other` works: it has had quorum for so
  * long that every unexpired status report says so, and `m` is eligible to be a member of
  * it. */
@@ -153,7 +162,7 @@ static bool is_known_to_work(const struct machine *m, const struct machine *othe
            m->world->now_ms - other->quorum_since_ms >
                JOINS_LATE_MS + MEMBERSHIP_TIMEOUT_MS &&
            other->data->era == m->membership.roster.era && !other->data->full &&
-           !other->data->stalled && other->data->version <= m->version;
+           !is_stalled(m->world, other->data->era) && other->data->version <= m->version;
 }
 
 void joins_check_era(const struct machine *m)

@@ -282,9 +282,11 @@ static void count(struct machine *m)
  * that stay and so connects to none of them. */
 static bool is_stranded(const struct machine *m, const struct machine *to)
 {
-    for (const struct machine *other = m->world->machine; other < joins_end(m->world);
-         other++)
-        if ((m->live & other->bit) != 0 && strcmp(other->address, to->address) == 0)
+    const struct roster *roster = &m->membership.roster;
+    const char *address = roster_find(roster, &to->key.public)->address;
+
+    for (size_t i = 0; i < roster->count; i++)
+        if (!roster->node[i].removed && strcmp(roster->node[i].address, address) == 0)
             return false;
     return joins_is_node(m) && !membership_is_removed(&m->membership) &&
            ((to->live | to->removed) & m->live) == 0 &&

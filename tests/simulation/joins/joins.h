@@ -216,7 +216,7 @@ struct joins_reply joins_connect(struct machine *to, const struct key_pair *key,
 void joins_introduce(struct machine *from, struct machine *to);
 /* Performs the operator's random joins and removals for one tick of the fault phase. */
 void joins_admin_tick(struct joins *w);
-/* Removes the nodes that will never report again, as `tallyctl status` advises. */
+/* Removes the nodes that will never be reachable again, as `tallyctl status` advises. */
 void joins_admin_remove_silent(struct joins *w);
 
 /* ---- etcd_model.c ---- */
