@@ -195,6 +195,7 @@
     X(use_unsaved, "a list is used though it could not be saved")                     \
     X(stay_unsaved, "a node that cannot save its own removal goes on")                \
     X(quarrel, "two nodes that remove each other both go on")                         \
+    X(save_removal_once, "a node does not retry saving its own removal")              \
     X(tell_once, "a list that was lost is not sent again")                            \
     X(no_farewell, "a node that was away when it was removed never hears of it")      \
     X(never_sign, "an inviter does not sign the nodes that it has admitted")          \

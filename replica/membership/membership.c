@@ -118,8 +118,8 @@ enum err membership_merge(struct membership *m, const struct roster *other,
         return ERR_OK;
     err = m->config.save_roster(m->config.arg, &next);
     /* If the merge removes this node, honour the removal even though it could not be
-     * saved: the other nodes continue without this one either way, and will send the
-     * removal again. */
+     * saved: the other nodes continue without this one either way. membership_tick()
+     * retries the save. */
     if (err != ERR_OK && !membership_is_removed(m) &&
         is_removed(&next, &m->config.own_key) && !MUTANT(stay_unsaved)) {
         m->removal_unsaved = true;
@@ -444,7 +444,12 @@ uint64_t membership_tick(struct membership *m, const struct node_report *own,
             m->generation++;
         }
     }
-    if (now_ms >= m->next_gossip_ms)
-        gossip(m, own, now_ms);
+    if (now_ms < m->next_gossip_ms)
+        return m->next_gossip_ms;
+    /* The node that reported the removal may never do so again. */
+    if (m->removal_unsaved && roster_is_live(&m->roster, &m->config.own_key) &&
+        !MUTANT(save_removal_once))
+        (void)membership_remove(m, &m->config.own_key, 1, now_ms);
+    gossip(m, own, now_ms);
     return m->next_gossip_ms;
 }

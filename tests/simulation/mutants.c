@@ -33,12 +33,13 @@ static const uint64_t noticed_by[MUTANT_COUNT] = {
     [MUTANT_count_released] = 513,   [MUTANT_keep_while_full] = 28,
     [MUTANT_ignore_released] = 3140, [MUTANT_quota_sum_on_top] = 13727,
     [MUTANT_end_first] = 8,          [MUTANT_claim_unaware] = 8,
-    [MUTANT_trust_rank] = 8,         [MUTANT_keep_two_voters] = 7492,
-    [MUTANT_keep_old_image] = 29,    [MUTANT_count_on_removed] = 6277,
-    [MUTANT_keep_hung] = 84,         [MUTANT_invite_for_ever] = 259,
+    [MUTANT_trust_rank] = 8,         [MUTANT_keep_two_voters] = 10372,
+    [MUTANT_keep_old_image] = 1181,  [MUTANT_count_on_removed] = 96325,
+    [MUTANT_keep_hung] = 15924,      [MUTANT_invite_for_ever] = 7651,
     [MUTANT_deny_unchecked] = 33,    [MUTANT_rank_first] = 33,
     [MUTANT_trust_empty] = 40,       [MUTANT_await_joiner] = 40,
-    [MUTANT_wait_for_lock] = 358,    [MUTANT_keep_stuck_learner] = 130,
+    [MUTANT_wait_for_lock] = 3142,   [MUTANT_keep_stuck_learner] = 8674,
+    [MUTANT_stall_when_idle] = 237,  [MUTANT_save_removal_once] = 2009,
 };
 
 enum mutant mutant_active;
