@@ -15,7 +15,7 @@ import threading
 import time
 import unittest
 
-from harness import TALLYCTL, Node, ServerTest, assert_latency, die_with_parent, eventually, free_port, seconds
+from harness import Node, ServerTest, assert_latency, die_with_parent, eventually, free_port, seconds
 from cluster_callers import ask
 
 
@@ -36,8 +36,9 @@ class JoiningNode(Node):
 
     def begin(self, *args):
         """Start `tallyctl cluster` with these arguments on the node's host, and return the process."""
-        return subprocess.Popen([TALLYCTL, "-c", self.conf, "cluster", *args], stdin=subprocess.DEVNULL, text=True,
-                                stdout=subprocess.PIPE, stderr=subprocess.STDOUT, preexec_fn=self.enter)
+        return subprocess.Popen([os.path.join(self.programs, "tallyctl"), "-c", self.conf, "cluster", *args],
+                                stdin=subprocess.DEVNULL, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True,
+                                preexec_fn=self.enter)
 
     def cluster(self, *args, code=0):
         """Run `tallyctl cluster`, check its exit code, and return its output with whitespace collapsed."""

@@ -14,6 +14,7 @@ from harness import BIN, LONG, ROOT, ServerTest, eventually, raise_descriptor_li
 from fake_systemd import TALK, SystemdNode, DialingCall
 from cluster_callers import VOTE, Crowd, ask
 from invariants import InvariantTest, SyncLatencyProbe
+from joined_cluster import JoinTest, Load
 
 pytestmark = [pytest.mark.cluster, pytest.mark.slow]
 
@@ -129,6 +130,37 @@ class MidCall(Cluster):
             self.upgrade(node, self.CALLS)
             eventually(lambda n=upgraded: all(other.total("talks") == n * self.CALLS for other in self.nodes), 30,
                        "every node has every count")
+
+
+class JoinedCluster(JoinTest):
+    @pytest.mark.long
+    def test_numbers_stay_final_while_it_is_upgraded_and_then_loses_and_gains_a_node(self):
+        nodes = [self.machine(number, start=False) for number in (1, 2, 3)]
+        for node in nodes:
+            node.programs = programs_of(WITH_LIMITS)
+        self.join_all([node.start() for node in nodes])
+
+        def under_load(called, action):
+            with Load(called, args=["wait=10s"]) as load:
+                action()
+                self.wait_well(nodes)
+                load.wait_more()
+            self.assertAllFinal(load, "numbers stay FINAL")
+
+        def upgrade(node):
+            node.stop()
+            node.programs = BIN
+            node.start()
+
+        for node in nodes:
+            under_load([other for other in nodes if other is not node], lambda n=node: upgrade(n))
+        lost = nodes.pop(0)
+        under_load(nodes, lambda: (lost.kill(), nodes[0].cluster("remove", lost.name, "--force")))
+        nodes.append(self.machine(4))
+        under_load(nodes[:2], lambda: nodes[2].join(nodes[0].invite()[0]))
+        print(f"{len(self.finals)} FINAL numbers")
+        self.assertConsecutive(self.finals)
+        self.assertEqual(nodes[2].hear("load"), (len(self.finals) + 1, "FINAL"))
 
 
 class Upgrade(ServerTest):
