@@ -337,6 +337,14 @@ static void remove_some(struct joins *w)
     remove_set(m, set);
 }
 
+static bool is_draining(const struct machine *by, const struct machine *target)
+{
+    for (size_t i = 0; i < by->membership.report_count; i++)
+        if (roster_same_key(&by->membership.reports[i].key, &target->key.public))
+            return by->membership.reports[i].drain_request != 0;
+    return false;
+}
+
 /* Continues a removal that drains its node first, or starts one. The operator often
  * interrupts the command, and repeats it just after its request has ended. */
 static void drain_and_remove(struct joins *w)
@@ -353,6 +361,9 @@ static void drain_and_remove(struct joins *w)
         r->by = NULL;
         return;
     }
+    /* A command continues the request of one that has only just ended. */
+    if (!is_draining(r->by, r->target))
+        r->by->drain_requested_ms[r->target->number] = w->now_ms;
     end = membership_drain(&r->by->membership, &r->target->key.public,
                            joins_time(r->by).mono_ms);
     if (end == NULL)

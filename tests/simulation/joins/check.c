@@ -135,7 +135,8 @@ void joins_check_drained(const struct joins_removal *removal, const struct posit
 {
     const struct machine *target = removal->target;
 
-    if (target->written != end->number && target->boot_ms < removal->started_ms &&
+    if (target->written != end->number &&
+        target->boot_ms < removal->by->drain_requested_ms[target->number] &&
         (target->live & removal->by->bit) != 0)
         broken(
             "machine %u would remove machine %u, which has counted since it was drained",

@@ -60,10 +60,11 @@ static bool can_lead(const struct machine *m, const struct joins_etcd *etcd)
 }
 
 /* Holds an election if necessary, and updates the cluster version: the lowest version
- * among the members that have started. */
+ * among the members that have started. It never decreases. */
 static void run_raft(struct machine *m)
 {
     struct joins_etcd *etcd = m->data;
+    uint16_t lowest = m->version;
 
     if (!can_lead(etcd->leader, etcd))
         etcd->leader = can_lead(m, etcd) ? m : NULL;
@@ -71,11 +72,12 @@ static void run_raft(struct machine *m)
         m->voters = (uint8_t)set_size(etcd->voters);
     if (etcd->leader != m)
         return;
-    etcd->version = m->version;
     for (struct machine *other = m->world->machine; other < joins_end(m->world); other++)
-        if (is_listed(etcd, other) && other->version < etcd->version &&
+        if (is_listed(etcd, other) && other->version < lowest &&
             (etcd->learner != other->bit || etcd->learner_started))
-            etcd->version = other->version;
+            lowest = other->version;
+    if (lowest > etcd->version)
+        etcd->version = lowest;
 }
 
 static struct joins_etcd *new_etcd(struct machine *m, uint64_t era)

@@ -99,6 +99,8 @@ struct machine {
     /* Sequence number of the last LINK_MEMBERSHIP from each machine. Like a real link,
      * the network drops such a message if a later one has overtaken it. */
     uint64_t last_sequence[JOINS_MACHINES];
+    /* When this machine made its current request that each other machine drain. */
+    uint64_t drain_requested_ms[JOINS_MACHINES];
     uint64_t written; /* number of the last block that the machine has written */
 
     struct membership membership;
