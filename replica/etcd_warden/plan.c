@@ -450,7 +450,8 @@ static struct step choose_step(const struct plan_view *v)
         return (struct step){.kind = STEP_WIPE, .reason = "it is no longer a member"};
     if (v->self->removed)
         return plan_removed(v);
-    if (follower && v->voters == 1 && !MUTANT(keep_old_image))
+    /* Leaving needs a commit, so it must not hold up a restart that is overdue. */
+    if (follower && v->voters == 1 && !is_restart_overdue(v) && !MUTANT(keep_old_image))
         return leave_step(own, "its data is from before the other members joined");
     if (v->running)
         return plan_running(v, own);

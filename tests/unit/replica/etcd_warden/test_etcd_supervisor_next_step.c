@@ -408,6 +408,11 @@ Test(warden_plan, a_sole_voter_yields_to_a_leader_of_more_voters)
     image = status[0];
     set_members(2, "dvv-");
     status[0] = image;
+    view.stale = true;
+    EXPECT(STEP_LEAVE, 1);
+    now_ms += PLAN_RESTART_MS;
+    EXPECT(STEP_RESTART, 0);
+    view.stale = false;
     EXPECT(STEP_LEAVE, 1);
     view.self = &roster.node[2];
     view.voters = 3;
