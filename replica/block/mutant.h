@@ -221,6 +221,8 @@
     X(keep_old_learner, "a sole etcd voter promotes the learner of an old image")     \
     X(keep_stalled, "an etcd leader that cannot commit is reported as working")       \
     X(stall_when_idle, "an idle etcd leader is reported as stalled")                  \
+    X(keep_diverged, "an etcd voter that accepts no entries is not replaced")         \
+    X(ignore_term, "a deposed etcd leader is taken for the real one")                 \
     X(keep_old_image, "an etcd member keeps the data of an old image")                \
     X(open_old_image, "a sole etcd voter accepts peers")                              \
     X(found_newer, "the node with the newer etcd begins")

@@ -58,6 +58,7 @@ void member_status_parse(const json_t *status_json, const json_t *members_json,
     status->release =
         member_status_release(text_or_empty(json_object_get(status_json, "version")));
     status->leader = member_status_number(status_json, "leader");
+    status->term = member_status_number(status_json, "raftTerm");
     status->commit_index = member_status_number(status_json, "raftIndex");
     status->learner = json_is_true(json_object_get(status_json, "isLearner"));
     for (size_t i = 0; i < json_array_size(errors); i++)

@@ -23,6 +23,7 @@ struct member {
 struct member_status {
     uint64_t id;
     uint64_t leader;       /* the leader's id; 0 if the member knows no leader */
+    uint64_t term;         /* the Raft term, which grows with each election */
     uint64_t commit_index; /* of the last Raft log entry that it knows to be committed */
     /* The database's current revision, and its size in bytes without free pages. */
     uint64_t revision, db_bytes;

@@ -85,15 +85,24 @@ static bool must_isolate(const struct plan_view *v)
 
 /* ---- observing ---- */
 
-/* If a member on an old disk image leads a cluster of its own, the one with more voters
- * is the real one. */
+/* Decides between two members that both claim to lead. A sole voter may be an old disk
+ * image, whose term means nothing. A leader whose disk hangs does not notice that the
+ * others have elected a successor. */
+static bool supersedes(const struct member_status *a, const struct member_status *b)
+{
+    const unsigned a_voters = member_status_voters(a), b_voters = member_status_voters(b);
+
+    if (a_voters > 1 && b_voters > 1 && !MUTANT(ignore_term))
+        return a->term > b->term;
+    return a_voters > b_voters;
+}
+
 static void find_leader(struct plan_view *v, const struct member_status *status)
 {
     v->leader = NULL;
     for (const struct member_status *s = status; s < status + v->roster->count; s++)
         if (s->id != 0 && s->id == s->leader && s->count > 0 &&
-            (v->leader == NULL ||
-             member_status_voters(s) > member_status_voters(v->leader)))
+            (v->leader == NULL || supersedes(s, v->leader)))
             v->leader = s;
     v->is_leader = v->leader == v->own;
     v->leader_reachable = v->leader != NULL &&
@@ -180,6 +189,16 @@ void plan_member_started(struct plan_history *h, const struct step *step)
                                           (step->kind == STEP_RESTART && h->resumed)};
 }
 
+/* A member with a diverged log acknowledges the leader, but accepts none of its entries. */
+static bool is_stuck(const struct plan_view *v, const struct plan_history *h)
+{
+    if (!v->running || !v->leader_reachable)
+        return false;
+    return v->own->leader != v->leader->id ||
+           (v->own->commit_index != v->leader->commit_index &&
+            v->own->commit_index == h->commit_index && !MUTANT(keep_diverged));
+}
+
 void plan_observe(struct plan_view *v, const struct member_status *status,
                   struct plan_history *h, uint64_t now_ms)
 {
@@ -189,8 +208,7 @@ void plan_observe(struct plan_view *v, const struct member_status *status,
     track(v, h, TIMER_LEADERLESS, v->running && v->leader == NULL && v->own->leader == 0,
           now_ms);
     track(v, h, TIMER_HUNG, h->responded && v->own->id == 0, now_ms);
-    track(v, h, TIMER_STUCK,
-          v->running && v->leader_reachable && v->own->leader != v->leader->id, now_ms);
+    track(v, h, TIMER_STUCK, is_stuck(v, h), now_ms);
     track(v, h, TIMER_REMOVED, v->self->removed, now_ms);
     observe_learner(v, h, now_ms);
     observe_commits(v, h, now_ms);

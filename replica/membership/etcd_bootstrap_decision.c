@@ -171,9 +171,6 @@ bool etcd_bootstrap_port_blocked(const struct membership *m,
         now_ms - reporter->up_since_ms < MEMBERSHIP_TIMEOUT_MS ||
         now_ms - target->up_since_ms < MEMBERSHIP_TIMEOUT_MS)
         return false;
-    /* A member accepts no clients before it has joined, so its listen queue fills up. */
-    if (port == PORT_ETCD_CLIENTS && target->report.state == ETCD_STARTS)
-        return false;
     ports = node_report_unreachable(&reporter->report, &to->key);
     return (ports.timed_out & 1U << port) != 0 ||
            ((ports.refused & 1U << port) != 0 && target->report.state == ETCD_WORKS);

@@ -218,7 +218,8 @@ static const char *find_problem(const struct machine *m, const struct machine *o
         proofs_find(&m->saved_proofs, &m->key.public) == NULL)
         return "has no proof of its admission";
     if ((m->wanted & other->bit) != 0 &&
-        (other->quorum_since_ms == 0 || other->data->full || other->data->stalled))
+        (other->quorum_since_ms == 0 || other->data->full || other->data->stalled ||
+         other->member.diverged))
         return "wants a member of etcd that does not work";
     if ((m->wanted & other->bit) != 0 && other->data->voters != m->wanted)
         return "wants other voters than etcd has";

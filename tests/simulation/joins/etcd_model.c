@@ -24,6 +24,13 @@ static bool responds(const struct machine *m)
            m->member.running && !m->member.hung && !m->member.stuck;
 }
 
+static bool is_deposed(const struct machine *m)
+{
+    return m->running && m->data != NULL && m->member.boot_ms == m->boot_ms &&
+           m->member.running && m->member.deposed_term != 0 && m->data->leader != NULL &&
+           m->data->leader != m;
+}
+
 static bool is_listed(const struct joins_etcd *etcd, const struct machine *m)
 {
     return ((etcd->voters | etcd->learner) & m->bit) != 0;
@@ -66,12 +73,15 @@ static void run_raft(struct machine *m)
     struct joins_etcd *etcd = m->data;
     uint16_t lowest = m->version;
 
-    if (!can_lead(etcd->leader, etcd))
+    if (!can_lead(etcd->leader, etcd)) {
         etcd->leader = can_lead(m, etcd) ? m : NULL;
+        etcd->term++;
+    }
     if (follows(m, etcd->leader) && (etcd->voters & m->bit) != 0)
         m->voters = (uint8_t)set_size(etcd->voters);
     if (etcd->leader != m)
         return;
+    m->member.diverged = false;
     for (struct machine *other = m->world->machine; other < joins_end(m->world); other++)
         if (is_listed(etcd, other) && other->version < lowest &&
             (etcd->learner != other->bit || etcd->learner_started))
@@ -89,7 +99,7 @@ static struct joins_etcd *new_etcd(struct machine *m, uint64_t era)
     w->etcd[w->etcd_count] =
         (struct joins_etcd){.era = era, .voters = m->bit, .version = m->version};
     m->voters = 1;
-    m->member.running = m->member.stuck = false;
+    m->member.running = m->member.stuck = m->member.diverged = false;
     return &w->etcd[w->etcd_count++];
 }
 
@@ -135,15 +145,25 @@ static void probe(struct machine *m, size_t index, struct plan_view *view,
         view->unreachable |= (uint64_t)(!joins_can_reach(m, other) || !listens) << index;
         view->idle |= (uint64_t)(joins_can_reach(m, other) && !listens) << index;
     }
-    if (!responds(other) || other->data->era != view->roster->era ||
+    if (!(responds(other) || is_deposed(other)) ||
+        other->data->era != view->roster->era ||
         (other != m && (node->removed || !joins_can_reach(m, other) ||
                         (other->member.trusted & m->bit) == 0)))
         return;
     status->id = member_id(other);
+    if (is_deposed(other)) {
+        status->leader = status->id;
+        status->term = other->member.deposed_term;
+        status->commit_index = 0;
+        list_members(other, status);
+        return;
+    }
     if (!follows(other, other->data->leader))
         return;
+    status->term = other->data->term;
     status->leader = member_id(other->data->leader);
-    status->commit_index = other->data->commit_index;
+    status->commit_index =
+        other->member.diverged ? UINT64_MAX : other->data->commit_index;
     if (other == m || other->data->leader == other)
         list_members(other, status);
 }
@@ -154,6 +174,7 @@ static void start_member(struct machine *m, const struct step *step)
 {
     m->member.running = true;
     m->member.hung = m->member.stalled = false;
+    m->member.deposed_term = 0;
     m->member.trusted = m->live;
     m->member.isolated = step->isolate;
     m->member.version = m->version;
@@ -306,10 +327,13 @@ static void inject_faults(struct machine *m)
     if (m->data->leader == m && m->data->voters != m->bit &&
         joins_inject(w, JOINS_stall, 600))
         m->data->stalled = true;
-    if (m->member.history.responded && joins_inject(w, JOINS_hang, 600))
+    if (m->member.history.responded && joins_inject(w, JOINS_hang, 600)) {
         m->member.hung = true;
+        if (m->data->leader == m && set_size(m->data->voters) == ROSTER_ETCD_MEMBERS)
+            m->member.deposed_term = m->data->term;
+    }
     if (m->voters == ROSTER_ETCD_MEMBERS && joins_inject(w, JOINS_stuck, 600))
-        m->member.stuck = true;
+        *(w->now_ms % 500 == 0 ? &m->member.stuck : &m->member.diverged) = true;
     /* A second attempt would outlast the time that a history gets to settle. */
     if (m->data->learner == m->bit && m->data->leader != NULL &&
         !m->data->leader->member.history.had_slow_learner &&
@@ -348,7 +372,8 @@ struct node_report joins_etcd_tick(struct machine *m)
         (m->data->era != report.era || (removed && !m->member.running)))
         m->data = NULL;
     if (m->data == NULL)
-        m->member.running = m->member.stuck = m->member.from_image = false;
+        m->member.running = m->member.stuck = m->member.diverged = m->member.from_image =
+            false;
     else
         inject_faults(m);
     check_revocation(m);

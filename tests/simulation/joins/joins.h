@@ -65,7 +65,11 @@ struct joins_member {
     bool running;
     uint64_t boot_ms; /* `running` is void if the machine has started again since */
     bool hung, stuck, from_image; /* effects of the faults `hang`, `stuck` and `image` */
-    uint64_t image_era;           /* last era in which the member was the sole voter */
+    /* Milder effects of `stuck` and `hang`: the member responds, but accepts no entries,
+     * or still claims the leadership that it had in `deposed_term`. */
+    bool diverged;
+    uint64_t deposed_term;
+    uint64_t image_era; /* last era in which the member was the sole voter */
     /* What the process was started with. `trusted` is a set of machines. */
     unsigned trusted;
     uint16_t version;
@@ -137,7 +141,7 @@ struct joins_etcd {
     struct machine *leader; /* NULL if there is none */
     uint16_t version;       /* minimum etcd version that a new member needs */
     bool full, stalled;
-    uint64_t commit_index;
+    uint64_t term, commit_index;
 };
 
 /* An invitation to join the cluster, and how it was really used, against which the

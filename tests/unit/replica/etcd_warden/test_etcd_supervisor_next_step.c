@@ -359,6 +359,33 @@ Test(warden_plan, a_member_that_never_follows_the_leader_is_replaced)
     EXPECT(STEP_NONE, 0);
 }
 
+Test(warden_plan, a_voter_that_is_behind_is_replaced_only_if_it_makes_no_progress)
+{
+    set_up_view(2, "vvv-");
+    status[0].commit_index = 100;
+    for (status[1].commit_index = 1; status[1].commit_index < 4;
+         status[1].commit_index++) {
+        EXPECT(STEP_NONE, 0);
+        now_ms += PLAN_STUCK_MS;
+    }
+    EXPECT_AFTER(PLAN_STUCK_MS, STEP_LEAVE, 2);
+}
+
+Test(warden_plan, a_leader_that_has_not_noticed_its_successor_is_the_one_that_is_replaced)
+{
+    for (unsigned self = 1; self <= 3; self++) {
+        struct member_status deposed;
+
+        set_up_view(self, "vvv-");
+        deposed = status[0];
+        set_members(3, "vvv-");
+        status[0] = deposed;
+        status[1].term = status[2].term = 1;
+        EXPECT_AFTER(PLAN_STUCK_MS, self == 1 ? STEP_LEAVE : STEP_NONE,
+                     self == 1 ? 1 : 0);
+    }
+}
+
 Test(warden_plan, a_member_with_lagging_revisions_leaves_only_if_two_others_are_healthy)
 {
     set_up_view(2, "vvv-");

@@ -34,17 +34,14 @@ static bool is_blocked(void)
                                        NOW_MS);
 }
 
-Test(blocked_ports, the_client_port_of_a_member_that_has_not_joined_is_not_blocked)
+Test(blocked_ports, a_port_is_blocked_although_the_node_cannot_probe_its_own_member)
 {
     report_unreachable(false);
     node_report_add_unreachable(&membership.reports[0].report, &to.key, PORT_ETCD_CLIENTS,
                                 false);
+    membership.reports[1].report.state = ETCD_STARTS;
     cr_assert(
         etcd_bootstrap_port_blocked(&membership, &from, &to, PORT_ETCD_CLIENTS, NOW_MS));
-    membership.reports[1].report.state = ETCD_STARTS;
-    cr_assert_not(
-        etcd_bootstrap_port_blocked(&membership, &from, &to, PORT_ETCD_CLIENTS, NOW_MS));
-    cr_assert(is_blocked());
 }
 
 Test(blocked_ports, an_unresponsive_port_is_blocked_in_that_direction_only)
