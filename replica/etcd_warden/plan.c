@@ -168,6 +168,11 @@ static void observe_commits(struct plan_view *v, struct plan_history *h, uint64_
 {
     const bool leads = v->is_leader && member_status_voters(v->leader) > 1;
 
+    track(v, h, TIMER_BEHIND,
+          v->leader_reachable && v->own->leader == v->leader->id &&
+              v->own->commit_index != v->leader->commit_index &&
+              v->own->commit_index == h->commit_index,
+          now_ms);
     if (v->own->id != 0 && v->own->commit_index != h->commit_index) {
         h->commit_index = v->own->commit_index;
         h->without_commit_ms = 0;
@@ -189,16 +194,6 @@ void plan_member_started(struct plan_history *h, const struct step *step)
                                           (step->kind == STEP_RESTART && h->resumed)};
 }
 
-/* A member with a diverged log acknowledges the leader, but accepts none of its entries. */
-static bool is_stuck(const struct plan_view *v, const struct plan_history *h)
-{
-    if (!v->running || !v->leader_reachable)
-        return false;
-    return v->own->leader != v->leader->id ||
-           (v->own->commit_index != v->leader->commit_index &&
-            v->own->commit_index == h->commit_index && !MUTANT(keep_diverged));
-}
-
 void plan_observe(struct plan_view *v, const struct member_status *status,
                   struct plan_history *h, uint64_t now_ms)
 {
@@ -208,7 +203,8 @@ void plan_observe(struct plan_view *v, const struct member_status *status,
     track(v, h, TIMER_LEADERLESS, v->running && v->leader == NULL && v->own->leader == 0,
           now_ms);
     track(v, h, TIMER_HUNG, h->responded && v->own->id == 0, now_ms);
-    track(v, h, TIMER_STUCK, is_stuck(v, h), now_ms);
+    track(v, h, TIMER_STUCK,
+          v->running && v->leader_reachable && v->own->leader != v->leader->id, now_ms);
     track(v, h, TIMER_REMOVED, v->self->removed, now_ms);
     observe_learner(v, h, now_ms);
     observe_commits(v, h, now_ms);
@@ -408,10 +404,31 @@ static struct step plan_maintenance(const struct plan_view *v)
     return no_step;
 }
 
+/* Returns the reason for replacing this node's running voter, or NULL if it should stay. A
+ * removal that times out stays in the leader's log, and commits once the voter recovers.
+ * So it is requested only if the others have a quorum by themselves. */
+static const char *replacement_reason(const struct plan_view *v, const struct member *own)
+{
+    if (!has_quorum_without(v, own) && !MUTANT(leave_quorum))
+        return NULL;
+    if (v->elapsed_ms[TIMER_STUCK] >=
+            PLAN_STUCK_MS + v->leader->db_bytes / PLAN_LOAD_BYTES_PER_MS &&
+        !MUTANT(keep_stuck))
+        return "it runs, but does not follow the leader";
+    /* A member that has missed its own promotion has a diverged log. Any other may be
+     * receiving a snapshot over a slow line. */
+    if (v->elapsed_ms[TIMER_BEHIND] >=
+            (v->own->learner ? PLAN_LEARNER_FIRST_MS : PLAN_LEARNER_MS) &&
+        !MUTANT(keep_diverged))
+        return "it accepts none of the leader's writes";
+    return NULL;
+}
+
 static struct step plan_running(const struct plan_view *v, const struct member *own)
 {
     struct step step =
         v->is_leader && !is_restart_overdue(v) ? plan_as_leader(v) : no_step;
+    const char *reason;
 
     if (step.kind != STEP_NONE)
         return step;
@@ -421,10 +438,9 @@ static struct step plan_running(const struct plan_view *v, const struct member *
         return plan_restart(v, own);
     if (own == NULL || own->learner)
         return no_step;
-    if (v->elapsed_ms[TIMER_STUCK] >=
-            PLAN_STUCK_MS + v->leader->db_bytes / PLAN_LOAD_BYTES_PER_MS &&
-        !MUTANT(keep_stuck))
-        return leave_step(own, "it runs, but does not follow the leader");
+    reason = replacement_reason(v, own);
+    if (reason != NULL)
+        return leave_step(own, reason);
     if (!v->revision_lags || !plan_others_healthy(v) ||
         member_status_voters(v->leader) < ROSTER_ETCD_MEMBERS)
         return plan_maintenance(v);

@@ -79,8 +79,9 @@ enum plan_timer {
     TIMER_LEADERLESS, /* the member runs, and neither it nor another knows a leader */
     TIMER_HUNG,       /* the member has responded since it started, but no longer does */
     TIMER_STUCK,      /* the member runs, but does not follow the reachable leader */
-    TIMER_REMOVED,    /* this node was removed from the cluster */
-    TIMER_LEARNER,    /* this node's member leads, and etcd has a learner */
+    TIMER_BEHIND,  /* it follows the leader, but makes no progress towards its commits */
+    TIMER_REMOVED, /* this node was removed from the cluster */
+    TIMER_LEARNER, /* this node's member leads, and etcd has a learner */
     TIMER_LEARNER_UNREACHABLE,
     PLAN_TIMERS
 };

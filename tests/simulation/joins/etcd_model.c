@@ -161,6 +161,7 @@ static void probe(struct machine *m, size_t index, struct plan_view *view,
     if (!follows(other, other->data->leader))
         return;
     status->term = other->data->term;
+    status->learner = other->member.diverged;
     status->leader = member_id(other->data->leader);
     status->commit_index =
         other->member.diverged ? UINT64_MAX : other->data->commit_index;
@@ -206,7 +207,8 @@ static void remove_member(const struct machine *m, struct machine *leader,
     etcd->learner &= ~leaving->bit;
     trace(TRACE_VOTERS, etcd->voters, etcd->era);
     /* The warden cannot know whether the members of removed nodes still run. */
-    if (leaving != m && (known_to_run || (etcd->voters & m->removed) == 0) &&
+    if ((leaving != m || m->member.diverged) &&
+        (known_to_run || (etcd->voters & m->removed) == 0) &&
         !has_majority(leader, etcd->voters))
         broken("machine %u removes a voter that the quorum depends on", m->number);
 }

@@ -366,9 +366,21 @@ Test(warden_plan, a_voter_that_is_behind_is_replaced_only_if_it_makes_no_progres
     for (status[1].commit_index = 1; status[1].commit_index < 4;
          status[1].commit_index++) {
         EXPECT(STEP_NONE, 0);
-        now_ms += PLAN_STUCK_MS;
+        now_ms += PLAN_LEARNER_MS;
     }
-    EXPECT_AFTER(PLAN_STUCK_MS, STEP_LEAVE, 2);
+    EXPECT_AFTER(PLAN_LEARNER_MS, STEP_LEAVE, 2);
+    status[1].commit_index++;
+    status[1].learner = true;
+    EXPECT_AFTER(PLAN_LEARNER_FIRST_MS, STEP_LEAVE, 2);
+}
+
+Test(warden_plan, a_voter_that_is_behind_stays_while_the_quorum_depends_on_it)
+{
+    set_up_view(2, "vvd-");
+    status[0].commit_index = 100;
+    EXPECT_AFTER(PLAN_LEARNER_MS, STEP_NONE, 0);
+    status[2] = (struct member_status){.id = 3, .leader = 1};
+    EXPECT(STEP_LEAVE, 2);
 }
 
 Test(warden_plan, a_leader_that_has_not_noticed_its_successor_is_the_one_that_is_replaced)
