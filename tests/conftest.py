@@ -8,6 +8,7 @@ import shutil
 import signal
 import sys
 import tempfile
+import threading
 import unittest
 
 import pytest
@@ -26,8 +27,10 @@ def pytest_addoption(parser):
 def pytest_configure(config):
     os.umask(0o022)
     # Treat SIGTERM like Ctrl-C, so that atexit handlers stop Asterisk and unmount file systems.
-    for number in (signal.SIGINT, signal.SIGTERM):
-        signal.signal(number, signal.default_int_handler)
+    # On a loaded machine, xdist occasionally runs a worker outside its main thread, which cannot set handlers.
+    if threading.current_thread() is threading.main_thread():
+        for number in (signal.SIGINT, signal.SIGTERM):
+            signal.signal(number, signal.default_int_handler)
     # With -n, tests that share class-level state must stay on one worker.
     if hasattr(config, "workerinput"):
         config.option.loadgroup = True
