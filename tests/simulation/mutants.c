@@ -39,7 +39,8 @@ static const uint64_t noticed_by[MUTANT_COUNT] = {
     [MUTANT_deny_unchecked] = 33,    [MUTANT_rank_first] = 33,
     [MUTANT_trust_empty] = 40,       [MUTANT_await_joiner] = 40,
     [MUTANT_wait_for_lock] = 3142,   [MUTANT_keep_stuck_learner] = 8674,
-    [MUTANT_stall_when_idle] = 237,  [MUTANT_save_removal_once] = 2009,
+    [MUTANT_stall_when_idle] = 237,  [MUTANT_leave_quorum] = 387,
+    [MUTANT_keep_diverged] = 164,    [MUTANT_save_removal_once] = 2009,
 };
 
 enum mutant mutant_active;

@@ -546,6 +546,16 @@ static void log_states(const struct joins *w)
     }
 }
 
+/* The operator leaves a dead node in place until a diverged member's deadline has passed,
+ * so that the member faces a quorum that depends on it. */
+static bool is_operator_late(const struct joins *w, uint64_t calm_ms)
+{
+    for (const struct machine *m = w->machine; m < joins_end(w); m++)
+        if (m->running && m->member.diverged)
+            return w->now_ms - calm_ms <= PLAN_LEARNER_FIRST_MS;
+    return false;
+}
+
 static void settle(struct joins *w)
 {
     const uint64_t calm_ms = w->now_ms;
@@ -556,8 +566,12 @@ static void settle(struct joins *w)
         unsigned number;
 
         tick(w);
-        if ((w->now_ms - calm_ms) % ADMIN_CHECK_MS == 0)
-            joins_admin_remove_silent(w);
+        if ((w->now_ms - calm_ms) % ADMIN_CHECK_MS == 0) {
+            if (is_operator_late(w, calm_ms))
+                limit_ms += ADMIN_CHECK_MS;
+            else
+                joins_admin_remove_silent(w);
+        }
         problem = joins_find_problem(w, &number);
         if (w->now_ms - calm_ms == SETTLE_MS && joins_etcd_has_stale_voters(w))
             limit_ms += ETCD_BOOTSTRAP_OUTAGE_MS;
