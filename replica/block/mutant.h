@@ -223,6 +223,8 @@
     X(stall_when_idle, "an idle etcd leader is reported as stalled")                  \
     X(keep_diverged, "an etcd voter that accepts no entries is not replaced")         \
     X(leave_quorum, "a lagging etcd voter leaves although the quorum depends on it")  \
+    X(count_on_lagging, "a voter that accepts no entries counts towards the quorum")  \
+    X(trust_deposed, "etcd is reset because a deposed leader is stalled")             \
     X(ignore_term, "a deposed etcd leader is taken for the real one")                 \
     X(keep_old_image, "an etcd member keeps the data of an old image")                \
     X(open_old_image, "a sole etcd voter accepts peers")                              \

@@ -107,12 +107,39 @@ static void find_leader(struct plan_view *v, const struct member_status *status)
     v->is_leader = v->leader == v->own;
     v->leader_reachable = v->leader != NULL &&
                           !is_in(v, v->unreachable, &v->roster->node[v->leader - status]);
-    v->healthy = 0;
-    for (size_t m = 0; v->leader != NULL && m < v->leader->count; m++)
-        for (size_t i = 0; i < v->roster->count; i++)
-            if (status[i].id == v->leader->members[m].id &&
-                status[i].leader == v->leader->id)
-                v->healthy |= 1U << m;
+}
+
+static void observe_followers(struct plan_view *v, const struct member_status *status,
+                              struct plan_history *h, uint64_t now_ms)
+{
+    const bool is_recent = now_ms - h->observed_ms <= PLAN_BEHIND_MS;
+
+    v->healthy = v->accepting = 0;
+    for (size_t i = 0; i < v->roster->count; i++) {
+        const struct member_status *s = &status[i];
+        const bool follows = v->leader != NULL && s->leader == v->leader->id,
+                   is_level = follows && (s->commit_index == v->leader->commit_index),
+                   has_moved = h->progress[i].commit_index != 0 &&
+                               s->commit_index != h->progress[i].commit_index;
+        uint64_t *since_ms = &h->progress[i].behind_since_ms, behind_ms;
+
+        *since_ms = !follows || is_level || has_moved ? 0
+                    : *since_ms != 0                  ? *since_ms
+                                                      : now_ms;
+        behind_ms = *since_ms != 0 ? now_ms - *since_ms : 0;
+        h->progress[i].commit_index = s->commit_index;
+        if (s == v->own)
+            v->behind_ms = behind_ms;
+        for (size_t m = 0; follows && m < v->leader->count; m++) {
+            if (s->id != v->leader->members[m].id)
+                continue;
+            v->healthy |=
+                (unsigned)(behind_ms < PLAN_BEHIND_MS || MUTANT(count_on_lagging)) << m;
+            v->accepting |= (unsigned)(is_level || (has_moved && is_recent) ||
+                                       MUTANT(count_on_lagging))
+                            << m;
+        }
+    }
 }
 
 /* Returns etcd's learner if this node's member is the leader; otherwise NULL. */
@@ -164,15 +191,15 @@ static void observe_learner(struct plan_view *v, struct plan_history *h, uint64_
     v->learner_inherited = h->resumed && !MUTANT(keep_old_learner);
 }
 
+bool plan_leads_others(const struct plan_view *v)
+{
+    return v->is_leader && member_status_voters(v->leader) > 1;
+}
+
 static void observe_commits(struct plan_view *v, struct plan_history *h, uint64_t now_ms)
 {
-    const bool leads = v->is_leader && member_status_voters(v->leader) > 1;
+    const bool leads = plan_leads_others(v);
 
-    track(v, h, TIMER_BEHIND,
-          v->leader_reachable && v->own->leader == v->leader->id &&
-              v->own->commit_index != v->leader->commit_index &&
-              v->own->commit_index == h->commit_index,
-          now_ms);
     if (v->own->id != 0 && v->own->commit_index != h->commit_index) {
         h->commit_index = v->own->commit_index;
         h->without_commit_ms = 0;
@@ -199,6 +226,7 @@ void plan_observe(struct plan_view *v, const struct member_status *status,
 {
     v->own = &status[v->self - v->roster->node];
     find_leader(v, status);
+    observe_followers(v, status, h, now_ms);
     h->responded = v->running && (h->responded || v->own->id != 0);
     track(v, h, TIMER_LEADERLESS, v->running && v->leader == NULL && v->own->leader == 0,
           now_ms);
@@ -239,8 +267,9 @@ static bool has_quorum_without(const struct plan_view *v, const struct member *l
         if (m == leaving || m->learner)
             continue;
         voters++;
-        up += is_healthy(v, m) || (is_of_removed_node(v, m) &&
-                                   (!is_healthy(v, leaving) || MUTANT(count_on_removed)));
+        up += (v->accepting >> (m - v->leader->members) & 1) != 0 ||
+              (is_of_removed_node(v, m) &&
+               (!is_healthy(v, leaving) || MUTANT(count_on_removed)));
     }
     return 2 * up > voters || MUTANT(remove_quorum);
 }
@@ -417,8 +446,7 @@ static const char *replacement_reason(const struct plan_view *v, const struct me
         return "it runs, but does not follow the leader";
     /* A member that has missed its own promotion has a diverged log. Any other may be
      * receiving a snapshot over a slow line. */
-    if (v->elapsed_ms[TIMER_BEHIND] >=
-            (v->own->learner ? PLAN_LEARNER_FIRST_MS : PLAN_LEARNER_MS) &&
+    if (v->behind_ms >= (v->own->learner ? PLAN_LEARNER_FIRST_MS : PLAN_LEARNER_MS) &&
         !MUTANT(keep_diverged))
         return "it accepts none of the leader's writes";
     return NULL;

@@ -60,6 +60,9 @@ enum {
     PLAN_TEST_WRITE_MS = 60000,
     PLAN_STALLED_MS = 90000,
     PLAN_OBSERVATION_MS = 15000,
+    /* A follower with a hung disk or a diverged log still names the leader. It is not
+     * healthy once it has been behind for this long without progress. */
+    PLAN_BEHIND_MS = 3000,
     /* etcd keeps one day of history, from which a retried request recovers the counter
      * value that it first got. Once the database reaches PLAN_LARGE_BYTES or half its
      * quota, the history is compacted to this many revisions: one hour at 100 calls a
@@ -79,9 +82,8 @@ enum plan_timer {
     TIMER_LEADERLESS, /* the member runs, and neither it nor another knows a leader */
     TIMER_HUNG,       /* the member has responded since it started, but no longer does */
     TIMER_STUCK,      /* the member runs, but does not follow the reachable leader */
-    TIMER_BEHIND,  /* it follows the leader, but makes no progress towards its commits */
-    TIMER_REMOVED, /* this node was removed from the cluster */
-    TIMER_LEARNER, /* this node's member leads, and etcd has a learner */
+    TIMER_REMOVED,    /* this node was removed from the cluster */
+    TIMER_LEARNER,    /* this node's member leads, and etcd has a learner */
     TIMER_LEARNER_UNREACHABLE,
     PLAN_TIMERS
 };
@@ -98,6 +100,11 @@ struct plan_history {
     /* The member's commit index, and how long it has led without advancing it. That time
      * adds up over elections. */
     uint64_t commit_index, without_commit_ms;
+    /* By roster index: each member's last commit index (0 if unknown), and since when it has differed
+     * from the leader's without changing; 0 if it has not. */
+    struct {
+        uint64_t commit_index, behind_since_ms;
+    } progress[ROSTER_MAX];
     uint64_t observed_ms; /* time of the last call */
 };
 
@@ -131,6 +138,8 @@ struct plan_view {
     bool leader_reachable; /* this node can connect to the leader's etcd peer port */
     /* The members that respond and follow the leader: one bit per index in its list. */
     unsigned healthy;
+    unsigned accepting; /* those of them that evidently accept the leader's writes */
+    uint64_t behind_ms; /* how long this node's member has been behind without progress */
     uint64_t elapsed_ms[PLAN_TIMERS];
     uint64_t learner_timeout_ms;
     bool learner_inherited; /* the learner may predate the start of this sole voter */
@@ -175,6 +184,8 @@ void plan_member_started(struct plan_history *history, const struct step *step);
 void plan_observe(struct plan_view *v, const struct member_status *status,
                   struct plan_history *history, uint64_t now_ms);
 struct step plan_next(const struct plan_view *v);
+/* Returns true if this node's member is the leader of several voters. */
+bool plan_leads_others(const struct plan_view *v);
 /* Returns true if this node's member leads but cannot commit. Only a new etcd cluster is
  * a safe repair: after an election, voters with diverged logs could serve different data. */
 bool plan_is_stalled(const struct plan_view *v);

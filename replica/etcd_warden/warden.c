@@ -476,6 +476,7 @@ static void run_iteration(struct loop_state *s, struct warden_status_shm *shm)
         s->revision_lags = false;
     view.revision_lags = s->revision_lags;
     s->stalled = plan_is_stalled(&view);
+    s->status.report.leads = plan_leads_others(&view);
     step = plan_next(&view);
     warden_execute_step(&s->w, &step);
     publish_status(s, shm, clock_mono_ms());

@@ -234,7 +234,9 @@ static const char *next_step(const char *state)
                  "quarter of it"},
         {"stalled",
          "wait: it leads etcd, but has committed no write for 90 s. Tally "
-         "reinitializes etcd a few seconds after all nodes are running. If that does not help, check that full-size packets (MTU) pass between the nodes"},
+         "reinitializes etcd a few seconds after all nodes are running. If that does "
+         "not help, check that node's disk, and that full-size packets (MTU) pass "
+         "between the nodes"},
     };
 
     for (size_t i = 0; i < sizeof steps / sizeof *steps; i++)

@@ -14,13 +14,17 @@ struct summary {
      * (era) of etcd */
     bool complete;
     bool works, full, stalled, blocked;
+    bool has_working_leader;
     unsigned usable_voters, voters;
     uint16_t min_version;
 };
 
 static void add_report(struct summary *s, const struct node_report *report)
 {
-    s->works = s->works || report->state == ETCD_WORKS || report->state == ETCD_RESTARTS;
+    const bool works = report->state == ETCD_WORKS || report->state == ETCD_RESTARTS;
+
+    s->works = s->works || works;
+    s->has_working_leader = s->has_working_leader || (works && report->leads);
     s->full = s->full || report->state == ETCD_FULL;
     s->stalled = s->stalled || report->state == ETCD_STALLED;
     /* A voting etcd member that cannot start (port in use, disk full, etcd uninstalled)
@@ -51,6 +55,8 @@ static struct summary summarize_reports(const struct membership *m, uint64_t now
         else
             add_report(&s, &received->report);
     }
+    /* A stalled leader may not know that the others have elected a successor. */
+    s.stalled = s.stalled && (!s.has_working_leader || MUTANT(trust_deposed));
     return s;
 }
 

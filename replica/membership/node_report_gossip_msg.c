@@ -66,8 +66,8 @@ void node_report_write(const struct node_report *report, const struct roster *ro
         write_u8(&body, report->unreachable[i].timed_out);
         write_u8(&body, report->unreachable[i].refused);
     }
-    if (report->address_missing)
-        write_u8(&body, 1);
+    if (report->address_missing || report->leads)
+        write_u8(&body, (uint8_t)(report->address_missing | report->leads << 1));
     write_u16(w, (uint16_t)body.len);
     write_bytes(w, bytes, body.len);
     if (roster != NULL)
@@ -80,7 +80,7 @@ enum err node_report_read(const uint8_t *bytes, size_t len, struct node_report *
     struct reader all = reader_of(bytes, len), r;
     const size_t body_len = read_u16(&all);
     const uint8_t *body = read_bytes(&all, body_len);
-    uint8_t state;
+    uint8_t state, flags;
 
     if (all.bad)
         return ERR_MALFORMED;
@@ -100,6 +100,8 @@ enum err node_report_read(const uint8_t *bytes, size_t len, struct node_report *
         report->unreachable[i].timed_out = read_u8(&r);
         report->unreachable[i].refused = read_u8(&r);
     }
-    report->address_missing = r.left > 0 && read_u8(&r) == 1;
+    flags = r.left > 0 ? read_u8(&r) : 0;
+    report->address_missing = (flags & 1) != 0;
+    report->leads = (flags & 2) != 0;
     return r.bad ? ERR_MALFORMED : roster_read(all.at, all.left, roster, NULL);
 }

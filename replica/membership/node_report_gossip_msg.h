@@ -4,7 +4,7 @@
  *               may append fields to the report.
  *   report      u8 state, u8 final, u64 era, u16 version, u16 min_version, u8 voters, u8
  *               count; then `count` times: key_prefix [8], u8 timed_out, u8 refused;
- *               then u8 1, only if address_missing */
+ *               then u8 flags, only if any is set: 1 address_missing, 2 leads */
 #ifndef REPLICA_MEMBERSHIP_NODE_REPORT_GOSSIP_MSG_H
 #define REPLICA_MEMBERSHIP_NODE_REPORT_GOSSIP_MSG_H
 #include "replica/membership/roster.h"
@@ -57,6 +57,7 @@ struct node_report {
     /* No interface of the node's machine has the node's address: the address has changed,
      * or the machine is a clone or behind NAT. */
     bool address_missing;
+    bool leads; /* the node's member takes itself for the leader of several voters */
     uint8_t unreachable_count;
     struct unreachable_ports unreachable[ROSTER_LIVE_MAX];
 };

@@ -66,6 +66,17 @@ static bool can_lead(const struct machine *m, const struct joins_etcd *etcd)
            has_majority(m, etcd->voters);
 }
 
+/* Returns true if the voters whose data is intact are too few to commit. */
+static bool lacks_intact_quorum(const struct joins *w, const struct joins_etcd *etcd)
+{
+    unsigned damaged = 0;
+
+    for (const struct machine *m = w->machine; m < joins_end(w); m++)
+        if (m->data == etcd && (m->member.diverged || m->member.stuck))
+            damaged |= m->bit;
+    return set_size(damaged & etcd->voters) > 1;
+}
+
 /* Holds an election if necessary, and updates the cluster version: the lowest version
  * among the members that have started. It never decreases. */
 static void run_raft(struct machine *m)
@@ -82,6 +93,7 @@ static void run_raft(struct machine *m)
     if (etcd->leader != m)
         return;
     m->member.diverged = false;
+    etcd->stalled = etcd->stalled || lacks_intact_quorum(m->world, etcd);
     for (struct machine *other = m->world->machine; other < joins_end(m->world); other++)
         if (is_listed(etcd, other) && other->version < lowest &&
             (etcd->learner != other->bit || etcd->learner_started))
@@ -202,7 +214,14 @@ static void remove_member(const struct machine *m, struct machine *leader,
     struct joins_etcd *etcd = leader->data;
     const bool known_to_run = follows(leaving, leader) && (m->live & leaving->bit) != 0 &&
                               (leaving->member.trusted & m->bit) != 0;
+    const bool was_voting =
+        (etcd->voters & leaving->bit) != 0 && follows(leaving, leader);
+    unsigned diverged = 0; /* for long enough that a warden must have noticed */
 
+    for (struct machine *other = m->world->machine; other < joins_end(m->world); other++)
+        if (other->member.diverged && follows(other, leader) &&
+            m->world->now_ms - other->member.diverged_ms > PLAN_BEHIND_MS)
+            diverged |= other->bit;
     etcd->voters &= ~leaving->bit;
     etcd->learner &= ~leaving->bit;
     trace(TRACE_VOTERS, etcd->voters, etcd->era);
@@ -211,6 +230,10 @@ static void remove_member(const struct machine *m, struct machine *leader,
         (known_to_run || (etcd->voters & m->removed) == 0) &&
         !has_majority(leader, etcd->voters))
         broken("machine %u removes a voter that the quorum depends on", m->number);
+    if ((etcd->voters & m->removed) == 0 && leaving != leader && was_voting &&
+        2 * set_size(etcd->voters & diverged) >= set_size(etcd->voters))
+        broken("machine %u leaves the quorum to a voter that accepts no entries",
+               m->number);
 }
 
 /* Appends an entry to the Raft log. Returns true if it is committed. */
@@ -296,6 +319,7 @@ static void run_warden(struct machine *m)
     step = plan_next(&view);
     leader = view.leader != NULL ? &m->world->machine[view.leader->id - 1] : NULL;
     m->member.stalled = plan_is_stalled(&view);
+    m->member.leads = plan_leads_others(&view);
     if (step.test_write)
         commit(m);
     if (!take_lock(leader, &step))
@@ -334,8 +358,10 @@ static void inject_faults(struct machine *m)
         if (m->data->leader == m && set_size(m->data->voters) == ROSTER_ETCD_MEMBERS)
             m->member.deposed_term = m->data->term;
     }
-    if (m->voters == ROSTER_ETCD_MEMBERS && joins_inject(w, JOINS_stuck, 600))
+    if (m->voters == ROSTER_ETCD_MEMBERS && joins_inject(w, JOINS_stuck, 600)) {
         *(w->now_ms % 500 == 0 ? &m->member.stuck : &m->member.diverged) = true;
+        m->member.diverged_ms = w->now_ms;
+    }
     /* A second attempt would outlast the time that a history gets to settle. */
     if (m->data->learner == m->bit && m->data->leader != NULL &&
         !m->data->leader->member.history.had_slow_learner &&
@@ -397,6 +423,11 @@ struct node_report joins_etcd_tick(struct machine *m)
         m->quorum_since_ms = 0;
     else if (m->quorum_since_ms == 0)
         m->quorum_since_ms = w->now_ms;
+    /* The warden of a deposed leader may be too far away to probe the successor. */
+    if (is_deposed(m) && m->member.history.since_ms[TIMER_STUCK] != 0 &&
+        joins_time(m).mono_ms - m->member.history.since_ms[TIMER_STUCK] >= PLAN_HUNG_MS)
+        report.state = ETCD_STALLED;
+    report.leads = m->member.leads;
     report.min_version = report.state == ETCD_WORKS ? m->data->version : 0;
     report.voters = m->data != NULL ? m->voters : 0;
     return report;

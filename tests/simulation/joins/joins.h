@@ -68,13 +68,13 @@ struct joins_member {
     /* Milder effects of `stuck` and `hang`: the member responds, but accepts no entries,
      * or still claims the leadership that it had in `deposed_term`. */
     bool diverged;
-    uint64_t deposed_term;
+    uint64_t diverged_ms, deposed_term;
     uint64_t image_era; /* last era in which the member was the sole voter */
     /* What the process was started with. `trusted` is a set of machines. */
     unsigned trusted;
     uint16_t version;
     bool isolated;
-    bool stalled;        /* the warden's last verdict */
+    bool stalled, leads; /* the warden's last verdicts */
     uint64_t revoked_ms; /* when it last trusted no removed node */
     struct plan_history history;
 };

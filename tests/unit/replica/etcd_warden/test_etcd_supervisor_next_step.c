@@ -215,6 +215,18 @@ Test(warden_plan, a_working_voter_outlasts_that_of_a_removed_node_which_may_be_d
     EXPECT(STEP_REMOVE, 3);
 }
 
+Test(warden_plan, a_voter_that_accepts_no_writes_is_removed_before_that_of_a_removed_node)
+{
+    set_up_view(1, "vvv-");
+    roster.count = 3;
+    remove_node(2);
+    status[0].commit_index = 100;
+    status[2].commit_index = 1;
+    EXPECT_AFTER(PLAN_BEHIND_MS, STEP_REMOVE, 3);
+    status[2].commit_index++;
+    cr_assert_eq(next_step().member, 2, "a voter that is behind but advances counts");
+}
+
 Test(warden_plan, a_pair_keeps_only_the_vote_of_its_first_node)
 {
     set_up_view(1, "vv--");
@@ -362,7 +374,7 @@ Test(warden_plan, a_member_that_never_follows_the_leader_is_replaced)
 Test(warden_plan, a_voter_that_is_behind_is_replaced_only_if_it_makes_no_progress)
 {
     set_up_view(2, "vvv-");
-    status[0].commit_index = 100;
+    status[0].commit_index = status[2].commit_index = 100;
     for (status[1].commit_index = 1; status[1].commit_index < 4;
          status[1].commit_index++) {
         EXPECT(STEP_NONE, 0);
@@ -379,7 +391,7 @@ Test(warden_plan, a_voter_that_is_behind_stays_while_the_quorum_depends_on_it)
     set_up_view(2, "vvd-");
     status[0].commit_index = 100;
     EXPECT_AFTER(PLAN_LEARNER_MS, STEP_NONE, 0);
-    status[2] = (struct member_status){.id = 3, .leader = 1};
+    status[2] = (struct member_status){.id = 3, .leader = 1, .commit_index = 100};
     EXPECT(STEP_LEAVE, 2);
 }
 
