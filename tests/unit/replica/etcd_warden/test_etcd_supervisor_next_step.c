@@ -538,7 +538,7 @@ Test(warden_plan, only_observed_time_as_the_leader_counts_towards_a_stall)
 {
     set_up_view(1, "vvv-");
     observe_for(PLAN_TEST_WRITE_MS - 1000);
-    now_ms += 10 * PLAN_STALLED_MS;
+    now_ms += UINT64_C(10) * PLAN_STALLED_MS;
     cr_assert_not(is_stalled_after(0));
     lose_leader();
     cr_assert_not(is_stalled_after(PLAN_STALLED_MS));
