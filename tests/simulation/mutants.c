@@ -33,14 +33,15 @@ static const uint64_t noticed_by[MUTANT_COUNT] = {
     [MUTANT_count_released] = 513,   [MUTANT_keep_while_full] = 28,
     [MUTANT_ignore_released] = 3140, [MUTANT_quota_sum_on_top] = 13727,
     [MUTANT_end_first] = 8,          [MUTANT_claim_unaware] = 8,
-    [MUTANT_trust_rank] = 8,         [MUTANT_keep_two_voters] = 10372,
-    [MUTANT_keep_old_image] = 1181,  [MUTANT_count_on_removed] = 96325,
-    [MUTANT_keep_hung] = 15924,      [MUTANT_invite_for_ever] = 7651,
+    [MUTANT_trust_rank] = 8,         [MUTANT_keep_two_voters] = 16036,
+    [MUTANT_keep_old_image] = 1181,  [MUTANT_count_on_removed] = 99589,
+    [MUTANT_keep_hung] = 19572,      [MUTANT_invite_for_ever] = 17347,
     [MUTANT_deny_unchecked] = 33,    [MUTANT_rank_first] = 33,
     [MUTANT_trust_empty] = 40,       [MUTANT_await_joiner] = 40,
     [MUTANT_wait_for_lock] = 3142,   [MUTANT_keep_stuck_learner] = 8674,
+    [MUTANT_ignore_term] = 261,      [MUTANT_count_on_lagging] = 706,
     [MUTANT_stall_when_idle] = 237,  [MUTANT_leave_quorum] = 387,
-    [MUTANT_keep_diverged] = 164,    [MUTANT_save_removal_once] = 2009,
+    [MUTANT_keep_diverged] = 7652,   [MUTANT_save_removal_once] = 23321,
 };
 
 enum mutant mutant_active;
