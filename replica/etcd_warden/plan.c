@@ -34,9 +34,14 @@ static bool is_in(const struct plan_view *v, uint64_t set, const struct roster_n
     return (set >> (node - v->roster->node) & 1) != 0;
 }
 
+static bool has_bit(const struct plan_view *v, unsigned set, const struct member *member)
+{
+    return (set >> (member - v->leader->members) & 1) != 0;
+}
+
 static bool is_healthy(const struct plan_view *v, const struct member *member)
 {
-    return (v->healthy >> (member - v->leader->members) & 1) != 0;
+    return has_bit(v, v->healthy, member);
 }
 
 static const struct member *members_end(const struct plan_view *v)
@@ -114,7 +119,7 @@ static void observe_followers(struct plan_view *v, const struct member_status *s
 {
     const bool is_recent = now_ms - h->observed_ms <= PLAN_BEHIND_MS;
 
-    v->healthy = v->accepting = 0;
+    v->following = v->healthy = v->accepting = 0;
     for (size_t i = 0; i < v->roster->count; i++) {
         const struct member_status *s = &status[i];
         const bool follows = v->leader != NULL && s->leader == v->leader->id,
@@ -133,6 +138,7 @@ static void observe_followers(struct plan_view *v, const struct member_status *s
         for (size_t m = 0; follows && m < v->leader->count; m++) {
             if (s->id != v->leader->members[m].id)
                 continue;
+            v->following |= 1U << m;
             v->healthy |=
                 (unsigned)(behind_ms < PLAN_BEHIND_MS || MUTANT(count_on_lagging)) << m;
             v->accepting |= (unsigned)(is_level || (has_moved && is_recent) ||
@@ -256,9 +262,18 @@ static bool has_all_wanted_voters(const struct plan_view *v)
     return count > 1 || !MUTANT(keep_two_voters);
 }
 
-/* Returns true if the other voters have a quorum without `leaving`. The members of removed
- * nodes cannot be probed. They are assumed to run only if `leaving` is not known to run
- * either, so that two such members do not block each other's removal. */
+/* The members of removed nodes cannot be probed. Returns true if they evidently run: the
+ * leader keeps its majority although `leaving` does not follow it, or has just committed
+ * while `leaving` stood still. */
+static bool removed_members_run(const struct plan_view *v, const struct member *leaving)
+{
+    if (!has_bit(v, v->following, leaving) || MUTANT(count_on_removed))
+        return true;
+    return v->is_leader && !is_healthy(v, leaving) &&
+           v->without_commit_ms < PLAN_BEHIND_MS;
+}
+
+/* Returns true if the other voters have a quorum without `leaving`. */
 static bool has_quorum_without(const struct plan_view *v, const struct member *leaving)
 {
     unsigned voters = 0, up = 0;
@@ -267,9 +282,8 @@ static bool has_quorum_without(const struct plan_view *v, const struct member *l
         if (m == leaving || m->learner)
             continue;
         voters++;
-        up += (v->accepting >> (m - v->leader->members) & 1) != 0 ||
-              (is_of_removed_node(v, m) &&
-               (!is_healthy(v, leaving) || MUTANT(count_on_removed)));
+        up += has_bit(v, v->accepting, m) ||
+              (is_of_removed_node(v, m) && removed_members_run(v, leaving));
     }
     return 2 * up > voters || MUTANT(remove_quorum);
 }
@@ -529,7 +543,9 @@ struct step plan_next(const struct plan_view *v)
     struct step step = choose_step(v);
 
     step.isolate = must_isolate(v);
+    /* While a follower lags, removed_members_run() needs recent commits as evidence. */
     step.test_write =
-        v->without_commit_ms >= PLAN_TEST_WRITE_MS && !MUTANT(stall_when_idle);
+        (v->without_commit_ms >= PLAN_TEST_WRITE_MS && !MUTANT(stall_when_idle)) ||
+        (v->is_leader && v->healthy != v->following && has_voter_of_removed_node(v));
     return step;
 }

@@ -136,9 +136,10 @@ struct plan_view {
     const struct member_status *leader;
     bool is_leader;        /* this node's member is the leader */
     bool leader_reachable; /* this node can connect to the leader's etcd peer port */
-    /* The members that respond and follow the leader: one bit per index in its list. */
-    unsigned healthy;
-    unsigned accepting; /* those of them that evidently accept the leader's writes */
+    /* Sets of members, with one bit per index in the leader's list. */
+    unsigned following; /* they respond and name the leader */
+    unsigned healthy;   /* of those, the ones that have not lagged for PLAN_BEHIND_MS */
+    unsigned accepting; /* of those, the ones that evidently accept the leader's writes */
     uint64_t behind_ms; /* how long this node's member has been behind without progress */
     uint64_t elapsed_ms[PLAN_TIMERS];
     uint64_t learner_timeout_ms;

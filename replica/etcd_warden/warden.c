@@ -404,7 +404,7 @@ static bool is_settled(const struct loop_state *s, const struct plan_view *view)
     for (size_t i = 0; i < PLAN_TIMERS; i++)
         if (s->w.history.since_ms[i] != 0)
             return false;
-    return s->ports.unreachable_count == 0 &&
+    return s->ports.unreachable_count == 0 && view->accepting == view->following &&
            (state == ETCD_NONE || (state == ETCD_WORKS && plan_others_healthy(view)));
 }
 

@@ -236,10 +236,21 @@ static void remove_member(const struct machine *m, struct machine *leader,
                m->number);
 }
 
+static bool can_commit(const struct machine *leader)
+{
+    const struct joins_etcd *etcd = leader->data;
+    unsigned accepting = 0;
+
+    for (struct machine *m = leader->world->machine; m < joins_end(leader->world); m++)
+        accepting |= follows(m, leader) && !m->member.diverged ? m->bit : 0;
+    return can_lead(leader, etcd) && !etcd->stalled &&
+           2 * set_size(accepting & etcd->voters) > set_size(etcd->voters);
+}
+
 /* Appends an entry to the Raft log. Returns true if it is committed. */
 static bool commit(struct machine *leader)
 {
-    if (leader == NULL || !can_lead(leader, leader->data) || leader->data->stalled)
+    if (leader == NULL || !can_commit(leader))
         return false;
     leader->data->commit_index++;
     return true;
@@ -319,6 +330,8 @@ static void run_warden(struct machine *m)
     step = plan_next(&view);
     leader = view.leader != NULL ? &m->world->machine[view.leader->id - 1] : NULL;
     m->member.stalled = plan_is_stalled(&view);
+    if (m->member.stalled && !can_commit(m))
+        m->data->stalled = true;
     m->member.leads = plan_leads_others(&view);
     if (step.test_write)
         commit(m);

@@ -215,14 +215,17 @@ Test(warden_plan, a_working_voter_outlasts_that_of_a_removed_node_which_may_be_d
     EXPECT(STEP_REMOVE, 3);
 }
 
-Test(warden_plan, a_voter_that_accepts_no_writes_is_removed_before_that_of_a_removed_node)
+Test(warden_plan, a_lagging_voter_is_removed_first_only_if_that_of_a_removed_node_commits)
 {
     set_up_view(1, "vvv-");
     roster.count = 3;
     remove_node(2);
     status[0].commit_index = 100;
     status[2].commit_index = 1;
-    EXPECT_AFTER(PLAN_BEHIND_MS, STEP_REMOVE, 3);
+    EXPECT_AFTER(PLAN_BEHIND_MS, STEP_NONE, 0);
+    cr_assert(next_step().test_write, "the removed node may be dead");
+    status[0].commit_index++;
+    EXPECT(STEP_REMOVE, 3);
     status[2].commit_index++;
     cr_assert_eq(next_step().member, 2, "a voter that is behind but advances counts");
 }
