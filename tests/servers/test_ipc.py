@@ -43,6 +43,11 @@ def recv_old_frame(sock):
     return recv_exactly(sock, struct.unpack("<I", recv_exactly(sock, 4))[0])
 
 
+def has_unread_output(pid):
+    """Returns whether the process has written data to a UNIX socket that its peer has not read."""
+    return any(line.split()[3] != "0" for line in run("ss", "-xpH").stdout.splitlines() if f",pid={pid}," in line)
+
+
 class Workers(ServerTest):
     def test_a_worker_that_was_idle_while_the_deduplication_table_wrapped_counts_its_next_call(self):
         node = self.node().start()
@@ -109,7 +114,8 @@ class Clients(ServerTest):
         os.kill(state, signal.SIGSTOP)
         with subprocess.Popen([os.path.join(BIN, "nng_client"), self.url(node), STATUS], stdout=subprocess.PIPE,
                               preexec_fn=die_with_parent) as client:
-            # The client may or may not have sent its request yet; the result must be the same.
+            # libnng 1.5.2 never dials again if writing its handshake fails with EPIPE (nanomsg/nng#1518).
+            eventually(lambda: has_unread_output(client.pid), 10, "the client has sent its handshake")
             os.kill(state, signal.SIGKILL)
             response = json.loads(client.communicate(timeout=seconds(60))[0])
         self.assertEqual(response["pid"], node.state_pid())

@@ -53,8 +53,8 @@ class Page(ServerTest):
                                   stdout=subprocess.DEVNULL, preexec_fn=die_with_parent)
         self.addCleanup(server.wait)
         self.addCleanup(server.kill)
-        self.write_script("redis-cli", f"#!/bin/sh\nexec /usr/bin/redis-cli -s '{path}' \"$@\"\n")
-        eventually(lambda: os.path.exists(path), 10, "Redis runs")
+        self.write_script("redis-cli", f"#!/bin/sh\nexec '{os.path.dirname(REDIS)}/redis-cli' -s '{path}' \"$@\"\n")
+        eventually(lambda: self.shell("redis-cli ping").stdout == "PONG\n", 10, "Redis accepts connections")
         self.assertEqual(self.shell("redis-cli set counter:tickets 1041; redis-cli incr counter:tickets").stdout,
                          "OK\n1042\n")
 
