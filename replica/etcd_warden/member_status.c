@@ -87,6 +87,18 @@ bool member_status_belongs_to(const struct member *member, const struct roster_n
     return strcmp(member->url, url) == 0;
 }
 
+const struct roster_node *member_status_node(const struct roster *roster,
+                                             const struct member *member)
+{
+    const struct roster_node *found = NULL;
+
+    for (size_t i = 0; i < roster->count; i++)
+        if (member_status_belongs_to(member, &roster->node[i]) &&
+            (found == NULL || found->removed))
+            found = &roster->node[i];
+    return found;
+}
+
 const struct member *member_status_find(const struct member_status *status,
                                         const struct roster_node *node)
 {

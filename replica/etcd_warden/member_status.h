@@ -54,6 +54,11 @@ void member_status_name_of(const struct public_key *node, char name[MEMBER_NAME_
  * by URL. */
 bool member_status_belongs_to(const struct member *member,
                               const struct roster_node *node);
+/* Returns the node that an etcd member belongs to, preferring a current node to one
+ * removed from the cluster. Returns NULL if there is none, which means that this node's
+ * copy of the roster is out of date. */
+const struct roster_node *member_status_node(const struct roster *roster,
+                                             const struct member *member);
 /* Returns the entry for `node` in the member list, or NULL. */
 const struct member *member_status_find(const struct member_status *status,
                                         const struct roster_node *node);

@@ -212,7 +212,7 @@ static void check_not_adopted(struct checker *c, const json_t *node)
 }
 
 /* Returns what happens next to a member in this state. The deadlines are those of
- * etcd_warden/plan.h and membership/etcd_bootstrap_decision.h. */
+ * etcd_warden/plan_limits.h and membership/etcd_bootstrap_decision.h. */
 static const char *next_step(const char *state)
 {
     static const struct {

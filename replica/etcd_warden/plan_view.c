@@ -1,0 +1,185 @@
+#include "replica/etcd_warden/plan_view.h"
+
+#include "common/base/minmax.h"
+#include "replica/block/mutant.h"
+#include "replica/etcd_warden/plan_limits.h"
+
+static bool is_in(const struct plan_view *v, uint64_t set, const struct roster_node *node)
+{
+    return (set >> (node - v->roster->node) & 1) != 0;
+}
+
+/* ---- isolation ---- */
+
+/* Returns true if more voters are wanted, and none of them runs a member, which could
+ * belong to a cluster that this member's data predates. */
+static bool others_are_idle(const struct plan_view *v)
+{
+    const struct roster_node *wanted[ROSTER_ETCD_MEMBERS];
+    const size_t count = roster_etcd_members(v->roster, wanted);
+
+    for (size_t i = 0; i < count; i++)
+        if (wanted[i] != v->self && !is_in(v, v->idle, wanted[i]))
+            return false;
+    return count > 1;
+}
+
+/* A member that fails to elect itself is not a sole voter after all: it crashed before
+ * the number of voters was saved. */
+bool plan_must_isolate(const struct plan_view *v)
+{
+    return (v->voters == 1 || (v->is_founder && !v->has_data)) && v->own->count <= 1 &&
+           !others_are_idle(v) && v->elapsed_ms[TIMER_LEADERLESS] < PLAN_STUCK_MS &&
+           !MUTANT(open_old_image);
+}
+
+/* ---- observing ---- */
+
+/* Decides between two members that both claim to lead. A sole voter may be an old disk
+ * image, whose term means nothing. A leader whose disk hangs does not notice that the
+ * others have elected a successor. */
+static bool supersedes(const struct member_status *a, const struct member_status *b)
+{
+    const unsigned a_voters = member_status_voters(a), b_voters = member_status_voters(b);
+
+    if (a_voters > 1 && b_voters > 1 && !MUTANT(ignore_term))
+        return a->term > b->term;
+    return a_voters > b_voters;
+}
+
+static void find_leader(struct plan_view *v, const struct member_status *status)
+{
+    v->leader = NULL;
+    for (const struct member_status *s = status; s < status + v->roster->count; s++)
+        if (s->id != 0 && s->id == s->leader && s->count > 0 &&
+            (v->leader == NULL || supersedes(s, v->leader)))
+            v->leader = s;
+    v->is_leader = v->leader == v->own;
+    v->leader_reachable = v->leader != NULL &&
+                          !is_in(v, v->unreachable, &v->roster->node[v->leader - status]);
+}
+
+static void observe_followers(struct plan_view *v, const struct member_status *status,
+                              struct plan_history *h, uint64_t now_ms)
+{
+    const bool is_recent = now_ms - h->observed_ms <= PLAN_BEHIND_MS;
+
+    v->following = v->healthy = v->accepting = 0;
+    for (size_t i = 0; i < v->roster->count; i++) {
+        const struct member_status *s = &status[i];
+        const bool follows = v->leader != NULL && s->leader == v->leader->id,
+                   is_level = follows && (s->commit_index == v->leader->commit_index),
+                   has_moved = h->progress[i].commit_index != 0 &&
+                               s->commit_index != h->progress[i].commit_index;
+        uint64_t *since_ms = &h->progress[i].behind_since_ms, behind_ms;
+
+        *since_ms = !follows || is_level || has_moved ? 0
+                    : *since_ms != 0                  ? *since_ms
+                                                      : now_ms;
+        behind_ms = *since_ms != 0 ? now_ms - *since_ms : 0;
+        h->progress[i].commit_index = s->commit_index;
+        if (s == v->own)
+            v->behind_ms = behind_ms;
+        for (size_t m = 0; follows && m < v->leader->count; m++) {
+            if (s->id != v->leader->members[m].id)
+                continue;
+            v->following |= 1U << m;
+            v->healthy |=
+                (unsigned)(behind_ms < PLAN_BEHIND_MS || MUTANT(count_on_lagging)) << m;
+            v->accepting |= (unsigned)(is_level || (has_moved && is_recent) ||
+                                       MUTANT(count_on_lagging))
+                            << m;
+        }
+    }
+}
+
+const struct member *plan_own_learner(const struct plan_view *v)
+{
+    for (size_t i = 0; v->leader != NULL && v->is_leader && i < v->leader->count; i++)
+        if (v->leader->members[i].learner)
+            return &v->leader->members[i];
+    return NULL;
+}
+
+static bool is_reachable(const struct plan_view *v, const struct member *member)
+{
+    const struct roster_node *node = member_status_node(v->roster, member);
+
+    return node != NULL && roster_is_etcd_member(v->roster, &node->key) &&
+           !is_in(v, v->unreachable, node);
+}
+
+static void track(struct plan_view *v, struct plan_history *history,
+                  enum plan_timer timer, bool condition, uint64_t now_ms)
+{
+    uint64_t *since_ms = &history->since_ms[timer];
+
+    *since_ms = !condition ? 0 : *since_ms != 0 ? *since_ms : now_ms;
+    v->elapsed_ms[timer] = condition ? now_ms - *since_ms : 0;
+}
+
+static void observe_learner(struct plan_view *v, struct plan_history *h, uint64_t now_ms)
+{
+    const struct member *learner = plan_own_learner(v);
+    const uint64_t id = learner != NULL ? learner->id : 0;
+
+    /* One learner can replace another between two observations. */
+    if (id != h->learner) {
+        h->had_slow_learner |= h->learner != 0 && now_ms - h->since_ms[TIMER_LEARNER] >=
+                                                      PLAN_LEARNER_FIRST_MS;
+        h->since_ms[TIMER_LEARNER] = h->since_ms[TIMER_LEARNER_UNREACHABLE] = 0;
+        h->learner = id;
+    }
+    v->learner_timeout_ms = h->had_slow_learner || MUTANT(keep_stuck_learner)
+                                ? PLAN_LEARNER_MS
+                                : PLAN_LEARNER_FIRST_MS;
+    track(v, h, TIMER_LEARNER, learner != NULL, now_ms);
+    track(v, h, TIMER_LEARNER_UNREACHABLE, learner != NULL && !is_reachable(v, learner),
+          now_ms);
+    if (v->is_leader && (learner == NULL || member_status_voters(v->leader) > 1))
+        h->resumed = false;
+    v->learner_inherited = h->resumed && !MUTANT(keep_old_learner);
+}
+
+bool plan_leads_others(const struct plan_view *v)
+{
+    return v->is_leader && member_status_voters(v->leader) > 1;
+}
+
+static void observe_commits(struct plan_view *v, struct plan_history *h, uint64_t now_ms)
+{
+    const bool leads = plan_leads_others(v);
+
+    if (v->own->id != 0 && v->own->commit_index != h->commit_index) {
+        h->commit_index = v->own->commit_index;
+        h->without_commit_ms = 0;
+    } else if (leads) {
+        h->without_commit_ms += min_u64(now_ms - h->observed_ms, PLAN_OBSERVATION_MS);
+    }
+    h->observed_ms = now_ms;
+    v->without_commit_ms = leads ? h->without_commit_ms : 0;
+}
+
+bool plan_is_stalled(const struct plan_view *v)
+{
+    return v->without_commit_ms >= PLAN_STALLED_MS && !MUTANT(keep_stalled);
+}
+
+void plan_observe(struct plan_view *v, const struct member_status *status,
+                  struct plan_history *h, uint64_t now_ms)
+{
+    v->own = &status[v->self - v->roster->node];
+    find_leader(v, status);
+    observe_followers(v, status, h, now_ms);
+    h->responded = v->running && (h->responded || v->own->id != 0);
+    track(v, h, TIMER_LEADERLESS, v->running && v->leader == NULL && v->own->leader == 0,
+          now_ms);
+    track(v, h, TIMER_HUNG, h->responded && v->own->id == 0, now_ms);
+    track(v, h, TIMER_STUCK,
+          v->running && v->leader_reachable && v->own->leader != v->leader->id, now_ms);
+    track(v, h, TIMER_REMOVED, v->self->removed, now_ms);
+    observe_learner(v, h, now_ms);
+    observe_commits(v, h, now_ms);
+    v->stale = v->running && (v->stale || (v->isolated && !plan_must_isolate(v)));
+    track(v, h, TIMER_STALE, v->stale, now_ms);
+}

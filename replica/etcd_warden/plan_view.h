@@ -1,0 +1,98 @@
+/* replica/etcd_warden/plan_view.h: Turns successive status reports of etcd's members into
+ * the facts that plan.h decides on: who leads, who keeps up, and how long each condition
+ * has lasted. No I/O. */
+#ifndef REPLICA_ETCD_WARDEN_PLAN_VIEW_H
+#define REPLICA_ETCD_WARDEN_PLAN_VIEW_H
+#include <assert.h>
+
+#include "replica/etcd_warden/member_status.h"
+
+/* Conditions whose duration matters. */
+enum plan_timer {
+    TIMER_STALE,
+    TIMER_LEADERLESS, /* the member runs, and neither it nor another knows a leader */
+    TIMER_HUNG,       /* the member has responded since it started, but no longer does */
+    TIMER_STUCK,      /* the member runs, but does not follow the reachable leader */
+    TIMER_REMOVED,    /* this node was removed from the cluster */
+    TIMER_LEARNER,    /* this node's member leads, and etcd has a learner */
+    TIMER_LEARNER_UNREACHABLE,
+    PLAN_TIMERS
+};
+
+/* What plan_observe() remembers between calls. */
+struct plan_history {
+    uint64_t since_ms[PLAN_TIMERS]; /* when each condition became true; 0 while false */
+    bool responded;
+    uint64_t learner;      /* id of the learner that the timers refer to; 0 if none */
+    bool had_slow_learner; /* an earlier learner stayed for PLAN_LEARNER_FIRST_MS */
+    /* The member started on data that may be an old image, and has yet to lead without a
+     * learner from that data. */
+    bool resumed;
+    /* The member's commit index, and how long it has led without advancing it. That time
+     * adds up over elections. */
+    uint64_t commit_index, without_commit_ms;
+    /* By roster index: each member's last commit index (0 if unknown), and since when it has differed
+     * from the leader's without changing; 0 if it has not. */
+    struct {
+        uint64_t commit_index, behind_since_ms;
+    } progress[ROSTER_MAX];
+    uint64_t observed_ms; /* time of the last call */
+};
+
+struct plan_view {
+    const struct roster *roster;
+    const struct roster_node *self; /* this node's entry in the roster */
+    bool running, has_data;
+    /* this node was chosen to bootstrap the current etcd cluster as its first member */
+    bool is_founder;
+    /* The member cannot start. This machine may be a clone, with the real member running
+     * elsewhere, so no step is taken. */
+    bool blocked;
+    bool stale;         /* certificates or binary changed since the member started */
+    bool isolated;      /* the running member rejects all peers */
+    bool data_unusable; /* the installed etcd must not be started on the member's data */
+    /* The member's revisions are lower than another member's (etcd/revision_skew.h). */
+    bool revision_lags;
+    /* Sets of nodes, with one bit per roster index. Only wanted voters are included. */
+    uint64_t unreachable; /* this node cannot connect to their etcd peer port */
+    uint64_t idle;        /* their client port refuses connections: etcd is not running */
+    unsigned failures;
+    unsigned voters; /* number of voters according to the member's data; 0 if unknown */
+    uint64_t quota_bytes, free_bytes; /* the member's quota, and the free disk space */
+    uint64_t since_compaction_ms, since_defragment_ms; /* time since the last such step */
+
+    /* plan_observe() sets the remaining members. */
+    const struct member_status *own;
+    /* The leader's status, including its member list; NULL if no leader responds. */
+    const struct member_status *leader;
+    bool is_leader;        /* this node's member is the leader */
+    bool leader_reachable; /* this node can connect to the leader's etcd peer port */
+    /* Sets of members, with one bit per index in the leader's list. */
+    unsigned following; /* they respond and name the leader */
+    unsigned healthy;   /* of those, the ones that have not lagged for PLAN_BEHIND_MS */
+    unsigned accepting; /* of those, the ones that evidently accept the leader's writes */
+    uint64_t behind_ms; /* how long this node's member has been behind without progress */
+    uint64_t elapsed_ms[PLAN_TIMERS];
+    uint64_t learner_timeout_ms;
+    bool learner_inherited; /* the learner may predate the start of this sole voter */
+    /* How long this node's member has led several voters without a commit; 0 if it does
+     * not lead. */
+    uint64_t without_commit_ms;
+};
+static_assert(ROSTER_MAX <= 64, "a set of nodes fits into 64 bits");
+
+/* Completes the view from the status of each node's member, by roster index. May also set
+ * v->stale. `status` must outlive the view. */
+void plan_observe(struct plan_view *v, const struct member_status *status,
+                  struct plan_history *history, uint64_t now_ms);
+/* Returns true if this node's member has to reject all peers (see plan.h). */
+bool plan_must_isolate(const struct plan_view *v);
+/* Returns etcd's learner if this node's member is the leader; otherwise NULL. */
+const struct member *plan_own_learner(const struct plan_view *v);
+/* Returns true if this node's member is the leader of several voters. */
+bool plan_leads_others(const struct plan_view *v);
+/* Returns true if this node's member leads but cannot commit. Only a new etcd cluster is
+ * a safe repair: after an election, voters with diverged logs could serve different data. */
+bool plan_is_stalled(const struct plan_view *v);
+
+#endif
