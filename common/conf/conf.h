@@ -39,10 +39,11 @@ enum {
     CONF_SETTINGS_MAX = 64,      /* in all tables of settings together */
     CONF_PEERS_MAX = 16,         /* that have an address */
     CONF_MEMBERS_MAX = 64,       /* and all [peer NAME], also of nodes that have left */
-    CONF_PEER_NAME_MAX = 32,     /* bytes, as of a node's name */
-    CONF_ADDRESS_MAX = 127,      /* bytes of "host:port" */
-    CONF_KEY_BYTES = 32,         /* of an Ed25519 public key */
-    CONF_SOCKET_MAX = 107,       /* bytes of a UNIX socket's path */
+    CONF_COPIES_MAX = CONF_PEERS_MAX + 1,
+    CONF_PEER_NAME_MAX = 32, /* bytes, as of a node's name */
+    CONF_ADDRESS_MAX = 127,  /* bytes of "host:port" */
+    CONF_KEY_BYTES = 32,     /* of an Ed25519 public key */
+    CONF_SOCKET_MAX = 107,   /* bytes of a UNIX socket's path */
     CONF_ENDPOINTS_MAX = 16,
     CONF_COUNTER_MAX = 64,   /* bytes of a counter's name */
     CONF_SHOWN_MAX = 100,    /* counters and patterns of [web], or of [metrics] */

@@ -67,7 +67,7 @@ static const struct conf_setting settings[] = {
     {"node", "peer-listen", &type_peer_listen, FIELD(peer_listen), 0, CONF_ADDRESS_MAX,
      ""},
     {"node", "join-wait", &conf_type_duration, FIELD(join_ms), 0, HOUR, "30s"},
-    {"node", "copies", &conf_type_number, FIELD(copies), 1, CONF_PEERS_MAX + 1, "1"},
+    {"node", "copies", &conf_type_number, FIELD(copies), 1, CONF_COPIES_MAX, "1"},
     {"node", "copies-wait", &conf_type_duration, FIELD(copies_wait_ms), 1, HOUR, "2s"},
     {"node", "country", &type_country, FIELD(country), 0, 0, ""},
     {"node", "format", &conf_type_number, FIELD(format), 4, 5, "5"},

@@ -309,7 +309,7 @@ void cluster_settings(struct cluster *c, struct cluster_settings *settings)
      * would receive them. Requiring more copies than any cluster has nodes achieves
      * that. */
     if (membership_is_removed(&c->membership) || c->membership.draining)
-        settings->copies = CONF_PEERS_MAX + 2;
+        settings->copies = CONF_COPIES_MAX + 1;
     if (membership_is_removed(&c->membership))
         settings->etcd.endpoint_count = 0;
 }

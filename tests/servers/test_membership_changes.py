@@ -78,6 +78,7 @@ class Removal(MembershipTest):
         second.stop()
         self.assertRegex(first.start().cluster("remove", "n2"), "n2 has been unreachable .* only on its own disk")
         second.start().wait_problem("was removed from its cluster.*join --add")
+        self.assertNotIn("nodes must store a count", second.ctl("status", check=False).stdout)
         self.wait_well([first])
         self.assertEqual(first.hear(), (3, "FINAL"))
         invitation, = first.invite()

@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "common/base/clock.h"
+#include "common/conf/conf.h"
 #include "replica/ctl/cmd/limits.h"
 #include "replica/ctl/lib/ctl.h"
 #include "replica/ctl/lib/disk_space.h"
@@ -80,7 +81,8 @@ static void print_copies(const json_t *status)
                nodes = json_get_number(copies, "nodes"),
                late = json_get_number(copies, "late");
 
-    if (wanted <= 1)
+    /* Above the maximum, the number only marks a node that is leaving its cluster. */
+    if (wanted <= 1 || wanted > CONF_COPIES_MAX)
         return;
     printf("copies       %" JSON_INTEGER_FORMAT
            " nodes must store a count before it is acknowledged; %" JSON_INTEGER_FORMAT
