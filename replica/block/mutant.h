@@ -222,6 +222,10 @@
     X(keep_stalled, "an etcd leader that cannot commit is reported as working")       \
     X(stall_when_idle, "an idle etcd leader is reported as stalled")                  \
     X(keep_diverged, "an etcd voter that accepts no entries is not replaced")         \
+    X(count_on_idle, "a voter counts towards the quorum without accepting a write")   \
+    X(trust_one_commit,                                                               \
+      "a voter that blocks after one commit counts towards the quorum")               \
+    X(never_give_up, "a dead removed voter stays while another cannot be probed")     \
     X(leave_quorum, "a lagging etcd voter leaves although the quorum depends on it")  \
     X(count_on_lagging, "a voter that accepts no entries counts towards the quorum")  \
     X(trust_deposed, "etcd is reset because a deposed leader is stalled")             \

@@ -134,7 +134,11 @@ enum err cluster_files_write_certificates(const struct roster *roster,
     if (err == ERR_OK)
         err = write_if_changed(ETCD_CERT_PATH, &w);
     if (err == ERR_OK)
-        err = certificate_write_roots(roster, &w);
+        err = certificate_write_roots(roster, ROOTS_OF_REMOVED, &w);
+    if (err == ERR_OK)
+        err = write_if_changed(ETCD_REMOVED_ROOTS_PATH, &w);
+    if (err == ERR_OK)
+        err = certificate_write_roots(roster, ROOTS_OF_LIVE, &w);
     return err == ERR_OK ? write_if_changed(ETCD_ROOTS_PATH, &w) : err;
 }
 

@@ -4,6 +4,7 @@
  *   admissions        see membership/admission_proofs.h
  *   invitations       see membership/invitation.h
  *   etcd/roots.pem    root certificates of all live nodes (membership/tls_certificate.h)
+ *   etcd/removed.pem  those of removed nodes, used only to probe their etcd members
  *   etcd/own.pem      this node's TLS certificate
  *   etcd/own.key      this node's TLS key
  *   etcd/log          output of this node's etcd member
@@ -18,12 +19,13 @@
 #include "replica/membership/admission_proofs.h"
 #include "replica/membership/invitation.h"
 
-#define ETCD_DIR          "etcd"
-#define ETCD_ROOTS_PATH   ETCD_DIR "/roots.pem"
-#define ETCD_CERT_PATH    ETCD_DIR "/own.pem"
-#define ETCD_KEY_PATH     ETCD_DIR "/own.key"
-#define ETCD_LOG_PATH     ETCD_DIR "/log"
-#define ETCD_FOUNDER_FILE "founder"
+#define ETCD_DIR                "etcd"
+#define ETCD_ROOTS_PATH         ETCD_DIR "/roots.pem"
+#define ETCD_REMOVED_ROOTS_PATH ETCD_DIR "/removed.pem"
+#define ETCD_CERT_PATH          ETCD_DIR "/own.pem"
+#define ETCD_KEY_PATH           ETCD_DIR "/own.key"
+#define ETCD_LOG_PATH           ETCD_DIR "/log"
+#define ETCD_FOUNDER_FILE       "founder"
 
 enum { ERA_PATH_SIZE = 56 };
 

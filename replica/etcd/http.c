@@ -331,19 +331,21 @@ static bool set_system_ca(CURL *easy)
     return true;
 }
 
-static bool set_tls_files(CURL *easy, const struct etcd_http_config *tls)
+static bool set_tls_files(CURL *easy, const struct etcd_http_config *tls,
+                          const struct etcd_http_request *request)
 {
+    const char *ca = request->ca != NULL ? request->ca : tls->ca;
+
 #ifndef OLD_LIBCURL
     /* libcurl caches CA certificates for a day, but a configured CA file may be replaced,
      * so disable the cache. That is cheap because connections are reused. The system's CA
      * store is large, and stays cached. */
-    if (tls->ca != NULL)
+    if (ca != NULL)
         curl_easy_setopt(easy, CURLOPT_CA_CACHE_TIMEOUT, 0L);
 #endif
-    return (tls->ca == NULL
-                ? set_system_ca(easy)
-                : curl_easy_setopt(easy, CURLOPT_CAINFO, tls->ca) == CURLE_OK &&
-                      curl_easy_setopt(easy, CURLOPT_CAPATH, NULL) == CURLE_OK) &&
+    return (ca == NULL ? set_system_ca(easy)
+                       : curl_easy_setopt(easy, CURLOPT_CAINFO, ca) == CURLE_OK &&
+                             curl_easy_setopt(easy, CURLOPT_CAPATH, NULL) == CURLE_OK) &&
            (tls->cert == NULL ||
             curl_easy_setopt(easy, CURLOPT_SSLCERT, tls->cert) == CURLE_OK) &&
            (tls->key == NULL ||
@@ -403,7 +405,8 @@ static bool set_options(struct transfer *transfer,
     return curl_easy_setopt(easy, CURLOPT_PROXY, "") == CURLE_OK &&
            set_delivery(transfer, request->timeout_ms) && set_url(easy, request) &&
            set_headers(transfer, request->token) &&
-           set_tls_files(easy, transfer->http->config) && set_connect_to(transfer);
+           set_tls_files(easy, transfer->http->config, request) &&
+           set_connect_to(transfer);
 }
 
 enum err etcd_http_send(struct etcd_http *http, const struct etcd_http_request *request,

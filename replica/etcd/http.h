@@ -30,6 +30,7 @@ struct etcd_http_request {
      * fails. */
     char *body;
     const char *token;   /* value of the Authorization header; NULL or "" to omit it */
+    const char *ca;      /* overrides that of the config unless it is NULL */
     uint64_t timeout_ms; /* time allowed until the response is complete; at least 1 */
 };
 

@@ -131,9 +131,9 @@ static void save_voters(struct warden *w, uint8_t voters)
 
 /* Appends an entry to the Raft log that changes nothing: the deletion of an absent key.
  * Returns true once it is committed. */
-static bool write_empty_entry(struct warden *w)
+static bool write_empty_entry(struct warden *w, const struct roster_node *node)
 {
-    json_t *response = warden_probe_request(w->requests, w->self, "/v3/kv/deleterange",
+    json_t *response = warden_probe_request(w->requests, node, "/v3/kv/deleterange",
                                             "{\"key\":\"AA==\"}");
 
     json_decref(response);
@@ -150,7 +150,7 @@ void warden_update_voters(struct warden *w, uint8_t voters)
         return;
     if (voters > w->voters)
         save_voters(w, voters);
-    if (write_empty_entry(w))
+    if (write_empty_entry(w, w->self))
         save_voters(w, voters);
 }
 
@@ -331,7 +331,7 @@ void warden_execute_step(struct warden *w, const struct step *step)
 {
     /* The response may time out on a slow link, so the commit index shows the result. */
     if (step->test_write)
-        (void)write_empty_entry(w);
+        (void)write_empty_entry(w, w->probe.leader);
     /* Without a usable binary, the member could not start again. It is stopped only if it
      * would otherwise go on trusting outdated certificates. */
     if (step->kind == STEP_RESTART && w->binary.release == 0) {

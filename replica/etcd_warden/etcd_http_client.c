@@ -108,6 +108,7 @@ static void send_request(struct in_flight *pending)
     const struct etcd_http_request http_request = {
         .endpoint = url,
         .path = request->path,
+        .ca = request->to_removed ? ETCD_REMOVED_ROOTS_PATH : NULL,
         .body = request->body != NULL ? strdup(request->body) : NULL,
         .timeout_ms =
             request->timeout_ms != 0 ? request->timeout_ms : WARDEN_REQUESTS_TIMEOUT_MS};

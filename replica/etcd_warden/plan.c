@@ -44,6 +44,37 @@ bool plan_others_healthy(const struct plan_view *v)
     return true;
 }
 
+/* ---- the quorum ---- */
+
+/* Returns true if `set` holds a majority of the voters that remain without `leaving`. */
+static bool has_quorum_without(const struct plan_view *v, const struct member *leaving,
+                               unsigned set)
+{
+    unsigned voters = 0, up = 0;
+
+    for (const struct member *m = v->leader->members; m < members_end(v); m++) {
+        if (m == leaving || m->learner)
+            continue;
+        voters++;
+        up +=
+            has_bit(v, set, m) || (is_of_removed_node(v, m) && MUTANT(count_on_removed));
+    }
+    return 2 * up > voters;
+}
+
+/* Returns `step`, which takes the voter `leaving` out of etcd, if the other voters have
+ * just shown that they can commit without it. If they only appear able to, asks for the
+ * test write that will show it. A removal must not merely be tried: one that times out
+ * stays in the leader's log, and commits later. */
+static struct step if_dispensable(const struct plan_view *v, const struct member *leaving,
+                                  struct step step)
+{
+    if (has_quorum_without(v, leaving, v->accepting) ||
+        (step.kind == STEP_LEAVE ? MUTANT(leave_quorum) : MUTANT(remove_quorum)))
+        return step;
+    return (struct step){.test_write = has_quorum_without(v, leaving, v->healthy)};
+}
+
 /* ---- steps that only the leader's node takes ---- */
 
 static bool has_all_wanted_voters(const struct plan_view *v)
@@ -60,39 +91,11 @@ static bool has_all_wanted_voters(const struct plan_view *v)
     return count > 1 || !MUTANT(keep_two_voters);
 }
 
-/* The members of removed nodes cannot be probed. Returns true if they evidently run: the
- * leader keeps its majority although `leaving` does not follow it, or has just committed
- * while `leaving` stood still. */
-static bool removed_members_run(const struct plan_view *v, const struct member *leaving)
-{
-    if (!has_bit(v, v->following, leaving) || MUTANT(count_on_removed))
-        return true;
-    return v->is_leader && !is_healthy(v, leaving) &&
-           v->without_commit_ms < PLAN_BEHIND_MS;
-}
-
-/* Returns true if the other voters have a quorum without `leaving`. */
-static bool has_quorum_without(const struct plan_view *v, const struct member *leaving)
-{
-    unsigned voters = 0, up = 0;
-
-    for (const struct member *m = v->leader->members; m < members_end(v); m++) {
-        if (m == leaving || m->learner)
-            continue;
-        voters++;
-        up += has_bit(v, v->accepting, m) ||
-              (is_of_removed_node(v, m) && removed_members_run(v, leaving));
-    }
-    return 2 * up > voters || MUTANT(remove_quorum);
-}
-
 /* Returns the reason for removing the member from etcd, or NULL if it should stay. */
 static const char *removal_reason(const struct plan_view *v, const struct member *member)
 {
     const struct roster_node *node = member_status_node(v->roster, member);
 
-    if (!member->learner && !has_quorum_without(v, member))
-        return NULL;
     if (node != NULL && node->removed)
         return "its node was removed";
     if (member->learner && v->learner_inherited)
@@ -116,7 +119,8 @@ uint64_t plan_successor(const struct plan_view *v)
     for (const struct member *m = v->leader->members; m < members_end(v); m++) {
         const struct roster_node *node = member_status_node(v->roster, m);
 
-        if (m->learner || !is_healthy(v, m) || node == NULL || node == v->self)
+        if (m->learner || !is_healthy(v, m) || node == NULL || node == v->self ||
+            node->removed)
             continue;
         successor = m->id;
         if (roster_is_etcd_member(v->roster, &node->key))
@@ -136,25 +140,49 @@ static struct step plan_transfer(const struct plan_view *v)
     return step.member != 0 ? step : no_step;
 }
 
+static struct step plan_removal(const struct plan_view *v, const struct member *member)
+{
+    const struct step step = {
+        .kind = STEP_REMOVE, .member = member->id, .reason = removal_reason(v, member)};
+
+    if (step.reason == NULL)
+        return no_step;
+    if (member == own_member(v))
+        return if_dispensable(v, member, plan_transfer(v));
+    if (member->learner)
+        return step;
+    /* This member evidently does not help, so the others need not prove that they do. They
+     * may be voting although this node cannot probe them. */
+    if (has_bit(v, v->given_up, member) &&
+        has_quorum_without(v, member, v->maybe_healthy) && !MUTANT(never_give_up))
+        return step;
+    return if_dispensable(v, member, step);
+}
+
 static struct step plan_as_leader(const struct plan_view *v)
 {
-    const struct member *own = own_member(v), *learner = plan_own_learner(v);
+    const struct member *learner = plan_own_learner(v);
+    struct step fallback = no_step;
 
     for (const struct member *m = v->leader->members; m < members_end(v); m++) {
-        const char *reason = m != own ? removal_reason(v, m) : NULL;
+        const struct step step = plan_removal(v, m);
 
-        if (reason != NULL)
-            return (struct step){.kind = STEP_REMOVE, .member = m->id, .reason = reason};
+        if (step.kind == STEP_REMOVE)
+            return step;
+        if (fallback.kind == STEP_NONE && (step.kind != STEP_NONE || step.test_write))
+            fallback = step;
     }
-    if (own != NULL && removal_reason(v, own) != NULL)
-        return plan_transfer(v);
+    if (fallback.kind != STEP_NONE)
+        return fallback;
     /* A stale leader restarts before it promotes the second voter, because a restart is
      * cheapest while it is the only one. */
     if (learner != NULL && learner->name[0] != '\0' &&
         !(v->stale && member_status_voters(v->leader) == 1))
-        return (struct step){
-            .kind = STEP_PROMOTE, .member = learner->id, .reason = "it has caught up"};
-    return no_step;
+        return (struct step){.kind = STEP_PROMOTE,
+                             .member = learner->id,
+                             .reason = "it has caught up",
+                             .test_write = fallback.test_write};
+    return fallback;
 }
 
 /* ---- restarts ---- */
@@ -245,13 +273,9 @@ static struct step plan_maintenance(const struct plan_view *v)
     return no_step;
 }
 
-/* Returns the reason for replacing this node's running voter, or NULL if it should stay. A
- * removal that times out stays in the leader's log, and commits once the voter recovers.
- * So it is requested only if the others have a quorum by themselves. */
-static const char *replacement_reason(const struct plan_view *v, const struct member *own)
+/* Returns the reason for replacing this node's running voter, or NULL if it should stay. */
+static const char *replacement_reason(const struct plan_view *v)
 {
-    if (!has_quorum_without(v, own) && !MUTANT(leave_quorum))
-        return NULL;
     if (v->elapsed_ms[TIMER_STUCK] >=
             PLAN_STUCK_MS + v->leader->db_bytes / PLAN_LOAD_BYTES_PER_MS &&
         !MUTANT(keep_stuck))
@@ -264,29 +288,34 @@ static const char *replacement_reason(const struct plan_view *v, const struct me
     return NULL;
 }
 
-static struct step plan_running(const struct plan_view *v, const struct member *own)
+static struct step plan_own_member(const struct plan_view *v, const struct member *own)
 {
-    struct step step =
-        v->is_leader && !is_restart_overdue(v) ? plan_as_leader(v) : no_step;
     const char *reason;
+    struct step step;
 
-    if (step.kind != STEP_NONE)
-        return step;
     if (v->elapsed_ms[TIMER_HUNG] >= PLAN_HUNG_MS && !MUTANT(keep_hung))
         return restart_step(v, "because it had stopped responding");
     if (v->stale)
         return plan_restart(v, own);
     if (own == NULL || own->learner)
         return no_step;
-    reason = replacement_reason(v, own);
+    reason = replacement_reason(v);
     if (reason != NULL)
-        return leave_step(own, reason);
+        return if_dispensable(v, own, leave_step(own, reason));
     if (!v->revision_lags || !plan_others_healthy(v) ||
         member_status_voters(v->leader) < ROSTER_ETCD_MEMBERS)
         return plan_maintenance(v);
     step = leave_step(own, "it has lower revisions than the others");
     step.lock = LOCK_REQUIRED;
-    return step;
+    return if_dispensable(v, own, step);
+}
+
+static struct step plan_running(const struct plan_view *v, const struct member *own)
+{
+    const struct step step =
+        v->is_leader && !is_restart_overdue(v) ? plan_as_leader(v) : no_step;
+
+    return step.kind != STEP_NONE || step.test_write ? step : plan_own_member(v, own);
 }
 
 static struct step plan_without_data(const struct plan_view *v, const struct member *own)
@@ -347,9 +376,7 @@ struct step plan_next(const struct plan_view *v)
     struct step step = choose_step(v);
 
     step.isolate = plan_must_isolate(v);
-    /* While a follower lags, removed_members_run() needs recent commits as evidence. */
-    step.test_write =
-        (v->without_commit_ms >= PLAN_TEST_WRITE_MS && !MUTANT(stall_when_idle)) ||
-        (v->is_leader && v->healthy != v->following && has_voter_of_removed_node(v));
+    step.test_write |=
+        v->without_commit_ms >= PLAN_TEST_WRITE_MS && !MUTANT(stall_when_idle);
     return step;
 }

@@ -48,7 +48,7 @@ struct step {
         LOCK_FORCED,   /* take the lock from its holder, and run even if that fails */
     } lock;
     bool isolate;       /* if the step starts the member, it must reject all peers */
-    bool test_write;    /* before the step, propose a log entry that changes nothing */
+    bool test_write;    /* first send the leader a write that changes nothing */
     const char *reason; /* reason for the log; a static string */
 };
 

@@ -40,6 +40,13 @@ enum {
     /* A follower with a hung disk or a diverged log still names the leader. It is not
      * healthy once it has been behind for this long without progress. */
     PLAN_BEHIND_MS = 3000,
+    /* While etcd is idle, such a follower is not behind at all. It may also learn of one
+     * commit before it blocks on its disk. So a voter counts towards the quorum for a
+     * removal only if it has advanced twice within this time. */
+    PLAN_ACCEPTING_MS = 10000,
+    /* The member of a removed node is given up once it has not been healthy for this
+     * long. */
+    PLAN_GIVE_UP_MS = 5000,
     /* etcd keeps one day of history, from which a retried request recovers the counter
      * value that it first got. Once the database reaches PLAN_LARGE_BYTES or half its
      * quota, the history is compacted to this many revisions: one hour at 100 calls a

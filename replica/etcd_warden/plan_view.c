@@ -59,38 +59,54 @@ static void find_leader(struct plan_view *v, const struct member_status *status)
                           !is_in(v, v->unreachable, &v->roster->node[v->leader - status]);
 }
 
-static void observe_followers(struct plan_view *v, const struct member_status *status,
-                              struct plan_history *h, uint64_t now_ms)
+/* Returns how long `condition` has been true, and updates *since_ms. */
+static uint64_t duration(uint64_t *since_ms, bool condition, uint64_t now_ms)
 {
-    const bool is_recent = now_ms - h->observed_ms <= PLAN_BEHIND_MS;
+    *since_ms = !condition ? 0 : *since_ms != 0 ? *since_ms : now_ms;
+    return condition ? now_ms - *since_ms : 0;
+}
 
-    v->following = v->healthy = v->accepting = 0;
-    for (size_t i = 0; i < v->roster->count; i++) {
-        const struct member_status *s = &status[i];
-        const bool follows = v->leader != NULL && s->leader == v->leader->id,
-                   is_level = follows && (s->commit_index == v->leader->commit_index),
-                   has_moved = h->progress[i].commit_index != 0 &&
-                               s->commit_index != h->progress[i].commit_index;
-        uint64_t *since_ms = &h->progress[i].behind_since_ms, behind_ms;
+/* Returns the bit of the node's member in the leader's list, or 0 if it has none. */
+static unsigned member_bit(const struct plan_view *v, const struct roster_node *node)
+{
+    for (size_t i = 0; v->leader != NULL && i < v->leader->count; i++)
+        if (member_status_node(v->roster, &v->leader->members[i]) == node)
+            return 1U << i;
+    return 0;
+}
 
-        *since_ms = !follows || is_level || has_moved ? 0
-                    : *since_ms != 0                  ? *since_ms
-                                                      : now_ms;
-        behind_ms = *since_ms != 0 ? now_ms - *since_ms : 0;
-        h->progress[i].commit_index = s->commit_index;
-        if (s == v->own)
-            v->behind_ms = behind_ms;
-        for (size_t m = 0; follows && m < v->leader->count; m++) {
-            if (s->id != v->leader->members[m].id)
-                continue;
-            v->following |= 1U << m;
-            v->healthy |=
-                (unsigned)(behind_ms < PLAN_BEHIND_MS || MUTANT(count_on_lagging)) << m;
-            v->accepting |= (unsigned)(is_level || (has_moved && is_recent) ||
-                                       MUTANT(count_on_lagging))
-                            << m;
-        }
-    }
+static void observe_follower(struct plan_view *v, const struct roster_node *node,
+                             const struct member_status *s, struct plan_history *h,
+                             uint64_t now_ms)
+{
+    struct plan_progress *p = &h->progress[node - v->roster->node];
+    const unsigned bit = member_bit(v, node);
+    const bool follows = v->leader != NULL && s->leader == v->leader->id,
+               is_level = follows && s->commit_index == v->leader->commit_index,
+               has_moved =
+                   follows && p->commit_index != 0 && s->commit_index != p->commit_index,
+               had_moved = p->moved_after_ms != 0 &&
+                           now_ms - p->moved_after_ms <= PLAN_ACCEPTING_MS;
+    const uint64_t behind_ms =
+        duration(&p->behind_since_ms, follows && !is_level && !has_moved, now_ms);
+    const bool healthy = follows && behind_ms < PLAN_BEHIND_MS;
+
+    if (healthy || (follows && MUTANT(count_on_lagging)))
+        v->healthy |= bit;
+    if ((has_moved && (had_moved || MUTANT(trust_one_commit))) ||
+        (is_level && MUTANT(count_on_idle)) || (follows && MUTANT(count_on_lagging)))
+        v->accepting |= bit;
+    if (healthy || (s->id == 0 && !node->removed && !is_in(v, v->unreachable, node)))
+        v->maybe_healthy |= bit;
+    if (duration(&p->failing_since_ms, node->removed && bit != 0 && !healthy, now_ms) >=
+        PLAN_GIVE_UP_MS)
+        v->given_up |= bit;
+    v->any_behind |= p->behind_since_ms != 0;
+    if (node == v->self)
+        v->behind_ms = behind_ms;
+    p->commit_index = s->commit_index;
+    if (has_moved)
+        p->moved_after_ms = h->observed_ms;
 }
 
 const struct member *plan_own_learner(const struct plan_view *v)
@@ -112,10 +128,7 @@ static bool is_reachable(const struct plan_view *v, const struct member *member)
 static void track(struct plan_view *v, struct plan_history *history,
                   enum plan_timer timer, bool condition, uint64_t now_ms)
 {
-    uint64_t *since_ms = &history->since_ms[timer];
-
-    *since_ms = !condition ? 0 : *since_ms != 0 ? *since_ms : now_ms;
-    v->elapsed_ms[timer] = condition ? now_ms - *since_ms : 0;
+    v->elapsed_ms[timer] = duration(&history->since_ms[timer], condition, now_ms);
 }
 
 static void observe_learner(struct plan_view *v, struct plan_history *h, uint64_t now_ms)
@@ -170,7 +183,10 @@ void plan_observe(struct plan_view *v, const struct member_status *status,
 {
     v->own = &status[v->self - v->roster->node];
     find_leader(v, status);
-    observe_followers(v, status, h, now_ms);
+    v->healthy = v->accepting = v->maybe_healthy = v->given_up = 0;
+    v->any_behind = false;
+    for (size_t i = 0; i < v->roster->count; i++)
+        observe_follower(v, &v->roster->node[i], &status[i], h, now_ms);
     h->responded = v->running && (h->responded || v->own->id != 0);
     track(v, h, TIMER_LEADERLESS, v->running && v->leader == NULL && v->own->leader == 0,
           now_ms);

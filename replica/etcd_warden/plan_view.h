@@ -19,6 +19,15 @@ enum plan_timer {
     PLAN_TIMERS
 };
 
+/* How the member of one node keeps up with the leader. A value of 0 means unknown or not
+ * applicable. */
+struct plan_progress {
+    uint64_t commit_index;
+    uint64_t moved_after_ms;   /* the observation before the index last changed */
+    uint64_t behind_since_ms;  /* it differs from the leader's, and has not changed */
+    uint64_t failing_since_ms; /* the node is removed, and its member is not healthy */
+};
+
 /* What plan_observe() remembers between calls. */
 struct plan_history {
     uint64_t since_ms[PLAN_TIMERS]; /* when each condition became true; 0 while false */
@@ -31,12 +40,8 @@ struct plan_history {
     /* The member's commit index, and how long it has led without advancing it. That time
      * adds up over elections. */
     uint64_t commit_index, without_commit_ms;
-    /* By roster index: each member's last commit index (0 if unknown), and since when it has differed
-     * from the leader's without changing; 0 if it has not. */
-    struct {
-        uint64_t commit_index, behind_since_ms;
-    } progress[ROSTER_MAX];
-    uint64_t observed_ms; /* time of the last call */
+    struct plan_progress progress[ROSTER_MAX]; /* by roster index */
+    uint64_t observed_ms;                      /* time of the last call */
 };
 
 struct plan_view {
@@ -68,9 +73,12 @@ struct plan_view {
     bool is_leader;        /* this node's member is the leader */
     bool leader_reachable; /* this node can connect to the leader's etcd peer port */
     /* Sets of members, with one bit per index in the leader's list. */
-    unsigned following; /* they respond and name the leader */
-    unsigned healthy;   /* of those, the ones that have not lagged for PLAN_BEHIND_MS */
-    unsigned accepting; /* of those, the ones that evidently accept the leader's writes */
+    unsigned healthy;   /* they name the leader, and have not lagged for PLAN_BEHIND_MS */
+    unsigned accepting; /* they have just accepted the leader's writes */
+    /* They are healthy, or of live nodes that do not respond but are not `unreachable`. */
+    unsigned maybe_healthy;
+    unsigned given_up;  /* of removed nodes, and not healthy for PLAN_GIVE_UP_MS */
+    bool any_behind;    /* some follower is behind without progress */
     uint64_t behind_ms; /* how long this node's member has been behind without progress */
     uint64_t elapsed_ms[PLAN_TIMERS];
     uint64_t learner_timeout_ms;

@@ -13,31 +13,52 @@ json_t *warden_probe_request(struct warden_requests *requests,
     return request.response;
 }
 
+/* A removed node is not trusted. Its member is asked only whether it keeps up, so it can
+ * neither be taken for the leader nor affect this node's settings. */
+static void parse_untrusted(const json_t *response, struct member_status *status)
+{
+    member_status_parse(response, NULL, status);
+    *status = (struct member_status){
+        .id = status->id, .leader = status->leader, .commit_index = status->commit_index};
+}
+
 void warden_probe_members(struct warden_requests *requests, const struct roster *roster,
-                          uint64_t nodes, struct warden_probe *probe)
+                          const struct roster_node *self, uint64_t nodes,
+                          struct warden_probe *probe)
 {
     struct member_request list[WARDEN_REQUESTS_MAX];
     size_t count = 0;
 
     for (size_t i = 0; i < roster->count; i++) {
-        const char *address = roster->node[i].address;
+        const struct roster_node *node = &roster->node[i];
+        const bool removed = node->removed && node != self;
 
         if ((nodes >> i & 1) == 0)
             continue;
-        list[count++] = (struct member_request){
-            .address = address, .path = "/v3/maintenance/status", .body = "{}"};
-        list[count++] = (struct member_request){
-            .address = address, .path = "/v3/cluster/member/list", .body = "{}"};
+        list[count++] = (struct member_request){.address = node->address,
+                                                .path = "/v3/maintenance/status",
+                                                .body = "{}",
+                                                .to_removed = removed};
+        if (!removed)
+            list[count++] = (struct member_request){.address = node->address,
+                                                    .path = "/v3/cluster/member/list",
+                                                    .body = "{}"};
     }
     warden_requests_send(requests, list, count);
     memset(probe, 0, sizeof *probe);
     for (size_t i = 0, at = 0; i < roster->count; i++) {
+        const struct member_request *status = &list[at];
+
         if ((nodes >> i & 1) == 0)
             continue;
-        member_status_parse(list[at].response, list[at + 1].response, &probe->status[i]);
-        json_decref(list[at++].response);
-        json_decref(list[at++].response);
+        if (status->to_removed)
+            parse_untrusted(status->response, &probe->status[i]);
+        else
+            member_status_parse(status->response, list[++at].response, &probe->status[i]);
+        at++;
     }
+    for (size_t i = 0; i < count; i++)
+        json_decref(list[i].response);
 }
 
 void warden_probe_ports(struct warden_requests *requests, const struct roster *roster,
@@ -96,8 +117,8 @@ bool warden_probe_revision_lags(struct warden_requests *requests,
     for (size_t i = 0; i < roster->count; i++) {
         uint64_t other, own;
 
-        if (&roster->node[i] == self || probe->status[i].leader == 0 ||
-            probe->status[i].learner)
+        if (&roster->node[i] == self || roster->node[i].removed ||
+            probe->status[i].leader == 0 || probe->status[i].learner)
             continue;
         other = read_revision(requests, &roster->node[i]);
         own = read_revision(requests, self);

@@ -19,7 +19,8 @@ struct warden_probe {
 /* Requests the status and the member list from the etcd members of `nodes`, which has one
  * bit per roster index. The status of all others is zero, and probe->leader is NULL. */
 void warden_probe_members(struct warden_requests *requests, const struct roster *roster,
-                          uint64_t nodes, struct warden_probe *probe);
+                          const struct roster_node *self, uint64_t nodes,
+                          struct warden_probe *probe);
 
 /* Connects to the etcd ports that this node needs on each node that should run a member,
  * and records the unreachable ones in *report. */

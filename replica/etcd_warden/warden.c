@@ -105,7 +105,7 @@ static bool check_roots(struct loop_state *s)
     size_t len;
 
     if (!s->roots_known) {
-        if (certificate_write_roots(&s->w.roster, &roots) != ERR_OK)
+        if (certificate_write_roots(&s->w.roster, ROOTS_OF_LIVE, &roots) != ERR_OK)
             return false;
         crypto_real.hash(&s->w.current.roots, text, roots.len);
         s->roots_known = true;
@@ -263,13 +263,17 @@ static uint64_t node_bit(const struct warden *w, const struct roster_node *node)
     return UINT64_C(1) << (node - w->roster.node);
 }
 
+/* Of the removed nodes, only those are probed whose member etcd listed last time. */
 static void probe_members(struct warden *w)
 {
+    const struct member_status *known = own_status(w);
     uint64_t nodes = node_bit(w, w->self);
 
-    for (size_t i = 0; i < w->roster.count; i++)
-        nodes |= (uint64_t)!w->roster.node[i].removed << i;
-    warden_probe_members(w->requests, &w->roster, nodes, &w->probe);
+    for (const struct roster_node *n = w->roster.node;
+         n < w->roster.node + w->roster.count; n++)
+        if (!n->removed || (!w->self->removed && member_status_find(known, n) != NULL))
+            nodes |= node_bit(w, n);
+    warden_probe_members(w->requests, &w->roster, w->self, nodes, &w->probe);
 }
 
 /* Returns true if this node's member reports the same leader and members as at the last
@@ -284,7 +288,7 @@ static bool is_still_healthy(struct loop_state *s, uint64_t now_ms)
     if (!s->healthy || now_ms >= s->next_full_check_ms || w->pid == 0 ||
         w->loaded.binary_generation != w->current.binary_generation)
         return false;
-    warden_probe_members(w->requests, &w->roster, node_bit(w, w->self), &probe);
+    warden_probe_members(w->requests, &w->roster, w->self, node_bit(w, w->self), &probe);
     return now->leader == before->leader && now->count == before->count && !now->full;
 }
 
@@ -404,7 +408,7 @@ static bool is_settled(const struct loop_state *s, const struct plan_view *view)
     for (size_t i = 0; i < PLAN_TIMERS; i++)
         if (s->w.history.since_ms[i] != 0)
             return false;
-    return s->ports.unreachable_count == 0 && view->accepting == view->following &&
+    return s->ports.unreachable_count == 0 && !view->any_behind &&
            (state == ETCD_NONE || (state == ETCD_WORKS && plan_others_healthy(view)));
 }
 
@@ -480,7 +484,7 @@ static void run_iteration(struct loop_state *s, struct warden_status_shm *shm)
     step = plan_next(&view);
     warden_execute_step(&s->w, &step);
     publish_status(s, shm, clock_mono_ms());
-    s->healthy = step.kind == STEP_NONE && is_settled(s, &view);
+    s->healthy = step.kind == STEP_NONE && !step.test_write && is_settled(s, &view);
     warden_process_trim_log();
 }
 

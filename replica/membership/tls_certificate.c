@@ -141,7 +141,8 @@ static enum err finish_pem(BIO *pem, bool written, struct writer *w)
     return !written ? ERR_MEMORY : w->full ? ERR_TOO_LONG : ERR_OK;
 }
 
-enum err certificate_write_roots(const struct roster *roster, struct writer *w)
+enum err certificate_write_roots(const struct roster *roster, enum roots_of nodes,
+                                 struct writer *w)
 {
     BIO *pem = BIO_new(BIO_s_mem());
     bool written = pem != NULL;
@@ -149,7 +150,7 @@ enum err certificate_write_roots(const struct roster *roster, struct writer *w)
     for (size_t i = 0; i < roster->count && written; i++) {
         X509 *root;
 
-        if (roster->node[i].removed)
+        if (roster->node[i].removed != (nodes == ROOTS_OF_REMOVED))
             continue;
         root = new_root(&roster->node[i].key, roster->era);
         written = root != NULL && PEM_write_bio_X509(pem, root) == 1;

@@ -18,8 +18,11 @@ enum { CERTIFICATE_MAX = 1280 }; /* maximum bytes of one PEM certificate */
  * Errors: ERR_MEMORY    libcrypto failed; logged
  *         ERR_TOO_LONG  `w` is full */
 
-/* Writes a PEM root certificate for every live node in the roster. */
-enum err certificate_write_roots(const struct roster *roster, struct writer *w);
+enum roots_of { ROOTS_OF_LIVE, ROOTS_OF_REMOVED };
+
+/* Writes a PEM root certificate for every live or every removed node in the roster. */
+enum err certificate_write_roots(const struct roster *roster, enum roots_of nodes,
+                                 struct writer *w);
 /* Writes this node's PEM certificate, valid for a TLS server and a TLS client. `host` is
  * an IP address or a DNS name. */
 enum err certificate_write_own(const struct key_pair *node, uint64_t era,

@@ -66,6 +66,18 @@ class Voters(JoinTest):
         self.assertConsecutiveFinal([first], 3)
         self.assertNotIn("bootstrapping etcd again", first.log())
 
+    def test_a_live_and_a_dead_voter_are_removed_together_without_losing_the_quorum(self):
+        first, *others = self.made_in_order(3)
+        # The warden considers the members in the order of etcd's list.
+        urls = " ".join(member["peerURLs"][0] for member in ManagedEtcdMember(first).ask("cluster/member/list")["members"])
+        live, dead = sorted(others, key=lambda node: urls.index(f"//{node.address}:"))
+        dead.kill()
+        first.cluster("remove", live.name, dead.name)
+        self.wait_voters([first])
+        self.wait_well([first])
+        self.assertEqual(re.findall(r"etcd member at https://(.*):\d+ was removed", first.log()),
+                         [dead.address, live.address])
+
     @pytest.mark.long
     def test_the_last_voter_resumes_although_it_is_killed_right_after_it_removed_the_other(self):
         # SIGTERM ends only this shell, so that etcd is killed without flushing its log.

@@ -4,12 +4,15 @@
  * the voters follow it. Of the Raft log, only the commit index is modelled. */
 #include <assert.h>
 
+#include "common/base/minmax.h"
 #include "tests/simulation/broken.h"
 #include "tests/simulation/joins/joins.h"
 #include "tests/simulation/trace.h"
 
 /* Time within which a running member stops trusting a removed node. */
 enum { REVOKE_MS = PLAN_RESTART_MS + ROSTER_ETCD_MEMBERS * PLAN_STAGGER_MS + 20000 };
+/* Time within which a leader drops the dead member of a removed node. */
+enum { DROP_MS = 45000, FIREWALL_MS = 2 * DROP_MS };
 
 static unsigned set_size(unsigned set)
 {
@@ -108,8 +111,8 @@ static struct joins_etcd *new_etcd(struct machine *m, uint64_t era)
 
     if (w->etcd_count == JOINS_ETCDS)
         broken("etcd was rebuilt %d times", JOINS_ETCDS);
-    w->etcd[w->etcd_count] =
-        (struct joins_etcd){.era = era, .voters = m->bit, .version = m->version};
+    w->etcd[w->etcd_count] = (struct joins_etcd){
+        .era = era, .voters = m->bit, .version = m->version, .commit_index = 1};
     m->voters = 1;
     m->member.running = m->member.stuck = m->member.diverged = false;
     return &w->etcd[w->etcd_count++];
@@ -143,6 +146,19 @@ static void list_members(const struct machine *m, struct member_status *status)
 
 /* ---- what the warden sees ---- */
 
+static bool is_firewalled(const struct machine *m)
+{
+    return m->world->now_ms < m->member.firewalled_until_ms && m->data->leader != m;
+}
+
+/* A removed node does not probe other removed nodes. */
+static bool can_probe(const struct machine *m, const struct machine *other,
+                      const struct roster_node *node)
+{
+    return joins_can_reach(m, other) && (other->member.trusted & m->bit) != 0 &&
+           !is_firewalled(other) && !(node->removed && (m->live & m->bit) == 0);
+}
+
 /* Fills in what the warden of `m` learns about the node at this index of its roster. */
 static void probe(struct machine *m, size_t index, struct plan_view *view,
                   struct member_status *status)
@@ -150,7 +166,8 @@ static void probe(struct machine *m, size_t index, struct plan_view *view,
     const struct roster_node *node = &view->roster->node[index];
     const struct machine *other = joins_find(m->world, &node->key);
     const bool listens = other->data != NULL && other->member.running &&
-                         other->member.boot_ms == other->boot_ms;
+                         other->member.boot_ms == other->boot_ms,
+               is_trusted = other == m || !node->removed;
 
     status->id = status->leader = status->count = 0;
     if (other != m && (m->wanted & other->bit) != 0) {
@@ -159,11 +176,10 @@ static void probe(struct machine *m, size_t index, struct plan_view *view,
     }
     if (!(responds(other) || is_deposed(other)) ||
         other->data->era != view->roster->era ||
-        (other != m && (node->removed || !joins_can_reach(m, other) ||
-                        (other->member.trusted & m->bit) == 0)))
+        (other != m && !can_probe(m, other, node)))
         return;
     status->id = member_id(other);
-    if (is_deposed(other)) {
+    if (is_deposed(other) && is_trusted) {
         status->leader = status->id;
         status->term = other->member.deposed_term;
         status->commit_index = 0;
@@ -175,9 +191,10 @@ static void probe(struct machine *m, size_t index, struct plan_view *view,
     status->term = other->data->term;
     status->learner = other->member.diverged;
     status->leader = member_id(other->data->leader);
-    status->commit_index =
-        other->member.diverged ? UINT64_MAX : other->data->commit_index;
-    if (other == m || other->data->leader == other)
+    status->commit_index = other->data->commit_index;
+    if (other->member.diverged)
+        status->commit_index = min_u64(status->commit_index, other->member.last_index);
+    if (other == m || (other->data->leader == other && is_trusted))
         list_members(other, status);
 }
 
@@ -212,25 +229,24 @@ static void remove_member(const struct machine *m, struct machine *leader,
                           const struct machine *leaving)
 {
     struct joins_etcd *etcd = leader->data;
-    const bool known_to_run = follows(leaving, leader) && (m->live & leaving->bit) != 0 &&
-                              (leaving->member.trusted & m->bit) != 0;
     const bool was_voting =
         (etcd->voters & leaving->bit) != 0 && follows(leaving, leader);
     unsigned diverged = 0; /* for long enough that a warden must have noticed */
 
     for (struct machine *other = m->world->machine; other < joins_end(m->world); other++)
         if (other->member.diverged && follows(other, leader) &&
-            m->world->now_ms - other->member.diverged_ms > PLAN_BEHIND_MS)
+            m->world->now_ms - other->member.accepted_ms > PLAN_ACCEPTING_MS)
             diverged |= other->bit;
     etcd->voters &= ~leaving->bit;
     etcd->learner &= ~leaving->bit;
     trace(TRACE_VOTERS, etcd->voters, etcd->era);
-    /* The warden cannot know whether the members of removed nodes still run. */
-    if ((leaving != m || m->member.diverged) &&
-        (known_to_run || (etcd->voters & m->removed) == 0) &&
-        !has_majority(leader, etcd->voters))
+    /* The member of a removed node is given up if it cannot be seen to work. */
+    if (!was_voting || ((m->removed & leaving->bit) != 0 &&
+                        (leaving->member.diverged || is_firewalled(leaving))))
+        return;
+    if ((leaving != m || m->member.diverged) && !has_majority(leader, etcd->voters))
         broken("machine %u removes a voter that the quorum depends on", m->number);
-    if ((etcd->voters & m->removed) == 0 && leaving != leader && was_voting &&
+    if (leaving != leader &&
         2 * set_size(etcd->voters & diverged) >= set_size(etcd->voters))
         broken("machine %u leaves the quorum to a voter that accepts no entries",
                m->number);
@@ -253,6 +269,7 @@ static bool commit(struct machine *leader)
     if (leader == NULL || !can_commit(leader))
         return false;
     leader->data->commit_index++;
+    leader->data->commit_ms = leader->world->now_ms;
     return true;
 }
 
@@ -334,7 +351,7 @@ static void run_warden(struct machine *m)
         m->data->stalled = true;
     m->member.leads = plan_leads_others(&view);
     if (step.test_write)
-        commit(m);
+        commit(leader);
     if (!take_lock(leader, &step))
         return;
     if (step.kind == STEP_BOOTSTRAP) {
@@ -371,10 +388,14 @@ static void inject_faults(struct machine *m)
         if (m->data->leader == m && set_size(m->data->voters) == ROSTER_ETCD_MEMBERS)
             m->member.deposed_term = m->data->term;
     }
-    if (m->voters == ROSTER_ETCD_MEMBERS && joins_inject(w, JOINS_stuck, 600)) {
+    if (m->voters == ROSTER_ETCD_MEMBERS && !m->member.diverged &&
+        joins_inject(w, JOINS_stuck, 600)) {
         *(w->now_ms % 500 == 0 ? &m->member.stuck : &m->member.diverged) = true;
-        m->member.diverged_ms = w->now_ms;
+        m->member.accepted_ms = m->data->commit_ms;
+        m->member.last_index = m->data->commit_index + rng_between(&w->rng, 0, 2) - 1;
     }
+    if (joins_inject(w, JOINS_firewall, 600))
+        m->member.firewalled_until_ms = w->now_ms + FIREWALL_MS;
     /* A second attempt would outlast the time that a history gets to settle. */
     if (m->data->learner == m->bit && m->data->leader != NULL &&
         !m->data->leader->member.history.had_slow_learner &&
@@ -400,6 +421,24 @@ static void check_revocation(struct machine *m)
         broken("the member of machine %u still trusts a removed node", m->number);
 }
 
+/* Checks that a leader does not keep the dead member of a removed node for long while all
+ * other voters work. */
+static void check_dead_voters(struct machine *m)
+{
+    unsigned dead = 0, working = 0;
+
+    for (struct machine *o = m->world->machine; o < joins_end(m->world); o++) {
+        dead |= (m->removed & o->bit) != 0 && !follows(o, m) ? o->bit : 0;
+        working |=
+            (m->live & o->bit) != 0 && follows(o, m) && !o->member.diverged ? o->bit : 0;
+    }
+    if (m->data == NULL || m->data->leader != m || !can_commit(m) ||
+        (m->data->voters & dead) == 0 || (m->data->voters & ~(dead | working)) != 0)
+        m->member.removable_since_ms = m->world->now_ms;
+    if (m->world->now_ms - m->member.removable_since_ms > DROP_MS)
+        broken("machine %u keeps the dead member of a removed node", m->number);
+}
+
 struct node_report joins_etcd_tick(struct machine *m)
 {
     struct joins *w = m->world;
@@ -418,6 +457,7 @@ struct node_report joins_etcd_tick(struct machine *m)
     else
         inject_faults(m);
     check_revocation(m);
+    check_dead_voters(m);
     if (responds(m))
         run_raft(m);
     if (report.era != 0 && (!removed || m->member.running) && rng_chance(&w->rng, 1, 3))

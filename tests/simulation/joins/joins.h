@@ -31,6 +31,7 @@
     X(stuck, "an etcd member never starts serving with its data")                   \
     X(image, "an etcd member gets back the data that it had as the sole voter")     \
     X(stall, "etcd keeps its leader, but commits nothing")                          \
+    X(firewall, "an etcd follower votes, but the other nodes cannot probe it")      \
     X(jam, "etcd's restart lock is never released")                                 \
     X(full, "etcd's database is full")                                              \
     X(upgrade, "a machine gets a newer etcd")
@@ -68,8 +69,12 @@ struct joins_member {
     /* Milder effects of `stuck` and `hang`: the member responds, but accepts no entries,
      * or still claims the leadership that it had in `deposed_term`. */
     bool diverged;
-    uint64_t diverged_ms, deposed_term;
-    uint64_t image_era; /* last era in which the member was the sole voter */
+    uint64_t deposed_term;
+    /* When a diverged member last accepted an entry, and the last commit that it sees. */
+    uint64_t accepted_ms, last_index;
+    uint64_t firewalled_until_ms;
+    uint64_t removable_since_ms; /* see check_dead_voters() */
+    uint64_t image_era;          /* last era in which the member was the sole voter */
     /* What the process was started with. `trusted` is a set of machines. */
     unsigned trusted;
     uint16_t version;
@@ -136,6 +141,7 @@ struct machine {
 struct joins_etcd {
     uint64_t era;
     unsigned voters, learner; /* sets of machines */
+    uint64_t commit_ms;       /* time of the last commit */
     bool learner_started, lock_stuck;
     bool learner_diverged;  /* the sole voter has returned to an image of this join */
     struct machine *leader; /* NULL if there is none */

@@ -4,6 +4,7 @@
 #include <criterion/criterion.h>
 #include <stdio.h>
 
+#include "common/base/minmax.h"
 #include "replica/etcd_warden/plan.h"
 
 static struct roster roster;
@@ -60,12 +61,9 @@ static void set_up_view(unsigned self, const char *kinds)
                               .free_bytes = UINT64_C(32) << 30};
 }
 
-/* The member of a removed node is not probed by the other nodes. */
 static void remove_node(unsigned node)
 {
     roster.node[node - 1].removed = true;
-    if (view.self != &roster.node[node - 1])
-        status[node - 1] = (struct member_status){.id = 0};
 }
 
 static void lose_leader(void)
@@ -79,6 +77,35 @@ static struct step next_step(void)
 
     plan_observe(&observed, status, &history, now_ms);
     return plan_next(&observed);
+}
+
+/* Commits a write, which the nodes in `accepting`, such as "13", learn of. */
+static struct step commit(const char *accepting)
+{
+    uint64_t index = 0;
+
+    for (size_t i = 0; i < 4; i++)
+        index = max_u64(index, status[i].commit_index + 1);
+    for (const char *node = accepting; *node != '\0'; node++)
+        status[*node - '1'].commit_index = index;
+    return next_step();
+}
+
+/* Expects the step only after the nodes in `accepting` have accepted two test writes. */
+static struct step expect_after_writes(const char *accepting, unsigned kind, uint64_t id)
+{
+    struct step step;
+
+    for (size_t i = 0; i < 4; i++)
+        history.progress[i].commit_index = history.progress[i].moved_after_ms = 0;
+    for (unsigned i = 0; i < 2; i++) {
+        step = commit(accepting);
+        cr_assert(step.kind == STEP_NONE && step.test_write);
+    }
+    step = commit(accepting);
+    cr_assert_eq(step.kind, kind);
+    cr_assert_eq(step.member, id);
+    return step;
 }
 
 #define EXPECT(step, id)                        \
@@ -95,6 +122,16 @@ static struct step next_step(void)
         EXPECT(STEP_NONE, 0);      \
         now_ms++;                  \
         EXPECT(step, id);          \
+    } while (0)
+
+/* Expects neither a step nor a test write for exactly `ms` from now. */
+#define EXPECT_WRITES_AFTER(ms)                \
+    do {                                       \
+        EXPECT(STEP_NONE, 0);                  \
+        now_ms += (ms)-1;                      \
+        cr_assert_not(next_step().test_write); \
+        now_ms++;                              \
+        cr_assert(next_step().test_write);     \
     } while (0)
 
 Test(warden_plan, no_node_takes_a_step_in_a_healthy_cluster)
@@ -188,7 +225,7 @@ Test(warden_plan, the_leader_removes_the_member_of_a_removed_node)
 {
     set_up_view(1, "vvv-");
     remove_node(3);
-    EXPECT(STEP_REMOVE, 3);
+    expect_after_writes("123", STEP_REMOVE, 3);
     view.self = &roster.node[1];
     EXPECT(STEP_NONE, 0);
 }
@@ -201,43 +238,85 @@ Test(warden_plan, a_voter_that_the_quorum_needs_is_replaced_before_it_is_removed
     EXPECT(STEP_NONE, 0);
     now_ms += PLAN_DEGRADED_MS;
     EXPECT(STEP_NONE, 0);
-    set_members(1, "vddl");
+    cr_assert_not(next_step().test_write);
+    set_members(1, "vvdl");
     EXPECT(STEP_PROMOTE, 4);
-    set_members(1, "vddv");
-    EXPECT(STEP_REMOVE, 2);
+    set_members(1, "vvdv");
+    expect_after_writes("124", STEP_REMOVE, 2);
 }
 
-Test(warden_plan, a_working_voter_outlasts_that_of_a_removed_node_which_may_be_dead)
+Test(warden_plan, of_two_voters_that_have_to_leave_the_dead_one_goes_first)
 {
-    set_up_view(1, "vvd-");
-    roster.count = 3;
-    remove_node(3);
-    EXPECT(STEP_REMOVE, 3);
+    for (unsigned removed = 1; removed <= 2; removed++) {
+        set_up_view(1, "vvd-");
+        roster.count = 3;
+        remove_node(3);
+        roster.node[1].removed = removed == 2;
+        expect_after_writes("12", STEP_REMOVE, 3);
+    }
 }
 
-Test(warden_plan, a_lagging_voter_is_removed_first_only_if_that_of_a_removed_node_commits)
+Test(warden_plan, a_voter_that_blocks_on_its_disk_while_etcd_is_idle_is_not_relied_on)
 {
     set_up_view(1, "vvv-");
     roster.count = 3;
+    commit("123");
+    commit("123");
+    now_ms += PLAN_ACCEPTING_MS + 1;
     remove_node(2);
-    status[0].commit_index = 100;
-    status[2].commit_index = 1;
-    EXPECT_AFTER(PLAN_BEHIND_MS, STEP_NONE, 0);
-    cr_assert(next_step().test_write, "the removed node may be dead");
-    status[0].commit_index++;
-    EXPECT(STEP_REMOVE, 3);
-    status[2].commit_index++;
-    cr_assert_eq(next_step().member, 2, "a voter that is behind but advances counts");
+    cr_assert_eq(next_step().kind, STEP_NONE);
+    cr_assert_eq(commit("123").kind, STEP_NONE);
+    cr_assert_eq(commit("12").member, 3);
+}
+
+Test(warden_plan, test_writes_end_once_they_have_shown_that_a_voter_lags)
+{
+    set_up_view(1, "vvv-");
+    remove_node(2);
+    commit("123");
+    cr_assert(commit("12").test_write);
+    now_ms += PLAN_BEHIND_MS;
+    EXPECT(STEP_NONE, 0);
+    cr_assert_not(next_step().test_write);
+}
+
+Test(warden_plan, a_learner_that_is_catching_up_does_not_suppress_the_test_writes)
+{
+    set_up_view(1, "vvvl");
+    remove_node(2);
+    EXPECT(STEP_PROMOTE, 4);
+    cr_assert(next_step().test_write);
+}
+
+Test(warden_plan, a_silent_removed_voter_is_given_up_unless_the_other_is_known_to_be_down)
+{
+    set_up_view(1, "vdd-");
+    roster.count = 3;
+    remove_node(3);
+    EXPECT_AFTER(PLAN_GIVE_UP_MS, STEP_REMOVE, 3);
+    view.unreachable = 2;
+    EXPECT(STEP_NONE, 0);
+    view.unreachable = 0;
+    status[1].id = 2;
+    EXPECT(STEP_NONE, 0);
+}
+
+Test(warden_plan, the_leadership_never_goes_to_a_removed_node)
+{
+    set_up_view(1, "vvd-");
+    remove_node(1);
+    remove_node(2);
+    EXPECT(STEP_NONE, 0);
 }
 
 Test(warden_plan, a_pair_keeps_only_the_vote_of_its_first_node)
 {
     set_up_view(1, "vv--");
     roster.count = 2;
-    EXPECT(STEP_REMOVE, 2);
+    expect_after_writes("12", STEP_REMOVE, 2);
     view.self = &roster.node[1];
     set_members(2, "vv--");
-    EXPECT(STEP_TRANSFER, 1);
+    expect_after_writes("12", STEP_TRANSFER, 1);
 }
 
 Test(warden_plan, a_removed_node_hands_over_and_runs_until_etcd_drops_it_or_time_is_up)
@@ -262,7 +341,7 @@ Test(warden_plan, a_learner_at_the_address_of_a_removed_node_is_not_removed)
     set_members(1, "vv-a");
     EXPECT(STEP_NONE, 0);
     set_members(1, "vvd-");
-    EXPECT(STEP_REMOVE, 3);
+    expect_after_writes("12", STEP_REMOVE, 3);
 }
 
 Test(warden_plan, a_leader_with_an_outdated_roster_keeps_a_member_that_it_does_not_know)
@@ -302,7 +381,7 @@ Test(warden_plan, a_learner_does_not_inherit_the_deadline_of_its_predecessor)
 Test(warden_plan, a_fourth_voter_is_removed_once_the_three_wanted_ones_vote)
 {
     set_up_view(1, "vvvv");
-    EXPECT(STEP_REMOVE, 4);
+    expect_after_writes("1234", STEP_REMOVE, 4);
     set_up_view(1, "vvav");
     EXPECT(STEP_NONE, 0);
 }
@@ -369,7 +448,8 @@ Test(warden_plan, a_member_that_never_follows_the_leader_is_replaced)
 {
     set_up_view(2, "vdv-");
     status[0].db_bytes = UINT64_C(1000) * PLAN_LOAD_BYTES_PER_MS;
-    EXPECT_AFTER(PLAN_STUCK_MS + 1000, STEP_LEAVE, 2);
+    EXPECT_WRITES_AFTER(PLAN_STUCK_MS + 1000);
+    expect_after_writes("13", STEP_LEAVE, 2);
     view.unreachable = 1;
     EXPECT(STEP_NONE, 0);
 }
@@ -383,10 +463,12 @@ Test(warden_plan, a_voter_that_is_behind_is_replaced_only_if_it_makes_no_progres
         EXPECT(STEP_NONE, 0);
         now_ms += PLAN_LEARNER_MS;
     }
-    EXPECT_AFTER(PLAN_LEARNER_MS, STEP_LEAVE, 2);
+    EXPECT_WRITES_AFTER(PLAN_LEARNER_MS);
+    expect_after_writes("13", STEP_LEAVE, 2);
     status[1].commit_index++;
     status[1].learner = true;
-    EXPECT_AFTER(PLAN_LEARNER_FIRST_MS, STEP_LEAVE, 2);
+    EXPECT_WRITES_AFTER(PLAN_LEARNER_FIRST_MS);
+    expect_after_writes("13", STEP_LEAVE, 2);
 }
 
 Test(warden_plan, a_voter_that_is_behind_stays_while_the_quorum_depends_on_it)
@@ -395,7 +477,7 @@ Test(warden_plan, a_voter_that_is_behind_stays_while_the_quorum_depends_on_it)
     status[0].commit_index = 100;
     EXPECT_AFTER(PLAN_LEARNER_MS, STEP_NONE, 0);
     status[2] = (struct member_status){.id = 3, .leader = 1, .commit_index = 100};
-    EXPECT(STEP_LEAVE, 2);
+    expect_after_writes("13", STEP_LEAVE, 2);
 }
 
 Test(warden_plan, a_leader_that_has_not_noticed_its_successor_is_the_one_that_is_replaced)
@@ -408,8 +490,11 @@ Test(warden_plan, a_leader_that_has_not_noticed_its_successor_is_the_one_that_is
         set_members(3, "vvv-");
         status[0] = deposed;
         status[1].term = status[2].term = 1;
-        EXPECT_AFTER(PLAN_STUCK_MS, self == 1 ? STEP_LEAVE : STEP_NONE,
-                     self == 1 ? 1 : 0);
+        EXPECT_AFTER(PLAN_STUCK_MS, STEP_NONE, 0);
+        if (self == 1)
+            expect_after_writes("23", STEP_LEAVE, 1);
+        else
+            cr_assert_not(next_step().test_write);
     }
 }
 
@@ -417,8 +502,7 @@ Test(warden_plan, a_member_with_lagging_revisions_leaves_only_if_two_others_are_
 {
     set_up_view(2, "vvv-");
     view.revision_lags = true;
-    EXPECT(STEP_LEAVE, 2);
-    cr_assert_eq(next_step().lock, LOCK_REQUIRED);
+    cr_assert_eq(expect_after_writes("123", STEP_LEAVE, 2).lock, LOCK_REQUIRED);
     set_members(1, "vv--");
     EXPECT(STEP_NONE, 0);
     set_members(1, "vvd-");

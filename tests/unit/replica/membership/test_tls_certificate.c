@@ -39,7 +39,7 @@ static void generate(const char *host)
     struct writer roots = writer_of(root, CERTIFICATE_MAX),
                   own = writer_of(leaf, CERTIFICATE_MAX);
 
-    cr_assert_eq(certificate_write_roots(&roster, &roots), ERR_OK);
+    cr_assert_eq(certificate_write_roots(&roster, ROOTS_OF_LIVE, &roots), ERR_OK);
     cr_assert_eq(certificate_write_own(&key, roster.era, host, &own), ERR_OK);
     root[roots.len] = leaf[own.len] = '\0';
 }
