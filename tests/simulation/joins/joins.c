@@ -310,6 +310,19 @@ static void notify_removed(struct machine *m)
     }
 }
 
+/* Checks that a node does not keep its own removal only in memory once its disk works. */
+static void check_removal_saved(struct machine *m)
+{
+    const uint64_t now_ms = m->world->now_ms;
+
+    if (!membership_is_removed(&m->membership) ||
+        !roster_is_live(&m->membership.roster, &m->key.public) ||
+        now_ms < m->disk_fails_ms)
+        m->unsaved_ticks = 0;
+    else if (++m->unsaved_ticks > 2 * MEMBERSHIP_GOSSIP_MS / TICK_MS)
+        broken("machine %u does not save its removal", m->number);
+}
+
 static void tick_machine(struct machine *m)
 {
     struct node_report report;
@@ -326,6 +339,7 @@ static void tick_machine(struct machine *m)
     /* A disk error can be ignored: the next tick retries. */
     (void)etcd_bootstrap_tick(&m->membership, joins_time(m).mono_ms);
     joins_refresh(m);
+    check_removal_saved(m);
     if (m->world->now_ms % NOTIFY_MS == 0)
         notify_removed(m);
 }

@@ -99,6 +99,7 @@ struct machine {
     uint64_t boot_ms, start_ms;
     uint64_t behind_s;      /* how far the machine's wall clock is behind */
     uint64_t disk_fails_ms; /* disk writes fail until this time */
+    unsigned unsaved_ticks; /* see check_removal_saved() */
     /* The route to each other machine is cut until this time. */
     uint64_t cut_ms[JOINS_MACHINES];
     /* When a roster last arrived from each machine; 0 if none has since the last
