@@ -181,57 +181,59 @@
     X(slide_quota, "each count of a quota ends at a time of its own")                    \
     X(fold_any, "a node makes a sum of other nodes' counts, too")
 
-#define JOINS_MUTANTS(X)                                                              \
-    X(invite_twice, "an invitation lets in a second machine")                         \
-    X(invite_for_ever, "an invitation does not end")                                  \
-    X(forget_use, "a restart forgets that an invitation was used")                    \
-    X(trust_applicant, "a machine need not prove that it has the key that it names")  \
-    X(admit_copy, "a machine gets in with the key of another node")                   \
-    X(admit_foreign, "a machine gets in with the log of another cluster")             \
-    X(share_name, "two nodes that joined at the same moment keep one name")           \
-    X(keep_own_entry, "of two entries for one key, a node keeps its own")             \
-    X(revive, "a late list brings a removed node back")                               \
-    X(hear_removed, "a removed node still changes the list")                          \
-    X(use_unsaved, "a list is used though it could not be saved")                     \
-    X(stay_unsaved, "a node that cannot save its own removal goes on")                \
-    X(quarrel, "two nodes that remove each other both go on")                         \
-    X(save_removal_once, "a node does not retry saving its own removal")              \
-    X(tell_once, "a list that was lost is not sent again")                            \
-    X(no_farewell, "a node that was away when it was removed never hears of it")      \
-    X(never_sign, "an inviter does not sign the nodes that it has admitted")          \
-    X(trust_proof, "the signature of an admission proof is not verified")             \
-    X(trust_removed_signer, "a removed node's signature still admits a node")         \
-    X(ignore_introduction, "a node that was down never learns of newer nodes")        \
-    X(abandon_removed, "a removed node that knows no member is never contacted")      \
-    X(trust_old_ack, "the acknowledgement of an earlier drain request counts")        \
-    X(resume_early, "a drained node resumes counting after a short silence")          \
-    X(trust_own_etcd, "etcd's only voter uses it before it has heard from a peer")    \
-    X(take_last_era, "the era of the list that came last wins")                       \
-    X(begin_apart, "etcd is reset while a node is unreachable")                       \
-    X(begin_in_vain, "etcd is reset although it works")                               \
-    X(wait_for_lost, "etcd waits for members that are removed")                       \
-    X(keep_two_voters, "three nodes that become two keep two etcd voters")            \
-    X(remove_quorum, "an etcd voter is removed although the quorum depends on it")    \
-    X(count_on_removed, "a working etcd voter is removed before that of a dead node") \
-    X(leave_early, "a removed node stops its etcd member at once")                    \
-    X(wait_for_lock, "an etcd member waits indefinitely for the restart lock")        \
-    X(keep_hung, "an etcd member that hangs is not restarted")                        \
-    X(keep_stuck, "an etcd member that does not follow the leader is not replaced")   \
-    X(keep_stuck_learner, "a learner that never catches up stays for 15 minutes")     \
-    X(keep_old_learner, "a sole etcd voter promotes the learner of an old image")     \
-    X(keep_stalled, "an etcd leader that cannot commit is reported as working")       \
-    X(stall_when_idle, "an idle etcd leader is reported as stalled")                  \
-    X(keep_diverged, "an etcd voter that accepts no entries is not replaced")         \
-    X(count_on_idle, "a voter counts towards the quorum without accepting a write")   \
-    X(trust_one_commit,                                                               \
-      "a voter that blocks after one commit counts towards the quorum")               \
-    X(never_give_up, "a dead removed voter stays while another cannot be probed")     \
-    X(leave_quorum, "a lagging etcd voter leaves although the quorum depends on it")  \
-    X(count_on_lagging, "a voter that accepts no entries counts towards the quorum")  \
-    X(trust_deposed, "etcd is reset because a deposed leader is stalled")             \
-    X(ignore_term, "a deposed etcd leader is taken for the real one")                 \
-    X(keep_old_image, "an etcd member keeps the data of an old image")                \
-    X(open_old_image, "a sole etcd voter accepts peers")                              \
+#define JOINS_MUTANTS(X)                                                                \
+    X(invite_twice, "an invitation lets in a second machine")                           \
+    X(invite_for_ever, "an invitation does not end")                                    \
+    X(forget_use, "a restart forgets that an invitation was used")                      \
+    X(trust_applicant, "a machine need not prove that it has the key that it names")    \
+    X(admit_copy, "a machine gets in with the key of another node")                     \
+    X(admit_foreign, "a machine gets in with the log of another cluster")               \
+    X(share_name, "two nodes that joined at the same moment keep one name")             \
+    X(keep_own_entry, "of two entries for one key, a node keeps its own")               \
+    X(revive, "a late list brings a removed node back")                                 \
+    X(hear_removed, "a removed node still changes the list")                            \
+    X(use_unsaved, "a list is used though it could not be saved")                       \
+    X(stay_unsaved, "a node that cannot save its own removal goes on")                  \
+    X(quarrel, "two nodes that remove each other both go on")                           \
+    X(save_removal_once, "a node does not retry saving its own removal")                \
+    X(tell_once, "a list that was lost is not sent again")                              \
+    X(no_farewell, "a node that was away when it was removed never hears of it")        \
+    X(never_sign, "an inviter does not sign the nodes that it has admitted")            \
+    X(trust_proof, "the signature of an admission proof is not verified")               \
+    X(trust_removed_signer, "a removed node's signature still admits a node")           \
+    X(ignore_introduction, "a node that was down never learns of newer nodes")          \
+    X(abandon_removed, "a removed node that knows no member is never contacted")        \
+    X(trust_old_ack, "the acknowledgement of an earlier drain request counts")          \
+    X(resume_early, "a drained node resumes counting after a short silence")            \
+    X(trust_own_etcd, "etcd's only voter uses it before it has heard from a peer")      \
+    X(take_last_era, "the era of the list that came last wins")                         \
+    X(begin_apart, "etcd is reset while a node is unreachable")                         \
+    X(begin_in_vain, "etcd is reset although it works")                                 \
+    X(wait_for_lost, "etcd waits for members that are removed")                         \
+    X(keep_two_voters, "three nodes that become two keep two etcd voters")              \
+    X(remove_quorum, "an etcd voter is removed although the quorum depends on it")      \
+    X(count_on_removed, "a working etcd voter is removed before that of a dead node")   \
+    X(leave_early, "a removed node stops its etcd member at once")                      \
+    X(wait_for_lock, "an etcd member waits indefinitely for the restart lock")          \
+    X(keep_hung, "an etcd member that hangs is not restarted")                          \
+    X(keep_stuck, "an etcd member that does not follow the leader is not replaced")     \
+    X(keep_stuck_learner, "a learner that never catches up stays for 15 minutes")       \
+    X(keep_old_learner, "a sole etcd voter promotes the learner of an old image")       \
+    X(keep_stalled, "an etcd leader that cannot commit is reported as working")         \
+    X(stall_when_idle, "an idle etcd leader is reported as stalled")                    \
+    X(keep_diverged, "an etcd voter that accepts no entries is not replaced")           \
+    X(count_on_idle, "a voter counts towards the quorum without accepting a write")     \
+    X(trust_one_commit,                                                                 \
+      "a voter that blocks after one commit counts towards the quorum")                 \
+    X(never_give_up, "a dead removed voter stays while another cannot be probed")       \
+    X(keep_outdated, "a lagging etcd voter keeps a new member from starting")           \
+    X(rely_on_removed, "a working etcd voter is removed before that of a removed node") \
+    X(leave_quorum, "a lagging etcd voter leaves although the quorum depends on it")    \
+    X(count_on_lagging, "a voter that accepts no entries counts towards the quorum")    \
+    X(trust_deposed, "etcd is reset because a deposed leader is stalled")               \
+    X(ignore_term, "a deposed etcd leader is taken for the real one")                   \
+    X(keep_old_image, "an etcd member keeps the data of an old image")                  \
+    X(open_old_image, "a sole etcd voter accepts peers")                                \
     X(found_newer, "the node with the newer etcd begins")
 
 #define MUTANTS(X) \

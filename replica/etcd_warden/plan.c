@@ -34,6 +34,14 @@ static const struct member *own_member(const struct plan_view *v)
     return v->leader != NULL ? member_status_find(v->leader, v->self) : NULL;
 }
 
+static bool has_voter_of_removed_node(const struct plan_view *v)
+{
+    for (const struct member *m = v->leader->members; m < members_end(v); m++)
+        if (!m->learner && is_of_removed_node(v, m))
+            return true;
+    return false;
+}
+
 bool plan_others_healthy(const struct plan_view *v)
 {
     if (v->leader == NULL)
@@ -91,6 +99,19 @@ static bool has_all_wanted_voters(const struct plan_view *v)
     return count > 1 || !MUTANT(keep_two_voters);
 }
 
+/* A new member asks the others for the member list in the order of their URLs, and exits
+ * if the first response does not match its own list (etcd's GetClusterFromRemotePeers()).
+ * A member that lags does not know of the new one yet. */
+static bool may_block_learner(const struct plan_view *v, const struct member *member)
+{
+    const struct member *learner = plan_own_learner(v);
+
+    return learner != NULL && learner->name[0] == '\0' && member != learner &&
+           has_bit(v, v->lagging, member) &&
+           v->elapsed_ms[TIMER_LEARNER] >= PLAN_LEARNER_START_MS &&
+           !MUTANT(keep_outdated);
+}
+
 /* Returns the reason for removing the member from etcd, or NULL if it should stay. */
 static const char *removal_reason(const struct plan_view *v, const struct member *member)
 {
@@ -104,6 +125,11 @@ static const char *removal_reason(const struct plan_view *v, const struct member
         (v->elapsed_ms[TIMER_LEARNER_UNREACHABLE] >= PLAN_LEARNER_UNREACHABLE_MS ||
          v->elapsed_ms[TIMER_LEARNER] >= v->learner_timeout_ms))
         return "it does not catch up, and blocks others from joining";
+    if (may_block_learner(v, member))
+        return "it lags, and may keep a new member from starting";
+    /* A removed node may be switched off at any moment, so its member goes first. */
+    if (is_healthy(v, member) && has_voter_of_removed_node(v) && !MUTANT(rely_on_removed))
+        return NULL;
     if (node != NULL && !roster_is_etcd_member(v->roster, &node->key) &&
         has_all_wanted_voters(v))
         return "the cluster no longer needs its vote";
@@ -207,14 +233,6 @@ static bool is_restart_overdue(const struct plan_view *v)
         ahead++;
     return v->elapsed_ms[TIMER_STALE] >= PLAN_RESTART_MS + ahead * PLAN_STAGGER_MS &&
            !MUTANT(wait_for_lock);
-}
-
-static bool has_voter_of_removed_node(const struct plan_view *v)
-{
-    for (const struct member *m = v->leader->members; m < members_end(v); m++)
-        if (!m->learner && is_of_removed_node(v, m))
-            return true;
-    return false;
 }
 
 static struct step plan_restart(const struct plan_view *v, const struct member *own)

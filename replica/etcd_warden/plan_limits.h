@@ -30,6 +30,8 @@ enum {
     PLAN_LEARNER_UNREACHABLE_MS = 20000,
     PLAN_LEARNER_FIRST_MS = 60000,
     PLAN_LEARNER_MS = 15 * 60 * 1000,
+    /* If a learner has not started after this long, voters that lag are removed. */
+    PLAN_LEARNER_START_MS = 6000,
     /* Voters whose Raft logs have diverged keep a leader, but it commits nothing. So a
      * leader of several voters is sent a test write after PLAN_TEST_WRITE_MS without a
      * commit, and is *stalled* after PLAN_STALLED_MS. An interval between observations

@@ -93,6 +93,8 @@ static void observe_follower(struct plan_view *v, const struct roster_node *node
 
     if (healthy || (follows && MUTANT(count_on_lagging)))
         v->healthy |= bit;
+    else if (s->id != 0)
+        v->lagging |= bit;
     if ((has_moved && (had_moved || MUTANT(trust_one_commit))) ||
         (is_level && MUTANT(count_on_idle)) || (follows && MUTANT(count_on_lagging)))
         v->accepting |= bit;
@@ -183,7 +185,7 @@ void plan_observe(struct plan_view *v, const struct member_status *status,
 {
     v->own = &status[v->self - v->roster->node];
     find_leader(v, status);
-    v->healthy = v->accepting = v->maybe_healthy = v->given_up = 0;
+    v->healthy = v->lagging = v->accepting = v->maybe_healthy = v->given_up = 0;
     v->any_behind = false;
     for (size_t i = 0; i < v->roster->count; i++)
         observe_follower(v, &v->roster->node[i], &status[i], h, now_ms);

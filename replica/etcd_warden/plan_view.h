@@ -74,6 +74,7 @@ struct plan_view {
     bool leader_reachable; /* this node can connect to the leader's etcd peer port */
     /* Sets of members, with one bit per index in the leader's list. */
     unsigned healthy;   /* they name the leader, and have not lagged for PLAN_BEHIND_MS */
+    unsigned lagging;   /* they respond, but are not healthy */
     unsigned accepting; /* they have just accepted the leader's writes */
     /* They are healthy, or of live nodes that do not respond but are not `unreachable`. */
     unsigned maybe_healthy;

@@ -11,8 +11,8 @@
 
 /* Time within which a running member stops trusting a removed node. */
 enum { REVOKE_MS = PLAN_RESTART_MS + ROSTER_ETCD_MEMBERS * PLAN_STAGGER_MS + 20000 };
-/* Time within which a leader drops the dead member of a removed node. */
-enum { DROP_MS = 45000, FIREWALL_MS = 2 * DROP_MS };
+/* The deadlines of check_removals(), and the duration of the fault `firewall`. */
+enum { DROP_MS = 45000, UNBLOCK_MS = 17000, FIREWALL_MS = 2 * DROP_MS };
 
 static unsigned set_size(unsigned set)
 {
@@ -246,6 +246,11 @@ static void remove_member(const struct machine *m, struct machine *leader,
         return;
     if ((leaving != m || m->member.diverged) && !has_majority(leader, etcd->voters))
         broken("machine %u removes a voter that the quorum depends on", m->number);
+    if ((etcd->voters & m->removed) != 0 && (m->live & leaving->bit) != 0 &&
+        leaving != m && !leaving->member.diverged && !is_firewalled(leaving) &&
+        (leaving->member.trusted & m->bit) != 0)
+        broken("machine %u relies on a removed node rather than a working voter",
+               m->number);
     if (leaving != leader &&
         2 * set_size(etcd->voters & diverged) >= set_size(etcd->voters))
         broken("machine %u leaves the quorum to a voter that accepts no entries",
@@ -281,6 +286,17 @@ static bool take_lock(struct machine *leader, const struct step *step)
     return step->lock != LOCK_REQUIRED || (commit(leader) && !leader->data->lock_stuck);
 }
 
+/* Returns the voters that keep a new member from starting. It takes the member list from
+ * the first one that responds, and the model assumes the worst order. */
+static unsigned outdated_voters(const struct machine *leader)
+{
+    unsigned outdated = 0;
+
+    for (struct machine *m = leader->world->machine; m < joins_end(leader->world); m++)
+        outdated |= follows(m, leader) && m->member.diverged ? m->bit : 0;
+    return outdated & leader->data->voters;
+}
+
 /* Executes the steps that are requests to the leader. */
 static void send_to_leader(struct machine *m, struct machine *leader,
                            const struct step *step)
@@ -294,7 +310,7 @@ static void send_to_leader(struct machine *m, struct machine *leader,
         etcd->learner = m->bit;
         etcd->learner_started = etcd->learner_diverged = false;
     } else if (step->kind == STEP_JOIN && m->version >= etcd->version &&
-               !leader->member.isolated) {
+               !leader->member.isolated && outdated_voters(leader) == 0) {
         m->data = etcd;
         m->voters = 0;
         etcd->learner_started = true;
@@ -421,22 +437,39 @@ static void check_revocation(struct machine *m)
         broken("the member of machine %u still trusts a removed node", m->number);
 }
 
-/* Checks that a leader does not keep the dead member of a removed node for long while all
- * other voters work. */
-static void check_dead_voters(struct machine *m)
+/* Returns true if the leader `m` has an `unwanted` voter, and all its other voters work and
+ * are `reliable`. */
+static bool could_remove(const struct machine *m, unsigned unwanted, unsigned reliable)
 {
-    unsigned dead = 0, working = 0;
+    unsigned working = 0;
 
-    for (struct machine *o = m->world->machine; o < joins_end(m->world); o++) {
+    for (struct machine *o = m->world->machine; o < joins_end(m->world); o++)
+        working |= follows(o, m) && !o->member.diverged ? o->bit & reliable : 0;
+    return can_commit(m) && (m->data->voters & unwanted) != 0 &&
+           (m->data->voters & ~(unwanted | working)) == 0;
+}
+
+/* Checks that a leader soon removes the dead member of a removed node, and a voter that
+ * keeps a learner from starting. */
+static void check_removals(struct machine *m)
+{
+    const uint64_t now_ms = m->world->now_ms;
+    const bool leads = m->data != NULL && m->data->leader == m && (m->live & m->bit) != 0;
+    unsigned dead = 0, visible = 0;
+
+    for (struct machine *o = m->world->machine; leads && o < joins_end(m->world); o++) {
         dead |= (m->removed & o->bit) != 0 && !follows(o, m) ? o->bit : 0;
-        working |=
-            (m->live & o->bit) != 0 && follows(o, m) && !o->member.diverged ? o->bit : 0;
+        visible |= follows(o, m) && !is_firewalled(o) ? o->bit : 0;
     }
-    if (m->data == NULL || m->data->leader != m || !can_commit(m) ||
-        (m->data->voters & dead) == 0 || (m->data->voters & ~(dead | working)) != 0)
-        m->member.removable_since_ms = m->world->now_ms;
-    if (m->world->now_ms - m->member.removable_since_ms > DROP_MS)
+    if (!leads || !could_remove(m, dead, m->live))
+        m->member.dead_voter_ms = now_ms;
+    if (!leads || m->data->learner == 0 || m->data->learner_started ||
+        !could_remove(m, outdated_voters(m) & visible, visible & (m->live | m->removed)))
+        m->member.outdated_voter_ms = now_ms;
+    if (now_ms - m->member.dead_voter_ms > DROP_MS)
         broken("machine %u keeps the dead member of a removed node", m->number);
+    if (now_ms - m->member.outdated_voter_ms > UNBLOCK_MS)
+        broken("machine %u keeps a voter that blocks a new member", m->number);
 }
 
 struct node_report joins_etcd_tick(struct machine *m)
@@ -457,7 +490,7 @@ struct node_report joins_etcd_tick(struct machine *m)
     else
         inject_faults(m);
     check_revocation(m);
-    check_dead_voters(m);
+    check_removals(m);
     if (responds(m))
         run_raft(m);
     if (report.era != 0 && (!removed || m->member.running) && rng_chance(&w->rng, 1, 3))

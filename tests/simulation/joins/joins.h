@@ -73,8 +73,8 @@ struct joins_member {
     /* When a diverged member last accepted an entry, and the last commit that it sees. */
     uint64_t accepted_ms, last_index;
     uint64_t firewalled_until_ms;
-    uint64_t removable_since_ms; /* see check_dead_voters() */
-    uint64_t image_era;          /* last era in which the member was the sole voter */
+    uint64_t dead_voter_ms, outdated_voter_ms; /* see check_removals() */
+    uint64_t image_era; /* last era in which the member was the sole voter */
     /* What the process was started with. `trusted` is a set of machines. */
     unsigned trusted;
     uint16_t version;

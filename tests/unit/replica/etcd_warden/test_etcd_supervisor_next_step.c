@@ -256,6 +256,28 @@ Test(warden_plan, of_two_voters_that_have_to_leave_the_dead_one_goes_first)
     }
 }
 
+Test(warden_plan, of_two_working_voters_that_have_to_leave_the_removed_one_goes_first)
+{
+    set_up_view(1, "vvv-");
+    roster.count = 3;
+    remove_node(3);
+    expect_after_writes("123", STEP_REMOVE, 3);
+}
+
+Test(warden_plan, a_lagging_voter_is_removed_only_if_a_learner_fails_to_start)
+{
+    set_up_view(1, "vvva");
+    remove_node(3);
+    status[0].commit_index = status[2].commit_index = 1;
+    EXPECT_WRITES_AFTER(PLAN_LEARNER_START_MS);
+    expect_after_writes("13", STEP_REMOVE, 2);
+    set_members(1, "vvvl");
+    commit("13");
+    now_ms += PLAN_BEHIND_MS;
+    for (unsigned i = 0; i < 3; i++)
+        cr_assert_eq(commit("13").kind, STEP_PROMOTE);
+}
+
 Test(warden_plan, a_voter_that_blocks_on_its_disk_while_etcd_is_idle_is_not_relied_on)
 {
     set_up_view(1, "vvv-");
@@ -266,6 +288,8 @@ Test(warden_plan, a_voter_that_blocks_on_its_disk_while_etcd_is_idle_is_not_reli
     remove_node(2);
     cr_assert_eq(next_step().kind, STEP_NONE);
     cr_assert_eq(commit("123").kind, STEP_NONE);
+    cr_assert_eq(commit("12").kind, STEP_NONE);
+    now_ms += PLAN_BEHIND_MS;
     cr_assert_eq(commit("12").member, 3);
 }
 
