@@ -404,8 +404,10 @@ static void inject_faults(struct machine *m)
         if (m->data->leader == m && set_size(m->data->voters) == ROSTER_ETCD_MEMBERS)
             m->member.deposed_term = m->data->term;
     }
+    /* The quorum is most at risk during a removal, so this fault is more likely then. */
     if (m->voters == ROSTER_ETCD_MEMBERS && !m->member.diverged &&
-        joins_inject(w, JOINS_stuck, 600)) {
+        joins_inject(w, JOINS_stuck,
+                     (m->data->voters & m->removed & ~m->bit) != 0 ? 10 : 600)) {
         *(w->now_ms % 500 == 0 ? &m->member.stuck : &m->member.diverged) = true;
         m->member.accepted_ms = m->data->commit_ms;
         m->member.last_index = m->data->commit_index + rng_between(&w->rng, 0, 2) - 1;
