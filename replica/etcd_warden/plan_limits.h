@@ -46,9 +46,9 @@ enum {
      * commit before it blocks on its disk. So a voter counts towards the quorum for a
      * removal only if it has advanced twice within this time. */
     PLAN_ACCEPTING_MS = 10000,
-    /* The member of a removed node is given up once it has not been healthy for this
-     * long. */
-    PLAN_GIVE_UP_MS = 5000,
+    /* A member is removed for not being healthy only after this long, which outlasts an
+     * election. */
+    PLAN_FAILING_MS = 5000,
     /* etcd keeps one day of history, from which a retried request recovers the counter
      * value that it first got. Once the database reaches PLAN_LARGE_BYTES or half its
      * quota, the history is compacted to this many revisions: one hour at 100 calls a

@@ -93,16 +93,15 @@ static void observe_follower(struct plan_view *v, const struct roster_node *node
 
     if (healthy || (follows && MUTANT(count_on_lagging)))
         v->healthy |= bit;
-    else if (s->id != 0)
-        v->lagging |= bit;
     if ((has_moved && (had_moved || MUTANT(trust_one_commit))) ||
         (is_level && MUTANT(count_on_idle)) || (follows && MUTANT(count_on_lagging)))
         v->accepting |= bit;
     if (healthy || (s->id == 0 && !node->removed && !is_in(v, v->unreachable, node)))
         v->maybe_healthy |= bit;
-    if (duration(&p->failing_since_ms, node->removed && bit != 0 && !healthy, now_ms) >=
-        PLAN_GIVE_UP_MS)
-        v->given_up |= bit;
+    if (duration(&p->failing_since_ms, bit != 0 && !healthy, now_ms) >= PLAN_FAILING_MS) {
+        v->given_up |= node->removed ? bit : 0;
+        v->lagging |= s->id != 0 ? bit : 0;
+    }
     v->any_behind |= p->behind_since_ms != 0;
     if (node == v->self)
         v->behind_ms = behind_ms;

@@ -25,7 +25,7 @@ struct plan_progress {
     uint64_t commit_index;
     uint64_t moved_after_ms;   /* the observation before the index last changed */
     uint64_t behind_since_ms;  /* it differs from the leader's, and has not changed */
-    uint64_t failing_since_ms; /* the node is removed, and its member is not healthy */
+    uint64_t failing_since_ms; /* the member is not healthy */
 };
 
 /* What plan_observe() remembers between calls. */
@@ -74,11 +74,11 @@ struct plan_view {
     bool leader_reachable; /* this node can connect to the leader's etcd peer port */
     /* Sets of members, with one bit per index in the leader's list. */
     unsigned healthy;   /* they name the leader, and have not lagged for PLAN_BEHIND_MS */
-    unsigned lagging;   /* they respond, but are not healthy */
+    unsigned lagging;   /* they respond, but are not healthy for PLAN_FAILING_MS */
     unsigned accepting; /* they have just accepted the leader's writes */
     /* They are healthy, or of live nodes that do not respond but are not `unreachable`. */
     unsigned maybe_healthy;
-    unsigned given_up;  /* of removed nodes, and not healthy for PLAN_GIVE_UP_MS */
+    unsigned given_up;  /* of removed nodes, and not healthy for PLAN_FAILING_MS */
     bool any_behind;    /* some follower is behind without progress */
     uint64_t behind_ms; /* how long this node's member has been behind without progress */
     uint64_t elapsed_ms[PLAN_TIMERS];

@@ -268,12 +268,16 @@ Test(warden_plan, a_lagging_voter_is_removed_only_if_a_learner_fails_to_start)
 {
     set_up_view(1, "vvva");
     remove_node(3);
-    status[0].commit_index = status[2].commit_index = 1;
-    EXPECT_WRITES_AFTER(PLAN_LEARNER_START_MS);
+    EXPECT(STEP_NONE, 0);
+    now_ms += PLAN_LEARNER_START_MS;
+    status[1].leader = 0;
+    EXPECT_WRITES_AFTER(PLAN_FAILING_MS);
     expect_after_writes("13", STEP_REMOVE, 2);
     set_members(1, "vvvl");
     commit("13");
-    now_ms += PLAN_BEHIND_MS;
+    status[1].leader = 0;
+    EXPECT(STEP_PROMOTE, 4);
+    now_ms += PLAN_FAILING_MS;
     for (unsigned i = 0; i < 3; i++)
         cr_assert_eq(commit("13").kind, STEP_PROMOTE);
 }
@@ -317,7 +321,7 @@ Test(warden_plan, a_silent_removed_voter_is_given_up_unless_the_other_is_known_t
     set_up_view(1, "vdd-");
     roster.count = 3;
     remove_node(3);
-    EXPECT_AFTER(PLAN_GIVE_UP_MS, STEP_REMOVE, 3);
+    EXPECT_AFTER(PLAN_FAILING_MS, STEP_REMOVE, 3);
     view.unreachable = 2;
     EXPECT(STEP_NONE, 0);
     view.unreachable = 0;
