@@ -69,10 +69,11 @@ class Voters(JoinTest):
     def test_a_live_and_a_dead_voter_are_removed_together_without_losing_the_quorum(self):
         first, *others = self.made_in_order(3)
         # The warden considers the members in the order of etcd's list.
-        urls = " ".join(member["peerURLs"][0] for member in ManagedEtcdMember(first).ask("cluster/member/list")["members"])
+        members = ManagedEtcdMember(first).ask("cluster/member/list")["members"]
+        urls = " ".join(member["peerURLs"][0] for member in members)
         live, dead = sorted(others, key=lambda node: urls.index(f"//{node.address}:"))
         dead.kill()
-        first.cluster("remove", live.name, dead.name)
+        self.assertIn("Keep removed nodes running", first.cluster("remove", live.name, dead.name))
         self.wait_voters([first])
         self.wait_well([first])
         self.assertEqual(re.findall(r"etcd member at https://(.*):\d+ was removed", first.log()),

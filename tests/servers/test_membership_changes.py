@@ -135,19 +135,29 @@ class Removal(MembershipTest):
         self.wait_well(nodes)
         self.assertConsecutiveFinal(nodes, 10)
 
+    def remove_on_a_terminal(self, node, name, answer):
+        terminal, device = os.openpty()
+        self.addCleanup(os.close, terminal)
+        self.addCleanup(os.close, device)
+        os.write(terminal, answer)
+        return subprocess.run([TALLYCTL, "-c", node.conf, "cluster", "remove", name], stdin=device, stderr=device,
+                              stdout=subprocess.DEVNULL, timeout=seconds(30), check=False).returncode
+
     def test_on_a_terminal_an_unreachable_node_is_removed_only_after_confirmation(self):
         first, second = self.made(2)
         second.kill()
         for answer, code in ((b"\n", 1), (b"y\n", 0)):
             self.assertIn("n2", first.listed())
-            terminal, device = os.openpty()
-            self.addCleanup(os.close, terminal)
-            self.addCleanup(os.close, device)
-            os.write(terminal, answer)
-            done = subprocess.run([TALLYCTL, "-c", first.conf, "cluster", "remove", "n2"], stdin=device, stderr=device,
-                                  stdout=subprocess.DEVNULL, timeout=seconds(30), check=False)
-            self.assertEqual(done.returncode, code)
+            self.assertEqual(self.remove_on_a_terminal(first, "n2", answer), code)
         self.assertNotIn("n2", first.listed())
+
+    def test_removing_a_working_voter_while_another_is_down_warns_of_the_quorum(self):
+        first, _, third = self.made()
+        third.kill()
+        eventually(lambda: not first.listed()["n3"]["connected"], 30, "the node is missed")
+        self.assertEqual(self.remove_on_a_terminal(first, "n2", b"\n"), 1)
+        self.assertRegex(first.cluster("remove", "n2"), "may cost etcd its quorum while n3 is not connected"
+                                                        ".*n2 is no longer in the cluster.*Keep removed nodes running")
 
 
 class SlowLine(MembershipTest):

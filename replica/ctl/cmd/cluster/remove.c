@@ -156,6 +156,11 @@ static void print_losses(const struct removal *r)
         "the removed node rejoins with: tallyctl cluster join --add");
 }
 
+static bool is_interactive(void)
+{
+    return isatty(STDIN_FILENO) && isatty(STDERR_FILENO);
+}
+
 static bool confirm(void)
 {
     char answer[16];
@@ -177,7 +182,7 @@ static enum ctl_exit hand_over(struct removal *r)
     print_losses(r);
     if (force)
         return CTL_OK;
-    if (!isatty(STDIN_FILENO) || !isatty(STDERR_FILENO)) {
+    if (!is_interactive()) {
         if (!any(r, is_incomplete))
             return CTL_OK;
     } else if (confirm()) {
@@ -214,7 +219,7 @@ static enum ctl_exit check_last_blocks(struct removal *r)
     return CTL_FAILED;
 }
 
-/* ---- the command ---- */
+/* ---- etcd's quorum ---- */
 
 static bool is_in_args(const struct ctl *ctl, const char *name)
 {
@@ -224,12 +229,63 @@ static bool is_in_args(const struct ctl *ctl, const char *name)
     return false;
 }
 
+struct quorum_risk {
+    bool needs_leaving; /* the working voters that stay are not a majority */
+    unsigned staying;   /* their number */
+    const char *absent; /* a node that stays but is not connected; NULL if none */
+};
+
+static struct quorum_risk assess_quorum(const struct ctl *ctl, const json_t *status)
+{
+    struct quorum_risk risk = {.absent = NULL};
+    unsigned voters = 0, leaving = 0;
+    const json_t *node;
+    size_t i;
+
+    json_array_foreach(json_object_get(json_object_get(status, "nodes"), "list"), i, node)
+    {
+        const char *name = json_get_text(node, "name", "?"),
+                   *state = json_get_text(node, "etcd", "");
+        const bool up = json_get_true(node, "connected") || json_get_true(node, "self"),
+                   votes = json_get_true(node, "member");
+
+        voters += votes;
+        if (is_in_args(ctl, name))
+            leaving += votes && up;
+        else if (!up)
+            risk.absent = name;
+        else if (strcmp(state, "works") == 0 || strcmp(state, "restarts") == 0)
+            risk.staying += votes;
+    }
+    risk.needs_leaving = leaving > 0 && 2 * risk.staying <= voters;
+    return risk;
+}
+
+/* A removed node soon loses its vote, whether or not it has been replaced, and a lost
+ * quorum is repaired only once all nodes run. No count is at stake, so a script goes on.
+ * Returns false if the operator declines. */
+static bool accept_quorum_risk(const struct ctl *ctl, const struct quorum_risk *risk)
+{
+    if (!risk->needs_leaving || risk->absent == NULL)
+        return true;
+    ctl_complain(
+        "this removal may cost etcd its quorum while %s is not connected. Numbers "
+        "would then be PROVISIONAL until that node is started or removed",
+        risk->absent);
+    if (ctl->cmdline->option[CTL_OPT_FORCE] != NULL || !is_interactive() || confirm())
+        return true;
+    ctl_complain("nothing was removed");
+    return false;
+}
+
+/* ---- the command ---- */
+
 /* Prints the result of a removal. Also names the remaining nodes that a removed node had
  * invited: if the machine was stolen, the thief may have let them in. */
-static void print_removed(const struct removal *r, const json_t *before)
+static void print_removed(const struct removal *r, const json_t *before,
+                          const struct quorum_risk *risk)
 {
     const struct ctl *ctl = r->ctl;
-    bool voter_leaves = false, voter_is_down = false;
     const json_t *node;
     size_t i;
 
@@ -249,20 +305,18 @@ static void print_removed(const struct removal *r, const json_t *before)
 
         if (!is_in_args(ctl, name) && is_in_args(ctl, inviter))
             printf("%s had invited %s, which remains a member.\n", inviter, name);
-        if (json_get_true(node, "member") && json_get_true(node, "connected"))
-            voter_leaves = voter_leaves || is_in_args(ctl, name);
-        else if (json_get_true(node, "member") && !json_get_true(node, "self"))
-            voter_is_down = true;
     }
-    if (voter_leaves && voter_is_down)
-        puts("An etcd member is down. Keep the removed node running for another minute, "
-             "so that etcd keeps its quorum.");
+    if (risk->needs_leaving && risk->staying > 0)
+        puts(
+            "Keep removed nodes running for another minute: etcd needs their votes until "
+            "it has dropped them.");
 }
 
 static enum ctl_exit remove_nodes(struct removal *r, const json_t *status)
 {
+    const struct quorum_risk risk = assess_quorum(r->ctl, status);
     json_t *response;
-    enum ctl_exit code = hand_over(r);
+    enum ctl_exit code = accept_quorum_risk(r->ctl, &risk) ? hand_over(r) : CTL_FAILED;
 
     if (code == CTL_OK)
         code = ctl_request(r->ctl,
@@ -274,7 +328,7 @@ static enum ctl_exit remove_nodes(struct removal *r, const json_t *status)
     if (r->ctl->json)
         ctl_print_json_new(json_pack("{s:O}", "removed", r->names));
     else
-        print_removed(r, status);
+        print_removed(r, status, &risk);
     fflush(stdout);
     return r->ctl->cmdline->option[CTL_OPT_FORCE] != NULL ? CTL_OK : check_last_blocks(r);
 }
