@@ -2,6 +2,7 @@
 
 import base64
 import contextlib
+import json
 import os
 import re
 import shutil
@@ -58,7 +59,9 @@ class Voters(JoinTest):
 
     def test_three_nodes_that_become_two_keep_one_voter_and_survive_the_loss_of_the_second(self):
         first, second, third = self.made_in_order(3)
-        first.cluster("remove", third.name)
+        done = first.ctl("--json", "cluster", "remove", third.name)
+        self.assertEqual(json.loads(done.stdout), {"removed": [third.name]})
+        self.assertIn("Wait a minute before you stop", done.stderr)
         self.wait_voters([first])
         self.wait_well([first, second])
         self.assertConsecutiveFinal([first, second], 1)
@@ -73,7 +76,7 @@ class Voters(JoinTest):
         urls = " ".join(member["peerURLs"][0] for member in members)
         live, dead = sorted(others, key=lambda node: urls.index(f"//{node.address}:"))
         dead.kill()
-        self.assertIn("Keep removed nodes running", first.cluster("remove", live.name, dead.name))
+        self.assertIn("Wait a minute before you stop", first.cluster("remove", live.name, dead.name))
         self.wait_voters([first])
         self.wait_well([first])
         self.assertEqual(re.findall(r"etcd member at https://(.*):\d+ was removed", first.log()),

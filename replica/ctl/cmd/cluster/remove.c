@@ -230,15 +230,15 @@ static bool is_in_args(const struct ctl *ctl, const char *name)
 }
 
 struct quorum_risk {
-    bool needs_leaving; /* the working voters that stay are not a majority */
-    unsigned staying;   /* their number */
-    const char *absent; /* a node that stays but is not connected; NULL if none */
+    bool voter_leaves;  /* one of several voters leaves, and is running */
+    bool needs_leaving; /* the voters that stay and are known to work are no majority */
+    const char *absent; /* a node, preferably a voter, that stays but is not connected */
 };
 
 static struct quorum_risk assess_quorum(const struct ctl *ctl, const json_t *status)
 {
     struct quorum_risk risk = {.absent = NULL};
-    unsigned voters = 0, leaving = 0;
+    unsigned voters = 0, leaving = 0, staying = 0;
     const json_t *node;
     size_t i;
 
@@ -253,11 +253,12 @@ static struct quorum_risk assess_quorum(const struct ctl *ctl, const json_t *sta
         if (is_in_args(ctl, name))
             leaving += votes && up;
         else if (!up)
-            risk.absent = name;
+            risk.absent = votes || risk.absent == NULL ? name : risk.absent;
         else if (strcmp(state, "works") == 0 || strcmp(state, "restarts") == 0)
-            risk.staying += votes;
+            staying += votes;
     }
-    risk.needs_leaving = leaving > 0 && 2 * risk.staying <= voters;
+    risk.voter_leaves = leaving > 0 && voters > 1;
+    risk.needs_leaving = leaving > 0 && 2 * staying <= voters;
     return risk;
 }
 
@@ -280,23 +281,22 @@ static bool accept_quorum_risk(const struct ctl *ctl, const struct quorum_risk *
 
 /* ---- the command ---- */
 
-/* Prints the result of a removal. Also names the remaining nodes that a removed node had
- * invited: if the machine was stolen, the thief may have let them in. */
-static void print_removed(const struct removal *r, const json_t *before,
-                          const struct quorum_risk *risk)
+/* Tells the operator what to do after a removal. Also names the remaining nodes that a
+ * removed node had invited: if the machine was stolen, the thief may have let them in. */
+static void print_advice(const struct removal *r, const json_t *before, bool voter_left)
 {
     const struct ctl *ctl = r->ctl;
+    FILE *out = ctl->json ? stderr : stdout;
     const json_t *node;
     size_t i;
 
-    for (int k = 1; k < ctl->cmdline->arg_count; k++)
-        printf("%s is no longer in the cluster.\n", ctl->cmdline->arg[k]);
     json_array_foreach(r->nodes, i, node)
     {
         if (!json_get_true(node, "connected"))
-            printf("%s has not been notified. Keep it off: until it reaches another "
-                   "node, it may issue duplicate numbers.\n",
-                   json_get_text(node, "name", "?"));
+            fprintf(out,
+                    "%s has not been notified. Keep it off: until it reaches another "
+                    "node, it may issue duplicate numbers.\n",
+                    json_get_text(node, "name", "?"));
     }
     json_array_foreach(json_object_get(json_object_get(before, "nodes"), "list"), i, node)
     {
@@ -304,12 +304,13 @@ static void print_removed(const struct removal *r, const json_t *before,
                    *inviter = json_get_text(node, "invited_by", "");
 
         if (!is_in_args(ctl, name) && is_in_args(ctl, inviter))
-            printf("%s had invited %s, which remains a member.\n", inviter, name);
+            fprintf(out, "%s had invited %s, which remains a member.\n", inviter, name);
     }
-    if (risk->needs_leaving && risk->staying > 0)
-        puts(
-            "Keep removed nodes running for another minute: etcd needs their votes until "
-            "it has dropped them.");
+    /* Another voter may have failed without anyone having noticed yet. */
+    if (voter_left)
+        fputs(
+            "Wait a minute before you stop a removed node: etcd may still need its vote.\n",
+            out);
 }
 
 static enum ctl_exit remove_nodes(struct removal *r, const json_t *status)
@@ -328,7 +329,9 @@ static enum ctl_exit remove_nodes(struct removal *r, const json_t *status)
     if (r->ctl->json)
         ctl_print_json_new(json_pack("{s:O}", "removed", r->names));
     else
-        print_removed(r, status, &risk);
+        for (int i = 1; i < r->ctl->cmdline->arg_count; i++)
+            printf("%s is no longer in the cluster.\n", r->ctl->cmdline->arg[i]);
+    print_advice(r, status, risk.voter_leaves);
     fflush(stdout);
     return r->ctl->cmdline->option[CTL_OPT_FORCE] != NULL ? CTL_OK : check_last_blocks(r);
 }
