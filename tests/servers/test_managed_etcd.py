@@ -82,6 +82,12 @@ class Voters(JoinTest):
         self.assertEqual(re.findall(r"etcd member at https://(.*):\d+ was removed", first.log()),
                          [dead.address, live.address])
 
+    def test_remove_warns_if_the_member_of_a_connected_voter_does_not_work(self):
+        first, second, third = self.made_in_order(3)
+        with stopped([third.etcd_pid()]):
+            eventually(lambda: first.listed()["n3"]["etcd"] == "starts", 30, "the member is reported")
+            self.assertIn("may cost etcd its quorum, because n3 ", first.cluster("remove", second.name))
+
     @pytest.mark.long
     def test_the_last_voter_resumes_although_it_is_killed_right_after_it_removed_the_other(self):
         # SIGTERM ends only this shell, so that etcd is killed without flushing its log.

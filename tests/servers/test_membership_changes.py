@@ -156,8 +156,8 @@ class Removal(MembershipTest):
         third.kill()
         eventually(lambda: not first.listed()["n3"]["connected"], 30, "the node is missed")
         self.assertEqual(self.remove_on_a_terminal(first, "n2", b"\n"), 1)
-        self.assertRegex(first.cluster("remove", "n2"), "may cost etcd its quorum while n3 is not connected"
-                                                        ".*n2 is no longer in the cluster.*Wait a minute before you stop")
+        self.assertRegex(first.cluster("remove", "n2"),
+                         "may cost etcd its quorum, because n3 .*n2 is no longer in the cluster.*Wait a minute before you stop")
 
 
 class SlowLine(MembershipTest):

@@ -232,12 +232,13 @@ static bool is_in_args(const struct ctl *ctl, const char *name)
 struct quorum_risk {
     bool voter_leaves;  /* one of several voters leaves, and is running */
     bool needs_leaving; /* the voters that stay and are known to work are no majority */
-    const char *absent; /* a node, preferably a voter, that stays but is not connected */
+    /* A node, preferably a voter, that stays but is down or lacks a working member. */
+    const char *impaired;
 };
 
 static struct quorum_risk assess_quorum(const struct ctl *ctl, const json_t *status)
 {
-    struct quorum_risk risk = {.absent = NULL};
+    struct quorum_risk risk = {.impaired = NULL};
     unsigned voters = 0, leaving = 0, staying = 0;
     const json_t *node;
     size_t i;
@@ -246,16 +247,19 @@ static struct quorum_risk assess_quorum(const struct ctl *ctl, const json_t *sta
     {
         const char *name = json_get_text(node, "name", "?"),
                    *state = json_get_text(node, "etcd", "");
+        /* "member" marks the wanted voters. A former one votes until etcd drops it. */
         const bool up = json_get_true(node, "connected") || json_get_true(node, "self"),
-                   votes = json_get_true(node, "member");
+                   works = up && (strcmp(state, "works") == 0 ||
+                                  strcmp(state, "restarts") == 0),
+                   votes = works || json_get_true(node, "member");
 
         voters += votes;
         if (is_in_args(ctl, name))
             leaving += votes && up;
-        else if (!up)
-            risk.absent = votes || risk.absent == NULL ? name : risk.absent;
-        else if (strcmp(state, "works") == 0 || strcmp(state, "restarts") == 0)
-            staying += votes;
+        else if (works)
+            staying++;
+        else if (votes || (!up && risk.impaired == NULL))
+            risk.impaired = name;
     }
     risk.voter_leaves = leaving > 0 && voters > 1;
     risk.needs_leaving = leaving > 0 && 2 * staying <= voters;
@@ -267,12 +271,13 @@ static struct quorum_risk assess_quorum(const struct ctl *ctl, const json_t *sta
  * Returns false if the operator declines. */
 static bool accept_quorum_risk(const struct ctl *ctl, const struct quorum_risk *risk)
 {
-    if (!risk->needs_leaving || risk->absent == NULL)
+    if (!risk->needs_leaving || risk->impaired == NULL)
         return true;
     ctl_complain(
-        "this removal may cost etcd its quorum while %s is not connected. Numbers "
-        "would then be PROVISIONAL until that node is started or removed",
-        risk->absent);
+        "this removal may cost etcd its quorum, because %s or its etcd member is not "
+        "working. Numbers would then be PROVISIONAL until you fix what tallyctl status "
+        "reports",
+        risk->impaired);
     if (ctl->cmdline->option[CTL_OPT_FORCE] != NULL || !is_interactive() || confirm())
         return true;
     ctl_complain("nothing was removed");
