@@ -132,7 +132,8 @@ class Removal(MembershipTest):
                 join.kill()
         second.start()
         eventually(lambda: third.status()["nodes"]["to_renumber"] is False, 60, "a new epoch has opened")
-        self.wait_well(nodes)
+        # An etcd that is replaying its log may give a rejoining member its former id. That is repaired after a minute.
+        self.wait_well(nodes, 150)
         self.assertConsecutiveFinal(nodes, 10)
 
     def remove_on_a_terminal(self, node, name, answer):
