@@ -94,9 +94,10 @@ static const struct {
                         "check the state directory's disk and the machine's load"},
     [READINESS_REMOVED] =
         {"this node was removed from its cluster, and refuses all counts",
-         "stop it: systemctl disable --now tally. To rejoin, create an invitation "
-         "on another node, then run here: tallyctl cluster join --add. That also "
-         "delivers any counts that only this node has"},
+         "wait a minute, in case etcd needs its vote, then stop it: systemctl disable "
+         "--now tally. To rejoin, create an invitation on another node, then run here: "
+         "tallyctl cluster join --add. That also delivers any counts that only this node "
+         "has"},
     [READINESS_FULL] =
         {"the disk is full: new counts are refused, or soon will be",
          "free up space on the state directory's file system; counting resumes "

@@ -62,6 +62,7 @@ class Voters(JoinTest):
         done = first.ctl("--json", "cluster", "remove", third.name)
         self.assertEqual(json.loads(done.stdout), {"removed": [third.name]})
         self.assertIn("Wait a minute before you stop", done.stderr)
+        third.wait_problem("wait a minute.*then stop it.*only this node has")
         self.wait_voters([first])
         self.wait_well([first, second])
         self.assertConsecutiveFinal([first, second], 1)

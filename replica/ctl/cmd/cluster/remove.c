@@ -163,11 +163,14 @@ static bool is_interactive(void)
 
 static bool confirm(void)
 {
-    char answer[16];
+    int answer;
 
     fputs("Remove anyway? [y/N] ", stderr);
-    return fgets(answer, sizeof answer, stdin) != NULL &&
-           (answer[0] == 'y' || answer[0] == 'Y');
+    answer = getchar();
+    /* The rest of the line must not answer the next question. */
+    for (int c = answer; c != '\n' && c != EOF;)
+        c = getchar();
+    return answer == 'y' || answer == 'Y';
 }
 
 /* Returns CTL_OK if the removal may proceed. A script may remove an unreachable node
@@ -236,14 +239,31 @@ struct quorum_risk {
     const char *impaired;
 };
 
+/* Returns true if a node that stays cannot connect to one of the ports of `name`. */
+static bool has_blocked_port(const struct ctl *ctl, const json_t *nodes, const char *name)
+{
+    const json_t *closed;
+    size_t i;
+
+    json_array_foreach(json_object_get(nodes, "closed"), i, closed)
+    {
+        if (strcmp(json_get_text(closed, "to", ""), name) == 0 &&
+            !is_in_args(ctl, json_get_text(closed, "from", "")))
+            return true;
+    }
+    return false;
+}
+
 static struct quorum_risk assess_quorum(const struct ctl *ctl, const json_t *status)
 {
     struct quorum_risk risk = {.impaired = NULL};
     unsigned voters = 0, leaving = 0, staying = 0;
-    const json_t *node;
+    const json_t *nodes = json_object_get(status, "nodes"), *node;
     size_t i;
 
-    json_array_foreach(json_object_get(json_object_get(status, "nodes"), "list"), i, node)
+    if (!json_get_true(nodes, "runs_etcd"))
+        return risk;
+    json_array_foreach(json_object_get(nodes, "list"), i, node)
     {
         const char *name = json_get_text(node, "name", "?"),
                    *state = json_get_text(node, "etcd", "");
@@ -256,7 +276,7 @@ static struct quorum_risk assess_quorum(const struct ctl *ctl, const json_t *sta
         voters += votes;
         if (is_in_args(ctl, name))
             leaving += votes && up;
-        else if (works)
+        else if (works && !has_blocked_port(ctl, nodes, name))
             staying++;
         else if (votes || (!up && risk.impaired == NULL))
             risk.impaired = name;
@@ -274,9 +294,9 @@ static bool accept_quorum_risk(const struct ctl *ctl, const struct quorum_risk *
     if (!risk->needs_leaving || risk->impaired == NULL)
         return true;
     ctl_complain(
-        "this removal may cost etcd its quorum, because %s or its etcd member is not "
-        "working. Numbers would then be PROVISIONAL until you fix what tallyctl status "
-        "reports",
+        "this removal may cost etcd its quorum, because %s or its etcd member is down "
+        "or unreachable. Numbers would then be PROVISIONAL until you fix what tallyctl "
+        "status reports",
         risk->impaired);
     if (ctl->cmdline->option[CTL_OPT_FORCE] != NULL || !is_interactive() || confirm())
         return true;
