@@ -383,6 +383,16 @@ class OnHosts(JoinTest):
         self.wait_well(nodes)
         self.assertConsecutiveFinal(nodes, 1)
 
+    def test_remove_warns_of_a_blocked_port_between_the_nodes_that_stay(self):
+        if not shutil.which("nft"):
+            self.skipTest("there is no program nft: install nftables")
+        first, second, third = self.join_all(self.hosts(3))
+        rule = f"ip saddr {third.address} tcp dport 4576 drop;"
+        rules = f"table inet filter {{ chain input {{ type filter hook input priority 0; {rule} }}; }}"
+        self.assertEqual(run_on(second, "nft", rules).stderr, "")
+        second.wait_problem("connections fail to its port 4576 from n3", 60)
+        self.assertIn("may cost etcd its quorum, because n2 ", second.cluster("remove", first.name))
+
     def test_a_clone_of_a_node_starts_no_duplicate_etcd_member_and_can_join_as_a_new_node(self):
         first, second, copy = self.hosts(3)
         self.join_all([first, second])
