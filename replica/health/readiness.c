@@ -95,9 +95,9 @@ static const struct {
     [READINESS_REMOVED] =
         {"this node was removed from its cluster, and refuses all counts",
          "wait a minute, in case etcd needs its vote, then stop it: systemctl disable "
-         "--now tally. To rejoin, create an invitation on another node, then run here: "
-         "tallyctl cluster join --add. That also delivers any counts that only this node "
-         "has"},
+         "--now tally. Or, to rejoin, create an invitation on another node, then run "
+         "here: tallyctl cluster join --add. That also delivers any counts that only "
+         "this node has"},
     [READINESS_FULL] =
         {"the disk is full: new counts are refused, or soon will be",
          "free up space on the state directory's file system; counting resumes "

@@ -393,6 +393,18 @@ class OnHosts(JoinTest):
         second.wait_problem("connections fail to its port 4576 from n3", 60)
         self.assertIn("may cost etcd its quorum, because n2 ", second.cluster("remove", first.name))
 
+    def test_remove_warns_if_the_quorum_rests_on_a_voter_that_only_seems_to_be_down(self):
+        if not shutil.which("nft"):
+            self.skipTest("there is no program nft: install nftables")
+        first, second, third = self.join_all(self.hosts(3))
+        third.kill()
+        rules = ("table inet filter { chain input { type filter hook input priority 0; "
+                 "tcp dport 4574 drop; tcp sport 4574 drop; }; }")
+        self.assertEqual(run_on(second, "nft", rules).stderr, "")
+        eventually(lambda: not first.listed()["n2"]["connected"], 60, "the node is missed")
+        eventually(lambda: first.hear()[1] == "FINAL", 30, "two voters give numbers")
+        self.assertIn("may cost etcd its quorum, because n3 ", first.cluster("remove", second.name, "--force"))
+
     def test_a_clone_of_a_node_starts_no_duplicate_etcd_member_and_can_join_as_a_new_node(self):
         first, second, copy = self.hosts(3)
         self.join_all([first, second])

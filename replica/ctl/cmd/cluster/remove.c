@@ -257,7 +257,7 @@ static bool has_blocked_port(const struct ctl *ctl, const json_t *nodes, const c
 static struct quorum_risk assess_quorum(const struct ctl *ctl, const json_t *status)
 {
     struct quorum_risk risk = {.impaired = NULL};
-    unsigned voters = 0, leaving = 0, staying = 0;
+    unsigned voters = 0, leaving = 0, unseen = 0, staying = 0;
     const json_t *nodes = json_object_get(status, "nodes"), *node;
     size_t i;
 
@@ -274,14 +274,19 @@ static struct quorum_risk assess_quorum(const struct ctl *ctl, const json_t *sta
                    votes = works || json_get_true(node, "member");
 
         voters += votes;
-        if (is_in_args(ctl, name))
+        if (is_in_args(ctl, name)) {
             leaving += votes && up;
-        else if (works && !has_blocked_port(ctl, nodes, name))
+            unseen += votes && !up;
+        } else if (works && !has_blocked_port(ctl, nodes, name)) {
             staying++;
-        else if (votes || (!up && risk.impaired == NULL))
+        } else if (votes || (!up && risk.impaired == NULL)) {
             risk.impaired = name;
+        }
     }
     risk.voter_leaves = leaving > 0 && voters > 1;
+    /* While numbers are FINAL, a voter that this node cannot reach may still be voting. */
+    if (json_get_true(json_object_get(status, "etcd"), "numbers"))
+        leaving += unseen;
     risk.needs_leaving = leaving > 0 && 2 * staying <= voters;
     return risk;
 }
@@ -333,9 +338,9 @@ static void print_advice(const struct removal *r, const json_t *before, bool vot
     }
     /* Another voter may have failed without anyone having noticed yet. */
     if (voter_left)
-        fputs(
-            "Wait a minute before you stop a removed node: etcd may still need its vote.\n",
-            out);
+        fputs("Wait a minute before you stop a removed node or join it again: etcd may "
+              "still need its vote.\n",
+              out);
 }
 
 static enum ctl_exit remove_nodes(struct removal *r, const json_t *status)
