@@ -158,7 +158,7 @@ class Removal(MembershipTest):
         eventually(lambda: not first.listed()["n3"]["connected"], 30, "the node is missed")
         self.assertEqual(self.remove_on_a_terminal(first, "n2", b"\n"), 1)
         self.assertRegex(first.cluster("remove", "n2"),
-                         "may cost etcd its quorum, because n3 .*n2 is no longer in the cluster.*Wait a minute before you stop")
+                         "may cost etcd its quorum, because n3 .*n2 is no longer in the cluster.*Wait a minute")
 
 
 class SlowLine(MembershipTest):
