@@ -22,8 +22,8 @@ pytestmark = [pytest.mark.cluster,
               pytest.mark.skipif(not os.path.isdir(COPY), reason="run sh tests/component/add.sh build/component first")]
 
 
-def names(node):
-    return node.ctl("names", "choir").stdout.split()
+def names(node, check=True):
+    return node.ctl("names", "choir", check=check).stdout.split()
 
 
 def enrol(node, name, verb="enrol"):
@@ -82,7 +82,8 @@ class Names(Cluster):
         c.wipe()
         self.assertEqual(enrol(b, "Bo"), {"status": "PROVISIONAL", "number": 2})
         c.start()
-        eventually(lambda: names(c) == ["Ada", "Bo"], 20, "the third node has them")
+        # The node refuses to read until it has caught up.
+        eventually(lambda: names(c, check=False) == ["Ada", "Bo"], 20, "the third node has them")
         self.wait_same([a, b, c])
         self.assertVerified([a, b, c])
 
