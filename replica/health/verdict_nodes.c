@@ -262,6 +262,24 @@ static void check_etcd_ready(struct checker *c, const json_t *node)
     report_problem(c, what, next_step(state));
 }
 
+/* Reports a member that the cluster no longer needs. It counts towards the quorum until
+ * etcd has dropped it, so its node must not be stopped yet. */
+static void check_surplus_voter(struct checker *c, const json_t *node)
+{
+    char what[TEXT_SIZE];
+
+    if (json_get_true(node, "member") || !(member_equals(node, "etcd", "works") ||
+                                           member_equals(node, "etcd", "restarts") ||
+                                           member_equals(node, "etcd", "starts")))
+        return;
+    snprintf(what, sizeof what, "the etcd member on %s has not left yet",
+             json_get_text(node, "name", "?"));
+    report_problem(c, what,
+                   "wait before you stop a node: etcd needs this member's vote until it "
+                   "has dropped it, normally within seconds. If this lasts more than a "
+                   "minute, check journalctl -u tally on each node");
+}
+
 static void for_each_node(struct checker *c,
                           void (*check)(struct checker *c, const json_t *node))
 {
@@ -276,6 +294,8 @@ static void check_etcd(struct checker *c)
     for_each_node(c, check_etcd_failure);
     if (!c->reported)
         for_each_node(c, check_etcd_ready);
+    if (c->final && !c->reported)
+        for_each_node(c, check_surplus_voter);
     if (!c->final && !c->reported)
         report_problem(
             c,

@@ -70,6 +70,15 @@ class Voters(JoinTest):
         self.assertConsecutiveFinal([first], 3)
         self.assertNotIn("bootstrapping etcd again", first.log())
 
+    def test_status_is_not_ok_until_the_second_of_the_remaining_pair_has_lost_its_vote(self):
+        first, second, third = self.made_in_order(3)
+        third.kill()
+        with stopped([find_pid(first, "warden"), find_pid(second, "warden")]):
+            first.cluster("remove", third.name)
+            first.wait_problem("the etcd member on n2 has not left yet")
+        self.wait_well([first, second])
+        self.assertEqual(voters(first), [first.address])
+
     def test_a_live_and_a_dead_voter_are_removed_together_without_losing_the_quorum(self):
         first, *others = self.made_in_order(3)
         # The warden considers the members in the order of etcd's list.
