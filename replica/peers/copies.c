@@ -1,6 +1,7 @@
 #include "replica/peers/copies.h"
 
 #include "common/base/log.h"
+#include "common/conf/conf.h"
 #include "replica/block/streams.h"
 #include "replica/core/peer_rules.h"
 #include "replica/peers/peer.h"
@@ -75,7 +76,9 @@ uint64_t copies_log_availability(struct peers *p, uint64_t now_ms)
     bool lack = !core_copies_available(node_core(p->config.node));
     struct core_stats figures;
 
-    if (lack == p->copies_lack)
+    /* A value above the maximum is no setting: it drains the node (cluster_settings()). */
+    if (lack == p->copies_lack ||
+        core_copies(node_core(p->config.node)) > CONF_COPIES_MAX)
         return UINT64_MAX;
     if (lack && now_ms - p->begun_ms < PEERS_SILENT_MS)
         return p->begun_ms + PEERS_SILENT_MS;

@@ -160,6 +160,19 @@ class Removal(MembershipTest):
         self.assertRegex(first.cluster("remove", "n2"),
                          "may cost etcd its quorum, because n3 .*n2 is no longer in the cluster.*Wait a minute")
 
+    def test_a_removal_that_leaves_fewer_nodes_than_copies_warns(self):
+        first, second, _ = nodes = self.made()
+        first.node_settings = "copies = 2"
+        first.write_conf()
+        first.stop()
+        first.start()
+        self.wait_well(nodes)
+        self.assertNotIn("copies", first.cluster("remove", "n3"))
+        self.wait_well([first, second])
+        self.assertEqual(self.remove_on_a_terminal(first, "n2", b"\n"), 1)
+        self.assertRegex(first.cluster("remove", "n2"), "copies = 2, but this removal leaves 1 node.*n2 is no longer")
+        self.assertNotIn("copies = 18", second.log())
+
 
 class SlowLine(MembershipTest):
     def test_remove_waits_for_a_slow_handover_and_refuses_to_lose_the_rest(self):

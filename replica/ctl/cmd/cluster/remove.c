@@ -222,7 +222,7 @@ static enum ctl_exit check_last_blocks(struct removal *r)
     return CTL_FAILED;
 }
 
-/* ---- etcd's quorum ---- */
+/* ---- risks to the nodes that stay ---- */
 
 static bool is_in_args(const struct ctl *ctl, const char *name)
 {
@@ -292,18 +292,50 @@ static struct quorum_risk assess_quorum(const struct ctl *ctl, const json_t *sta
 }
 
 /* A removed node soon loses its vote, whether or not it has been replaced, and a lost
- * quorum is repaired only once all nodes run. No count is at stake, so a script goes on.
- * Returns false if the operator declines. */
-static bool accept_quorum_risk(const struct ctl *ctl, const struct quorum_risk *risk)
+ * quorum is repaired only once all nodes run. Returns true if it has warned. */
+static bool warn_of_quorum(const struct quorum_risk *risk)
 {
     if (!risk->needs_leaving || risk->impaired == NULL)
-        return true;
+        return false;
     ctl_complain(
         "this removal may cost etcd its quorum, because %s or its etcd member is down "
         "or unreachable. Numbers would then be PROVISIONAL until you fix what tallyctl "
         "status reports",
         risk->impaired);
-    if (ctl->cmdline->option[CTL_OPT_FORCE] != NULL || !is_interactive() || confirm())
+    return true;
+}
+
+/* Only this node's setting is known here. Returns true if it has warned. */
+static bool warn_of_copies(const struct ctl *ctl, const json_t *status)
+{
+    const uint64_t copies =
+        json_get_unsigned(json_object_get(status, "copies"), "wanted");
+    const json_t *list = json_object_get(json_object_get(status, "nodes"), "list"), *node;
+    size_t i, staying = 0;
+
+    json_array_foreach(list, i, node)
+    {
+        staying += json_get_true(node, "self") ||
+                   !is_in_args(ctl, json_get_text(node, "name", "?"));
+    }
+    if (staying == json_array_size(list) || staying >= copies || copies > CONF_COPIES_MAX)
+        return false;
+    ctl_complain("copies = %" PRIu64 ", but this removal leaves %zu node%s. New counts "
+                 "would then be refused until you add a node, or lower copies in "
+                 "tally.conf and run: systemctl reload tally",
+                 copies, staying, staying == 1 ? "" : "s");
+    return true;
+}
+
+/* No stored count is at stake, so a script goes on. Returns false if the operator
+ * declines. */
+static bool accept_risks(const struct ctl *ctl, const json_t *status,
+                         const struct quorum_risk *risk)
+{
+    const bool quorum = warn_of_quorum(risk), copies = warn_of_copies(ctl, status);
+
+    if ((!quorum && !copies) || ctl->cmdline->option[CTL_OPT_FORCE] != NULL ||
+        !is_interactive() || confirm())
         return true;
     ctl_complain("nothing was removed");
     return false;
@@ -347,7 +379,7 @@ static enum ctl_exit remove_nodes(struct removal *r, const json_t *status)
 {
     const struct quorum_risk risk = assess_quorum(r->ctl, status);
     json_t *response;
-    enum ctl_exit code = accept_quorum_risk(r->ctl, &risk) ? hand_over(r) : CTL_FAILED;
+    enum ctl_exit code = accept_risks(r->ctl, status, &risk) ? hand_over(r) : CTL_FAILED;
 
     if (code == CTL_OK)
         code = ctl_request(r->ctl,
