@@ -530,7 +530,9 @@ static void check_peer_connection(struct verdict *v, const json_t *peer, const c
         add_problem(
             v, VERDICT_ATTENTION,
             "peer %s at %s is reachable but does not respond, %s\n"
-            "check that tallyctl cluster there lists this node. If that machine was "
+            "if tallyctl cluster there shows this cluster without this node for over a "
+            "minute, that machine has returned to an earlier state: get an invitation "
+            "there, and run tallyctl cluster join --add here. If that machine was "
             "reinstalled, run:\n"
             "  tallyctl cluster remove %s",
             name, json_get_text(peer, "address", "?"), when, name);

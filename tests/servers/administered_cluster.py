@@ -348,6 +348,8 @@ class Administrator:
             if any(entry["key"] == reports[node]["key"] for entry in listed(reports[helpers[0]])):
                 self._attempt(self._remove_name, moved[1], node, helpers[0])
             self._attempt(self.join, node, helpers[0], "--add")
+        elif "without this node for over a minute" in advice:
+            return is_overdue and self._rejoin_if_forgotten(node, problem["what"], reports)
         elif helpers and (rejoin := re.search(r"cluster join (--add|--drop)", advice)):
             self._attempt(self.join, node, helpers[0], rejoin[1])
         elif lost := re.search(r"permanently .* tallyctl cluster remove (.+)", advice):
@@ -363,6 +365,17 @@ class Administrator:
         else:
             return False
         return True
+
+    def _rejoin_if_forgotten(self, node, what, reports):
+        """Join the unresponsive peer that `what` names, if it is a member of this cluster that does not list `node`."""
+        known = {entry["key"] for entry in listed(reports[node])}
+        for other, report in reports.items():
+            keys = {entry["key"] for entry in listed(report)}
+            if f" at {other.host.address}:" in what and report.get("key") in known & keys and \
+                    reports[node]["key"] not in keys:
+                self._attempt(self.join, node, other, "--add")
+                return True
+        return False
 
     def _remove_lost(self, node, names, reports):
         """Remove one of these nodes if it is permanently lost, because no machine has its address any more."""

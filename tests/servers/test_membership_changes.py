@@ -345,6 +345,29 @@ class Absence(MembershipTest):
             node.launch()
         eventually(lambda: "n3" in first.listed(), 30, "the inviter knows the node again")
 
+    def test_a_node_rejoins_an_inviter_that_forgot_it_before_it_got_its_proof_of_admission(self):
+        first, second = self.pair()
+        second.cluster("remove", "n1")
+        first.kill()
+        self.wait_well([second])
+        image = os.path.join(self.folder, "image")
+        second.stop()
+        shutil.copytree(second.state, image, ignore=shutil.ignore_patterns("ipc"))
+        newer = self.machine(3)
+        newer.join(second.start().invite()[0])
+        self.assertConsecutiveFinal([newer], 3)
+        for node in (second, newer):
+            node.stop()
+        os.remove(newer.file("admissions"))
+        shutil.rmtree(second.state)
+        os.rename(image, second.state)
+        second.start()
+        newer.start().wait_problem("n2 at .* is reachable but does not respond.* invitation there.* join --add here")
+        newer.join(second.invite()[0], "--add")
+        self.wait_well([second, newer])
+        self.wait_total([second, newer], 3)
+        self.assertConsecutiveFinal([second, newer], 4)
+
     def test_an_old_image_of_the_first_of_a_pair_repeats_no_final_number(self):
         first, second = self.pair()
         image = os.path.join(self.folder, "image")
