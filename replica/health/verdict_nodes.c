@@ -247,12 +247,17 @@ static const char *next_step(const char *state)
            "systemctl restart tally";
 }
 
+/* Returns the state of the node's etcd member, or "" if the node is unreachable. */
+static const char *etcd_state(const json_t *node)
+{
+    return json_get_text(node, "etcd", json_get_true(node, "connected") ? "unknown" : "");
+}
+
 /* Reports an etcd member that is not ready yet, so that the operator does not restart the
  * next node in the meantime. */
 static void check_etcd_ready(struct checker *c, const json_t *node)
 {
-    const char *state =
-        json_get_text(node, "etcd", json_get_true(node, "connected") ? "unknown" : "");
+    const char *state = etcd_state(node);
     char what[TEXT_SIZE];
 
     if (!json_get_true(node, "member") || state[0] == '\0' || strcmp(state, "works") == 0)
@@ -262,18 +267,24 @@ static void check_etcd_ready(struct checker *c, const json_t *node)
     report_problem(c, what, next_step(state));
 }
 
-/* Reports a member that the cluster no longer needs. It counts towards the quorum until
- * etcd has dropped it, so its node must not be stopped yet. */
+/* Reports a node whose member the cluster no longer needs, unless it is known to have no
+ * vote. A voter counts towards the quorum until etcd has dropped it, so its node must not
+ * be stopped yet. */
 static void check_surplus_voter(struct checker *c, const json_t *node)
 {
+    const char *name = json_get_text(node, "name", "?"), *state = etcd_state(node);
     char what[TEXT_SIZE];
 
-    if (json_get_true(node, "member") || !(member_equals(node, "etcd", "works") ||
-                                           member_equals(node, "etcd", "restarts") ||
-                                           member_equals(node, "etcd", "starts")))
+    if (json_get_true(node, "member") || state[0] == '\0' || strcmp(state, "none") == 0 ||
+        strcmp(state, "learns") == 0)
         return;
-    snprintf(what, sizeof what, "the etcd member on %s has not left yet",
-             json_get_text(node, "name", "?"));
+    if (strcmp(state, "unknown") == 0) {
+        snprintf(what, sizeof what, "%s has not reported whether it runs an etcd member",
+                 name);
+        report_problem(c, what, next_step(state));
+        return;
+    }
+    snprintf(what, sizeof what, "the etcd member on %s has not left yet", name);
     report_problem(c, what,
                    "wait before you stop a node: etcd needs this member's vote until it "
                    "has dropped it, normally within seconds. If this lasts more than a "

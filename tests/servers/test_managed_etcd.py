@@ -79,6 +79,19 @@ class Voters(JoinTest):
         self.wait_well([first, second])
         self.assertEqual(voters(first), [first.address])
 
+    def test_status_is_not_ok_while_a_surplus_voter_cannot_check_its_member(self):
+        first, second, third = self.made_in_order(3)
+        third.kill()
+        roots = second.file("etcd", "roots.pem")
+        with stopped([find_pid(first, "warden")]):
+            # As on a full disk, the node cannot write the certificates for the new list, which its warden waits for.
+            os.mkdir(roots + ".new")
+            first.cluster("remove", third.name)
+            first.wait_problem("n2 has not reported whether it runs an etcd member")
+            os.rmdir(roots + ".new")
+        self.wait_well([first, second])
+        self.assertEqual(voters(first), [first.address])
+
     def test_a_live_and_a_dead_voter_are_removed_together_without_losing_the_quorum(self):
         first, *others = self.made_in_order(3)
         # The warden considers the members in the order of etcd's list.

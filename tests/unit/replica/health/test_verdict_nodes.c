@@ -227,6 +227,26 @@ Test(verdict_nodes, each_waiting_state_names_its_deadline_and_next_step)
     }
 }
 
+Test(verdict_nodes, a_node_that_needs_no_member_is_reported_while_it_may_still_vote)
+{
+    static const char *const voting[] = {"works", "restarts", "starts",
+                                         "waits", "full",     "stalled"};
+
+    set_field(2, "member", json_false());
+    for (size_t i = 0; i < sizeof voting / sizeof *voting; i++) {
+        set_field(2, "etcd", json_string(voting[i]));
+        expect_problems(1, "ATTENTION: the etcd member on c has not left yet");
+    }
+    set_field(2, "etcd", json_string("unknown"));
+    expect_problems(1, "ATTENTION: c has not reported whether it runs an etcd member");
+    set_field(2, "etcd", json_null());
+    expect_problems(1, "ATTENTION: c has not reported whether it runs an etcd member");
+    set_field(2, "etcd", json_string("none"));
+    expect_problems(0, "");
+    take_down(2);
+    expect_problems(0, "");
+}
+
 Test(verdict_nodes, an_uninvited_peer_without_an_etcd_state_must_run_cluster_adopt)
 {
     set_field(1, "etcd", json_null());
