@@ -579,7 +579,7 @@ uint64_t cluster_tick(struct cluster *c, uint64_t now_ms)
         removed_nodes_tick(&c->removed_nodes, now_ms);
     }
     if (cluster_runs_etcd(c)) {
-        warden_status_read(c->warden_shm, &c->warden_status);
+        warden_status_read(c->warden_shm, now_ms, &c->warden_status);
         report = c->warden_status.report;
     }
     report.final = core_number_status(node_core(c->node)) == STATUS_FINAL;

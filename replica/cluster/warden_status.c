@@ -4,6 +4,7 @@
 
 struct warden_status_shm {
     SHMEM_BUFFER(sizeof(struct warden_status)) status;
+    _Atomic uint64_t heartbeat_ms;
 };
 
 struct warden_status_shm *warden_status_map(void)
@@ -17,8 +18,15 @@ void warden_status_publish(struct warden_status_shm *shm,
     SHMEM_PUBLISH(shm->status, status, sizeof *status);
 }
 
-void warden_status_read(const struct warden_status_shm *shm, struct warden_status *status)
+void warden_status_heartbeat(struct warden_status_shm *shm, uint64_t now_ms)
 {
-    if (!SHMEM_READ(shm->status, status, sizeof *status))
+    shm->heartbeat_ms = now_ms;
+}
+
+void warden_status_read(const struct warden_status_shm *shm, uint64_t now_ms,
+                        struct warden_status *status)
+{
+    if (now_ms > shm->heartbeat_ms + WARDEN_STATUS_EXPIRY_MS ||
+        !SHMEM_READ(shm->status, status, sizeof *status))
         *status = (struct warden_status){0};
 }

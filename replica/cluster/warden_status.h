@@ -5,6 +5,8 @@
 #define REPLICA_CLUSTER_WARDEN_STATUS_H
 #include "replica/membership/node_report_gossip_msg.h"
 
+enum { WARDEN_STATUS_EXPIRY_MS = 5000 };
+
 struct warden_status {
     struct node_report report;
     char reason[400]; /* why the member is not running, for the operator; or "" */
@@ -19,8 +21,11 @@ struct warden_status_shm *warden_status_map(void);
  * master while no warden is running. */
 void warden_status_publish(struct warden_status_shm *shm,
                            const struct warden_status *status);
-/* Copies the published status into *status, or zeroes it if there is none yet. */
-void warden_status_read(const struct warden_status_shm *shm,
+/* Shows that the warden is still running. It must call this whenever it waits. */
+void warden_status_heartbeat(struct warden_status_shm *shm, uint64_t now_ms);
+/* Copies the published status into *status. Zeroes it, which means ETCD_UNKNOWN, if there
+ * is none yet or the last heartbeat is older than WARDEN_STATUS_EXPIRY_MS. */
+void warden_status_read(const struct warden_status_shm *shm, uint64_t now_ms,
                         struct warden_status *status);
 
 #endif

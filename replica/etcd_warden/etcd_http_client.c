@@ -25,6 +25,7 @@ struct warden_requests {
     struct etcd_http_config http_config;
     char connect_to[CONF_CONNECT_TO_SIZE];
     size_t outstanding; /* requests still waiting for a response */
+    struct warden_status_shm *shm;
     bool stopping;
 };
 
@@ -38,7 +39,7 @@ static void on_tick(uv_timer_t *timer)
     (void)timer;
 }
 
-struct warden_requests *warden_requests_new(void)
+struct warden_requests *warden_requests_new(struct warden_status_shm *shm)
 {
     struct warden_requests *r = calloc(1, sizeof *r);
 
@@ -46,6 +47,7 @@ struct warden_requests *warden_requests_new(void)
         free(r);
         return NULL;
     }
+    r->shm = shm;
     r->http_config = (struct etcd_http_config){
         .ca = ETCD_ROOTS_PATH, .cert = ETCD_CERT_PATH, .key = ETCD_KEY_PATH};
     uv_timer_init(&r->loop, &r->tick);
@@ -136,6 +138,7 @@ void warden_requests_send(struct warden_requests *r, struct member_request *list
     }
     while (r->outstanding > 0) {
         uv_run(&r->loop, UV_RUN_ONCE);
+        warden_status_heartbeat(r->shm, clock_mono_ms());
         if (is_interrupted(r))
             warden_requests_disconnect(r);
     }
@@ -200,6 +203,7 @@ void warden_requests_check_ports(struct warden_requests *r, struct port_check *l
             warden_requests_stopping(r) || clock_mono_ms() >= deadline_ms;
 
         poll(polled, count, expired ? 0 : SIGNAL_POLL_MS);
+        warden_status_heartbeat(r->shm, clock_mono_ms());
         for (size_t i = 0; i < count; i++) {
             if (polled[i].fd >= 0 && (expired || polled[i].revents != 0)) {
                 finish_check(&list[i], &polled[i]);

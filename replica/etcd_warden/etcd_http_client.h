@@ -7,6 +7,7 @@
 #define REPLICA_ETCD_WARDEN_ETCD_HTTP_CLIENT_H
 #include <jansson.h>
 
+#include "replica/cluster/warden_status.h"
 #include "replica/membership/roster.h"
 
 enum { WARDEN_REQUESTS_TIMEOUT_MS = 1000, WARDEN_REQUESTS_MAX = 2 * ROSTER_MAX };
@@ -14,8 +15,8 @@ enum { WARDEN_REQUESTS_TIMEOUT_MS = 1000, WARDEN_REQUESTS_MAX = 2 * ROSTER_MAX }
 struct warden_requests;
 
 /* Creates a client that authenticates with the TLS files of cluster/cluster_state_files.h. Returns NULL
- * if out of memory. */
-struct warden_requests *warden_requests_new(void);
+ * if out of memory. While it waits, it sends the warden's heartbeats to `shm`. */
+struct warden_requests *warden_requests_new(struct warden_status_shm *shm);
 /* Sets how to reach this node's own member (cluster/own_address.h). */
 void warden_requests_set_own(struct warden_requests *r, const char *peer_listen,
                              const char *address);

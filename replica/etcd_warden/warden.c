@@ -422,7 +422,8 @@ static bool is_same_file(const struct stat *a, const struct stat *b)
 
 /* Sleeps until the next iteration is due, the roster file differs from `roster_stat`, the
  * etcd process exits, or SIGTERM arrives. */
-static void sleep_until_due(struct loop_state *s, const struct stat *roster_stat)
+static void sleep_until_due(struct loop_state *s, struct warden_status_shm *shm,
+                            const struct stat *roster_stat)
 {
     const uint64_t now_ms = clock_mono_ms();
     const unsigned pause_ms = s->healthy                                ? HEALTHY_MS
@@ -440,6 +441,7 @@ static void sleep_until_due(struct loop_state *s, const struct stat *roster_stat
            !warden_requests_stopping(s->w.requests)) {
         const int signo = sigtimedwait(&signals, NULL, &slice);
 
+        warden_status_heartbeat(shm, clock_mono_ms());
         /* Keep SIGTERM pending for warden_requests_stopping(). */
         if (signo == SIGTERM)
             raise(SIGTERM);
@@ -494,7 +496,7 @@ int warden_main(const struct conf *conf, struct warden_status_shm *shm)
     struct warden *w = &loop.w;
 
     w->conf = conf;
-    w->requests = warden_requests_new();
+    w->requests = warden_requests_new(shm);
     if (w->requests == NULL || sodium_init() < 0) {
         log_error("cannot start: out of memory");
         return EXIT_FAILURE;
@@ -504,7 +506,7 @@ int warden_main(const struct conf *conf, struct warden_status_shm *shm)
 
         (void)stat(ROSTER_FILE, &roster_stat);
         run_iteration(&loop, shm);
-        sleep_until_due(&loop, &roster_stat);
+        sleep_until_due(&loop, shm, &roster_stat);
     }
     warden_stop_member(w);
     return EXIT_SUCCESS;

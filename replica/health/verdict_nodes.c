@@ -242,9 +242,9 @@ static const char *next_step(const char *state)
     for (size_t i = 0; i < sizeof steps / sizeof *steps; i++)
         if (strcmp(state, steps[i].state) == 0)
             return steps[i].text;
-    return "wait: that node has not checked its member yet. If this lasts more than a "
-           "minute, check its free disk space and journalctl -u tally, and run there: "
-           "systemctl restart tally";
+    return "wait: that node has not checked its member recently. If this lasts more than "
+           "a minute, check its disk, its free space, its DNS and journalctl -u tally, "
+           "and then run there: systemctl restart tally";
 }
 
 /* Returns the state of the node's etcd member, or "" if the node is unreachable. */
@@ -267,16 +267,15 @@ static void check_etcd_ready(struct checker *c, const json_t *node)
     report_problem(c, what, next_step(state));
 }
 
-/* Reports a node whose member the cluster no longer needs, unless it is known to have no
- * vote. A voter counts towards the quorum until etcd has dropped it, so its node must not
+/* Reports a node whose member the cluster no longer needs, until it is known to have
+ * none. A voter counts towards the quorum until etcd has dropped it, so its node must not
  * be stopped yet. */
 static void check_surplus_voter(struct checker *c, const json_t *node)
 {
     const char *name = json_get_text(node, "name", "?"), *state = etcd_state(node);
     char what[TEXT_SIZE];
 
-    if (json_get_true(node, "member") || state[0] == '\0' || strcmp(state, "none") == 0 ||
-        strcmp(state, "learns") == 0)
+    if (json_get_true(node, "member") || state[0] == '\0' || strcmp(state, "none") == 0)
         return;
     if (strcmp(state, "unknown") == 0) {
         snprintf(what, sizeof what, "%s has not reported whether it runs an etcd member",

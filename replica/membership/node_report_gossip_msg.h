@@ -12,7 +12,7 @@
 /* The states of a node's etcd member, each with its name in `tallyctl cluster` and in
  * JSON. A state's position is its value on the wire, so never reorder or reuse one. */
 #define MEMBER_STATES(X)                                                       \
-    X(UNKNOWN, "unknown") /* the node has not checked its member yet */        \
+    X(UNKNOWN, "unknown") /* the node has no recent result for its member */   \
     X(OTHER, "other")     /* tally.conf names an external etcd */              \
     X(NONE, "none")       /* the node is not meant to run a member */          \
     X(MISSING, "missing") /* etcd is not installed */                          \

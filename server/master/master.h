@@ -100,7 +100,9 @@ struct master {
     struct site site[SITES];
     struct slot warden; /* runs this node's member of etcd */
     struct warden_status_shm *warden_status;
-    bool warden_ends;   /* it was asked to */
+    bool warden_ends; /* it was asked to */
+    /* When a warden that was asked to exit is killed. */
+    uint64_t warden_kill_ms;
     uint8_t state_bits; /* as the state process said them last */
     bool
         list_asked; /* the list of nodes may have another name for this node, or be new */

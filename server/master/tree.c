@@ -23,6 +23,8 @@
 enum {
     /* For the state process to write its last checkpoint. */
     STATE_GRACE_MS = 60000,
+    /* For the warden to transfer etcd's leadership and stop its member. */
+    WARDEN_GRACE_MS = 10000,
     /* How often the manager is told, and the state process asked, within the time that they wait for a word. */
     BEATS = 4,
     /* The longest time between two of these: the unit's limits for a start and an end are a few minutes. */
@@ -133,14 +135,29 @@ static bool warden_wanted(const struct master *m)
     return state_wanted(m) && (m->state_bits & STATE_RUNS_ETCD) != 0;
 }
 
+static void end_warden(struct master *m)
+{
+    m->warden_ends = m->warden.now.pid > 0;
+    m->warden_kill_ms = clock_mono_ms() + WARDEN_GRACE_MS;
+    signal_process(&m->warden.now, SIGTERM);
+}
+
+static void kill_warden_if_due(struct master *m, uint64_t now)
+{
+    if (!m->warden_ends || now < m->warden_kill_ms)
+        return;
+    log_warn("warden (pid %d) did not exit in time: killing it", (int)m->warden.now.pid);
+    m->warden_kill_ms = UINT64_MAX;
+    signal_process(&m->warden.now, SIGKILL);
+}
+
 /* The state process needs etcd for its last answers. */
 static void end_warden_if_due(struct master *m)
 {
     if (m->warden.now.pid == 0 || m->warden_ends || warden_wanted(m) ||
         (m->phase == PHASE_STATE_ENDS && m->state.now.pid > 0))
         return;
-    m->warden_ends = true;
-    signal_process(&m->warden.now, SIGTERM);
+    end_warden(m);
 }
 
 static bool workers_wanted(const struct master *m)
@@ -180,6 +197,7 @@ void tree_start_due(struct master *m, uint64_t now)
     if (warden_wanted(m) && now >= slot_due(&m->warden))
         spawn_warden(m);
     end_warden_if_due(m);
+    kill_warden_if_due(m, now);
     for (unsigned i = 0; i < m->workers && workers_wanted(m); i++) {
         struct slot *slot = &m->worker[i];
 
@@ -216,6 +234,8 @@ uint64_t tree_due_ms(const struct master *m)
             due = min_u64(due, slot_due(&site->slot));
     if (warden_wanted(m))
         due = min_u64(due, slot_due(&m->warden));
+    if (m->warden_ends)
+        due = min_u64(due, m->warden_kill_ms);
     if (workers_wanted(m))
         due = min_u64(due, replace_due(m));
     for (unsigned i = 0; i < m->workers && workers_wanted(m); i++)
@@ -451,8 +471,7 @@ void tree_renew_state(struct master *m)
     m->renewing = true;
     signal_process(&m->state.now, SIGTERM);
     /* etcd listens at the address of peer-listen, too. */
-    m->warden_ends = m->warden.now.pid > 0;
-    signal_process(&m->warden.now, SIGTERM);
+    end_warden(m);
 }
 
 static bool asks_for_successor(int status)

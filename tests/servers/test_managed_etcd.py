@@ -10,7 +10,7 @@ import signal
 
 import pytest
 
-from harness import eventually, run
+from harness import eventually, run, seconds
 from joined_cluster import JoinTest, Load, ManagedEtcdMember, finish
 
 pytestmark = [pytest.mark.cluster, pytest.mark.slow]
@@ -91,6 +91,16 @@ class Voters(JoinTest):
             os.rmdir(roots + ".new")
         self.wait_well([first, second])
         self.assertEqual(voters(first), [first.address])
+
+    def test_a_hung_warden_is_reported_and_does_not_hold_up_the_advised_restart(self):
+        first, second = self.made(2)
+        warden = find_pid(second, "warden")
+        os.kill(warden, signal.SIGSTOP)
+        first.wait_problem("n2 has not reported whether it runs an etcd member.*systemctl restart tally")
+        second.master.send_signal(signal.SIGTERM)
+        second.wait_log(rf"warden \(pid {warden}\) did not exit in time: killing it", 30)
+        self.assertEqual(second.master.wait(seconds(20)), 0)
+        self.wait_well([first, second.start()])
 
     def test_a_live_and_a_dead_voter_are_removed_together_without_losing_the_quorum(self):
         first, *others = self.made_in_order(3)

@@ -208,6 +208,7 @@ Test(verdict_nodes, the_operator_is_told_to_wait_if_no_action_is_needed)
     set_field(2, "etcd", json_string("learns"));
     expect_problems(1, "ATTENTION: the etcd member on c is not ready (learns)\nwait");
     set_field(2, "member", json_false());
+    set_field(2, "etcd", json_string("none"));
     expect_problems(0, "");
     lose_final_numbers();
     expect_problems(1, "NOT OK: numbers are not FINAL: the nodes have yet to agree");
@@ -229,8 +230,8 @@ Test(verdict_nodes, each_waiting_state_names_its_deadline_and_next_step)
 
 Test(verdict_nodes, a_node_that_needs_no_member_is_reported_while_it_may_still_vote)
 {
-    static const char *const voting[] = {"works", "restarts", "starts",
-                                         "waits", "full",     "stalled"};
+    static const char *const voting[] = {"works",  "restarts", "starts", "waits",
+                                         "learns", "full",     "stalled"};
 
     set_field(2, "member", json_false());
     for (size_t i = 0; i < sizeof voting / sizeof *voting; i++) {
