@@ -92,7 +92,8 @@ class Removal(MembershipTest):
         for node in (first, second):
             node.ctl("verify")
 
-    def test_a_removed_node_rejoins_from_a_new_address_although_a_restore_has_undone_its_removal(self):
+    def undo_removal_by_restore(self):
+        """Return a stopped pair whose first node has forgotten that it removed the second."""
         first, second = self.pair()
         backup = os.path.join(self.folder, "backup")
         first.ctl("backup", "--with-key", backup)
@@ -105,6 +106,18 @@ class Removal(MembershipTest):
         first.ctl("restore", backup)
         first.node_settings = "join-wait = 1s"  # The only peer in its backup is gone, so it would wait in vain.
         first.write_conf()
+        return first, second
+
+    def test_a_removed_node_rejoins_from_its_old_address_although_a_restore_has_undone_its_removal(self):
+        first, second = self.undo_removal_by_restore()
+        invitation, = first.start().invite()
+        self.assertIn("tallyctl cluster remove n2", second.start().join(invitation, "--add", code=1))
+        first.cluster("remove", "n2")
+        self.assertIn("Numbers are FINAL", second.join(invitation, "--add"))
+        self.assertConsecutiveFinal([first, second], 4)
+
+    def test_a_removed_node_rejoins_from_a_new_address_although_a_restore_has_undone_its_removal(self):
+        first, second = self.undo_removal_by_restore()
         second.address = "127.0.0.3"
         second.write_conf()
         invitation, = first.start().invite()

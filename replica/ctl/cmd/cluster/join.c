@@ -76,6 +76,11 @@ static const json_t *node_list(const json_t *status)
     return json_object_get(json_object_get(status, "nodes"), "list");
 }
 
+static bool is_removed(const json_t *status)
+{
+    return json_get_true(json_object_get(status, "nodes"), "removed");
+}
+
 /* Sets j->has_roster and j->knows_inviter. Returns the name of another live node in this
  * node's roster, or NULL if there is none or this node is not a member. */
 static const char *inspect_roster(struct join *j)
@@ -99,7 +104,7 @@ static const char *inspect_roster(struct join *j)
         if (!json_get_true(node, "self") && other == NULL)
             other = json_get_text(node, "name", "?");
     }
-    return json_get_true(json_object_get(j->status, "nodes"), "removed") ? NULL : other;
+    return is_removed(j->status) ? NULL : other;
 }
 
 static enum ctl_exit require_add_or_drop(struct join *j)
@@ -117,19 +122,33 @@ static enum ctl_exit require_add_or_drop(struct join *j)
     return CTL_FAILED;
 }
 
+static void complain_of_removed_key(const char *name)
+{
+    ctl_complain(
+        "this machine has the key of %s, which was removed. Join with a new key: "
+        "--add delivers the counts that only this machine has, and --drop discards them",
+        name);
+}
+
 /* Checks whether the node may join without --add or --drop, which add its existing totals
  * to the cluster's or discard them. A node that moves to another cluster takes a new key,
- * so that its old cluster no longer treats it as a member. */
+ * so that its old cluster no longer treats it as a member. So does a removed node: an
+ * inviter that has missed the removal, or was restored from a backup, would accept the
+ * revoked key. */
 static enum ctl_exit check_local_node(struct join *j)
 {
     const char *other = inspect_roster(j);
 
     j->has_blocks = json_get_number(j->status, "streams") > 0;
-    j->new_key = j->has_roster && !j->knows_inviter;
+    j->new_key = j->has_roster && (!j->knows_inviter || is_removed(j->status));
     j->without_counts =
         j->has_roster ? j->new_key && !(j->add && j->has_blocks) : j->drop;
     if (!j->new_key || j->add || j->drop)
         return CTL_OK;
+    if (j->knows_inviter && j->has_blocks) {
+        complain_of_removed_key(json_get_text(j->status, "node", "?"));
+        return CTL_FAILED;
+    }
     if (other == NULL)
         return j->has_blocks ? require_add_or_drop(j) : CTL_OK;
     ctl_complain(
@@ -215,10 +234,7 @@ static void print_refusal(const struct join_response *response)
             response->name, host, response->name);
         break;
     case ADMISSION_REMOVED:
-        ctl_complain(
-            "this machine has the key of %s, which was removed. Join with a new key: "
-            "--add delivers the counts that only this machine has, and --drop discards them",
-            response->name);
+        complain_of_removed_key(response->name);
         break;
     case ADMISSION_ADDRESS_IN_USE:
         ctl_complain(
@@ -256,10 +272,6 @@ static bool needs_new_key(const struct join *j)
  * shows that the node has to give up either, and the options permit that, tries again. */
 static enum ctl_exit negotiate_admission(struct join *j)
 {
-    /* The inviter still lists a removed node's key if it was restored from a backup that
-     * predates the removal. */
-    const bool removed = json_get_true(json_object_get(j->status, "nodes"), "removed");
-
     for (;;) {
         const enum ctl_exit code = request_admission(j);
 
@@ -272,7 +284,7 @@ static enum ctl_exit negotiate_admission(struct join *j)
         } else if (needs_new_key(j) && (!j->has_blocks || j->drop)) {
             j->new_key = true;
         } else if (needs_new_key(j) && j->add &&
-                   (removed || j->response.verdict != ADMISSION_KEY_IN_USE)) {
+                   j->response.verdict != ADMISSION_KEY_IN_USE) {
             /* A removed node keeps its log, so that replication delivers exactly the
              * blocks that the cluster lacks. */
             j->new_key = true;
@@ -359,7 +371,7 @@ static void poll_status(struct join *j, json_t **status)
 
 static bool is_connected(const struct join *j, const json_t *status)
 {
-    return node_list(status) != NULL &&
+    return node_list(status) != NULL && !is_removed(status) &&
            strcmp(json_get_text(status, "key", ""), j->key) == 0 &&
            json_get_number(json_object_get(status, "peers"), "connected") > 0;
 }
