@@ -92,6 +92,18 @@ class Removal(MembershipTest):
         for node in (first, second):
             node.ctl("verify")
 
+    def test_join_fails_if_the_node_learns_of_its_removal_while_the_command_waits(self):
+        first, second, third = self.made(3)
+        for node in (second, third):
+            node.stop()
+        first.cluster("remove", "n3", "--force")
+        first.stop()
+        invitation, = second.start().invite()
+        joining = third.start().begin("join", invitation, "--no-install", "--add")
+        self.assertIn("has joined", joining.stdout.readline())
+        first.start()
+        self.assertIn("this node was removed", finish(joining, 1))
+
     def undo_removal_by_restore(self):
         """Return a stopped pair whose first node has forgotten that it removed the second."""
         first, second = self.pair()

@@ -462,6 +462,12 @@ static json_t *wait_until_healthy(struct join *j, json_t **status)
                        json_get_true(json_object_get(*status, "nodes"), "to_renumber");
 
         json_array_clear(problems);
+        if (is_removed(*status)) {
+            collect_problem(problems, VERDICT_NOT_OK,
+                            "this node was removed, which it has only now learned",
+                            "run this command again, with --add and a new invitation");
+            return problems;
+        }
         verdict_nodes_check(*status, collect_problem, problems);
         if (!needs_operator(*status))
             unblocked_ms = now_ms;
