@@ -26,7 +26,8 @@ void warden_status_heartbeat(struct warden_status_shm *shm, uint64_t now_ms)
 void warden_status_read(const struct warden_status_shm *shm, uint64_t now_ms,
                         struct warden_status *status)
 {
-    if (now_ms > shm->heartbeat_ms + WARDEN_STATUS_EXPIRY_MS ||
-        !SHMEM_READ(shm->status, status, sizeof *status))
+    if (!SHMEM_READ(shm->status, status, sizeof *status) ||
+        (now_ms > shm->heartbeat_ms + WARDEN_STATUS_EXPIRY_MS &&
+         status->report.state != ETCD_NONE))
         *status = (struct warden_status){0};
 }

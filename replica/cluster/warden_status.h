@@ -24,7 +24,8 @@ void warden_status_publish(struct warden_status_shm *shm,
 /* Shows that the warden is still running. It must call this whenever it waits. */
 void warden_status_heartbeat(struct warden_status_shm *shm, uint64_t now_ms);
 /* Copies the published status into *status. Zeroes it, which means ETCD_UNKNOWN, if there
- * is none yet or the last heartbeat is older than WARDEN_STATUS_EXPIRY_MS. */
+ * is none yet or the last heartbeat is older than WARDEN_STATUS_EXPIRY_MS. ETCD_NONE
+ * does not expire: a hung warden starts no member, and ETCD_UNKNOWN holds up repairs. */
 void warden_status_read(const struct warden_status_shm *shm, uint64_t now_ms,
                         struct warden_status *status);
 

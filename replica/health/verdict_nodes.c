@@ -254,16 +254,23 @@ static const char *etcd_state(const json_t *node)
 }
 
 /* Reports an etcd member that is not ready yet, so that the operator does not restart the
- * next node in the meantime. */
+ * next node in the meantime. An unknown state matters on any node: the node may still have
+ * a vote, and etcd's repairs wait for its report. */
 static void check_etcd_ready(struct checker *c, const json_t *node)
 {
-    const char *state = etcd_state(node);
+    const char *name = json_get_text(node, "name", "?"), *state = etcd_state(node);
     char what[TEXT_SIZE];
 
-    if (!json_get_true(node, "member") || state[0] == '\0' || strcmp(state, "works") == 0)
+    if (state[0] == '\0' || strcmp(state, "works") == 0)
         return;
-    snprintf(what, sizeof what, "the etcd member on %s is not ready (%s)",
-             json_get_text(node, "name", "?"), state);
+    if (json_get_true(node, "member"))
+        snprintf(what, sizeof what, "the etcd member on %s is not ready (%s)", name,
+                 state);
+    else if (strcmp(state, "unknown") == 0)
+        snprintf(what, sizeof what, "%s has not reported whether it runs an etcd member",
+                 name);
+    else
+        return;
     report_problem(c, what, next_step(state));
 }
 
@@ -277,12 +284,6 @@ static void check_surplus_voter(struct checker *c, const json_t *node)
 
     if (json_get_true(node, "member") || state[0] == '\0' || strcmp(state, "none") == 0)
         return;
-    if (strcmp(state, "unknown") == 0) {
-        snprintf(what, sizeof what, "%s has not reported whether it runs an etcd member",
-                 name);
-        report_problem(c, what, next_step(state));
-        return;
-    }
     snprintf(what, sizeof what, "the etcd member on %s has not left yet", name);
     report_problem(c, what,
                    "wait before you stop a node: etcd needs this member's vote until it "

@@ -137,7 +137,9 @@ static bool warden_wanted(const struct master *m)
 
 static void end_warden(struct master *m)
 {
-    m->warden_ends = m->warden.now.pid > 0;
+    if (m->warden.now.pid == 0 || m->warden_ends)
+        return;
+    m->warden_ends = true;
     m->warden_kill_ms = clock_mono_ms() + WARDEN_GRACE_MS;
     signal_process(&m->warden.now, SIGTERM);
 }
@@ -154,8 +156,7 @@ static void kill_warden_if_due(struct master *m, uint64_t now)
 /* The state process needs etcd for its last answers. */
 static void end_warden_if_due(struct master *m)
 {
-    if (m->warden.now.pid == 0 || m->warden_ends || warden_wanted(m) ||
-        (m->phase == PHASE_STATE_ENDS && m->state.now.pid > 0))
+    if (warden_wanted(m) || (m->phase == PHASE_STATE_ENDS && m->state.now.pid > 0))
         return;
     end_warden(m);
 }

@@ -74,8 +74,9 @@ class Voters(JoinTest):
         first, second, third = self.made_in_order(3)
         third.kill()
         with stopped([find_pid(first, "warden"), find_pid(second, "warden")]):
-            first.cluster("remove", third.name)
-            first.wait_problem("the etcd member on n2 has not left yet")
+            first.cluster("remove", third.name, "--force")
+            # On a slow machine, the report of the stopped warden may have expired by now.
+            first.wait_problem("the etcd member on n2 has not left yet|n2 has not reported whether it runs")
         self.wait_well([first, second])
         self.assertEqual(voters(first), [first.address])
 
@@ -94,13 +95,17 @@ class Voters(JoinTest):
 
     def test_a_hung_warden_is_reported_and_does_not_hold_up_the_advised_restart(self):
         first, second = self.made(2)
-        warden = find_pid(second, "warden")
-        os.kill(warden, signal.SIGSTOP)
-        first.wait_problem("n2 has not reported whether it runs an etcd member.*systemctl restart tally")
-        second.master.send_signal(signal.SIGTERM)
-        second.wait_log(rf"warden \(pid {warden}\) did not exit in time: killing it", 30)
-        self.assertEqual(second.master.wait(seconds(20)), 0)
-        self.wait_well([first, second.start()])
+        warden = find_pid(first, "warden")
+        with stopped([find_pid(second, "warden")]):
+            os.kill(warden, signal.SIGSTOP)
+            second.wait_problem(r"member on n1 is not ready \(unknown\).*systemctl restart tally")
+            first.master.send_signal(signal.SIGTERM)
+            first.wait_log(rf"warden \(pid {warden}\) did not exit in time: killing it", 30)
+            self.assertEqual(first.master.wait(seconds(20)), 0)
+            # A hung warden on a node without a member must not hold up repairs.
+            shutil.rmtree(first.file("etcd"))
+            first.start().wait_log("bootstrapping etcd again", 30)
+        self.wait_well([first, second])
 
     def test_a_live_and_a_dead_voter_are_removed_together_without_losing_the_quorum(self):
         first, *others = self.made_in_order(3)

@@ -248,6 +248,15 @@ Test(verdict_nodes, a_node_that_needs_no_member_is_reported_while_it_may_still_v
     expect_problems(0, "");
 }
 
+Test(verdict_nodes, an_unreported_node_is_named_when_it_holds_up_a_repair)
+{
+    lose_final_numbers();
+    set_field(0, "etcd", json_string("waits"));
+    set_field(2, "member", json_false());
+    set_field(2, "etcd", json_string("unknown"));
+    expect_problems(2, "c has not reported whether it runs an etcd member");
+}
+
 Test(verdict_nodes, an_uninvited_peer_without_an_etcd_state_must_run_cluster_adopt)
 {
     set_field(1, "etcd", json_null());
