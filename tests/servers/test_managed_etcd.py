@@ -7,6 +7,7 @@ import os
 import re
 import shutil
 import signal
+import time
 
 import pytest
 
@@ -105,6 +106,21 @@ class Voters(JoinTest):
             # A hung warden on a node without a member must not hold up repairs.
             shutil.rmtree(first.file("etcd"))
             first.start().wait_log("bootstrapping etcd again", 30)
+        self.wait_well([first, second])
+
+    def test_further_reloads_do_not_postpone_the_end_of_a_hung_warden(self):
+        first, second = self.made(2)
+        os.kill(find_pid(first, "warden"), signal.SIGSTOP)
+        for reload in range(1, 11):
+            # A new join-wait restarts the state process and the warden.
+            first.node_settings = f"join-wait = {30 + reload}s"
+            first.write_conf()
+            first.master.send_signal(signal.SIGHUP)
+            time.sleep(3)
+            if "did not exit in time: killing it" in first.log():
+                break
+        else:
+            self.fail("the warden outlived 30 s of reloads")
         self.wait_well([first, second])
 
     def test_a_live_and_a_dead_voter_are_removed_together_without_losing_the_quorum(self):
