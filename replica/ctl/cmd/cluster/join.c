@@ -76,6 +76,9 @@ static const json_t *node_list(const json_t *status)
     return json_object_get(json_object_get(status, "nodes"), "list");
 }
 
+#define REMOVED           "this node was removed, which it has only now learned"
+#define REMOVED_NEXT_STEP "run this command again, with --add and a new invitation"
+
 static bool is_removed(const json_t *status)
 {
     return json_get_true(json_object_get(status, "nodes"), "removed");
@@ -392,9 +395,12 @@ static enum ctl_exit wait_until_caught_up(struct join *j, json_t **status)
         if (ctl_node_refresh(&j->ctl->node) != ERR_OK || !j->ctl->node.running)
             break;
     } while (clock_mono_ms() < deadline_ms);
-    ctl_complain(
-        "this node was admitted but has not synchronized with the cluster: check "
-        "tallyctl status, then run this command again");
+    if (is_removed(*status))
+        ctl_complain(REMOVED ": " REMOVED_NEXT_STEP);
+    else
+        ctl_complain(
+            "this node was admitted but has not synchronized with the cluster: check "
+            "tallyctl status, then run this command again");
     return CTL_FAILED;
 }
 
@@ -463,9 +469,7 @@ static json_t *wait_until_healthy(struct join *j, json_t **status)
 
         json_array_clear(problems);
         if (is_removed(*status)) {
-            collect_problem(problems, VERDICT_NOT_OK,
-                            "this node was removed, which it has only now learned",
-                            "run this command again, with --add and a new invitation");
+            collect_problem(problems, VERDICT_NOT_OK, REMOVED, REMOVED_NEXT_STEP);
             return problems;
         }
         verdict_nodes_check(*status, collect_problem, problems);
