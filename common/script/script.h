@@ -130,8 +130,16 @@ enum script_verb {
     SCRIPT_HANGUP,
 };
 
+/* Which of Tally's channel variables a set-variable step sets. */
+enum script_sets {
+    SCRIPT_SETS_NONE,
+    SCRIPT_SETS_STATUS, /* TALLY_STATUS */
+    SCRIPT_SETS_RESULT, /* any other name that starts with TALLY_ */
+};
+
 struct script_step {
     enum script_verb verb;
+    enum script_sets sets;
     /* The line for Asterisk with its newline, quotes and escapes in place; only what is
      * put in for its variables is yet to be escaped. Empty for count, get, wait,
      * say-number and say-digits. */

@@ -131,6 +131,10 @@ static enum err compile_set_variable(struct compiler *c, struct step_draft *s)
         return compiler_refuse(
             c, ERR_MALFORMED,
             "a channel variable name cannot be empty or contain spaces, quotes or \\");
+    if (strcmp(name, "TALLY_STATUS") == 0)
+        s->step->sets = SCRIPT_SETS_STATUS;
+    else if (strncmp(name, "TALLY_", strlen("TALLY_")) == 0)
+        s->step->sets = SCRIPT_SETS_RESULT;
     draft_puts(&s->line, "SET VARIABLE");
     agi_line_add_word(&s->line, s->place[0]);
     agi_line_add_word(&s->line, s->place[1]);

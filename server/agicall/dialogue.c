@@ -163,18 +163,31 @@ static void tell_failure(const struct dialogue *d, const struct caller_outcome *
                                     : "");
 }
 
+static void print_variable(const char *name, const char *value)
+{
+    printf("  ");
+    put_safely(name, strlen(name));
+    putchar('=');
+    put_safely(value, strlen(value));
+}
+
 static void show_end(const struct dialogue *d, const struct caller_outcome *outcome)
 {
+    const char *status = outcome->fake != NULL ? outcome->result.tally_status : NULL;
     const char *name, *value;
 
     colour(d, DIM);
     printf("AGISTATUS=%s", d->agistatus);
     for (size_t i = 0;
          outcome->fake != NULL && fake_variable(outcome->fake, i, &name, &value); i++) {
-        printf("  ");
-        put_safely(name, strlen(name));
-        putchar('=');
-        put_safely(value, strlen(value));
+        /* After a success Tally sets its status last, but scripts that parse this line
+         * expect it before Tally's other variables. */
+        if (status != NULL && strncmp(name, "TALLY_", strlen("TALLY_")) == 0) {
+            print_variable("TALLY_STATUS", status);
+            status = NULL;
+        }
+        if (strcmp(name, "TALLY_STATUS") != 0)
+            print_variable(name, value);
     }
     colour(d, NORMAL);
     putchar('\n');

@@ -283,6 +283,24 @@ static const struct script_steps *current_steps(const struct call *call)
     return call->on_error ? &call->script->on_error : &call->script->steps;
 }
 
+/* Returns the step to run at position call->step. After a success, a step that sets
+ * TALLY_STATUS runs after the results that directly follow it in the script. The call may
+ * end between any two commands, and the dialplan must then find neither a success without
+ * its number nor a number without its denial. */
+static const struct script_step *current_step(const struct call *call)
+{
+    const struct script_steps *steps = current_steps(call);
+    const struct script_step *step = &steps->step[call->step], *first = step;
+
+    while (first > steps->step && first->sets == SCRIPT_SETS_RESULT)
+        first--;
+    if (first->sets != SCRIPT_SETS_STATUS || !status_has_number(call->status))
+        return step;
+    if (step + 1 < steps->step + steps->count && step[1].sets == SCRIPT_SETS_RESULT)
+        return step + 1;
+    return first;
+}
+
 /* Switches to the on-error steps. If the script has none, or they are already running,
  * continues with the next step instead. `certain` is false if the failure may really be a
  * hangup; the error is then logged only if the caller is still there. */
@@ -323,7 +341,7 @@ static void run_steps(struct call *call, int64_t unix_s, struct call_todo *todo)
             return;
         if (call->step >= current_steps(call)->count)
             break;
-        switch (begin_step(call, &current_steps(call)->step[call->step], unix_s, todo)) {
+        switch (begin_step(call, current_step(call), unix_s, todo)) {
         case BEGIN_PENDING:
             return;
         case BEGIN_DONE:
@@ -370,7 +388,7 @@ static void on_internal_response(struct call *call, const struct agi_response *r
         close_call(call, CALL_END_HANGUP, todo);
         return;
     }
-    if (wants_response && current_steps(call)->step[call->step].verb == SCRIPT_LIMITS)
+    if (wants_response && current_step(call)->verb == SCRIPT_LIMITS)
         limit_step_on_agi_response(call, r);
     else if (wants_response)
         dialplan_on_response(call, r);
@@ -398,7 +416,7 @@ static void hang_up(struct call *call, struct call_todo *todo)
 static void on_step_response(struct call *call, const struct agi_response *r,
                              int64_t unix_s, struct call_todo *todo)
 {
-    const struct script_step *step = &current_steps(call)->step[call->step];
+    const struct script_step *step = current_step(call);
     enum agi_result_outcome outcome = agi_result_classify(call, step, r);
     bool retry = outcome == AGI_RESULT_FAILED && agi_result_should_retry(call, step, r);
 
@@ -469,7 +487,7 @@ static enum err process_input(struct call *call, const char *bytes, size_t len,
     else if (lines.has_response && call->internal_command)
         on_internal_response(call, &lines.response, unix_s, todo);
     else if (lines.has_response && lines.response.result == -1 &&
-             current_steps(call)->step[call->step].dials)
+             current_step(call)->dials)
         hang_up(call, todo);
     else if (lines.has_response)
         on_step_response(call, &lines.response, unix_s, todo);
@@ -595,7 +613,7 @@ void call_answered(struct call *call, const struct msg_response *response, int64
         advance(call, unix_s, todo);
         return;
     }
-    if (script_step_says(&current_steps(call)->step[call->step])) {
+    if (script_step_says(current_step(call))) {
         (call->step_args->verb->calls_only ? limit_step_on_response
                                            : note_step_on_response)(call, response);
         advance(call, unix_s, todo);

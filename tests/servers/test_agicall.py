@@ -101,6 +101,15 @@ class Agicall(ServerTest):
                                  "> HANGUP", "AGISTATUS=HANGUP"])
         self.assertNotIn("\033", done.stdout, "no colour where it is not a terminal")
 
+    def test_the_last_line_lists_the_status_before_the_other_results(self):
+        node = self.node(scripts="").start()
+        for args, variables in ((("count", "tickets"), "TALLY_STATUS=FINAL  TALLY_NUMBER=1  TALLY_TOTAL=1  "
+                                                       "TALLY_NODE=test  TALLY_REPEAT=0  TALLY_ERROR="),
+                                (("recall", "night", "default=off"),
+                                 "night=off  TALLY_STATUS=FINAL  TALLY_NODE=test  TALLY_ERROR=")):
+            lines = run(AGICALL, node.url(args[0]), *args[1:]).stdout.splitlines()
+            self.assertEqual(lines[-1], f"AGISTATUS=SUCCESS  {variables}")
+
     def test_json_tells_of_one_call_in_one_object(self):
         def talk(server, connection):
             server.greet(connection)

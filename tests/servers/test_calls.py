@@ -45,6 +45,26 @@ class Calls(ServerTest):
         self.assertEqual(got.variables["TALLY_TOTAL"], "5")
         self.assertNotIn("HANGUP", counted.commands + got.commands)
 
+    def test_a_success_is_set_last_so_that_a_crash_cannot_leave_it_without_its_results(self):
+        node = self.node(scripts="").start()
+        for path, argument in (("count", "tickets"), ("get", "tickets"), ("remember", "night=on"),
+                               ("recall", "night"), ("forget", "night")):
+            with self.subTest(path):
+                self.assertEqual(call(node, path, [argument]).commands[-1], 'SET VARIABLE TALLY_STATUS "FINAL"')
+
+    def test_a_denial_is_set_first_so_that_a_crash_cannot_leave_the_total_without_it(self):
+        node = self.node(scripts="").start()
+        call(node, "count", ["tickets"])
+        self.assertEqual(call(node, "count", ["tickets", "max=1"]).commands[:2],
+                         ['SET VARIABLE TALLY_STATUS "DENIED"', 'SET VARIABLE TALLY_NUMBER "1"'])
+
+    def test_a_custom_script_defers_a_success_only_past_the_results_that_follow_it(self):
+        names = "TALLY_A TALLY_STATUS TALLY_B TALLY_C other TALLY_D TALLY_STATUS".split()
+        steps = "".join(f"step = set-variable {name} ${{status}}\n" for name in names)
+        node = self.node(scripts=f"[script own]\nstep = count\n{steps}").start()
+        self.assertEqual([command.split()[2] for command in call(node, "own").commands],
+                         "TALLY_A TALLY_B TALLY_C TALLY_STATUS other TALLY_D TALLY_STATUS".split())
+
     def test_a_count_that_is_repeated_with_its_id_gets_the_first_number(self):
         node = self.node(scripts="").start()
         first = call(node, "count", ["tickets", "id=sys-1.1"])

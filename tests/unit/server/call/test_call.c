@@ -345,8 +345,6 @@ Test(count, it_tells_the_dialplan_and_goes_back_to_it)
     assert_counts("tickets", 3, "web shop");
     cr_assert(id_is_zero(&todo.request->id));
     counted(STATUS_PROVISIONAL, 45, 48);
-    assert_sends("SET VARIABLE TALLY_STATUS \"PROVISIONAL\"\n");
-    receive("200 result=1\n");
     assert_sends("SET VARIABLE TALLY_NUMBER \"45\"\n");
     receive("200 result=1\n");
     assert_sends("SET VARIABLE TALLY_TOTAL \"48\"\n");
@@ -356,6 +354,8 @@ Test(count, it_tells_the_dialplan_and_goes_back_to_it)
     assert_sends("SET VARIABLE TALLY_REPEAT \"0\"\n");
     receive("200 result=1\n");
     assert_sends("SET VARIABLE TALLY_ERROR \"\"\n");
+    receive("200 result=1\n");
+    assert_sends("SET VARIABLE TALLY_STATUS \"PROVISIONAL\"\n");
     receive("200 result=1\n");
     assert_closes(CALL_END_DONE);
     end();
@@ -1115,11 +1115,10 @@ Test(get, its_number_is_the_total)
     cr_assert_eq(todo.request->name_len, 7);
     cr_assert_arr_eq(todo.request->name, "tickets", 7);
     call_answered(call, &rep, now, &todo);
-    assert_sends("SET VARIABLE TALLY_STATUS \"FINAL\"\n");
-    receive("200 result=1\n");
     assert_sends("SET VARIABLE TALLY_NUMBER \"12\"\n");
     receive("200 result=1\n");
     assert_sends("SET VARIABLE TALLY_TOTAL \"12\"\n");
+    assert_sets("TALLY_STATUS", "FINAL");
     end();
 }
 

@@ -92,13 +92,18 @@ static void assert_sends(const char *line)
 
 static void assert_status_variables(const char *status, const char *error)
 {
-    char line[512];
+    const bool success =
+        strcmp(status, "FINAL") == 0 || strcmp(status, "PROVISIONAL") == 0;
+    char line[512], set_status[64];
 
-    snprintf(line, sizeof line, "SET VARIABLE TALLY_STATUS \"%s\"\n", status);
-    assert_sends(line);
+    snprintf(set_status, sizeof set_status, "SET VARIABLE TALLY_STATUS \"%s\"\n", status);
+    if (!success)
+        assert_sends(set_status);
     assert_sends("SET VARIABLE TALLY_NODE \"node1\"\n");
     snprintf(line, sizeof line, "SET VARIABLE TALLY_ERROR \"%s\"\n", error);
     assert_sends(line);
+    if (success)
+        assert_sends(set_status);
 }
 
 /* Checks that no request is submitted, that `reason` is printed on the Asterisk console,
