@@ -4,6 +4,8 @@
 #include <stdarg.h>
 #include <stdio.h>
 
+#include "common/conf/conf.h"
+
 enum {
     QUOTE_MAX = 40, /* most bytes of a value or key that an explanation quotes */
     QUOTED_SIZE = QUOTE_MAX + sizeof "'......'",
@@ -188,8 +190,11 @@ const char *refusal_format(const struct msg_request *request,
                 format_subject(request, subject));
         break;
     case REFUSAL_TOO_FEW_NODES:
-        explain(text, "fewer nodes are connected than copies = %" PRId64 " requires",
-                value);
+        if (value > CONF_COPIES_MAX) /* See cluster_settings(). */
+            explain(text, "this node was removed from its cluster, or is about to be");
+        else
+            explain(text, "fewer nodes are connected than copies = %" PRId64 " requires",
+                    value);
         break;
     case REFUSAL_OLD_FORMAT:
         explain(text,

@@ -98,6 +98,7 @@ class OneOfThree(JoinTest):
             self.assertNotIn("Keep it off", nodes[0].cluster("remove", member.name))
             member.wait_problem("this node was removed from its cluster")
         self.assertEqual(member.hear(), (None, "UNAVAILABLE"))
+        self.assertIn("removed from its cluster", member.ctl("add", "hits", "1", "--reason", "x", check=False).stderr)
         self.wait_well(stay)
         self.assertEqual([node["etcd"] for node in stay[0].listed().values()], ["works"] * 3)
         self.assertEqual(stay[0].total("load"), member.total("load"))

@@ -526,11 +526,15 @@ static enum ctl_exit finish_join(struct join *j, json_t **status)
     enum ctl_exit code = wait_until_caught_up(j, status);
     json_t *problems;
 
-    if (code == CTL_OK)
-        code = ctl_cluster_add_totals(j->ctl, *status, &added);
     if (code != CTL_OK)
         return code;
+    code = ctl_cluster_add_totals(j->ctl, *status, &added);
     poll_status(j, status);
+    if (code != CTL_OK) {
+        if (is_removed(*status))
+            ctl_complain(REMOVED ": " REMOVED_NEXT_STEP);
+        return code;
+    }
     if (!j->ctl->json)
         print_joined(j, *status, &added);
     problems = wait_until_healthy(j, status);
