@@ -133,7 +133,7 @@ enum script_verb {
 /* Which of Tally's channel variables a set-variable step sets. */
 enum script_sets {
     SCRIPT_SETS_NONE,
-    SCRIPT_SETS_STATUS, /* TALLY_STATUS */
+    SCRIPT_SETS_STATUS, /* TALLY_STATUS, to ${status} */
     SCRIPT_SETS_RESULT, /* any other name that starts with TALLY_ */
 };
 

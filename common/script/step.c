@@ -120,6 +120,16 @@ static enum err compile_say_digits(struct compiler *c, struct step_draft *s)
     return compile_said(c, s, "a digit followed by digits, * or #", agi_digits_sayable);
 }
 
+static enum script_sets classify_variable(const char *name, const struct draft *value)
+{
+    if (strncmp(name, "TALLY_", strlen("TALLY_")) != 0)
+        return SCRIPT_SETS_NONE;
+    if (strcmp(name, "TALLY_STATUS") != 0)
+        return SCRIPT_SETS_RESULT;
+    return value->count == 1 && value->piece[0].from == SCRIPT_STATUS ? SCRIPT_SETS_STATUS
+                                                                      : SCRIPT_SETS_NONE;
+}
+
 static enum err compile_set_variable(struct compiler *c, struct step_draft *s)
 {
     char name[CONF_LINE_MAX + 1];
@@ -131,10 +141,7 @@ static enum err compile_set_variable(struct compiler *c, struct step_draft *s)
         return compiler_refuse(
             c, ERR_MALFORMED,
             "a channel variable name cannot be empty or contain spaces, quotes or \\");
-    if (strcmp(name, "TALLY_STATUS") == 0)
-        s->step->sets = SCRIPT_SETS_STATUS;
-    else if (strncmp(name, "TALLY_", strlen("TALLY_")) == 0)
-        s->step->sets = SCRIPT_SETS_RESULT;
+    s->step->sets = classify_variable(name, &s->place[1]->draft);
     draft_puts(&s->line, "SET VARIABLE");
     agi_line_add_word(&s->line, s->place[0]);
     agi_line_add_word(&s->line, s->place[1]);

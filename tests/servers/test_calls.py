@@ -65,6 +65,11 @@ class Calls(ServerTest):
         self.assertEqual([command.split()[2] for command in call(node, "own").commands],
                          "TALLY_A TALLY_B TALLY_C TALLY_STATUS other TALLY_D TALLY_STATUS".split())
 
+    def test_a_custom_script_that_clears_the_status_first_keeps_its_order(self):
+        node = self.node(scripts='[script own]\nstep = count\nstep = set-variable TALLY_STATUS ""\n'
+                                 "step = set-variable TALLY_NUMBER ${number}\n").start()
+        self.assertEqual(call(node, "own").commands, ['SET VARIABLE TALLY_STATUS ""', 'SET VARIABLE TALLY_NUMBER "1"'])
+
     def test_a_count_that_is_repeated_with_its_id_gets_the_first_number(self):
         node = self.node(scripts="").start()
         first = call(node, "count", ["tickets", "id=sys-1.1"])
