@@ -191,7 +191,7 @@ const char *refusal_format(const struct msg_request *request,
         break;
     case REFUSAL_TOO_FEW_NODES:
         if (value > CONF_COPIES_MAX) /* See cluster_settings(). */
-            explain(text, "this node was removed from its cluster, or is about to be");
+            explain(text, REFUSAL_REMOVED_TEXT);
         else
             explain(text, "fewer nodes are connected than copies = %" PRId64 " requires",
                     value);

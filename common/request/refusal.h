@@ -10,6 +10,8 @@ enum {
     REFUSAL_WIRE_SIZE = 1 + 8, /* u8 cause, i64 value */
 };
 
+#define REFUSAL_REMOVED_TEXT "this node was removed from its cluster, or is about to be"
+
 /* Sets the cause of a refusal and the status that goes with it. */
 void refusal_set(struct msg_response *response, enum refusal cause, int64_t value);
 

@@ -2,6 +2,7 @@
  * "checkpoint", and start a new "epoch". */
 #include <string.h>
 
+#include "common/request/refusal.h"
 #include "common/text/name.h"
 #include "replica/control/request_handler.h"
 #include "replica/core/final_numbers.h"
@@ -18,6 +19,8 @@ static json_t *do_close(const struct control_view *view, const json_t *json)
         return control_error("expected a vote name: 1 to 64 letters, digits and ._-");
     if (view->about.close.run == NULL)
         return control_error("the node is not running: nothing was changed");
+    if (control_node_is_leaving(view))
+        return control_error("nothing was changed: " REFUSAL_REMOVED_TEXT);
     closing.name = name;
     closing.name_len = (uint8_t)strlen(name);
     /* Check for voters before closing the vote, which may delete its list of voters. */

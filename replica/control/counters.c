@@ -2,6 +2,7 @@
  * list counters, and hide a counter from listings. */
 #include <string.h>
 
+#include "common/request/refusal.h"
 #include "common/text/name.h"
 #include "common/text/nearest.h"
 #include "replica/control/request_handler.h"
@@ -239,6 +240,8 @@ static json_t *do_retire(const struct control_view *view, const json_t *json)
         return control_error("expected a reason of at most 64 bytes");
     if (view->about.retire.run == NULL)
         return control_error("the node is not running: nothing was changed");
+    if (control_node_is_leaving(view))
+        return control_error("nothing was changed: " REFUSAL_REMOVED_TEXT);
     item = find_item(view, name);
     if (item == NULL)
         return no_such_counter(view, name);

@@ -1,6 +1,7 @@
 #include "replica/control/request_handler.h"
 
 #include "common/base/clock.h"
+#include "common/conf/conf.h"
 #include "common/request/refusal.h"
 #include "replica/core/peer_rules.h"
 
@@ -17,6 +18,11 @@ json_t *control_invalid(const char *text)
 json_t *control_json_u64(uint64_t v)
 {
     return json_integer((json_int_t)v);
+}
+
+bool control_node_is_leaving(const struct control_view *view)
+{
+    return core_copies(view->core) > CONF_COPIES_MAX; /* See cluster_settings(). */
 }
 
 json_t *control_refused(const struct control_view *view, enum status status)

@@ -32,6 +32,9 @@ struct control_request {
 json_t *control_error(const char *text);
 /* Returns the response to an invalid request: {"status": "ERROR", "error": text}. */
 json_t *control_invalid(const char *text);
+/* Returns true if this node was removed or is handing over. It must then log no changes,
+ * because no other node would receive them. */
+bool control_node_is_leaving(const struct control_view *view);
 /* Makes a read see the earlier writes of its connection. */
 void control_order_read(const struct control_view *view);
 /* Prepares a read of notes, quotas or limits, which includes control_order_read(). Returns

@@ -98,7 +98,9 @@ class OneOfThree(JoinTest):
             self.assertNotIn("Keep it off", nodes[0].cluster("remove", member.name))
             member.wait_problem("this node was removed from its cluster")
         self.assertEqual(member.hear(), (None, "UNAVAILABLE"))
-        self.assertIn("removed from its cluster", member.ctl("add", "hits", "1", "--reason", "x", check=False).stderr)
+        for write in (("add", "load", "1", "--reason", "x"), ("close", "song"), ("retire", "load")):
+            done = member.ctl(*write, check=False)
+            self.assertEqual((done.returncode, "removed from its cluster" in done.stderr), (1, True), (write, done))
         self.wait_well(stay)
         self.assertEqual([node["etcd"] for node in stay[0].listed().values()], ["works"] * 3)
         self.assertEqual(stay[0].total("load"), member.total("load"))
