@@ -92,6 +92,11 @@ class Removal(MembershipTest):
         for node in (first, second):
             node.ctl("verify")
 
+    def test_a_second_removal_says_that_it_changes_nothing(self):
+        first, _ = self.made(2)
+        self.assertNotIn("already removed", first.cluster("remove", "n2"))
+        self.assertIn("n2 was already removed", first.cluster("remove", "n2"))
+
     def test_join_fails_if_the_node_learns_of_its_removal_while_the_command_waits(self):
         first, second, third = self.made(3)
         for node in (second, third):

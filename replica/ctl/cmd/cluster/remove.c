@@ -375,6 +375,24 @@ static void print_advice(const struct removal *r, const json_t *before, bool vot
               out);
 }
 
+/* Removing a node twice is no error. However, a node that was restored or down may know
+ * only the first removal of a machine that has since rejoined under the same name. */
+static void warn_if_already_removed(const char *name, const json_t *before)
+{
+    const json_t *node;
+    size_t i;
+
+    json_array_foreach(json_object_get(json_object_get(before, "nodes"), "list"), i, node)
+    {
+        if (strcmp(json_get_text(node, "name", ""), name) == 0)
+            return;
+    }
+    ctl_complain("%s was already removed, so nothing was changed for it. If it has "
+                 "rejoined since, repeat this command on a node whose tallyctl cluster "
+                 "lists it",
+                 name);
+}
+
 static enum ctl_exit remove_nodes(struct removal *r, const json_t *status)
 {
     const struct quorum_risk risk = assess_quorum(r->ctl, status);
@@ -395,6 +413,8 @@ static enum ctl_exit remove_nodes(struct removal *r, const json_t *status)
             printf("%s is no longer in the cluster.\n", r->ctl->cmdline->arg[i]);
     print_advice(r, status, risk.voter_leaves);
     fflush(stdout);
+    for (int i = 1; i < r->ctl->cmdline->arg_count; i++)
+        warn_if_already_removed(r->ctl->cmdline->arg[i], status);
     return r->ctl->cmdline->option[CTL_OPT_FORCE] != NULL ? CTL_OK : check_last_blocks(r);
 }
 
