@@ -239,6 +239,8 @@ class Administrator:
             raise Refused(output)
         if name != node.member_name:  # The machine has already rejoined under another name.
             return
+        if "already removed" in output and node in self.members and not (node.report()["nodes"] or {}).get("removed"):
+            raise Refused(output)  # The remover has yet to learn that the machine has rejoined.
         self.members = [member for member in self.members if member is not node]
         held, complete = self._held_by(self.members)
         if re.search(DUPLICATES_WARNING, output):
@@ -281,6 +283,19 @@ class Administrator:
 
     def start_image(self, node, name):
         self._replace_disk(node, lambda: os.rename(os.path.join(node.folder, name), node.state))
+        self._allow_repeats_by_a_stale_quorum(node)
+
+    def _allow_repeats_by_a_stale_quorum(self, node):
+        """guarantees.md allows an old image to repeat a number that one of its peers has missed too, if every node that
+        knows the number is unreachable."""
+        report = node.report()
+        names = {entry["name"].split("-")[0] for entry in listed(report) if not entry["self"]}
+        peers = [other for other in self._installed() if other.name in names]
+        reachable = [other for other in peers if other.is_running() and not self._cut & {node, other}]
+        known = self._held_by([node, *reachable])[0]
+        for peer in peers:
+            if (totals := peer.totals()) is not None:
+                self.ledger.allow_repeats_except(known | set(totals))
 
     def _replace_disk(self, node, fill):
         self.kill(node)
@@ -371,7 +386,9 @@ class Administrator:
         known = {entry["key"] for entry in listed(reports[node])}
         for other, report in reports.items():
             keys = {entry["key"] for entry in listed(report)}
-            if f" at {other.host.address}:" in what and report.get("key") in known & keys and \
+            # A peer that has rejoined has a key that an old image does not know.
+            is_this_cluster = report.get("key") in known or report.get("cluster") == reports[node]["cluster"]
+            if f" at {other.host.address}:" in what and is_this_cluster and report["key"] in keys and \
                     reports[node]["key"] not in keys:
                 self._attempt(self.join, node, other, "--add")
                 return True
