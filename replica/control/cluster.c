@@ -279,16 +279,27 @@ static json_t *do_handover(const struct control_view *view, const json_t *json)
 
 static json_t *do_remove(const struct control_view *view, const json_t *json)
 {
+    const json_t *names = json_object_get(json, "names");
     struct cluster *c = view->about.cluster;
-    struct public_key keys[ROSTER_LIVE_MAX];
-    size_t count;
-    json_t *refusal = find_leaving(c, json_object_get(json, "names"), keys, &count);
+    struct public_key keys[ROSTER_LIVE_MAX], key;
+    size_t count, i;
+    json_t *name, *skipped, *refusal = find_leaving(c, names, keys, &count);
+    bool was_removed;
     enum err err;
 
     if (refusal != NULL)
         return refusal;
+    skipped = json_array();
+    json_array_foreach(names, i, name)
+    {
+        if (!find_node_key(&c->membership, json_string_value(name), &key, &was_removed))
+            json_array_append(skipped, name);
+    }
     err = membership_remove(&c->membership, keys, count, clock_mono_ms());
-    return err == ERR_OK ? json_object() : save_error_response(err);
+    if (err == ERR_OK)
+        return json_pack("{s:o}", "already_removed", skipped);
+    json_decref(skipped);
+    return save_error_response(err);
 }
 
 /* Builds the roster from the [peer] sections of tally.conf. Nodes with the same sections

@@ -109,6 +109,7 @@
  *       "drains": its version supports draining, "complete": this node holds all its blocks, "missing": blocks that this node is known to
  *       lack, "unreplicated": blocks of its own that other connected nodes lack, "fetched": bytes of its checkpoint received}]
  *   {"do": "remove", "names": [NAME]}
+ *       responds with "already_removed", the names for which nothing was changed.
  *   {"do": "adopt", "address": "HOST:PORT"}
  *       make the list of nodes from tally.conf. "address" is this node's, for a file that leaves it out.
  *   {"do": "apply", "invitation": KEY, "reached": "HOST:PORT", "new_key": BOOLEAN, "empty": BOOLEAN}

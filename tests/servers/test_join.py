@@ -162,7 +162,7 @@ class Joining(JoinTest):
         self.assertIn("cannot write to its state directory", second.join(invitation, code=1))
         self.assertEqual((first.listed(), first.hear()), ({}, (1, "FINAL")))
         os.rmdir(second.file("entry.add.new"))
-        first.cluster("remove", "n2")
+        self.assertNotIn("already removed", first.cluster("remove", "n2"))
         self.assertIn("this invitation has expired", second.join(invitation, code=1))
 
     def test_a_cloned_machine_gets_a_new_key_and_needs_drop_if_it_has_counts(self):

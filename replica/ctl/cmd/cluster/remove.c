@@ -377,20 +377,18 @@ static void print_advice(const struct removal *r, const json_t *before, bool vot
 
 /* Removing a node twice is no error. However, a node that was restored or down may know
  * only the first removal of a machine that has since rejoined under the same name. */
-static void warn_if_already_removed(const char *name, const json_t *before)
+static void warn_if_already_removed(const json_t *response)
 {
-    const json_t *node;
+    const json_t *name;
     size_t i;
 
-    json_array_foreach(json_object_get(json_object_get(before, "nodes"), "list"), i, node)
+    json_array_foreach(json_object_get(response, "already_removed"), i, name)
     {
-        if (strcmp(json_get_text(node, "name", ""), name) == 0)
-            return;
+        ctl_complain("%s was already removed, so nothing was changed for it. If it has "
+                     "rejoined since, repeat this command on a node whose tallyctl "
+                     "cluster lists it",
+                     json_string_value(name));
     }
-    ctl_complain("%s was already removed, so nothing was changed for it. If it has "
-                 "rejoined since, repeat this command on a node whose tallyctl cluster "
-                 "lists it",
-                 name);
 }
 
 static enum ctl_exit remove_nodes(struct removal *r, const json_t *status)
@@ -405,7 +403,6 @@ static enum ctl_exit remove_nodes(struct removal *r, const json_t *status)
                            &response);
     if (code != CTL_OK)
         return code;
-    json_decref(response);
     if (r->ctl->json)
         ctl_print_json_new(json_pack("{s:O}", "removed", r->names));
     else
@@ -413,8 +410,8 @@ static enum ctl_exit remove_nodes(struct removal *r, const json_t *status)
             printf("%s is no longer in the cluster.\n", r->ctl->cmdline->arg[i]);
     print_advice(r, status, risk.voter_leaves);
     fflush(stdout);
-    for (int i = 1; i < r->ctl->cmdline->arg_count; i++)
-        warn_if_already_removed(r->ctl->cmdline->arg[i], status);
+    warn_if_already_removed(response);
+    json_decref(response);
     return r->ctl->cmdline->option[CTL_OPT_FORCE] != NULL ? CTL_OK : check_last_blocks(r);
 }
 
