@@ -57,6 +57,10 @@ class AdministeredNode(JoiningNode):
     def report(self):
         return {"problems": [], "nodes": None, **json.loads(self.command("--json", "status").stdout or "{}")}
 
+    def knows_its_removal(self):
+        """False while the node is down."""
+        return (self.report()["nodes"] or {}).get("removed", False)
+
     def totals(self):
         """Return all counters, from the disk if the node is down, or None while it refuses reads."""
         done = self.command("--json", "counters")
@@ -239,7 +243,7 @@ class Administrator:
             raise Refused(output)
         if name != node.member_name:  # The machine has already rejoined under another name.
             return
-        if "already removed" in output and node in self.members and not (node.report()["nodes"] or {}).get("removed"):
+        if "already removed" in output and node in self.members and not node.knows_its_removal():
             raise Refused(output)  # The remover has yet to learn that the machine has rejoined.
         self.members = [member for member in self.members if member is not node]
         held, complete = self._held_by(self.members)
@@ -286,15 +290,14 @@ class Administrator:
         self._allow_repeats_by_a_stale_quorum(node)
 
     def _allow_repeats_by_a_stale_quorum(self, node):
-        """guarantees.md allows an old image to repeat a number that one of its peers has missed too, if every node that
-        knows the number is unreachable."""
-        report = node.report()
-        names = {entry["name"].split("-")[0] for entry in listed(report) if not entry["self"]}
-        peers = [other for other in self._installed() if other.name in names]
+        """guarantees.md allows an old image to repeat a number that a voter, or the other node of a pair, has missed
+        too, if every node that knows the number is unreachable."""
+        entries = {entry["name"].split("-")[0]: entry for entry in listed(node.report()) if not entry["self"]}
+        peers = [other for other in self._installed() if other.name in entries and not other.knows_its_removal()]
         reachable = [other for other in peers if other.is_running() and not self._cut & {node, other}]
         known = self._held_by([node, *reachable])[0]
         for peer in peers:
-            if (totals := peer.totals()) is not None:
+            if (entries[peer.name]["member"] or len(entries) == 1) and (totals := peer.totals()) is not None:
                 self.ledger.allow_repeats_except(known | set(totals))
 
     def _replace_disk(self, node, fill):
