@@ -284,7 +284,7 @@ static json_t *do_remove(const struct control_view *view, const json_t *json)
     struct public_key keys[ROSTER_LIVE_MAX], key;
     size_t count, i;
     json_t *name, *skipped, *refusal = find_leaving(c, names, keys, &count);
-    bool was_removed;
+    bool was_removed = false;
     enum err err;
 
     if (refusal != NULL)
