@@ -32,7 +32,7 @@ struct control_request {
 json_t *control_error(const char *text);
 /* Returns the response to an invalid request: {"status": "ERROR", "error": text}. */
 json_t *control_invalid(const char *text);
-/* Returns true if this node was removed or is handing over. It must then log no changes,
+/* Returns true if this node was removed or is handing over. It must then refuse changes,
  * because no other node would receive them. */
 bool control_node_is_leaving(const struct control_view *view);
 /* Makes a read see the earlier writes of its connection. */

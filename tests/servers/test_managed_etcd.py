@@ -116,7 +116,7 @@ class Voters(JoinTest):
             first.node_settings = f"join-wait = {30 + reload}s"
             first.write_conf()
             first.master.send_signal(signal.SIGHUP)
-            time.sleep(3)
+            time.sleep(3)  # The timing is under test: each reload comes well within the 10 s of the previous one.
             if "did not exit in time: killing it" in first.log():
                 break
         else:
