@@ -324,8 +324,10 @@ class Administrator:
 
         def is_repaired():
             reports = {node: node.report() for node in nodes}
-            keys = {report.get("key") for report in reports.values()}
-            if all(report.get("verdict") == "ok" and {entry["key"] for entry in listed(report)} == keys
+            # Addresses are compared too, because for 5 s status cannot tell a moved node from one behind NAT.
+            expected = {(report.get("key"), node.host.address) for node, report in reports.items()}
+            if all(report.get("verdict") == "ok" and
+                   {(entry["key"], entry["address"].rpartition(":")[0]) for entry in listed(report)} == expected
                    for report in reports.values()):
                 return True
             for node, report in reports.items():
