@@ -75,6 +75,11 @@ class Recipes(AsteriskTest):
         for code, heard in (("48152", wrong), ("48151", right), ("48151", wrong)):
             self.assertEqual(self.heard(31417, CALL_DTMF="wwww" + code + 24 * "w"), [heard])
 
+    def test_voucher_is_not_called_incorrect_while_tally_is_down(self):
+        self.node_.ctl("remember", "voucher=new", "--of", "48151")
+        self.node_.stop()
+        self.assertEqual(self.heard(31417, CALL_DTMF="wwww48151" + 24 * "w"), [["agent-pass", *SORRY, "vm-goodbye"]])
+
     def dialled(self, extension, **env):
         """Call the extension, and return the destinations that the dialplan passed to Dial()."""
         offset = len(self.log())
