@@ -40,6 +40,9 @@ enum {
     CONF_PEERS_MAX = 16,         /* that have an address */
     CONF_MEMBERS_MAX = 64,       /* and all [peer NAME], also of nodes that have left */
     CONF_COPIES_MAX = CONF_PEERS_MAX + 1,
+    /* Replaces the setting on a node that is removed, or about to be. No cluster has that
+     * many nodes, so the node refuses counts, which no other node would receive. */
+    CONF_COPIES_LEAVING = CONF_COPIES_MAX + 1,
     CONF_PEER_NAME_MAX = 32, /* bytes, as of a node's name */
     CONF_ADDRESS_MAX = 127,  /* bytes of "host:port" */
     CONF_KEY_BYTES = 32,     /* of an Ed25519 public key */

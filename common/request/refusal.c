@@ -190,7 +190,7 @@ const char *refusal_format(const struct msg_request *request,
                 format_subject(request, subject));
         break;
     case REFUSAL_TOO_FEW_NODES:
-        if (value > CONF_COPIES_MAX) /* See cluster_settings(). */
+        if (value >= CONF_COPIES_LEAVING)
             explain(text, REFUSAL_REMOVED_TEXT);
         else
             explain(text, "fewer nodes are connected than copies = %" PRId64 " requires",

@@ -305,11 +305,8 @@ void cluster_settings(struct cluster *c, struct cluster_settings *settings)
     update_certificates(c);
     if (cluster_runs_etcd(c))
         set_managed_etcd(c, &settings->etcd);
-    /* A node that is removed, or about to be, must refuse counts, because no other node
-     * would receive them. Requiring more copies than any cluster has nodes achieves
-     * that. */
     if (membership_is_removed(&c->membership) || c->membership.draining)
-        settings->copies = CONF_COPIES_MAX + 1;
+        settings->copies = CONF_COPIES_LEAVING;
     if (membership_is_removed(&c->membership))
         settings->etcd.endpoint_count = 0;
 }

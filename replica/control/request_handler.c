@@ -22,7 +22,7 @@ json_t *control_json_u64(uint64_t v)
 
 bool control_node_is_leaving(const struct control_view *view)
 {
-    return core_copies(view->core) > CONF_COPIES_MAX; /* See cluster_settings(). */
+    return core_copies(view->core) >= CONF_COPIES_LEAVING;
 }
 
 json_t *control_refused(const struct control_view *view, enum status status)

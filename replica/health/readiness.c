@@ -124,7 +124,7 @@ static void explain_joining(const struct readiness_facts *f, struct readiness *s
 
 static void explain_copies(const struct readiness_facts *f, struct readiness *s)
 {
-    if (f->copies > CONF_COPIES_MAX) { /* See cluster_settings(). */
+    if (f->copies >= CONF_COPIES_LEAVING) {
         snprintf(s->what, sizeof s->what,
                  "new counts are refused: this node is handing over before its removal");
         snprintf(s->remedy, sizeof s->remedy,

@@ -76,9 +76,8 @@ uint64_t copies_log_availability(struct peers *p, uint64_t now_ms)
     bool lack = !core_copies_available(node_core(p->config.node));
     struct core_stats figures;
 
-    /* A value above the maximum is no setting: it drains the node (cluster_settings()). */
     if (lack == p->copies_lack ||
-        core_copies(node_core(p->config.node)) > CONF_COPIES_MAX)
+        core_copies(node_core(p->config.node)) >= CONF_COPIES_LEAVING)
         return UINT64_MAX;
     if (lack && now_ms - p->begun_ms < PEERS_SILENT_MS)
         return p->begun_ms + PEERS_SILENT_MS;

@@ -81,8 +81,7 @@ static void print_copies(const json_t *status)
                nodes = json_get_number(copies, "nodes"),
                late = json_get_number(copies, "late");
 
-    /* Above the maximum, the number only marks a node that is leaving its cluster. */
-    if (wanted <= 1 || wanted > CONF_COPIES_MAX)
+    if (wanted <= 1 || wanted >= CONF_COPIES_LEAVING)
         return;
     printf("copies       %" JSON_INTEGER_FORMAT
            " nodes must store a count before it is acknowledged; %" JSON_INTEGER_FORMAT

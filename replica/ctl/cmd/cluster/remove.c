@@ -318,7 +318,8 @@ static bool warn_of_copies(const struct ctl *ctl, const json_t *status)
         staying += json_get_true(node, "self") ||
                    !is_in_args(ctl, json_get_text(node, "name", "?"));
     }
-    if (staying == json_array_size(list) || staying >= copies || copies > CONF_COPIES_MAX)
+    if (staying == json_array_size(list) || staying >= copies ||
+        copies >= CONF_COPIES_LEAVING)
         return false;
     ctl_complain("copies = %" PRIu64 ", but this removal leaves %zu node%s. New counts "
                  "would then be refused until you add a node, or lower copies in "
