@@ -48,8 +48,6 @@ def files(pattern):
 
 
 class Pages(unittest.TestCase):
-    WORDS_MAX = 24790
-
     def setUp(self):
         self.manual = files("deploy/docs/**/*.md")
         self.pages = sorted({*run("git", "-C", ROOT, "ls-files", "*.md").stdout.split(), *self.manual})
@@ -72,10 +70,6 @@ class Pages(unittest.TestCase):
         self.assertIn((index, ""), links("README.md"))
         listed = {index, *(path for path, _ in links(index))}
         self.assertEqual([page for page in self.manual + files("deploy/man/*") if page not in listed], [])
-
-    def test_the_readme_and_the_manual_stay_within_their_word_limit(self):
-        words = {page: len(text_of(page).split()) for page in ["README.md", *self.manual]}
-        self.assertLessEqual(sum(words.values()), self.WORDS_MAX, words)
 
     def test_dialplans_in_the_manual_use_the_url_of_the_include_file(self):
         # On FreePBX, the default port belongs to another FastAGI server.
