@@ -6,9 +6,7 @@
 name: tally-cluster
 x-node: &node
   image: tally
-  build:
-    context: ../..
-    dockerfile: deploy/container/Containerfile
+  pull_policy: never
   command: ["sh", "/join.sh", "node-1", "node-2", "node-3"]
   restart: always
   stop_grace_period: 1m
@@ -25,6 +23,10 @@ services:
     volumes: ["etcd:/var/lib/etcd"]
   node-1:
     <<: *node
+    # Only this service builds the nodes' image. Docker Compose builds in parallel, and builds of one tag can collide.
+    build:
+      context: ../..
+      dockerfile: deploy/container/Containerfile
     hostname: node-1
     ports: ["127.0.0.1:4573:4573"]
     volumes: ["./join.sh:/join.sh:ro,z", "keys:/run/tally", "state-1:/var/lib/tally"]

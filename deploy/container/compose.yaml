@@ -20,9 +20,12 @@ services:
       - "127.0.0.1:4573:4573"
     volumes:
       - state:/var/lib/tally
-      # Your own configuration, which begins as a copy of the image's:
-      #   podman run --rm tally cat /etc/tally/tally.conf >deploy/container/tally.conf
-      #- ./tally.conf:/etc/tally/tally.conf:ro
+      # Your own configuration, copied from the container as install.md shows. Mount the directory: a mount of the file
+      # alone keeps its old contents after an editor replaces it.
+      #- /etc/tally:/etc/tally:ro
+    environment:
+      # Daily counters and quotas reset at midnight in this time zone, such as Europe/Berlin.
+      TZ: UTC
     read_only: true
     cap_drop: [ALL]
     security_opt: ["no-new-privileges"]
