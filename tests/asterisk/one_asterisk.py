@@ -77,6 +77,12 @@ class AsteriskTest(ServerTest):
         self.rig("call", *args, **env)
         return self.sounds(self.log()[offset:])
 
+    def dialled(self, extension, **env):
+        """Call the extension, and return the destinations that the dialplan passed to Dial()."""
+        offset = len(self.log())
+        self.rig("call", extension, **env)
+        return re.findall(r'Executing \[\S+ Dial\("[^"]*", "([^",]*)', self.log()[offset:])
+
     def heard_concurrently(self, *extensions):
         """Call all the extensions concurrently, and return {extension: sound files played to its callers}."""
         offset = len(self.log())

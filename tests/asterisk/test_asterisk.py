@@ -10,6 +10,7 @@ import unittest
 from collections import defaultdict
 
 from harness import BIN, ROOT, call, eventually, free_port
+from limit_callers import LimitCall
 from one_asterisk import DIRECTORY, AsteriskTest
 
 
@@ -104,13 +105,23 @@ class Asterisk(AsteriskTest):
         self.node_.write_conf(node=f"peer-listen = 127.0.0.1:{free_port()}\njoin-wait = 1h", scripts=peer)
         self.node_.start()
 
-    def test_the_dialplan_of_the_readme_says_numbers(self):
+    def test_the_dialplans_of_the_readme_say_numbers_limit_a_trunk_and_reject_a_caller(self):
         with open(os.path.join(ROOT, "README.md"), encoding="utf-8") as file:
             lines = re.findall(r"(?m)^((?:exten| same) => .*\n)", file.read())
-        self.assertEqual(sum(line.startswith("exten") for line in lines), 1)
-        self.use("[tally]\n" + "".join(lines).replace("${TALLY}", "agi://127.0.0.1"))
+        self.assertEqual(sum(line.startswith("exten") for line in lines), 3)
+        self.use("[tally]\n" + "".join(lines))
         self.rig("call", 31415, 2)
         self.assertEqual(self.said(), [1, 2])
+
+        self.node_.ctl("remember", "blacklist=spam", "--of", "+49 30 1234567")
+        self.assertEqual(self.dialled(31420, CALL_ID='"A" <0049301234567>'), [])
+        self.assertEqual(self.dialled(31420, CALL_ID='"B" <0049301234568>'), ["PJSIP/201"])
+
+        calls = [LimitCall(self.node_, "trunk1=30") for _ in range(30)]
+        self.assertEqual(self.dialled("0301"), [])
+        for each in calls:
+            each.end()
+        self.assertEqual(self.dialled("0301"), ["PJSIP/0301@trunk1"])
 
     def use_samples(self):
         with open(os.path.join(ROOT, "deploy", "asterisk", "extensions-one-node.conf"), encoding="utf-8") as file:

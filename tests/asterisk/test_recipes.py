@@ -80,11 +80,12 @@ class Recipes(AsteriskTest):
         self.node_.stop()
         self.assertEqual(self.heard(31417, CALL_DTMF="wwww48151" + 24 * "w"), [["agent-pass", *SORRY, "vm-goodbye"]])
 
-    def dialled(self, extension, **env):
-        """Call the extension, and return the destinations that the dialplan passed to Dial()."""
-        offset = len(self.log())
-        self.rig("call", extension, **env)
-        return re.findall(r'Executing \[\S+ Dial\("[^"]*", "([^",]*)', self.log()[offset:])
+    def test_monthly_quota_of_the_call_limits_page_blocks_only_the_phone_that_used_it_up(self):
+        quota, = (block.text for block in blocks_of("deploy/docs/call-limits.md") if "[monthly-out]" in block.text)
+        self.use("[tally]\nexten => _0X.,1,Goto(monthly-out,${EXTEN},1)\n" + quota + "include => default\n")
+        self.node_.ctl("count", "outbound", "--of", "201", "--per", "month", "--by", "99")
+        self.assertEqual([self.dialled("0301", CALL_ID=f'"A" <{phone}>') for phone in (201, 201, 202)],
+                         [["PJSIP/0301@trunk1"], [], ["PJSIP/0301@trunk1"]])
 
     def test_full_trunk_or_customer_limit_blocks_dialling_until_a_call_ends(self):
         phone = {"CALL_ID": '"Anna" <4930123>'}
