@@ -92,10 +92,12 @@ add_library(faulty MODULE faults/faulty.c)
 target_link_libraries(faulty PRIVATE ${CMAKE_DL_LIBS})
 set_target_properties(faulty PROPERTIES PREFIX "" LIBRARY_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR}/bin)
 
-# Another number of CPUs, for tests/servers/test_worker_ipc.py.
-add_library(fake_cpus MODULE faults/fake_cpus.c)
-target_link_libraries(fake_cpus PRIVATE ${CMAKE_DL_LIBS})
-set_target_properties(fake_cpus PROPERTIES PREFIX "" LIBRARY_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR}/bin)
+# Preloaded libraries that change the number of CPUs and the wall clock.
+foreach(name fake_cpus fake_clock)
+    add_library(${name} MODULE faults/${name}.c)
+    target_link_libraries(${name} PRIVATE ${CMAKE_DL_LIBS})
+    set_target_properties(${name} PROPERTIES PREFIX "" LIBRARY_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR}/bin)
+endforeach()
 
 # Somebody else's program, for tests/servers/test_ipc.py.
 add_executable(nng_client servers/nng_client.c)
@@ -115,7 +117,7 @@ include(simulation/tests.cmake)
 # Everything that the Python tests run.
 add_custom_target(server_test_programs)
 add_dependencies(server_test_programs tallyd tallyctl agicall tally-agi nng_client etcd_kv_client store_client
-    duplicate_number_log resume faulty fake_cpus ${bench_programs})
+    duplicate_number_log resume faulty fake_cpus fake_clock ${bench_programs})
 
 if(NOT TALLY_SANITIZE)
     tally_test(layers "layers;quick" 600 /usr/bin/python3 -B tests/layers.py ${CMAKE_BINARY_DIR})

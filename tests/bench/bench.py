@@ -11,6 +11,7 @@ import traceback
 
 import pictures
 from calls import arrivals, closed_loop, memory
+from contention import contention
 from counters import counters
 from counts import durable
 from figures import Report
@@ -31,7 +32,7 @@ from page_viewers import viewers
 PARTS = {"calls": closed_loop, "arrivals": arrivals, "memory": memory, "counts": durable, "counters": counters,
          "recovery": recovery, "growth": growth, "past": past, "cluster": replication, "finals": finals,
          "notes": notes, "limits": limits, "quotas": quotas, "pages": viewers, "http": http_counts,
-         "sizes": sizes, "soak": soak}
+         "contention": contention, "sizes": sizes, "soak": soak}
 
 
 class Settings:
@@ -45,6 +46,7 @@ class Settings:
         self.probe_seconds, self.hold_seconds = (3, 10) if self.full else (1, 3)
         self.soak_seconds = 60 * options.soak
         self.redis = True
+        self.baseline = options.baseline
 
 
 def say(text, keep=False):
@@ -61,6 +63,7 @@ def options_of(words):
     parser.add_argument("--rounds", type=int, default=0)
     parser.add_argument("--seconds", type=float, default=0)
     parser.add_argument("--soak", type=float, default=0)
+    parser.add_argument("--baseline", type=os.path.abspath)
     parser.add_argument("--only", default="")
     options = parser.parse_args(words)
     options.parts = [part for part in options.only.split(",") if part]

@@ -1,0 +1,113 @@
+"""Tests that a refused conditional write has no effect on a real cluster, and that a FINAL one is not lost."""
+
+import os
+import time
+from concurrent.futures import ThreadPoolExecutor
+
+import pytest
+
+from cluster import Cluster
+from contended_note import CLIENTS, increment_concurrently
+from harness import BUILD, eventually
+from history_checker import UNSET
+from history_recorder import Client, History, wait_final_writes
+from test_network import Networked
+
+pytestmark = pytest.mark.cluster
+
+
+def wait_for_value(client, key, value, limit_s):
+    """Gives an undecided value time to appear. A node is not required to show it."""
+    deadline = time.monotonic() + limit_s
+    while client.recall(key).value != value and time.monotonic() < deadline:
+        time.sleep(0.005)
+
+
+class RefusedWrites(Networked):
+    def clients(self, count):
+        """Starts a cluster, and returns one client for each node."""
+        self.history = History(self.hosts(count))
+        clients = [Client(self.history, node) for node in self.nodes]
+        for client in clients:
+            self.addCleanup(client.close)
+        return clients
+
+    def store(self, client, key):
+        """Makes a FINAL write, and returns its value."""
+        wait_final_writes(self.nodes)
+        eventually(lambda: client.write(key, self.history.unique()).status == "FINAL", 60, "a FINAL write")
+        return self.history.operations[-1].value
+
+    def write_over_an_undecided_value(self, late_fails):
+        first, second = self.clients(2)
+        for key in "ab":
+            old = self.store(first, key)
+            self.net.all(delay=0.45)
+            with ThreadPoolExecutor() as pool:
+                undecided = pool.submit(first.write, key, "first", old, late_fails=True)
+                wait_for_value(second, key, "first", 2)
+                second.write(key, "second", "first", late_fails)
+            undecided.result()
+            self.net.all(delay=0)
+        self.history.verify(self.folder)
+
+    def test_two_overlapping_refused_writes_leave_the_old_value(self):
+        self.write_over_an_undecided_value(late_fails=True)
+
+    def test_a_plain_conditional_write_is_not_built_on_a_refused_one(self):
+        self.write_over_an_undecided_value(late_fails=False)
+
+    def test_a_withdrawn_write_does_not_displace_a_final_one_behind_a_cut_link(self):
+        first, second, third = self.clients(3)
+        for key in "abc":
+            old = self.store(first, key)
+            self.net.link(first.node.host, third.node.host, cut=True)
+            first.write(key, "withdrawn", old, late_fails=True)
+            # The second node relays the write to the third, and the withdrawal about half a second later.
+            wait_for_value(second, key, old, 1.5)
+            wait_for_value(third, key, "withdrawn", 1.5)
+            second.write(key, "final", old, late_fails=True)
+            third.write(key, "last", third.recall(key).value, late_fails=True)
+            self.net.all(cut=False)
+        self.history.verify(self.folder)
+
+    def test_a_refused_write_at_a_node_that_was_down_for_days_does_not_revive_a_deleted_note(self):
+        first, second = self.clients(2)
+        voucher = self.store(first, "voucher")
+        second.node.stop()
+        self.assertEqual(first.write("voucher", UNSET).status, "PROVISIONAL")
+        first.node.ctl("remember", "brief=1", "--for", "2d")
+        first.node.stop()
+        first.close()
+        for node in self.nodes:
+            node.env = dict(os.environ, LD_PRELOAD=os.path.join(BUILD, "bin", "fake_clock.so"),
+                            FAKE_CLOCK_OFFSET=str(3 * 86400))
+        first.node.start()
+        time.sleep(8)  # Garbage collection gets time to drop the tombstone, which no client can observe.
+        self.assertNotIn("brief", first.node.ctl("notes").stdout, "the clock has advanced")
+        self.net.all(cut=True)
+        second.node.start()
+        self.assertEqual(second.write("voucher", "used", voucher, late_fails=True).status, "UNAVAILABLE")
+        self.net.all(cut=False)
+        self.history.verify(self.folder)
+        self.assertEqual(first.write("voucher", "used", voucher, late_fails=True).status, "DENIED")
+
+
+class ContendedNote(Cluster):
+    def check_increments(self, late_fails):
+        """On a loaded machine, a node may miss the half-second deadline. Such a round must still be consistent with its
+        responses, and is then repeated."""
+        nodes, times = self.cluster(3), 10
+        for attempt in range(10):
+            _, statuses, values = increment_concurrently(nodes, f"balance{attempt}", times, late_fails)
+            self.assertEqual(len(values), 1, "the nodes converge")
+            self.assertIn(values.pop(), range(statuses["FINAL"], CLIENTS * times + 1), statuses)
+            if statuses["FINAL"] == CLIENTS * times:
+                return
+        self.fail(f"every round had PROVISIONAL or UNKNOWN increments on a healthy cluster: {statuses}")
+
+    def test_concurrent_increments_are_exact(self):
+        self.check_increments(late_fails=False)
+
+    def test_concurrent_increments_with_late_fail_are_exact(self):
+        self.check_increments(late_fails=True)
