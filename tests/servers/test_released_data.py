@@ -5,7 +5,9 @@ Fixtures in tests/released/:
 state-1             first release: the state directory of a killed node, and a backup of it
 json/, metrics.txt  first release: the names of its JSON members and metrics
 cluster-1           first release with votes and etcd: three killed nodes, and one up-to-date etcd member's data
-votes-1             same release as cluster-1: a node killed in the middle of a vote"""
+votes-1             same release as cluster-1: a node killed in the middle of a vote
+state-e9fd1fd       0.2.0: a killed node with notes, quotas and watched slots, and an earlier backup of it
+cluster-e9fd1fd     0.2.0: three joined nodes and their etcd members, killed while a late=fail write was undecided"""
 
 import json
 import os
@@ -18,6 +20,10 @@ from cluster import Cluster
 from etcd import Etcd
 from harness import ROOT, TALLYCTL, ServerTest, call, eventually, free_port, run
 from cluster_callers import ask
+from history_recorder import wait_final_writes
+from joined_cluster import JoiningNode, JoinTest
+from limit_callers import in_use
+from netns import Net
 
 RELEASED = os.path.join(ROOT, "tests", "released")
 TOTALS = {"hits": 8, "load": 3840, "old": 7, "radio-2026": 1, "tickets": 5000}
@@ -28,6 +34,13 @@ COMMANDS = ("status", "counters", "get hits", "log", "key", "doctor", "verify", 
 def unpack(name, directory):
     with tarfile.open(os.path.join(RELEASED, name)) as packed:
         packed.extractall(directory)
+
+
+def restore_backup(node):
+    key = shutil.move(os.path.join(node.state, "node.key"), node.folder)
+    shutil.rmtree(node.state)
+    run(TALLYCTL, "-d", node.state, "restore", os.path.join(node.folder, "backup"), "--skip", "0", "--key", key)
+    return node
 
 
 def names_in(*path):
@@ -79,11 +92,7 @@ class Released(ServerTest):
         self.assertEqual([node.total(f"song-{voter}") for voter in range(1, 6)], [1] * 5)
 
     def test_a_backup_of_the_first_release_is_restored(self):
-        node = self.node_
-        key = shutil.move(os.path.join(node.state, "node.key"), node.folder)
-        shutil.rmtree(node.state)
-        run(TALLYCTL, "-d", node.state, "restore", os.path.join(node.folder, "backup"), "--skip", "0", "--key", key)
-        node.start()
+        node = restore_backup(self.node_).start()
         self.assertEqual({name: node.total(name) for name in TOTALS}, TOTALS)
 
     def test_all_json_members_and_metrics_of_the_first_release_still_exist(self):
@@ -124,6 +133,78 @@ class ReleasedCluster(Cluster):
                 response = ask(nodes[node], counter, *args.split())
                 self.assertEqual((response.status, response.number, response.repeat), wanted)
         for node in nodes:
+            node.ctl("verify")
+
+
+def notes_of(node):
+    notes = map(json.loads, node.ctl("--json", "notes").stdout.splitlines())
+    return {(note["name"], note.get("of")): note["value"] for note in notes}
+
+
+def quotas_of(node):
+    quotas = map(json.loads, node.ctl("--json", "quotas").stdout.splitlines())
+    return [(quota["name"], quota.get("of"), quota["total"]) for quota in quotas]
+
+
+def redeem(node, code):
+    return call(node, "remember", ["voucher=used", f"of={code}", "if=new", "late=fail"]).variables["TALLY_STATUS"]
+
+
+class ReleasedNotesAndQuotas(ServerTest):
+    BACKED_UP = {("agent", "4930123456"): "201", ("agent", "anna"): "202", ("blacklist", "+44*"): "abroad",
+                 ("blacklist", "0900*"): "premium", ("blacklist", "499001234567"): "allowed",
+                 ("greeting", None): 'Grüß Gott, "Anna"', ("night", None): "on", ("phone", "192.168.1.11"): "hall",
+                 ("phone", "192.168.11.1"): "desk", ("voucher", "48151"): "new", ("voucher", "48152"): "used",
+                 ("voucher", "48153"): "new"}
+    WRITTEN_LATER = {("blacklist", "09005*"): "longer", ("forward", "207"): "0301234", ("voucher", "48153"): "used"}
+
+    def setUp(self):
+        super().setUp()
+        unpack("state-e9fd1fd.tar.xz", self.folder)
+        self.node_ = self.node("one", node="country = 49")
+
+    def test_a_node_of_0_2_0_keeps_its_notes_quotas_and_slots(self):
+        node = self.node_.start()
+        self.assertEqual(in_use(node, "watched"), 3)
+        self.assertEqual(notes_of(node), self.BACKED_UP | self.WRITTEN_LATER)
+        self.assertCountEqual(quotas_of(node), [
+            ("both", None, 2), ("credit", "anna", 3), ("credit", "carl", 1), ("faxes", "4930555", 2),
+            ("sms", "anna", 5), ("twice", "anna", 1), ("twice", "anna", 4)])
+        self.assertEqual((node.total("tickets"), call(node, "count", ["hits"]).number), (4992, 9))
+        self.assertEqual([redeem(node, code) for code in (48151, 48152, 48153)], ["FINAL", "DENIED", "DENIED"])
+        node.ctl("verify")
+
+    def test_a_backup_of_0_2_0_is_restored(self):
+        node = restore_backup(self.node_).start()
+        self.assertEqual((notes_of(node), node.total("tickets")), (self.BACKED_UP, 4990))
+
+
+class ReleasedJoinedCluster(JoinTest):
+    def test_a_cluster_of_0_2_0_keeps_its_data_and_withdraws_its_undecided_write(self):
+        # The nodes' addresses and ports are stored in their data, so they run in a network namespace.
+        net = Net(1)
+        self.addCleanup(net.close)
+        unpack("cluster-e9fd1fd.tar.xz", self.folder)
+        for i in (1, 2, 3):
+            node = JoiningNode(os.path.join(self.folder, f"node-{i}"), f"node-{i}", f"127.0.0.1{i}", 19574)
+            node.host = net.hosts[0]
+            self.nodes.append(node.launch())
+        for node in self.nodes:
+            node.wait_serving()
+            eventually(lambda: node.status()["numbers"] == "FINAL", 60, f"{node.name} gives FINAL numbers")
+        wait_final_writes(self.nodes)
+        expected = {("agent", "4930123456"): "201", ("blacklist", "+49900*"): "premium", ("forward", "207"): "0301234",
+                    ("night", None): "on", ("voucher", "48151"): "new", ("voucher", "48152"): "used",
+                    ("voucher", "48154"): "new"}
+        for node in self.nodes:
+            eventually(lambda: expected.items() <= notes_of(node).items(), 30, f"{node.name} has the notes")
+            self.assertCountEqual(quotas_of(node), [("credit", "anna", 3), ("faxes", "4930555", 2)])
+            self.assertEqual({name: node.total(name) for name in CLUSTER}, CLUSTER)
+        first, second, third = self.nodes
+        eventually(lambda: third.hear("hits", "id=next", "late=fail") == (10, "FINAL"), 60, "numbers continue")
+        self.assertEqual(redeem(first, 48152), "DENIED")
+        eventually(lambda: redeem(second, 48154) == "FINAL", 30, "the restored voucher is redeemed")
+        for node in self.nodes:
             node.ctl("verify")
 
 
