@@ -57,6 +57,21 @@ class RefusedWrites(Networked):
     def test_a_plain_conditional_write_is_not_built_on_a_refused_one(self):
         self.write_over_an_undecided_value(late_fails=False)
 
+    def test_nothing_is_built_on_the_loser_of_a_race_at_a_node_that_lacks_the_winner(self):
+        first, second, third = self.clients(3)
+        for key in "ab":
+            old = self.store(first, key)
+            self.net.link(first.node.host, third.node.host, cut=True)
+            self.net.way(first.node.host, second.node.host, delay=0.1)
+            with ThreadPoolExecutor() as pool:
+                winner = pool.submit(first.write, key, "winner", old)
+                time.sleep(0.02)  # The second write begins while the first is in transit.
+                second.write(key, "loser", old)
+                third.write(key, "last", "loser")
+            winner.result()
+            self.net.all(delay=0, cut=False)
+        self.history.verify(self.folder)
+
     def test_a_withdrawn_write_does_not_displace_a_final_one_behind_a_cut_link(self):
         first, second, third = self.clients(3)
         for key in "abc":

@@ -10,7 +10,7 @@ import time
 
 import pytest
 
-from harness import SEED, eventually
+from harness import LONG, SEED, eventually
 from history_checker import APPLIED
 from history_recorder import History
 from history_workload import random_clients
@@ -19,7 +19,7 @@ from netns import Net
 
 pytestmark = [pytest.mark.cluster, pytest.mark.slow]
 
-CLIENTS = 30
+CLIENTS = 45 if LONG else 30
 OPERATIONS = int(os.environ.get("TALLY_OPERATIONS", 30000))
 FINAL_KINDS = ("count", "quota", "limit", "remember", "forget", "remember if=", "remember if= late=fail")
 
@@ -36,7 +36,7 @@ class Faults:
 
     def kill_node(self, node, _):
         node.kill()
-        return node.launch
+        return node.start
 
     def kill_state_process(self, node, _):
         pid = node.state_pid()
