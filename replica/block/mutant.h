@@ -82,6 +82,9 @@
     X(trust_members, "nor those in blocks that are still on their way")                  \
     X(trust_empty, "a member without blocks is never awaited for a start value")         \
     X(await_joiner, "a new counter waits for a member that is still joining")            \
+    X(pass_backlog, "a claim overtakes the backlog that a peer is claiming")             \
+    X(pass_stalled, "a peer with a backlog gets no time to reach etcd again")            \
+    X(await_stalled, "a peer that cannot reach etcd defers claims indefinitely")         \
     X(number_later, "a lost answer is made up for by the total of now")                  \
     X(trust_store, "an etcd that went back is believed")                                 \
     X(count_everywhere, "a request that reaches two nodes counts twice")                 \
@@ -215,6 +218,7 @@
     X(count_on_removed, "a working etcd voter is removed before that of a dead node")   \
     X(leave_early, "a removed node stops its etcd member at once")                      \
     X(wait_for_lock, "an etcd member waits indefinitely for the restart lock")          \
+    X(keep_remote_leader, "a voter that is far from the other two remains the leader")  \
     X(keep_hung, "an etcd member that hangs is not restarted")                          \
     X(keep_stuck, "an etcd member that does not follow the leader is not replaced")     \
     X(keep_stuck_learner, "a learner that never catches up stays for 15 minutes")       \

@@ -66,6 +66,21 @@ enum core_member {
 };
 void core_set_member_state(struct core *core, size_t member, enum core_member state);
 
+/* ---- backlogs ---- */
+
+/* Whether a node has yet to claim counts that it answered during an outage of etcd
+ * (final_numbers/backlog.c). The values are sent to peers. */
+enum core_backlog {
+    BACKLOG_NONE = 0,
+    BACKLOG_STALLED = 1,  /* the node still cannot use etcd */
+    BACKLOG_DRAINING = 2, /* the node is claiming those counts */
+};
+enum core_backlog core_backlog(struct core *core);
+/* Records a member's backlog, and when its connection to this node began. Pass
+ * BACKLOG_NONE for a member that is unreachable. */
+void core_set_member_backlog(struct core *core, size_t member, enum core_backlog state,
+                             uint64_t connected_ms);
+
 /* ---- etcd requests ---- */
 
 /* Returns true and fills in *request if a request should be sent to etcd now. The request

@@ -106,6 +106,14 @@ void core_save_shared_requests(struct core *core)
     core->saves_known = true;
 }
 
+const struct wait *core_pending_response(const struct core *core, size_t i)
+{
+    if (i < core->numbered.count)
+        return waits_first(&core->numbered) + i;
+    i -= core->numbered.count;
+    return i < core->fresh.count ? waits_first(&core->fresh) + i : NULL;
+}
+
 struct final *core_final(const struct core *core)
 {
     return core->final;

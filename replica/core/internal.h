@@ -62,6 +62,9 @@ struct requests *core_shared_requests(const struct core *core);
  * checkpoints. Call it once every member can read such checkpoints. */
 void core_save_shared_requests(struct core *core);
 struct final *core_final(const struct core *core);
+/* Returns the i-th response that waits for a FINAL number or for copies of a new write,
+ * oldest first, or NULL if i is out of range. */
+const struct wait *core_pending_response(const struct core *core, size_t i);
 /* Returns the position of this node's last durable block. */
 struct own_position core_last_position(const struct core *core);
 /* Returns true if a clone of this machine continued the log from the point at which

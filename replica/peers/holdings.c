@@ -149,6 +149,7 @@ static bool parse_gap_id(struct peer *peer, const struct id *id)
 enum { PREFIX_LEN = ID_BYTES - sizeof(uint64_t) };
 static const char epoch_prefix[PREFIX_LEN + 1] = "tally at",
                                             clock_prefix[PREFIX_LEN + 1] = "tally is";
+static const char backlog_prefix[PREFIX_LEN + 1] = "tally bl";
 
 static struct id number_id(const char *prefix, uint64_t number)
 {
@@ -308,6 +309,7 @@ static enum err record_frozen(struct peers *p, struct peer *peer, struct reader 
         read_copy(&ids, stream.byte, sizeof stream.byte);
         if (parse_format_id(peer, &stream) || parse_gap_id(peer, &stream) ||
             parse_number_id(&stream, clock_prefix, &peer->wall_ms) ||
+            parse_number_id(&stream, backlog_prefix, &peer->etcd_backlog) ||
             parse_epoch_id(node_core(p->config.node), peer, &stream))
             continue;
         progress = peer_progress(peer, &stream);
@@ -498,6 +500,7 @@ enum err holdings_heard(struct peers *p, struct peer *peer,
     peer->vector_ms = now_ms;
     peer->joins = joining;
     peer->reports_gap = false;
+    peer->etcd_backlog = BACKLOG_NONE;
     err = record_frozen(p, peer, reader_of(r.at + items, r.left - items), now_ms);
     if (err == ERR_OK && !peer_open_changed(p, peer))
         err = ERR_MEMORY;
@@ -564,6 +567,25 @@ static void put_items(const struct peers *p, struct peer *peer, struct writer *w
     }
 }
 
+enum { PSEUDO_IDS_MAX = 5 };
+
+/* Returns the number of pseudo-ids for the next HAVE to the peer. */
+static size_t make_pseudo_ids(struct core *core, struct peer *peer,
+                              struct id ids[PSEUDO_IDS_MAX])
+{
+    size_t count = 0;
+
+    ids[count++] = format_id(core_read_level(core));
+    ids[count++] = number_id(epoch_prefix, core_epoch(core));
+    ids[count++] = number_id(clock_prefix, core_wall(core));
+    if (peer->saw_gap && peer->reads >= READS_MEMBERSHIP)
+        ids[count++] = gap_id;
+    peer->sent_etcd_backlog = core_backlog(core);
+    if (peer->sent_etcd_backlog != BACKLOG_NONE)
+        ids[count++] = number_id(backlog_prefix, peer->sent_etcd_backlog);
+    return count;
+}
+
 void holdings_tell(struct peers *p, size_t i, uint64_t now_ms)
 {
     const size_t head = HASH_BYTES + 1 + sizeof(uint32_t);
@@ -571,11 +593,8 @@ void holdings_tell(struct peers *p, size_t i, uint64_t now_ms)
     size_t space = sizeof p->payload - head, frozen;
     struct writer w = writer_of(p->payload, head), items;
     struct core *core = node_core(p->config.node);
-    const struct id pseudo_ids[] = {format_id(core_read_level(core)),
-                                    number_id(epoch_prefix, core_epoch(core)),
-                                    number_id(clock_prefix, core_wall(core)), gap_id};
-    const bool gap = p->peer[i]->saw_gap && p->peer[i]->reads >= READS_MEMBERSHIP;
-    const size_t pseudo_bytes = sizeof pseudo_ids - (gap ? 0 : sizeof gap_id);
+    struct id pseudo_ids[PSEUDO_IDS_MAX];
+    const size_t pseudo_bytes = make_pseudo_ids(core, p->peer[i], pseudo_ids) * ID_BYTES;
     struct hash digest;
     bool more;
     uint64_t suppressed;

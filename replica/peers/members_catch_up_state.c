@@ -63,9 +63,22 @@ static enum core_member state_of(const struct peers *p, struct peer *peer,
                                                                 : MEMBER_UNREACHABLE;
 }
 
+/* A peer may have a backlog until it reports otherwise. After this node starts, peers get
+ * PEERS_IDLE_MS to connect. */
+static enum core_backlog backlog_of(const struct peers *p, const struct peer *peer,
+                                    uint64_t now_ms)
+{
+    if (!peer->here)
+        return now_ms - p->begun_ms < PEERS_IDLE_MS ? BACKLOG_STALLED : BACKLOG_NONE;
+    return peer->heard_have && peer->etcd_backlog <= BACKLOG_DRAINING
+               ? (enum core_backlog)peer->etcd_backlog
+               : BACKLOG_STALLED;
+}
+
 void members_update(const struct peers *p, uint64_t now_ms)
 {
     struct core *core = node_core(p->config.node);
+    const enum core_backlog backlog = core_backlog(core);
     uint64_t reads = core_read_level(core);
     uint8_t least = UINT8_MAX;
     struct member_levels levels = {0};
@@ -94,6 +107,9 @@ void members_update(const struct peers *p, uint64_t now_ms)
         struct peer *peer = p->peer[i];
 
         core_set_member_state(core, i, state_of(p, peer, now_ms));
+        core_set_member_backlog(core, i, backlog_of(p, peer, now_ms), peer->met_ms);
+        if (peer->sent_etcd_backlog != backlog)
+            peer->wants_have_now = true;
         /* Announce a new epoch (period of cluster-wide unique numbering) at once: the
          * peer is waiting to hear that this node has entered it, and callers get no such
          * numbers until it opens. */

@@ -70,6 +70,8 @@ struct peer {
     uint8_t reads;    /* the newest format of blocks that it reads; 0: it has not said */
     uint64_t epoch;   /* that it is in, as its last HAVE says; 0: it has not said */
     uint64_t said_epoch; /* that this node had entered at its last HAVE to it */
+    /* The enum core_backlog in the peer's last HAVE, and in this node's last HAVE to it. */
+    uint64_t etcd_backlog, sent_etcd_backlog;
     uint64_t told_epoch; /* all is here that it held when it had entered this one */
     uint64_t
         listed_epoch; /* its HAVEs list its first block of this epoch; 0: they do not */

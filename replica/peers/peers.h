@@ -19,7 +19,8 @@
  *           of streams that fork, of which the sender takes no more; and "tally reads", zeros, and the newest format of
  *           blocks that it reads, or core_read_level(), in as many bytes; and "tally at", u64: the epoch that it is in;
  *           and "tally is", u64: its wall clock in ms; and, to peers of read level 8, "tally gap" and zeros if the last
- *           block that the receiver sent of its own streams arrived after a gap
+ *           block that the receiver sent of its own streams arrived after a gap; and "tally bl", u64: its enum core_backlog,
+ *           unless that is BACKLOG_NONE
  *   BLOCKS  per block, at most PEERS_BLOCKS_MAX: u32 length, the block's bytes
  *   BLOCKS_AWAITED  likewise, and callers wait until the receiver holds them: it syncs them and says so at once
  *   CHECKPOINT, WANT  transfer.h

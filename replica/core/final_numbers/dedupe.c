@@ -12,7 +12,7 @@
 
 /* How much of a counter one CLAIM (the etcd transaction that reserves FINAL numbers)
  * covers: all waiting counts, or only those up to a block if more request ids would not
- * fit. */
+ * fit, or if later blocks are deferred (backlog.c). */
 struct extent {
     /* last log block whose counts the etcd transaction numbers; {0, 0} for all */
     struct own_position until;
@@ -40,7 +40,8 @@ static struct extent claim_extent(const struct core *core, const struct claim *c
             ids_before = ids;
         }
         ids += r->shared ? core_id_key_count(core, &r->id) : 0;
-        if (ids > max_ids && (previous.stream > 0 || !alone))
+        if ((ids > max_ids && (previous.stream > 0 || !alone)) ||
+            core_defers_claim(core, claim, block))
             return (struct extent){previous, ids_before, previous.stream > 0};
     }
     extent.ids = ids;
@@ -169,7 +170,7 @@ static void select_ids(struct core *core, const struct claim *claim,
 
 bool core_plan_claim(struct core *core, struct txn_counter *entry, size_t max_ids)
 {
-    const struct final *f = core_final(core);
+    struct final *f = core_final(core);
     const struct claim *claim = entry->claim;
     const struct extent extent = claim_extent(
         core, claim, max_ids, f->entry_count == 0 && f->dedupe.id_count == 0);
@@ -180,6 +181,7 @@ bool core_plan_claim(struct core *core, struct txn_counter *entry, size_t max_id
         return false;
     entry->amount = claim->amount;
     if (extent.until.stream > 0) {
+        f->claim_is_partial = true;
         covered = covered_amount(claim, &extent);
         /* Include the amounts of requests evicted from the deduplication table, which are
          * older than all of the counter's requests that are still listed as waiting. */

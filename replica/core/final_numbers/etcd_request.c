@@ -203,20 +203,25 @@ static bool add_entry(struct core *core, struct claim *claim, bool claiming)
 /* Fills the etcd request with the counters that have waited longest for FINAL numbers. If
  * `cached` is set, takes those whose etcd keys are cached, to reserve their numbers;
  * otherwise those whose keys must be read first. Skips counters that need a start value
- * which this node cannot compute yet. */
+ * which this node cannot compute yet, or that wait for a member's backlog. */
 static void select_claims(struct core *core, bool cached)
 {
     struct final *f = core_final(core);
 
     f->entry_count = f->dedupe.id_count = 0;
+    f->claim_is_partial = false;
     for (struct claim *c = f->claims.open; c != NULL; c = c->next) {
         if (c->queued_ms == 0)
             c->queued_ms = core_now(core);
         if (c->cached != cached ||
             (cached && !c->has_start && !core_may_put_starts(core)))
             continue;
-        if (!add_entry(core, c, cached))
+        if (cached && core_defers_claim(core, c, claims_oldest_open(c)))
+            continue;
+        if (!add_entry(core, c, cached)) {
+            f->claim_is_partial = true;
             return;
+        }
     }
 }
 
@@ -264,6 +269,7 @@ bool core_etcd_request(struct core *core, struct kv_request *request)
     f->awaits_members = false;
     if (!may_send(core))
         return false;
+    core_update_backlog(core);
     if (core_final(core)->claims.open == NULL)
         f->dedupe.alias_count = 0;
     *request = (struct kv_request){.kind = KV_TXN};

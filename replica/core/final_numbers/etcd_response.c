@@ -213,6 +213,7 @@ static void handle_claimed(struct core *core, const struct kv_response *response
             return;
         }
     }
+    final_backlog_on_claimed(f, core_now(core));
     f->heartbeat_version++;
     f->heartbeat_revision = response->revision;
     f->heartbeat_ms = core_now(core);

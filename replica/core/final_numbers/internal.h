@@ -89,6 +89,8 @@ enum {
     /* etcd is considered unreachable after failing for this long, or for the callers'
      * timeout if that is longer. A leader election takes less. */
     FINAL_UNREACHABLE_MS = 3000,
+    /* After an outage, a member with a backlog gets this long to reach etcd again. */
+    FINAL_RECONNECT_MS = 8000,
     FINAL_OVERDUE_MS = 10000, /* a counter that waits this long for numbers is reported */
     /* If the node that proposed an epoch has not opened it in etcd after this long, a new
      * epoch is proposed. */
@@ -197,6 +199,22 @@ struct voter_purge {
     size_t found_count;
 };
 
+/* What this node knows of its own backlog and those of its peers (backlog.c). */
+struct final_backlog {
+    struct member_backlog {
+        enum core_backlog state;
+        uint64_t recovered_ms; /* when the member connected, or was last draining */
+    } member[CORE_MEMBERS_MAX];
+    uint64_t outage_ms; /* when this node last found etcd unusable */
+    /* Since then, one CLAIM has covered all open counts. Callers with wait=0 do not start
+     * another backlog, or they could defer the peers' claims indefinitely. */
+    bool drained;
+    uint64_t
+        draining_until_ms; /* the backlog is stalled unless a CLAIM succeeds by then */
+    bool defers;           /* some member's backlog must be claimed first */
+    uint64_t round;        /* incremented to invalidate `awaited` in all claims */
+};
+
 /* One counter in the in-flight etcd request. A CLAIM is the transaction that reserves its
  * FINAL numbers. */
 struct txn_counter {
@@ -235,7 +253,8 @@ struct final {
     uint64_t entered_ms; /* when this node entered the epoch */
     /* core_all_have_entered() has been true at some time since the epoch opened. */
     bool all_had_entered;
-    /* No request was sent, because every open claim waits for core_may_put_starts(). */
+    /* No request was sent, because every open claim waits for core_may_put_starts(), or
+     * for a member's backlog. */
     bool awaits_members;
     /* When etcd was first seen to have a later epoch than this node; 0 if never. */
     uint64_t later_epoch_ms;
@@ -304,7 +323,9 @@ struct final {
     enum giver sent_giver;
     struct txn_counter entries[FINAL_COUNTERS_MAX];
     size_t entry_count;
+    bool claim_is_partial; /* the in-flight CLAIM omits some counts */
     struct claims claims;
+    struct final_backlog backlog;
     struct dedupe dedupe;
     struct id_leases leases;
     struct voter_purge purge;
@@ -383,6 +404,17 @@ void final_reset_epoch(struct final *f, uint64_t epoch, uint64_t now_ms);
  * nothing if the generation would overflow. */
 void core_propose_epoch_after(struct core *core, uint64_t epoch);
 
+/* ---- backlog.c ---- */
+
+/* Decides whether claims are deferred. Call it before building each request. */
+void core_update_backlog(struct core *core);
+/* Returns true if the claim's counts in the block at `position`, and in all later ones,
+ * must wait for a member's backlog. */
+bool core_defers_claim(const struct core *core, const struct claim *claim,
+                       struct own_position position);
+/* Records that the in-flight CLAIM has succeeded. */
+void final_backlog_on_claimed(struct final *f, uint64_t now_ms);
+
 /* ---- etcd_keys.c: keys and values, stored in the request buffer ---- */
 
 struct writer final_writer(struct final *f);
@@ -435,7 +467,7 @@ uint64_t core_request_origin(const struct core *core, const struct request *requ
 
 /* Decides how many of entry->claim's waiting counts the next etcd transaction numbers,
  * given capacity for `max_ids` more request ids. Sets entry->amount and entry->until, and
- * selects the ids to put. Returns false if not even the oldest block fits. */
+ * selects the ids to put. Returns false if the oldest block does not fit or is deferred. */
 bool core_plan_claim(struct core *core, struct txn_counter *entry, size_t max_ids);
 /* Appends ops for the request ids in dedupe.ids to a CLAIM, the transaction that reserves
  * FINAL numbers. It puts a key for each id; if one already exists, it fails and reads

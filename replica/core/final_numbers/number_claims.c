@@ -216,6 +216,14 @@ bool claims_restore(struct claims *c, struct item *item, int64_t amount,
     return true;
 }
 
+struct own_position claims_oldest_open(const struct claim *claim)
+{
+    for (const struct request *r = claim->first; r != NULL; r = r->next)
+        if (r->state == NUMBER_OPEN)
+            return r->place;
+    return claim->settled;
+}
+
 size_t claims_open_count(const struct claims *c)
 {
     return c->open_count;

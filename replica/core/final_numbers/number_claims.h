@@ -49,6 +49,10 @@ struct claim {
     /* Position of the last request that was evicted from the deduplication table while it
      * still awaited a FINAL number. */
     struct own_position last_evicted;
+    /* Position of the oldest count whose caller still waits. Valid only if awaited_round
+     * is the current round of struct final_backlog. */
+    struct own_position awaited;
+    uint64_t awaited_round;
 
     /* Cache of the counter's keys in etcd, as last read or written. `cached` is true if
      * it is believed to be current; if not, read the keys before reserving numbers. */
@@ -115,6 +119,9 @@ bool claims_add_count(struct claims *c, struct item *item, int64_t amount,
  * such count is at or before log position `counted`. Returns false if out of memory. */
 bool claims_restore(struct claims *c, struct item *item, int64_t amount,
                     struct own_position settled, struct own_position counted);
+/* Returns the position of the claim's oldest request that awaits a FINAL number, or
+ * claim->settled if all have been evicted. */
+struct own_position claims_oldest_open(const struct claim *claim);
 /* Returns the number of counters with durable counts that await FINAL numbers. */
 size_t claims_open_count(const struct claims *c);
 /* Applies an assignment: the log record of the FINAL numbers reserved for all of this

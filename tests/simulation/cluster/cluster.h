@@ -156,8 +156,9 @@ struct ask {
     struct msg_request req;
     unsigned tries;
     uint64_t taken_ms, held_up_ms,
-        most_ms;  /* when the process took it: final_number_deadlines.h */
-    bool patient; /* a number must be FINAL */
+        most_ms;     /* when the process took it: final_number_deadlines.h */
+    bool patient;    /* a number must be FINAL */
+    int64_t exceeds; /* the number must be higher than this, unless it is 0 */
     struct ask *prev, *next;
 };
 struct asks {
@@ -185,6 +186,7 @@ struct member {
     unsigned index, node; /* its place, and whom it plays */
     uint64_t serial;      /* no two have the same */
     char name[8];
+    bool cut_from_etcd; /* set by scenarios */
     struct simdisk *disk;
     struct ledger ledger;
     bool

@@ -11,13 +11,15 @@ enum { NEVER_MS = 24 * 3600 * 1000, THIN_BYTES_PER_MS = 50 };
 
 enum action {
     END,
-    CALLS,   /* `amount` simultaneous counts */
-    PROBE,   /* a count that must get a FINAL number within `amount` ms */
-    ADMIT,   /* adds the node to the peer lists of the others */
-    ISOLATE, /* cuts the node off from its peers, but not from etcd */
-    THIN,    /* slows the links to the node */
-    HEAL,    /* repairs all links */
-    PAUSE,   /* for `amount` ms */
+    CALLS,       /* `amount` simultaneous counts */
+    PROBE,       /* a count that must get a FINAL number within `amount` ms */
+    PROBE_ABOVE, /* a PROBE whose number must also exceed the node's current total */
+    CUT_ETCD,    /* cuts the node off from etcd, or reconnects it if `amount` is 0 */
+    ADMIT,       /* adds the node to the peer lists of the others */
+    ISOLATE,     /* cuts the node off from its peers, but not from etcd */
+    THIN,        /* slows the links to the node */
+    HEAL,        /* repairs all links */
+    PAUSE,       /* for `amount` ms */
     /* The node stays down after these four, until START. */
     KILL,
     WIPE,
@@ -84,6 +86,17 @@ static const struct step empty_members[] = {
     {62000, CALLS, B, 5}, {2000, HEAL},
     {6000, NEW_EPOCH, A}, {4000, ISOLATE, C}, {0, ADMIT, C}, {1000, PROBE, A, 3000},
     {4000, START, C}, {0, END}};
+
+/* B issues PROVISIONAL numbers three times: while etcd has no quorum, while it is cut off
+ * from everything, and while only its path to etcd is down. The others must wait for its
+ * backlog, except in the last case. */
+static const struct step outage_backlog[] = {
+    {8000, CALLS, B, 10}, {2000, ETCD, .amount = SIM_ETCD_STOP}, {0, CUT_ETCD, B, true},
+    {100, CALLS, B, 1500}, {14000, ETCD, .amount = SIM_ETCD_START},
+    {3000, PROBE_ABOVE, A, 15000}, {0, PROBE_ABOVE, C, 15000}, {500, CUT_ETCD, B, false},
+    {16000, ISOLATE, B}, {0, CUT_ETCD, B, true}, {100, CALLS, B, 1500}, {14000, HEAL},
+    {3500, PROBE_ABOVE, A, 15000}, {500, CUT_ETCD, B, false},
+    {16000, CUT_ETCD, B, true}, {100, CALLS, B, 10}, {10000, PROBE, A, 3000}, {4000, END}};
 
 /* A clone reserves the numbers for counts that the original machine is still waiting to
  * number. */
@@ -166,6 +179,7 @@ static const struct scenario {
     {&kind_cluster, 16, hidden_numbers, 3, NEVER_MS},
     {&kind_cluster, 28, overtaking_clone, 2, 300},
     {&kind_cluster, 52, stale_etcd_member, 3, 500},
+    {&kind_cluster, 64, outage_backlog, 3, NEVER_MS},
     {&kind_cluster, 40, empty_members, 3, NEVER_MS, .joiner = true},
     {&kind_cluster, 8, forked_checkpoint, 3, NEVER_MS},
     {&kind_cluster, 32, retries_after_restore, 2, 50},
@@ -295,6 +309,14 @@ static void perform(struct cluster *c, const struct step *step)
         break;
     case PROBE:
         load_waiting(m, step->amount, true);
+        break;
+    case PROBE_ABOVE:
+        load_waiting(m, step->amount, true);
+        m->queue.last->exceeds =
+            core_seek_counter(node_core(m->process), "", 0, false)->total;
+        break;
+    case CUT_ETCD:
+        m->cut_from_etcd = step->amount != 0;
         break;
     case ADMIT:
         admit(c, m->node);

@@ -70,7 +70,8 @@ static bool is_reachable(void *arg, uint64_t client)
     const struct member *m = member_of_run(e->cluster, client);
 
     return m == NULL ||
-           etcd_members_is_reachable(&e->members, m->index, e->cluster->now_ms);
+           ((!m->cut_from_etcd || e->calm) &&
+            etcd_members_is_reachable(&e->members, m->index, e->cluster->now_ms));
 }
 
 static const struct revisions *client_revisions(void *arg, uint64_t client)

@@ -77,6 +77,10 @@ void sim_deadlines_on_response(const struct member *m, const struct ask *pending
         broken("a caller who may wait %" PRIu32
                " ms hears %s, and etcd answers within a few",
                pending->req.wait_ms, status_name(response->status));
+    if (pending->exceeds != 0 && response->number <= pending->exceeds)
+        broken("FINAL number %" PRId64
+               " is issued by a node that knew of numbers up to %" PRId64,
+               response->number, pending->exceeds);
 }
 
 void sim_deadlines_schedule_probes(struct cluster *c, uint64_t in_ms)

@@ -145,6 +145,64 @@ Test(final, a_counter_that_waits_for_a_member_is_reported_and_delays_no_other)
     cr_expect_not(stats_of(&a).overdue);
 }
 
+/* ---- backlogs ---- */
+
+/* Makes the node answer a count on "hits" while its etcd requests fail. */
+static void count_during_outage(struct node *node, uint64_t caller)
+{
+    struct kv_request request;
+
+    call_with_timeout(node, caller, 0);
+    now_ms += STEP_MS;
+    core_set_time(node->core, now_ms);
+    cr_assert(core_etcd_request(node->core, &request));
+    time_out_etcd_request(node);
+    cr_assert_eq(core_backlog(node->core), BACKLOG_STALLED);
+}
+
+static void exchange_backlogs(void)
+{
+    replicate(&a, &b);
+    replicate(&b, &a);
+    core_set_member_backlog(a.core, 0, core_backlog(b.core), 0);
+    core_set_member_backlog(b.core, 0, core_backlog(a.core), 0);
+}
+
+Test(final, both_nodes_claim_their_backlogs_before_either_numbers_a_waiting_caller)
+{
+    count_during_outage(&a, 3);
+    count_during_outage(&b, 4);
+    exchange_backlogs();
+    call(&a, 5, "hits", 1);
+    call(&b, 6, "hits", 1);
+    for (unsigned i = 0; i < 10; i++) {
+        run_for(STEP_MS);
+        exchange_backlogs();
+    }
+    for (size_t caller = 5; caller <= 6; caller++)
+        cr_expect(responses[caller].status == STATUS_FINAL &&
+                  responses[caller].number > 12);
+}
+
+Test(final, a_backlog_defers_only_its_own_counters)
+{
+    count_during_outage(&b, 3);
+    replicate(&b, &a);
+    core_set_member_backlog(a.core, 0, BACKLOG_DRAINING, 0);
+    call(&a, 4, "hits", 1);
+    call(&a, 5, "other", 1);
+    drain_etcd_requests(&a);
+    cr_expect_eq(responses[4].status, 0);
+    expect_response(5, STATUS_FINAL, 1);
+    cr_expect_gt(core_etcd_request_due(a.core), now_ms, "it does not spin");
+}
+
+Test(final, a_caller_who_does_not_wait_starts_no_backlog_while_etcd_works)
+{
+    call_with_timeout(&a, 3, 0);
+    cr_expect_eq(core_backlog(a.core), BACKLOG_NONE);
+}
+
 /* ---- snapshot install ---- */
 
 Test(final, an_epoch_entered_during_a_snapshot_install_is_kept)
