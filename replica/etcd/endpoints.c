@@ -4,7 +4,8 @@
 
 enum {
     PROBE_INTERVAL_MS = 5000, /* interval between probes of the members' revisions */
-    /* the same for a managed etcd, whose wardens check the revisions too */
+    /* the same for a managed etcd, whose wardens check the revisions too, once it has
+     * been stable for as long */
     PROBE_MANAGED_MS = 30000,
     PROBE_RETRY_MS = 1000, /* probe interval while requests are failing */
     RESTART_MIN_MS = 200,  /* no etcd server can restart in less time than this */
@@ -25,10 +26,18 @@ static void probe_if_due(struct etcd_endpoints *e, uint64_t interval_ms)
     etcd_skew_probe(e->skew);
 }
 
+static uint64_t probe_interval_ms(const struct etcd_endpoints *e)
+{
+    return e->health.managed && clock_mono_ms() - e->changed_ms >= PROBE_MANAGED_MS
+               ? PROBE_MANAGED_MS
+               : PROBE_INTERVAL_MS;
+}
+
 static void fail_over(struct etcd_endpoints *e)
 {
     bool allow_skewed = clock_mono_ms() - e->failing_since_ms >= ALLOW_SKEWED_MS;
 
+    e->changed_ms = clock_mono_ms();
     e->current = allow_skewed ? (e->current + 1) % e->count
                               : etcd_skew_next_endpoint(e->skew, e->current);
 }
@@ -54,7 +63,7 @@ void etcd_endpoints_record(struct etcd_endpoints *e, size_t endpoint,
     }
     if (!etcd_error_is_local(error)) {
         e->failing_since_ms = 0;
-        probe_if_due(e, e->health.managed ? PROBE_MANAGED_MS : PROBE_INTERVAL_MS);
+        probe_if_due(e, probe_interval_ms(e));
         return;
     }
     if (e->failing_since_ms == 0)
@@ -62,6 +71,15 @@ void etcd_endpoints_record(struct etcd_endpoints *e, size_t endpoint,
     probe_if_due(e, PROBE_RETRY_MS);
     if (endpoint == e->current)
         fail_over(e);
+}
+
+void etcd_endpoints_record_term(struct etcd_endpoints *e, uint64_t term)
+{
+    if (e->term != 0 && term != e->term) {
+        e->changed_ms = clock_mono_ms();
+        probe_if_due(e, RESTART_MIN_MS);
+    }
+    e->term = term;
 }
 
 bool etcd_endpoints_await_probe(struct etcd_endpoints *e, size_t endpoint,
@@ -83,6 +101,8 @@ static void on_probe_done(void *arg)
     struct etcd_endpoints *e = arg;
 
     e->current = etcd_skew_preferred_endpoint(e->skew, e->current);
+    if (e->failing_since_ms == 0)
+        e->current = etcd_skew_leader_endpoint(e->skew, e->current);
     e->on_probe(e->arg);
 }
 

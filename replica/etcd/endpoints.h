@@ -1,7 +1,9 @@
 /* replica/etcd/endpoints.h: Selects the etcd endpoint to send requests to, and tracks
  * etcd's health.
  *
- * One endpoint is used until it fails. A member whose revisions are lower than the
+ * The leader is preferred, because any other member would forward each request to it.
+ * After a failure the next endpoint is used, until a probe finds the leader again.
+ * A member whose revisions are lower than the
  * others' (revision_skew.h) is used only after requests to the others have failed for
  * longer than a leader election takes. */
 #ifndef REPLICA_ETCD_ENDPOINTS_H
@@ -20,8 +22,10 @@ struct etcd_endpoints {
     struct etcd_skew *skew;
     struct etcd_diagnostics list[ETCD_ENDPOINTS_MAX];
     size_t count;
-    size_t current;     /* index of the endpoint in use */
-    uint64_t probed_ms; /* start of the last revision probe; 0 if there was none */
+    size_t current;      /* index of the endpoint in use */
+    uint64_t probed_ms;  /* start of the last revision probe; 0 if there was none */
+    uint64_t term;       /* Raft term of the last successful response */
+    uint64_t changed_ms; /* time of the last failover or change of term */
     /* Time since which every request has failed; 0 if requests are not failing. */
     uint64_t failing_since_ms;
     struct etcd_health_tracker health;
@@ -47,6 +51,10 @@ void etcd_endpoints_destroy(struct etcd_endpoints *e);
 void etcd_endpoints_record(struct etcd_endpoints *e, size_t endpoint,
                            const struct etcd_http_response *response,
                            enum etcd_error error, const char *detail, bool writes);
+
+/* Records the Raft term of a successful response. A new term starts a probe, to find the
+ * new leader. */
+void etcd_endpoints_record_term(struct etcd_endpoints *e, uint64_t term);
 
 /* Returns true if a response must be held until a probe of the members' revisions has
  * finished; starts the probe if necessary. `new_connection` is true for the first

@@ -186,6 +186,8 @@ static void on_response(void *arg, const struct etcd_http_response *response)
     if (affects_health(request, decoded))
         etcd_endpoints_record(&etcd->endpoints, request->endpoint, response,
                               decoded->error, decoded->message, request->shape.writes);
+    if (decoded->kv.outcome == KV_OK)
+        etcd_endpoints_record_term(&etcd->endpoints, decoded->kv.term);
     /* A new connection may mean that the etcd member restarted, so its revision must be
      * checked. If the request had to log in first, the login may have opened that
      * connection. */

@@ -1,7 +1,7 @@
 /* replica/etcd/etcd.h: An asynchronous etcd client. Sends the requests defined in
  * replica/core/etcd_kv.h to etcd's JSON gateway from a libuv loop.
  *
- * One endpoint is used until it fails or times out, then the next. A member whose
+ * Requests go to the leader, and to the next endpoint after a failure. A member whose
  * revisions are lower than the others' is avoided while another is available
  * (revision_skew.h); a response that still comes from it yields KV_UNKNOWN. Requests are
  * never retried here, because only the caller knows whether a retry is safe. The outcome
@@ -53,8 +53,8 @@ typedef void etcd_done_fn(void *arg, const struct kv_response *response);
 
 /* Sends a request; the caller may free it as soon as this returns. `done` is called
  * exactly once, from the loop and never from within this call: with the response, or with
- * KV_UNKNOWN or KV_REFUSED after timeout_ms. A request that exceeds KV_OPS_MAX or
- * KV_BYTES_MAX is not sent, and completes with KV_TOO_LARGE.
+ * KV_UNKNOWN or KV_REFUSED after timeout_ms plus the network delay (http.h). A request
+ * that exceeds KV_OPS_MAX or KV_BYTES_MAX is not sent, and completes with KV_TOO_LARGE.
  * Errors: ERR_MEMORY  `done` will not be called */
 enum err etcd_send(struct etcd *etcd, const struct kv_request *request,
                    uint64_t timeout_ms, etcd_done_fn *done, void *arg);

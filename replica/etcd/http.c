@@ -10,7 +10,9 @@
 #include <utlist.h>
 
 #include "common/base/clock.h"
+#include "common/base/minmax.h"
 #include "common/base/tcp_mss.h"
+#include "replica/etcd/tcp_rtt.h"
 
 /* libcurl before 7.87 lacks options that this client relies on, and gets slower
  * substitutes. One test defines this macro to run them on any version. */
@@ -18,18 +20,35 @@
 #define OLD_LIBCURL
 #endif
 
+enum {
+    /* Each timeout is extended by this many round trips: one for TCP's handshake, up to
+     * two for that of TLS, and one for the request. */
+    ROUND_TRIPS = 4,
+    RTT_MAX_MS = 1000,
+};
+
+struct server {
+    struct server *next;
+    uint64_t
+        rtt_ms; /* round-trip time during the last request; 0 if it did not connect */
+    char endpoint[];
+};
+
 struct etcd_http {
     uv_loop_t *loop;
     const struct etcd_http_config *config;
     CURLM *multi;
     uv_timer_t timer; /* libcurl's single timer for all requests */
     struct transfer *transfers;
-    bool in_callback; /* a `done` callback is running */
+    struct server *servers; /* every endpoint used so far */
+    bool in_callback;       /* a `done` callback is running */
 };
 
 /* One HTTP request in flight. */
 struct transfer {
     struct etcd_http *http;
+    struct server *server;
+    uint64_t rtt_us;
     CURL *easy;
     struct curl_slist *headers, *connect_to;
     char *body;
@@ -146,6 +165,7 @@ static void report_result(struct transfer *transfer, CURLcode code)
     response.status = (unsigned)status;
     curl_easy_getinfo(transfer->easy, CURLINFO_NUM_CONNECTS, &connections);
     response.new_connection = connections > 0;
+    transfer->server->rtt_ms = min_u64(transfer->rtt_us / 1000, RTT_MAX_MS);
     http->in_callback = true;
     transfer->done(transfer->arg, &response);
     http->in_callback = false;
@@ -391,7 +411,7 @@ static bool set_options(struct transfer *transfer,
 {
     CURL *easy = transfer->easy;
 
-    if (easy == NULL)
+    if (easy == NULL || transfer->server == NULL)
         return false;
     set_callbacks(transfer);
     curl_easy_setopt(easy, CURLOPT_NOSIGNAL, 1L);
@@ -403,10 +423,28 @@ static bool set_options(struct transfer *transfer,
                          (curl_off_t)strlen(transfer->body));
     }
     return curl_easy_setopt(easy, CURLOPT_PROXY, "") == CURLE_OK &&
-           set_delivery(transfer, request->timeout_ms) && set_url(easy, request) &&
-           set_headers(transfer, request->token) &&
+           set_delivery(transfer,
+                        request->timeout_ms + ROUND_TRIPS * transfer->server->rtt_ms) &&
+           set_url(easy, request) && set_headers(transfer, request->token) &&
            set_tls_files(easy, transfer->http->config, request) &&
            set_connect_to(transfer);
+}
+
+/* Finds or adds the endpoint's entry. Returns NULL if out of memory. */
+static struct server *get_server(struct etcd_http *http, const char *endpoint)
+{
+    const size_t size = strlen(endpoint) + 1;
+    struct server *server;
+
+    for (server = http->servers; server != NULL; server = server->next)
+        if (strcmp(server->endpoint, endpoint) == 0)
+            return server;
+    server = calloc(1, sizeof *server + size);
+    if (server == NULL)
+        return NULL;
+    memcpy(server->endpoint, endpoint, size);
+    LL_PREPEND(http->servers, server);
+    return server;
 }
 
 enum err etcd_http_send(struct etcd_http *http, const struct etcd_http_request *request,
@@ -419,6 +457,7 @@ enum err etcd_http_send(struct etcd_http *http, const struct etcd_http_request *
         return ERR_MEMORY;
     }
     transfer->http = http;
+    transfer->server = get_server(http, request->endpoint);
     transfer->body = request->body;
     transfer->done = done;
     transfer->arg = arg;
@@ -483,6 +522,16 @@ static struct socket_watcher *watch_socket(struct etcd_http *http, curl_socket_t
     return watcher;
 }
 
+/* `easy` may be one of libcurl's internal handles, which belong to no transfer. */
+static void measure_rtt(struct etcd_http *http, const CURL *easy, curl_socket_t socket)
+{
+    struct transfer *transfer;
+
+    DL_SEARCH_SCALAR(http->transfers, transfer, easy, easy);
+    if (transfer != NULL)
+        transfer->rtt_us = max_u64(transfer->rtt_us, tcp_rtt_us(socket));
+}
+
 /* libcurl's socket callback: starts, changes or stops polling a socket. */
 static int on_socket(CURL *easy, curl_socket_t socket, int what, void *arg,
                      void *socket_data)
@@ -491,7 +540,7 @@ static int on_socket(CURL *easy, curl_socket_t socket, int what, void *arg,
     struct socket_watcher *watcher = socket_data;
     int events = 0;
 
-    (void)easy;
+    measure_rtt(http, easy, socket);
     if (what == CURL_POLL_REMOVE) {
         if (watcher != NULL)
             uv_close((uv_handle_t *)&watcher->poll, on_closed);
@@ -546,5 +595,11 @@ void etcd_http_free(struct etcd_http *http)
     DL_FOREACH_SAFE(http->transfers, transfer, next)
     free_transfer(transfer);
     curl_multi_cleanup(http->multi);
+    while (http->servers != NULL) {
+        struct server *server = http->servers;
+
+        http->servers = server->next;
+        free(server);
+    }
     uv_close((uv_handle_t *)&http->timer, on_closed);
 }

@@ -29,9 +29,11 @@ struct etcd_http_request {
     /* POST body, or NULL for a GET. etcd_http_send() takes ownership, even if it
      * fails. */
     char *body;
-    const char *token;   /* value of the Authorization header; NULL or "" to omit it */
-    const char *ca;      /* overrides that of the config unless it is NULL */
-    uint64_t timeout_ms; /* time allowed until the response is complete; at least 1 */
+    const char *token; /* value of the Authorization header; NULL or "" to omit it */
+    const char *ca;    /* overrides that of the config unless it is NULL */
+    /* Time allowed until the response is complete; at least 1. It is extended by four
+     * round trips, as measured during the previous request to this endpoint. */
+    uint64_t timeout_ms;
 };
 
 /* The result of a request. Valid only until the `done` callback returns. */

@@ -342,6 +342,8 @@ bool etcd_json_decode_status(unsigned status, const char *body, size_t len,
     *member = (struct etcd_json_status){
         .cluster = read_number(&d, header, "cluster_id"),
         .revision = read_number(&d, header, "revision"),
+        .member = read_number(&d, header, "member_id"),
+        .leader = read_number(&d, json, "leader"),
         .index = read_number(&d, json, "raftAppliedIndex"),
         .serves = read_number(&d, json, "leader") != 0 &&
                   !read_bool_member(&d, json, "isLearner"),

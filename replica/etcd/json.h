@@ -71,8 +71,9 @@ bool etcd_json_decode_version(const char *body, size_t len,
 /* A member's response to POST /v3/maintenance/status. */
 struct etcd_json_status {
     uint64_t cluster, revision;
-    uint64_t index; /* index of the last Raft log entry that it has applied */
-    bool serves;    /* it serves requests: it has a leader and is not a learner */
+    uint64_t member, leader; /* ids of this member, and of the leader that it follows */
+    uint64_t index;          /* index of the last Raft log entry that it has applied */
+    bool serves; /* it serves requests: it has a leader and is not a learner */
 };
 
 /* Decodes a member's status. Returns false if the response is an error or malformed.

@@ -28,6 +28,7 @@ struct member {
     uint64_t sampled_ms; /* when `sample` was completed; 0 if there is no valid one */
     bool unresponsive;   /* its last status request got no response */
     bool is_lower;
+    uint64_t id, leader; /* member ids from its last status response */
 };
 
 struct etcd_skew {
@@ -158,6 +159,8 @@ static void on_status(void *arg, const struct etcd_http_response *response)
         member->partial.low = status.revision;
     if (member->step == 2)
         member->partial.index = status.index;
+    member->id = status.member;
+    member->leader = status.leader;
     member->partial.cluster = status.cluster;
     member->partial.high = status.revision;
     if (member->step == PROBE_STEPS) {
@@ -214,6 +217,20 @@ size_t etcd_skew_preferred_endpoint(const struct etcd_skew *skew, size_t endpoin
     for (size_t i = 0; i < skew->config.count; i++)
         if (!skew->members[i].is_lower && is_recent(&skew->members[i]))
             return i;
+    return endpoint;
+}
+
+size_t etcd_skew_leader_endpoint(const struct etcd_skew *skew, size_t endpoint)
+{
+    const struct member *follower = &skew->members[endpoint];
+
+    for (size_t i = 0; i < skew->config.count && is_recent(follower); i++) {
+        const struct member *member = &skew->members[i];
+
+        if (member->id == follower->leader && member->id == member->leader &&
+            member->id != follower->id && is_recent(member) && !member->is_lower)
+            return i;
+    }
     return endpoint;
 }
 

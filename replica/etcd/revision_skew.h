@@ -80,6 +80,11 @@ size_t etcd_skew_next_endpoint(const struct etcd_skew *skew, size_t endpoint);
  * `endpoint`. */
 size_t etcd_skew_preferred_endpoint(const struct etcd_skew *skew, size_t endpoint);
 
+/* Returns the endpoint of the leader that the member at `endpoint` follows, if recent
+ * probes of both agree and the leader's revisions are not lower. Otherwise returns
+ * `endpoint`. A member's own word is not enough: a deposed leader may not have noticed. */
+size_t etcd_skew_leader_endpoint(const struct etcd_skew *skew, size_t endpoint);
+
 /* Returns a message that names the members with lower revisions and the remedy, or "" if
  * there are none. It is valid until the loop runs again. */
 const char *etcd_skew_warning(const struct etcd_skew *skew);

@@ -15,6 +15,7 @@
 #include "replica/cluster/cluster_state_files.h"
 #include "replica/cluster/own_address.h"
 #include "replica/etcd/http.h"
+#include "replica/etcd/tcp_rtt.h"
 
 enum { SIGNAL_POLL_MS = 20 };
 
@@ -182,6 +183,7 @@ static void finish_check(struct port_check *check, struct pollfd *polled)
     check->result = error == 0              ? CHECK_OPEN
                     : error == ECONNREFUSED ? CHECK_REFUSED
                                             : CHECK_TIMED_OUT;
+    check->rtt_us = error == 0 ? tcp_rtt_us(polled->fd) : 0;
     close(polled->fd);
     polled->fd = -1;
 }

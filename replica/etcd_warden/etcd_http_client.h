@@ -1,7 +1,8 @@
 /* replica/etcd_warden/etcd_http_client.h: The warden's blocking network client: sends HTTP requests to
  * etcd members, and tests TCP ports of other nodes. Each function runs its whole batch
  * concurrently, and blocks until the batch is done or WARDEN_REQUESTS_TIMEOUT_MS has
- * passed. It returns early if SIGTERM, which the process keeps blocked, becomes
+ * passed, plus the network delay of HTTP requests (etcd/http.h).
+ * It returns early if SIGTERM, which the process keeps blocked, becomes
  * pending. */
 #ifndef REPLICA_ETCD_WARDEN_ETCD_HTTP_CLIENT_H
 #define REPLICA_ETCD_WARDEN_ETCD_HTTP_CLIENT_H
@@ -42,6 +43,7 @@ struct port_check {
     const struct roster_node *node;
     enum roster_port port;
     enum { CHECK_OPEN, CHECK_REFUSED, CHECK_TIMED_OUT } result;
+    uint32_t rtt_us; /* round-trip time; 0 unless the port is open */
 };
 void warden_requests_check_ports(struct warden_requests *r, struct port_check *list,
                                  size_t count);

@@ -136,9 +136,17 @@ static const char *removal_reason(const struct plan_view *v, const struct member
     return NULL;
 }
 
+/* Ranks a candidate for the leadership; lower is better. */
+static uint64_t successor_rank(const struct plan_view *v, const struct roster_node *node)
+{
+    return roster_is_etcd_member(v->roster, &node->key)
+               ? v->rtt_us[node - v->roster->node]
+               : UINT64_MAX;
+}
+
 uint64_t plan_successor(const struct plan_view *v)
 {
-    uint64_t successor = 0;
+    uint64_t successor = 0, best = UINT64_MAX;
 
     if (!v->is_leader)
         return 0;
@@ -148,9 +156,10 @@ uint64_t plan_successor(const struct plan_view *v)
         if (m->learner || !is_healthy(v, m) || node == NULL || node == v->self ||
             node->removed)
             continue;
-        successor = m->id;
-        if (roster_is_etcd_member(v->roster, &node->key))
-            break;
+        if (best == UINT64_MAX || successor_rank(v, node) < best) {
+            successor = m->id;
+            best = successor_rank(v, node);
+        }
     }
     return successor;
 }
@@ -320,6 +329,12 @@ static struct step plan_own_member(const struct plan_view *v, const struct membe
     reason = replacement_reason(v);
     if (reason != NULL)
         return if_dispensable(v, own, leave_step(own, reason));
+    if (v->elapsed_ms[TIMER_REMOTE_LEADER] >= PLAN_REMOTE_MS &&
+        !MUTANT(keep_remote_leader))
+        return (struct step){.kind = STEP_TRANSFER,
+                             .member = own->id,
+                             .reason =
+                                 "the previous leader is far from the other voters"};
     if (!v->revision_lags || !plan_others_healthy(v) ||
         member_status_voters(v->leader) < ROSTER_ETCD_MEMBERS)
         return plan_maintenance(v);

@@ -55,8 +55,9 @@ struct step {
 /* Resets the history. Call whenever `step` has started the member. */
 void plan_member_started(struct plan_history *history, const struct step *step);
 struct step plan_next(const struct plan_view *v);
-/* Returns the id of a healthy voter, preferably a wanted one, that can take over from this
- * node's member as the leader. Returns 0 if there is none, or if another member leads. */
+/* Returns the id of a healthy voter, preferably the nearest wanted one, that can take
+ * over from this node's member as the leader.
+ * Returns 0 if there is none, or if another member leads. */
 uint64_t plan_successor(const struct plan_view *v);
 /* Returns true if there is a leader and every voter follows it, not counting this node's
  * own member. */

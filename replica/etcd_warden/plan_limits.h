@@ -49,6 +49,10 @@ enum {
     /* A member is removed for not being healthy only after this long, which outlasts an
      * election. */
     PLAN_FAILING_MS = 5000,
+    /* The leader is *remote* if the round trip to it exceeds twice that to another voter
+     * by PLAN_REMOTE_US. A voter takes over once that has held for PLAN_REMOTE_MS. */
+    PLAN_REMOTE_US = 10000,
+    PLAN_REMOTE_MS = 5000,
     /* etcd keeps one day of history, from which a retried request recovers the counter
      * value that it first got. Once the database reaches PLAN_LARGE_BYTES or half its
      * quota, the history is compacted to this many revisions: one hour at 100 calls a

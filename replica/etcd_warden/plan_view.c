@@ -179,6 +179,31 @@ bool plan_is_stalled(const struct plan_view *v)
     return v->without_commit_ms >= PLAN_STALLED_MS && !MUTANT(keep_stalled);
 }
 
+/* The factor of two ensures that the leader is farther from both followers than they are
+ * from each other, so the leadership never moves back. */
+static bool is_leader_remote(const struct plan_view *v,
+                             const struct member_status *status)
+{
+    if (v->leader == NULL || !roster_is_etcd_member(v->roster, &v->self->key) ||
+        member_status_voters(v->leader) != ROSTER_ETCD_MEMBERS ||
+        v->healthy != (1U << v->leader->count) - 1)
+        return false;
+    for (size_t i = 0; i < v->roster->count; i++)
+        if (v->rtt_us[i] != 0 && status[i].id != 0 && !status[i].learner &&
+            UINT64_C(2) * v->rtt_us[i] + PLAN_REMOTE_US < v->rtt_us[v->leader - status])
+            return true;
+    return false;
+}
+
+static void observe_distance(struct plan_view *v, const struct member_status *status,
+                             struct plan_history *h, uint64_t now_ms)
+{
+    track(v, h, TIMER_REMOTE_LEADER, is_leader_remote(v, status), now_ms);
+    /* etcd accepts no writes during a transfer, so one that fails is not retried at once. */
+    if (v->elapsed_ms[TIMER_REMOTE_LEADER] >= PLAN_REMOTE_MS)
+        h->since_ms[TIMER_REMOTE_LEADER] = 0;
+}
+
 void plan_observe(struct plan_view *v, const struct member_status *status,
                   struct plan_history *h, uint64_t now_ms)
 {
@@ -197,6 +222,7 @@ void plan_observe(struct plan_view *v, const struct member_status *status,
     track(v, h, TIMER_REMOVED, v->self->removed, now_ms);
     observe_learner(v, h, now_ms);
     observe_commits(v, h, now_ms);
+    observe_distance(v, status, h, now_ms);
     v->stale = v->running && (v->stale || (v->isolated && !plan_must_isolate(v)));
     track(v, h, TIMER_STALE, v->stale, now_ms);
 }

@@ -16,6 +16,7 @@ enum plan_timer {
     TIMER_REMOVED,    /* this node was removed from the cluster */
     TIMER_LEARNER,    /* this node's member leads, and etcd has a learner */
     TIMER_LEARNER_UNREACHABLE,
+    TIMER_REMOTE_LEADER, /* another voter is much closer to this node than the leader */
     PLAN_TIMERS
 };
 
@@ -61,6 +62,8 @@ struct plan_view {
     /* Sets of nodes, with one bit per roster index. Only wanted voters are included. */
     uint64_t unreachable; /* this node cannot connect to their etcd peer port */
     uint64_t idle;        /* their client port refuses connections: etcd is not running */
+    /* Round-trip time to each other wanted voter, by roster index; 0 if unknown. */
+    uint32_t rtt_us[ROSTER_MAX];
     unsigned failures;
     unsigned voters; /* number of voters according to the member's data; 0 if unknown */
     uint64_t quota_bytes, free_bytes; /* the member's quota, and the free disk space */

@@ -62,7 +62,8 @@ void warden_probe_members(struct warden_requests *requests, const struct roster 
 }
 
 void warden_probe_ports(struct warden_requests *requests, const struct roster *roster,
-                        const struct roster_node *self, struct node_report *report)
+                        const struct roster_node *self, struct node_report *report,
+                        uint32_t rtt_us[ROSTER_MAX])
 {
     const struct roster_node *members[ROSTER_ETCD_MEMBERS];
     struct port_check list[2 * ROSTER_ETCD_MEMBERS];
@@ -78,8 +79,11 @@ void warden_probe_ports(struct warden_requests *requests, const struct roster *r
                 (struct port_check){.node = members[i - 1], .port = PORT_ETCD_MEMBERS};
     }
     warden_requests_check_ports(requests, list, count);
+    memset(rtt_us, 0, ROSTER_MAX * sizeof *rtt_us);
     for (size_t i = 0; i < count; i++)
-        if (list[i].result != CHECK_OPEN)
+        if (list[i].result == CHECK_OPEN)
+            rtt_us[list[i].node - roster->node] = list[i].rtt_us;
+        else
             node_report_add_unreachable(report, &list[i].node->key, list[i].port,
                                         list[i].result == CHECK_REFUSED);
 }

@@ -23,9 +23,11 @@ void warden_probe_members(struct warden_requests *requests, const struct roster 
                           struct warden_probe *probe);
 
 /* Connects to the etcd ports that this node needs on each node that should run a member,
- * and records the unreachable ones in *report. */
+ * and records the unreachable ones in *report. Stores the round-trip time to each node by
+ * roster index, or 0 if it is unknown. */
 void warden_probe_ports(struct warden_requests *requests, const struct roster *roster,
-                        const struct roster_node *self, struct node_report *report);
+                        const struct roster_node *self, struct node_report *report,
+                        uint32_t rtt_us[ROSTER_MAX]);
 /* Returns the etcd cluster version that the member of `node` reports, which is the oldest
  * version that can join. Returns 0 if the member reports none. */
 uint16_t warden_probe_cluster_version(struct warden_requests *requests,

@@ -42,7 +42,8 @@ struct loop_state {
     struct warden_status status;
     /* Result of the last port check. Only its list of unreachable ports is used. */
     struct node_report ports;
-    uint64_t changed_ms; /* when the roster or the member's state last changed */
+    uint32_t rtt_us[ROSTER_MAX]; /* round-trip times from that check, by roster index */
+    uint64_t changed_ms;         /* when the roster or the member's state last changed */
     uint64_t next_full_check_ms;
     bool roots_known; /* w.current.roots belongs to w.roster */
     bool has_data, is_founder, revision_lags, stalled;
@@ -243,7 +244,7 @@ static void check_ports(struct loop_state *s)
 {
     struct node_report current = {.unreachable_count = 0}, *published = &s->status.report;
 
-    warden_probe_ports(s->w.requests, &s->w.roster, s->w.self, &current);
+    warden_probe_ports(s->w.requests, &s->w.roster, s->w.self, &current, s->rtt_us);
     published->unreachable_count = 0;
     for (const struct roster_node *n = s->w.roster.node;
          n < s->w.roster.node + s->w.roster.count; n++) {
@@ -391,6 +392,7 @@ static struct plan_view make_view(struct loop_state *s, uint64_t now_ms)
         if ((p.refused & 1U << PORT_ETCD_CLIENTS) != 0)
             view.idle |= node_bit(w, n);
     }
+    memcpy(view.rtt_us, s->rtt_us, sizeof view.rtt_us);
     plan_observe(&view, w->probe.status, &w->history, now_ms);
     if (view.leader != NULL)
         w->probe.leader = &w->roster.node[view.leader - w->probe.status];

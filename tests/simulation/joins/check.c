@@ -223,6 +223,9 @@ static const char *find_problem(const struct machine *m, const struct machine *o
         return "wants a member of etcd that does not work";
     if ((m->wanted & other->bit) != 0 && other->data->voters != m->wanted)
         return "wants other voters than etcd has";
+    if ((m->wanted & other->bit) != 0 && m->wanted != other->bit &&
+        other->data->leader == other && joins_is_remote(other))
+        return "has a remote leader of etcd";
     return NULL;
 }
 

@@ -159,6 +159,11 @@ static bool can_probe(const struct machine *m, const struct machine *other,
            !is_firewalled(other) && !(node->removed && (m->live & m->bit) == 0);
 }
 
+bool joins_is_remote(const struct machine *m)
+{
+    return m->number == 0 && m->world->has_remote_site;
+}
+
 /* Fills in what the warden of `m` learns about the node at this index of its roster. */
 static void probe(struct machine *m, size_t index, struct plan_view *view,
                   struct member_status *status)
@@ -172,6 +177,9 @@ static void probe(struct machine *m, size_t index, struct plan_view *view,
     status->id = status->leader = status->count = 0;
     if (other != m && (m->wanted & other->bit) != 0) {
         view->unreachable |= (uint64_t)(!joins_can_reach(m, other) || !listens) << index;
+        if (joins_can_reach(m, other) && listens)
+            view->rtt_us[index] =
+                joins_is_remote(m) || joins_is_remote(other) ? 100000 : 500;
         view->idle |= (uint64_t)(joins_can_reach(m, other) && !listens) << index;
     }
     if (!(responds(other) || is_deposed(other)) ||

@@ -611,6 +611,7 @@ static void run(const struct sim_options *options, struct sim_result *result)
     trace_begin(options->seed, &w->now_ms, options->verbose);
     rng_seed(&w->rng, options->seed, 0);
     rng_seed(&secrets, options->seed, 1);
+    w->has_remote_site = options->seed % 8 == 7;
     for (unsigned i = 0; i < JOINS_FAULT_COUNT; i++)
         w->has[i] = rng_chance(&w->rng, 2, 3) && (options->without & 1U << i) == 0;
     for (unsigned i = 0; i < JOINS_MACHINES; i++)

@@ -182,6 +182,7 @@ struct joins {
     uint64_t now_ms, skipped_s;
     uint64_t *stats;
     bool has[JOINS_FAULT_COUNT]; /* enabled faults; all false after the fault phase */
+    bool has_remote_site;        /* see joins_is_remote() */
     struct machine machine[JOINS_MACHINES];
     size_t invitation_count, etcd_count, in_flight_count;
     struct joins_invitation invitation[JOINS_INVITATIONS];
@@ -270,5 +271,8 @@ void joins_check_era(const struct machine *m);
 /* Returns NULL if the cluster has converged to a healthy state. Otherwise returns a
  * description of a problem, and sets *number to the machine that has it. */
 const char *joins_find_problem(const struct joins *w, unsigned *number);
+
+/* Returns true if the machine is at another site than all others. */
+bool joins_is_remote(const struct machine *m);
 
 #endif

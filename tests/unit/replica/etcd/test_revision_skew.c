@@ -73,6 +73,7 @@ static struct member {
     struct http_server server;
     uint64_t revision, index;
     unsigned transactions;
+    int leader;          /* index of the member that it takes for the leader */
     bool dead;           /* hangs up without responding */
     bool closes;         /* closes the connection after each response */
     bool silent, denies; /* ignores or denies status probes */
@@ -110,8 +111,10 @@ static void reply_status(struct http_client *client, const struct member *member
 
     snprintf(text, sizeof text,
              "{\"header\":{\"cluster_id\":\"1\",\"revision\":\"%" PRIu64
-             "\"},\"leader\":\"1\",\"raftAppliedIndex\":\"%" PRIu64 "\"}",
-             member->revision, member->index);
+             "\",\"member_id\":\"%d\"},\"leader\":\"%d\",\"raftAppliedIndex\":\"%" PRIu64
+             "\"}",
+             member->revision, (int)(member - members) + 1, member->leader + 1,
+             member->index);
     http_server_respond(client, 200, text);
 }
 
@@ -213,6 +216,26 @@ Test(revision_skew, without_skew_the_first_configured_endpoint_is_used)
     cr_assert_eq(run_request(), KV_OK);
     expect_endpoint(0);
     cr_assert_str_empty(etcd_health(etcd).message);
+}
+
+Test(revision_skew, requests_return_to_the_leader_after_a_failover)
+{
+    members[0].dead = true;
+    cr_assert_neq(run_request(), KV_OK);
+    cr_assert_eq(run_request(), KV_OK);
+    expect_endpoint(1);
+    members[0].dead = false;
+    clock_offset_ms += TIMEOUT_MS;
+    cr_assert_eq(run_request(), KV_OK);
+    expect_endpoint(0);
+}
+
+Test(revision_skew, a_deposed_leader_attracts_no_requests)
+{
+    members[0].leader = members[2].leader = 2;
+    members[1].leader = 1;
+    cr_assert_eq(run_request(), KV_OK);
+    expect_endpoint(2);
 }
 
 Test(revision_skew, the_first_response_of_a_skewed_member_is_discarded)

@@ -347,6 +347,45 @@ Test(warden_plan, a_pair_keeps_only_the_vote_of_its_first_node)
     expect_after_writes("12", STEP_TRANSFER, 1);
 }
 
+Test(warden_plan, the_leader_hands_over_to_the_nearest_voter)
+{
+    set_up_view(1, "vvv-");
+    remove_node(1);
+    view.rtt_us[1] = 100000;
+    view.rtt_us[2] = 300;
+    EXPECT(STEP_TRANSFER, 3);
+}
+
+Test(warden_plan, a_voter_takes_over_from_a_leader_that_is_far_from_both_followers)
+{
+    set_up_view(2, "vvv-");
+    view.rtt_us[0] = 100000;
+    view.rtt_us[2] = 300;
+    for (unsigned attempt = 0; attempt < 2; attempt++) {
+        struct step step;
+
+        EXPECT(STEP_NONE, 0);
+        now_ms += PLAN_REMOTE_MS;
+        step = next_step();
+        cr_assert(step.kind == STEP_TRANSFER && step.member == 2);
+    }
+}
+
+Test(warden_plan, the_leader_stays_if_a_transfer_would_gain_little_or_a_voter_is_down)
+{
+    static const struct {
+        const char *kinds;
+        uint32_t to_leader_us, to_follower_us;
+    } cases[] = {{"vvv-", 100000, 60000}, {"vvv-", 5000, 300}, {"vvd-", 100000, 300}};
+
+    for (size_t i = 0; i < sizeof cases / sizeof *cases; i++) {
+        set_up_view(2, cases[i].kinds);
+        view.rtt_us[0] = cases[i].to_leader_us;
+        view.rtt_us[2] = cases[i].to_follower_us;
+        EXPECT_AFTER(PLAN_REMOTE_MS, STEP_NONE, 0);
+    }
+}
+
 Test(warden_plan, a_removed_node_hands_over_and_runs_until_etcd_drops_it_or_time_is_up)
 {
     set_up_view(1, "vdv-");
