@@ -451,14 +451,6 @@ bool door_same_connection(uint64_t a, uint64_t b)
     return a >> ID_BITS == b >> ID_BITS;
 }
 
-void door_end(struct door *d, uint64_t guest)
-{
-    struct guest *g = guest_of(d, guest);
-
-    if (g != NULL)
-        guest_breaks(g);
-}
-
 /* ---- open and close ---- */
 
 int door_fd(const struct door *d)

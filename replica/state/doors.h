@@ -56,7 +56,5 @@ void door_take(struct door *door, unsigned most, door_taken *taken, void *arg);
 void door_send(struct door *door, uint64_t guest, const void *message, size_t len);
 /* Returns true if two values of `guest` belong to the same connection. */
 bool door_same_connection(uint64_t a, uint64_t b);
-/* End the guest's connection. It may make another. */
-void door_end(struct door *door, uint64_t guest);
 
 #endif

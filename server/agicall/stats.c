@@ -30,11 +30,6 @@ static const struct {
     [VERDICT_NO_NUMBER] = {"no_number", "no number was said", EXIT_CALL_FAILED},
 };
 
-const char *verdict_key(enum verdict verdict)
-{
-    return verdicts[verdict].key;
-}
-
 const char *verdict_text(enum verdict verdict)
 {
     return verdicts[verdict].text;

@@ -25,8 +25,7 @@ enum verdict {
     VERDICTS,
 };
 
-/* A word for JSON ("no_connection"), and a sentence for people. Static. */
-const char *verdict_key(enum verdict verdict);
+/* Returns a static description of the verdict. */
 const char *verdict_text(enum verdict verdict);
 
 enum verdict verdict_of(const struct caller_outcome *outcome, bool number_expected);
