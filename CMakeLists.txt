@@ -69,7 +69,6 @@ endmacro()
 require(SODIUM libsodium>=1.0.16)         # crypto_core_ed25519_is_valid_point()
 require(CRYPTO libcrypto>=1.1.1)          # Ed25519 certificates
 require(UV libuv>=1.19)                   # uv_stream_get_write_queue_size()
-require(INIH inih)
 require(JANSSON jansson>=2.11)            # json_sprintf()
 require(CURL libcurl>=7.61)
 require(SECCOMP libseccomp>=2.5)          # SCMP_FLTATR_CTL_OPTIMIZE

@@ -5,4 +5,4 @@ target_link_libraries(tally_common PUBLIC PkgConfig::SODIUM Threads::Threads)
 
 file(GLOB sources CONFIGURE_DEPENDS agi/*.c script/*.c)
 add_library(tally_script STATIC ${sources})
-target_link_libraries(tally_script PUBLIC tally_common PRIVATE PkgConfig::INIH)
+target_link_libraries(tally_script PUBLIC tally_common)

@@ -20,7 +20,7 @@ set -eu
 
 # CMakeLists.txt has the oldest usable version of each library.
 build_packages="gcc libc6-dev cmake ninja-build libnng-dev libsodium-dev libuv1-dev
-    libinih-dev libjansson-dev libcurl4-openssl-dev libssl-dev libseccomp-dev libbsd-dev
+    libjansson-dev libcurl4-openssl-dev libssl-dev libseccomp-dev libbsd-dev
     libmicrohttpd-dev libncurses-dev libsystemd-dev uthash-dev"
 # On Ubuntu 22.04, installing pkgconf would remove pkg-config.
 command -v pkg-config >/dev/null || build_packages="$build_packages pkgconf"
@@ -89,7 +89,7 @@ other_system() {
         ncurses-devel systemd-devel uthash-devel'
     if command -v dnf >/dev/null; then
         install='dnf install'
-        packages="$packages ninja-build pkgconf-pkg-config inih-devel jansson-devel openssl-devel"
+        packages="$packages ninja-build pkgconf-pkg-config jansson-devel openssl-devel"
         if [ -z "$(rpm -E '%{?rhel}')" ]; then
             packages="$packages nng-devel"
         else
@@ -98,11 +98,11 @@ other_system() {
         fi
     elif command -v zypper >/dev/null; then
         install='zypper install'
-        packages="$packages ninja pkg-config libinih-devel libjansson-devel libopenssl-devel nng-devel"
+        packages="$packages ninja pkg-config libjansson-devel libopenssl-devel nng-devel"
         note='Leap 15 needs gcc 8 or later, which is not its default. The portable build needs none of this.'
     elif command -v pacman >/dev/null; then
         install='pacman -S' query='pacman -T'
-        packages='gcc cmake ninja pkgconf nng libsodium libuv libinih jansson curl openssl libseccomp libbsd libmicrohttpd
+        packages='gcc cmake ninja pkgconf nng libsodium libuv jansson curl openssl libseccomp libbsd libmicrohttpd
             ncurses systemd-libs uthash'
     else
         say "found none of apt-get, dnf, zypper and pacman. Install your system's counterparts of these Debian packages:"

@@ -26,7 +26,7 @@ build_old() {
     install_tools old cmake=3.20 gcc_impl_linux-64=8 sysroot_linux-64=2.28 || return
     install_tools old-libraries libcurl=7.64 openssl=1.1.1 libuv=1.41 || return
     mkdir -p "$headers"
-    for header in bsd ini.h jansson.h jansson_config.h microhttpd.h nng seccomp.h seccomp-syscalls.h sodium sodium.h \
+    for header in bsd jansson.h jansson_config.h microhttpd.h nng seccomp.h seccomp-syscalls.h sodium sodium.h \
         systemd uthash.h utlist.h; do
         ln -sfn "/usr/include/$header" "$headers/$header"
     done

@@ -1,7 +1,6 @@
 #include "common/script/ready.h"
 
 #include <assert.h>
-#include <ini.h>
 #include <stdio.h>
 #include <string.h>
 
@@ -98,41 +97,45 @@ const char *script_ready_made(void)
     return ready_made;
 }
 
-struct reading {
-    struct script_table *table;
-    struct script_ready *ready;
-};
-
-/* inih's handler: 1 to go on. */
-static int take_line(void *user, const char *section, const char *name, const char *value)
+/* Starts a script from its heading, "[script NAME]". Returns false if out of memory. */
+static bool add_script(struct script_table *table, struct script_ready *ready,
+                       const char *heading)
 {
-    struct reading *reading = user;
-    struct script_ready *r = reading->ready;
-    const char *script = section + strlen("script ");
-    struct conf_script *last = r->count > 0 ? &r->script[r->count - 1] : NULL;
+    const char *name = heading + strlen("[script ");
+    struct conf_script *script;
+
+    assert(ready->count < SCRIPT_READY_MAX);
+    script = &ready->script[ready->count++];
+    snprintf(script->name, sizeof script->name, "%.*s", (int)strcspn(name, "]"), name);
+    script->lines = script_keep(table, SCRIPT_READY_LINES_MAX * sizeof *script->lines);
+    return script->lines != NULL;
+}
+
+/* Appends a line of the form "NAME = VALUE". Returns false if out of memory. */
+static bool add_line(struct script_table *table, struct conf_script *script,
+                     const char *text)
+{
+    const size_t name_len = strcspn(text, " ");
+    const char *value = text + name_len + strlen(" = ");
     struct conf_line *line;
 
-    if (last == NULL || strcmp(last->name, script) != 0) {
-        assert(r->count < SCRIPT_READY_MAX);
-        last = &r->script[r->count++];
-        snprintf(last->name, sizeof last->name, "%s", script);
-        last->lines =
-            script_keep(reading->table, SCRIPT_READY_LINES_MAX * sizeof *last->lines);
-    }
-    if (last->lines == NULL)
-        return 0;
-    assert(last->count < SCRIPT_READY_LINES_MAX);
-    line = &last->lines[last->count++];
-    line->name = script_keep_text(reading->table, name, strlen(name));
-    line->value = script_keep_text(reading->table, value, strlen(value));
+    assert(script->count < SCRIPT_READY_LINES_MAX);
+    line = &script->lines[script->count++];
+    line->name = script_keep_text(table, text, name_len);
+    line->value = script_keep_text(table, value, strcspn(value, "\n"));
     return line->name != NULL && line->value != NULL;
 }
 
 enum err script_ready(struct script_table *table, struct script_ready *ready)
 {
-    struct reading reading = {.table = table, .ready = ready};
+    bool ok = true;
 
-    ready->count = 0;
-    memset(ready->script, 0, sizeof ready->script);
-    return ini_parse_string(ready_made, take_line, &reading) == 0 ? ERR_OK : ERR_MEMORY;
+    memset(ready, 0, sizeof *ready);
+    for (const char *at = ready_made; ok && *at != '\0'; at = strchr(at, '\n') + 1) {
+        if (*at == '[')
+            ok = add_script(table, ready, at);
+        else if (*at != ';' && *at != '\n')
+            ok = add_line(table, &ready->script[ready->count - 1], at);
+    }
+    return ok ? ERR_OK : ERR_MEMORY;
 }

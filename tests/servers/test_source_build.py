@@ -56,10 +56,10 @@ class OtherDistributions(Scratch):
                    env={"PATH": str(tools)})
 
     def test_it_names_the_missing_packages_of_the_distribution(self):
-        for manager, command in (("dnf", "dnf install inih-devel nng-devel"), ("pacman", "pacman -S nng libinih"),
-                                 ("zypper", "zypper install libinih-devel nng-devel")):
+        for manager, command in (("dnf", "dnf install jansson-devel nng-devel"), ("pacman", "pacman -S nng jansson"),
+                                 ("zypper", "zypper install libjansson-devel nng-devel")):
             with self.subTest(manager=manager):
-                done = self.setup(manager, "*nng*|*inih*")
+                done = self.setup(manager, "*nng*|*jansson*")
                 self.assertEqual(done.returncode, 1)
                 self.assertIn(f" {command}\n", done.stderr)
                 self.assertEqual(self.setup(manager, "nothing").returncode, 0)
