@@ -11,6 +11,7 @@
 #include "common/text/lenient_conf_lexer.h"
 #include "common/text/name.h"
 #include "common/text/nearest.h"
+#include "common/text/utf8.h"
 
 static_assert((int)CONF_PAGE_TEXT_MAX == (int)CONF_LINE_MAX, "every value fits");
 static_assert((int)CONF_PAGE_PATTERN_MAX == (int)CONF_COUNTER_MAX + 1, "and a '*'");
@@ -291,7 +292,7 @@ static enum err parse_line(struct conf_parse *p, const char *name, const char *t
     char value[CONF_LINE_MAX + 1];
 
     lenient_text(text, value);
-    if (!lenient_is_utf8(value))
+    if (!utf8_valid(value))
         return conf_refuse(p, p->line, ERR_MALFORMED, "%s = %s: %s", name, value,
                            lenient_not_utf8);
     if (strcmp(name, "counter") == 0)

@@ -6,6 +6,7 @@
 
 #include "common/conf/parse.h"
 #include "common/text/lenient_conf_lexer.h"
+#include "common/text/utf8.h"
 
 static enum err begin_script(struct conf_parse *p, const char *name)
 {
@@ -37,7 +38,7 @@ static enum err parse_line(struct conf_parse *p, const char *name, const char *t
     struct conf_line *line;
 
     lenient_literal(text, value);
-    if (lenient_is_utf8(value))
+    if (utf8_valid(value))
         lenient_script(text, value);
     else
         conf_warn(p, p->line, "%s", lenient_not_utf8);

@@ -8,6 +8,7 @@
 #include "common/text/lenient_conf_lexer.h"
 #include "common/text/name.h"
 #include "common/text/nearest.h"
+#include "common/text/utf8.h"
 
 /* All setting tables, in the order in which conf_each() reports them. */
 static const struct conf_table *const tables[] = {
@@ -49,7 +50,7 @@ static enum err refuse_value(struct conf_parse *p, enum err err, const char *tex
 
     if (err == ERR_RANGE && type->units != NULL)
         return refuse_out_of_range(p, text);
-    if (!lenient_is_utf8(text))
+    if (!utf8_valid(text))
         return conf_refuse(p, p->line, err, "%s = %s: %s", s->name, text,
                            lenient_not_utf8);
     if (type->is_address)

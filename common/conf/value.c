@@ -8,6 +8,7 @@
 #include <strings.h>
 #include <sys/un.h>
 
+#include "common/text/decimal.h"
 #include "common/text/name.h"
 
 const struct value_unit value_plain[1] = {{"", 1, NULL}};
@@ -21,21 +22,6 @@ const struct value_unit value_size[4] = {{"g", 1 << 30, " gb gib "},
                                          {"m", 1 << 20, " mb mib "},
                                          {"k", 1 << 10, " kb kib "},
                                          {"", 1, " b byte bytes "}};
-
-/* Decimal digits up to the first byte that is none. Not strtoull(), which takes signs and blanks. */
-static enum err digits_parse(const char **text, uint64_t *v)
-{
-    const char *at = *text;
-
-    if (*at < '0' || *at > '9')
-        return ERR_MALFORMED;
-    for (*v = 0; *at >= '0' && *at <= '9'; at++)
-        if (__builtin_mul_overflow(*v, 10, v) ||
-            __builtin_add_overflow(*v, (uint64_t)(*at - '0'), v))
-            return ERR_RANGE;
-    *text = at;
-    return ERR_OK;
-}
 
 static bool unit_has_name(const struct value_unit *unit, const char *name)
 {
@@ -51,10 +37,11 @@ static bool unit_has_name(const struct value_unit *unit, const char *name)
 
 enum err value_number_parse(const char *text, const struct value_unit *units, uint64_t *v)
 {
-    enum err err = digits_parse(&text, v);
+    const size_t digits = strspn(text, "0123456789");
 
-    if (err != ERR_OK)
-        return err;
+    if (!decimal_parse(text, digits, UINT64_MAX, v))
+        return digits == 0 ? ERR_MALFORMED : ERR_RANGE;
+    text += digits;
     if (*text == ' ' && text[1] != '\0')
         text++;
     for (;; units++) {

@@ -7,8 +7,8 @@
 
 #include "common/base/minmax.h"
 #include "common/request/note_validation.h"
-#include "common/text/lenient_conf_lexer.h"
 #include "common/text/phone.h"
+#include "common/text/utf8.h"
 
 const char *key_check(const char *text, size_t len)
 {
@@ -71,7 +71,7 @@ void key_escape(const char *key, size_t len, char text[KEY_ESCAPED_SIZE])
     assert(len <= OF_MAX_BYTES);
     memcpy(text, key, len);
     text[len] = '\0';
-    is_utf8 = lenient_is_utf8(text);
+    is_utf8 = utf8_valid(text);
     for (size_t i = 0; i < len; i++)
         if ((!is_utf8 && (uint8_t)key[i] >= 0x80) || escaped_byte(key + i, len - i) != 0)
             text += sprintf(text, "\\x%02x", (uint8_t)key[i]);

@@ -8,6 +8,7 @@
 #include "common/conf/value.h"
 #include "common/request/key.h"
 #include "common/request/note_validation.h"
+#include "common/text/decimal.h"
 #include "common/text/name.h"
 
 /* ---- Option and verb tables ---- */
@@ -210,13 +211,11 @@ void verb_format_usage(const struct verb_spec *verb, char usage[VERB_USAGE_SIZE]
 /* Parses an unsigned decimal number. Returns false unless it is in the range 0 to max. */
 static bool parse_digits(const char *text, size_t len, int64_t max, int64_t *number)
 {
-    *number = 0;
-    for (size_t i = 0; i < len && *number <= max; i++) {
-        if (text[i] < '0' || text[i] > '9' || *number > max / 10)
-            return false;
-        *number = 10 * *number + text[i] - '0';
-    }
-    return len > 0 && *number <= max;
+    uint64_t value = 0;
+    const bool valid = decimal_parse(text, len, (uint64_t)max, &value);
+
+    *number = (int64_t)value;
+    return valid;
 }
 
 const char *verb_parse_slots(const char *text, size_t len, int64_t *max)

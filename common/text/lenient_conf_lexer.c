@@ -3,37 +3,12 @@
 #include <stdint.h>
 #include <string.h>
 
+#include "common/text/utf8.h"
+
 const char lenient_not_utf8[] =
     "this line is not UTF-8 (perhaps Latin-1): save the file as UTF-8";
 
 /* ---- Characters ---- */
-
-/* Decodes the UTF-8 character at `text` into *c. Returns its length in bytes, or 0 if the
- * sequence is invalid. */
-static size_t decode_utf8(const char *text, uint32_t *c)
-{
-    static const struct {
-        uint8_t mask, lead;
-        uint32_t min;
-    } forms[] = {
-        {0x80, 0x00, 0}, {0xe0, 0xc0, 0x80}, {0xf0, 0xe0, 0x800}, {0xf8, 0xf0, 0x10000}};
-    const uint8_t *byte = (const uint8_t *)text;
-    size_t len = 0;
-
-    while (len < 4 && (byte[0] & forms[len].mask) != forms[len].lead)
-        len++;
-    if (len == 4)
-        return 0;
-    *c = byte[0] & (uint8_t)~forms[len].mask;
-    for (size_t i = 1; i <= len; i++) {
-        if ((byte[i] & 0xc0) != 0x80)
-            return 0;
-        *c = *c << 6 | (byte[i] & 0x3f);
-    }
-    if (*c < forms[len].min || *c > 0x10ffff || (*c >= 0xd800 && *c <= 0xdfff))
-        return 0;
-    return len + 1;
-}
 
 enum char_class { CHAR_VISIBLE, CHAR_SPACE, CHAR_ZERO_WIDTH };
 
@@ -66,7 +41,7 @@ static enum char_class classify_at(const char *text, size_t *len)
 {
     uint32_t c;
 
-    *len = decode_utf8(text, &c);
+    *len = utf8_decode(text, &c);
     if (*len > 0)
         return classify(c);
     *len = 1;
@@ -85,7 +60,7 @@ static enum quote quote_at(const char *text, size_t *len)
                                              0x201d, 0x201e, 0x201f, 0x2033};
     uint32_t c;
 
-    *len = decode_utf8(text, &c);
+    *len = utf8_decode(text, &c);
     for (size_t i = 0; *len > 0 && i < sizeof single_quotes / sizeof *single_quotes; i++)
         if (c == single_quotes[i])
             return QUOTE_SINGLE;
@@ -100,19 +75,6 @@ bool lenient_is_utf16(const char *text, size_t len)
     return len >= 2 &&
            (memcmp(text, "\xff\xfe", 2) == 0 || memcmp(text, "\xfe\xff", 2) == 0 ||
             (text[0] == '\0') != (text[1] == '\0'));
-}
-
-bool lenient_is_utf8(const char *text)
-{
-    uint32_t c;
-    size_t len;
-
-    for (; *text != '\0'; text += len) {
-        len = decode_utf8(text, &c);
-        if (len == 0)
-            return false;
-    }
-    return true;
 }
 
 const char *lenient_skip_spaces(const char *text)
@@ -385,7 +347,7 @@ const char *lenient_check_path(const char *path)
 {
     size_t len;
 
-    if (!lenient_is_utf8(path))
+    if (!utf8_valid(path))
         return lenient_not_utf8;
     if (path[0] == '~')
         return "~ is not expanded here: write the full path";

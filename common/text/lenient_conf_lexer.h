@@ -14,7 +14,6 @@
  * write. */
 bool lenient_is_utf16(const char *text, size_t len);
 
-bool lenient_is_utf8(const char *text);
 /* Error message for a line that is not valid UTF-8. */
 extern const char lenient_not_utf8[];
 

@@ -10,6 +10,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "common/base/small_file.h"
 #include "replica/dir/state_dir.h"
 #include "replica/membership/tls_certificate.h"
 
@@ -21,28 +22,12 @@ void cluster_files_era_path(uint64_t era, const char *name, char path[ERA_PATH_S
              name[0] != '\0' ? "/" : "", name);
 }
 
-enum err cluster_files_read(const char *path, void *bytes, size_t size, size_t *len)
-{
-    FILE *file = fopen(path, "re");
-    enum err err;
-    int saved_errno;
-
-    if (file == NULL)
-        return errno == ENOENT ? ERR_NOT_FOUND : ERR_IO;
-    *len = fread(bytes, 1, size, file);
-    err = ferror(file) ? ERR_IO : fgetc(file) != EOF ? ERR_TOO_LONG : ERR_OK;
-    saved_errno = errno;
-    fclose(file);
-    errno = saved_errno;
-    return err;
-}
-
 enum err cluster_files_read_roster(const char *path, struct roster *roster,
                                    struct public_key *self)
 {
     char text[ROSTER_TEXT_MAX];
     size_t len;
-    enum err err = cluster_files_read(path, text, sizeof text, &len);
+    enum err err = small_file_read(path, text, sizeof text, &len);
 
     return err == ERR_OK ? roster_read(text, len, roster, self) : err;
 }
@@ -51,7 +36,7 @@ enum err cluster_files_read_invitations(struct invitations *list)
 {
     char text[INVITATIONS_TEXT_MAX];
     size_t len;
-    enum err err = cluster_files_read(INVITATIONS_FILE, text, sizeof text, &len);
+    enum err err = small_file_read(INVITATIONS_FILE, text, sizeof text, &len);
 
     return err == ERR_OK ? invitations_read(text, len, list) : err;
 }
@@ -60,7 +45,7 @@ enum err cluster_files_read_proofs(struct admission_proofs *proofs)
 {
     uint8_t bytes[PROOFS_BYTES_MAX];
     size_t len = 0;
-    const enum err err = cluster_files_read(PROOFS_FILE, bytes, sizeof bytes, &len);
+    const enum err err = small_file_read(PROOFS_FILE, bytes, sizeof bytes, &len);
     struct reader r = reader_of(bytes, len);
 
     proofs_read(&r, proofs);
@@ -106,7 +91,7 @@ static enum err write_if_changed(const char *name, struct writer *w)
 {
     static char on_disk[ROOTS_MAX];
     size_t len = 0;
-    const bool same = cluster_files_read(name, on_disk, sizeof on_disk, &len) == ERR_OK &&
+    const bool same = small_file_read(name, on_disk, sizeof on_disk, &len) == ERR_OK &&
                       len == w->len && memcmp(on_disk, w->start, len) == 0;
     const enum err err = same ? ERR_OK : state_dir_put(name, w->start, w->len);
 

@@ -33,19 +33,16 @@ enum { ERA_PATH_SIZE = 56 };
  * incarnation of the etcd cluster. */
 void cluster_files_era_path(uint64_t era, const char *name, char path[ERA_PATH_SIZE]);
 
-/* Reads a whole file of at most `size` bytes. Logs nothing.
- * Errors: ERR_NOT_FOUND, ERR_TOO_LONG, ERR_IO (with the cause in errno) */
-enum err cluster_files_read(const char *path, void *bytes, size_t size, size_t *len);
 /* Reads and parses a roster file (the cluster's member list). *self receives the key of
  * the node that the file belongs to, as in roster_read().
- * Errors: those of cluster_files_read() and roster_read() */
+ * Errors: those of small_file_read() and roster_read() */
 enum err cluster_files_read_roster(const char *path, struct roster *roster,
                                    struct public_key *self);
 /* Reads and parses the invitations file.
- * Errors: those of cluster_files_read() and invitations_read() */
+ * Errors: those of small_file_read() and invitations_read() */
 enum err cluster_files_read_invitations(struct invitations *list);
 /* Reads the admission proofs, without verifying them.
- * Errors: those of cluster_files_read(), and ERR_MALFORMED */
+ * Errors: those of small_file_read(), and ERR_MALFORMED */
 enum err cluster_files_read_proofs(struct admission_proofs *proofs);
 
 /* The cluster_files_write_*() functions replace their files atomically.

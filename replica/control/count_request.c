@@ -7,7 +7,7 @@
 #include "common/base/clock.h"
 #include "common/base/log.h"
 #include "common/request/refusal.h"
-#include "common/text/lenient_conf_lexer.h"
+#include "common/text/utf8.h"
 #include "replica/control/request_handler.h"
 #include "replica/control/verb_options.h"
 
@@ -36,7 +36,7 @@ enum { ESCAPED_SIZE = 448 };
  * quoted key is not, its bytes from 0x80 up are shown as \xNN, as in listings. */
 static const char *escape_json(const char *message, char escaped[ESCAPED_SIZE])
 {
-    const bool is_utf8 = lenient_is_utf8(message);
+    const bool is_utf8 = utf8_valid(message);
     size_t len = 0;
 
     for (const char *at = message; *at != '\0' && len + sizeof "\\u0000" <= ESCAPED_SIZE;

@@ -1,11 +1,12 @@
 #include "replica/etcd/json.h"
 
-#include <errno.h>
 #include <jansson.h>
 #include <sodium.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+
+#include "common/text/decimal.h"
 
 enum { HTTP_OK = 200, HTTP_NOT_FOUND = 404 };
 
@@ -25,17 +26,11 @@ static uint64_t read_number(struct decoder *d, const json_t *object, const char 
 {
     const json_t *member = json_object_get(object, name);
     const char *text = json_string_value(member);
-    uint64_t number;
+    uint64_t number = 0;
 
-    if (member == NULL)
-        return 0;
-    if (text == NULL || *text == '\0' || text[strspn(text, "0123456789")] != '\0') {
+    if (member != NULL &&
+        (text == NULL || !decimal_parse(text, strlen(text), UINT64_MAX, &number)))
         d->malformed = true;
-        return 0;
-    }
-    errno = 0;
-    number = strtoull(text, NULL, 10);
-    d->malformed |= errno != 0;
     return number;
 }
 

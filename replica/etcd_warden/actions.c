@@ -9,6 +9,7 @@
 #include "common/base/clock.h"
 #include "common/base/log.h"
 #include "common/base/minmax.h"
+#include "common/base/small_file.h"
 #include "replica/cluster/cluster_state_files.h"
 #include "replica/cluster/own_address.h"
 #include "replica/dir/state_dir.h"
@@ -116,7 +117,7 @@ static uint64_t load_number(const struct warden *w, const char *name, uint64_t m
     size_t len;
 
     cluster_files_era_path(w->era, name, path);
-    if (cluster_files_read(path, text, sizeof text - 1, &len) != ERR_OK)
+    if (small_file_read(path, text, sizeof text - 1, &len) != ERR_OK)
         return 0;
     text[strcspn(text, "\n")] = '\0';
     return line_fields_parse_number(text, max, &number) ? number : 0;

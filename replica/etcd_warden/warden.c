@@ -15,6 +15,7 @@
 
 #include "common/base/clock.h"
 #include "common/base/log.h"
+#include "common/base/small_file.h"
 #include "replica/cluster/cluster_state_files.h"
 #include "replica/etcd_warden/internal.h"
 #include "replica/etcd_warden/landlock.h"
@@ -111,7 +112,7 @@ static bool check_roots(struct loop_state *s)
         crypto_real.hash(&s->w.current.roots, text, roots.len);
         s->roots_known = true;
     }
-    if (cluster_files_read(ETCD_ROOTS_PATH, text, sizeof text, &len) != ERR_OK)
+    if (small_file_read(ETCD_ROOTS_PATH, text, sizeof text, &len) != ERR_OK)
         return false;
     crypto_real.hash(&on_disk, text, len);
     return hash_equal(&on_disk, &s->w.current.roots);

@@ -1,11 +1,11 @@
 #include "replica/membership/split_line_fields.h"
 
-#include <errno.h>
 #include <sodium.h>
 #include <stdarg.h>
 #include <stdio.h>
-#include <stdlib.h>
 #include <string.h>
+
+#include "common/text/decimal.h"
 
 bool line_fields_read(struct reader *r, struct line_fields *line)
 {
@@ -38,11 +38,7 @@ bool line_fields_match(const struct line_fields *line, const char *first, size_t
 
 bool line_fields_parse_number(const char *field, uint64_t max, uint64_t *number)
 {
-    if (field[0] == '\0' || field[strspn(field, "0123456789")] != '\0')
-        return false;
-    errno = 0;
-    *number = strtoull(field, NULL, 10);
-    return errno == 0 && *number <= max;
+    return decimal_parse(field, strlen(field), max, number);
 }
 
 bool line_fields_parse_key(const char *field, struct public_key *key)

@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "common/text/lenient_conf_lexer.h"
+#include "common/text/utf8.h"
 
 static void copy_text(const char *text, size_t len, char to[CSV_TEXT_MAX + 1])
 {
@@ -55,7 +56,7 @@ bool csv_needs_escape(const char *text, size_t len)
             return true;
     copy_text(text, len, copy);
     begin = lenient_skip_spaces(copy);
-    return !lenient_is_utf8(copy) || copy[0] == '\'' ||
+    return !utf8_valid(copy) || copy[0] == '\'' ||
            (begins_formula(begin) && !is_number(begin));
 }
 
@@ -70,7 +71,7 @@ static size_t character_bytes(const char *text, size_t len)
     for (size_t bytes = 1; bytes <= 4 && bytes <= len; bytes++) {
         memcpy(character, text, bytes);
         character[bytes] = '\0';
-        if (lenient_is_utf8(character))
+        if (utf8_valid(character))
             return bytes;
     }
     return 0;

@@ -3,7 +3,7 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "replica/cluster/cluster_state_files.h"
+#include "common/base/small_file.h"
 #include "replica/dir/state_dir.h"
 
 static const char path[] = "member-levels";
@@ -19,8 +19,8 @@ void member_levels_load(struct core *core)
     struct member_levels_file file;
     size_t len;
 
-    if (cluster_files_read(path, &file, sizeof file, &len) == ERR_OK &&
-        len == sizeof file && (id_equal(&last, &file.run) || id_equal(&last, &file.last)))
+    if (small_file_read(path, &file, sizeof file, &len) == ERR_OK && len == sizeof file &&
+        (id_equal(&last, &file.run) || id_equal(&last, &file.last)))
         core_set_member_levels(core, &file.levels);
 }
 

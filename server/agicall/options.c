@@ -9,6 +9,7 @@
 #include <string.h>
 
 #include "common/conf/conf.h"
+#include "common/text/decimal.h"
 #include "server/agicall/fake_asterisk/agi_arguments.h"
 #include "server/agicall/stats.h"
 
@@ -172,13 +173,9 @@ __attribute__((format(printf, 1, 2), noreturn)) static void refuse(const char *f
 
 static uint64_t number_of(int option, uint64_t least, uint64_t most)
 {
-    char *end;
-    unsigned long long value;
+    uint64_t value = 0;
 
-    errno = 0;
-    value = strtoull(optarg, &end, 10);
-    if (optarg[0] < '0' || optarg[0] > '9' || *end != '\0' || errno != 0 ||
-        value < least || value > most)
+    if (!decimal_parse(optarg, strlen(optarg), most, &value) || value < least)
         refuse("--%s takes a number from %llu to %llu, not '%s'", option_name(option),
                (unsigned long long)least, (unsigned long long)most, optarg);
     return value;

@@ -4,7 +4,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "common/text/lenient_conf_lexer.h"
+#include "common/text/utf8.h"
 #include "replica/ctl/cmd/import/totals_file.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
@@ -18,7 +18,7 @@ static void check(const struct totals_file_row *row)
             abort();
         return;
     }
-    if (row->name[0] != '\0' || !lenient_is_utf8(row->error))
+    if (row->name[0] != '\0' || !utf8_valid(row->error))
         abort();
     for (const char *at = row->error; *at != '\0'; at++)
         if ((unsigned char)*at < ' ' || *at == 0x7f)

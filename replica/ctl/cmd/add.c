@@ -1,6 +1,6 @@
 /* replica/ctl/cmd/add.c: The command tallyctl add, which corrects a counter by a given
  * amount and logs the reason. */
-#include <errno.h>
+#include <bsd/stdlib.h>
 #include <inttypes.h>
 #include <sodium.h>
 #include <stdio.h>
@@ -16,16 +16,9 @@
 
 static bool parse_amount(const char *text, int32_t *amount)
 {
-    char *end;
-    long long value;
-
-    errno = 0;
-    value = strtoll(text, &end, 10);
-    if (errno != 0 || end == text || *end != '\0' || value < INT32_MIN ||
-        value > INT32_MAX || value == 0)
-        return false;
-    *amount = (int32_t)value;
-    return true;
+    /* strtonum() returns 0 on error, and 0 is not a valid amount either. */
+    *amount = (int32_t)strtonum(text, INT32_MIN, INT32_MAX, NULL);
+    return *amount != 0;
 }
 
 static bool parse_id(const char *text, struct id *id)

@@ -8,7 +8,7 @@
 
 #include "common/conf/conf.h"
 #include "common/script/script.h"
-#include "common/text/lenient_conf_lexer.h"
+#include "common/text/utf8.h"
 #include "replica/ctl/lib/ctl.h"
 #include "replica/dir/api_socket_dir.h"
 #include "replica/disk/archiver.h"
@@ -63,10 +63,10 @@ static void show_json(const struct show_state *s, const struct conf_value *value
     char text[2 * PATH_MAX + 1];
     json_t *json;
 
-    if (!lenient_is_utf8(value->value))
+    if (!utf8_valid(value->value))
         latin_1_to_utf8(value->value, text);
     json = json_pack("{s:s, s:s, s:s}", "section", value->section, "name", value->name,
-                     "value", lenient_is_utf8(value->value) ? value->value : text);
+                     "value", utf8_valid(value->value) ? value->value : text);
 
     if (json != NULL && value->line > 0) {
         json_object_set_new(json, "file", json_string(s->conf->path));

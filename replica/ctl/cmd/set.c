@@ -2,7 +2,7 @@
  * reads the total and adds the difference, so concurrent counts are not lost. */
 #include "replica/ctl/cmd/set.h"
 
-#include <errno.h>
+#include <bsd/stdlib.h>
 #include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -30,14 +30,10 @@ struct set_state {
 
 static bool parse_total(const char *text, int64_t *total)
 {
-    char *end;
-    long long value;
+    const char *error;
 
-    errno = 0;
-    value = strtoll(text, &end, 10);
-    *total = value;
-    return errno == 0 && end != text && *end == '\0' && value >= -total_max &&
-           value <= total_max;
+    *total = strtonum(text, -total_max, total_max, &error);
+    return error == NULL;
 }
 
 static enum ctl_exit parse_args(const struct ctl_cmdline *cmdline, struct set_state *s)

@@ -5,6 +5,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "common/text/decimal.h"
 #include "common/text/nearest.h"
 
 #define ROW(number, name, letter, value, values) {name, letter, value, values},
@@ -203,9 +204,10 @@ const char *ctl_cmdline_option(const struct ctl_cmdline *cmdline, const char *na
 bool ctl_parse_number(const char *text, unsigned long long *number)
 {
     size_t len = strlen(text);
+    uint64_t value;
 
-    if (len == 0 || len > 15 || strspn(text, "0123456789") != len)
+    if (len > 15 || !decimal_parse(text, len, UINT64_MAX, &value))
         return false;
-    *number = strtoull(text, NULL, 10);
+    *number = value;
     return *number > 0;
 }

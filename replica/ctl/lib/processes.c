@@ -5,20 +5,8 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "common/base/small_file.h"
 #include "replica/dir/state_dir.h"
-
-/* The file's beginning as a text; "" where it cannot be read. */
-static void read_text(const char *path, char *text, size_t size)
-{
-    FILE *file = fopen(path, "re");
-    size_t len = 0;
-
-    if (file != NULL) {
-        len = fread(text, 1, size - 1, file);
-        fclose(file);
-    }
-    text[len] = '\0';
-}
 
 static pid_t parent_of(const char *pid)
 {
@@ -27,7 +15,7 @@ static pid_t parent_of(const char *pid)
     int parent;
 
     snprintf(path, sizeof path, "/proc/%.20s/stat", pid);
-    read_text(path, text, sizeof text);
+    small_file_read_text(path, text, sizeof text);
     rest = strrchr(text, ')'); /* "PID (NAME) STATE PARENT ..." */
     return rest != NULL && sscanf(rest, ") %*c %d", &parent) == 1 ? parent : 0;
 }
@@ -38,7 +26,7 @@ static void see_process(struct processes *p, const char *pid)
     char path[64], title[64];
 
     snprintf(path, sizeof path, "/proc/%.20s/cmdline", pid);
-    read_text(path, title, sizeof title);
+    small_file_read_text(path, title, sizeof title);
     if (strncmp(title, state, sizeof state - 1) == 0)
         p->state = (pid_t)atoi(pid);
     if (strncmp(title, worker, sizeof worker - 1) != 0)

@@ -7,6 +7,7 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "common/base/small_file.h"
 #include "replica/cluster/cluster_state_files.h"
 #include "replica/cluster/join.h"
 #include "replica/ctl/cmd/cluster/added_positions.h"
@@ -240,7 +241,7 @@ static enum ctl_exit add_archive(const char *dir, struct carry *carry)
     char after[NAME_MAX_BYTES + 1] = "";
     size_t len;
     const bool loaded =
-        cluster_files_read(carry->marker, after, NAME_MAX_BYTES, &len) == ERR_OK &&
+        small_file_read(carry->marker, after, NAME_MAX_BYTES, &len) == ERR_OK &&
         ctl_node_open(&old, dir, "") == ERR_OK &&
         ctl_node_request(&old, ctl_plain_request("status"), &status) == ERR_OK;
 

@@ -6,6 +6,7 @@
 #include <unistd.h>
 
 #include "common/base/file_exists.h"
+#include "common/base/small_file.h"
 #include "replica/cluster/own_address.h"
 #include "replica/ctl/cmd/cluster/cluster.h"
 #include "replica/ctl/lib/exec_user_command.h"
@@ -157,15 +158,11 @@ static bool install_package(void)
  * 24.04. On Ubuntu, /etc/debian_version names the Debian release that it branched from. */
 static bool has_etcd_package(void)
 {
-    FILE *file = fopen("/etc/debian_version", "re");
-    char version[32] = "";
+    char version[32];
     long number;
 
-    if (file == NULL)
+    if (!small_file_read_text("/etc/debian_version", version, sizeof version))
         return false;
-    if (fgets(version, sizeof version, file) == NULL)
-        version[0] = '\0';
-    fclose(file);
     version[strcspn(version, "/")] = '\0';
     number = strtol(version, NULL, 10);
     return number > 0

@@ -12,6 +12,7 @@
 #include <unistd.h>
 
 #include "common/base/clock.h"
+#include "common/base/small_file.h"
 #include "common/base/tcp_listener.h"
 #include "common/ipc/ipc.h"
 #include "replica/ctl/cmd/doctor/doctor.h"
@@ -42,19 +43,14 @@ void doctor_clock(struct doctor *d)
 /* The soft limit of a process; 0 where it cannot be read. */
 static uint64_t limit_of(pid_t pid)
 {
-    char path[64], line[256];
-    uint64_t soft = 0;
-    FILE *file;
+    static const char label[] = "Max open files";
+    char path[64], text[4096];
+    const char *line;
 
     snprintf(path, sizeof path, "/proc/%d/limits", (int)pid);
-    file = fopen(path, "re");
-    if (file == NULL)
-        return 0;
-    while (soft == 0 && fgets(line, sizeof line, file) != NULL)
-        if (strncmp(line, "Max open files", 14) == 0)
-            soft = strtoull(line + 14, NULL, 10);
-    fclose(file);
-    return soft;
+    small_file_read_text(path, text, sizeof text);
+    line = strstr(text, label);
+    return line != NULL ? strtoull(line + strlen(label), NULL, 10) : 0;
 }
 
 void doctor_descriptors(struct doctor *d)

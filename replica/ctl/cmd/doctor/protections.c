@@ -4,6 +4,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "common/base/small_file.h"
 #include "replica/ctl/cmd/doctor/doctor.h"
 
 enum { TEXT_MAX = 8192, UNIT_MAX = 256 };
@@ -12,17 +13,9 @@ enum { TEXT_MAX = 8192, UNIT_MAX = 256 };
 static bool read_proc(pid_t pid, const char *name, char text[TEXT_MAX])
 {
     char path[64];
-    size_t len = 0;
-    FILE *file;
 
     snprintf(path, sizeof path, "/proc/%d/%s", (int)pid, name);
-    file = fopen(path, "re");
-    if (file != NULL) {
-        len = fread(text, 1, TEXT_MAX - 1, file);
-        fclose(file);
-    }
-    text[len] = '\0';
-    return len > 0;
+    return small_file_read_text(path, text, TEXT_MAX);
 }
 
 /* Returns the number after `label` in /proc/PID/status, or -1 if there is none. */

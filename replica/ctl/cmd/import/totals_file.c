@@ -4,8 +4,8 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "common/text/lenient_conf_lexer.h"
 #include "common/text/name.h"
+#include "common/text/utf8.h"
 #include "replica/ctl/cmd/import/name_and_total_cells.h"
 #include "replica/ctl/lib/input/column_titles.h"
 
@@ -27,7 +27,7 @@ static void make_excerpt(struct slice p, char excerpt[EXCERPT_MAX + 4])
 
     memcpy(excerpt, p.at, len);
     excerpt[len] = '\0';
-    is_utf8 = strlen(excerpt) == len && lenient_is_utf8(excerpt);
+    is_utf8 = strlen(excerpt) == len && utf8_valid(excerpt);
     for (size_t i = 0; i < len; i++)
         if ((unsigned char)excerpt[i] < ' ' || excerpt[i] == 0x7f ||
             (!is_utf8 && (unsigned char)excerpt[i] >= 0x80))

@@ -4,8 +4,8 @@
 #include <string.h>
 #include <strings.h>
 
-#include "common/text/lenient_conf_lexer.h"
 #include "common/text/name.h"
+#include "common/text/utf8.h"
 #include "replica/ctl/cmd/notes/key_shape.h"
 #include "replica/ctl/lib/input/column_titles.h"
 
@@ -286,7 +286,7 @@ static bool is_utf8(struct slice raw)
         return true; /* The row is rejected for its length. */
     memcpy(text, raw.at, raw.len);
     text[raw.len] = '\0';
-    return lenient_is_utf8(text);
+    return utf8_valid(text);
 }
 
 /* Keys and values are stored byte for byte, so text that only looks like the usual

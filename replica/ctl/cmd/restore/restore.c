@@ -12,6 +12,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "common/text/decimal.h"
 #include "replica/block/streams.h"
 #include "replica/ctl/cmd/restore/restored_log.h"
 #include "replica/ctl/lib/backup/backup_member_list.h"
@@ -48,11 +49,11 @@ struct restore {
 static bool read_skip(const char *text, int32_t *skip)
 {
     size_t len = strlen(text);
+    uint64_t value;
 
-    if (len == 0 || len > 10 || strspn(text, "0123456789") != len ||
-        strtoll(text, NULL, 10) > INT32_MAX)
+    if (len > 10 || !decimal_parse(text, len, INT32_MAX, &value))
         return false;
-    *skip = (int32_t)strtoll(text, NULL, 10);
+    *skip = (int32_t)value;
     return true;
 }
 

@@ -8,6 +8,7 @@
 #include <string.h>
 #include <wctype.h>
 
+#include "common/text/utf8.h"
 #include "replica/output/out.h"
 
 enum {
@@ -107,23 +108,11 @@ static bool may_show(wchar_t c, bool utf8)
 /* UTF-8, whatever the locale is: one character; '?': it is none. */
 static wchar_t next_char(const char **text)
 {
-    const unsigned char *at = (const unsigned char *)*text;
-    int more = at[0] < 0x80   ? 0
-               : at[0] < 0xc2 ? -1
-               : at[0] < 0xe0 ? 1
-               : at[0] < 0xf0 ? 2
-                              : 3;
-    wchar_t c = more <= 0 ? at[0] : at[0] & (0x3f >> more);
+    uint32_t c;
+    const size_t len = utf8_decode(*text, &c);
 
-    for (int i = 1; i <= more; i++) {
-        if ((at[i] & 0xc0) != 0x80) {
-            more = -1;
-            break;
-        }
-        c = (wchar_t)(c << 6 | (at[i] & 0x3f));
-    }
-    *text += more < 0 ? 1 : more + 1;
-    return more < 0 ? L'?' : c;
+    *text += len > 0 ? len : 1;
+    return len > 0 ? (wchar_t)c : L'?';
 }
 
 /* At most `width` columns; a text that is longer ends in "~". Returns how many it took. */

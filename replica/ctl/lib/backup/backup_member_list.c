@@ -2,6 +2,7 @@
 
 #include <stdio.h>
 
+#include "common/base/small_file.h"
 #include "replica/cluster/cluster.h"
 #include "replica/cluster/cluster_state_files.h"
 #include "replica/ctl/lib/backup/manifest.h"
@@ -47,7 +48,7 @@ static enum err copy_proofs(const char *dir, const struct place *to)
     char path[FILE_PATH_SIZE];
     size_t len;
 
-    if (cluster_files_read(path_of(dir, PROOFS_FILE, path), bytes, sizeof bytes, &len) !=
+    if (small_file_read(path_of(dir, PROOFS_FILE, path), bytes, sizeof bytes, &len) !=
         ERR_OK)
         return ERR_OK;
     return place_put(to, PROOFS_FILE, bytes, len);
@@ -82,7 +83,7 @@ json_t *backup_roster_hash(const char *dir)
     char path[FILE_PATH_SIZE], text[ROSTER_TEXT_MAX], hex[MANIFEST_HASH_SIZE];
     size_t len;
     const enum err err =
-        cluster_files_read(path_of(dir, ROSTER_FILE, path), text, sizeof text, &len);
+        small_file_read(path_of(dir, ROSTER_FILE, path), text, sizeof text, &len);
 
     if (err != ERR_OK)
         return err == ERR_NOT_FOUND ? json_null() : NULL;

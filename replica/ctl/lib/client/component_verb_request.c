@@ -6,7 +6,7 @@
 #include <string.h>
 
 #include "common/request/key.h"
-#include "common/text/lenient_conf_lexer.h"
+#include "common/text/utf8.h"
 #include "replica/block/component.h"
 
 /* How long the node may wait before it responds with status UNKNOWN. Shorter than
@@ -99,7 +99,7 @@ json_t *ctl_component_to_json(const struct verb_spec *verb, const struct verb_ar
 enum ctl_exit ctl_component_reject_encoding(const struct verb_args *given)
 {
     for (enum verb_option o = 0; o < VERB_OPTIONS; o++)
-        if (given->option[o].at != NULL && !lenient_is_utf8(given->option[o].at))
+        if (given->option[o].at != NULL && !utf8_valid(given->option[o].at))
             return ctl_usage_error("--%s: expected text in UTF-8", verb_options[o].name);
     return ctl_usage_error("expected a value in UTF-8");
 }

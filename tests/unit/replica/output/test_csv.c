@@ -5,7 +5,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "common/text/lenient_conf_lexer.h"
+#include "common/text/utf8.h"
 #include "replica/output/csv_escape.h"
 
 static void expect_cell(const char *text, const char *expected)
@@ -60,7 +60,7 @@ Test(csv, unescaping_restores_any_text)
         for (size_t i = 0; i < len; i++)
             text[i] = bytes[(size_t)rand() % (sizeof bytes - 1)];
         csv_escape(text, len, cell);
-        cr_assert(lenient_is_utf8(cell), "%s", cell);
+        cr_assert(utf8_valid(cell), "%s", cell);
         cr_assert_eq(csv_unescape(cell, strlen(cell)), len);
         cr_assert_arr_eq(cell, text, len);
     }
