@@ -248,7 +248,7 @@ static void accept_request(void *arg, const struct msg_request *request, unsigne
     } else if (copy->verb == VERB_REMEMBER) {
         key_mark_id(copy);
     }
-    *w = (struct waiting_request){.completion = {on_complete},
+    *w = (struct waiting_request){.completion = {on_complete, copy->verb},
                                   .clients = p,
                                   .client = p->client,
                                   .deadline_ms = p->now.mono_ms + wait_ms,

@@ -30,7 +30,6 @@ struct pending_request {
     struct pending *pending;
     uint64_t worker; /* connection that gets the response */
     uint64_t correlation_id;
-    uint8_t verb;
     UT_hash_handle hh;
 };
 
@@ -146,10 +145,7 @@ static void on_complete(struct completion *completion,
     struct msg_response packed = *response;
     uint8_t cause[REFUSAL_WIRE_SIZE];
 
-    if (response->status == STATUS_DENIED && !response->closed &&
-        p->config.denied != NULL)
-        p->config.denied(p->config.arg);
-    refusal_pack(entry->verb, &packed, cause);
+    refusal_pack(completion->verb, &packed, cause);
     buffer_response(p, entry->worker, entry->correlation_id, &packed);
     HASH_DEL(p->in_flight, entry);
     free(entry);
@@ -194,11 +190,10 @@ static struct pending_request *add_request(struct pending *p, uint64_t worker,
 
     if (entry == NULL)
         return NULL;
-    *entry = (struct pending_request){.completion = {on_complete},
+    *entry = (struct pending_request){.completion = {on_complete, request->verb},
                                       .pending = p,
                                       .worker = worker,
-                                      .correlation_id = request->correlation_id,
-                                      .verb = request->verb};
+                                      .correlation_id = request->correlation_id};
     HASH_ADD(hh, p->in_flight, correlation_id, sizeof entry->correlation_id, entry);
     if (entry->hh.tbl != NULL)
         return entry;

@@ -25,9 +25,6 @@ struct pending_config {
     struct position (*position)(void *arg);
     /* Sends a message to a worker, which may have disconnected since its request. */
     void (*send)(void *arg, uint64_t worker, const void *message, size_t len);
-    /* Called when one of this node's capacity limits denies a request, so that it can be
-     * logged. May be NULL. */
-    void (*denied)(void *arg);
     void *arg;
 };
 

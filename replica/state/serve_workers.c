@@ -1,6 +1,5 @@
 #include "replica/state/serve_workers.h"
 
-#include <inttypes.h>
 #include <stdlib.h>
 #include <utlist.h>
 
@@ -9,7 +8,6 @@
 #include "common/ipc/ipc.h"
 #include "common/ipc/nng_sp_framing.h"
 #include "common/request/msg.h"
-#include "replica/control/settings_shm.h"
 #include "replica/node/node_time.h"
 #include "replica/state/doors.h"
 #include "replica/state/pending_worker_requests.h"
@@ -40,54 +38,10 @@ struct workers {
     bool ready; /* the node accepts writes */
     struct node_time now;
     enum err err; /* After a fatal error, no more requests may be submitted. */
-    struct log_limit malformed_limit, denied_limit;
+    struct log_limit malformed_limit;
 };
 
 /* ---- submitting requests ---- */
-
-/* Logs a rate-limited warning and returns true if one name has as many entries as a
- * single name may have in the table `component` (notes, or quota counts). That may be why
- * a request was denied. */
-static bool log_crowded(struct workers *w, uint8_t component, const char *what)
-{
-    char text[LOG_MORE_SIZE];
-    size_t count;
-    const char *name = core_find_full_name(node_core(w->node), component, &count);
-    uint64_t suppressed;
-
-    if (name == NULL)
-        return false;
-    if (log_limit_pass(&w->denied_limit, clock_mono_ms(), &suppressed))
-        log_warn("a new %s was refused: there are already %zu named \"%s\", and the "
-                 "remaining capacity is reserved for other names. Check that \"of\" is a "
-                 "recurring key, not unique to each call; tallyctl %s lists them%s",
-                 what, count, name, components[component]->name,
-                 log_more(suppressed, text));
-    return true;
-}
-
-/* Logs the likely reason for a denied request, since the response does not include
- * one. */
-static void log_denied(void *arg)
-{
-    struct workers *w = arg;
-    struct control_settings settings;
-    struct node_figures metrics;
-    char text[LOG_MORE_SIZE];
-    uint64_t suppressed;
-
-    if (log_crowded(w, COMPONENT_NOTES, "note") ||
-        log_crowded(w, COMPONENT_LIMITS, "quota count"))
-        return;
-    node_figures(w->node, &metrics);
-    if (!control_settings_read(&settings) || metrics.core.items < settings.max_counters ||
-        !log_limit_pass(&w->denied_limit, clock_mono_ms(), &suppressed))
-        return;
-    log_warn("a new counter was refused: this node has reached its limit of %" PRIu64
-             " counters. Raise counters in section [log] of tally.conf, and run: "
-             "systemctl reload tally%s",
-             metrics.core.items, log_more(suppressed, text));
-}
 
 static void submit_write(struct workers *w, const struct msg_request *original,
                          uint64_t completion_id)
@@ -273,8 +227,7 @@ enum err workers_open(struct node *node, struct workers **workers)
                                               .guests = STATE_WORKERS_MAX +
                                                         WORKERS_CTL_CLIENTS_MAX};
     struct workers *w = calloc(1, sizeof *w);
-    const struct pending_config callbacks = {submit, current_position, send_responses,
-                                             log_denied, w};
+    const struct pending_config callbacks = {submit, current_position, send_responses, w};
     enum err err;
 
     if (w == NULL || (w->pending = pending_new(&callbacks)) == NULL) {

@@ -1,5 +1,6 @@
 /* replica/state/state.c: Starts the state process (key, cluster, recovery of the node),
  * runs its event loop (loop.c), and shuts it down. */
+#include "replica/state/capacity_warning.h"
 #include "replica/state/internal.h"
 #include "replica/state/verified_log_end.h"
 
@@ -112,6 +113,18 @@ enum err state_key(struct public_key *key)
     return err;
 }
 
+/* Receives the node's response to every write, from whichever interface. */
+static void on_response(void *arg, uint64_t completion_id,
+                        const struct msg_response *response)
+{
+    const struct state *s = arg;
+
+    if (response->status == STATUS_DENIED)
+        capacity_warning_log(node_core(s->node), completion_from_id(completion_id)->verb,
+                             response);
+    completion_deliver(NULL, completion_id, response);
+}
+
 static void configure(struct state *s, struct node_config *config)
 {
     const struct conf *conf = s->conf;
@@ -122,7 +135,8 @@ static void configure(struct state *s, struct node_config *config)
         .checkpoint_bytes = conf->checkpoint_bytes,
         .checkpoint_ms = conf->checkpoint_ms,
         .keep = state_limits_of(s, conf->keep_days, conf->keep_bytes),
-        .reply = completion_deliver,
+        .reply = on_response,
+        .reply_arg = s,
         .random = randombytes_buf};
     config->core.crypto = &crypto_real;
     config->core.items_max = conf->counters;

@@ -299,6 +299,22 @@ class Quotas(LimitTest):
         node.wait_log('a new quota count was refused: there are already 10 named "wrong"')
         self.assertEqual((self.count(node, "right", "of=x")[0], self.hold(node, "trunk=1").status), ("FINAL", "FINAL"))
 
+    def test_the_log_names_a_capacity_limit_only_if_it_denied_the_request(self):
+        node = self.node(log="counters = 2").start()
+        for key in ("201", "202"):
+            node.ctl("remember", "agent=on", "--of", key)
+        self.assertEqual([self.count(node, "tickets", "max=1")[0] for _ in range(2)], ["FINAL", "DENIED"])
+        node.ctl("count", "second")
+        self.assertIn("limit of 2 counters", node.ctl("count", "third", check=False).stderr)
+        node.wait_log("was refused")
+        self.assertEqual(re.findall("a new (.*) was refused", node.log()), ["counter"])
+
+    def test_a_note_that_is_denied_for_lack_of_capacity_is_logged(self):
+        node = self.node(log="counters = 2").start()
+        for key in ("201", "202", "203"):
+            node.ctl("remember", "agent=on", "--of", key, check=False)
+        node.wait_log('a new note was refused: there are already 2 named "agent"')
+
 
 if __name__ == "__main__":
     unittest.main()

@@ -15,7 +15,7 @@ static struct pending *pending;
 /* The mock node: the requests submitted to it, and their completion ids. */
 static struct msg_request submitted[SUBMITTED_MAX];
 static uint64_t completion_ids[SUBMITTED_MAX];
-static unsigned submitted_count, denials;
+static unsigned submitted_count;
 static bool respond_at_once;
 
 /* The messages sent to workers, each with its number of responses and the first of
@@ -83,18 +83,10 @@ static void on_send(void *arg, uint64_t worker, const void *message, size_t len)
     sent_count++;
 }
 
-static void on_denied(void *arg)
-{
-    (void)arg;
-    denials++;
-}
-
 static void set_up(void)
 {
-    const struct pending_config config = {.submit = on_submit,
-                                          .position = get_position,
-                                          .send = on_send,
-                                          .denied = on_denied};
+    const struct pending_config config = {
+        .submit = on_submit, .position = get_position, .send = on_send};
 
     pending = pending_new(&config);
     cr_assert_not_null(pending);
@@ -272,16 +264,4 @@ Test(pending, every_worker_gets_its_response_when_workers_outnumber_the_batches)
     cr_assert_eq(sent_count, MESSAGES_MAX);
     for (unsigned i = 0; i < sent_count; i++)
         cr_expect_eq(sent[i].worker, sent[i].first.correlation_id);
-}
-
-Test(pending, the_denied_callback_runs_for_a_capacity_limit_but_not_a_closed_vote)
-{
-    const struct msg_response closed = {.status = STATUS_DENIED, .closed = true};
-    const struct msg_request requests[] = {count_request(1), count_request(2)};
-
-    cr_assert_eq(receive(WORKER_A, requests, 2), ERR_OK);
-    completion_deliver(NULL, completion_ids[0], &closed);
-    cr_assert_eq(denials, 0);
-    respond(1, STATUS_DENIED, 0);
-    cr_assert_eq(denials, 1);
 }
