@@ -38,6 +38,10 @@
     X(need_empty, "a bad sector behind the log's end ends the start")                \
     X(leave_unread, "or is left as it is, and counts are written there")             \
     X(trust_written, "or is written anew, and not read back")                        \
+    X(queue_overtake, "a new write overtakes queued writes")                         \
+    X(queue_api_first, "queued API writes go before those of workers")               \
+    X(queue_drain_unready, "queued writes reach a node that is not ready")           \
+    X(queue_past_deadline, "a queued write does not time out")                       \
     X(need_removal, "an old file that cannot be removed ends the process")
 
 #define CLUSTER_MUTANTS(X)                                                               \

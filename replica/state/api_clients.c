@@ -6,6 +6,7 @@
 #include <utlist.h>
 
 #include "common/base/log.h"
+#include "common/base/minmax.h"
 #include "common/request/key.h"
 #include "common/request/refusal.h"
 #include "replica/control/component_verb_requests.h"
@@ -20,6 +21,8 @@ enum { BATCH_MAX = 64 };
 
 static const char read_timed_out[] =
     "{\"status\":\"UNAVAILABLE\",\"error\":\"an earlier write of this connection timed out\"}";
+static const char read_out_of_memory[] =
+    "{\"status\":\"UNAVAILABLE\",\"error\":\"the node is out of memory\"}";
 
 /* A write request that has not completed yet, or a read that is queued behind one. */
 struct waiting_request {
@@ -45,15 +48,14 @@ struct api_clients {
     /* node information for responses; copied into `about` on each api_clients_receive()
      * call */
     const struct control_about *about_source;
-    /* Requests passed to the node, and requests waiting for api_clients_submit_queued(). */
-    struct waiting_request *submitted, *queued;
-    unsigned count;       /* total length of both lists */
-    uint64_t deadline_ms; /* No request times out before this time. */
+    struct write_queue *queue;
+    struct waiting_request *requests; /* in order of arrival */
+    unsigned count;                   /* length of `requests` */
+    uint64_t deadline_ms; /* No submitted request times out before this time. */
 
     /* Context of the request being handled. */
     uint64_t client;
     struct node_time now;
-    bool ready;    /* the node accepts writes */
     bool accepted; /* the request was passed to accept_request() */
     bool reads;    /* the request is a read that must follow earlier writes */
     enum err err;  /* After a node error, no more requests may be submitted. */
@@ -102,10 +104,7 @@ static void free_request(struct waiting_request *w)
 {
     struct api_clients *p = w->clients;
 
-    if (w->submitted)
-        DL_DELETE(p->submitted, w);
-    else
-        DL_DELETE(p->queued, w);
+    DL_DELETE(p->requests, w);
     p->count--;
     free(w->request);
     free(w);
@@ -117,22 +116,27 @@ static void on_complete(struct completion *completion,
                         const struct msg_response *response)
 {
     struct waiting_request *w = (struct waiting_request *)completion;
+    const char *read_error =
+        response->refusal == REFUSAL_TIMED_OUT ? read_timed_out : read_out_of_memory;
 
-    respond(w->clients, w->client, w->request, response);
+    if (w->request != NULL)
+        respond(w->clients, w->client, w->request, response);
+    else
+        door_send(w->clients->listener, w->client, read_error, strlen(read_error));
     free_request(w);
 }
 
 /* ---- reads ---- */
 
-/* Returns the last request in the list from the same connection as `client`, or NULL. */
-static const struct waiting_request *last_of(const struct waiting_request *list,
-                                             uint64_t client)
+/* Returns the current connection's last submitted or last queued request, or NULL. */
+static const struct waiting_request *last_request(const struct api_clients *p,
+                                                  bool submitted)
 {
     const struct waiting_request *last = NULL;
 
-    for (; list != NULL; list = list->next)
-        if (door_same_connection(list->client, client))
-            last = list;
+    for (const struct waiting_request *w = p->requests; w != NULL; w = w->next)
+        if (w->submitted == submitted && door_same_connection(w->client, p->client))
+            last = w;
     return last;
 }
 
@@ -142,28 +146,8 @@ static void begin_read(void *arg)
     struct api_clients *p = arg;
 
     p->reads = true;
-    if (core_gathered(node_core(p->node)) && last_of(p->submitted, p->client) != NULL)
+    if (core_gathered(node_core(p->node)) && last_request(p, true) != NULL)
         p->err = node_commit(p->node, p->now);
-}
-
-/* Queues a read if its client has writes that wait for the node to become ready. */
-static bool queue_read(struct api_clients *p, const uint8_t *bytes, size_t len)
-{
-    const struct waiting_request *write = last_of(p->queued, p->client);
-    struct waiting_request *w = write != NULL && p->count < API_CLIENTS_COUNTS_MAX
-                                    ? malloc(sizeof *w + len)
-                                    : NULL;
-
-    if (w == NULL)
-        return false;
-    *w = (struct waiting_request){.clients = p,
-                                  .client = p->client,
-                                  .deadline_ms = write->deadline_ms,
-                                  .read_len = len};
-    memcpy(w->read, bytes, len);
-    DL_APPEND(p->queued, w);
-    p->count++;
-    return true;
 }
 
 static void send_reply(struct api_clients *p, const char *reply)
@@ -184,7 +168,7 @@ static enum err answer_queued_read(struct waiting_request *w, struct node_time n
     reply = control_answer(p->node, &p->about, w->read, w->read_len);
     send_reply(p, reply);
     free(reply);
-    DL_DELETE(p->queued, w);
+    DL_DELETE(p->requests, w);
     p->count--;
     free(w);
     return p->err;
@@ -208,25 +192,59 @@ static void limit_number_wait(const struct waiting_request *w, struct node_time 
     request->wait_ms = (uint32_t)max_wait_ms;
 }
 
-/* Submits a queued request to the node. API clients do not track a log position between
- * requests, so request->heard (the last position that the sender saw, used to detect
- * retries) is set to the node's current one. */
-static enum err submit(struct waiting_request *w, struct node_time now)
+/* The write.submit callback. */
+static enum err submit(struct node *node, struct msg_request *request,
+                       uint64_t completion_id, struct node_time now)
 {
-    struct api_clients *p = w->clients;
-    struct msg_request *request = w->request;
+    struct waiting_request *w =
+        (struct waiting_request *)completion_from_id(completion_id);
 
-    DL_DELETE(p->queued, w);
-    DL_APPEND(p->submitted, w);
+    if (request == NULL)
+        return answer_queued_read(w, now);
     w->submitted = true;
-    request->heard = node_position(p->node);
+    w->clients->deadline_ms = min_u64(w->clients->deadline_ms, w->deadline_ms);
     limit_number_wait(w, now, request);
     /* The last thing that node_count() does may be to complete and free w. */
-    return node_count(p->node, request, completion_to_id(&w->completion), now);
+    return node_count(node, request, completion_id, now);
 }
 
-/* Callback through which control_answer() hands over a request for the node. Queues it,
- * and submits it at once if the node is ready. */
+/* Passes a new request to the write queue, which may complete and free it at once. */
+static void add_request(struct api_clients *p, struct waiting_request *w)
+{
+    const struct write write = {.request = w->request,
+                                .completion_id = completion_to_id(&w->completion),
+                                .deadline_ms = w->deadline_ms,
+                                .priority = WRITE_FROM_API,
+                                .submit = submit};
+
+    DL_APPEND(p->requests, w);
+    p->count++;
+    /* After a node error, the process exits without responding. */
+    if (p->err == ERR_OK)
+        p->err = write_queue_add(p->queue, &write, p->now);
+}
+
+/* Queues a read if its client has writes that wait for the node to become ready. */
+static bool queue_read(struct api_clients *p, const uint8_t *bytes, size_t len)
+{
+    const struct waiting_request *write = last_request(p, false);
+    struct waiting_request *w = write != NULL && p->count < API_CLIENTS_COUNTS_MAX
+                                    ? malloc(sizeof *w + len)
+                                    : NULL;
+
+    if (w == NULL)
+        return false;
+    *w = (struct waiting_request){.completion = {.complete = on_complete},
+                                  .clients = p,
+                                  .client = p->client,
+                                  .deadline_ms = write->deadline_ms,
+                                  .read_len = len};
+    memcpy(w->read, bytes, len);
+    add_request(p, w);
+    return true;
+}
+
+/* Callback through which control_answer() hands over a request for the node. */
 static void accept_request(void *arg, const struct msg_request *request, unsigned wait_ms)
 {
     struct api_clients *p = arg;
@@ -253,62 +271,26 @@ static void accept_request(void *arg, const struct msg_request *request, unsigne
                                   .client = p->client,
                                   .deadline_ms = p->now.mono_ms + wait_ms,
                                   .request = copy};
-    DL_APPEND(p->queued, w);
-    p->count++;
-    if (w->deadline_ms < p->deadline_ms)
-        p->deadline_ms = w->deadline_ms;
-    if (p->ready)
-        p->err = api_clients_submit_queued(p, p->now);
+    add_request(p, w);
 }
 
-enum err api_clients_submit_queued(struct api_clients *p, struct node_time now)
-{
-    enum err err = ERR_OK;
-
-    while (err == ERR_OK && p->queued != NULL)
-        err = p->queued->request != NULL ? submit(p->queued, now)
-                                         : answer_queued_read(p->queued, now);
-    return err;
-}
-
-bool api_clients_has_queued(const struct api_clients *p)
-{
-    return p->queued != NULL;
-}
-
-/* A submitted request that times out stays in its list: the node may still count it and
- * will complete it, but that response is discarded. A queued request was never counted,
- * so it fails with STATUS_UNAVAILABLE. */
+/* A submitted request that times out stays in the list: the node may still count it and
+ * will complete it, but that response is discarded. */
 uint64_t api_clients_expire(struct api_clients *p, uint64_t now_ms)
 {
-    struct waiting_request *w, *next;
-
     if (now_ms < p->deadline_ms)
         return p->deadline_ms;
     p->deadline_ms = UINT64_MAX;
-    DL_FOREACH_SAFE(p->submitted, w, next)
-    {
-        if (w->client != 0 && w->deadline_ms <= now_ms) {
+    for (struct waiting_request *w = p->requests; w != NULL; w = w->next) {
+        if (!w->submitted || w->client == 0)
+            continue;
+        if (w->deadline_ms > now_ms) {
+            p->deadline_ms = min_u64(p->deadline_ms, w->deadline_ms);
+        } else {
             respond(p, w->client, w->request,
                     &(struct msg_response){.status = STATUS_UNKNOWN});
             w->client = 0;
         }
-        if (w->client != 0 && w->deadline_ms < p->deadline_ms)
-            p->deadline_ms = w->deadline_ms;
-    }
-    DL_FOREACH_SAFE(p->queued, w, next)
-    {
-        if (w->deadline_ms > now_ms) {
-            p->deadline_ms =
-                w->deadline_ms < p->deadline_ms ? w->deadline_ms : p->deadline_ms;
-            continue;
-        }
-        if (w->request != NULL) {
-            refuse(p, w->client, w->request, REFUSAL_TIMED_OUT);
-        } else {
-            door_send(p->listener, w->client, read_timed_out, strlen(read_timed_out));
-        }
-        free_request(w);
     }
     return p->deadline_ms;
 }
@@ -332,7 +314,7 @@ static bool on_message(void *arg, uint64_t client, const uint8_t *bytes, size_t 
     return p->accepted && p->err == ERR_OK;
 }
 
-enum err api_clients_receive(struct api_clients *p, bool ready, struct node_time now)
+enum err api_clients_receive(struct api_clients *p, struct node_time now)
 {
     const struct control_about own = p->about;
 
@@ -344,7 +326,6 @@ enum err api_clients_receive(struct api_clients *p, bool ready, struct node_time
     p->about.ask =
         (struct control_ask){accept_request, p, own.tokens ? NULL : begin_read};
     p->about.now_ms = now.mono_ms;
-    p->ready = ready;
     p->now = now;
     door_take(p->listener, BATCH_MAX, on_message, p);
     return p->err;
@@ -370,7 +351,8 @@ enum err api_clients_open(const struct api_clients_config *config,
 
     if (p == NULL)
         return err_errno("open", config->path);
-    p->node = config->node;
+    p->node = config->queue->node;
+    p->queue = config->queue;
     p->about_source = config->about;
     p->about.for_group = config->for_group;
     p->about.notes = config->notes;
@@ -391,8 +373,11 @@ void api_clients_close(struct api_clients *p)
 
     if (p == NULL)
         return;
-    DL_FOREACH_SAFE(p->queued, w, next)
+    DL_FOREACH_SAFE(p->requests, w, next)
     {
+        if (w->submitted)
+            continue;
+        write_queue_cancel(p->queue, WRITE_FROM_API, completion_to_id(&w->completion));
         free_request(w);
     }
     p->listener = NULL;

@@ -13,6 +13,7 @@
 #include "replica/control/control.h"
 #include "replica/node/node.h"
 #include "replica/node/node_time.h"
+#include "replica/state/write_queue.h"
 
 /* Maximum outstanding counts per socket; further ones fail with UNAVAILABLE. The core can
  * hold many more, so waiting API clients never cause a phone call to be refused. */
@@ -24,7 +25,7 @@ struct api_clients_config {
     const char *client_label; /* describes a client in log messages; not copied */
     unsigned max_clients;     /* maximum number of connected clients */
     bool evict_idle; /* Idle clients give up their slots to others (see door_config). */
-    struct node *node;
+    struct write_queue *queue; /* leads to the node */
     /* Node information for responses. Not copied: it is reread for each batch of
      * requests. Its for_group, notes, tokens and ask members are overridden. */
     const struct control_about *about;
@@ -50,18 +51,12 @@ void api_clients_set_notes(struct api_clients *p, enum conf_notes notes);
 int api_clients_fd(const struct api_clients *p);
 
 /* Handles incoming requests: a batch of counts, or a single other request, which may be
- * slow. Counts are added to the pending block, which the caller must then commit. If the
- * node is not `ready`, they are queued for api_clients_submit_queued().
+ * slow. Writes go through the write queue, and the caller must then commit them.
  * Errors: as node_count() */
-enum err api_clients_receive(struct api_clients *p, bool ready, struct node_time now);
-/* Submits the queued counts once the node is ready. The caller must then commit them.
- * Errors: as node_count(). */
-enum err api_clients_submit_queued(struct api_clients *p, struct node_time now);
+enum err api_clients_receive(struct api_clients *p, struct node_time now);
 
-/* Responds to the requests that have timed out. Returns the time of the next timeout
- * (node_time.mono_ms), or UINT64_MAX if there is none. */
+/* Responds to the submitted requests that have timed out. Returns the time of the next
+ * timeout (node_time.mono_ms), or UINT64_MAX if there is none. */
 uint64_t api_clients_expire(struct api_clients *p, uint64_t now_ms);
-/* Returns true if counts are waiting for api_clients_submit_queued(). */
-bool api_clients_has_queued(const struct api_clients *p);
 
 #endif

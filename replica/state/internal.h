@@ -63,6 +63,7 @@ struct state {
     uv_timer_t due;
     uv_idle_t slices; /* while the node has any to be done */
     uv_signal_t term;
+    struct write_queue writes;
     struct workers *workers;
     struct api_clients *control; /* tallyctl's socket */
     struct api_clients *http;    /* the HTTP API process's socket */

@@ -50,16 +50,22 @@ static bool awaits_etcd(const struct state *s, uint64_t now_ms)
            final_numbers_failed(s->final_numbers) == 0;
 }
 
+/* The write_queue.is_ready callback. */
+static bool is_ready(const void *arg, uint64_t now_ms)
+{
+    const struct state *s = arg;
+
+    return !state_awaits_old_workers(s) && !node_short(s->node) &&
+           !awaits_peers(s, now_ms) && !awaits_etcd(s, now_ms);
+}
+
 /* Callers wait for their answers as long as answer-time, peers send again, and a segment is made in much
  * less. */
 static void wait_before_counts(struct state *s, uint64_t now_ms)
 {
-    bool is_short = node_short(s->node);
-
     if (s->network != NULL)
-        network_pause(s->network, is_short);
-    s->waiting = state_awaits_old_workers(s) || is_short || awaits_peers(s, now_ms) ||
-                 awaits_etcd(s, now_ms);
+        network_pause(s->network, node_short(s->node));
+    s->waiting = !is_ready(s, now_ms);
 }
 
 /* Whether the file is gone for good does not matter: where it comes back the node only waits once more. */
@@ -88,14 +94,11 @@ static uint64_t asked_due(struct state *s, uint64_t now_ms)
     struct api_clients *group = group_socket_programs(s->group);
     uint64_t due_ms = min_u64(api_clients_expire(s->control, now_ms),
                               api_clients_expire(s->http, now_ms));
-    bool kept = api_clients_has_queued(s->control) || api_clients_has_queued(s->http) ||
-                workers_has_queued(s->workers);
 
-    if (group != NULL) {
+    if (group != NULL)
         due_ms = min_u64(due_ms, api_clients_expire(group, now_ms));
-        kept = kept || api_clients_has_queued(group);
-    }
-    return kept && !s->waiting ? now_ms : due_ms;
+    due_ms = min_u64(due_ms, write_queue_expire(&s->writes, now_ms));
+    return !write_queue_is_empty(&s->writes) && !s->waiting ? now_ms : due_ms;
 }
 
 /* Returns when to look at the archive again. Files that it did not take go there after the next checkpoint. */
@@ -114,7 +117,7 @@ static bool owes_answers(struct state *s)
     struct node_figures figures;
 
     node_figures(s->node, &figures);
-    return workers_has_queued(s->workers) ||
+    return write_queue_has(&s->writes, WRITE_FROM_WORKER) ||
            (figures.core.giver == GIVER_ETCD && figures.core.unnumbered > 0);
 }
 
@@ -211,22 +214,6 @@ static enum err commit(struct state *s)
     return err;
 }
 
-/* Does the node take counts now, or is it soon to? */
-static bool is_ready(const struct state *s)
-{
-    uint64_t now_ms = clock_mono_ms();
-
-    return !state_awaits_old_workers(s) && !node_short(s->node) &&
-           !awaits_peers(s, now_ms) && !awaits_etcd(s, now_ms);
-}
-
-static enum err ask_kept(struct state *s, struct api_clients *programs)
-{
-    if (programs == NULL || !api_clients_has_queued(programs) || !is_ready(s))
-        return ERR_OK;
-    return api_clients_submit_queued(programs, node_time_now());
-}
-
 static void begin_to_stop(struct state *s)
 {
     if (!s->stopping)
@@ -239,14 +226,8 @@ static void begin_to_stop(struct state *s)
 /* What was put off is made durable before peers are told what is held. */
 static void commit_and_settle(struct state *s)
 {
-    enum err err = is_ready(s) ? workers_submit_queued(s->workers) : ERR_OK;
+    enum err err = write_queue_drain(&s->writes, node_time_now());
 
-    if (err == ERR_OK)
-        err = ask_kept(s, s->control);
-    if (err == ERR_OK)
-        err = ask_kept(s, s->http);
-    if (err == ERR_OK)
-        err = ask_kept(s, group_socket_programs(s->group));
     if (err == ERR_OK)
         err = commit(s);
     if (err == ERR_OK && cluster_has_changed(&s->cluster))
@@ -263,12 +244,12 @@ static void turn(void *arg)
 {
     struct state *s = arg;
     struct api_clients *group = group_socket_programs(s->group);
-    enum err err = s->end_ms == 0 ? workers_receive(s->workers, is_ready(s)) : ERR_OK;
+    enum err err = s->end_ms == 0 ? workers_receive(s->workers) : ERR_OK;
 
     if (err == ERR_OK && group != NULL)
-        err = api_clients_receive(group, is_ready(s), node_time_now());
+        err = api_clients_receive(group, node_time_now());
     if (err == ERR_OK)
-        err = api_clients_receive(s->http, is_ready(s), node_time_now());
+        err = api_clients_receive(s->http, node_time_now());
     if (err == ERR_OK && s->network != NULL && !node_short(s->node))
         err = network_take(s->network);
     if (err != ERR_OK)
@@ -324,7 +305,7 @@ static void on_control_readable(uv_poll_t *poll, int status, int events)
 {
     struct state *s = poll->data;
 
-    enum err err = api_clients_receive(s->control, is_ready(s), node_time_now());
+    enum err err = api_clients_receive(s->control, node_time_now());
 
     (void)status;
     (void)events;
@@ -388,24 +369,26 @@ enum err state_open_doors(struct state *s)
         .client_label = "an API client on " IPC_CONTROL_PATH,
         .max_clients = CONTROLS_MAX,
         .evict_idle = true, /* Root's tools get through. */
-        .node = s->node,
+        .queue = &s->writes,
         .about = &s->about};
     const struct api_clients_config http = {.path = IPC_API_PATH,
                                             .mode = 0600,
                                             .client_label = "the HTTP API process",
                                             .max_clients = HTTP_CLIENTS_MAX,
-                                            .node = s->node,
+                                            .queue = &s->writes,
                                             .about = &s->about,
                                             .for_group = true,
                                             .notes = CONF_NOTES_WRITE,
                                             .tokens = &s->tokens};
     const struct group_socket_config group = {.loop = &s->loop,
-                                              .node = s->node,
+                                              .queue = &s->writes,
                                               .about = &s->about,
                                               .readable = turn,
                                               .arg = s};
-    enum err err = workers_open(s->node, &s->workers);
+    enum err err;
 
+    s->writes = (struct write_queue){.node = s->node, .is_ready = is_ready, .arg = s};
+    err = workers_open(&s->writes, &s->workers);
     if (err == ERR_OK)
         err = api_clients_open(&control, &s->control);
     if (err == ERR_OK)

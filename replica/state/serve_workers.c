@@ -1,7 +1,6 @@
 #include "replica/state/serve_workers.h"
 
 #include <stdlib.h>
-#include <utlist.h>
 
 #include "common/base/clock.h"
 #include "common/base/log.h"
@@ -23,19 +22,11 @@ enum {
     UNREAD_BYTES_MAX = SP_LEGACY_MAX,
 };
 
-/* A write request that is queued until the node can accept it. */
-struct queued_request {
-    uint64_t completion_id;
-    struct msg_request *request;
-    struct queued_request *prev, *next;
-};
-
 struct workers {
     struct node *node;
     struct door *listener;
     struct pending *pending;
-    struct queued_request *queue;
-    bool ready; /* the node accepts writes */
+    struct write_queue *queue;
     struct node_time now;
     enum err err; /* After a fatal error, no more requests may be submitted. */
     struct log_limit malformed_limit;
@@ -43,38 +34,10 @@ struct workers {
 
 /* ---- submitting requests ---- */
 
-static void submit_write(struct workers *w, const struct msg_request *original,
-                         uint64_t completion_id)
+static enum err submit_write(struct node *node, struct msg_request *request,
+                             uint64_t completion_id, struct node_time now)
 {
-    struct msg_request request = *original;
-
-    /* A request that is sent for the first time cannot be a duplicate, so it is stamped
-     * with the node's current log position. The position that an idle worker last saw may
-     * be older than anything that the deduplication table remembers. */
-    if (!request.resent)
-        request.heard = node_position(w->node);
-    w->err = node_count(w->node, &request, completion_id, w->now);
-}
-
-static void enqueue(struct workers *w, const struct msg_request *request,
-                    uint64_t completion_id)
-{
-    struct queued_request *queued = malloc(sizeof *queued);
-    struct msg_request *copy = msg_copy_request(request);
-
-    if (queued == NULL || copy == NULL) {
-        const struct msg_response failure = {
-            .id = request->id,
-            .status = request->resent ? STATUS_UNKNOWN : STATUS_UNAVAILABLE,
-            .refusal = REFUSAL_NO_MEMORY};
-
-        completion_deliver(NULL, completion_id, &failure);
-        free(copy);
-        free(queued);
-        return;
-    }
-    *queued = (struct queued_request){.completion_id = completion_id, .request = copy};
-    DL_APPEND(w->queue, queued);
+    return node_count(node, request, completion_id, now);
 }
 
 static void serve_read(struct workers *w, const struct msg_request *request,
@@ -92,33 +55,17 @@ static void serve_read(struct workers *w, const struct msg_request *request,
 static bool submit(void *arg, const struct msg_request *request, uint64_t completion_id)
 {
     struct workers *w = arg;
+    const struct write write = {.request = request,
+                                .completion_id = completion_id,
+                                .deadline_ms = UINT64_MAX,
+                                .priority = WRITE_FROM_WORKER,
+                                .submit = submit_write};
 
     if (core_is_read_only(request->verb))
         serve_read(w, request, completion_id);
-    else if (w->ready && w->queue == NULL && !node_short(w->node))
-        submit_write(w, request, completion_id);
     else
-        enqueue(w, request, completion_id);
+        w->err = write_queue_add(w->queue, &write, w->now);
     return w->err == ERR_OK;
-}
-
-enum err workers_submit_queued(struct workers *w)
-{
-    w->now = node_time_now();
-    while (w->queue != NULL && w->err == ERR_OK && !node_short(w->node)) {
-        struct queued_request *queued = w->queue;
-
-        DL_DELETE(w->queue, queued);
-        submit_write(w, queued->request, queued->completion_id);
-        free(queued->request);
-        free(queued);
-    }
-    return w->err;
-}
-
-bool workers_has_queued(const struct workers *w)
-{
-    return w->queue != NULL;
 }
 
 /* ---- messages ---- */
@@ -181,9 +128,8 @@ static bool on_message(void *arg, uint64_t worker, const uint8_t *bytes, size_t 
     return w->err == ERR_OK;
 }
 
-enum err workers_receive(struct workers *w, bool ready)
+enum err workers_receive(struct workers *w)
 {
-    w->ready = ready;
     door_take(w->listener, BATCH_MAX, on_message, w);
     workers_flush(w);
     return w->err;
@@ -216,7 +162,7 @@ static void send_responses(void *arg, uint64_t worker, const void *message, size
     door_send(w->listener, worker, message, len);
 }
 
-enum err workers_open(struct node *node, struct workers **workers)
+enum err workers_open(struct write_queue *queue, struct workers **workers)
 {
     static const struct door_config config = {.path = IPC_WORKERS_PATH,
                                               .mode = 0600,
@@ -234,7 +180,8 @@ enum err workers_open(struct node *node, struct workers **workers)
         free(w);
         return err_errno("open", config.path);
     }
-    w->node = node;
+    w->node = queue->node;
+    w->queue = queue;
     err = door_open(&config, &w->listener);
     if (err == ERR_OK) {
         *workers = w;

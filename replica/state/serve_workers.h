@@ -3,7 +3,7 @@
 #ifndef REPLICA_STATE_SERVE_WORKERS_H
 #define REPLICA_STATE_SERVE_WORKERS_H
 #include "common/base/err.h"
-#include "replica/node/node.h"
+#include "replica/state/write_queue.h"
 
 /* Extra connections for `tallyctl add`, which uses the workers' socket. */
 enum { WORKERS_CTL_CLIENTS_MAX = 64 };
@@ -12,20 +12,14 @@ struct workers;
 
 /* Starts listening. The node must deliver its responses through completion_deliver().
  * Errors: as door_open(). */
-enum err workers_open(struct node *node, struct workers **workers);
+enum err workers_open(struct write_queue *queue, struct workers **workers);
 /* Returns a descriptor that is readable while workers_receive() has work to do. */
 int workers_fd(const struct workers *w);
 
-/* Handles a bounded batch of incoming messages. Counts are added to the pending block,
- * which the caller must then commit. If the node is not `ready`, counts are queued for
- * workers_submit_queued(), but reads are still served.
+/* Handles a bounded batch of incoming messages. Reads are served at once. Writes go
+ * through the write queue, and the caller must then commit them.
  * Errors: as node_count() */
-enum err workers_receive(struct workers *w, bool ready);
-/* Submits the queued counts once the node is ready. The caller must then commit them.
- * Errors: as node_count(). */
-enum err workers_submit_queued(struct workers *w);
-/* Returns true if counts are waiting for workers_submit_queued(). */
-bool workers_has_queued(const struct workers *w);
+enum err workers_receive(struct workers *w);
 /* Sends the buffered responses. Call this after each node_commit() and
  * node_maintain(). */
 void workers_flush(struct workers *w);

@@ -105,7 +105,7 @@ static enum err open_socket(struct group_socket *g, struct conf_error *error)
                                               .client_label =
                                                   "an API client on the group socket",
                                               .max_clients = GROUP_SOCKET_CLIENTS_MAX,
-                                              .node = g->config.node,
+                                              .queue = g->config.queue,
                                               .about = g->config.about,
                                               .for_group = true,
                                               .notes = g->conf.notes};

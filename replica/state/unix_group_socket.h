@@ -14,7 +14,7 @@ enum { GROUP_SOCKET_CLIENTS_MAX = 256 }; /* maximum number of connected clients 
 
 struct group_socket_config {
     uv_loop_t *loop;
-    struct node *node;
+    struct write_queue *queue;
     const struct control_about *about; /* see api_clients_config.about */
     void (*readable)(void *arg); /* called when api_clients_receive() has work to do */
     void *arg;

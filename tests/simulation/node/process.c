@@ -268,6 +268,7 @@ static void recovered(struct sim *s, const struct verdict *v)
         .submit = ask, .position = position, .send = send_answers, .arg = s};
     struct node_figures figures;
 
+    writes_begin(s);
     s->process.questions = pending_new(&config);
     if (s->process.questions == NULL)
         abort();
@@ -353,6 +354,7 @@ static void vanish(struct sim *s, bool power)
     s->process.node = NULL;
     while (s->process.counting != NULL)
         counting_free(s, s->process.counting);
+    writes_end(s);
     pending_free(s->process.questions);
     s->process.questions = NULL;
     for (size_t i = 0; i < s->process.queue_count; i++)
@@ -489,7 +491,7 @@ static enum err commit_early(struct sim *s)
     return node_commit(s->process.node, process_time(s));
 }
 
-static enum err count(struct sim *s, const struct msg_request *ask, uint64_t ticket)
+enum err process_count(struct sim *s, const struct msg_request *ask, uint64_t ticket)
 {
     struct counting *c = counting_new(s, ticket);
     const struct counting *newest;
@@ -514,7 +516,7 @@ static bool ask(void *arg, const struct msg_request *ask, uint64_t ticket)
     struct msg_response rep;
 
     if (ask->verb == VERB_COUNT) {
-        s->process.failed = count(s, ask, ticket);
+        s->process.failed = writes_add(s, ask, ticket);
         return s->process.failed == ERR_OK && !simdisk_dead(s->disk);
     }
     node_get(s->process.node, ask, &rep);
@@ -555,6 +557,9 @@ void process_turn(struct sim *s)
     s->process.queue_count -= taken;
     memmove(s->process.queue, s->process.queue + taken,
             s->process.queue_count * sizeof(void *));
+    write_queue_expire(&s->writes.queue, process_time(s).mono_ms);
+    if (err == ERR_OK)
+        err = write_queue_drain(&s->writes.queue, process_time(s));
     if (err == ERR_OK && !simdisk_dead(s->disk))
         err = node_commit(s->process.node, process_time(s));
     s->process.gathered = 0;

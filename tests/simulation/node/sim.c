@@ -406,6 +406,7 @@ static void begin(struct sim *s)
     rng_seed(&s->clients, s->options->seed, 3);
     rng_seed(&s->fault, s->options->seed, 4);
     rng_seed(&s->sectors, s->options->seed, 5);
+    rng_seed(&s->writes.rng, s->options->seed, 6);
     draw_plan(s);
     s->wall_ms = UINT64_C(1700000000000);
     s->wall_rate = 1000000;

@@ -10,6 +10,7 @@
 #include "common/request/msg.h"
 #include "replica/node/node.h"
 #include "replica/state/pending_worker_requests.h"
+#include "replica/state/write_queue.h"
 #include "server/worker/asks.h"
 #include "tests/simulation/history.h"
 #include "tests/simulation/kind.h"
@@ -153,6 +154,13 @@ struct sim {
     } process;
     unsigned starts; /* tries since it last ran */
 
+    struct {
+        struct write_queue queue;
+        struct sim_write *expected[WRITE_PRIORITIES]; /* what the queue must hold */
+        uint64_t paused_until_ms; /* on the process's monotonic clock */
+        struct rng rng;
+    } writes;
+
     struct worker *workers;
     size_t open_calls;
 
@@ -177,6 +185,7 @@ void event_add(struct sim *s, uint64_t in_ms, enum event_kind kind, uint64_t num
 void process_start(struct sim *s);
 void process_receive(struct sim *s, struct message *m); /* takes m */
 void process_turn(struct sim *s);
+enum err process_count(struct sim *s, const struct msg_request *ask, uint64_t ticket);
 void process_maintain(struct sim *s);
 void process_stop(struct sim *s);
 /* Power fails, and it starts again at once, which must succeed. */
@@ -225,5 +234,12 @@ bool is_log(const struct simfile *file);
 void check_recovered(struct sim *s);
 void check_replay(struct sim *s);
 void check_removed(struct sim *s, const struct simfile *file);
+
+/* writes.c */
+void writes_begin(struct sim *s);
+enum err writes_add(struct sim *s, const struct msg_request *request,
+                    uint64_t completion_id);
+/* Drops the queued writes of a process that has ended. */
+void writes_end(struct sim *s);
 
 #endif

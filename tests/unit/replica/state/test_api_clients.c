@@ -18,6 +18,15 @@ static struct control_about about = {.node_name = "one"};
 static char path[96];
 static struct api_clients *programs;
 static struct dial client, other_client;
+static struct write_queue queue;
+static bool node_ready;
+
+static bool is_ready(const void *arg, uint64_t now_ms)
+{
+    (void)arg;
+    (void)now_ms;
+    return node_ready;
+}
 
 static struct node_time now(void)
 {
@@ -44,7 +53,8 @@ static void set_up(void)
     folder.config.reply = completion_deliver;
     node_folder_start(&folder);
     snprintf(path, sizeof path, "%s/socket", folder.path);
-    config.node = folder.node;
+    queue = (struct write_queue){.node = folder.node, .is_ready = is_ready};
+    config.queue = &queue;
     cr_assert_eq(api_clients_open(&config, &programs), ERR_OK);
     init_client(&client);
     init_client(&other_client);
@@ -78,8 +88,9 @@ static void send_request(const char *text)
  * an iteration of its own. */
 static void run_loop(bool ready)
 {
+    node_ready = ready;
     for (int i = 0; i < 3; i++)
-        cr_assert_eq(api_clients_receive(programs, ready, now()), ERR_OK);
+        cr_assert_eq(api_clients_receive(programs, now()), ERR_OK);
 }
 
 static void expect_response_to(struct dial *to, const char *expected)
@@ -139,12 +150,13 @@ Test(programs, counts_are_queued_while_the_node_is_not_ready_but_reads_are_serve
 {
     send_request(COUNT("a"));
     run_loop(false);
-    cr_expect(api_clients_has_queued(programs));
+    cr_expect_not(write_queue_is_empty(&queue));
     send_from(&other_client, "{\"do\": \"counters\"}");
     run_loop(false);
     expect_response_to(&other_client, "{\"counters\":[],\"more\":false}");
-    cr_assert_eq(api_clients_submit_queued(programs, now()), ERR_OK);
-    cr_expect_not(api_clients_has_queued(programs));
+    node_ready = true;
+    cr_assert_eq(write_queue_drain(&queue, now()), ERR_OK);
+    cr_expect(write_queue_is_empty(&queue));
     cr_assert_eq(node_commit(folder.node, now()), ERR_OK);
     expect_response("{\"number\":1,\"total\":1,\"status\":\"FINAL\"}");
 }
@@ -159,7 +171,7 @@ Test(programs, a_read_over_http_does_not_wait_for_the_writes_of_other_http_clien
                                               .mode = 0600,
                                               .client_label = "the HTTP API process",
                                               .max_clients = 1,
-                                              .node = folder.node,
+                                              .queue = &queue,
                                               .about = &about,
                                               .tokens = &tokens};
 
@@ -169,7 +181,7 @@ Test(programs, a_read_over_http_does_not_wait_for_the_writes_of_other_http_clien
     send_request("{\"do\": \"count\", \"counter\": \"hits\", \"id\": \"a\", "
                  "\"token\": \"secret\"}");
     run_loop(false);
-    cr_expect(api_clients_has_queued(programs));
+    cr_expect_not(write_queue_is_empty(&queue));
     send_request("{\"do\": \"counters\", \"token\": \"secret\"}");
     run_loop(false);
     expect_response("{\"counters\":[],\"more\":false}");
@@ -177,15 +189,15 @@ Test(programs, a_read_over_http_does_not_wait_for_the_writes_of_other_http_clien
 
 Test(programs, a_timeout_gives_unavailable_if_queued_and_unknown_if_submitted)
 {
-    cr_expect_eq(api_clients_expire(programs, folder.now_ms), UINT64_MAX);
+    cr_expect_eq(write_queue_expire(&queue, folder.now_ms), UINT64_MAX);
     send_request(COUNT("a"));
     run_loop(false);
-    cr_expect_eq(api_clients_expire(programs, folder.now_ms), folder.now_ms + 1000);
+    cr_expect_eq(write_queue_expire(&queue, folder.now_ms), folder.now_ms + 1000);
     folder.now_ms += 1000;
-    cr_expect_eq(api_clients_expire(programs, folder.now_ms), UINT64_MAX);
+    cr_expect_eq(write_queue_expire(&queue, folder.now_ms), UINT64_MAX);
     expect_response(
         "{\"status\":\"UNAVAILABLE\",\"error\":\"nothing was counted: the state process did not accept the request in time; try again\"}");
-    cr_expect_not(api_clients_has_queued(programs));
+    cr_expect(write_queue_is_empty(&queue));
     send_request(COUNT("a"));
     run_loop(true);
     folder.now_ms += 1000;
@@ -218,4 +230,27 @@ Test(programs, closing_the_socket_loses_no_submitted_count)
     programs = NULL;
     cr_assert_eq(node_commit(folder.node, now()), ERR_OK);
     cr_expect_eq(total(), 1);
+}
+
+Test(programs, closing_the_socket_drops_its_queued_requests)
+{
+    send_request(COUNT("a"));
+    send_request("{\"do\": \"counters\"}");
+    run_loop(false);
+    cr_assert_not(write_queue_is_empty(&queue));
+    api_clients_close(programs);
+    programs = NULL;
+    cr_expect(write_queue_is_empty(&queue));
+}
+
+Test(programs, a_read_times_out_with_the_queued_write_before_it)
+{
+    send_request(COUNT("a"));
+    send_request("{\"do\": \"counters\"}");
+    run_loop(false);
+    expect_no_response();
+    write_queue_expire(&queue, folder.now_ms + 1000);
+    /* The client discards responses to all but its latest request. */
+    expect_response(
+        "{\"status\":\"UNAVAILABLE\",\"error\":\"an earlier write of this connection timed out\"}");
 }

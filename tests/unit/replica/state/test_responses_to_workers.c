@@ -10,6 +10,7 @@
 #include "common/base/log.h"
 #include "common/ipc/dial.h"
 #include "common/ipc/ipc.h"
+#include "replica/node/node_time.h"
 #include "replica/state/request_completion.h"
 #include "tests/lib/temp_dir.h"
 #include "tests/unit/node_folder.h"
@@ -20,6 +21,15 @@ static struct node_folder folder;
 static char socket_dir[TEMP_DIR_MAX];
 static struct workers *workers;
 static struct dial worker, other;
+static struct write_queue queue;
+static bool node_ready;
+
+static bool is_ready(const void *arg, uint64_t now_ms)
+{
+    (void)arg;
+    (void)now_ms;
+    return node_ready;
+}
 
 static void set_up(void)
 {
@@ -30,7 +40,8 @@ static void set_up(void)
     node_folder_start(&folder);
     temp_dir_enter(socket_dir);
     cr_assert_eq(mkdir(IPC_FOLDER, 0700), 0);
-    cr_assert_eq(workers_open(folder.node, &workers), ERR_OK);
+    queue = (struct write_queue){.node = folder.node, .is_ready = is_ready};
+    cr_assert_eq(workers_open(&queue, &workers), ERR_OK);
     cr_assert_eq(dial_init(&worker, IPC_WORKERS_PATH, SP_PAIR0, MSG_MAX, MSG_MAX),
                  ERR_OK);
     cr_assert_eq(dial_init(&other, IPC_WORKERS_PATH, SP_PAIR0, MSG_MAX, MSG_MAX), ERR_OK);
@@ -69,8 +80,9 @@ static void send_request(struct dial *from, enum verb verb, uint64_t correlation
     msg_end(&w, 1);
     cr_assert_eq(dial_connect(from, deadline_ms), ERR_OK);
     cr_assert_eq(dial_send(from, w.start, w.len, deadline_ms), ERR_OK);
+    node_ready = ready;
     for (int i = 0; i < 3; i++)
-        cr_assert_eq(workers_receive(workers, ready), ERR_OK);
+        cr_assert_eq(workers_receive(workers), ERR_OK);
 }
 
 /* Returns the next response, or one with correlation_id 0 if none arrives within
@@ -108,11 +120,12 @@ static void commit(void)
 Test(workers, counts_are_queued_while_the_node_is_not_ready_but_reads_are_served)
 {
     send_request(&worker, VERB_COUNT, 1, false, false);
-    cr_expect(workers_has_queued(workers));
+    cr_expect(write_queue_has(&queue, WRITE_FROM_WORKER));
     send_request(&worker, VERB_GET, 2, false, false);
     cr_expect_eq(receive_response(&worker, TIMEOUT_MS).correlation_id, 2);
-    cr_assert_eq(workers_submit_queued(workers), ERR_OK);
-    cr_expect_not(workers_has_queued(workers));
+    node_ready = true;
+    cr_assert_eq(write_queue_drain(&queue, node_time_now()), ERR_OK);
+    cr_expect_not(write_queue_has(&queue, WRITE_FROM_WORKER));
     commit();
     cr_expect_eq(receive_response(&worker, TIMEOUT_MS).number, 1);
 }

@@ -143,6 +143,15 @@ static void tear_down(void)
 
 TestSuite(worker_versions, .init = set_up, .fini = tear_down);
 
+static struct write_queue queue;
+
+static bool is_ready(const void *arg, uint64_t now_ms)
+{
+    (void)arg;
+    (void)now_ms;
+    return true;
+}
+
 static void start_node(void)
 {
     node_folder_open(&folder);
@@ -150,7 +159,8 @@ static void start_node(void)
     folder.config.reply = completion_deliver;
     folder.config.random = randombytes_buf;
     node_folder_start(&folder);
-    cr_assert_eq(workers_open(folder.node, &workers), ERR_OK);
+    queue = (struct write_queue){.node = folder.node, .is_ready = is_ready};
+    cr_assert_eq(workers_open(&queue, &workers), ERR_OK);
     cr_assert_eq(dial_init(&worker, IPC_WORKERS_PATH, SP_PAIR0, MSG_MAX, MSG_MAX),
                  ERR_OK);
 }
@@ -174,8 +184,7 @@ static struct reader exchange(const void *sent, size_t sent_len)
     cr_assert_eq(dial_send(&worker, sent, sent_len, deadline_ms), ERR_OK);
     do {
         cr_assert_lt(clock_mono_ms(), deadline_ms, "no answer");
-        cr_assert_eq(workers_receive(workers, true), ERR_OK);
-        cr_assert_eq(workers_submit_queued(workers), ERR_OK);
+        cr_assert_eq(workers_receive(workers), ERR_OK);
         cr_assert_eq(node_commit(folder.node, node_time_now()), ERR_OK);
         workers_flush(workers);
     } while (dial_receive(&worker, &bytes, &len, clock_mono_ms() + 1) != ERR_OK);
