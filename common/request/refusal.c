@@ -7,7 +7,8 @@
 #include "common/conf/conf.h"
 
 enum {
-    QUOTE_MAX = 40, /* most bytes of a value or key that an explanation quotes */
+    CAUSE_SIZE = 192, /* a message without prefix and suffix, including its NUL */
+    QUOTE_MAX = 40,   /* most bytes of a value or key that an explanation quotes */
     QUOTED_SIZE = QUOTE_MAX + sizeof "'......'",
     SUBJECT_SIZE = NAME_MAX_BYTES + QUOTE_MAX + sizeof " of ...",
 };
@@ -21,13 +22,13 @@ void refusal_set(struct msg_response *response, enum refusal cause, int64_t valu
 
 /* ---- explanations ---- */
 
-__attribute__((format(printf, 2, 3))) static void explain(char text[REFUSAL_TEXT_SIZE],
+__attribute__((format(printf, 2, 3))) static void explain(char text[CAUSE_SIZE],
                                                           const char *format, ...)
 {
     va_list args;
 
     va_start(args, format);
-    vsnprintf(text, REFUSAL_TEXT_SIZE, format, args);
+    vsnprintf(text, CAUSE_SIZE, format, args);
     va_end(args);
 }
 
@@ -62,8 +63,7 @@ static size_t quote_start(const struct msg_text *a, const struct msg_text *b)
 }
 
 static void explain_mismatch(const struct msg_request *request,
-                             const struct msg_response *response,
-                             char text[REFUSAL_TEXT_SIZE])
+                             const struct msg_response *response, char text[CAUSE_SIZE])
 {
     const size_t start = quote_start(&response->text, &request->old);
     char actual[QUOTED_SIZE], expected[QUOTED_SIZE];
@@ -94,8 +94,7 @@ static const char *format_subject(const struct msg_request *request,
  * implies the cause: a closed vote, a full limit, a failed comparison or an exceeded
  * max. */
 static void explain_denial(const struct msg_request *request,
-                           const struct msg_response *response,
-                           char text[REFUSAL_TEXT_SIZE])
+                           const struct msg_response *response, char text[CAUSE_SIZE])
 {
     char subject[SUBJECT_SIZE];
 
@@ -144,9 +143,9 @@ const char *refusal_unavailable_text(uint8_t cause)
     }
 }
 
-const char *refusal_format(const struct msg_request *request,
-                           const struct msg_response *response,
-                           char text[REFUSAL_TEXT_SIZE])
+static const char *format_cause(const struct msg_request *request,
+                                const struct msg_response *response,
+                                char text[CAUSE_SIZE])
 {
     const int64_t value = response->refusal_value;
     char subject[SUBJECT_SIZE];
@@ -211,12 +210,38 @@ const char *refusal_format(const struct msg_request *request,
     return text;
 }
 
-/* ---- worker protocol ---- */
-
 static bool is_refused(const struct msg_response *response)
 {
     return response->status == STATUS_DENIED || response->status == STATUS_UNAVAILABLE;
 }
+
+const char *refusal_format(const struct refusal_wording *wording,
+                           const struct msg_request *request,
+                           const struct msg_response *response,
+                           char text[REFUSAL_TEXT_SIZE])
+{
+    const bool may_have_written =
+        response->status == STATUS_UNKNOWN || response->refusal == REFUSAL_ABOVE_MAX;
+    char buffer[CAUSE_SIZE];
+    const char *cause;
+
+    if (response->status == STATUS_UNKNOWN)
+        cause = wording->unknown;
+    else if (response->status == STATUS_DENIED && wording->denied != NULL)
+        cause = wording->denied;
+    else if (!is_refused(response) && wording->error != NULL)
+        cause = wording->error;
+    else
+        cause = format_cause(request, response, buffer);
+    snprintf(
+        text, REFUSAL_TEXT_SIZE, "%s%s%s",
+        wording->unchanged != NULL && !may_have_written ? wording->unchanged : "", cause,
+        wording->suggests_retry && response->status == STATUS_UNAVAILABLE ? "; try again"
+                                                                          : "");
+    return text;
+}
+
+/* ---- worker protocol ---- */
 
 static bool ignores_numbers(uint8_t verb)
 {

@@ -6,19 +6,31 @@
 
 enum {
     /* size of a refusal's message, in bytes, including its NUL */
-    REFUSAL_TEXT_SIZE = 192,
+    REFUSAL_TEXT_SIZE = 224,
     REFUSAL_WIRE_SIZE = 1 + 8, /* u8 cause, i64 value */
 };
 
-#define REFUSAL_REMOVED_TEXT "this node was removed from its cluster, or is about to be"
+#define REFUSAL_REMOVED_TEXT     "this node was removed from its cluster, or is about to be"
+#define REFUSAL_UNSUPPORTED_TEXT "the node does not support this request"
+#define REFUSAL_ID_REUSED_TEXT   "the id was used for another count"
+
+/* The phrases that differ between interfaces. Only `unknown` is required. */
+struct refusal_wording {
+    const char *unknown;   /* the whole message for STATUS_UNKNOWN */
+    const char *error;     /* the cause of STATUS_ERROR */
+    const char *denied;    /* replaces the cause of STATUS_DENIED */
+    const char *unchanged; /* prefix if the request had no effect */
+    bool suggests_retry;   /* STATUS_UNAVAILABLE ends in "; try again" */
+};
 
 /* Sets the cause of a refusal and the status that goes with it. */
 void refusal_set(struct msg_response *response, enum refusal cause, int64_t value);
 
-/* Explains a response with STATUS_DENIED or STATUS_UNAVAILABLE, such as "trunk1 is full:
+/* Explains a response that is neither FINAL nor PROVISIONAL, such as "trunk1 is full:
  * 30 of 30 slots in use". Returns `text`, which may quote any bytes of a note's value, or
  * of the key of a limit or quota. A key is often a caller's number: do not log it. */
-const char *refusal_format(const struct msg_request *request,
+const char *refusal_format(const struct refusal_wording *wording,
+                           const struct msg_request *request,
                            const struct msg_response *response,
                            char text[REFUSAL_TEXT_SIZE]);
 

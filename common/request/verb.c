@@ -150,6 +150,36 @@ const struct verb_spec verb_specs[VERBS] = {
     [VERB_WATCH] = {.number = VERB_WATCH, .name = "holders", .calls_only = true},
 };
 
+/* The options that turn a count into a quota count. */
+#define QUOTA_OPTIONS (VERB_HAS(OF) | VERB_HAS(FOR) | VERB_HAS(PER))
+
+/* Which options combine. A request with any option in `when` and none in `unless` must
+ * have none in `rejects`. The first rule that a request breaks is reported. */
+static const struct combination_rule {
+    const struct verb_spec *verb; /* NULL for all verbs */
+    unsigned when, unless, rejects;
+    bool hides_value;
+    const char *message;
+} combination_rules[] = {
+    {.when = VERB_HAS(FOR),
+     .rejects = VERB_HAS(PER),
+     .message = "cannot be combined with for: a quota has one period"},
+    {.verb = &verb_specs[VERB_COUNT],
+     .when = QUOTA_OPTIONS,
+     .rejects = ~(QUOTA_OPTIONS | VERB_HAS(BY) | VERB_HAS(ID) | VERB_HAS(MAX)),
+     .hides_value = true,
+     .message = "a count with of, for or per accepts only by, id and max"},
+    {.when = VERB_HAS(VOTE),
+     .unless = VERB_HAS(ONCE),
+     .rejects = VERB_HAS(VOTE),
+     .message = "requires once, which identifies the caller"},
+    {.verb = &verb_specs[VERB_REMEMBER],
+     .when = VERB_HAS_LATE_FAIL,
+     .unless = VERB_HAS(IF),
+     .rejects = VERB_HAS(LATE),
+     .message = "requires if: only a conditional write can be withdrawn"},
+};
+
 /* Wrong names that users often try, and the option to suggest for each. */
 static const struct {
     const char *word;
@@ -171,11 +201,22 @@ bool verb_accepts(const struct verb_spec *verb, enum verb_context context,
     return (verb->contexts[option] & context) != 0;
 }
 
-bool verb_quota_accepts(enum verb_option option)
+bool verb_check_combination(uint8_t verb, unsigned given, struct verb_conflict *conflict)
 {
-    return option == VERB_OPTION_BY || option == VERB_OPTION_ID ||
-           option == VERB_OPTION_MAX || option == VERB_OPTION_OF ||
-           option == VERB_OPTION_FOR || option == VERB_OPTION_PER;
+    for (size_t i = 0; i < sizeof combination_rules / sizeof *combination_rules; i++) {
+        const struct combination_rule *rule = &combination_rules[i];
+        const unsigned rejected = given & rule->rejects;
+
+        if ((given & rule->when) == 0 || (given & rule->unless) != 0 || rejected == 0 ||
+            (rule->verb != NULL && rule->verb->number != verb))
+            continue;
+        *conflict =
+            (struct verb_conflict){.option = (enum verb_option)__builtin_ctz(rejected),
+                                   .hides_value = rule->hides_value,
+                                   .message = rule->message};
+        return false;
+    }
+    return true;
 }
 
 enum verb_option verb_find_option(const char *name, size_t len)
@@ -323,8 +364,6 @@ const char *verb_parse_option(enum verb_option option, const char *text, size_t 
         valid = parse_for(word, request);
         break;
     case VERB_OPTION_PER:
-        if (request->for_ms > 0)
-            return "cannot be combined with for: a quota has one period";
         valid = parse_per(word, request);
         break;
     case VERB_OPTION_IF:
@@ -353,13 +392,8 @@ const char *verb_parse_option(enum verb_option option, const char *text, size_t 
 
 enum { QUOTED_MAX = 80 }; /* max. bytes of user input quoted in an error */
 
-const char verb_error_quota_option[] =
-    "a count with of, for or per accepts only by, id and max";
 const char verb_error_constant_key[] =
     "this is the same for all callers: expected a key, such as a caller's number";
-const char verb_error_needs_if[] =
-    "requires if: only a conditional write can be withdrawn";
-const char verb_error_needs_once[] = "requires once, which identifies the caller";
 
 void verb_format_error(enum verb_context context, enum verb_option option,
                        const struct voter_text *text, const char *expected,
@@ -534,11 +568,8 @@ bool verb_parse_request(const struct verb_spec *verb, enum verb_context context,
                         struct verb_args *args, struct msg_request *request,
                         char error[VERB_ERROR_SIZE])
 {
-    const struct voter_text *vote = &args->option[VERB_OPTION_VOTE];
-    const bool is_quota =
-        verb->number == VERB_COUNT && (args->option[VERB_OPTION_OF].at != NULL ||
-                                       args->option[VERB_OPTION_FOR].at != NULL ||
-                                       args->option[VERB_OPTION_PER].at != NULL);
+    struct verb_conflict conflict;
+    unsigned given = 0;
 
     *request = verb->number == VERB_COUNT
                    ? (struct msg_request){.verb = VERB_COUNT, .amount = 1, .max = -1}
@@ -546,22 +577,18 @@ bool verb_parse_request(const struct verb_spec *verb, enum verb_context context,
     if (!parse_name(verb, context, &args->name, request, error) ||
         (verb->has_value && !parse_value(context, &args->value, request, error)))
         return false;
-    if (vote->at != NULL && args->option[VERB_OPTION_ONCE].at == NULL) {
-        verb_format_error(context, VERB_OPTION_VOTE, vote, verb_error_needs_once, error);
-        return false;
-    }
-    for (enum verb_option o = 0; o < VERB_OPTIONS && is_quota; o++) {
-        if (args->option[o].at == NULL || verb_quota_accepts(o))
+    for (enum verb_option o = 0; o < VERB_OPTIONS; o++) {
+        if (args->option[o].at == NULL)
             continue;
-        verb_format_error(context, o, &args->option[o], verb_error_quota_option, error);
-        return false;
-    }
-    for (enum verb_option o = 0; o < VERB_OPTIONS; o++)
+        given |= 1U << o;
         if (o != VERB_OPTION_ONCE && !parse_argument(context, o, args, request, error))
             return false;
-    if (verb->number == VERB_REMEMBER && request->late_fails && !request->compares) {
-        verb_format_error(context, VERB_OPTION_LATE, &args->option[VERB_OPTION_LATE],
-                          verb_error_needs_if, error);
+    }
+    if (request->late_fails)
+        given |= VERB_HAS_LATE_FAIL;
+    if (!verb_check_combination(verb->number, given, &conflict)) {
+        verb_format_error(context, conflict.option, &args->option[conflict.option],
+                          conflict.message, error);
         return false;
     }
     if (verb->number == VERB_REMEMBER && args->option[VERB_OPTION_ID].at != NULL)

@@ -7,7 +7,9 @@
  * messages from the tables declared here.
  *
  * To add an option, add it to enum verb_option and verb_options[], enable it for its
- * verbs in verb_specs[], and handle it in verb_parse_option(). */
+ * verbs in verb_specs[], and handle it in verb_parse_option(). If it requires or excludes
+ * another option, add a row to combination_rules[]. The built-in scripts count and get
+ * (common/script/ready.c) list the options that they take from AGI(). */
 #ifndef COMMON_REQUEST_VERB_H
 #define COMMON_REQUEST_VERB_H
 #include <stdbool.h>
@@ -112,11 +114,29 @@ const char *verb_parse_option(enum verb_option option, const char *text, size_t 
  * static error message. */
 const char *verb_parse_slots(const char *text, size_t len, int64_t *max);
 
-/* Returns true if the option is allowed when counting towards a quota, that is, with
- * of=KEY (per key) or for= or per= (per period). verb_error_quota_option is the error
- * message for the options that are not. */
-bool verb_quota_accepts(enum verb_option option);
-extern const char verb_error_quota_option[];
+/* A set of options has the bit 1U << option for each member. For late=fail, it has
+ * VERB_HAS_LATE_FAIL in addition to VERB_HAS(LATE). */
+#define VERB_HAS(name)     (1U << VERB_OPTION_##name)
+#define VERB_HAS_LATE_FAIL (1U << VERB_OPTIONS)
+
+/* Returns the set of those options among of, for and per that have a value in *request. */
+static inline unsigned verb_quota_options(const struct msg_request *request)
+{
+    return (request->of.len > 0 ? VERB_HAS(OF) : 0) |
+           (request->for_ms > 0 ? VERB_HAS(FOR) : 0) |
+           (request->per != PER_NONE ? VERB_HAS(PER) : 0);
+}
+
+/* An option that does not combine with the others of its request. */
+struct verb_conflict {
+    enum verb_option option;
+    bool hides_value; /* The value may identify a caller, so a call must not log it. */
+    const char *message;
+};
+
+/* Returns true if the set of options `given` may be used together. Otherwise fills in
+ * *conflict. */
+bool verb_check_combination(uint8_t verb, unsigned given, struct verb_conflict *conflict);
 
 /* Error message for a key that looks like a mistyped variable reference. */
 extern const char verb_error_constant_key[];
@@ -127,9 +147,6 @@ extern const char *const verb_calendar_units[];
  * verb_warning_months says so. */
 bool verb_looks_like_months(const char *text, size_t len);
 extern const char verb_warning_months[];
-
-/* Error message for vote=NAME without once=, the option that identifies the voter. */
-extern const char verb_error_needs_once[], verb_error_needs_if[];
 
 /* Formats the error for an invalid option value, in the syntax of `context`. `text` is
  * the rejected value and `expected` the reason:

@@ -27,16 +27,29 @@ static enum err refuse_option(struct compiler *c, enum verb_option option,
     return compiler_refuse(c, ERR_MALFORMED, "%s", error);
 }
 
+/* Checks the combination of those options of the step that are in the set `checked`. */
+static enum err check_combination(struct compiler *c, const struct step_draft *s,
+                                  unsigned checked)
+{
+    struct verb_conflict conflict;
+    unsigned given = 0;
+
+    for (enum verb_option o = 0; o < VERB_OPTIONS; o++)
+        if (s->option[o] != NULL)
+            given |= 1U << o;
+    if (verb_check_combination((uint8_t)s->step->asks, given & checked, &conflict))
+        return ERR_OK;
+    return refuse_option(c, conflict.option, &s->option[conflict.option]->draft,
+                         conflict.message);
+}
+
 /* Rejects a constant once= (the voter's identity), which would treat all callers as one
- * voter, and vote= without once=, which would count every call. */
-static enum err check_vote(struct compiler *c, const struct word *once,
-                           const struct word *vote)
+ * voter. */
+static enum err check_once(struct compiler *c, const struct word *once)
 {
     const char *text;
     size_t len;
 
-    if (vote != NULL && once == NULL && !c->partial)
-        return refuse_option(c, VERB_OPTION_VOTE, &vote->draft, verb_error_needs_once);
     if (once == NULL || !word_fixed(once, &text, &len))
         return ERR_OK;
     return compiler_refuse(c, ERR_MALFORMED,
@@ -47,7 +60,7 @@ static enum err check_vote(struct compiler *c, const struct word *once,
 
 /* Validates a constant option value at compile time. Values with variables are skipped,
  * except that the literal parts of a vote's name are still checked. *request collects the
- * step's options, since some exclude each other. */
+ * parsed values. */
 static enum err check_option(struct compiler *c, enum verb_option option,
                              const struct word *word, struct msg_request *request)
 {
@@ -74,6 +87,9 @@ static enum err check_options(struct compiler *c, struct step_draft *s)
     for (enum verb_option o = 0; o < VERB_OPTIONS && err == ERR_OK; o++)
         if (s->option[o] != NULL)
             err = check_option(c, o, s->option[o], &request);
+    /* A period from a variable may be empty, so only constant periods conflict here. */
+    if (err == ERR_OK)
+        err = check_combination(c, s, verb_quota_options(&request));
     return err;
 }
 
@@ -102,8 +118,10 @@ enum err request_step_count(struct compiler *c, struct step_draft *s)
 
     if (err == ERR_OK)
         err = check_options(c, s);
+    if (err == ERR_OK && !c->partial)
+        err = check_combination(c, s, VERB_HAS(VOTE) | VERB_HAS(ONCE));
     if (err == ERR_OK)
-        err = check_vote(c, s->option[VERB_OPTION_ONCE], s->option[VERB_OPTION_VOTE]);
+        err = check_once(c, s->option[VERB_OPTION_ONCE]);
     return err == ERR_OK ? store_options(c, s) : err;
 }
 

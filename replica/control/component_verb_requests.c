@@ -23,19 +23,16 @@ static json_t *json_error_message(const struct verb_spec *verb,
                                   const struct msg_request *request,
                                   const struct msg_response *response)
 {
-    const bool denied = response->status == STATUS_DENIED;
-    char cause[REFUSAL_TEXT_SIZE], text[TEXT_MAX_BYTES];
+    const struct refusal_wording wording = {
+        .unknown =
+            "it is not yet known whether this was written: read it back, or try again",
+        .error = REFUSAL_UNSUPPORTED_TEXT,
+        .denied = verb->denied_message,
+        .unchanged = "nothing was written: ",
+        .suggests_retry = true};
+    char text[REFUSAL_TEXT_SIZE];
 
-    if (response->status == STATUS_UNKNOWN)
-        return json_string(
-            "it is not yet known whether this was written: read it back, or try again");
-    if (!denied && response->status != STATUS_UNAVAILABLE)
-        return json_string("nothing was written: the node does not support this request");
-    snprintf(text, sizeof text, "nothing was written: %s%s",
-             denied && verb->denied_message != NULL
-                 ? verb->denied_message
-                 : refusal_format(request, response, cause),
-             denied ? "" : "; try again");
+    refusal_format(&wording, request, response, text);
     return json_text(&(struct msg_text){text, (uint8_t)strlen(text)});
 }
 

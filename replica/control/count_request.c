@@ -13,21 +13,12 @@
 
 /* ---- response ---- */
 
-static const char *failure_message(const struct msg_request *request,
-                                   const struct msg_response *response,
-                                   char text[REFUSAL_TEXT_SIZE])
-{
-    switch (response->status) {
-    case STATUS_UNAVAILABLE:
-    case STATUS_DENIED:
-        return refusal_format(request, response, text);
-    case STATUS_UNKNOWN:
-        return "it is not yet known whether this was counted: retry with the same id, "
-               "which counts at most once";
-    default:
-        return "the id was used for another count";
-    }
-}
+static const struct refusal_wording wording = {
+    .unknown = "it is not yet known whether this was counted: retry with the same id, "
+               "which counts at most once",
+    .error = REFUSAL_ID_REUSED_TEXT,
+    .unchanged = "nothing was counted: ",
+    .suggests_retry = true};
 
 /* Enough for a message in which every byte of the quoted key needs escaping. */
 enum { ESCAPED_SIZE = 448 };
@@ -59,8 +50,6 @@ size_t control_count_format_response(const struct msg_request *request,
                                      char text[CONTROL_COUNT_RESPONSE_SIZE])
 {
     const char *status = status_name(response->status);
-    const bool may_have_counted =
-        response->status == STATUS_UNKNOWN || response->refusal == REFUSAL_ABOVE_MAX;
     char cause[REFUSAL_TEXT_SIZE], escaped[ESCAPED_SIZE];
     int len;
 
@@ -71,12 +60,10 @@ size_t control_count_format_response(const struct msg_request *request,
                      response->number, response->total, status,
                      response->repeat ? ",\"repeat\":true" : "");
     else
-        len = snprintf(text, CONTROL_COUNT_RESPONSE_SIZE,
-                       "{\"status\":\"%s\",%s\"error\":\"%s%s%s\"}", status,
-                       response->status == STATUS_ERROR ? "\"code\":\"id_reused\"," : "",
-                       may_have_counted ? "" : "nothing was counted: ",
-                       escape_json(failure_message(request, response, cause), escaped),
-                       response->status == STATUS_UNAVAILABLE ? "; try again" : "");
+        len = snprintf(
+            text, CONTROL_COUNT_RESPONSE_SIZE, "{\"status\":\"%s\",%s\"error\":\"%s\"}",
+            status, response->status == STATUS_ERROR ? "\"code\":\"id_reused\"," : "",
+            escape_json(refusal_format(&wording, request, response, cause), escaped));
     return (size_t)len;
 }
 

@@ -526,25 +526,18 @@ void call_received(struct call *call, const char *bytes, size_t len, int64_t uni
 
 static void record_status_error(struct call *call, const struct msg_response *response)
 {
-    switch (response->status) {
     /* STATUS_ERROR can only mean that the id was reused with another amount: every other
      * cause was ruled out before the request was sent. */
-    case STATUS_ERROR:
-        call_error_set(call, "this id= was already counted with a different by=");
-        call->error_to_console = call->error_to_log = true;
-        break;
-    case STATUS_UNKNOWN:
-        call_error_set(call, "it is not known whether this was counted");
-        break;
-    case STATUS_UNAVAILABLE:
-    case STATUS_DENIED:
-        call_error_set_refusal(call, response);
-        break;
-    case STATUS_FINAL:
-    case STATUS_PROVISIONAL:
+    static const struct refusal_wording wording = {
+        .unknown = "it is not known whether this was counted",
+        .error = "this id= was already counted with a different by="};
+
+    if (status_has_number(response->status))
         call_error_clear(call);
-        break;
-    }
+    else
+        call_error_set_refusal(call, &wording, response);
+    if (response->status == STATUS_ERROR)
+        call->error_to_console = call->error_to_log = true;
 }
 
 /* Returns true if the count must get a cluster-wide unique (FINAL) number or fail (option

@@ -107,16 +107,41 @@ static bool expand_of(struct call *call, const struct script_text *of, int64_t u
     return request->of.len > 0;
 }
 
-static bool check_quota_options(struct call *call, const struct script_step *step,
-                                const struct msg_request *request)
+/* Expands the step's options, except for those that its builder handles by name. */
+static bool expand_other_options(struct call *call, const struct script_step *step,
+                                 int64_t unix_s, struct msg_request *request)
 {
-    for (enum verb_option o = 0; o < VERB_OPTIONS && msg_names_quota(request); o++) {
-        if (verb_quota_accepts(o) || !interpolate_is_given(call, &step->option[o]))
-            continue;
-        call_error_set(call, "%s=: %s", verb_options[o].name, verb_error_quota_option);
-        return false;
-    }
+    const unsigned handled = VERB_HAS(BY) | VERB_HAS(ID) | VERB_HAS(MAX) | VERB_HAS(OF) |
+                             VERB_HAS(TAG) | VERB_HAS(ONCE) | VERB_HAS(VOTE);
+
+    for (enum verb_option o = 0; o < VERB_OPTIONS; o++)
+        if ((handled & 1U << o) == 0 && step->option[o].count > 0 &&
+            !expand_option(call, step, o, unix_s, request))
+            return false;
     return true;
+}
+
+static bool check_combination(struct call *call, const struct script_step *step,
+                              int64_t unix_s, const struct msg_request *request)
+{
+    struct verb_conflict conflict;
+    char value[NAME_MAX_BYTES] = "";
+    bool has_empty = false;
+    unsigned given = 0;
+    size_t len = 0;
+
+    for (enum verb_option o = 0; o < VERB_OPTIONS; o++)
+        if (step->option[o].count > 0 && interpolate_is_given(call, &step->option[o]))
+            given |= 1U << o;
+    /* An empty period counts as absent. */
+    given = (given & ~(VERB_HAS(FOR) | VERB_HAS(PER))) | verb_quota_options(request);
+    if (verb_check_combination(request->verb, given, &conflict))
+        return true;
+    if (!conflict.hides_value)
+        interpolate_text(call, &step->option[conflict.option], unix_s, value,
+                         sizeof value, &len, &has_empty);
+    call_error_set_option(call, conflict.option, value, len, conflict.message);
+    return false;
 }
 
 /* A quota without a period whose name contains the date gets new keys every day or
@@ -144,12 +169,9 @@ bool count_step_build_count(struct call *call, const struct script_step *step,
         !expand_option(call, step, VERB_OPTION_BY, unix_s, request) ||
         !call_voter_apply_id(call, &step->option[VERB_OPTION_ID], unix_s, request) ||
         !expand_option(call, step, VERB_OPTION_MAX, unix_s, request) ||
-        !expand_option(call, step, VERB_OPTION_WAIT, unix_s, request) ||
-        !expand_option(call, step, VERB_OPTION_LATE, unix_s, request) ||
-        !expand_option(call, step, VERB_OPTION_FOR, unix_s, request) ||
-        !expand_option(call, step, VERB_OPTION_PER, unix_s, request) ||
+        !expand_other_options(call, step, unix_s, request) ||
         !expand_of(call, &step->option[VERB_OPTION_OF], unix_s, request) ||
-        !check_quota_options(call, step, request) ||
+        !check_combination(call, step, unix_s, request) ||
         !call_voter_apply_once(call, step, unix_s, request))
         return false;
     if (request->wait_ms > max_wait_ms)
@@ -165,7 +187,7 @@ bool count_step_build_get(struct call *call, const struct script_step *step,
     *request = (struct msg_request){.verb = VERB_GET};
     return count_step_expand_name(call, "counter", &step->text, unix_s, request->name,
                                   &request->name_len) &&
-           expand_option(call, step, VERB_OPTION_FOR, unix_s, request) &&
-           expand_option(call, step, VERB_OPTION_PER, unix_s, request) &&
-           expand_of(call, &step->option[VERB_OPTION_OF], unix_s, request);
+           expand_other_options(call, step, unix_s, request) &&
+           expand_of(call, &step->option[VERB_OPTION_OF], unix_s, request) &&
+           check_combination(call, step, unix_s, request);
 }

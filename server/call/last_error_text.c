@@ -5,8 +5,6 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "common/request/refusal.h"
-
 /* Returns the version of the message that goes to the log. */
 static char *log_text(const struct call *call)
 {
@@ -48,14 +46,16 @@ void call_error_set_option(struct call *call, enum verb_option option, const cha
     call_error_set(call, "%s", error);
 }
 
-void call_error_set_refusal(struct call *call, const struct msg_response *response)
+void call_error_set_refusal(struct call *call, const struct refusal_wording *wording,
+                            const struct msg_response *response)
 {
     struct msg_response unpacked = *response;
     struct msg_request without_key = call->out.request;
     char text[REFUSAL_TEXT_SIZE];
 
     refusal_unpack(call->out.request.verb, &unpacked);
-    call_error_set(call, "%s", refusal_format(&call->out.request, &unpacked, text));
+    call_error_set(call, "%s",
+                   refusal_format(wording, &call->out.request, &unpacked, text));
     if (call->error == NULL || without_key.of.len == 0 || without_key.compares)
         return;
     /* The request's of= key is often a caller's phone number, which must stay out of the
@@ -63,7 +63,7 @@ void call_error_set_refusal(struct call *call, const struct msg_response *respon
      * only call_error_set() makes safe, so it is not reformatted. */
     without_key.of.len = 0;
     snprintf(log_text(call), CALL_ERROR_SIZE, "%s",
-             refusal_format(&without_key, &unpacked, text));
+             refusal_format(wording, &without_key, &unpacked, text));
 }
 
 enum status call_error_status(struct call *call)

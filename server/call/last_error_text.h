@@ -2,6 +2,7 @@
  * console and the log. */
 #ifndef SERVER_CALL_LAST_ERROR_TEXT_H
 #define SERVER_CALL_LAST_ERROR_TEXT_H
+#include "common/request/refusal.h"
 #include "server/call/internal.h"
 
 enum {
@@ -25,8 +26,9 @@ void call_error_set(struct call *call, const char *format, ...)
 void call_error_set_option(struct call *call, enum verb_option option, const char *text,
                            size_t len, const char *expected);
 
-/* Sets the error message for a response with STATUS_DENIED or STATUS_UNAVAILABLE. */
-void call_error_set_refusal(struct call *call, const struct msg_response *response);
+/* Sets the error message for a response that is neither FINAL nor PROVISIONAL. */
+void call_error_set_refusal(struct call *call, const struct refusal_wording *wording,
+                            const struct msg_response *response);
 
 /* Returns true if a failure of the current step would start the on-error steps. They and
  * the log then need an error message. */

@@ -363,21 +363,8 @@ enum step_next limit_step_next(struct call *call, struct agi_text *line)
                                             : STEP_NEXT_REQUEST;
 }
 
-static void record_status_error(struct call *call, const struct msg_response *response)
-{
-    switch (response->status) {
-    case STATUS_DENIED:
-    case STATUS_UNAVAILABLE:
-        call_error_set_refusal(call, response);
-        break;
-    case STATUS_UNKNOWN:
-        call_error_set(call, "the node did not answer in time");
-        break;
-    default:
-        call_error_set(call, "the node does not support this request");
-        break;
-    }
-}
+static const struct refusal_wording wording = {
+    .unknown = "the node did not answer in time", .error = REFUSAL_UNSUPPORTED_TEXT};
 
 void limit_step_on_response(struct call *call, const struct msg_response *response)
 {
@@ -407,5 +394,5 @@ void limit_step_on_response(struct call *call, const struct msg_response *respon
     if (limit->opening)
         watcher_begin_open(limit->watcher, limit->has_lease && !limit->was_watched);
     if (step_args_merge_status(call, response->status))
-        record_status_error(call, response);
+        call_error_set_refusal(call, &wording, response);
 }

@@ -74,21 +74,9 @@ enum step_next note_step_next(struct call *call, struct agi_text *line)
     return step_args_end(call) ? STEP_NEXT_DONE : STEP_NEXT_FAILED;
 }
 
-static void record_status_error(struct call *call, const struct msg_response *response)
-{
-    switch (response->status) {
-    case STATUS_DENIED:
-    case STATUS_UNAVAILABLE:
-        call_error_set_refusal(call, response);
-        break;
-    case STATUS_UNKNOWN:
-        call_error_set(call, "it is not known whether this was written");
-        break;
-    default:
-        call_error_set(call, "the node does not support this request");
-        break;
-    }
-}
+static const struct refusal_wording wording = {
+    .unknown = "it is not known whether this was written",
+    .error = REFUSAL_UNSUPPORTED_TEXT};
 
 void note_step_on_response(struct call *call, const struct msg_response *response)
 {
@@ -101,5 +89,5 @@ void note_step_on_response(struct call *call, const struct msg_response *respons
     if (response->text.len > 0)
         memcpy(args->note->stored.at, response->text.bytes, response->text.len);
     if (step_args_merge_status(call, response->status))
-        record_status_error(call, response);
+        call_error_set_refusal(call, &wording, response);
 }

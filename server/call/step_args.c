@@ -85,20 +85,17 @@ static bool set_option(struct call *call, struct step_args *step_args,
                        enum verb_option option, const struct agi_text *text,
                        enum argument_source source)
 {
+    step_args->given |= 1U << option;
     switch (option) {
     case VERB_OPTION_OF:
         return set_key(call, step_args, text, source);
-    case VERB_OPTION_MATCH:
-    case VERB_OPTION_FOR:
-    case VERB_OPTION_LATE:
-        return set_parsed(call, step_args, option, text);
     case VERB_OPTION_IF:
         step_args->compares = true;
         return set_text(call, "if=", text, &step_args->note->expected);
     case VERB_OPTION_DEFAULT:
         return set_text(call, "default=", text, &step_args->note->default_value);
     default:
-        return true;
+        return set_parsed(call, step_args, option, text);
     }
 }
 
@@ -152,8 +149,9 @@ static bool reread_late(struct call *call, struct step_args *step_args)
             VERB_OPTION_LATE)
         return true;
     step_args->count = 0;
-    return set_parsed(call, step_args, VERB_OPTION_LATE,
-                      &(struct agi_text){step_args->value.at, step_args->value.len});
+    return set_option(call, step_args, VERB_OPTION_LATE,
+                      &(struct agi_text){step_args->value.at, step_args->value.len},
+                      ARGUMENT_FROM_DIALPLAN);
 }
 
 /* Parses a NAME=VALUE argument: either an option, or the note or limit with its value. */
@@ -341,12 +339,18 @@ static bool check_typed_maximum(struct call *call, const struct step_args *step_
     return expected == NULL;
 }
 
-static bool check_late(struct call *call, const struct step_args *step_args)
+static bool check_combination(struct call *call, const struct step_args *step_args)
 {
-    if (!step_args->late_fails || step_args->compares)
+    const unsigned given =
+        step_args->given | (step_args->late_fails ? VERB_HAS_LATE_FAIL : 0);
+    struct verb_conflict conflict;
+    const char *value;
+
+    if (verb_check_combination(step_args->verb->number, given, &conflict))
         return true;
-    call_error_set_option(call, VERB_OPTION_LATE, "fail", strlen("fail"),
-                          verb_error_needs_if);
+    /* The step does not keep the text of its options. */
+    value = conflict.option == VERB_OPTION_LATE && step_args->late_fails ? "fail" : "";
+    call_error_set_option(call, conflict.option, value, strlen(value), conflict.message);
     return false;
 }
 
@@ -376,7 +380,7 @@ bool step_args_begin(struct call *call, const struct script_step *step, int64_t 
     }
     if ((step->notes > 0 && !read_step(call, call->step_args, step, unix_s)) ||
         !finish_names(call, call->step_args, unix_s) ||
-        !check_late(call, call->step_args) ||
+        !check_combination(call, call->step_args) ||
         !check_typed_maximum(call, call->step_args)) {
         step_args_free(call);
         return false;

@@ -24,6 +24,7 @@ struct step_args {
     bool compares, late_fails, match_prefix;
     bool name_from_caller, value_from_caller; /* the caller can make it invalid */
     uint16_t country;
+    unsigned given; /* the set of options, for verb_check_combination() */
     uint64_t for_ms;
     struct step_text key, value;
     /* number of notes or limits that the step names; index of the current one */

@@ -195,23 +195,6 @@ bool call_voter_apply_id(struct call *call, const struct script_text *id, int64_
 
 /* ---- votes ---- */
 
-/* Returns true, with ${error} set, if a count has vote= (the name of a poll) but no once=
- * (what identifies a voter). Such a poll would count every call. */
-static bool reject_vote_without_once(struct call *call, const struct script_text *vote,
-                                     int64_t unix_s)
-{
-    char name[NAME_MAX_BYTES];
-    struct agi_text quoted = {name, 0};
-    bool has_empty = false;
-
-    if (!interpolate_is_given(call, vote))
-        return false;
-    interpolate_text(call, vote, unix_s, name, sizeof name, &quoted.len, &has_empty);
-    call_error_set_option(call, VERB_OPTION_VOTE, quoted.at, quoted.len,
-                          verb_error_needs_once);
-    return true;
-}
-
 /* Expands the vote's name, which defaults to the counter's name. */
 static bool expand_vote(struct call *call, const struct script_text *text, int64_t unix_s,
                         const struct msg_request *request, char name[NAME_MAX_BYTES],
@@ -247,7 +230,7 @@ bool call_voter_apply_once(struct call *call, const struct script_step *step,
     enum voter_kind kind;
 
     if (!interpolate_is_given(call, &step->option[VERB_OPTION_ONCE]))
-        return !reject_vote_without_once(call, &step->option[VERB_OPTION_VOTE], unix_s);
+        return true;
     if (!expand_vote(call, &step->option[VERB_OPTION_VOTE], unix_s, request, vote,
                      &scope.name_len) ||
         !expand_key(call, &scope, &step->option[VERB_OPTION_ONCE], unix_s, &kind, &names))

@@ -283,13 +283,17 @@ class Quotas(LimitTest):
     def test_invalid_quota_arguments_are_rejected_with_the_cause(self):
         node = self.node().start()
         for args, cause in ((("of=",), "a caller without a number"), (("for=soon",), "expected a duration"),
-                            (("of=x", "tag=web"), "accepts only by, id and max"),
+                            (("of=x", "tag=web"), "tag=: a count with of, for or per accepts only by, id and max"),
+                            (("for=1h", "per=day"), "per=day: cannot be combined with for"),
                             (("for=1h", "once=agi_callerid"), "accepts only by, id and max")):
             variables = call(node, "count", ["faxes", *args]).variables
             self.assertEqual(variables["TALLY_STATUS"], "ERROR", args)
             self.assertIn(cause, variables["TALLY_ERROR"])
         self.assertIn("accepts only by, id and max",
                       node.ctl("count", "faxes", "--of", "x", "--tag", "web", check=False).stderr)
+        self.assertIn("cannot be combined", call(node, "get", ["faxes", "for=1h", "per=day"]).variables["TALLY_ERROR"])
+        self.assertIn("cannot be combined", node.ctl("get", "faxes", "--for", "1h", "--per", "day", check=False).stderr)
+        self.assertEqual(self.count(node, "plain", "for=", "per=", "tag=web")[0], "FINAL")
         self.assertEqual(in_use(node), {})
 
     def test_a_quota_with_too_many_keys_leaves_capacity_for_limits_and_other_quotas(self):

@@ -99,15 +99,15 @@ void quota_target_redirect(const struct quota_target *target,
 static enum ctl_exit submit(const struct msg_request *request,
                             struct msg_response *response)
 {
+    static const struct refusal_wording wording = {
+        .unknown = "the node did not respond: check the total, and try again",
+        .unchanged = "nothing was changed: "};
     const enum ctl_exit code = correction_submit(request, response);
     char cause[REFUSAL_TEXT_SIZE];
 
     if (code != CTL_OK || status_has_number(response->status))
         return code;
-    if (response->status == STATUS_UNKNOWN)
-        ctl_complain("the node did not respond: check the total, and try again");
-    else
-        ctl_complain("nothing was changed: %s", refusal_format(request, response, cause));
+    ctl_complain("%s", refusal_format(&wording, request, response, cause));
     return CTL_FAILED;
 }
 

@@ -52,15 +52,14 @@ static struct ctl_batch_item note_request(uint8_t verb, const char *key,
 
 static enum ctl_exit check_response(const struct ctl_batch_item *item)
 {
+    static const struct refusal_wording wording = {.unknown = "the node did not respond"};
     char text[REFUSAL_TEXT_SIZE];
 
     if (status_has_number(item->response.status))
         return CTL_OK;
     ctl_complain("cannot record which counts were added: %s. Run this command again to "
                  "resume",
-                 item->response.status == STATUS_UNKNOWN
-                     ? "the node did not respond"
-                     : refusal_format(&item->request, &item->response, text));
+                 refusal_format(&wording, &item->request, &item->response, text));
     return CTL_FAILED;
 }
 

@@ -29,6 +29,7 @@ struct forget_state {
 
 static void flush_batch(struct forget_state *f)
 {
+    static const struct refusal_wording wording = {.unknown = "the node did not respond"};
     const size_t count = f->count;
 
     f->count = 0;
@@ -40,11 +41,10 @@ static void flush_batch(struct forget_state *f)
             const struct ctl_batch_item *item = &f->items[i];
             char cause[REFUSAL_TEXT_SIZE];
 
-            ctl_complain("not all %s: %s",
-                         f->is_quota ? "keys were reset" : "notes were forgotten",
-                         item->response.status == STATUS_UNKNOWN
-                             ? "the node did not respond"
-                             : refusal_format(&item->request, &item->response, cause));
+            ctl_complain(
+                "not all %s: %s",
+                f->is_quota ? "keys were reset" : "notes were forgotten",
+                refusal_format(&wording, &item->request, &item->response, cause));
             f->code = CTL_FAILED;
             return;
         }

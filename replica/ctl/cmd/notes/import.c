@@ -130,13 +130,13 @@ static void read_batch(struct import *import)
 static void report_failure(const struct line *l)
 {
     const struct ctl_batch_item *item = l->item;
-    char cause[REFUSAL_TEXT_SIZE];
+    static const struct refusal_wording wording = {
+        .unknown = "the node did not say whether it wrote this",
+        .unchanged = "nothing was written: "};
+    char text[REFUSAL_TEXT_SIZE];
 
-    if (item->response.status == STATUS_UNKNOWN)
-        ctl_complain("line %u: the node did not say whether it wrote this", l->row.line);
-    else
-        ctl_complain("line %u: nothing was written: %s", l->row.line,
-                     refusal_format(&item->request, &item->response, cause));
+    ctl_complain("line %u: %s", l->row.line,
+                 refusal_format(&wording, &item->request, &item->response, text));
 }
 
 /* Sends the node a `verb` request (read or write a note) for every valid line of the

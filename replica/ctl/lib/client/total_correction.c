@@ -52,20 +52,13 @@ enum ctl_exit correction_submit(const struct msg_request *request,
 const char *correction_strerror(const struct msg_request *request,
                                 const struct msg_response *response)
 {
-    static char text[REFUSAL_TEXT_SIZE + 32];
-    char cause[REFUSAL_TEXT_SIZE];
+    static const struct refusal_wording wording = {
+        .unknown = "the node did not say whether it counted this",
+        .error = REFUSAL_ID_REUSED_TEXT,
+        .unchanged = "nothing was counted: "};
+    static char text[REFUSAL_TEXT_SIZE];
 
-    switch (response->status) {
-    case STATUS_UNAVAILABLE:
-    case STATUS_DENIED:
-        snprintf(text, sizeof text, "nothing was counted: %s",
-                 refusal_format(request, response, cause));
-        return text;
-    case STATUS_UNKNOWN:
-        return "the node did not say whether it counted this";
-    default:
-        return "nothing was counted: the id was used for another count";
-    }
+    return refusal_format(&wording, request, response, text);
 }
 
 enum ctl_exit correction_read_total(struct ctl *ctl, const char *name, int64_t *total)
