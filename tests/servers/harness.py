@@ -89,6 +89,26 @@ def assert_latency(elapsed, limit, what="elapsed time"):
         raise AssertionError(f"{what}: {elapsed:.3f} s, expected less than {seconds(limit):g} s")
 
 
+@contextlib.contextmanager
+def trickling(sockets):
+    """Keeps sending single bytes on the sockets, so that the server's idle timeout closes none of them."""
+    done = threading.Event()
+
+    def send():
+        while not done.wait(1):
+            for sock in sockets:
+                with contextlib.suppress(OSError):  # The server has evicted this connection.
+                    sock.send(b"a")
+
+    thread = threading.Thread(target=send)
+    thread.start()
+    try:
+        yield
+    finally:
+        done.set()
+        thread.join()
+
+
 def open_files(pid):
     """Returns the set of paths and sockets that a process has open."""
     files = set()

@@ -142,7 +142,8 @@ class Final(ServerTest):
             eventually(lambda n=node: n.total("hits") == 2, 20, f"{node.name} has each count once")
 
     def test_a_count_can_set_its_own_wait_time_and_late_policy(self):
-        nodes = self.start_cluster()
+        # The configured wait exceeds the caller's timeout, so a call fails if its wait= is ignored.
+        nodes = self.start_cluster(ETCD + "wait = 60s\n[fastagi]\nanswer-time = 90s\n")
         self.etcd.stand_still()
         begun = time.monotonic()
         variables = call(nodes[0], "count", ["hits", "wait=0s"]).variables

@@ -13,7 +13,7 @@ import unittest
 
 import pytest
 
-from harness import ServerTest, alone, assert_latency, call, eventually, free_port, open_files, seconds
+from harness import ServerTest, alone, assert_latency, call, eventually, free_port, open_files, seconds, trickling
 from test_kills import Load
 
 pytestmark = pytest.mark.sanitized
@@ -156,7 +156,8 @@ class Metrics(ServerTest):
                 self.addCleanup(slow[-1].close)
                 slow[-1].sendall(b"GET /metrics HTTP/1.1\r\nX: ")
             begun = time.monotonic()
-            self.assertEqual(self.get("/healthz")[0], 200)
+            with trickling(slow):
+                self.assertEqual(self.get("/healthz")[0], 200)
             assert_latency(time.monotonic() - begun, 1)
             for sock in slow:
                 with contextlib.suppress(OSError):  # It was ended.

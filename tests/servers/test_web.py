@@ -13,7 +13,7 @@ import unittest
 import pytest
 
 from harness import (ServerTest, alone, assert_latency, call, eventually, free_port, memory_kib, open_files,
-                     raise_descriptor_limit, seconds)
+                     raise_descriptor_limit, seconds, trickling)
 from test_kills import Load
 
 pytestmark = pytest.mark.sanitized
@@ -202,12 +202,15 @@ class Web(ServerTest):
         raise_descriptor_limit(2000)
         self.start_node()
         eventually(self.now, 10, "it is served")
+        slow = []
         for _ in range(1400):
             sock = socket.create_connection(("127.0.0.1", self.port), seconds(5))
             self.addCleanup(sock.close)
             sock.sendall(b"GET / HTTP/1.1\r\nX: ")
+            slow.append(sock)
         begun = time.monotonic()
-        self.assertEqual(self.get("/")[0], 200)
+        with trickling(slow):
+            self.assertEqual(self.get("/")[0], 200)
         assert_latency(time.monotonic() - begun, 2)
 
     @alone("takes all of the machine, and looks at how calls fare")

@@ -759,10 +759,11 @@ Test(counter, after_put_in_order_each_new_name_has_its_place_at_once)
     for (unsigned i = 0; i < UNSORTED / 2; i++)
         apply(state, unsorted[i], 1);
     counters_finish_sorting(state);
+    /* Seek before inserting, because counters_seek() sorts too. "a" stays the first name. */
+    item = counters_seek(state, "", 0, false);
     for (unsigned i = UNSORTED / 2; i < UNSORTED; i++)
         apply(state, unsorted[i], 1);
-    for (item = counters_seek(state, "", 0, false); item != NULL;
-         item = counters_next(item), count++) {
+    for (; item != NULL; item = counters_next(item), count++) {
         char name[64];
 
         snprintf(name, sizeof name, "%.*s", item->key_len, item->key);
