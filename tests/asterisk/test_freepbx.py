@@ -240,7 +240,7 @@ class Destinations(PbxTest):
 class Recipes(PbxTest):
     """deploy/docs/recipes.md in [from-internal-custom]. test_recipes.py covers the logic of each recipe."""
 
-    KEYS = {"31406": "2", "31408": "3", "31417": "48151"}
+    KEYS = {"31406": "2", "31408": "3", "31417": "48151", "31419": "48151"}
     SOUNDS = {"31401": "queue-thereare digits/1 vm-goodbye", "31404": "digits/1", "31406": "vm-press auth-thankyou",
               "31408": "vm-press auth-thankyou vm-goodbye", "31417": "agent-pass auth-thankyou"}
 
@@ -273,7 +273,7 @@ class Recipes(PbxTest):
 
     def test_every_recipe_ends_its_call_while_tally_is_down(self):
         self.node_.kill()
-        self.call_every_recipe({"31417": "48151"})
+        self.call_every_recipe({"31417": "48151", "31419": "48151"})
 
     def test_recipes_hide_neither_routes_nor_voicemail(self):
         for number in "0301", "7301", "8301":

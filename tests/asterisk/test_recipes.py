@@ -8,6 +8,7 @@ import subprocess
 import unittest
 
 from harness import BIN, avoid_midnight, call, eventually, free_port
+from joined_cluster import JoinTest
 from limit_callers import LimitCall
 from one_asterisk import AsteriskTest
 from page import blocks_of
@@ -97,6 +98,11 @@ class Recipes(AsteriskTest):
             for holder in holders:
                 holder.end()
 
+    def test_the_fourth_call_of_a_caller_in_one_day_is_refused(self):
+        call(self.node_, "count", ["hotline", "of=4930123", "by=2", "max=3", "per=day"])
+        self.assertEqual([self.dialled(31420, CALL_ID=f'"A" <{number}>') for number in (4930123, 4930123, 4930124)],
+                         [["PJSIP/201"], [], ["PJSIP/201"]])
+
     def test_sim_card_is_used_until_its_minutes_run_out_and_partial_minutes_round_up(self):
         card = f"sim7-{datetime.date.today():%Y%m}"
         self.use(ROUTES + recipe_dialplan("tally").replace("PJSIP/${EXTEN}@${via}", "Local/${via}@answers/n") +
@@ -159,6 +165,29 @@ class Recipes(AsteriskTest):
         self.assertEqual(self.heard_concurrently(31404, 31407, 31410), dict.fromkeys((31404, 31407, 31410), [SORRY]))
         # Asterisk logs this if a call was never answered. That caller would hear ringing or silence, not the message.
         self.assertNotIn("Call failed to go through", self.log())
+
+
+class ClusterRecipes(AsteriskTest, JoinTest):
+    def enter(self, code):
+        """Enter a voucher's code, and return the first sound after the prompt."""
+        return self.heard(31419, CALL_DTMF=f"wwww{code}" + 40 * "w")[0][1]
+
+    def test_vouchers_are_redeemed_once_with_a_node_down_and_stay_valid_without_quorum(self):
+        def wait_for_quorum():
+            eventually(lambda: self.node_.hear()[1] == "FINAL", 60, "etcd has a leader")
+        first, second, self.node_ = self.made()
+        self.use(recipe_dialplan("tally"))
+        for code in 48151, 62342:
+            self.node_.ctl("remember", "issued=yes", "--of", f"voucher-{code}")
+        first.kill()
+        wait_for_quorum()
+        self.assertEqual([self.enter(code) for code in (48152, 48151, 48151)],
+                         ["agent-incorrect", "auth-thankyou", "agent-incorrect"])
+        second.kill()
+        self.assertEqual([self.enter(62342)], SORRY)
+        first.start()
+        wait_for_quorum()
+        self.assertEqual(self.enter(62342), "auth-thankyou")
 
 
 if __name__ == "__main__":
