@@ -13,16 +13,16 @@ groups:
 
       # tally_not_serving reports the same reason as tallyctl status and /healthz. Each reason has exactly one alert.
       - alert: TallyCountsNothing
-        expr: tally_not_serving{reason!~"stopping|joining|disk-full|copies|refused"} == 1
+        expr: tally_not_serving{reason!~"stopping|joining|catching-up|disk-full|copies|refused"} == 1
         for: 30s
         labels: {severity: page}
         annotations:
           summary: "{{ $labels.instance }} is not serving callers: {{ $labels.reason }}"
           todo: Run tallyctl status on the node, or read /healthz, for the cause and the remedy
 
-      # Stopping and joining are usually planned maintenance.
+      # Stopping, joining and catching up are usually planned maintenance.
       - alert: TallyNotBack
-        expr: tally_not_serving{reason=~"stopping|joining"} == 1
+        expr: tally_not_serving{reason=~"stopping|joining|catching-up"} == 1
         for: 15m
         labels: {severity: ticket}
         annotations:
@@ -92,6 +92,14 @@ groups:
         annotations:
           summary: The clocks of {{ $labels.instance }} and {{ $labels.peer }} are {{ $value | humanizeDuration }} apart
           todo: Compare timedatectl on both machines, and run NTP. Until then, notes and quotas expire at the wrong time
+
+      - alert: TallyPeerSlow
+        expr: tally_peer_ack_seconds >= 0.5
+        for: 5m
+        labels: {severity: ticket}
+        annotations:
+          summary: "{{ $labels.peer }} is too slow for {{ $labels.instance }}, so vouchers and fail-closed limits refuse callers"
+          todo: Check the network latency between the nodes, and the peer's disk and load
 
       - alert: TallyPeerAway
         expr: tally_peer_connected == 0

@@ -87,13 +87,9 @@ static json_t *get_quota(const struct control_view *view, const json_t *json)
     struct msg_response response;
     struct msg_request request;
     char error[VERB_ERROR_SIZE];
-    json_t *unavailable;
 
     if (!control_options_parse(json, verb, &options, &request, error))
         return control_error(error);
-    unavailable = control_begin_read(view);
-    if (unavailable != NULL)
-        return unavailable;
     core_read(view->core, &request, &response);
     if (component_for_request(view->core, &request) == &counters_component)
         return no_such_counter(view, options.given.name.at);
@@ -117,10 +113,13 @@ static json_t *do_get(const struct control_view *view, const json_t *json)
 {
     const char *name = json_string_value(json_object_get(json, "name"));
     const struct item *item;
+    json_t *unavailable;
 
     if (name == NULL || !name_valid(name, strlen(name)))
         return control_error("expected a counter name: 1 to 64 letters, digits and ._-");
-    control_order_read(view);
+    unavailable = control_begin_read(view);
+    if (unavailable != NULL)
+        return unavailable;
     item = means_counter(view, json, name) ? find_item(view, name) : NULL;
     return item != NULL ? json_counter(item) : get_quota(view, json);
 }
@@ -209,9 +208,12 @@ static json_t *do_counters(const struct control_view *view, const json_t *json)
         limit_json == NULL ? CONTROL_PAGE_MAX : json_integer_value(limit_json);
     struct page_query p = {.all = json_is_true(json_object_get(json, "all"))};
     const char *after;
+    json_t *unavailable;
     bool exclusive;
 
-    control_order_read(view);
+    unavailable = control_begin_read(view);
+    if (unavailable != NULL)
+        return unavailable;
     if (names != NULL)
         return counters_named(view, names);
     if (limit < 1 || limit > CONTROL_PAGE_MAX)

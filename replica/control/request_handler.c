@@ -39,21 +39,16 @@ json_t *control_refused(const struct control_view *view, enum status status)
     return control_error("the node is not accepting requests: see tallyctl status");
 }
 
-void control_order_read(const struct control_view *view)
+json_t *control_begin_read(const struct control_view *view)
 {
     const struct control_ask *node = &view->about.ask;
 
-    if (node->begin_read != NULL)
-        node->begin_read(node->arg);
-}
-
-json_t *control_begin_read(const struct control_view *view)
-{
-    if (!core_is_open(view->core))
+    if (!core_serves_reads(view->core))
         return json_pack("{s:s, s:s, s:b}", "status", status_name(STATUS_UNAVAILABLE),
                          "error", refusal_unavailable_text(REFUSAL_NOT_READY), "joining",
                          true);
-    control_order_read(view);
+    if (node->begin_read != NULL)
+        node->begin_read(node->arg);
     core_set_wall(view->core, clock_wall_ms());
     return NULL;
 }

@@ -35,11 +35,8 @@ json_t *control_invalid(const char *text);
 /* Returns true if this node was removed or is handing over. It must then refuse changes,
  * because no other node would receive them. */
 bool control_node_is_leaving(const struct control_view *view);
-/* Makes a read see the earlier writes of its connection. */
-void control_order_read(const struct control_view *view);
-/* Prepares a read of notes, quotas or limits, which includes control_order_read(). Returns
- * NULL, or the error response if the node does not know the data yet because it is
- * joining. */
+/* Prepares a read, so that it sees the earlier writes of its connection. Returns NULL, or
+ * the error response if the node knows that its data is incomplete. */
 json_t *control_begin_read(const struct control_view *view);
 /* Returns the error response for a change that the node refused, or whose outcome is
  * unknown. */

@@ -324,6 +324,7 @@ void core_take_over(struct core *core, struct core *old)
     core->sealed_end = old->sealed_end;
     core->stream_lost = old->stream_lost;
     core->open = old->open;
+    core->behind = old->behind;
     core->blocks = old->blocks;
     core->ops = old->ops;
     final_take_over(core, old);

@@ -9,12 +9,11 @@
 #include "replica/block/mutant.h"
 #include "replica/core/parts.h"
 
-/* Timeout for agreement. Several nodes may write the same key concurrently, so a response
+/* Several nodes may write the same key concurrently, so a response
  * waits until every node has this write and this node has all their earlier writes. From
  * then on, all nodes and all later requests see the same writes. */
 
 enum {
-    AGREE_MS = 500,
     /* Longest time for which a member's report of its blocks counts as current. Idle
      * members report every two seconds. */
     CURRENT_MS = 5000,

@@ -100,6 +100,16 @@ bool core_is_open(const struct core *core)
     return core->open || core->trusted_count == 0 || MUTANT(count_early);
 }
 
+void core_set_behind(struct core *core, bool behind)
+{
+    core->behind = behind;
+}
+
+bool core_serves_reads(const struct core *core)
+{
+    return core_is_open(core) && !core->behind;
+}
+
 bool core_was_joining(const struct core *core)
 {
     return core->joins;

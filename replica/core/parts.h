@@ -113,8 +113,9 @@ struct core {
 
     struct public_key *trusted;
     size_t trusted_count;
-    bool open;  /* set by core_open() */
-    bool joins; /* and what the disk says of that */
+    bool behind; /* set by core_set_behind() */
+    bool open;   /* set by core_open() */
+    bool joins;  /* and what the disk says of that */
     bool
         adopting; /* requests come from the old core: those of blocks are not remembered */
     struct decoding decoding;

@@ -73,6 +73,9 @@ bool core_knows_members(const struct core *core);
  * not reported their versions yet. */
 void core_set_any_older(struct core *core, bool any);
 
+/* How long a response waits for all peers to agree on its write. */
+enum { AGREE_MS = 500 };
+
 /* Marks the node as ready to serve. A joining node must not give out numbers before it
  * has caught up, so a node with peers responds with STATUS_UNAVAILABLE until this is
  * called. */
@@ -80,6 +83,11 @@ void core_open(struct core *core);
 /* Returns true if the node serves requests: after core_open(), or while it has no
  * peers. */
 bool core_is_open(const struct core *core);
+/* Sets whether the node lacks writes that it missed during an outage. */
+void core_set_behind(struct core *core, bool behind);
+/* Returns false if the node knows that its data is incomplete, because it is joining or
+ * behind. Reads then get STATUS_UNAVAILABLE. */
+bool core_serves_reads(const struct core *core);
 /* Returns true if the node has finished joining its cluster: it was marked ready by
  * core_open(), or has written a log block. Unlike for core_is_open(), having no peers is
  * not enough: the node may still get peers, and must then join. */

@@ -30,6 +30,12 @@ void core_read(const struct core *core, const struct msg_request *request,
     struct request_key key;
 
     component->read(core, request_key_resolve(core, component, request, &key), response);
+    /* Renewals and watchers concern only this node's own calls, which it always knows. */
+    if (!core_serves_reads(core) && response->status != STATUS_ERROR &&
+        request->verb != VERB_RENEW && request->verb != VERB_WATCH) {
+        *response = (struct msg_response){.id = request->id};
+        refusal_set(response, REFUSAL_NOT_READY, 0);
+    }
     explain_not_ready(core, response);
 }
 

@@ -44,6 +44,7 @@ void readiness_read(const json_t *status, struct readiness_facts *facts)
         .removed = is_true(json_object_get(status, "nodes"), "removed"),
         .full = is_true(status, "full"),
         .joining = is_true(status, "joining"),
+        .catching_up = is_true(status, "catching_up") && !is_true(status, "joining"),
         .alone = number(json_object_get(status, "peers"), "connected") == 0,
         .copies_missing = json_is_false(json_object_get(copies, "to_be_had")),
         .copies = number(copies, "wanted"),
@@ -67,6 +68,7 @@ static enum readiness_reason reason_of(const struct readiness_facts *f)
         [READINESS_FULL] = f->full,
         [READINESS_JOINING] = f->joining,
         [READINESS_COPIES] = f->copies_missing,
+        [READINESS_CATCHING_UP] = f->catching_up,
         [READINESS_WORKERS] =
             f->workers > 0 && f->accepting + f->busy + f->exhausted == 0,
         [READINESS_DESCRIPTORS] = f->exhausted > 0 && f->accepting == 0,
@@ -102,6 +104,10 @@ static const struct {
         {"the disk is full: new counts are refused, or soon will be",
          "free up space on the state directory's file system; counting resumes "
          "automatically. If there is free space, check tallyd's log for the cause"},
+    [READINESS_CATCHING_UP] =
+        {"reads are refused: this node lacks writes that it missed during an outage",
+         "wait; tallyctl peers on the other nodes shows the progress. If they are down, "
+         "start one, or remove those that are permanently lost"},
     [READINESS_WORKERS] =
         {"no worker is running, so no calls are accepted",
          "wait a moment. If this persists, check tallyd's log for why workers exit: "
@@ -117,9 +123,12 @@ static void explain_joining(const struct readiness_facts *f, struct readiness *s
     snprintf(s->what, sizeof s->what,
              "no numbers are issued yet: this node must first catch up with a peer");
     snprintf(s->remedy, sizeof s->remedy, "%s",
-             f->alone ? "no peer is connected: start one. Otherwise this node starts "
-                        "counting after join-wait"
-                      : "wait; tallyctl peers shows this node's progress");
+             f->alone
+                 ? "no peer is connected: start one, or remove those that are "
+                   "permanently lost. join-wait ends the wait only if no peer has "
+                   "ever reported data that this node lacks"
+                 : "wait; tallyctl peers shows this node's progress. If the connected "
+                   "peers are joining too, start or remove the others");
 }
 
 static void explain_copies(const struct readiness_facts *f, struct readiness *s)

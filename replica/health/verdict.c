@@ -7,6 +7,7 @@
 #include <string.h>
 
 #include "replica/core/number_giver.h"
+#include "replica/core/peer_rules.h"
 #include "replica/health/verdict_nodes.h"
 #include "replica/output/json_get.h"
 #include "replica/output/out.h"
@@ -623,6 +624,39 @@ static void check_peer_clock(struct verdict *v, const json_t *peer, const char *
         name, span, skew_ms > 0 ? "ahead of" : "behind");
 }
 
+/* Reports what callers lose while a peer does not acknowledge writes in time. Slots, quotas
+ * and notes are FINAL only once every peer has acknowledged them. */
+static void check_agreement(struct verdict *v, const json_t *peers)
+{
+    static const char effect[] =
+        "limits, quotas and notes are not FINAL, so fail-closed limits and conditional "
+        "writes with late=fail (vouchers) refuse callers";
+    const json_t *peer;
+    bool disconnected = false;
+    size_t i;
+
+    json_array_foreach(peers, i, peer)
+    {
+        const json_int_t ack_ms = json_get_number(peer, "ack_ms");
+
+        if (!json_get_true(peer, "connected"))
+            disconnected = true;
+        else if (ack_ms >= AGREE_MS)
+            add_problem(v, VERDICT_ATTENTION,
+                        "peer %s takes %" JSON_INTEGER_FORMAT
+                        " ms to acknowledge writes, and callers wait only %d ms: %s\n"
+                        "check the network latency between all nodes, and that peer's "
+                        "disk and load",
+                        json_get_text(peer, "name", "?"), ack_ms, AGREE_MS, effect);
+    }
+    if (disconnected)
+        add_problem(v, VERDICT_ATTENTION,
+                    "while a peer is disconnected, %s\n"
+                    "bring that peer back, or remove it if it is permanently lost. Until "
+                    "then, other limits and quotas can be exceeded",
+                    effect);
+}
+
 static void check_peers(struct verdict *v, const json_t *peers,
                         const struct verdict_around *around)
 {
@@ -639,6 +673,7 @@ static void check_peers(struct verdict *v, const json_t *peers,
         check_peer_clock(v, peer, name);
         check_peer_backlog(v, peer, name, around);
     }
+    check_agreement(v, list);
 }
 
 /* ---- overall verdict ---- */

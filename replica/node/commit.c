@@ -109,6 +109,11 @@ static bool takes_blocks(const struct node *node)
     return !adoption_is_frozen(&node->adoption) || MUTANT(take_settled);
 }
 
+enum err node_log_joining(struct node *node)
+{
+    return takes_blocks(node) ? log_joins(node, true) : ERR_OK;
+}
+
 enum err node_receive(struct node *node, const uint8_t *bytes, size_t len, bool covered,
                       enum core_receive_result *taken)
 {

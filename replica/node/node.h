@@ -129,6 +129,10 @@ uint64_t node_wants_back(const struct node *node);
 /* As holes_next(): what cannot be read any more is looked at in node_maintain(), and left out from then on. */
 enum err node_read(struct node *node, struct wal_reader *r, struct wal_frame *frame);
 
+/* Records durably that the node is joining (core_was_joining()), unless the log can take
+ * no record now. Errors: as node_commit(). */
+enum err node_log_joining(struct node *node);
+
 /* Somebody waits until the blocks taken since the last sync are held: none of them is put off. */
 void node_hurry(struct node *node);
 

@@ -9,6 +9,7 @@
 #include "replica/core/peer_rules.h"
 #include "replica/peers/block_agreement_tracker.h"
 #include "replica/peers/copies.h"
+#include "replica/peers/join.h"
 #include "replica/peers/peer.h"
 
 /* Every start of a node that counts adds a stream permanently, so there may be many
@@ -528,8 +529,9 @@ enum err holdings_heard(struct peers *p, struct peer *peer,
     agreement_on_have(peer, node_core(p->config.node));
     feeds_acknowledge(peer, now_ms);
     detect_too_far_behind(p, peer);
+    resync_on_have(p, peer, first, now_ms);
     close_settled(node_core(p->config.node), peer);
-    return ERR_OK;
+    return join_on_have(p, peer);
 }
 
 /* Adds to a HAVE message (this node's report of the log blocks it holds) the ended

@@ -21,21 +21,21 @@ static void join(struct peers *p, const char *with)
     open_node(p);
 }
 
-static bool any_is_here(const struct peers *p)
+/* Returns true if a peer has reported blocks that this node lacked. The log records that,
+ * so it holds across restarts; the peers are checked too in case the log is full. */
+static bool knows_of_missing_data(const struct peers *p)
 {
     for (size_t i = 0; i < p->count; i++)
-        if (p->peer[i]->here)
+        if (peer_is_ahead(p, p->peer[i]) > 0)
             return true;
-    return false;
+    return core_was_joining(node_core(p->config.node));
 }
 
 static void join_in_vain(struct peers *p)
 {
-    log_warn("join-wait expired before this node %s: counting anyway, but its totals "
-             "lack the other nodes' counts until %s",
-             any_is_here(p) ? "caught up with a peer" : "heard from any peer",
-             any_is_here(p) ? "it catches up (tallyctl peers shows the progress)"
-                            : "one connects");
+    log_warn("join-wait expired before this node %s: counting anyway, but it lacks the "
+             "other nodes' data until they connect",
+             peer_any_is_here(p) ? "caught up with a peer" : "heard from any peer");
     open_node(p);
 }
 
@@ -65,7 +65,7 @@ static const struct peer *caught_up_with(const struct peers *p, bool *all)
 }
 
 /* Once it holds all that a member has named; or, where all join, all that any of them has: a cluster that begins, or was
- * restored as a whole. Or it has waited long enough. */
+ * restored as a whole. Or join-wait has expired, and it knows of no data that it lacks. */
 static void join_if_caught_up(struct peers *p, uint64_t now_ms)
 {
     bool all;
@@ -76,7 +76,8 @@ static void join_if_caught_up(struct peers *p, uint64_t now_ms)
     } else if (all) {
         core_bootstrap_cluster(node_core(p->config.node));
         join(p, "all peers, which are also joining");
-    } else if (now_ms >= p->join_ms) {
+    } else if (now_ms >= p->join_ms &&
+               (!knows_of_missing_data(p) || MUTANT(join_incomplete))) {
         join_in_vain(p);
     }
 }
@@ -87,5 +88,14 @@ uint64_t join_turn(struct peers *p, uint64_t now_ms)
 
     if (!core_is_open(core))
         join_if_caught_up(p, now_ms);
-    return core_is_open(core) ? UINT64_MAX : min_u64(now_ms + PEERS_STEP_MS, p->join_ms);
+    if (core_is_open(core))
+        return UINT64_MAX;
+    return min_u64(now_ms + PEERS_STEP_MS, now_ms < p->join_ms ? p->join_ms : UINT64_MAX);
+}
+
+enum err join_on_have(struct peers *p, const struct peer *peer)
+{
+    if (core_is_open(node_core(p->config.node)) || peer_is_ahead(p, peer) == 0)
+        return ERR_OK;
+    return node_log_joining(p->config.node);
 }

@@ -112,6 +112,14 @@ uint64_t peer_has(struct peer *peer, const struct id *stream)
     return peer_takes_no_more(peer, progress) ? UINT64_MAX : progress->have;
 }
 
+bool peer_any_is_here(const struct peers *p)
+{
+    for (size_t i = 0; i < p->count; i++)
+        if (p->peer[i]->here)
+            return true;
+    return false;
+}
+
 bool peer_holds_any(const struct peer *peer)
 {
     for (const struct progress *p = peer->progress; p != NULL; p = p->hh.next)

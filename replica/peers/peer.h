@@ -9,11 +9,13 @@
 #include "common/base/log.h"
 #include "replica/block/streams.h"
 #include "replica/link/link.h"
+#include "replica/peers/ack_latency.h"
 #include "replica/peers/block_agreement_tracker.h"
 #include "replica/peers/catchup.h"
 #include "replica/peers/clock_skew.h"
 #include "replica/peers/feeds.h"
 #include "replica/peers/peers.h"
+#include "replica/peers/resync.h"
 
 /* How far a peer is with one stream. */
 struct progress {
@@ -23,6 +25,7 @@ struct progress {
     uint64_t round;        /* of the last HAVE that named it */
     uint64_t have;         /* said.position.number, or less, to send a block again */
     uint64_t sent;         /* and not given up for lost; at least have */
+    uint64_t backlog_end;  /* `have` when this node returned from an outage (resync.h) */
     uint64_t frozen_round; /* of the HAVE that said that the peer takes no more of it */
     uint64_t
         proof_ms; /* when our block that contradicts its last was sent; 0: it does not */
@@ -54,6 +57,8 @@ struct peer {
      * just what is held here. */
     struct progress *open;
     struct agreement agreement;
+    struct ack_latency ack_latency;
+    struct resync resync;
     struct clock_skew skew;
     uint64_t wall_ms; /* timestamp of a HAVE that is not yet in `skew`; 0 if none */
     uint64_t changes; /* of the streams here that were looked at (streams.h) */
@@ -122,6 +127,7 @@ struct peers {
     uint64_t begun_ms;                /* the first turn */
     /* Time of the last RELEASED message, and core_unlogged_releases() at that time. */
     uint64_t released_ms, releases;
+    bool behind;      /* reads are refused (resync.h) */
     bool copies_lack; /* that was logged */
     uint8_t payload[LINK_PAYLOAD_MAX], sealed[LINK_MESSAGE_MAX];
 };
@@ -143,6 +149,7 @@ void peer_remove_progress(struct peer *peer, struct progress *progress);
 bool peer_takes_no_more(const struct peer *peer, const struct progress *progress);
 /* How many blocks of the stream the peer has; UINT64_MAX where it takes no more. */
 uint64_t peer_has(struct peer *peer, const struct id *stream);
+bool peer_any_is_here(const struct peers *p);
 bool peer_holds_any(const struct peer *peer);
 /* Blocks that are held here and not by the peer; and those that it holds and this node does not. */
 uint64_t peer_lacks(const struct peers *p, struct peer *peer);

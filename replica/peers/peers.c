@@ -517,6 +517,20 @@ static uint64_t send_released(struct peers *p, uint64_t now_ms)
     return now_ms + PEERS_IDLE_MS;
 }
 
+static void measure_ack_latency(const struct peers *p, struct peer *peer, uint64_t now_ms)
+{
+    const struct stream *own = streams_last_own(core_streams(node_core(p->config.node)));
+
+    if (own == NULL || own->frozen || !link_up(peer->link) || !peer->heard_have)
+        peer->ack_latency = (struct ack_latency){0};
+    else
+        ack_latency_update(&peer->ack_latency,
+                           (struct own_position){own->own, own->end.position.number},
+                           peer->agreement.agreed, now_ms);
+    peer->figures.ack_known =
+        ack_latency_get(&peer->ack_latency, now_ms, &peer->figures.ack_ms);
+}
+
 static uint64_t peer_turn(struct peers *p, size_t i, uint64_t now_ms)
 {
     struct peer *peer = p->peer[i];
@@ -531,6 +545,7 @@ static uint64_t peer_turn(struct peers *p, size_t i, uint64_t now_ms)
     watch_rivals(peer, now_ms);
     due_ms = watch_silence(p, peer, now_ms);
     due_ms = min_u64(due_ms, greet(p, i, now_ms));
+    measure_ack_latency(p, peer, now_ms);
     if (!link_up(peer->link))
         return due_ms;
     due_ms = min_u64(due_ms, tell_holdings(p, i, now_ms));
@@ -620,6 +635,7 @@ void peers_turn(struct peers *p, uint64_t now_ms, uint64_t *next_ms)
     *next_ms = min_u64(*next_ms, join_turn(p, now_ms));
     for (size_t i = 0; i < p->count; i++)
         *next_ms = min_u64(*next_ms, peer_turn(p, i, now_ms));
+    *next_ms = min_u64(*next_ms, resync_turn(p, now_ms));
     backlog_update(p, now_ms);
 }
 

@@ -92,8 +92,8 @@ struct peers_config {
     struct node *node;
     struct key_pair key;
     uint64_t
-        join_wait_ms; /* a node without any block waits so long to catch up with a peer that has some, or to
-                       * hear of all that they have none, before it counts */
+        join_wait_ms; /* a node without any block counts after this time, unless a peer has
+                       * reported blocks that it lacks */
     /* Send one sealed message to the peer of this index, of the list given last. It may be lost. */
     void (*send)(void *arg, size_t peer, const uint8_t *bytes, size_t len);
     void *arg;
@@ -193,6 +193,8 @@ struct peer_figures {
     uint64_t refused_ms; /* when the last was; of use where any was */
     bool old;            /* it has said that its version cannot read blocks of an epoch */
     uint64_t newer;      /* blocks of a newer version than this one knows; they wait */
+    bool ack_known;      /* the peer is connected, and this node has written recently */
+    uint64_t ack_ms;     /* see ack_latency.h */
     bool skew_known;     /* the peer is connected and reports its wall clock */
     int64_t skew_ms;     /* how far that is ahead of this node's; negative if behind */
 };

@@ -7,6 +7,7 @@
 #include <sys/statvfs.h>
 
 #include "common/ipc/shmem.h"
+#include "replica/core/peer_rules.h"
 
 struct shm_status {
     _Atomic uint64_t heartbeat_ms;
@@ -109,6 +110,8 @@ json_t *shm_status_counters(const struct control_view *view, const struct conf_w
     json_t *list = json_array();
 
     *more = false;
+    if (!core_serves_reads(view->core))
+        return list;
     for (size_t i = 0; i < web->count; i++) {
         const char *pattern = web->counters[i].pattern;
 

@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "common/ipc/shmem.h"
+#include "replica/core/peer_rules.h"
 #include "replica/shm/status.h"
 
 struct shm_pages {
@@ -68,6 +69,8 @@ void shm_pages_publish(struct shm_pages *shm, struct node *node,
 {
     static struct shm_pages_totals totals;
 
+    if (!core_serves_reads(node_core(node)))
+        return;
     collect_totals(node, patterns, local, &totals);
     SHMEM_PUBLISH(shm->totals, &totals, used_size(&totals));
 }

@@ -287,18 +287,27 @@ static void put_peer_metric(FILE *to, const struct gauges_view *v, const char *n
     }
 PEER_METRICS(PEER_VALUE)
 
-/* Omits the peers whose clock is unknown. */
-static void put_clock_skew(FILE *to, const struct gauges_view *v)
+static void put_peer_seconds(FILE *to, const char *metric,
+                             const struct peer_figures *peer, double ms)
+{
+    fprintf(to, "tally_%s{peer=\"", metric);
+    put_label_value(to, peer->name);
+    fprintf(to, "\"} %.3f\n", ms / 1000);
+}
+
+/* Omits the peers for which a value is unknown. */
+static void put_peer_times(FILE *to, const struct gauges_view *v)
 {
     put_family(to, "peer_clock_skew_seconds", "gauge",
                "How far the peer's clock is ahead of this node's; negative if behind.");
-    for (const struct peer_figures *peer = v->peer; peer < v->peer + v->peers; peer++) {
-        if (!peer->skew_known)
-            continue;
-        fputs("tally_peer_clock_skew_seconds{peer=\"", to);
-        put_label_value(to, peer->name);
-        fprintf(to, "\"} %.3f\n", (double)peer->skew_ms / 1000);
-    }
+    for (const struct peer_figures *peer = v->peer; peer < v->peer + v->peers; peer++)
+        if (peer->skew_known)
+            put_peer_seconds(to, "peer_clock_skew_seconds", peer, (double)peer->skew_ms);
+    put_family(to, "peer_ack_seconds", "gauge",
+               "How long the peer takes to acknowledge this node's writes.");
+    for (const struct peer_figures *peer = v->peer; peer < v->peer + v->peers; peer++)
+        if (peer->ack_known)
+            put_peer_seconds(to, "peer_ack_seconds", peer, (double)peer->ack_ms);
 }
 
 static void put_peers(FILE *to, const struct gauges_view *v)
@@ -314,7 +323,7 @@ static void put_peers(FILE *to, const struct gauges_view *v)
 #define PEER_PUT(name, type, help, expression) \
     put_peer_metric(to, v, "peer_" #name, type, help, peer_##name);
     PEER_METRICS(PEER_PUT)
-    put_clock_skew(to, v);
+    put_peer_times(to, v);
 }
 
 /* Writes nothing unless the node is configured to use etcd. */

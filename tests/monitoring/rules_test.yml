@@ -24,6 +24,7 @@ tests:
       - {series: 'tally_forked_streams{instance="a"}', values: '0x1600'}
       - {series: 'tally_keys_full{instance="a", kind="notes"}', values: '0x1600'}
       - {series: 'tally_peer_clock_skew_seconds{instance="a", peer="b"}', values: '-0.2x1600'}
+      - {series: 'tally_peer_ack_seconds{instance="a", peer="b"}', values: '0.01x1600'}
       - {series: 'tally_etcd_troubled{instance="a"}', values: '0x800 1x2 0x800'}
       - {series: 'tally_etcd_advised{instance="a"}', values: '0x1600'}
       - {series: 'tally_etcd_epoch_open{instance="a"}', values: '0x20 1x1580'}
@@ -61,6 +62,7 @@ tests:
       - {series: 'tally_forked_streams{instance="a"}', values: '1x1600'}
       - {series: 'tally_keys_full{instance="a", kind="notes"}', values: '1x1600'}
       - {series: 'tally_peer_clock_skew_seconds{instance="a", peer="b"}', values: '-7200x1600'}
+      - {series: 'tally_peer_ack_seconds{instance="a", peer="b"}', values: '0.6x1600'}
       - {series: 'tally_etcd_troubled{instance="a"}', values: '1x1600'}
       - {series: 'tally_etcd_epoch_open{instance="a"}', values: '0x1600'}
       - {series: 'tally_etcd_epoch_doubted{instance="a"}', values: '0x1600'}
@@ -92,6 +94,7 @@ tests:
           - {labels: '{alertname="TallyNoCheckpoint"}', value: 1}
           - {labels: '{alertname="TallyKeysFull"}', value: 1}
           - {labels: '{alertname="TallyClockSkew"}', value: 1}
+          - {labels: '{alertname="TallyPeerSlow"}', value: 1}
           - {labels: '{alertname="TallyPeerAway"}', value: 1}
           - {labels: '{alertname="TallyAlone"}', value: 1}
           - {labels: '{alertname="TallyPeerBehind"}', value: 1}

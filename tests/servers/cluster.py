@@ -68,7 +68,9 @@ class Member(Node):
         return next((p for p in self.all_peers() if p["name"] == name), None)
 
     def counters(self):
-        return self.ctl("--json", "counters").stdout
+        done = self.read("--json", "counters")
+        assert done.returncode == 0, done.stderr
+        return done.stdout
 
     def blocks(self):
         """Every count that the log holds, by stream and block."""

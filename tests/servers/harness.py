@@ -389,10 +389,17 @@ class Node:
     def ctl(self, *words, check=True):
         return run(os.path.join(self.programs, "tallyctl"), "-d", self.state, *words, check=check)
 
+    def read(self, *words):
+        """Run a tallyctl command that reads data, retrying while the node is catching up. Return the process."""
+        def attempt():
+            done = self.ctl(*words, check=False)
+            return "has not yet caught up" not in done.stderr and done
+        return eventually(attempt, 60, "the node serves reads")
+
     def total(self, counter):
         """A counter's total as tallyctl says it: from the state process, or from disk if none runs. 0 if the node does
         not know the counter yet."""
-        done = self.ctl("get", counter, check=False)
+        done = self.read("get", counter)
         if "nothing was ever counted" in done.stderr:
             return 0
         assert done.returncode == 0, done.stderr

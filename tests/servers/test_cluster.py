@@ -21,13 +21,14 @@ KILLS = 60 if LONG else 8
 
 
 class Relay:
-    """A TCP relay that keeps what passes, and can be shut."""
+    """A TCP relay that keeps what passes, and can be slowed or shut."""
 
     def __init__(self, to_port):
         self.to_port, self.heard = to_port, bytearray()
         self.listener = socket.create_server(("127.0.0.1", 0))
         self.port = self.listener.getsockname()[1]
         self.pairs = []
+        self.latency_s, self.bytes_per_s = 0, None
         self.passes = threading.Event()  # While it is cleared, data is held up.
         self.passes.set()
         threading.Thread(target=self._accept, daemon=True).start()
@@ -50,7 +51,8 @@ class Relay:
 
     def _pump(self, source, sink):
         try:
-            while data := source.recv(65536):
+            while data := source.recv(1000 if (rate := self.bytes_per_s) else 65536):
+                time.sleep(self.latency_s + (len(data) / rate if rate else 0))
                 self.passes.wait()
                 self.heard += data
                 sink.sendall(data)

@@ -239,8 +239,10 @@ class Status(Cluster):
         self.assertRegex(text, rf"^ATTENTION: peer n3 at 127.0.0.1:{c.peer_port} is not reachable, last seen "
                          r"[\d.]+ s ago\n    check that its machine is up")
         self.assertNotRegex(text, r"(?m)^(NOT )?OK")
+        eventually(lambda: not a.peer("n3")["connected"], 20, "the session times out")
         problems = json.loads(self.said(a, "--json")[1])["problems"]
-        self.assertEqual([p["severity"] for p in problems], ["attention"])
+        self.assertEqual([p["severity"] for p in problems], ["attention"] * 2)
+        self.assertIn("late=fail (vouchers) refuse callers", problems[1]["what"])
         c.start()
         eventually(lambda: self.said(a)[0] == 0, 20, "all is well again")
 

@@ -71,6 +71,7 @@ class MetricsPage(JoinTest):
         call = eventually(lambda: (attempt := LimitCall(node, "trunk=1")).holds and attempt, 20, "a call holds a slot")
         self.addCleanup(call.end)
         node.ctl("checkpoint")
+        eventually(lambda: node.hear() and "tally_peer_ack_seconds{" in self.scrape(), 20, "the latency is known")
         text = self.scrape("tally_checkpoint_timestamp_seconds", "tally_totals", "tally_limit_max")
         self.assertEqual(exported(text), documented())
 

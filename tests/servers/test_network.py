@@ -132,8 +132,8 @@ class Network(Networked):
 
 class Slow(Networked):
     def test_a_checkpoint_over_a_slow_link_goes_on_where_it_was_interrupted(self):
-        """A node has lost its disk, and the others' logs do not reach back: it needs their checkpoint, and takes
-        calls until it has it."""
+        """A node has lost its disk, and the others' logs do not reach back: it needs their checkpoint. It reached no
+        peer within join-wait, so it counts during the transfer."""
         steps = "".join(f"step = count ${{arg1}}-{'x' * 50}-{i:03}\n" for i in range(100))
         a, b, c = self.hosts(log="segment-size = 1m\ncheckpoint-size = 1m", more="join-wait = 1s",
                              scripts=f"[script many]\n{steps}")
@@ -146,9 +146,11 @@ class Slow(Networked):
         c.wipe()
         for other in (a, b):
             self.net.link(other.host, c.host, rate=200000, delay=0.02)
+        self.net.isolate(c.host)
         c.launch()
         self.wait_counting(c)
-        self.assertRegex(c.log(), "warn: join-wait expired before this node caught up with a peer: counting anyway")
+        self.assertRegex(c.log(), "warn: join-wait expired before this node heard from any peer: counting anyway")
+        self.net.isolate(c.host, cut=False)
         with Callers(c, threads=2) as callers:
             fetched, size = self.wait_fetched(c, 0.2)
             self.net.isolate(c.host)

@@ -38,6 +38,7 @@ static const uint64_t noticed_by[MUTANT_COUNT] = {
     [MUTANT_keep_reach] = 32,
     [MUTANT_forget_followed] = 32,
     [MUTANT_rely_on_rot] = 44,
+    [MUTANT_join_incomplete] = 143,
     [MUTANT_forget_joining] = 44,
     [MUTANT_release_needed] = 57,
     [MUTANT_keep_shares] = 825,

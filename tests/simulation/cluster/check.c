@@ -61,10 +61,21 @@ static bool has_caught_up(const struct member *m)
     return all;
 }
 
-/* A node that begins waits until it has caught up with somebody, or long enough. */
+/* Returns true if a joining node holds part of its peers' data, or has heard of some. */
+static bool knows_of_data(const struct member *m)
+{
+    for (unsigned i = 0; i < m->cluster->plan.nodes; i++)
+        if (m->listed[i] && m->heard[i] && !holds_all(m, &m->said[i]))
+            return true;
+    return held_blocks(&m->ledger.held) > 0;
+}
+
+/* A new node waits until it has caught up with a peer. It may give up after join-wait only
+ * if it knows of no data. */
 void check_joins(struct member *m)
 {
-    if (m->fresh && (has_caught_up(m) || member_time(m).mono_ms >= m->join_ms))
+    if (m->fresh &&
+        (has_caught_up(m) || (member_time(m).mono_ms >= m->join_ms && !knows_of_data(m))))
         m->fresh = false;
 }
 
@@ -336,7 +347,7 @@ void check_number(struct member *m, const struct ask *ask, const struct msg_resp
 void check_got(struct member *m, const struct msg_request *req,
                const struct msg_response *rep)
 {
-    if (rep->status == STATUS_UNAVAILABLE && !core_is_open(node_core(m->process)))
+    if (rep->status == STATUS_UNAVAILABLE && !core_serves_reads(node_core(m->process)))
         return;
     if (!status_has_number(rep->status))
         broken("a get is answered with status %d", (int)rep->status);
@@ -677,7 +688,7 @@ static bool holds_reference(const struct cluster *c, const struct held *h)
 static bool is_settled(const struct cluster *c, const struct member *m)
 {
     if (!member_runs(m) || m->stopping ||
-        (!core_is_open(node_core(m->process)) && !is_stuck(m)) ||
+        (!core_serves_reads(node_core(m->process)) && !is_stuck(m)) ||
         m->queue.count + m->taken.count + m->lost.count > 0 ||
         core_has_unwritten(node_core(m->process)))
         return false;

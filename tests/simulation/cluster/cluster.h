@@ -227,6 +227,9 @@ struct member {
     bool heard[NODES_MAX];       /* who has said to it what he holds */
     struct held said[NODES_MAX]; /* and what that was */
     bool joins[NODES_MAX];       /* and that he has not caught up himself */
+    /* Each peer's first HAVE to this process, and when it arrived (outage_backlog.h). */
+    struct held backlog[NODES_MAX];
+    uint64_t backlog_ms[NODES_MAX];
     bool saying_joins;
     struct held saying; /* what the message that is being taken says, if it is that */
     uint64_t join_ms;   /* its own clock's, when it need not wait any longer */

@@ -8,6 +8,7 @@
 #include "replica/core/peer_rules.h"
 #include "tests/simulation/broken.h"
 #include "tests/simulation/cluster/cluster.h"
+#include "tests/simulation/cluster/outage_backlog.h"
 #include "tests/simulation/cluster/sim_etcd.h"
 #include "tests/simulation/models/final_number_deadlines.h"
 #include "tests/simulation/models/generic_component_requests.h"
@@ -156,6 +157,7 @@ void member_free(struct member *m)
     for (unsigned i = 0; i < NODES_MAX; i++)
         held_clear(&m->said[i]);
     held_clear(&m->saying);
+    outage_backlog_clear(m);
     simcopy_free(m->snapshot.files);
     simdisk_free(m->disk);
     free(m->packets);
@@ -236,6 +238,7 @@ static void set_peers(struct member *m)
         snprintf(list[count++].name, sizeof list->name, "node-%u", i);
     }
     m->peer_count = count;
+    outage_backlog_clear(m);
     m->ledger.peered = m->ledger.peered || count > 0;
     err = peers_set(m->peers, list, count, &bad);
     if (err != ERR_OK)
@@ -538,6 +541,7 @@ static void settle(struct member *m)
 
     check_joins(m);
     peers_turn(m->peers, now.mono_ms, &peers_ms);
+    outage_backlog_check(m, now.mono_ms);
     m->levels = *core_member_levels(node_core(m->process));
     m->has_settled = true;
     err = node_maintain(m->process, now, &node_ms);

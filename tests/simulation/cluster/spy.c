@@ -9,6 +9,7 @@
 #include "replica/link/pace.h"
 #include "tests/simulation/broken.h"
 #include "tests/simulation/cluster/cluster.h"
+#include "tests/simulation/cluster/outage_backlog.h"
 
 /* Bytes of blocks that a peer is sent while nothing is heard from it, at most: of both feeds, and what a last message
  * goes beyond. */
@@ -221,6 +222,7 @@ void spy_taken(struct member *m, unsigned from, const uint8_t nonce[LINK_NONCE_B
     if (type == 0 || type == LINK_HELLO)
         return;
     if (type == LINK_HAVE) {
+        outage_backlog_on_have(m, from);
         m->heard[from] = true;
         held_copy(&m->said[from], &m->saying);
         m->joins[from] = m->saying_joins;

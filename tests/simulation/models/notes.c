@@ -24,7 +24,6 @@ enum {
      * use */
     VOUCHER_MS = 20 * 1000,
     VALUE_MAX = 24,
-    AGREE_MS = 500,
     SETTLED_MS = 10 * 1000, /* age at which a write that lost a race is dropped */
     DROPS_MAX = 15,         /* most entries that one write drops */
     BURST_MAX = 8,          /* writes of one key that a node gets at once */

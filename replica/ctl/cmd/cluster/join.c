@@ -113,15 +113,21 @@ static const char *inspect_roster(struct join *j)
 static enum ctl_exit require_add_or_drop(struct join *j)
 {
     struct ctl_cluster_totals totals = {0};
+    char counted[96] = "on its own";
 
-    if (ctl_cluster_sum_totals(j->ctl, &totals) != CTL_OK)
-        return CTL_FAILED;
+    /* A node that is catching up does not report its totals. */
+    if (!json_get_true(j->status, "catching_up")) {
+        if (ctl_cluster_sum_totals(j->ctl, &totals) != CTL_OK)
+            return CTL_FAILED;
+        snprintf(counted, sizeof counted,
+                 "%" PRId64 " on its own, in %" PRIu64 " counter%s", totals.sum,
+                 totals.counters, totals.counters == 1 ? "" : "s");
+    }
     ctl_complain(
-        "this node has already counted %" PRId64 " on its own, in %" PRIu64
-        " counter%s. Use --add to add that to the cluster's totals, or --drop to "
-        "discard it. Both move its log, including notes, quotas and voters, to old/ in its "
-        "state directory",
-        totals.sum, totals.counters, totals.counters == 1 ? "" : "s");
+        "this node has already counted %s. Use --add to add that to the cluster's totals, "
+        "or --drop to discard it. Both move its log, including notes, quotas and voters, to "
+        "old/ in its state directory",
+        counted);
     return CTL_FAILED;
 }
 
@@ -380,8 +386,7 @@ static bool is_connected(const struct join *j, const json_t *status)
 }
 
 /* Waits until the node is connected to a peer and has caught up. Catching up with a large
- * cluster takes time, so the timeout is extended meanwhile; the node itself gives up
- * after join-wait. */
+ * cluster takes time, so the timeout is extended meanwhile. */
 static enum ctl_exit wait_until_caught_up(struct join *j, json_t **status)
 {
     uint64_t deadline_ms = clock_mono_ms() + CONNECT_MS;

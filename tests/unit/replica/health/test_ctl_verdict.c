@@ -97,6 +97,18 @@ Test(ctl_verdict, a_peer_that_takes_nothing_for_long_is_named)
     cr_expect_str_eq(what, "peer b lacks 60 blocks and has accepted none for 90 s\n");
 }
 
+Test(ctl_verdict, a_slow_or_absent_peer_is_reported_with_what_callers_lose)
+{
+    char what[512];
+
+    cr_expect_eq(with_peer(", \"ack_ms\": 499", what), VERDICT_OK);
+    cr_expect_eq(with_peer(", \"ack_ms\": 612", what), VERDICT_ATTENTION);
+    cr_expect_not_null(strstr(what, "peer b takes 612 ms"), "%s", what);
+    cr_expect_not_null(strstr(what, "(vouchers) refuse callers"), "%s", what);
+    cr_expect_eq(with_peer(", \"connected\": false", what), VERDICT_ATTENTION);
+    cr_expect_not_null(strstr(what, "(vouchers) refuse callers"), "%s", what);
+}
+
 Test(ctl_verdict, clock_skew_is_reported_with_its_size_and_direction)
 {
     char what[512];

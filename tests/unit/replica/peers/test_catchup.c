@@ -149,9 +149,7 @@ Test(catchup, a_new_node_joins_a_cluster_whose_old_log_is_gone)
     cluster_free(c);
 }
 
-/* The others began the cluster without it, so by its own list of peers it would call that otherwise. */
-Test(catchup,
-     what_a_new_node_counts_because_a_checkpoint_takes_too_long_reaches_the_others)
+Test(catchup, a_new_node_waits_for_an_interrupted_checkpoint_even_after_a_restart)
 {
     struct cluster *c = cluster_new(3, 1);
 
@@ -161,9 +159,15 @@ Test(catchup,
     run_until_fetched(c, 2, 1);
     part(c, 2, true);
     cluster_run(c, 3000);
-    cr_assert_eq(cluster_count(c, 2, "mine").number, 1, "join-wait is over");
+    cr_assert_eq(cluster_count(c, 2, "mine").status, STATUS_UNAVAILABLE);
+    cluster_crash(c, 2);
+    cluster_start(c, 2);
+    cluster_run(c, 3000);
+    cr_assert_eq(cluster_count(c, 2, "mine").status, STATUS_UNAVAILABLE);
     part(c, 2, false);
     cluster_run(c, 30000);
+    cr_assert_eq(cluster_count(c, 2, "mine").number, 1);
+    cluster_run(c, 3000);
     for (size_t i = 0; i < 3; i++)
         cr_expect_eq(cluster_total(c, i, "mine"), 1, "node %zu", i);
     cr_expect(cluster_equal(c));

@@ -261,7 +261,8 @@ Test(peers, what_a_node_counted_that_is_no_more_reaches_who_comes_later)
     cluster_list(c, 1, 2, false);
     cluster_start(c, 1);
     cluster_run(c, 10000);
-    cr_assert_eq(cluster_total(c, 1, "hits"), 20, "of a key that nobody named");
+    cr_assert_eq(cluster_count(c, 1, "hits").status, STATUS_UNAVAILABLE,
+                 "it rejects the blocks of an unknown key");
     cr_assert_eq(peers_former(cluster_peers(c, 1), former, PEERS_FORMER_MAX), ERR_OK);
     cluster_run(c, 10000);
     cr_assert_eq(cluster_total(c, 1, "hits"), 50);
@@ -596,7 +597,7 @@ Test(peers, a_node_has_not_caught_up_with_a_peer_that_joins_itself)
     struct id stream;
     struct cluster *c = two_that_join(&stream);
 
-    cluster_run(c, 200);
+    cluster_run(c, 3000); /* This is longer than join-wait. */
     cr_assert_lt(held(c, 1, &stream), 20);
     cr_assert_eq(held(c, 2, &stream), held(c, 1, &stream));
     cr_assert_eq(cluster_count(c, 2, "hits").status, STATUS_UNAVAILABLE);

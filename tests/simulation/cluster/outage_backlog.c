@@ -1,0 +1,55 @@
+#include "tests/simulation/cluster/outage_backlog.h"
+
+#include "common/base/minmax.h"
+#include "replica/peers/resync.h"
+#include "tests/simulation/broken.h"
+#include "tests/simulation/cluster/cluster.h"
+
+void outage_backlog_on_have(struct member *m, unsigned from)
+{
+    if (m->heard[from])
+        return;
+    held_copy(&m->backlog[from], &m->saying);
+    m->backlog_ms[from] = member_time(m).mono_ms;
+}
+
+/* Blocks that the peer no longer lists, and forked streams, may never arrive. */
+static bool lacks_backlog(const struct member *m, unsigned from)
+{
+    for (size_t i = 0; i < m->backlog[from].size; i++)
+        if (held_number(&m->ledger.held, i) < min_u64(held_number(&m->backlog[from], i),
+                                                      held_number(&m->said[from], i)) &&
+            !archive_stream(m->cluster->archive, i)->forked)
+            return true;
+    return false;
+}
+
+void outage_backlog_check(struct member *m, uint64_t now_ms)
+{
+    static const struct msg_request get = {.verb = VERB_GET, .name = "x", .name_len = 1};
+
+    for (size_t i = 0; i < m->peer_count; i++) {
+        const unsigned from = m->peer[i];
+        struct msg_response response;
+        struct peer_figures peer;
+
+        if (!lacks_backlog(m, from)) {
+            held_clear(&m->backlog[from]);
+            continue;
+        }
+        if (now_ms < m->backlog_ms[from] + RESYNC_GRACE_MS)
+            continue;
+        peers_figures(m->peers, i, &peer);
+        if (!peer.connected || peer.refused > 0 || node_refusals(m->process) > 0)
+            continue;
+        node_get(m->process, &get, &response);
+        if (response.status != STATUS_UNAVAILABLE)
+            broken("a read is served although the backlog of node %u is missing", from);
+    }
+}
+
+void outage_backlog_clear(struct member *m)
+{
+    for (unsigned i = 0; i < NODES_MAX; i++)
+        held_clear(&m->backlog[i]);
+}

@@ -1,0 +1,151 @@
+/* A node that knows that its data is incomplete refuses reads. */
+#include <criterion/criterion.h>
+
+#include "replica/peers/resync.h"
+#include "tests/lib/cluster.h"
+
+enum { SOURCE = 0, LATE = 1, THIRD = 2, BLOCKS = 12, LONG_MS = 30000 };
+
+static bool serves_reads(struct cluster *c, size_t node)
+{
+    struct msg_request request = {.verb = VERB_GET, .name = "hits", .name_len = 4};
+    struct msg_response get, recall;
+
+    node_get(cluster_node(c, node), &request, &get);
+    request.verb = VERB_RECALL;
+    node_get(cluster_node(c, node), &request, &recall);
+    cr_assert_eq(get.status, recall.status);
+    return get.status != STATUS_UNAVAILABLE;
+}
+
+static void cut(struct cluster *c, size_t a, size_t b, bool is_cut)
+{
+    cluster_cut(c, a, b, is_cut);
+    cluster_cut(c, b, a, is_cut);
+}
+
+/* Returns a cluster in which all nodes hold data, and SOURCE sends slowly. */
+static struct cluster *slow_cluster(size_t nodes)
+{
+    struct cluster *c = cluster_new(nodes, 1);
+
+    cluster_keep_order(c);
+    cluster_count(c, LATE, "earlier");
+    cluster_run(c, 3000);
+    for (size_t i = LATE; i < nodes; i++)
+        cluster_delay(c, SOURCE, i, 900);
+    return c;
+}
+
+/* Runs until LATE has learned of a backlog, and the grace period has passed. */
+static void run_into_transfer(struct cluster *c)
+{
+    struct peer_figures source = {.ahead = 0};
+
+    for (unsigned i = 0; source.ahead == 0; i++) {
+        cr_assert_lt(i, 2000, "no backlog is reported");
+        cluster_run(c, 10);
+        peers_figures(cluster_peers(c, LATE), SOURCE, &source);
+    }
+    cluster_run(c, RESYNC_GRACE_MS + 10);
+    peers_figures(cluster_peers(c, LATE), SOURCE, &source);
+    cr_assert_gt(source.ahead, 0, "the transfer is too fast for this test");
+}
+
+static void restart_with_backlog(struct cluster *c)
+{
+    cluster_crash(c, LATE);
+    cluster_fill(c, SOURCE, "hits", false, BLOCKS);
+    cluster_start(c, LATE);
+    run_into_transfer(c);
+}
+
+static void finish_transfer(struct cluster *c)
+{
+    cluster_run(c, LONG_MS);
+    cr_assert_eq(cluster_total(c, LATE, "hits"), (int64_t)BLOCKS * CLUSTER_BLOCK);
+    cluster_free(c);
+}
+
+Test(resync, a_restarted_node_counts_but_refuses_reads_until_it_has_its_backlog)
+{
+    struct cluster *c = slow_cluster(2);
+
+    restart_with_backlog(c);
+    cr_assert_not(serves_reads(c, LATE));
+    cr_assert(serves_reads(c, SOURCE));
+    cr_assert_eq(cluster_count(c, LATE, "other").status, STATUS_PROVISIONAL);
+    finish_transfer(c);
+}
+
+Test(resync, a_node_that_was_cut_off_refuses_reads_until_it_has_its_backlog)
+{
+    struct cluster *c = slow_cluster(2);
+
+    cut(c, SOURCE, LATE, true);
+    cluster_fill(c, SOURCE, "hits", false, BLOCKS);
+    cluster_run(c, LONG_MS);
+    cr_assert(serves_reads(c, LATE), "it knows of no missing data");
+    cut(c, SOURCE, LATE, false);
+    run_into_transfer(c);
+    cr_assert_not(serves_reads(c, LATE));
+    finish_transfer(c);
+}
+
+Test(resync, reads_stay_refused_after_the_only_peer_fails_until_it_is_removed)
+{
+    struct cluster *c = slow_cluster(2);
+
+    restart_with_backlog(c);
+    cluster_crash(c, SOURCE);
+    cluster_run(c, LONG_MS);
+    cr_assert_not(serves_reads(c, LATE));
+    cluster_list(c, LATE, SOURCE, false);
+    cluster_run(c, PEERS_IDLE_MS);
+    cr_assert(serves_reads(c, LATE));
+    cluster_free(c);
+}
+
+Test(resync, blocks_that_only_a_failed_peer_holds_are_not_awaited_if_a_member_survives)
+{
+    struct cluster *c = slow_cluster(3);
+
+    cut(c, SOURCE, THIRD, true);
+    restart_with_backlog(c);
+    cr_assert_not(serves_reads(c, LATE));
+    cluster_crash(c, SOURCE);
+    cluster_run(c, LONG_MS);
+    cr_assert(serves_reads(c, LATE));
+    cluster_free(c);
+}
+
+Test(resync, the_backlog_of_a_returning_peer_does_not_stop_nodes_that_stayed_connected)
+{
+    struct cluster *c = slow_cluster(3);
+
+    cut(c, SOURCE, LATE, true);
+    cut(c, SOURCE, THIRD, true);
+    cluster_fill(c, SOURCE, "hits", false, BLOCKS);
+    cluster_run(c, LONG_MS);
+    cut(c, SOURCE, LATE, false);
+    run_into_transfer(c);
+    cr_assert(serves_reads(c, LATE));
+    finish_transfer(c);
+}
+
+Test(resync, a_node_that_gave_up_joining_refuses_reads_once_it_learns_of_data)
+{
+    struct cluster *c = slow_cluster(2);
+
+    cluster_crash(c, LATE);
+    cluster_wipe(c, LATE);
+    cut(c, SOURCE, LATE, true);
+    cluster_fill(c, SOURCE, "hits", false, BLOCKS);
+    cluster_start(c, LATE);
+    cluster_run(c, LONG_MS);
+    cr_assert(serves_reads(c, LATE));
+    cut(c, SOURCE, LATE, false);
+    run_into_transfer(c);
+    cr_assert_not(serves_reads(c, LATE));
+    finish_transfer(c);
+}
