@@ -13,7 +13,7 @@
 
 #include "tests/simulation/pool.h"
 
-enum { MUTANT_SEEDS = 2000, SHOWN_MAX = 12, TASKS_MAX = 64, SAID_MAX = 100 };
+enum { MUTANT_SEEDS = 2000, SHOWN_MAX = 12, TASKS_MAX = 128, SAID_MAX = 100 };
 
 static const char usage[] =
     "usage: sim [KIND] --seed S [--minutes M] [--verbose | --shrink]\n"
