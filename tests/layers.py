@@ -37,7 +37,7 @@ def stack(below: tuple[str, ...], folders: tuple[str, ...]) -> dict[str, tuple[s
 COMMON = under("common", "base text conf request ipc")
 SCRIPT = under("common", "agi script")
 CORE = under("replica", "block tables core")
-CORE_PLUGINS = under("replica/core", "final_numbers televotes entries")
+CORE_PLUGINS = under("replica/core", "final_numbers televotes entries notes")
 NODE = under("replica", "disk log node link peers net membership etcd dir cluster output health control")
 STATE = under("replica", "shm state")
 CTL = ("replica/ctl/lib", *under("replica/ctl/lib", "input client history backup"), "replica/ctl/cmd")
@@ -49,6 +49,7 @@ LAYERS = {
     **stack((), REPLICA + STATE),
     **stack(COMMON, SCRIPT + ("server/watcher", "server/call")),
     **dict.fromkeys(CORE_PLUGINS + ("replica/etcd",), COMMON + CORE),
+    "replica/core/notes": (*COMMON, *CORE, "replica/core/entries"),
     "server/watcher": (*COMMON, "common/agi", "replica/block"),  # the last only for mutant.h
     "replica/disk": COMMON,
     "replica/output": COMMON,

@@ -6,7 +6,7 @@
 #include <string.h>
 
 #include "replica/core/checkpoint.h"
-#include "replica/core/entries/note_store.h"
+#include "replica/core/notes/note_store.h"
 #include "replica/core/internal.h"
 #include "tests/lib/golden.h"
 #include "tests/lib/history.h"

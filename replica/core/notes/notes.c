@@ -1,4 +1,4 @@
-/* replica/core/entries/notes.c: The notes component: a replicated key-value store with
+/* replica/core/notes/notes.c: The notes component: a replicated key-value store with
  * optional expiry.
  *
  * A write drops the entries that its node has seen under the key, including those of the
@@ -12,8 +12,8 @@
 #include "common/base/minmax.h"
 #include "common/request/refusal.h"
 #include "replica/block/mutant.h"
-#include "replica/core/entries/note_store.h"
-#include "replica/core/entries/prefix_match.h"
+#include "replica/core/notes/note_store.h"
+#include "replica/core/notes/prefix_match.h"
 #include "replica/core/internal.h"
 #include "replica/core/peer_rules.h"
 #include "replica/core/request_key.h"

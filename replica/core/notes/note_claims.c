@@ -1,4 +1,4 @@
-#include "replica/core/entries/note_claims.h"
+#include "replica/core/notes/note_claims.h"
 
 #include <stdlib.h>
 #include <string.h>

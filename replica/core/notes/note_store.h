@@ -1,14 +1,14 @@
-/* replica/core/entries/note_store.h: The stored entries of notes, and their garbage
+/* replica/core/notes/note_store.h: The stored entries of notes, and their garbage
  * collection. notes.c handles the requests. No I/O.
  *
  * A conditional write with late=fail is *undecided* at first. Its block holds two entries:
  * the claim, and below it an *undo entry* with the old value and expiry time. The node
  * that wrote them later drops one of the two: the undo entry to commit the write, or the
  * claim to withdraw it. To older releases these are ordinary entries. */
-#ifndef REPLICA_CORE_ENTRIES_NOTE_STORE_H
-#define REPLICA_CORE_ENTRIES_NOTE_STORE_H
+#ifndef REPLICA_CORE_NOTES_NOTE_STORE_H
+#define REPLICA_CORE_NOTES_NOTE_STORE_H
 #include "replica/core/entries/key_counts_by_name.h"
-#include "replica/core/entries/note_claims.h"
+#include "replica/core/notes/note_claims.h"
 #include "replica/core/entries/replicated_entries.h"
 
 enum {

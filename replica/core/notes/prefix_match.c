@@ -1,4 +1,4 @@
-#include "replica/core/entries/prefix_match.h"
+#include "replica/core/notes/prefix_match.h"
 
 #include <string.h>
 

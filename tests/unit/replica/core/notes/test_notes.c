@@ -1,4 +1,4 @@
-/* tests/unit/replica/core/entries/test_notes.c: Tests notes, the replicated key-value
+/* tests/unit/replica/core/notes/test_notes.c: Tests notes, the replicated key-value
  * store: conflict resolution, compare-and-set and expiry. */
 #include <criterion/criterion.h>
 #include <sodium.h>

@@ -1,7 +1,7 @@
-/* replica/core/entries/prefix_match.h: Longest-prefix match among the keys of notes. No
+/* replica/core/notes/prefix_match.h: Longest-prefix match among the keys of notes. No
  * I/O. */
-#ifndef REPLICA_CORE_ENTRIES_PREFIX_MATCH_H
-#define REPLICA_CORE_ENTRIES_PREFIX_MATCH_H
+#ifndef REPLICA_CORE_NOTES_PREFIX_MATCH_H
+#define REPLICA_CORE_NOTES_PREFIX_MATCH_H
 #include "replica/block/component.h"
 
 /* Implements find_prefix() of struct component. */

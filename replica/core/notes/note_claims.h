@@ -1,9 +1,9 @@
-/* replica/core/entries/note_claims.h: Tracks this node's recent conditional writes
+/* replica/core/notes/note_claims.h: Tracks this node's recent conditional writes
  * (claims) in a cluster. A claim's entry may be overwritten before its response is due,
  * and the state then no longer shows whether another node competed for the key. No I/O;
  * nothing here is persistent. */
-#ifndef REPLICA_CORE_ENTRIES_NOTE_CLAIMS_H
-#define REPLICA_CORE_ENTRIES_NOTE_CLAIMS_H
+#ifndef REPLICA_CORE_NOTES_NOTE_CLAIMS_H
+#define REPLICA_CORE_NOTES_NOTE_CLAIMS_H
 #include <stdbool.h>
 #include <stdint.h>
 

@@ -1,4 +1,4 @@
-#include "replica/core/entries/note_store.h"
+#include "replica/core/notes/note_store.h"
 
 #include <assert.h>
 #include <stdlib.h>
