@@ -173,8 +173,8 @@ struct msg_request {
     int64_t max;      /* of a count, that its total may have; 0 or less: any will do */
     bool max_is_zero; /* max=0 was given */
     uint8_t per;      /* enum per */
-    bool
-        held; /* the node sets it for a call or request that has its share of a limit already */
+    /* Set by the node for a request that already has its slot of a limit, or a note's lock. */
+    bool held;
 
     uint8_t name_len, tag_len;
     char name[NAME_MAX_BYTES];
@@ -207,7 +207,7 @@ enum refusal {
     REFUSAL_COUNTER_LIMIT, /* value: the setting `counters` */
     REFUSAL_KEY_LIMIT,     /* value: the setting `counters` */
     REFUSAL_ABOVE_MAX,     /* it was counted, but its number is above max */
-    REFUSAL_LOST_RACE,
+    REFUSAL_LOST_RACE,     /* only from the state process of an older version */
     REFUSAL_DENIED_BEFORE,
     REFUSAL_AMBIGUOUS_PERIOD = 16,
     REFUSAL_CHECK_HOLDERS = 24, /* not final: see LIMIT_CAN_CHECK in watch.h */
@@ -221,8 +221,9 @@ enum refusal {
     REFUSAL_OVERLOADED,
     REFUSAL_NO_MEMORY,
     REFUSAL_TIMED_OUT,
-    REFUSAL_OLD_FORMAT,     /* value: the setting `format` */
-    REFUSAL_WITHDRAWN = 80, /* a write with late=fail did not become FINAL */
+    REFUSAL_OLD_FORMAT,       /* value: the setting `format` */
+    REFUSAL_UNCONFIRMED = 80, /* a conditional write did not get its lock */
+    REFUSAL_RETAINED_LIMIT,   /* too many deleted notes await garbage collection */
 };
 
 /* One page of a list. `bytes` is borrowed, as in struct msg_text. */

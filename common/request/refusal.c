@@ -132,8 +132,10 @@ const char *refusal_unavailable_text(uint8_t cause)
         return "the node cannot count votes until it has synced with all its peers";
     case REFUSAL_OVERLOADED:
         return "the node has too many requests in progress";
-    case REFUSAL_WITHDRAWN:
-        return "not all nodes confirmed the write in time, so late=fail withdrew it";
+    case REFUSAL_UNCONFIRMED:
+        return "not all nodes confirmed the write in time, so the note was not changed";
+    case REFUSAL_RETAINED_LIMIT:
+        return "too many deleted notes await garbage collection; see tallyctl status";
     case REFUSAL_NO_MEMORY:
         return "the node is out of memory";
     case REFUSAL_TIMED_OUT:

@@ -177,7 +177,7 @@ static const struct combination_rule {
      .when = VERB_HAS_LATE_FAIL,
      .unless = VERB_HAS(IF),
      .rejects = VERB_HAS(LATE),
-     .message = "requires if: only a conditional write can be withdrawn"},
+     .message = "requires if: an unconditional write always takes effect"},
 };
 
 /* Wrong names that users often try, and the option to suggest for each. */

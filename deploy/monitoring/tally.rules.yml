@@ -85,6 +85,14 @@ groups:
           summary: "{{ $labels.instance }} is out of space for {{ $labels.kind }}, so callers with new keys are denied"
           todo: Run tallyctl status for the name. Delete its keys with tallyctl forget, or raise counters= and reload
 
+      - alert: TallyRetainedKeys
+        expr: tally_retained_keys > 0.75 * tally_retained_keys_max
+        for: 5m
+        labels: {severity: ticket}
+        annotations:
+          summary: Deleted and expired notes are accumulating on {{ $labels.instance }}, which will soon refuse new notes
+          todo: Garbage collection needs every node. Start or remove any that is down, or raise counters= and reload
+
       - alert: TallyClockSkew
         expr: abs(tally_peer_clock_skew_seconds) > 10
         for: 5m

@@ -30,6 +30,9 @@ enum core_verdict {
     CORE_WAITS,
     /* first sign and write the block of pending ops, then resubmit the request */
     CORE_SEAL_FIRST,
+    /* Only from a component's submit(), and only if core_may_hold(): the core keeps the
+     * request, and resubmits it before each block is sealed. */
+    CORE_HOLD,
 };
 
 /* The container for a component's state: allocation, digest and serialisation. */
@@ -149,14 +152,8 @@ struct component {
      * all nodes agree, otherwise PROVISIONAL. */
     void (*settle)(const struct core *core, const struct msg_request *request,
                    struct msg_response *response);
-    /* Optional, for writes that are committed or withdrawn in a second step. If
-     * is_undecided() returns true when settle() is due, decide() is called instead,
-     * before the next block is sealed. It gets *response as settle() does, and may write
-     * and return as submit() does. Its response is sent once that block is durable. */
-    bool (*is_undecided)(const struct core *core, const struct msg_request *request);
-    enum core_verdict (*decide)(struct core *core, const struct msg_request *request,
-                                uint64_t completion_id, size_t space,
-                                struct msg_response *response);
+    /* Optional. Returns the timeout of that wait, in place of AGREE_MS. */
+    uint64_t (*agree_ms)(const struct msg_request *request);
     /* Finds the first key after `key` in byte order, or the very first key if key_len is
      * 0. Returns false if there is none. NULL if the component has no listing. */
     bool (*next)(const struct core *core, const char *key, uint8_t key_len,

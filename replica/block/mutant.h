@@ -119,19 +119,25 @@
     X(rank_by_clock, "a note ranks by its writer's clock, whatever he saw")          \
     X(drop_early, "what was written over before it was here comes back")             \
     X(claim_by_clock, "who writes over a certain value writes over all others, too") \
-    X(settle_at_once, "and the others' notes go before he knows")                    \
     X(write_twice, "who asks again writes again")                                    \
     X(end_first, "a note that has ended goes before those that it stands above")     \
     X(ignore_staged, "a write does not see the earlier writes of its block")         \
     X(refuse_early, "a refusal reveals a write that is not durable")                 \
-    X(claim_unaware, "a node that lags writes over values that it has not seen")     \
-    X(ignore_rivals, "an overwritten conditional write is taken to have won")        \
-    X(keep_late, "a write with late=fail stays although it is not FINAL")            \
-    X(keep_undecided, "or stays after its node has crashed")                         \
-    X(withdraw_bare, "a withdrawal does not restore the old value")                  \
-    X(final_undecided, "a write with late=fail is FINAL before it is committed")     \
+    X(keep_late, "a write with late=fail proceeds without the lock")                 \
+    X(ignore_locks, "a conditional write does not wait for earlier locks")           \
+    X(lock_among_reachable, "a lock is exclusive without the unreachable members")   \
+    X(keep_overtaken_lock, "a lock is used although a value ranks above it")         \
+    X(keep_abandoned_lock, "a lock stays after its node has crashed")                \
+    X(rank_below_locks, "a write ranks below a lock that its node has seen")         \
+    X(claim_above_locks, "a chain of claims outranks a lock")                        \
+    X(final_claim, "a conditional write is FINAL without the lock")                  \
+    X(refuse_written, "a write is refused after its value was logged")               \
+    X(refuse_resent, "a resent write is refused although it may have succeeded")     \
+    X(no_receipt, "a retry is refused once its value has been replaced")             \
+    X(collect_tombstone_early, "a tombstone is dropped before it is stable")         \
+    X(collect_loser_early, "an outranked entry is dropped before it is stable")      \
+    X(stable_one_way, "a barrier does not wait for the blocks of peers")             \
     X(forget_unseen, "a node that has not seen a note does not forget it")           \
-    X(withdraw_one, "a resent write is withdrawn only in part")                      \
     X(keep_spelling, "a key is stored as its caller spelled it")                     \
     X(pass_max, "a count goes beyond the most that its caller named")
 

@@ -182,6 +182,14 @@ static json_t *json_capacity(const struct core *core)
     return list;
 }
 
+static json_t *json_retained(const struct core *core)
+{
+    const struct retained_keys retained = capacity_retained(core);
+
+    return json_pack("{s:o, s:o}", "keys", control_json_u64(retained.keys), "max",
+                     control_json_u64(retained.max));
+}
+
 /* Adds the members that only a running state process can report. They are omitted when
  * the status is read from files. */
 static int status_cluster(json_t *status, const struct control_view *view)
@@ -193,9 +201,10 @@ static int status_cluster(json_t *status, const struct control_view *view)
     if (view->node == NULL)
         return 0;
     more = json_pack(
-        "{s:o, s:o, s:s, s:s, s:b, s:b, s:o, s:o, s:o, s:o, s:o, s:s?, s:b, s:o}",
-        "capacity", json_capacity(view->core), "digest", json_digest(view->core),
-        "numbers", status_name(core_number_status(view->core)), "giver",
+        "{s:o, s:o, s:o, s:s, s:s, s:b, s:b, s:o, s:o, s:o, s:o, s:o, s:s?, s:b, s:o}",
+        "capacity", json_capacity(view->core), "retained", json_retained(view->core),
+        "digest", json_digest(view->core), "numbers",
+        status_name(core_number_status(view->core)), "giver",
         giver_row(core_giver(view->core))->name, "joining", !core_is_open(view->core),
         "catching_up", !core_serves_reads(view->core), "peer_listen",
         listen == NULL || *listen == '\0' ? json_null() : json_string(listen), "peers",

@@ -6,6 +6,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "common/base/minmax.h"
 #include "replica/block/mutant.h"
 #include "replica/core/parts.h"
 
@@ -21,7 +22,8 @@ enum {
 
 bool core_awaits_agreement(const struct core *core)
 {
-    return core->settling.count > 0;
+    return core->settling.count > 0 || core->held.waits.count > 0 ||
+           own_position_before(core->agreed_here, core->held.written);
 }
 
 /* Returns true if the position is in a chain of log blocks that has forked (two blocks
@@ -62,16 +64,35 @@ bool core_has_caught_up(const struct core *core)
     return core->met_all && core->trusted_count > 0;
 }
 
-bool core_is_silent(const struct core *core, const struct id *stream)
+/* Returns true if one of `members`, a bit mask, wrote the stream. */
+static bool is_written_by(const struct core *core, const struct id *stream,
+                          uint32_t members)
 {
     const struct stream *held =
-        core->silent != 0 ? streams_find(&core->streams, stream) : NULL;
+        members != 0 ? streams_find(&core->streams, stream) : NULL;
 
     for (size_t i = 0; held != NULL && i < core_member_count(core); i++)
         if (i < core->trusted_count &&
             memcmp(&core->trusted[i], &held->key, sizeof held->key) == 0)
-            return (core->silent >> i & 1) != 0;
+            return (members >> i & 1) != 0;
     return false;
+}
+
+bool core_is_silent(const struct core *core, const struct id *stream)
+{
+    return is_written_by(core, stream, core->silent);
+}
+
+void core_set_unreachable(struct core *core, uint32_t members)
+{
+    if (members != core->unreachable)
+        core_recheck_held(core);
+    core->unreachable = members;
+}
+
+bool core_is_unreachable(const struct core *core, const struct id *stream)
+{
+    return is_written_by(core, stream, core->unreachable);
 }
 
 bool core_all_in_sync(const struct core *core)
@@ -79,12 +100,23 @@ bool core_all_in_sync(const struct core *core)
     return core->trusted_count == 0 || core->alike;
 }
 
-bool core_all_agree_on(const struct core *core, const struct position *at)
+static bool is_block_agreed(const struct core *core, const struct position *at,
+                            struct own_position agreed)
 {
     const struct stream *stream = streams_find(&core->streams, &at->stream);
 
     return stream != NULL && stream->own > 0 &&
-           is_agreed(core, (struct own_position){stream->own, at->number}, core->agreed);
+           is_agreed(core, (struct own_position){stream->own, at->number}, agreed);
+}
+
+bool core_all_agree_on(const struct core *core, const struct position *at)
+{
+    return is_block_agreed(core, at, core->agreed);
+}
+
+bool core_reachable_agree_on(const struct core *core, const struct position *at)
+{
+    return is_block_agreed(core, at, core->agreed_here);
 }
 
 void core_set_current(struct core *core, uint64_t current_ms)
@@ -103,21 +135,29 @@ bool core_set_agreed(struct core *core, struct own_position reachable,
 {
     const struct wait *first = waits_first(&core->settling);
 
+    if (own_position_before(core->agreed_here, reachable))
+        core_recheck_held(core);
     core->agreed_here = reachable;
     core->agreed = all;
     core->alike = in_sync;
     core->told = true;
-    return first != NULL && is_agreed(core, first->place, reachable);
+    return (first != NULL && is_agreed(core, first->place, reachable)) ||
+           (core->held.recheck && core->held.waits.count > 0);
 }
 
 bool core_add_settling(struct core *core, struct wait *wait)
 {
+    const struct component *component;
+
     /* Only counter increments lack wait->request, and they never wait for all nodes to
      * agree. */
     assert(wait->request != NULL);
     if (is_agreed(core, wait->place, core->agreed_here))
         return false;
-    wait->due_ms = core->now_ms + AGREE_MS;
+    component = core_asked(core, wait->request);
+    wait->due_ms =
+        core->now_ms +
+        (component->agree_ms != NULL ? component->agree_ms(wait->request) : AGREE_MS);
     return waits_add(&core->settling, wait);
 }
 
@@ -139,25 +179,10 @@ void core_settle(struct core *core, const struct wait *wait, bool known,
 
     /* Only counter increments lack wait->request, and they are answered elsewhere. */
     assert(wait->request != NULL);
-    if (core_add_undecided(core, wait, known))
-        return;
     if (known)
         response = core_settled(core, wait);
     reply(arg, wait->completion_id, &response);
     free(wait->request);
-}
-
-/* ---- writes that take a second step ---- */
-
-bool core_add_undecided(struct core *core, const struct wait *wait, bool copied)
-{
-    const struct component *component = core_asked(core, wait->request);
-    struct wait queued = *wait;
-
-    queued.uncopied = !copied;
-    return component->is_undecided != NULL &&
-           component->is_undecided(core, wait->request) &&
-           waits_add(&core->undecided, &queued);
 }
 
 bool core_add_decided(struct core *core, uint64_t completion_id,
@@ -178,36 +203,35 @@ bool core_add_decided(struct core *core, uint64_t completion_id,
     return false;
 }
 
-void core_decide(struct core *core, size_t space)
-{
-    for (; core->undecided.count > 0; waits_drop_first(&core->undecided)) {
-        const struct wait *wait = waits_first(&core->undecided);
-        struct msg_response response = {
-            .id = wait->asked,
-            .status = !wait->uncopied && is_agreed(core, wait->place, core->agreed)
-                          ? STATUS_FINAL
-                          : STATUS_PROVISIONAL};
-        const enum core_verdict verdict =
-            core_asked(core, wait->request)
-                ->decide(core, wait->request, wait->completion_id, space, &response);
+struct settlement {
+    struct core *core;
+    core_respond_fn *reply;
+    void *arg;
+};
 
-        if (verdict == CORE_SEAL_FIRST ||
-            (verdict == CORE_RESPONDED &&
-             !core_add_decided(core, wait->completion_id, &response)))
-            return;
-        free(wait->request);
-    }
+/* Responds if the wait has ended, and otherwise returns true. */
+static bool keeps_waiting(void *arg, const struct wait *wait)
+{
+    const struct settlement *s = arg;
+
+    if (!is_agreed(s->core, wait->place, s->core->agreed_here) &&
+        s->core->now_ms < wait->due_ms)
+        return true;
+    core_settle(s->core, wait, true, s->reply, s->arg);
+    return false;
 }
 
-/* Responds in arrival order, which is also log order except for retries. */
 void core_answer_settling(struct core *core, core_respond_fn *reply, void *arg)
 {
-    for (; core->settling.count > 0; waits_drop_first(&core->settling)) {
-        const struct wait *first = waits_first(&core->settling);
+    waits_filter(&core->settling, keeps_waiting, &(struct settlement){core, reply, arg});
+}
 
-        if (!is_agreed(core, first->place, core->agreed_here) &&
-            core->now_ms < first->due_ms)
-            break;
-        core_settle(core, first, true, reply, arg);
-    }
+uint64_t core_settling_due(const struct core *core)
+{
+    const struct waits *q = &core->settling;
+    uint64_t due_ms = UINT64_MAX;
+
+    for (size_t i = 0; i < q->count; i++)
+        due_ms = min_u64(due_ms, q->list[q->first + i].due_ms);
+    return due_ms;
 }

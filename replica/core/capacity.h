@@ -18,4 +18,13 @@ struct capacity capacity_of(const struct core *core, enum capacity_kind kind);
 /* Returns "notes" or "quotas". */
 const char *capacity_kind_name(enum capacity_kind kind);
 
+/* Keys of notes that have no value: tombstones, expired notes, locks and receipts. They do
+ * not count towards the capacity, but take memory until they are collected, which an absent
+ * member prevents. At `max`, writes that need a new key are refused. */
+struct retained_keys {
+    uint64_t keys, max;
+};
+
+struct retained_keys capacity_retained(const struct core *core);
+
 #endif

@@ -63,29 +63,6 @@ bool core_own_blocks_written(const struct core *core)
                                             (own != NULL ? own->end.position.number : 0);
 }
 
-void core_gather_unasked(struct core *core, size_t room)
-{
-    core_decide(core, room);
-    for (size_t i = 1; i < COMPONENT_END; i++) {
-        const struct component *component = components[i];
-
-        if (component->gather != NULL && (room > 0 || component->due != NULL))
-            component->gather(
-                core,
-                component->read_level == 0 || core_may_write(core, component) ? room : 0);
-    }
-}
-
-uint64_t core_gather_due(const struct core *core)
-{
-    uint64_t due = core->undecided.count > 0 ? core->now_ms : UINT64_MAX;
-
-    for (size_t i = 1; i < COMPONENT_END; i++)
-        if (components[i]->due != NULL)
-            due = min_u64(due, components[i]->due(core));
-    return due;
-}
-
 static void clear_pending(struct core *core)
 {
     if (core->gathered_format != 0) /* A block of plain counts never uses the table. */
@@ -333,6 +310,7 @@ enum err core_written(struct core *core, core_respond_fn *reply, void *arg)
     assert(!r.bad);
     core->unwritten_len = 0;
     core->unwritten = 0;
+    core_recheck_held(core);
     give_written(core, reply, arg);
     return ERR_OK;
 }
@@ -493,15 +471,14 @@ void core_respond(struct core *core, core_respond_fn *reply, void *arg)
 uint64_t core_due(const struct core *core)
 {
     const struct wait *fresh = waits_first(&core->fresh),
-                      *again = waits_first(&core->again),
-                      *settling = waits_first(&core->settling);
+                      *again = waits_first(&core->again);
     uint64_t due = core->numbered_due_ms;
 
     if (fresh != NULL)
         due = min_u64(due, fresh->due_ms);
     if (again != NULL)
         due = min_u64(due, again->due_ms);
-    return settling != NULL ? min_u64(due, settling->due_ms) : due;
+    return min_u64(due, core_settling_due(core));
 }
 
 struct position core_position(const struct core *core)

@@ -63,7 +63,7 @@ void core_free(struct core *core)
     waits_clear(&core->fresh);
     waits_clear(&core->again);
     waits_clear(&core->settling);
-    waits_clear(&core->undecided);
+    waits_clear(&core->held.waits);
     waits_clear(&core->numbered);
     free(core);
 }

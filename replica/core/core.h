@@ -45,6 +45,8 @@ enum {
     /* Maximum number of counts that wait for the disk or for peers. The same limit
      * applies separately to waiting retries. */
     CORE_UNWRITTEN_MAX = 1 << 15,
+    /* Lower bound for the limit on retained keys (capacity.h). */
+    CORE_RETAINED_MIN = 1000 * 1000,
 };
 
 /* ---- lifecycle ---- */
@@ -69,6 +71,8 @@ struct core_config {
     size_t requests;
     /* Overrides CORE_QUOTA_IDS_MS in tests; 0 for the default. */
     uint64_t quota_ids_ms;
+    /* Overrides CORE_RETAINED_MIN in tests; 0 for the default. */
+    size_t retained_min;
     /* FORMAT_VOTES prepares a downgrade: the node writes only what the release with that
      * block format can read. Any other value selects the newest format. */
     uint8_t format;

@@ -65,6 +65,11 @@ size_t core_names_max(const struct core *core)
     return core->config.items_max;
 }
 
+size_t core_retained_min(const struct core *core)
+{
+    return core->config.retained_min > 0 ? core->config.retained_min : CORE_RETAINED_MIN;
+}
+
 uint64_t core_quota_ids_ms(const struct core *core)
 {
     return core->config.quota_ids_ms > 0 ? core->config.quota_ids_ms : CORE_QUOTA_IDS_MS;
@@ -231,4 +236,24 @@ void core_fail_staging(struct core *core)
 size_t core_gathered_ids(const struct core *core)
 {
     return core->gathered_shared;
+}
+
+bool core_may_hold(const struct core *core)
+{
+    return !core->held.expired;
+}
+
+bool core_is_held(const struct core *core, const struct id *id)
+{
+    const struct waits *held = &core->held.waits;
+
+    for (size_t i = held->count; i > 0; i--)
+        if (id_equal(&held->list[held->first + i - 1].asked, id))
+            return true;
+    return false;
+}
+
+void core_recheck_held(struct core *core)
+{
+    core->held.recheck = true;
 }

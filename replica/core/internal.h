@@ -1,5 +1,5 @@
 /* replica/core/internal.h: The core's services for its subsystems: FINAL numbers
- * (final_numbers/), votes (televotes/) and entry-based components (entries/). Code outside
+ * (final_numbers/), votes (televotes/) and entry-based components (entries/, notes/). Code outside
  * replica/core/ must not include it. All returned pointers are owned by the core. */
 #ifndef REPLICA_CORE_INTERNAL_H
 #define REPLICA_CORE_INTERNAL_H
@@ -41,8 +41,12 @@ bool core_earlier_calls_ended(const struct core *core);
 /* Returns true if `stream` (a chain of log blocks) was written by a member whose slots no
  * longer count (core_set_presence()). */
 bool core_is_silent(const struct core *core, const struct id *stream);
+/* Returns true if `stream` was written by a member that is known to be unreachable. */
+bool core_is_unreachable(const struct core *core, const struct id *stream);
 /* Returns config.items_max, the number of counters that this node may create. */
 size_t core_names_max(const struct core *core);
+/* Returns config.retained_min, or its default. */
+size_t core_retained_min(const struct core *core);
 /* Returns the peer keys that were passed to core_trust(). */
 const struct public_key *core_trusted(const struct core *core);
 size_t core_trusted_count(const struct core *core);
@@ -136,6 +140,8 @@ bool core_all_in_sync(const struct core *core);
 /* Returns true if this node wrote block `at`, every member holds it, and this node holds
  * all that they had written by then. */
 bool core_all_agree_on(const struct core *core, const struct position *at);
+/* Like core_all_agree_on(), but disregards unreachable members. */
+bool core_reachable_agree_on(const struct core *core, const struct position *at);
 /* Defers the response to a retried write, whose ops are already in the durable log block
  * `at`, until the peers have acknowledged that block. See core_await(). */
 enum core_verdict core_await_retry(struct core *core, const struct msg_request *request,
@@ -144,5 +150,14 @@ enum core_verdict core_await_retry(struct core *core, const struct msg_request *
 /* Returns true if the pending block is empty and all of this node's own blocks are
  * durable and applied. Blocks from peers may still be unwritten. */
 bool core_own_blocks_written(const struct core *core);
+
+/* ---- held requests ---- */
+
+/* Returns true if submit() may return CORE_HOLD, because the request arrived less than
+ * CORE_HOLD_MS ago. */
+bool core_may_hold(const struct core *core);
+bool core_is_held(const struct core *core, const struct id *id);
+/* Schedules the resubmission of all held requests. */
+void core_recheck_held(struct core *core);
 
 #endif

@@ -16,6 +16,7 @@
  *   count.c          which counts and retirements are admitted; gathers them
  *   final_numbers/, televotes/   what they gather
  *   request_dispatch.c       which component is asked
+ *   held_requests.c          requests that wait to be resubmitted
  *   peer_rules.c          what peers send, and what they are told
  *   checkpoint.c     the state and what is the node's own as bytes, and back
  *   adopt.c          going over to another node's state */
@@ -73,6 +74,16 @@ struct moving {
     size_t count, next;
     struct request *known; /* NULL: none */
     size_t known_count, known_next;
+};
+
+/* Requests for which a component has returned CORE_HOLD. */
+struct held_requests {
+    struct waits waits;
+    bool recheck; /* something has changed that may let one of them proceed */
+    bool stalled; /* the last resubmission stopped early, because the block was full */
+    bool expired; /* the request that is being resubmitted has reached its deadline */
+    /* The last block to which one of them added ops. Peers' requests may wait for it. */
+    struct own_position written;
 };
 
 struct core {
@@ -135,10 +146,11 @@ struct core {
      * has changed for one of them. */
     struct waits fresh, again;
     bool again_changed;
-    bool lags;              /* copies came too late, and have not caught up since */
-    struct waits settling;  /* answers that wait until all members agree */
-    struct waits undecided; /* writes that wait for their component's decide() */
-    uint64_t current_ms;    /* see core_set_current() */
+    bool lags;             /* copies came too late, and have not caught up since */
+    struct waits settling; /* answers that wait until all members agree */
+    struct held_requests held;
+    uint32_t unreachable; /* see core_set_unreachable() */
+    uint64_t current_ms;  /* see core_set_current() */
     struct member_levels levels;
     struct own_position agreed_here, agreed; /* see core_set_agreed() */
     bool alike, told;                        /* told: members are known */
@@ -221,11 +233,8 @@ struct msg_response core_settled(const struct core *core, const struct wait *wai
 void core_settle(struct core *core, const struct wait *wait, bool known,
                  core_respond_fn *reply, void *arg);
 void core_answer_settling(struct core *core, core_respond_fn *reply, void *arg);
-/* Queues the wait for core_decide() and returns true if its component has yet to decide
- * the write's outcome. `copied` is false if too few nodes stored the write in time. */
-bool core_add_undecided(struct core *core, const struct wait *wait, bool copied);
-/* Lets the components decide the queued writes, within `space` bytes of log. */
-void core_decide(struct core *core, size_t space);
+/* Returns when the next of those responses times out, or UINT64_MAX. */
+uint64_t core_settling_due(const struct core *core);
 /* Queues a copy of *response until the pending block is durable. Returns false if out of
  * memory. */
 bool core_add_decided(struct core *core, uint64_t completion_id,
@@ -255,6 +264,13 @@ bool core_add_wait(struct core *core, struct wait *wait);
 
 /* The place that the block which gathers will have in this node's own history. */
 struct own_position core_gathering_place(const struct core *core);
+
+/* ---- request_dispatch.c ---- */
+
+/* Passes a write to its component. Like core_submit(), but may return CORE_HOLD. */
+enum core_verdict core_dispatch(struct core *core, const struct msg_request *request,
+                                uint64_t completion_id, size_t space,
+                                struct msg_response *response);
 
 /* ---- checkpoint.c ---- */
 

@@ -73,9 +73,6 @@ bool core_knows_members(const struct core *core);
  * not reported their versions yet. */
 void core_set_any_older(struct core *core, bool any);
 
-/* How long a response waits for all peers to agree on its write. */
-enum { AGREE_MS = 500 };
-
 /* Marks the node as ready to serve. A joining node must not give out numbers before it
  * has caught up, so a node with peers responds with STATUS_UNAVAILABLE until this is
  * called. */
@@ -288,15 +285,35 @@ void core_refuse_for_copies(const struct core *core, struct msg_response *respon
  * The nodes *agree* on one of this node's blocks when all of them hold it, and this node
  * holds everything that they had written by then. Components that have settle() respond
  * at that point. The response is PROVISIONAL if a member is unreachable or does not agree
- * within half a second. */
+ * in time. */
+
+enum {
+    AGREE_MS = 500,      /* default timeout for agreement */
+    CORE_HOLD_MS = 1000, /* longest time for which a request is held (CORE_HOLD) */
+};
+
+/* Reports the unreachable members, as a bit mask in the order of core_trust(). */
+void core_set_unreachable(struct core *core, uint32_t members);
 
 /* Reports up to which position the members have acknowledged this node's log blocks:
  * `reachable` considers only reachable members, and `all` every member. `in_sync` is true
  * if every member is reachable and holds everything that this node holds. Returns true if
- * core_respond() has a response ready. */
+ * core_respond() has a response ready, or a held request may proceed. */
 bool core_set_agreed(struct core *core, struct own_position reachable,
                      struct own_position all, bool in_sync);
-/* Returns true if any response is waiting for the peers to acknowledge its write. */
+/* Returns true if any request may be waiting for the peers to receive this node's blocks. */
 bool core_awaits_agreement(const struct core *core);
+
+/* ---- stability ----
+ *
+ * A *barrier* ends when every member holds all blocks that this node held at its start,
+ * and this node holds everything that they held by then. The changes to notes that
+ * preceded the barrier are then stable, and may be garbage-collected. */
+
+/* Returns true if no change to notes is waiting for a barrier. */
+bool core_is_all_stable(const struct core *core);
+/* Begins a barrier and returns true, unless one is in progress. */
+bool core_begin_barrier(struct core *core);
+void core_end_barrier(struct core *core);
 
 #endif

@@ -39,9 +39,9 @@ void core_read(const struct core *core, const struct msg_request *request,
     explain_not_ready(core, response);
 }
 
-enum core_verdict core_submit(struct core *core, const struct msg_request *request,
-                              uint64_t completion_id, size_t space,
-                              struct msg_response *response)
+enum core_verdict core_dispatch(struct core *core, const struct msg_request *request,
+                                uint64_t completion_id, size_t space,
+                                struct msg_response *response)
 {
     const struct component *component = core_asked(core, request);
     enum core_verdict verdict = CORE_RESPONDED;
@@ -116,8 +116,6 @@ enum core_verdict core_await_retry(struct core *core, const struct msg_request *
     wait.again = !copied;
     if (wait.request != NULL && is_own &&
         (copied ? core_add_settling(core, &wait) : core_add_wait(core, &wait)))
-        return CORE_WAITS;
-    if (wait.request != NULL && core_add_undecided(core, &wait, copied))
         return CORE_WAITS;
     *response = wait.request != NULL && copied
                     ? core_settled(core, &wait)

@@ -144,6 +144,25 @@ static void check_capacity(struct verdict *v, const json_t *status)
     }
 }
 
+/* Warns before the keys that await garbage collection reach their limit. */
+static void check_retained(struct verdict *v, const json_t *status)
+{
+    const json_t *retained = json_object_get(status, "retained");
+    const json_int_t keys = json_get_number(retained, "keys"),
+                     max = json_get_number(retained, "max");
+
+    if (keys > max / 4 * 3)
+        add_problem(
+            v, VERDICT_ATTENTION,
+            "%" JSON_INTEGER_FORMAT " keys of deleted or expired notes await garbage "
+            "collection, and the limit is %" JSON_INTEGER_FORMAT ": new notes %s\n"
+            "garbage collection needs every node, so start or remove any that is "
+            "down. Or set counters in section [log] of tally.conf to %" JSON_INTEGER_FORMAT
+            ", and run: systemctl reload tally",
+            keys, max, keys < max ? "will be refused at the limit" : "are UNAVAILABLE",
+            keys);
+}
+
 /* Warns of calls recently refused by the allow list. This is only a warning, because they
  * may come from unrelated hosts. If no call was ever accepted, readiness_evaluate()
  * reports the refusals instead. */
@@ -631,6 +650,10 @@ static void check_agreement(struct verdict *v, const json_t *peers)
     static const char effect[] =
         "limits, quotas and notes are not FINAL, so fail-closed limits and conditional "
         "writes with late=fail (vouchers) refuse callers";
+    /* Conditional writes wait longer than other requests. */
+    static const char lesser_effect[] =
+        "limits, quotas and plain writes of notes are not FINAL, so fail-closed limits "
+        "refuse callers. Writes with late=fail (vouchers) are slow, and fail beyond 1 s";
     const json_t *peer;
     bool disconnected = false;
     size_t i;
@@ -644,10 +667,11 @@ static void check_agreement(struct verdict *v, const json_t *peers)
         else if (ack_ms >= AGREE_MS)
             add_problem(v, VERDICT_ATTENTION,
                         "peer %s takes %" JSON_INTEGER_FORMAT
-                        " ms to acknowledge writes, and callers wait only %d ms: %s\n"
+                        " ms to acknowledge writes: %s\n"
                         "check the network latency between all nodes, and that peer's "
                         "disk and load",
-                        json_get_text(peer, "name", "?"), ack_ms, AGREE_MS, effect);
+                        json_get_text(peer, "name", "?"), ack_ms,
+                        ack_ms < CORE_HOLD_MS ? lesser_effect : effect);
     }
     if (disconnected)
         add_problem(v, VERDICT_ATTENTION,
@@ -692,6 +716,7 @@ enum verdict_word verdict_of(const json_t *status, const json_t *peers,
     check_disk(&v, status, around);
     check_settings(&v, status);
     check_capacity(&v, status);
+    check_retained(&v, status);
     check_refused_calls(&v, status);
     check_failing_lines(&v, status);
     check_busy_workers(&v, status);
@@ -722,6 +747,7 @@ json_t *verdict_of_keys(const json_t *status, const json_t *peers)
     size_t i;
 
     check_capacity(&v, status);
+    check_retained(&v, status);
     json_array_foreach(json_object_get(peers, "peers"), i, peer)
     {
         check_peer_clock(&v, peer, json_get_text(peer, "name", "?"));

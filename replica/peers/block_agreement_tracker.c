@@ -157,7 +157,7 @@ uint64_t agreement_update(const struct peers *p, uint64_t now_ms)
     struct core *core = node_core(p->config.node);
     struct own_position reachable = everything, all = everything;
     uint64_t current_ms = now_ms;
-    uint32_t silent = 0;
+    uint32_t silent = 0, unreachable = 0;
     bool in_sync = true, caught_up = true;
 
     for (size_t i = 0; i < p->count; i++) {
@@ -173,7 +173,10 @@ uint64_t agreement_update(const struct peers *p, uint64_t now_ms)
          * connect. */
         if (peer->here || now_ms - p->begun_ms < PEERS_SILENT_MS)
             reachable = earlier(reachable, peer->agreement.agreed);
+        else
+            unreachable |= UINT32_C(1) << i;
     }
+    core_set_unreachable(core, unreachable);
     core_set_current(core, current_ms);
     core_set_presence(core, silent, caught_up);
     return core_set_agreed(core, reachable, all, in_sync) ? now_ms : UINT64_MAX;

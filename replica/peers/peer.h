@@ -16,6 +16,7 @@
 #include "replica/peers/feeds.h"
 #include "replica/peers/peers.h"
 #include "replica/peers/resync.h"
+#include "replica/peers/stability_barrier.h"
 
 /* How far a peer is with one stream. */
 struct progress {
@@ -42,8 +43,10 @@ struct progress {
      * this stream is sent until then, and after more than one loss a single block. */
     unsigned losses;
     uint64_t lost_ms, retry_ms;
-    bool next_found; /* a feed has read block `have` + 1 since the last rewind */
-    bool open;       /* in peer.open */
+    uint64_t
+        barrier_target; /* the block that the peer must reach (stability_barrier.h) */
+    bool next_found;    /* a feed has read block `have` + 1 since the last rewind */
+    bool open;          /* in peer.open */
     struct progress *open_before, *open_after;
     UT_hash_handle hh;
 };
@@ -59,6 +62,7 @@ struct peer {
     struct agreement agreement;
     struct ack_latency ack_latency;
     struct resync resync;
+    struct barrier barrier;
     struct clock_skew skew;
     uint64_t wall_ms; /* timestamp of a HAVE that is not yet in `skew`; 0 if none */
     uint64_t changes; /* of the streams here that were looked at (streams.h) */

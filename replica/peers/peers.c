@@ -624,6 +624,7 @@ void peers_turn(struct peers *p, uint64_t now_ms, uint64_t *next_ms)
     if (p->begun_ms == 0)
         p->begun_ms = now_ms;
     agreement_advance(p, now_ms);
+    barrier_advance(p);
     members_update(p, now_ms);
     if (p->count > 0 && p->join_ms == 0)
         p->join_ms = now_ms + p->config.join_wait_ms;

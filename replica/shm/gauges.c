@@ -77,6 +77,7 @@ static void view_of(struct node *node, const struct network *network,
     }
     for (enum capacity_kind kind = 0; kind < CAPACITY_KINDS; kind++)
         v->capacity[kind] = capacity_of(node_core(node), kind);
+    v->retained = capacity_retained(node_core(node));
     v->etcd = etcd_of(final_numbers, &f.core);
     if (network == NULL)
         return;

@@ -57,6 +57,7 @@ struct gauges_view {
     uint64_t checkpoint;    /* number of the last; 0: none */
     uint64_t checkpoint_ms; /* wall clock of its making; 0: before the process began */
     struct capacity capacity[CAPACITY_KINDS];
+    struct retained_keys retained;
     struct gauges_etcd etcd;
     struct network_figures network;
     size_t peers;

@@ -30,7 +30,6 @@ struct wait {
     uint32_t
         number_ms; /* that it may wait for a FINAL number of etcd's, once it could be answered */
     bool late_fails; /* if none comes, the answer is STATUS_UNKNOWN */
-    bool uncopied;   /* too few nodes stored the write in time */
     bool again;      /* it was counted before, for this request or for another one */
     bool repeat;     /* for another one: the caller is told so */
     bool final;      /* and the number is FINAL, whatever its stream says */

@@ -177,6 +177,14 @@ static void put_capacity(FILE *to, const struct capacity capacity[CAPACITY_KINDS
     }
 }
 
+static void put_retained(FILE *to, const struct retained_keys *retained)
+{
+    put_metric(to, "retained_keys", "gauge",
+               "Keys of notes that await garbage collection.", retained->keys);
+    put_metric(to, "retained_keys_max", "gauge",
+               "Number of such keys at which new notes are refused.", retained->max);
+}
+
 static void put_state(FILE *to, const struct gauges_view *v)
 {
     put_metric(to, "joining", "gauge",
@@ -384,6 +392,7 @@ char *metrics_text(const char *node_name, const struct figures *figures,
     if (up) {
         put_state(to, &view);
         put_capacity(to, view.capacity);
+        put_retained(to, &view.retained);
         put_peers(to, &view);
         put_totals(to, &view.totals);
         put_limits(to, &view.totals, "limit_places", "gauge",

@@ -23,6 +23,8 @@ tests:
       - {series: 'tally_peer_differs{instance="a", peer="b"}', values: '0x1600'}
       - {series: 'tally_forked_streams{instance="a"}', values: '0x1600'}
       - {series: 'tally_keys_full{instance="a", kind="notes"}', values: '0x1600'}
+      - {series: 'tally_retained_keys{instance="a"}', values: '1e6x1600'}
+      - {series: 'tally_retained_keys_max{instance="a"}', values: '2e6x1600'}
       - {series: 'tally_peer_clock_skew_seconds{instance="a", peer="b"}', values: '-0.2x1600'}
       - {series: 'tally_peer_ack_seconds{instance="a", peer="b"}', values: '0.01x1600'}
       - {series: 'tally_etcd_troubled{instance="a"}', values: '0x800 1x2 0x800'}
@@ -61,6 +63,8 @@ tests:
       - {series: 'tally_peer_differs{instance="a", peer="b"}', values: '1x1600'}
       - {series: 'tally_forked_streams{instance="a"}', values: '1x1600'}
       - {series: 'tally_keys_full{instance="a", kind="notes"}', values: '1x1600'}
+      - {series: 'tally_retained_keys{instance="a"}', values: '1.6e6x1600'}
+      - {series: 'tally_retained_keys_max{instance="a"}', values: '2e6x1600'}
       - {series: 'tally_peer_clock_skew_seconds{instance="a", peer="b"}', values: '-7200x1600'}
       - {series: 'tally_peer_ack_seconds{instance="a", peer="b"}', values: '0.6x1600'}
       - {series: 'tally_etcd_troubled{instance="a"}', values: '1x1600'}
@@ -93,6 +97,7 @@ tests:
           - {labels: '{alertname="TallyDiskFilling"}', value: 1}
           - {labels: '{alertname="TallyNoCheckpoint"}', value: 1}
           - {labels: '{alertname="TallyKeysFull"}', value: 1}
+          - {labels: '{alertname="TallyRetainedKeys"}', value: 1}
           - {labels: '{alertname="TallyClockSkew"}', value: 1}
           - {labels: '{alertname="TallyPeerSlow"}', value: 1}
           - {labels: '{alertname="TallyPeerAway"}', value: 1}

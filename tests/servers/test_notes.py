@@ -260,7 +260,7 @@ class Notes(Cluster):
         self.assertIn("requires if", variables(node, "remember", "x=1", "late=fail")["TALLY_ERROR"])
         self.assertIn("requires if", node.ctl("remember", "x=1", "--late", "fail", check=False).stderr)
 
-    def test_a_node_that_restarts_alone_writes_and_forgets_but_withdraws_with_late_fail(self):
+    def test_a_node_that_restarts_alone_writes_and_forgets_but_refuses_with_late_fail(self):
         first, second = self.cluster(2)
         first.count("hits")
         second.count("hits")
@@ -274,7 +274,7 @@ class Notes(Cluster):
         redeem = ("remember", "voucher=used", "if=new", "late=fail")
         refused = variables(first, *redeem)
         self.assertEqual((refused["TALLY_STATUS"], refused["voucher"]), ("UNAVAILABLE", "new"))
-        self.assertIn("withdrew", refused["TALLY_ERROR"])
+        self.assertIn("the note was not changed", refused["TALLY_ERROR"])
         second.start()
         eventually(lambda: variables(first, *redeem)["TALLY_STATUS"] == "FINAL", 20, "the voucher is redeemed")
         self.assertEqual(variables(second, *redeem)["TALLY_STATUS"], "DENIED")

@@ -93,8 +93,8 @@ class SlowLinks(Cluster):
         def problems():
             self.late.count("hits")
             return json.dumps(self.late.status()["problems"])
-        self.shape(latency_s=0.3)
-        text = eventually(lambda: "to acknowledge" in (found := problems()) and found, 30, "the peer is slow")
+        self.shape(latency_s=0.6)
+        text = eventually(lambda: "(vouchers) refuse" in (found := problems()) and found, 30, "the peer is slow")
         self.assertRegex(text, r"peer source takes \d+ ms .* late=fail \(vouchers\) refuse callers")
         self.shape()
         eventually(lambda: "to acknowledge" not in problems(), 30, "the warning ends")

@@ -14,9 +14,6 @@ static const char *const of_joins[] = {JOINS_MUTANTS(MUTANT_TEXT)};
 /* Few seeds notice these mutants. The search begins with one that did; if the code has changed since, it continues with
  * similar seeds (see SEED_PERIOD). `sim --mutants` prints the seeds to write here. */
 static const uint64_t noticed_by[MUTANT_COUNT] = {
-    [MUTANT_withdraw_one] = 132,
-    [MUTANT_ignore_rivals] = 32,
-    [MUTANT_keep_undecided] = 32,
     [MUTANT_no_freeze] = 68,
     [MUTANT_forget_moved] = 56,
     [MUTANT_keep_mark] = 4,
@@ -52,7 +49,12 @@ static const uint64_t noticed_by[MUTANT_COUNT] = {
     [MUTANT_ignore_released] = 3140,
     [MUTANT_quota_sum_on_top] = 13727,
     [MUTANT_end_first] = 8,
-    [MUTANT_claim_unaware] = 8,
+    [MUTANT_collect_tombstone_early] = 44,
+    [MUTANT_collect_loser_early] = 68,
+    [MUTANT_stable_one_way] = 80,
+    [MUTANT_rank_below_locks] = 92,
+    [MUTANT_claim_above_locks] = 92,
+    [MUTANT_keep_abandoned_lock] = 32,
     [MUTANT_trust_rank] = 8,
     [MUTANT_keep_two_voters] = 32356,
     [MUTANT_keep_old_image] = 6749,

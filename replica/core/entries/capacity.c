@@ -2,6 +2,7 @@
 
 #include <string.h>
 
+#include "common/base/minmax.h"
 #include "replica/core/entries/key_counts_by_name.h"
 #include "replica/core/entries/quotas.h"
 #include "replica/core/entries/replicated_entries.h"
@@ -51,4 +52,11 @@ struct capacity capacity_of(const struct core *core, enum capacity_kind kind)
 const char *capacity_kind_name(enum capacity_kind kind)
 {
     return kind == CAPACITY_NOTES ? "notes" : "quotas";
+}
+
+struct retained_keys capacity_retained(const struct core *core)
+{
+    return (struct retained_keys){
+        .keys = ordered_map_count(notes(core)) - ordered_map_occupied(notes(core)),
+        .max = max_u64(2 * (uint64_t)core_names_max(core), core_retained_min(core))};
 }

@@ -12,6 +12,7 @@
 
 enum {
     ORDERED_MAP_VERSION = 1,
+    VERSION_BITS = 48, /* of a key's version, which fills the padding of struct node */
     KEY_MIN = 1 + 1 + 1 + 1, /* minimum encoded size of a key and its value */
 };
 
@@ -26,7 +27,8 @@ struct node {
      * to write. */
     uint32_t len;
     uint32_t timer; /* index + 1 in map.timers; 0 if the key has no timer */
-    bool vacant;    /* see ordered_map_schedule() */
+    uint64_t version : VERSION_BITS;
+    bool vacant; /* see ordered_map_schedule() */
     uint8_t key_len;
     char key[]; /* the key's bytes, followed by the value's */
 };
@@ -42,6 +44,7 @@ struct ordered_map {
     struct order order;
     void (*hash)(struct hash *, const void *, size_t);
     size_t count, bytes; /* number of live keys; size of their keys and values */
+    uint64_t version;
     struct digest digest;
     struct key_counts names;
     void *index;
@@ -116,6 +119,19 @@ struct ordered_map_value ordered_map_get(const struct ordered_map *map, const ch
                                          uint8_t key_len)
 {
     return value_of(find(map, key, key_len));
+}
+
+uint64_t ordered_map_version(const struct ordered_map *map)
+{
+    return map->version;
+}
+
+uint64_t ordered_map_key_version(const struct ordered_map *map, const char *key,
+                                 uint8_t key_len)
+{
+    const struct node *node = find(map, key, key_len);
+
+    return node != NULL && node->len > 0 ? node->version : 0;
 }
 
 size_t ordered_map_count(const struct ordered_map *map)
@@ -319,6 +335,7 @@ static bool set(struct ordered_map *map, const char *key, uint8_t key_len,
     new = node_new(key, key_len, bytes, len);
     if (new == NULL)
         return false;
+    new->version = ++map->version &((UINT64_C(1) << VERSION_BITS) - 1);
     new->before = snapshot_version(map, new, old);
     if (old != NULL)
         set_vacant(map, old, false);

@@ -34,6 +34,12 @@ void ordered_map_set_index(struct ordered_map *map, void *index,
                            ordered_map_changed_fn *changed);
 void *ordered_map_index(const struct ordered_map *map);
 
+/* The map's version grows with every change, and is local to this node. A key's version is
+ * the map's after the key last changed, or 0 if the key does not exist. */
+uint64_t ordered_map_version(const struct ordered_map *map);
+uint64_t ordered_map_key_version(const struct ordered_map *map, const char *key,
+                                 uint8_t key_len);
+
 size_t ordered_map_count(const struct ordered_map *map);
 /* Returns the number of keys that are not vacant (ordered_map_schedule()). */
 size_t ordered_map_occupied(const struct ordered_map *map);

@@ -22,11 +22,8 @@ enum { ENTRIES_KEY_MAX = NAME_MAX_BYTES + 1 + OF_MAX_BYTES + 2 + ID_BYTES };
 struct entry {
     struct position at; /* the block that added the entry */
     struct id id;       /* id of the request or call */
-    /* Sort order among the entries of a key; the highest comes first. For notes it
-     * exceeds every rank that the writing node had seen under the key: an OP_PUT write
-     * uses the node's wall clock in ms if that is higher, while a conditional write
-     * (OP_CLAIM) adds exactly 1, so that it ranks below anything put since. See
-     * next_rank() in notes.c, and struct ranking. */
+    /* Sort order among the entries of a key; the highest comes first. See
+     * notes/note_lock.h, and struct ranking. */
     uint64_t rank;
     uint64_t requested_ms; /* OP_CLAIM: the writer's wall clock; OP_PUT: equal to rank */
     uint64_t ends_ms;      /* wall-clock expiry time; 0 if it never expires */

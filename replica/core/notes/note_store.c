@@ -7,8 +7,13 @@
 #include "common/base/minmax.h"
 #include "replica/block/mutant.h"
 #include "replica/core/internal.h"
+#include "replica/core/notes/legacy_claims.h"
 
 enum {
+    /* An outranked entry is kept this long, so that a retry of its write finds it. */
+    OUTRANKED_MS = 10 * 1000,
+    /* A tombstone or an expired entry is kept this long, to allow for clock skew. */
+    GRACE_MS = 60 * 1000,
     VISITS_MAX = 512, /* keys per garbage collection, which blocks requests */
     /* An idle node collects at multiples of this, so that many drops share a block. */
     COLLECT_INTERVAL_MS = 1000,
@@ -62,11 +67,6 @@ static bool has_expired(const struct core *core, const struct entry *entry)
     return entry->ends_ms != 0 && entry->ends_ms <= core_wall(core);
 }
 
-bool note_is_past_grace(const struct core *core, const struct entry *entry)
-{
-    return has_expired(core, entry) && core_wall(core) - entry->ends_ms >= NOTE_GRACE_MS;
-}
-
 struct msg_text note_value(const struct core *core, struct entries_cursor entries)
 {
     struct entry e;
@@ -76,32 +76,12 @@ struct msg_text note_value(const struct core *core, struct entries_cursor entrie
                : (struct msg_text){.len = 0};
 }
 
-/* ---- undecided writes ---- */
-
-/* An undo entry's id starts with the complement of its claim's. The rest is the old
- * entry's, because it shows which release chose the key's spelling. */
-enum { UNDO_ID_BYTES = 12 };
-
-struct id note_undo_id(const struct id *claim, const struct id *old)
+void note_put(struct core *core, const struct note_key *key, const struct entry *entry)
 {
-    struct id id = *old;
+    const struct op op =
+        entries_put_op(COMPONENT_NOTES, entry->kind, key->bytes, key->len, entry);
 
-    for (size_t i = 0; i < UNDO_ID_BYTES; i++)
-        id.byte[i] = (uint8_t)~claim->byte[i];
-    return id;
-}
-
-bool note_find_undo(struct entries_cursor entries, const struct entry *claim,
-                    struct entry *undo)
-{
-    const struct id id = note_undo_id(&claim->id, &claim->id);
-
-    while (claim->kind == OP_CLAIM && entries_next(&entries, undo))
-        if (undo->kind == OP_PUT && memcmp(undo->id.byte, id.byte, UNDO_ID_BYTES) == 0 &&
-            undo->at.number == claim->at.number &&
-            id_equal(&undo->at.stream, &claim->at.stream))
-            return true;
-    return false;
+    entries_write(core, &op);
 }
 
 void note_drop(struct core *core, const struct note_key *key, const struct entry *entry)
@@ -111,15 +91,70 @@ void note_drop(struct core *core, const struct note_key *key, const struct entry
     entries_write(core, &op);
 }
 
-void note_withdraw(struct core *core, const struct note_key *key,
-                   const struct entry *claim)
-{
-    struct note_claim *tracked =
-        note_claims_find(&note_index_of(core)->claims, &claim->id, key->bytes, key->len);
+/* ---- keys ---- */
 
-    if (tracked != NULL)
-        tracked->withdrawn = true;
-    note_drop(core, key, claim);
+enum key_kind { KEY_NOTE, KEY_LOCKS, KEY_RECEIPT };
+
+struct note_key note_lock_key(const struct note_key *key)
+{
+    struct note_key locks = *key;
+
+    if (memchr(key->bytes, '\0', key->len) == NULL)
+        locks.bytes[locks.len++] = '\0';
+    locks.bytes[locks.len++] = '\0';
+    return locks;
+}
+
+struct note_key note_receipt_key(const struct note_key *key, const struct id *id)
+{
+    struct note_key receipt = note_lock_key(key);
+
+    memcpy(receipt.bytes + receipt.len, id->byte, ID_BYTES);
+    receipt.len += ID_BYTES;
+    return receipt;
+}
+
+static enum key_kind kind_of(const char *key, size_t len)
+{
+    const char *end = key + len, *nul = memchr(key, '\0', len);
+
+    if (nul != NULL)
+        nul = memchr(nul + 1, '\0', (size_t)(end - nul - 1));
+    if (nul == NULL)
+        return KEY_NOTE;
+    return nul + 1 == end ? KEY_LOCKS : KEY_RECEIPT;
+}
+
+/* ---- stability ---- */
+
+bool core_is_all_stable(const struct core *core)
+{
+    return note_index_of(core)->stable_version == ordered_map_version(state_of(core));
+}
+
+bool core_begin_barrier(struct core *core)
+{
+    struct note_index *index = note_index_of(core);
+
+    if (index->barrier_version > index->stable_version)
+        return false;
+    index->barrier_version = ordered_map_version(state_of(core));
+    return true;
+}
+
+void core_end_barrier(struct core *core)
+{
+    struct note_index *index = note_index_of(core);
+
+    index->stable_version = index->barrier_version;
+    core_recheck_held(core);
+}
+
+bool note_is_stable(const struct core *core, const struct note_key *key)
+{
+    return core_trusted_count(core) == 0 ||
+           ordered_map_key_version(state_of(core), key->bytes, key->len) <=
+               note_index_of(core)->stable_version;
 }
 
 /* ---- garbage collection ---- */
@@ -132,18 +167,9 @@ static uint64_t after(uint64_t time_ms, uint64_t wait_ms)
 /* Returns when a key's only entry may have to be dropped, or UINT64_MAX for never. */
 static uint64_t drop_time(const struct entry *entry)
 {
-    return min_u64(
-        entry->ends_ms != 0 ? after(entry->ends_ms, NOTE_GRACE_MS) : UINT64_MAX,
-        entry->text_len == 0 ? after(entry->requested_ms, NOTE_GRACE_MS) : UINT64_MAX);
-}
-
-/* Returns true if an expired entry or a tombstone may be dropped. A tombstone stays until
- * it expires only while some member lacks it, and so might still send an older value. */
-static bool is_collectable(const struct core *core, const struct entry *entry)
-{
-    return note_is_past_grace(core, entry) ||
-           (drop_time(entry) <= core_wall(core) &&
-            (core_all_in_sync(core) || core_all_agree_on(core, &entry->at)));
+    return min_u64(entry->ends_ms != 0 ? after(entry->ends_ms, GRACE_MS) : UINT64_MAX,
+                   entry->text_len == 0 ? after(entry->requested_ms, GRACE_MS)
+                                        : UINT64_MAX);
 }
 
 /* The examination of one key. */
@@ -176,30 +202,41 @@ static bool may_drop(const struct visit *v, const struct entry *entry)
            entries_fit(v->core, 1, v->space);
 }
 
-/* Withdraws this node's undecided claims that no request waits for any more, as after a
- * crash. Returns true if a member has an undecided claim on the key. The claim of a node
- * that has left stands, since that node may have committed it. */
-static bool resolve_undecided(struct visit *v)
+/* Releases the locks that no request waits for any more. */
+static void drop_abandoned_locks(struct visit *v)
 {
-    const struct entries_cursor all = note_durable(v->core, &v->key);
-    struct entries_cursor c = all;
-    struct entry claim, undo;
-    bool any = false;
+    struct entries_cursor c = note_durable(v->core, &v->key);
+    struct entry lock;
 
-    while (entries_next(&c, &claim)) {
-        const bool own = entries_is_own(v->core, &claim.at);
+    while (entries_next(&c, &lock))
+        if (is_due(v, core_wall(v->core)) && may_drop(v, &lock) &&
+            !(id_equal(&lock.at.stream, core_current_stream(v->core)) &&
+              core_is_held(v->core, &lock.id)) &&
+            !MUTANT(keep_abandoned_lock))
+            note_drop(v->core, &v->key, &lock);
+}
 
-        if (!note_find_undo(all, &claim, &undo) ||
-            (!own && entries_is_ours_to_drop(v->core, &claim.at)))
-            continue;
-        any = true;
-        if (is_due(v, !own || id_equal(&claim.at.stream, core_current_stream(v->core))
-                          ? after(claim.requested_ms, NOTE_SETTLED_MS)
-                          : core_wall(v->core)) &&
-            own && may_drop(v, &claim) && !MUTANT(keep_undecided))
-            note_withdraw(v->core, &v->key, &claim);
-    }
-    return any;
+static void drop_expired_receipts(struct visit *v)
+{
+    struct entries_cursor c = note_durable(v->core, &v->key);
+    struct entry receipt;
+
+    while (entries_next(&c, &receipt))
+        if (is_due(v, receipt.ends_ms) && may_drop(v, &receipt))
+            note_drop(v->core, &v->key, &receipt);
+}
+
+/* Withdraws a write that this node left undecided before its upgrade. Returns true if any
+ * member has such a write on the key. */
+static bool withdraw_legacy_claim(struct visit *v)
+{
+    struct entry claim;
+
+    if (!legacy_claims_find_undecided(v->core, note_durable(v->core, &v->key), &claim))
+        return false;
+    if (is_due(v, core_wall(v->core)) && may_drop(v, &claim))
+        note_drop(v->core, &v->key, &claim);
+    return true;
 }
 
 /* Drops a key's obsolete entries. Losing entries go first, so that they cannot reappear
@@ -208,22 +245,37 @@ static void drop_obsolete(struct visit *v)
 {
     struct entries_cursor c = note_durable(v->core, &v->key);
     struct entry winner, loser;
-    bool alone = true;
+    bool alone = true, stable;
 
     if (!entries_next(&c, &winner))
         return;
     if (winner.ends_ms != 0 && !has_expired(v->core, &winner))
         is_due(v, winner.ends_ms);
-    if (resolve_undecided(v))
+    if (withdraw_legacy_claim(v))
         return;
+    stable = note_is_stable(v->core, &v->key);
     for (; entries_next(&c, &loser); alone = false)
-        if ((is_due(v, after(loser.requested_ms, NOTE_SETTLED_MS + 1)) ||
-             MUTANT(settle_at_once)) &&
-            may_drop(v, &loser))
+        if (is_due(v, after(loser.requested_ms, OUTRANKED_MS)) &&
+            (stable || MUTANT(collect_loser_early)) && may_drop(v, &loser))
             note_drop(v->core, &v->key, &loser);
     if ((alone || MUTANT(end_first)) && is_due(v, drop_time(&winner)) &&
-        is_collectable(v->core, &winner) && may_drop(v, &winner))
+        (stable || MUTANT(collect_tombstone_early)) && may_drop(v, &winner))
         note_drop(v->core, &v->key, &winner);
+}
+
+static void collect_key(struct visit *v)
+{
+    switch (kind_of(v->key.bytes, v->key.len)) {
+    case KEY_NOTE:
+        drop_obsolete(v);
+        break;
+    case KEY_LOCKS:
+        drop_abandoned_locks(v);
+        break;
+    case KEY_RECEIPT:
+        drop_expired_receipts(v);
+        break;
+    }
 }
 
 static void visit(struct core *core, const struct ordered_map_cursor *at, size_t space)
@@ -235,7 +287,7 @@ static void visit(struct core *core, const struct ordered_map_cursor *at, size_t
     memcpy(v.key.bytes, at->key, at->key_len);
     /* If the pending block changes the key, on_change() will set its timer. */
     if (!note_is_staged(core, &v.key))
-        drop_obsolete(&v);
+        collect_key(&v);
     ordered_map_schedule(state_of(core), v.key.bytes, v.key.len, v.next_ms,
                          note_value(core, note_durable(core, &v.key)).len == 0);
 }
@@ -245,8 +297,6 @@ void note_collect(struct core *core, size_t space)
     struct note_index *index = note_index_of(core);
     struct ordered_map_cursor at;
 
-    note_claims_expire(&index->claims,
-                       core_now(core) - min_u64(core_now(core), NOTE_SETTLED_MS));
     for (size_t visits = 0;; visits++) {
         index->behind = ordered_map_first_due(state_of(core), &at) <= core_wall(core);
         if (!index->behind || visits == VISITS_MAX ||
@@ -289,7 +339,10 @@ static bool on_change(struct ordered_map *state, const char *key, uint8_t key_le
     if (entries_next(&c, &loser))
         return ordered_map_schedule(state, key, key_len, 0, winner.text_len == 0);
     if (winner.text_len == 0)
-        return ordered_map_schedule(state, key, key_len, drop_time(&winner), true);
+        return ordered_map_schedule(state, key, key_len,
+                                    kind_of(key, key_len) == KEY_NOTE ? drop_time(&winner)
+                                                                      : winner.ends_ms,
+                                    true);
     return winner.ends_ms == 0 ||
            ordered_map_schedule(state, key, key_len, winner.ends_ms, false);
 }
@@ -311,7 +364,6 @@ static void destroy(void *state)
 {
     struct note_index *index = ordered_map_index(state);
 
-    note_claims_expire(&index->claims, UINT64_MAX);
     key_counts_clear(&index->filled);
     key_counts_clear(&index->emptied);
     free(index);

@@ -17,8 +17,10 @@ enum action {
     CUT_ETCD,    /* cuts the node off from etcd, or reconnects it if `amount` is 0 */
     ADMIT,       /* adds the node to the peer lists of the others */
     ISOLATE,     /* cuts the node off from its peers, but not from etcd */
+    CUT,         /* drops the messages from the node to node `amount` */
     THIN,        /* slows the links to the node */
     HEAL,        /* repairs all links */
+    SKEW,        /* advances the wall clock by `amount` ms */
     PAUSE,       /* for `amount` ms */
     /* The node stays down after these four, until START. */
     KILL,
@@ -35,6 +37,8 @@ enum action {
     NEW_EPOCH,
     ETCD,       /* `amount` is an enum sim_etcd_step */
     WRITE_NOTE, /* it expires after `amount` ms, unless that is 0 */
+    READ_NOTE,
+    FORGET_NOTE,
     CLAIM_NOTE, /* with late=fail, unless `amount` is 0 */
 };
 
@@ -151,12 +155,47 @@ static const struct step absent_loser[] = {
     {5000, KILL, A}, {80000, START, A}, {5000, END}};
 
 /* Two claims race, and both are overwritten before the third node has acknowledged them.
- * Then a node crashes before it has decided a claim with late=fail. */
+ * Then a node crashes before it has released its lock. */
 static const struct step unsettled_claims[] = {
     {8000, WRITE_NOTE, A}, {2000, PAUSE, C, 300}, {0, CLAIM_NOTE, A}, {0, CLAIM_NOTE, B},
     {100, WRITE_NOTE, B},
     {3000, ISOLATE, A}, {0, CLAIM_NOTE, A, true}, {100, KILL, A}, {0, HANG_UP, A},
     {0, HEAL}, {100, START, A}, {50000, END}};
+
+/* A note is deleted while a node is down for longer than tombstones are normally kept.
+ * The node starts before its links are up, and its callers expect the old value. */
+static const struct step revoked_voucher[] = {
+    {8000, WRITE_NOTE, B}, {2000, KILL, A}, {100, FORGET_NOTE, B},
+    {80000, ISOLATE, A}, {0, START, A}, {6000, CLAIM_NOTE, A, true}, {1500, CLAIM_NOTE, A},
+    {3000, HEAL}, {20000, END}};
+
+/* One link fails, so that locks and releases reach the third node late, by relay. */
+static const struct step cut_link[] = {
+    {8000, WRITE_NOTE, A}, {2000, CUT, A, C}, {0, CUT, C, A}, {0, CLAIM_NOTE, A, true},
+    {900, CLAIM_NOTE, B, true}, {100, CLAIM_NOTE, C, true}, {300, CLAIM_NOTE, C},
+    {20000, HEAL}, {5000, END}};
+
+/* A's clock is ahead. B writes after it has acknowledged A's lock, and A does not see that.
+ * Later A acknowledges B's lock, misses the value, and makes two PROVISIONAL writes. */
+static const struct step writes_behind_a_lock[] = {
+    {8000, WRITE_NOTE, A}, {2000, SKEW, A, 20000}, {0, PAUSE, C, 400}, {0, CLAIM_NOTE, A},
+    {200, ISOLATE, B}, {0, WRITE_NOTE, B}, {600, HEAL},
+    {6000, PAUSE, C, 400}, {0, CLAIM_NOTE, B}, {200, ISOLATE, A}, {0, CLAIM_NOTE, A},
+    {1500, CLAIM_NOTE, A}, {1500, HEAL}, {5000, END}};
+
+/* A's write loses to B's, which reaches C long after all of A's blocks. */
+#define READ_OFTEN(node)                                                       \
+    {1500, READ_NOTE, node}, {1500, READ_NOTE, node}, {1500, READ_NOTE, node}, \
+    {1500, READ_NOTE, node}, {1500, READ_NOTE, node}, {1500, READ_NOTE, node}
+static const struct step slow_winner[] = {
+    {8000, ISOLATE, C}, {0, CALLS, B, 3000}, {2000, ISOLATE, B}, {0, WRITE_NOTE, A},
+    {100, WRITE_NOTE, B}, {100, HEAL}, {0, ISOLATE, C},
+    {20000, HEAL}, {0, THIN, C}, READ_OFTEN(C), {0, END}};
+
+/* A receives B's tombstone long before A's older value reaches B. */
+static const struct step slow_loser[] = {
+    {8000, ISOLATE, A}, {0, CALLS, A, 5000}, {2000, WRITE_NOTE, A}, {100, FORGET_NOTE, B},
+    {54000, HEAL}, {0, THIN, B}, {20000, HEAL}, READ_OFTEN(B), {0, END}};
 
 /* A node forgets its peers' leases again and again, and gets calls as soon as it starts. */
 #define RESTORE_SOON {10000, RESTORE, A}, {100, START, A}
@@ -188,6 +227,11 @@ static const struct scenario {
     {&kind_cluster, 68, forked_stream, 3, NEVER_MS},
     {&kind_notes, 32, unsettled_claims, 3, 2000},
     {&kind_notes, 8, absent_loser, 3, 2000},
+    {&kind_notes, 44, revoked_voucher, 2, 2000},
+    {&kind_notes, 56, cut_link, 3, 2000},
+    {&kind_notes, 68, slow_winner, 3, 2000},
+    {&kind_notes, 80, slow_loser, 2, 2000},
+    {&kind_notes, 92, writes_behind_a_lock, 3, 2000},
     {&kind_limits, 8, repeated_restore, 3, 2000},
 };
 
@@ -325,8 +369,16 @@ static void perform(struct cluster *c, const struct step *step)
     case THIN:
         degrade_links(m, step->action);
         break;
+    case CUT:
+        trace(TRACE_WAY_CUT, m->node, step->amount);
+        c->way[m->node][step->amount].cut = 1;
+        break;
     case HEAL:
         faults_heal_network(c);
+        break;
+    case SKEW:
+        m->clock.wall_ms += step->amount;
+        trace(TRACE_CLOCK, m->clock.wall_ms, m->clock.wall_rate);
         break;
     case PAUSE:
         faults_pause(m, step->amount);
@@ -368,6 +420,12 @@ static void perform(struct cluster *c, const struct step *step)
         break;
     case WRITE_NOTE:
         sim_notes_write_quiet(m, step->amount);
+        break;
+    case READ_NOTE:
+        sim_notes_read_quiet(m);
+        break;
+    case FORGET_NOTE:
+        sim_notes_forget_quiet(m);
         break;
     case CLAIM_NOTE:
         sim_notes_claim_quiet(m, step->amount != 0);

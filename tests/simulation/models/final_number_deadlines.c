@@ -42,12 +42,9 @@ static uint64_t max_response_ms(const struct member *m, const struct msg_request
     uint64_t ms = plan->copies > 1 ? plan->copies_wait_ms : 0;
 
     if (request->verb != VERB_COUNT || sim_limits_owns_request(request))
-        ms += sim_notes_wait_ms();
+        ms += sim_notes_wait_ms(request);
     else if (plan->etcd && !m->without_etcd)
         ms += request->waits ? request->wait_ms : plan->number_wait_ms;
-    /* The commit or withdrawal of a conditional write takes a second round. */
-    if (request->compares)
-        ms *= 2;
     return ms * 10 / 9 + SLACK_MS;
 }
 

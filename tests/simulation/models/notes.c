@@ -24,16 +24,19 @@ enum {
      * use */
     VOUCHER_MS = 20 * 1000,
     VALUE_MAX = 24,
-    SETTLED_MS = 10 * 1000, /* age at which a write that lost a race is dropped */
-    DROPS_MAX = 15,         /* most entries that one write drops */
-    BURST_MAX = 8,          /* writes of one key that a node gets at once */
+    /* The manual's timeouts for a lock, and for a conditional write's confirmation. */
+    LOCK_MS = 1000,
+    CONFIRM_MS = 2000,
+    RECEIPT_MS = 10 * 60 * 1000,
+    ABANDONED_MS = 20 * 1000, /* a running node releases its locks well within this */
+    DROPS_MAX = 15,           /* most entries that one write drops */
+    BURST_MAX = 8,            /* writes of one key that a node gets at once */
 };
 
 /* A log record (OP_DROP) that deletes one write to a note, in a list of all deletions of
  * that write. */
 struct drop {
     struct archived *block;
-    bool blind; /* the node that deleted the entry had not seen all writes to its key */
     struct drop *next;
 };
 
@@ -41,23 +44,16 @@ struct put {
     struct archived *block;
     struct id id;
     uint64_t rank, ends_ms, stamp_ms;
-    /* highest rank (logical timestamp of a write) that the writing node had seen for the
-     * key */
-    uint64_t seen_rank;
     uint64_t written_ms; /* by the simulator's clock */
-    uint64_t dropped_ms; /* when it was first dropped, or UINT64_MAX */
+    struct held seen;    /* the blocks that its writer had applied */
     /* index of the entry that was the key's value for the writer; -1 if there was none */
     int64_t base;
-    bool is_claim;
-    bool is_undo;       /* it holds the old value for the claim that follows it */
-    bool has_undo;      /* it is a claim with late=fail */
-    bool has_successor; /* a claim over this entry, `successor`, got FINAL */
+    bool is_conditional;
+    bool is_claim;      /* it is conditional, but was written without the lock */
+    bool has_successor; /* a conditional write over this entry, `successor`, got FINAL */
     struct id successor;
     uint8_t len;
     char value[VALUE_MAX];
-    /* bit mask of the nodes that saw a later-ordered write to the key override this
-     * one */
-    uint32_t outranked_at;
     struct drop *drops;
 };
 
@@ -81,19 +77,23 @@ struct value {
     char text[VALUE_MAX];
 };
 
+struct write {
+    struct msg_request request;
+    unsigned submitted, refused; /* attempts */
+};
+
 struct sim_notes {
     struct cluster *cluster;
     struct rng rng;
-    struct key key[KEYS];
+    struct key key[KEYS], locks[KEYS];
     struct value *values;
     unsigned written;
-    struct idmap write_ids;    /* index in `expected` of each write */
-    struct msg_text *expected; /* the values that conditional writes expect */
+    struct idmap write_ids; /* index in `writes` of each write */
+    struct write *writes;
     size_t write_count;
     /* The process that each member was last seen to run, and since when. */
     struct {
         uint64_t run, since_ms, held_up_ms;
-        uint64_t down_ms; /* when it was last seen not to run */
     } up[MEMBERS_MAX];
 };
 
@@ -129,8 +129,17 @@ static struct put *find_put(struct key *key, const struct id *id, const struct i
     return NULL;
 }
 
+static struct write *write_of(const struct sim_notes *n, const struct id *id)
+{
+    const int64_t index = idmap_get(&n->write_ids, id);
+
+    if (index < 0)
+        broken("a block has a value that no request wrote");
+    return &n->writes[index];
+}
+
 static void add_drop(struct key *key, const struct archive *a, struct archived *block,
-                     const struct op *op, const struct held *seen, uint64_t now_ms)
+                     const struct op *op)
 {
     struct drop *drop = must_alloc(malloc(sizeof *drop));
     struct id stream;
@@ -141,11 +150,7 @@ static void add_drop(struct key *key, const struct archive *a, struct archived *
     if (put == NULL)
         broken("a note is written over that nobody wrote");
     *drop = (struct drop){.block = block, .next = put->drops};
-    for (size_t i = 0; i < key->count; i++)
-        drop->blind = drop->blind || (key->puts[i].block != block &&
-                                      !held_has(a, seen, key->puts[i].block));
     put->drops = drop;
-    put->dropped_ms = min_u64(put->dropped_ms, now_ms);
     if (key->dropped++ == 0)
         key->base = put - key->puts;
 }
@@ -189,31 +194,24 @@ static void check_sequential(const struct sim_notes *n, const struct key *key,
     const bool may_have_expired =
         base != NULL && base->ends_ms != 0 &&
         (base->ends_ms <= put->stamp_ms || n->cluster->plan.has[CLUSTER_clock]);
-    const struct msg_text *expected;
-    const int64_t write = idmap_get(&n->write_ids, &put->id);
+    const struct msg_text *expected = &write_of(n, &put->id)->request.old;
 
-    for (const struct put *p = key->puts; p < put - put->has_undo; p++)
+    for (const struct put *p = key->puts; p < put; p++)
         if (key->dropped < DROPS_MAX &&
             is_live_in(n->cluster->archive, seen, put->block, p))
             broken("a write leaves an entry that its node had seen");
-    /* A claim on an unset key has rank 1 if its node may have missed writes. */
-    if (put->seen_rank >= put->rank &&
-        !(put->is_claim && put->rank == 1 && may_have_expired))
+    if (base != NULL &&
+        (base->rank > put->rank || (base->rank == put->rank && !base->is_claim)))
         broken("a note does not rank above all that its node saw");
-    if (put->has_undo && base != NULL &&
-        (!holds(base, &(struct msg_text){put[-1].value, put[-1].len}) ||
-         base->ends_ms != put[-1].ends_ms))
-        broken("a withdrawal would not restore the old value and its expiry time");
-    if (!put->is_claim)
+    if (!put->is_conditional)
         return;
-    expected = &n->expected[write];
     if (base != NULL ? !holds(base, expected) && (expected->len > 0 || !may_have_expired)
                      : expected->len > 0)
         broken("a conditional write replaces a value that it did not expect");
 }
 
-static void add_put(const struct sim_notes *n, struct key *key, struct archived *block,
-                    const struct op *op, const struct held *seen, uint64_t stamp_ms)
+static struct put *add_put(const struct sim_notes *n, struct key *key,
+                           struct archived *block, const struct op *op, uint64_t stamp_ms)
 {
     const int64_t base = key->dropped > 0 ? key->base : -1;
     struct put *put;
@@ -228,40 +226,12 @@ static void add_put(const struct sim_notes *n, struct key *key, struct archived 
                         .rank = (uint64_t)op->before,
                         .ends_ms = (uint64_t)op->value,
                         .stamp_ms = stamp_ms,
-                        .seen_rank = base >= 0 ? key->puts[base].rank : 0,
                         .written_ms = n->cluster->now_ms,
-                        .dropped_ms = UINT64_MAX,
                         .base = base,
-                        .is_undo = idmap_get(&n->write_ids, &op->id) < 0,
                         .is_claim = op->kind == OP_CLAIM,
                         .len = op->text_len};
     memcpy(put->value, op->text, op->text_len);
-    if (put->is_undo)
-        return;
-    put->has_undo = put > key->puts && put[-1].is_undo && put[-1].block == block;
-    check_sequential(n, key, put, seen);
-    key->dropped = 0;
-}
-
-static void on_entry(void *arg, struct archived *block, const struct op *op,
-                     const struct held *seen, uint64_t stamp_ms)
-{
-    struct sim_notes *n = arg;
-    const struct archive *a = n->cluster->archive;
-    struct key *key;
-
-    /* A node that lags also forgets note 0 under the caller's other spellings. */
-    if (op->key_len > 5 && memcmp(op->key, "n000", 5) == 0 && op->key[5] != '4' &&
-        (op->kind == OP_DROP || op->text_len == 0))
-        return;
-    key = &n->key[key_number(op->key, op->key_len)];
-    if (key->block != block)
-        key->dropped = 0;
-    key->block = block;
-    if (op->kind == OP_DROP)
-        add_drop(key, a, block, op, seen, n->cluster->now_ms);
-    else
-        add_put(n, key, block, op, seen, stamp_ms);
+    return put;
 }
 
 /* ---- expected values ---- */
@@ -302,41 +272,84 @@ static struct put *current_put(const struct archive *a, const struct held *held,
     return first;
 }
 
-/* Returns true if the overridden write `put` may legitimately be visible again: a write
- * that overrode it was withdrawn, or deleted by a node that had not seen all writes to
- * the key. */
-static bool was_uncovered(const struct member *m, const struct key *key,
-                          const struct put *put)
+/* Returns true if any node was cloned or resumed from a snapshot. One of two machines
+ * with the same key may then acknowledge a write that the other never sees. */
+static bool is_any_copied(const struct cluster *c)
 {
-    const struct archive *a = m->cluster->archive;
-
-    for (size_t i = 0; i < key->count; i++)
-        for (const struct drop *d = key->puts[i].drops; d != NULL; d = d->next)
-            if ((d->blind || key->puts[i].has_undo) &&
-                held_has(a, &m->ledger.seen, d->block) &&
-                compare_puts(a, &key->puts[i], put) > 0)
-                return true;
+    for (unsigned i = 0; i < c->plan.nodes; i++)
+        if (c->copied[i])
+            return true;
     return false;
 }
 
-/* Checks that an overwritten value does not reappear: an entry that `m` has once seen
- * outranked must never become the current one there. */
-static void check_no_resurrection(const struct member *m, struct key *key,
-                                  const struct put *current)
+/* Returns true if the entry's node has lost data, and so may have ignored blocks that it
+ * had acknowledged, or failed to report its own. */
+static bool is_from_restored_node(const struct cluster *c, const struct put *put)
 {
-    const struct archive *a = m->cluster->archive;
-    const uint32_t bit = UINT32_C(1) << m->index;
-
-    if (current != NULL && (current->outranked_at & bit) != 0 && !m->amnesia &&
-        !was_uncovered(m, key, current))
-        broken("a note that was written over has come back");
-    for (size_t i = 0; i < key->count; i++)
-        if (&key->puts[i] != current && is_live(a, &m->ledger.seen, &key->puts[i]))
-            key->puts[i].outranked_at |= bit;
+    return put != NULL &&
+           c->member[archive_stream(c->archive, put->block->stream)->node]->amnesia;
 }
 
-/* Checks that a node withdraws the undecided claims that a crash has left behind. */
-static void check_decided(struct member *m, const struct key *key)
+static bool has_seen(const struct archive *a, const struct put *put,
+                     const struct put *earlier)
+{
+    return earlier < put &&
+           (earlier->block == put->block || held_has(a, &put->seen, earlier->block));
+}
+
+/* Returns the write that wins if drops are disregarded: the highest of those that no other
+ * write in `held` has seen. */
+static const struct put *latest_put(const struct archive *a, const struct held *held,
+                                    const struct key *key)
+{
+    const struct put *latest = NULL;
+
+    for (size_t i = key->count; i > 0; i--) {
+        const struct put *put = &key->puts[i - 1];
+        bool wins = (latest == NULL || compare_puts(a, put, latest) > 0) &&
+                    held_has(a, held, put->block);
+
+        for (size_t j = i; j < key->count && wins; j++)
+            wins = !has_seen(a, &key->puts[j], put) ||
+                   !held_has(a, held, key->puts[j].block);
+        if (wins)
+            latest = put;
+    }
+    return latest;
+}
+
+/* Returns true if the entry is a value that has not expired by `wall_ms`. */
+static bool has_value(const struct put *put, uint64_t wall_ms)
+{
+    return put != NULL && put->len > 0 && (put->ends_ms == 0 || put->ends_ms > wall_ms);
+}
+
+/* Checks that garbage collection has neither removed a value nor uncovered an old one. */
+static void check_collection(const struct member *m, const struct key *key,
+                             const struct put *current)
+{
+    const struct cluster *c = m->cluster;
+    const struct put *latest = latest_put(c->archive, &m->ledger.seen, key);
+    /* If clocks jump, any expiry time may have passed at the node that collects. */
+    const uint64_t wall_ms =
+        c->plan.has[CLUSTER_clock] ? UINT64_MAX : member_time(m).wall_ms;
+
+    if (latest == current ||
+        (!has_value(latest, wall_ms) && !has_value(current, wall_ms)))
+        return;
+    /* The node merely lags: it has a write, but not an earlier drop of a higher entry. */
+    if (current != NULL && current->drops != NULL &&
+        compare_puts(c->archive, current, latest) > 0)
+        return;
+    if (!m->amnesia && !is_any_copied(c) && !is_from_restored_node(c, current) &&
+        !is_from_restored_node(c, latest))
+        broken("garbage collection changes a note from \"%.*s\" to \"%.*s\"", latest->len,
+               latest->value, current != NULL ? current->len : 0,
+               current != NULL ? current->value : "");
+}
+
+/* Checks that a node releases the locks that a crash has left behind. */
+static void check_released(struct member *m, const struct key *key)
 {
     const struct cluster *c = m->cluster;
     struct sim_notes *n = c->notes;
@@ -350,29 +363,118 @@ static void check_decided(struct member *m, const struct key *key)
     if (c->plan.has[CLUSTER_clock] || c->plan.has[CLUSTER_full] || m->amnesia ||
         c->copied[m->node] || key->count == 0)
         return;
-    deadline_ms = UINT64_C(2) * SETTLED_MS + m->held_up_ms - n->up[m->index].held_up_ms;
+    deadline_ms = ABANDONED_MS + m->held_up_ms - n->up[m->index].held_up_ms;
     for (const struct put *put = key->puts; put < key->puts + key->count; put++)
-        if (put->has_undo &&
-            archive_stream(c->archive, put->block->stream)->node == m->node &&
+        if (archive_stream(c->archive, put->block->stream)->node == m->node &&
             max_u64(put->written_ms, n->up[m->index].since_ms) + deadline_ms <
                 c->now_ms &&
-            is_live(c->archive, &m->ledger.seen, put) &&
-            is_live(c->archive, &m->ledger.seen, put - 1))
-            broken("a write with late=fail is neither committed nor withdrawn");
+            is_live(c->archive, &m->ledger.seen, put))
+            broken("a lock outlasts its request");
 }
 
 static void check_read(struct member *m, unsigned number, const struct msg_text *text)
 {
     struct key *key = &m->cluster->notes->key[number];
     const struct put *put = current_put(m->cluster->archive, &m->ledger.seen, key);
-    const bool is_empty =
-        put == NULL || (put->ends_ms != 0 && put->ends_ms <= member_time(m).wall_ms);
-    const size_t len = is_empty ? 0 : put->len;
+    const size_t len = has_value(put, member_time(m).wall_ms) ? put->len : 0;
 
     if (text->len != len || (len > 0 && memcmp(text->bytes, put->value, len) != 0))
         broken("note %u is read as \"%.*s\", and \"%.*s\" was written last", number,
                text->len, text->bytes, (int)len, len > 0 ? put->value : "");
-    check_no_resurrection(m, key, put);
+    check_collection(m, key, put);
+}
+
+/* ---- checks of new blocks ---- */
+
+/* Returns true if the claim builds on `mine` or on a later write that is no claim. */
+static bool builds_on_later(const struct archive *a, const struct key *key,
+                            const struct put *claim, const struct put *mine)
+{
+    while (claim->is_claim && claim->base >= 0)
+        claim = &key->puts[claim->base];
+    return !claim->is_claim && compare_puts(a, claim, mine) >= 0;
+}
+
+/* Checks a conditional write that had the lock against a concurrent write, which must not
+ * come between it and the value that it expected, or replace it based on an older value. */
+static void check_atomic(const struct archive *a, const struct key *key,
+                         const struct put *locked, const struct put *other)
+{
+    if (!locked->is_conditional || locked->is_claim)
+        return;
+    if (other->is_conditional && !other->is_claim)
+        broken("two conditional writes hold the lock at once");
+    if (!other->is_conditional && compare_puts(a, other, locked) < 0)
+        broken("a conditional write replaces a value that it has not seen");
+    if (other->is_claim && compare_puts(a, other, locked) > 0 &&
+        !builds_on_later(a, key, other, locked))
+        broken("a conditional write with the lock loses to one without");
+}
+
+static void check_concurrent(const struct cluster *c, const struct key *key,
+                             const struct put *put)
+{
+    if (is_from_restored_node(c, put) || is_any_copied(c))
+        return;
+    for (const struct put *earlier = key->puts; earlier < put; earlier++) {
+        if (has_seen(c->archive, put, earlier) || earlier->block->nodes == 0 ||
+            is_from_restored_node(c, earlier))
+            continue;
+        check_atomic(c->archive, key, put, earlier);
+        check_atomic(c->archive, key, earlier, put);
+    }
+}
+
+static void on_value(const struct sim_notes *n, struct key *key, struct put *put,
+                     const struct held *seen)
+{
+    const struct write *write = write_of(n, &put->id);
+
+    if (write->refused == write->submitted)
+        broken("a write takes effect after its refusal");
+    if (write->request.late_fails && put->is_claim)
+        broken("a write with late=fail takes effect without the lock");
+    if (put->base >= 0 && id_equal(&key->puts[put->base].id, &put->id))
+        broken("a retry is written again");
+    held_copy(&put->seen, seen);
+    put->is_conditional = write->request.compares;
+    check_sequential(n, key, put, seen);
+    check_concurrent(n->cluster, key, put);
+    key->dropped = 0;
+}
+
+/* Returns the values or the locks that the op changes, or NULL for any other op. */
+static struct key *key_of_op(struct sim_notes *n, const struct op *op)
+{
+    enum { NAME_LEN = 4, OF = NAME_LEN + 1 };
+    const size_t of_len = op->key_len > OF ? strnlen(op->key + OF, op->key_len - OF) : 0,
+                 len = of_len > 0 ? OF + of_len : NAME_LEN;
+
+    /* A node that lags also forgets note 0 under the caller's other spellings. */
+    if (of_len > 0 && op->key[OF] != '4' && (op->kind == OP_DROP || op->text_len == 0))
+        return NULL;
+    if (op->key_len == len)
+        return &n->key[key_number(op->key, len)];
+    return op->key_len == OF + of_len + 1 ? &n->locks[key_number(op->key, len)] : NULL;
+}
+
+static void on_entry(void *arg, struct archived *block, const struct op *op,
+                     const struct held *seen, uint64_t stamp_ms)
+{
+    struct sim_notes *n = arg;
+    struct key *key = key_of_op(n, op);
+
+    if (key == NULL)
+        return;
+    if (key->block != block)
+        key->dropped = 0;
+    key->block = block;
+    if (op->kind == OP_DROP)
+        add_drop(key, n->cluster->archive, block, op);
+    else if (op->key[op->key_len - 1] == '\0')
+        add_put(n, key, block, op, stamp_ms);
+    else
+        on_value(n, key, add_put(n, key, block, op, stamp_ms), seen);
 }
 
 /* ---- response checks ---- */
@@ -408,24 +510,6 @@ static bool is_lost(const struct member *m, const struct put *put)
     return true;
 }
 
-/* Returns true if any node was cloned or resumed from a snapshot. One of two machines
- * with the same key may then acknowledge a write that the other never sees. */
-static bool is_any_copied(const struct cluster *c)
-{
-    for (unsigned i = 0; i < c->plan.nodes; i++)
-        if (c->copied[i])
-            return true;
-    return false;
-}
-
-static bool has_any_lost_a_disk(const struct cluster *c)
-{
-    for (unsigned i = 0; i < c->plan.nodes; i++)
-        if (c->member[i]->amnesia)
-            return true;
-    return false;
-}
-
 static bool was_dropped_by(const struct put *put, const struct archived *block)
 {
     for (const struct drop *d = put->drops; d != NULL; d = d->next)
@@ -453,15 +537,13 @@ static void check_peers_agree(const struct member *m, struct key *key,
             continue;
         read = current_put(c->archive, &other->ledger.seen, key);
         /* With clock skew, a write that another node has already deleted may be ordered
-         * after a newer write, and so hide it. So may a claim whose withdrawal is still
-         * on its way to the peer. */
-        if (read != NULL && read->drops != NULL &&
-            (c->plan.has[CLUSTER_clock] || read->has_undo))
+         * after a newer write, and so hide it. */
+        if (read != NULL && read->drops != NULL && c->plan.has[CLUSTER_clock])
             continue;
         /* A node that has lost its disk no longer reports its last writes, which may
          * still reach a peer after that peer's acknowledgement. */
         if (read != NULL && !held_has(c->archive, &m->ledger.seen, read->block) &&
-            c->member[archive_stream(c->archive, read->block->stream)->node]->amnesia)
+            is_from_restored_node(c, read))
             continue;
         if (read != NULL && read != mine &&
             is_live(c->archive, &other->ledger.seen, mine) &&
@@ -470,15 +552,7 @@ static void check_peers_agree(const struct member *m, struct key *key,
     }
 }
 
-/* Returns true if a claim that got FINAL may have been undone, because its node lost the
- * commit together with its disk. */
-static bool may_have_lost_commit(const struct cluster *c, const struct put *put)
-{
-    return put->has_undo &&
-           c->member[archive_stream(c->archive, put->block->stream)->node]->amnesia;
-}
-
-/* Checks that no two claims over the same entry get FINAL. */
+/* Checks that no two conditional writes over the same entry get FINAL. */
 static void check_single_successor(const struct member *m, struct key *key,
                                    const struct put *mine)
 {
@@ -492,24 +566,6 @@ static void check_single_successor(const struct member *m, struct key *key,
     base->successor = mine->id;
 }
 
-/* Checks that a claim on an unset key does not hide a value that was stored well before, or while its node was down. */
-static void check_was_unset(const struct member *m, const struct key *key,
-                            const struct put *mine)
-{
-    const uint64_t down_ms = m->cluster->notes->up[m->index].down_ms,
-                   known_ms =
-                       max_u64(mine->written_ms - min_u64(mine->written_ms, SETTLED_MS),
-                               down_ms < mine->written_ms ? down_ms : 0);
-
-    for (const struct put *put = key->puts; put < mine; put++)
-        if (put->len > 0 && put->ends_ms == 0 && put->written_ms < known_ms &&
-            compare_puts(m->cluster->archive, mine, put) > 0 && mine->rank > 1 &&
-            !put->has_undo &&
-            held_has(m->cluster->archive, &m->ledger.seen, put->block) &&
-            put->dropped_ms > mine->written_ms && !is_any_copied(m->cluster))
-            broken("a write for an unset note replaces a value, and is FINAL");
-}
-
 static void check_single_winner(struct member *m, struct key *key,
                                 const struct msg_request *request)
 {
@@ -519,40 +575,9 @@ static void check_single_winner(struct member *m, struct key *key,
     /* A node that lost its disk may let a second caller claim the same write-once key
      * (voucher). */
     if (winner != NULL && !id_equal(&winner->id, &request->id) && !is_lost(m, winner) &&
-        !m->amnesia && !is_any_copied(m->cluster) &&
-        !may_have_lost_commit(m->cluster, winner))
+        !m->amnesia && !is_any_copied(m->cluster))
         broken("two have the same voucher, and both heard FINAL");
     key->winner = mine - key->puts;
-}
-
-/* Checks that a conditional write did not win despite an unconditional write that is
- * newer than the value it expected. */
-static void check_conditional_write(const struct member *m, const struct key *key,
-                                    const struct put *mine)
-{
-    if (!is_live(m->cluster->archive, &m->ledger.seen, mine))
-        return;
-    /* A claim with late=fail is decided before its response. Meanwhile a write may arrive
-     * that its node had not reported, because the node has a clone or had lost it. */
-    if (mine->has_undo && (is_any_copied(m->cluster) || has_any_lost_a_disk(m->cluster)))
-        return;
-    for (size_t i = 0; i < key->count; i++) {
-        const struct put *put = &key->puts[i];
-
-        if (put != mine && !put->is_claim && !put->is_undo &&
-            put->rank > mine->seen_rank &&
-            is_live(m->cluster->archive, &m->ledger.seen, put))
-            broken("a note takes the place of one that its writer did not mean");
-    }
-}
-
-/* Returns true if a write that lost a race may have been garbage-collected before its
- * response was sent. That happens if the clock jumps, or if the node is paused for a long
- * time. */
-static bool may_be_dropped(const struct member *m, const struct put *mine)
-{
-    return m->cluster->plan.has[CLUSTER_clock] ||
-           (mine != NULL && mine->stamp_ms + SETTLED_MS < member_time(m).wall_ms);
 }
 
 /* Checks that the value in the response to a write is durable on its node. It need not be
@@ -568,33 +593,45 @@ static void check_durable(const struct member *m, const struct key *key,
         broken("a response reveals a value that is not durable");
 }
 
-/* Returns true if `mine` is committed, or an entry of the same claim that outranks it. A
- * claim has several entries if it was resent to a restored node. */
-static bool is_committed(const struct member *m, const struct key *key,
-                         const struct put *mine)
+/* Returns the request's last value that `m` has applied, or NULL. */
+static const struct put *applied_put(const struct member *m, const struct key *key,
+                                     const struct id *id)
 {
-    const struct archive *a = m->cluster->archive;
-
-    for (const struct put *put = key->puts; put <= mine; put++)
-        if (id_equal(&put->id, &mine->id) && put->has_undo && put->rank >= mine->rank &&
-            is_live(a, &m->ledger.seen, put) && !is_live(a, &m->ledger.seen, put - 1))
-            return true;
-    return false;
+    for (size_t i = key->count; i > 0; i--)
+        if (id_equal(&key->puts[i - 1].id, id) &&
+            held_has(m->cluster->archive, &m->ledger.seen, key->puts[i - 1].block))
+            return &key->puts[i - 1];
+    return NULL;
 }
 
-static void check_late_fails(const struct member *m, const struct key *key,
-                             const struct put *mine, const struct msg_response *response)
+/* Checks that no attempt of a refused conditional write has logged a value. on_value()
+ * checks that none does later. */
+static void check_refusal(const struct member *m, const struct msg_request *request,
+                          const struct put *mine)
 {
-    const struct archive *a = m->cluster->archive;
+    const struct cluster *c = m->cluster;
+    struct write *write = write_of(c->notes, &request->id);
 
-    if (response->status == STATUS_PROVISIONAL)
-        broken("a write with late=fail is PROVISIONAL");
-    if (mine == NULL || !mine->has_undo || !is_live(a, &m->ledger.seen, mine))
+    write->refused++;
+    if (!request->compares || mine == NULL)
         return;
-    if (response->status == STATUS_FINAL && !is_committed(m, key, mine))
-        broken("a write with late=fail is FINAL, but a crash would withdraw it");
-    if (response->refusal == REFUSAL_WITHDRAWN)
-        broken("a write is said to be withdrawn, and is still stored");
+    /* An idempotency key is remembered for a limited time. */
+    if (request->shared && write->submitted > 1 &&
+        (c->plan.has[CLUSTER_clock] ||
+         mine->written_ms + RECEIPT_MS * 9 / 10 < c->now_ms))
+        return;
+    broken("a refused write has taken effect");
+}
+
+void sim_notes_on_request(struct member *m, struct msg_request *request, bool is_retry)
+{
+    if (request->verb != VERB_REMEMBER && request->verb != VERB_FORGET)
+        return;
+    if (m->cluster->notes == NULL)
+        return;
+    write_of(m->cluster->notes, &request->id)->submitted++;
+    /* Workers mark their retries. API clients only repeat their idempotency key. */
+    request->resent = is_retry && !request->shared;
 }
 
 void sim_notes_on_response(struct member *m, const struct msg_request *request,
@@ -603,7 +640,7 @@ void sim_notes_on_response(struct member *m, const struct msg_request *request,
     struct cluster *c = m->cluster;
     const unsigned number = key_number(request->name, request->name_len);
     struct key *key = &c->notes->key[number];
-    const struct put *mine = find_put(key, &request->id, NULL, NULL, 0);
+    const struct put *mine = applied_put(m, key, &request->id);
 
     if (!id_equal(&response->id, &request->id))
         broken("an answer has another id than its question");
@@ -612,32 +649,31 @@ void sim_notes_on_response(struct member *m, const struct msg_request *request,
     check_durable(m, key, &response->text);
     if (status_has_number(response->status) && mine == NULL && m->peer_count > 0)
         broken("a write succeeds, and no block has it");
-    if (request->late_fails)
-        check_late_fails(m, key, mine, response);
-    if (response->status == STATUS_DENIED && number >= PLAIN && mine != NULL &&
-        current_put(c->archive, &m->ledger.seen, key) == mine)
-        broken("a voucher is refused to the caller who has it");
-    if (response->status == STATUS_UNKNOWN && number >= PLAIN && !request->late_fails &&
-        c->plan.copies <= 1 && !may_be_dropped(m, mine))
-        broken("a node does not know who has a voucher");
+    if (request->late_fails && response->status == STATUS_PROVISIONAL)
+        broken("a write with late=fail is PROVISIONAL");
+    if (response->status == STATUS_DENIED || response->status == STATUS_UNAVAILABLE)
+        check_refusal(m, request, mine);
+    if (response->status == STATUS_UNKNOWN && !request->late_fails &&
+        c->plan.copies <= 1 && write_of(c->notes, &request->id)->submitted == 1)
+        broken("a node does not know the outcome of a first attempt");
     if (response->status != STATUS_FINAL || mine == NULL)
         return;
     c->figures->notes_final++;
     check_stored_on_all(m, key, &request->id);
     check_peers_agree(m, key, mine);
-    if (request->compares && mine->seen_rank > 0)
-        check_conditional_write(m, key, mine);
+    if (mine->is_claim)
+        broken("a conditional write is FINAL without the lock");
     if (request->compares && mine->base >= 0)
         check_single_successor(m, key, mine);
-    else if (request->compares)
-        check_was_unset(m, key, mine);
     if (number >= PLAIN)
         check_single_winner(m, key, request);
 }
 
-uint64_t sim_notes_wait_ms(void)
+uint64_t sim_notes_wait_ms(const struct msg_request *request)
 {
-    return AGREE_MS;
+    if (request->verb != VERB_REMEMBER && request->verb != VERB_FORGET)
+        return AGREE_MS;
+    return LOCK_MS + (request->compares ? CONFIRM_MS : AGREE_MS);
 }
 
 /* ---- callers ---- */
@@ -679,6 +715,7 @@ static void draw_write(struct sim_notes *n, unsigned number,
 {
     request->verb = VERB_REMEMBER;
     request->text = new_value(n);
+    request->shared = rng_chance(&n->rng, 1, 3);
     if (number >= PLAIN) {
         request->compares = true;
         request->late_fails = number % 2 == 1;
@@ -688,23 +725,26 @@ static void draw_write(struct sim_notes *n, unsigned number,
         request->verb = VERB_FORGET;
     else if (rng_chance(&n->rng, 1, 3))
         request->for_ms = rng_wide(&n->rng, 1000, UINT64_C(120) * 1000);
-    if (current != NULL && request->verb == VERB_REMEMBER && rng_chance(&n->rng, 1, 4)) {
+    if (current != NULL && request->verb == VERB_REMEMBER &&
+        rng_chance(&n->rng, number + 1, QUIET + 1)) {
         request->compares = true;
         request->late_fails = rng_chance(&n->rng, 1, 3);
         request->old = copy_value(n, current);
     }
+    /* Some writes keep the value, so that a comparison succeeds although it was overtaken. */
+    if (current != NULL && rng_chance(&n->rng, 1, 10))
+        request->text = copy_value(n, current);
 }
 
 static void ask(struct sim_notes *n, struct member *m, const struct msg_request *request)
 {
     const struct key *key = &n->key[key_number(request->name, request->name_len)];
 
-    n->expected =
-        must_alloc(realloc(n->expected, (n->write_count + 1) * sizeof *n->expected));
-    n->expected[n->write_count] = request->old;
+    n->writes = must_alloc(realloc(n->writes, (n->write_count + 1) * sizeof *n->writes));
+    n->writes[n->write_count] = (struct write){.request = *request};
     idmap_set(&n->write_ids, &request->id, n->write_count++);
     load_ask(m, request);
-    /* Random crashes rarely fall between a write and its commit or withdrawal. Only the
+    /* Random crashes rarely fall between a lock and its release. Only the
      * first claims of a voucher are written at all. */
     if (request->late_fails && cluster_has(n->cluster, CLUSTER_kill) && member_runs(m) &&
         !simdisk_armed(m->disk) && rng_chance(&n->rng, 1, key->count == 0 ? 2 : 20))
@@ -769,10 +809,10 @@ static void read_and_write(struct sim_notes *n, struct member *m, unsigned numbe
         node_get(m->process, &request, &response);
         if (status_has_number(response.status)) {
             check_read(m, number, &response.text);
-            check_decided(m, &n->key[number]);
-            check_decided(m,
-                          &n->key[PLAIN + rng_below(&n->rng, 1 + c->now_ms / VOUCHER_MS) %
-                                              VOUCHERS]);
+            check_released(m, &n->locks[number]);
+            check_released(
+                m, &n->locks[PLAIN +
+                             rng_below(&n->rng, 1 + c->now_ms / VOUCHER_MS) % VOUCHERS]);
         }
     }
     c->figures->notes++;
@@ -797,9 +837,6 @@ void sim_notes_call(struct cluster *c)
     struct sim_notes *n = c->notes;
     const unsigned number = draw_key(n);
 
-    for (unsigned i = 0; i < c->plan.nodes; i++)
-        if (!member_runs(c->member[i]))
-            n->up[i].down_ms = c->now_ms;
     for (uint64_t i = rng_chance(&n->rng, 1, 4) ? 5 : 1; i > 0; i--)
         read_and_write(n, c->member[rng_below(&n->rng, c->plan.nodes)], number);
     sim_generic_call(c, &n->rng);
@@ -823,6 +860,19 @@ void sim_notes_write_quiet(struct member *m, uint64_t for_ms)
 
     request.text = new_value(n);
     request.for_ms = for_ms;
+    ask(n, m, &request);
+}
+
+void sim_notes_read_quiet(struct member *m)
+{
+    read_and_write(m->cluster->notes, m, QUIET);
+}
+
+void sim_notes_forget_quiet(struct member *m)
+{
+    struct sim_notes *n = m->cluster->notes;
+    const struct msg_request request = make_request(n, VERB_FORGET, QUIET);
+
     ask(n, m, &request);
 }
 
@@ -881,6 +931,7 @@ struct sim_notes *sim_notes_new(struct cluster *c)
 static void key_clear(struct key *key)
 {
     for (size_t i = 0; i < key->count; i++) {
+        held_clear(&key->puts[i].seen);
         while (key->puts[i].drops != NULL) {
             struct drop *next = key->puts[i].drops->next;
 
@@ -895,8 +946,10 @@ void sim_notes_free(struct sim_notes *n)
 {
     if (n == NULL)
         return;
-    for (size_t i = 0; i < KEYS; i++)
+    for (size_t i = 0; i < KEYS; i++) {
         key_clear(&n->key[i]);
+        key_clear(&n->locks[i]);
+    }
     while (n->values != NULL) {
         struct value *next = n->values->next;
 
@@ -904,6 +957,6 @@ void sim_notes_free(struct sim_notes *n)
         n->values = next;
     }
     idmap_clear(&n->write_ids);
-    free(n->expected);
+    free(n->writes);
     free(n);
 }

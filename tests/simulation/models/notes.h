@@ -4,10 +4,12 @@
  *   - A write that gets FINAL is stored on every node.
  *   - Of several conditional writes that expect the same old value, at most one gets
  *     FINAL.
- *   - An overwritten value never reappears, unless the later write is withdrawn.
+ *   - No block has the value of a conditional write that was refused.
+ *   - A FINAL conditional write directly follows the value that it expected.
+ *   - A node reads what it would read without garbage collection.
  *   - A write sees all earlier writes of its node, also those in the same block, and no
  *     response reveals a value before it is durable.
- *   - A write with late=fail gets FINAL or is withdrawn, also across a crash. */
+ *   - A write with late=fail is never PROVISIONAL, and no lock outlasts its request. */
 #ifndef SIMULATION_MODELS_NOTES_H
 #define SIMULATION_MODELS_NOTES_H
 #include "tests/simulation/cluster/cluster.h"
@@ -33,10 +35,15 @@ void sim_notes_on_start(struct member *m);
 void sim_notes_write_quiet(struct member *m, uint64_t for_ms);
 /* Writes that note on the condition that it still has the value which `m` sees. */
 void sim_notes_claim_quiet(struct member *m, bool late_fails);
+/* Read or delete that note. */
+void sim_notes_read_quiet(struct member *m);
+void sim_notes_forget_quiet(struct member *m);
+/* Call before any request is submitted; `is_retry` if it has been submitted before. */
+void sim_notes_on_request(struct member *m, struct msg_request *request, bool is_retry);
 void sim_notes_on_response(struct member *m, const struct msg_request *request,
                            const struct msg_response *response);
 /* Returns how long a response may take, not counting the wait for copies on other
  * nodes. */
-uint64_t sim_notes_wait_ms(void);
+uint64_t sim_notes_wait_ms(const struct msg_request *request);
 
 #endif

@@ -69,6 +69,19 @@ Test(ctl_verdict, overdue_final_numbers_are_reported)
         what, "FINAL numbers are overdue although etcd works: 3 counters are waiting");
 }
 
+Test(ctl_verdict, retained_keys_are_reported_before_they_reach_their_limit)
+{
+    char what[512];
+
+    cr_expect_eq(with_status("{\"retained\": {\"keys\": 750, \"max\": 1000}}", what),
+                 VERDICT_OK);
+    cr_expect_eq(with_status("{\"retained\": {\"keys\": 751, \"max\": 1000}}", what),
+                 VERDICT_ATTENTION);
+    cr_expect_not_null(strstr(what, "new notes will be refused"), "%s", what);
+    with_status("{\"retained\": {\"keys\": 1000, \"max\": 1000}}", what);
+    cr_expect_not_null(strstr(what, "new notes are UNAVAILABLE"), "%s", what);
+}
+
 Test(ctl_verdict, a_node_that_no_peer_can_reach_says_so)
 {
     char what[512];

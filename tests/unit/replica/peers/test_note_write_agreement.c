@@ -5,6 +5,7 @@
 #include <criterion/criterion.h>
 #include <string.h>
 
+#include "replica/core/capacity.h"
 #include "replica/core/core.h"
 #include "tests/lib/cluster.h"
 #include "tests/lib/history.h"
@@ -57,6 +58,15 @@ static struct cluster *start_cluster(uint64_t seed)
     return c;
 }
 
+/* A reordered message is retransmitted only after a second. */
+static struct cluster *start_orderly_cluster(void)
+{
+    struct cluster *c = start_cluster(1);
+
+    cluster_keep_order(c);
+    return c;
+}
+
 static void set_isolated(struct cluster *c, size_t node, bool isolated)
 {
     for (size_t i = 0; i < NODES; i++) {
@@ -96,7 +106,7 @@ static unsigned count_winners(uint64_t seed, unsigned loss_percent)
         completion_id[i] = remember(c, i, "mine", true);
         cluster_run(c, seed % 7);
     }
-    cluster_run(c, 600);
+    cluster_run(c, 3100);
     for (size_t i = 0; i < NODES; i++) {
         cr_expect_neq(status(c, i, completion_id[i]), 0);
         final += status(c, i, completion_id[i]) == STATUS_FINAL;
@@ -146,7 +156,7 @@ Test(agreement, an_unreachable_node_delays_writes_by_500_ms_until_it_is_known_to
 
 Test(agreement, a_retry_gets_the_original_result_even_after_a_restart)
 {
-    struct cluster *c = start_cluster(1);
+    struct cluster *c = start_orderly_cluster();
     const struct msg_request request = make_request(VERB_REMEMBER, "mine", true);
     uint64_t completion_id = cluster_question(c, 0, &request);
 
@@ -160,5 +170,63 @@ Test(agreement, a_retry_gets_the_original_result_even_after_a_restart)
     completion_id = cluster_question(c, 0, &request);
     cluster_run(c, 100);
     cr_expect_eq(status(c, 0, completion_id), STATUS_FINAL);
+    cluster_free(c);
+}
+
+Test(agreement, a_retry_at_another_node_gets_the_original_result)
+{
+    struct cluster *c = start_orderly_cluster();
+    const struct msg_request request = make_request(VERB_REMEMBER, "mine", true);
+    uint64_t completion_id;
+
+    cluster_question(c, 0, &request);
+    cluster_run(c, 100);
+    completion_id = cluster_question(c, 1, &request);
+    cluster_run(c, 1000);
+    cr_expect_eq(status(c, 1, completion_id), STATUS_FINAL);
+    cluster_free(c);
+}
+
+Test(agreement, the_lock_of_a_node_that_is_down_delays_nobody)
+{
+    struct cluster *c = start_orderly_cluster();
+    uint64_t first, second;
+
+    cluster_cut(c, 0, 2, true);
+    remember(c, 2, "never", true);
+    cluster_run(c, 100);
+    cluster_crash(c, 2);
+    cluster_run(c, 6000);
+    cr_assert_eq(capacity_retained(node_core(cluster_node(c, 0))).keys, 1);
+    first = remember(c, 0, "one", true);
+    cluster_run(c, 1);
+    second = remember(c, 1, "two", true);
+    cluster_run(c, 100);
+    cr_expect_eq(status(c, 0, first), STATUS_PROVISIONAL);
+    cr_expect_eq(status(c, 1, second), STATUS_DENIED);
+    cluster_free(c);
+}
+
+Test(agreement, a_tombstone_outlasts_an_outage_and_is_then_collected_under_load)
+{
+    struct cluster *c = start_orderly_cluster();
+    const struct core *core = node_core(cluster_node(c, 0));
+
+    set_isolated(c, 2, true);
+    remember(c, 2, "old", false);
+    cluster_run(c, 100);
+    remember(c, 0, "", false);
+    cluster_run(c, 70000);
+    cr_expect_eq(capacity_retained(core).keys, 1);
+    set_isolated(c, 2, false);
+    /* With this delay, some block is always in transit. */
+    cluster_delay(c, 0, 1, 300);
+    for (unsigned i = 0; i < 500 && capacity_retained(core).keys > 0; i++) {
+        cluster_count(c, 0, "hits");
+        cluster_run(c, 200);
+        cr_assert(has_value(c, 0, "") && has_value(c, 1, ""));
+    }
+    cr_expect_eq(capacity_retained(core).keys, 0);
+    cr_expect(has_value(c, 2, ""));
     cluster_free(c);
 }

@@ -5,8 +5,9 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "replica/core/entries/replicated_entries.h"
+#include "replica/core/capacity.h"
 #include "replica/core/internal.h"
+#include "replica/core/notes/note_store.h"
 #include "replica/core/peer_rules.h"
 #include "tests/lib/history.h"
 
@@ -33,9 +34,11 @@ static struct {
 
 static struct core *new_core(uint8_t name, uint64_t stream)
 {
-    const struct core_config config = history_config(name, stream);
-    struct core *core = core_new(&config);
+    struct core_config config = history_config(name, stream);
+    struct core *core;
 
+    config.retained_min = 1;
+    core = core_new(&config);
     cr_assert_not_null(core);
     return core;
 }
@@ -223,22 +226,6 @@ Test(notes, the_last_of_two_concurrent_writes_wins)
     expect_note(&b, "blue");
 }
 
-Test(notes, the_first_of_two_concurrent_compare_and_sets_wins)
-{
-    struct msg_request voucher = make_request(VERB_REMEMBER, "one");
-
-    voucher.compares = true;
-    submit(&a, voucher);
-    now_ms += 5;
-    voucher.id = history_id(++last_id);
-    voucher.text = text_of("two");
-    submit(&b, voucher);
-    replicate(&a, &b);
-    replicate(&b, &a);
-    expect_note(&a, "one");
-    expect_note(&b, "one");
-}
-
 Test(notes, compare_and_set_on_an_empty_key_beats_an_expired_entry_that_a_peer_still_has)
 {
     struct msg_request old = make_request(VERB_REMEMBER, "red"), request;
@@ -314,7 +301,7 @@ Test(notes, a_unique_key_per_call_exhausts_only_its_own_name)
     cr_expect_eq(last_response.status, STATUS_FINAL);
 }
 
-Test(notes, a_tombstone_is_collected_early_only_while_all_members_are_in_sync)
+Test(notes, a_tombstone_is_kept_until_a_barrier_has_passed_it)
 {
     const struct public_key peer = history_key(2).public;
 
@@ -326,11 +313,14 @@ Test(notes, a_tombstone_is_collected_early_only_while_all_members_are_in_sync)
     core_open(a.core);
     core_set_members(a.core, 1, READS_ENTRIES);
     remember(&a, "red");
+    cr_assert(core_begin_barrier(a.core));
     submit(&a, make_request(VERB_FORGET, ""));
+    core_end_barrier(a.core);
+    advance_and_collect(&a, UINT64_C(30) * DAY_MS);
+    cr_expect_eq(key_count(&a), 1, "the barrier began before the deletion");
+    cr_assert(core_begin_barrier(a.core));
+    core_end_barrier(a.core);
     advance_and_collect(&a, UINT64_C(2) * MINUTE_MS);
-    cr_expect_eq(key_count(&a), 1);
-    core_set_agreed(a.core, (struct own_position){0}, (struct own_position){0}, true);
-    advance_and_collect(&a, MINUTE_MS);
     cr_expect_eq(key_count(&a), 0);
 }
 
@@ -573,11 +563,18 @@ static void agree(void)
     }
 }
 
-/* Node `a` gives up waiting for its peer. */
-static void time_out(void)
+/* Lets several rounds of agreement pass. */
+static void settle(void)
 {
-    core_set_time(a.core, core_now(a.core) + 500);
-    core_respond(a.core, on_response, NULL);
+    for (unsigned round = 0; round < 5; round++)
+        agree();
+}
+
+/* The node gives up its current wait for the peer. */
+static void time_out(struct node *node)
+{
+    core_set_time(node->core, core_now(node->core) + 2000);
+    turn(node);
 }
 
 static void restart_a(void)
@@ -602,22 +599,31 @@ static struct msg_request issue_voucher(void)
     return request;
 }
 
-Test(note_members, chained_conditional_writes_are_final_unless_a_peer_competes)
+Test(note_members, writes_at_one_node_take_effect_in_order)
 {
     enqueue(&a, FIRST, claim("", "one"));
     enqueue(&a, SECOND, claim("one", "two"));
+    enqueue(&a, THIRD, make_request(VERB_REMEMBER, "three"));
     turn(&a);
-    agree();
+    settle();
     expect_completed(FIRST, STATUS_FINAL, "one");
     expect_completed(SECOND, STATUS_FINAL, "two");
-    enqueue(&b, THIRD, claim("two", "rival"));
-    turn(&b);
+    expect_completed(THIRD, STATUS_FINAL, "three");
+    expect_value(&b, "three");
+    cr_expect_eq(key_count(&b), 1, "no lock remains");
+}
+
+Test(note_members, the_first_of_two_provisional_conditional_writes_wins)
+{
+    submit(&a, claim("", "one"));
+    time_out(&a);
     now_ms += 5;
-    enqueue(&a, FIRST, claim("two", "three"));
-    enqueue(&a, SECOND, make_request(VERB_REMEMBER, "four"));
-    turn(&a);
-    agree();
-    cr_expect_eq(completed[FIRST].response.status, STATUS_UNKNOWN);
+    enqueue(&b, SECOND, claim("", "two"));
+    time_out(&b);
+    settle();
+    expect_completed(SECOND, STATUS_PROVISIONAL, "two");
+    expect_value(&a, "one");
+    expect_value(&b, "one");
 }
 
 Test(note_members, forget_deletes_a_note_that_has_not_arrived_yet)
@@ -641,7 +647,7 @@ Test(note_members, a_restarted_node_does_not_claim_a_note_that_was_set_meanwhile
     expect_value(&b, "theirs");
 }
 
-Test(note_members, late_fail_is_final_once_its_commit_is_replicated_and_survives_a_crash)
+Test(note_members, late_fail_is_final_once_its_value_is_replicated_and_survives_a_crash)
 {
     const struct msg_request redeem = issue_voucher();
 
@@ -655,23 +661,21 @@ Test(note_members, late_fail_is_final_once_its_commit_is_replicated_and_survives
     restart_a();
     advance_and_collect(&a, MINUTE_MS);
     enqueue(&a, SECOND, redeem);
-    time_out();
+    agree();
     expect_completed(SECOND, STATUS_FINAL, "used");
 }
 
-Test(note_members, late_fail_restores_the_old_value_and_expiry_time)
+Test(note_members, a_refused_write_is_never_visible_and_keeps_the_expiry_time)
 {
     enqueue(&a, FIRST, issue_voucher());
     turn(&a);
-    /* The peer may drop whatever it owns meanwhile. */
     replicate(&a, &b);
-    advance_and_collect(&b, 0);
-    time_out();
-    cr_expect_eq(completed[FIRST].response.status, 0,
-                 "the withdrawal is not durable yet");
-    turn(&a);
+    expect_value(&a, "new");
+    enqueue(&b, SECOND, claim("used", "built on it"));
+    expect_completed(SECOND, STATUS_DENIED, "new");
+    time_out(&a);
     expect_completed(FIRST, STATUS_UNAVAILABLE, "new");
-    cr_expect_eq(completed[FIRST].response.refusal, REFUSAL_WITHDRAWN);
+    cr_expect_eq(completed[FIRST].response.refusal, REFUSAL_UNCONFIRMED);
     agree();
     now_ms += DAY_MS - 1;
     expect_value(&b, "new");
@@ -679,82 +683,75 @@ Test(note_members, late_fail_restores_the_old_value_and_expiry_time)
     expect_value(&b, "");
 }
 
-Test(note_members, a_crash_withdraws_an_undecided_write_and_a_retry_writes_it_again)
+Test(note_members, late_fail_is_unknown_if_a_peer_fails_after_granting_the_lock)
+{
+    const struct msg_request redeem = issue_voucher();
+
+    enqueue(&a, FIRST, redeem);
+    turn(&a);
+    agree();
+    time_out(&a);
+    cr_expect_eq(completed[FIRST].response.status, STATUS_UNKNOWN);
+    enqueue(&a, SECOND, redeem);
+    agree();
+    expect_completed(SECOND, STATUS_FINAL, "used");
+}
+
+Test(note_members, a_restart_releases_the_lock_and_a_retry_acquires_it_again)
 {
     const struct msg_request redeem = issue_voucher();
 
     submit(&a, redeem);
     restart_a();
     turn(&a);
-    expect_value(&a, "new");
+    cr_expect_eq(key_count(&a), 1);
     enqueue(&a, FIRST, redeem);
     turn(&a);
-    agree();
-    agree();
+    settle();
     expect_completed(FIRST, STATUS_FINAL, "used");
 }
 
-Test(note_members, a_write_that_was_resent_after_a_wipe_is_withdrawn_entirely)
+Test(note_members, a_retry_is_not_refused_after_its_value_was_replaced)
 {
-    struct msg_request request = claim("", "used");
-    struct node before;
+    struct msg_request of_client = claim("", "one"), of_call = claim("one", "two");
 
-    request.late_fails = true;
-    submit(&a, request);
-    before = a;
-    a = (struct node){.core = new_core(1, 111)};
-    add_peer(&a, 2);
-    enqueue(&a, FIRST, request);
-    turn(&a);
-    replicate(&before, &a);
-    time_out();
-    turn(&a);
-    expect_completed(FIRST, STATUS_UNAVAILABLE, "");
-    expect_value(&a, "");
-    core_free(before.core);
-    history_free(&before.log);
+    of_client.shared = true;
+    submit(&a, of_client);
+    submit(&a, of_call);
+    remember(&a, "three");
+    settle();
+    restart_a();
+    of_call.resent = true;
+    enqueue(&a, FIRST, of_client);
+    enqueue(&a, SECOND, of_call);
+    settle();
+    expect_completed(FIRST, STATUS_FINAL, "one");
+    expect_completed(SECOND, STATUS_UNKNOWN, "three");
+    advance_and_collect(&a, UINT64_C(10) * MINUTE_MS);
+    cr_expect_eq(key_count(&a), 1, "the receipt has expired");
 }
 
-Test(note_members, a_retry_is_not_final_if_only_the_withdrawal_is_missing)
+Test(note_members, a_retry_is_unknown_while_another_node_has_its_lock)
 {
-    struct msg_request request = claim("", "used"), other = claim("", "other");
-    struct node before;
+    const struct msg_request redeem = issue_voucher();
 
-    request.late_fails = other.late_fails = true;
-    submit(&a, request);
-    time_out();
-    turn(&a);
-    replicate(&a, &b);
-    now_ms += 5;
-    submit(&b, other);
-    core_set_time(b.core, core_now(a.core));
-    core_respond(b.core, on_response, NULL);
-    turn(&b);
-    expect_value(&b, "");
-    /* The new node gets the claim and b's write, which drops the claim's undo entry. */
-    before = a;
-    a = (struct node){.core = new_core(1, 111)};
-    add_peer(&a, 2);
-    cr_assert_eq(
-        core_replay(a.core, before.log.blocks[0].bytes, before.log.blocks[0].len),
-        ERR_OK);
-    replicate(&b, &a);
-    enqueue(&a, FIRST, request);
-    time_out();
-    cr_expect_eq(completed[FIRST].response.status, STATUS_UNKNOWN);
-    core_free(before.core);
-    history_free(&before.log);
+    submit(&a, redeem);
+    agree();
+    enqueue(&b, SECOND, redeem);
+    time_out(&b);
+    cr_expect_eq(completed[SECOND].response.status, STATUS_UNKNOWN);
 }
 
-Test(note_members, a_full_disk_postpones_the_withdrawal)
+Test(note_members, a_full_disk_postpones_the_release)
 {
     enqueue(&a, FIRST, issue_voucher());
     turn(&a);
-    time_out();
+    core_set_time(a.core, core_now(a.core) + CORE_HOLD_MS);
     turn_with(&a, 0);
-    cr_expect_eq(completed[FIRST].response.status, STATUS_UNKNOWN);
-    advance_and_collect(&a, MINUTE_MS);
-    expect_value(&a, "new");
+    expect_completed(FIRST, STATUS_UNAVAILABLE, "new");
+    cr_expect_eq(key_count(&a), 2);
+    advance_and_collect(&a, 1000);
+    cr_expect_eq(key_count(&a), 1);
 }
 
 Test(note_members, of_two_concurrent_writes_with_late_fail_one_is_final)
@@ -768,28 +765,83 @@ Test(note_members, of_two_concurrent_writes_with_late_fail_one_is_final)
     redeem.text = text_of("second");
     enqueue(&b, SECOND, redeem);
     turn(&b);
-    agree();
-    agree();
+    settle();
     expect_completed(FIRST, STATUS_FINAL, "used");
     expect_completed(SECOND, STATUS_DENIED, "used");
 }
 
-Test(note_members, a_refused_write_does_not_take_effect_when_the_winner_is_withdrawn)
+Test(note_members, a_write_waits_for_an_earlier_one_and_succeeds_if_that_is_refused)
 {
     enqueue(&a, FIRST, issue_voucher());
     turn(&a);
-    now_ms += 5;
+    replicate(&a, &b);
     enqueue(&b, SECOND, claim("new", "second"));
     turn(&b);
-    replicate(&a, &b);
-    time_out();
-    turn(&a);
-    core_set_time(b.core, core_now(a.core));
-    core_respond(b.core, on_response, NULL);
-    turn(&b);
+    time_out(&a);
+    settle();
+    expect_completed(FIRST, STATUS_UNAVAILABLE, "new");
+    expect_completed(SECOND, STATUS_FINAL, "second");
+}
+
+Test(note_members, the_keys_that_are_kept_for_an_absent_member_are_bounded)
+{
+    const uint64_t max = capacity_retained(a.core).max;
+
+    remember(&a, "red");
+    for (unsigned i = 0; i < max; i++) {
+        enqueue_of(VERB_FORGET, i, 0);
+        turn(&a);
+    }
+    time_out(&a);
+    advance_and_collect(&a, UINT64_C(30) * DAY_MS);
+    cr_expect_eq(capacity_retained(a.core).keys, max);
+    cr_expect_eq(remember_of("other", 1), STATUS_UNAVAILABLE);
+    cr_expect_eq(last_response.refusal, REFUSAL_RETAINED_LIMIT);
+    remember(&a, "green");
+    expect_value(&a, "green");
+    core_begin_barrier(a.core);
+    core_end_barrier(a.core);
+    advance_and_collect(&a, UINT64_C(2) * MINUTE_MS);
+    remember_of("other", 1);
     agree();
-    cr_expect_eq(completed[SECOND].response.status, STATUS_DENIED);
+    cr_expect_eq(last_response.status, STATUS_FINAL);
+}
+
+/* Logs an undecided write from "new" to "used" at node `a`, as version 0.2.0 did. */
+static void write_legacy_claim(void)
+{
+    const struct note_key key = {"color", 5};
+    struct entry old, undo = {.kind = OP_PUT, .text = "new", .text_len = 3};
+    struct entry used = {
+        .kind = OP_CLAIM, .id = history_id(++last_id), .text = "used", .text_len = 4};
+
+    cr_assert(note_winner(note_durable(a.core, &key), &old));
+    for (size_t i = 0; i < ID_BYTES; i++)
+        undo.id.byte[i] = (uint8_t)~used.id.byte[i];
+    undo.rank = old.rank;
+    used.rank = old.rank + 1;
+    note_drop(a.core, &key, &old);
+    note_put(a.core, &key, &undo);
+    note_put(a.core, &key, &used);
+    history_commit(&a.log, a.core, now_ms, on_response, NULL);
+}
+
+Test(note_members, an_undecided_write_of_an_older_version_is_awaited_and_never_built_on)
+{
+    const struct msg_request redeem = issue_voucher();
+
+    write_legacy_claim();
+    replicate(&a, &b);
+    enqueue(&b, FIRST, claim("used", "built on it"));
+    time_out(&b);
+    cr_expect_eq(completed[FIRST].response.status, STATUS_UNAVAILABLE);
+    enqueue(&b, SECOND, redeem);
+    turn(&b);
+    restart_a();
+    turn(&a);
     expect_value(&a, "new");
+    settle();
+    expect_completed(SECOND, STATUS_FINAL, "used");
 }
 
 Test(note_members, forget_at_a_node_that_lags_covers_every_spelling)
