@@ -142,7 +142,7 @@ bool core_set_agreed(struct core *core, struct own_position reachable,
     core->alike = in_sync;
     core->told = true;
     return (first != NULL && is_agreed(core, first->place, reachable)) ||
-           (core->held.recheck && core->held.waits.count > 0);
+           core_has_ready_requests(core);
 }
 
 bool core_add_settling(struct core *core, struct wait *wait)

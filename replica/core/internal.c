@@ -257,3 +257,8 @@ void core_recheck_held(struct core *core)
 {
     core->held.recheck = true;
 }
+
+bool core_has_ready_requests(const struct core *core)
+{
+    return core->held.recheck && core->held.waits.count > 0;
+}

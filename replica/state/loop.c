@@ -79,10 +79,10 @@ static void forget_restore(struct state *s)
 }
 
 /* While this is active the loop waits for nothing, and looks at the sockets between two slices. A timer would leave a
- * millisecond idle between them. */
+ * millisecond idle between them, and would delay each step of a held request as much. */
 static void watch_slices(struct state *s)
 {
-    if (node_has_slice(s->node))
+    if (node_has_slice(s->node) || core_has_ready_requests(node_core(s->node)))
         uv_idle_start(&s->slices, on_slice);
     else
         uv_idle_stop(&s->slices);
