@@ -306,8 +306,9 @@ static void move_copies(struct core *core, struct core *old)
     move_waits(core, old, &core->fresh, &old->fresh);
     move_waits(core, old, &core->again, &old->again);
     move_waits(core, old, &core->settling, &old->settling);
-    move_waits(core, old, &core->held.waits, &old->held.waits);
-    core->held.stalled = old->held.stalled;
+    core->held = old->held;
+    core->held.written = (struct own_position){0};
+    old->held = (struct held_requests){0};
     move_waits(core, old, &core->numbered, &old->numbered);
     core->numbered_due_ms = old->numbered_due_ms;
 }

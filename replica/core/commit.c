@@ -270,6 +270,21 @@ static void give_copied(struct core *core, struct wait *wait, bool copied,
         give(core, wait, copied, reply, arg);
 }
 
+static void give_decided(const struct wait *wait, core_respond_fn *reply, void *arg)
+{
+    reply(arg, wait->completion_id, wait->decided);
+    free(wait->decided);
+}
+
+static void give_denied(struct core *core, core_respond_fn *reply, void *arg)
+{
+    struct waits *denied = &core->held.denied;
+
+    for (; denied->count > 0 && waits_first(denied)->due_ms <= core->now_ms;
+         waits_drop_first(denied))
+        give_decided(waits_first(denied), reply, arg);
+}
+
 /* Its block is durable here. */
 static void give_or_wait(struct core *core, struct wait *wait, core_respond_fn *reply,
                          void *arg)
@@ -278,8 +293,8 @@ static void give_or_wait(struct core *core, struct wait *wait, core_respond_fn *
 
     assert(core->unwritten_len == 0);
     if (wait->decided != NULL) {
-        reply(arg, wait->completion_id, wait->decided);
-        free(wait->decided);
+        if (wait->due_ms <= core->now_ms || !waits_add(&core->held.denied, wait))
+            give_decided(wait, reply, arg);
     } else if (copied || !core_add_wait(core, wait)) {
         give_copied(core, wait, copied, reply, arg);
     }
@@ -464,6 +479,7 @@ void core_respond(struct core *core, core_respond_fn *reply, void *arg)
     if (first != NULL && (core->again_changed || core->now_ms >= first->due_ms))
         waits_filter(&core->again, waits_on, &answering);
     core->again_changed = false;
+    give_denied(core, reply, arg);
     core_answer_settling(core, reply, arg);
     answer_numbered(&answering);
 }
@@ -471,13 +487,16 @@ void core_respond(struct core *core, core_respond_fn *reply, void *arg)
 uint64_t core_due(const struct core *core)
 {
     const struct wait *fresh = waits_first(&core->fresh),
-                      *again = waits_first(&core->again);
+                      *again = waits_first(&core->again),
+                      *denied = waits_first(&core->held.denied);
     uint64_t due = core->numbered_due_ms;
 
     if (fresh != NULL)
         due = min_u64(due, fresh->due_ms);
     if (again != NULL)
         due = min_u64(due, again->due_ms);
+    if (denied != NULL)
+        due = min_u64(due, denied->due_ms);
     return min_u64(due, core_settling_due(core));
 }
 

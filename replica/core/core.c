@@ -64,6 +64,7 @@ void core_free(struct core *core)
     waits_clear(&core->again);
     waits_clear(&core->settling);
     waits_clear(&core->held.waits);
+    waits_clear(&core->held.denied);
     waits_clear(&core->numbered);
     free(core);
 }

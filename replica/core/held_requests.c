@@ -76,8 +76,9 @@ static void resubmit_all(struct core *core, size_t space)
     const uint32_t ops = core->gathered_count;
 
     core->held.stalled = false;
+    core->held.resubmitting = true;
     waits_filter(&core->held.waits, resubmit, &(struct resubmission){core, space});
-    core->held.expired = false;
+    core->held.resubmitting = core->held.expired = false;
     core->held.recheck = core->held.stalled;
     if (core->gathered_count > ops)
         core->held.written = core_gathering_place(core);

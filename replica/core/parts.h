@@ -81,9 +81,11 @@ struct held_requests {
     struct waits waits;
     bool recheck; /* something has changed that may let one of them proceed */
     bool stalled; /* the last resubmission stopped early, because the block was full */
+    bool resubmitting;
     bool expired; /* the request that is being resubmitted has reached its deadline */
     /* The last block to which one of them added ops. Peers' requests may wait for it. */
     struct own_position written;
+    struct waits denied; /* durable responses that wait for CORE_BACKOFF_MS */
 };
 
 struct core {

@@ -290,6 +290,9 @@ void core_refuse_for_copies(const struct core *core, struct msg_response *respon
 enum {
     AGREE_MS = 500,      /* default timeout for agreement */
     CORE_HOLD_MS = 1000, /* longest time for which a request is held (CORE_HOLD) */
+    /* A held request that is DENIED has lost a race, and its response is delayed by this
+     * much. Clients that retried at once would crowd out the one that can make progress. */
+    CORE_BACKOFF_MS = 25,
 };
 
 /* Reports the unreachable members, as a bit mask in the order of core_trust(). */

@@ -643,6 +643,7 @@ Test(note_members, a_restarted_node_does_not_claim_a_note_that_was_set_meanwhile
     enqueue(&a, FIRST, claim("", "mine"));
     turn(&a);
     agree();
+    time_out(&a);
     expect_completed(FIRST, STATUS_DENIED, "theirs");
     expect_value(&b, "theirs");
 }
@@ -767,6 +768,9 @@ Test(note_members, of_two_concurrent_writes_with_late_fail_one_is_final)
     turn(&b);
     settle();
     expect_completed(FIRST, STATUS_FINAL, "used");
+    cr_expect_eq(completed[SECOND].response.status, 0, "the loser backs off");
+    core_set_time(b.core, core_now(b.core) + CORE_BACKOFF_MS);
+    turn(&b);
     expect_completed(SECOND, STATUS_DENIED, "used");
 }
 
