@@ -33,10 +33,11 @@ class Monitoring(Cluster):
         node.ctl("checkpoint")
 
         def figures():
+            call(node, "count", ["tickets", "wait=0s"])  # The peer's latency is known only after several writes.
             with urllib.request.urlopen(f"http://127.0.0.1:{port}/metrics", timeout=seconds(10)) as answer:
                 text = answer.read().decode()
-            return text if "tally_checkpoint_timestamp_seconds " in text else None
-        return eventually(figures, 20, "the checkpoint is shown")
+            return text if "tally_checkpoint_timestamp_seconds " in text and "peer_ack_seconds{" in text else None
+        return eventually(figures, 20, "the checkpoint and the peer's latency are shown")
 
     def test_promtool_finds_nothing_amiss_in_the_figures(self):
         self.assertEqual(promtool("check", "metrics", text=self.exported()), "")
