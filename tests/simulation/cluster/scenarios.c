@@ -81,13 +81,14 @@ static const struct step hidden_numbers[] = {
     {5000, CALLS, A, 100}, {5000, END}};
 
 /* A counter needs a start value twice while a node holds no block of some member. B has
- * lost them with its disk, hears the epoch over a slow link, and must wait. C has yet to
- * write one, and nobody may wait for it. */
+ * lost them with its disk, gives up joining, hears the epoch over a slow link, and must
+ * wait. C has yet to write one, and nobody may wait for it. */
 static const struct step empty_members[] = {
     {8000, CALLS, A, 700},
     {2000, ETCD, .amount = SIM_ETCD_STOP}, {10000, ETCD, .amount = SIM_ETCD_START_EMPTY},
-    {100, NEW_EPOCH, A}, {5000, WIPE, B}, {0, THIN, B}, {100, START, B}, {400, ISOLATE, B},
-    {62000, CALLS, B, 5}, {2000, HEAL},
+    {100, NEW_EPOCH, A}, {5000, WIPE, B}, {0, ISOLATE, B}, {100, START, B},
+    {62000, CALLS, B, 1}, {6000, KILL, B}, {0, HEAL}, {0, THIN, B}, {100, START, B},
+    {400, ISOLATE, B}, {6000, CALLS, B, 5}, {2000, HEAL},
     {6000, NEW_EPOCH, A}, {4000, ISOLATE, C}, {0, ADMIT, C}, {1000, PROBE, A, 3000},
     {4000, START, C}, {0, END}};
 
