@@ -106,7 +106,7 @@ groups:
         for: 5m
         labels: {severity: ticket}
         annotations:
-          summary: "{{ $labels.peer }} is too slow for {{ $labels.instance }}, so vouchers and fail-closed limits refuse callers"
+          summary: "{{ $labels.peer }} is too slow for {{ $labels.instance }}, so fail-closed limits refuse callers, as do vouchers beyond 1 s"
           todo: Check the network latency between the nodes, and the peer's disk and load
 
       - alert: TallyPeerAway
