@@ -56,13 +56,14 @@ class Violation:
 
 
 class Request:
-    """All attempts with one id. A refused retry says nothing about an earlier attempt."""
+    """All attempts with one id. They go to one node, within minutes."""
 
     def __init__(self, attempts):
         self.attempts = attempts
         self.value, self.expected, self.started = attempts[0].value, attempts[0].expected, attempts[0].started
         possible = [attempt for attempt in attempts if attempt.status not in REFUSED]
-        self.refused = not possible
+        # The denial of a conditional write also covers the earlier attempts.
+        self.refused = not possible or (self.expected is not None and attempts[-1].status == "DENIED")
         self.applied = any(attempt.status in APPLIED for attempt in attempts)
         self.final_at = min((attempt.ended for attempt in attempts if attempt.status == "FINAL"), default=math.inf)
         self.final = self.final_at < math.inf
@@ -117,6 +118,9 @@ class NoteHistory:
         surviving = self.chain(self.converged)
         if surviving and surviving[0].refused:
             yield "a refused write is in the converged state", surviving[0]
+        for read in self.reads:
+            if read.value in self.writer and self.writer[read.value].refused:
+                yield "a refused write was read", self.writer[read.value], read
         effective = set(surviving)
         for write in self.writes:
             if write.applied:
@@ -166,13 +170,8 @@ class NoteHistory:
                     lost := self.lost_write(write.expected, write.started)):
                 yield "if= matched a value that a FINAL write had replaced", lost, write
         for read in self.reads:
-            if (lost := self.lost_write(read.value, read.started)) and not self.may_be_undecided(read):
+            if lost := self.lost_write(read.value, read.started):
                 yield "a node did not read a FINAL write", lost, read, *self.chain(read.value)[:3]
-
-    def may_be_undecided(self, read):
-        """A recall may return the value of a conditional write that is later withdrawn."""
-        return any(write.value == read.value and write.expected is not None and write.started < read.ended and
-                   any(attempt.status not in APPLIED for attempt in write.attempts) for write in self.writes)
 
     def check_last_write_wins(self):
         """Even a PROVISIONAL write or deletion replaces a value that all nodes had before it began."""

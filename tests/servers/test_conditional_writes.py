@@ -17,7 +17,7 @@ pytestmark = pytest.mark.cluster
 
 
 def wait_for_value(client, key, value, limit_s):
-    """Gives an undecided value time to appear. A node is not required to show it."""
+    """Gives an undecided value time to appear, as it would on a faulty node."""
     deadline = time.monotonic() + limit_s
     while client.recall(key).value != value and time.monotonic() < deadline:
         time.sleep(0.005)
@@ -40,9 +40,10 @@ class RefusedWrites(Networked):
 
     def write_over_an_undecided_value(self, late_fails):
         first, second = self.clients(2)
-        for key in "ab":
+        # The round trip is just below the timeout for a lock, and then above it.
+        for key, delay in ("a", 0.45), ("b", 0.6):
             old = self.store(first, key)
-            self.net.all(delay=0.45)
+            self.net.all(delay=delay)
             with ThreadPoolExecutor() as pool:
                 undecided = pool.submit(first.write, key, "first", old, late_fails=True)
                 wait_for_value(second, key, "first", 2)
@@ -72,15 +73,15 @@ class RefusedWrites(Networked):
             self.net.all(delay=0, cut=False)
         self.history.verify(self.folder)
 
-    def test_a_withdrawn_write_does_not_displace_a_final_one_behind_a_cut_link(self):
+    def test_a_refused_write_does_not_displace_a_final_one_behind_a_cut_link(self):
         first, second, third = self.clients(3)
         for key in "abc":
             old = self.store(first, key)
             self.net.link(first.node.host, third.node.host, cut=True)
-            first.write(key, "withdrawn", old, late_fails=True)
-            # The second node relays the write to the third, and the withdrawal about half a second later.
+            first.write(key, "refused", old, late_fails=True)
+            # The second node relays the write to the third, and its outcome about half a second later.
             wait_for_value(second, key, old, 1.5)
-            wait_for_value(third, key, "withdrawn", 1.5)
+            wait_for_value(third, key, "refused", 1.5)
             second.write(key, "final", old, late_fails=True)
             third.write(key, "last", third.recall(key).value, late_fails=True)
             self.net.all(cut=False)
@@ -110,7 +111,7 @@ class RefusedWrites(Networked):
 
 class ContendedNote(Cluster):
     def check_increments(self, late_fails):
-        """On a loaded machine, a node may miss the half-second deadline. Such a round must still be consistent with its
+        """On a loaded machine, a node may miss a deadline. Such a round must still be consistent with its
         responses, and is then repeated."""
         nodes, times = self.cluster(3), 10
         for attempt in range(10):

@@ -47,6 +47,9 @@ def broken_rules(operations, *states):
     ("refused write is in", [write("a"), swap("a", "b", "DENIED")], "b"),
     ("built on a refused", [write("a"), swap("a", "b", "DENIED"), swap("b", "c", "PROVISIONAL")], "a"),
     ("built on a refused", [write("a"), swap("a", "b", "UNAVAILABLE"), swap("b", "c", "UNKNOWN")], "c"),
+    ("built on a refused",
+     [write("a"), swap("a", "b", "UNKNOWN", id="x"), swap("b", "c"), swap("a", "b", "DENIED", id="x")], "c"),
+    ("refused write was read", [write("a"), swap("a", "b", "UNAVAILABLE", ended=3), read("b")], "a"),
     ("several FINAL", [write("a"), swap("a", "b", ended=3), swap("a", "c"), write("d")], "d"),
     ("several FINAL", [swap(UNSET, "a", ended=2), swap(UNSET, "b"), write("c")], "c"),
     ("was lost", [write("a"), swap("a", "b")], "a"),
@@ -78,14 +81,13 @@ def test_nodes_that_disagree_are_reported():
 
 
 ALLOWED = {
-    "an undecided value is read": ([write("a"), swap("a", "b", "UNAVAILABLE"), swap("a", "c"), read("b")], ["c"]),
     "PROVISIONAL may lose": ([write("a"), swap("a", "b", "PROVISIONAL"), swap("a", "c", "PROVISIONAL")], ["b", "c"]),
     "UNKNOWN goes either way": ([write("a"), swap("a", "b", "UNKNOWN")], ["a", "b"]),
     "an unanswered write arrives late": ([write("a", NO_RESPONSE), write("b")], ["a", "b"]),
     "either concurrent write is last": ([write("a", ended=2), write("b")], ["a", "b"]),
     "a deleted note is created again": ([swap(UNSET, "a"), write(UNSET), swap(UNSET, "b")], ["b"]),
     "a retry comes after a change": (
-        [write("a"), swap("a", "b", "UNKNOWN", id="x"), swap("b", "c"), swap("a", "b", "DENIED", id="x")], ["c"]),
+        [write("a"), swap("a", "b", "UNKNOWN", id="x"), swap("b", "c"), swap("a", "b", id="x")], ["c"]),
     "a count may be unanswered": ([count(1), count(1, "PROVISIONAL"), count(None, NO_RESPONSE)], [2, 3]),
     "PROVISIONAL exceeds a quota": ([quota(id="x"), quota(id="x"), quota("PROVISIONAL")], [2]),
     "PROVISIONAL exceeds a limit": ([slot(2), slot(4, "PROVISIONAL"), slot(4)], [0]),
