@@ -117,6 +117,8 @@ Test(ctl_verdict, a_slow_or_absent_peer_is_reported_with_what_callers_lose)
     cr_expect_eq(with_peer(", \"ack_ms\": 499", what), VERDICT_OK);
     cr_expect_eq(with_peer(", \"ack_ms\": 612", what), VERDICT_ATTENTION);
     cr_expect_not_null(strstr(what, "peer b takes 612 ms"), "%s", what);
+    cr_expect_not_null(strstr(what, "fail-closed limits refuse callers"), "%s", what);
+    cr_expect_eq(with_peer(", \"ack_ms\": 1000", what), VERDICT_ATTENTION);
     cr_expect_not_null(strstr(what, "(vouchers) refuse callers"), "%s", what);
     cr_expect_eq(with_peer(", \"connected\": false", what), VERDICT_ATTENTION);
     cr_expect_not_null(strstr(what, "(vouchers) refuse callers"), "%s", what);

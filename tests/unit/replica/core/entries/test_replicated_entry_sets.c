@@ -6,8 +6,8 @@
 #include <string.h>
 
 #include "replica/core/checkpoint.h"
-#include "replica/core/notes/note_store.h"
 #include "replica/core/internal.h"
+#include "replica/core/notes/note_store.h"
 #include "tests/lib/golden.h"
 #include "tests/lib/history.h"
 
