@@ -8,11 +8,11 @@
 
 #include "common/base/log.h"
 #include "replica/block/streams.h"
+#include "replica/link/ack_latency.h"
+#include "replica/link/clock_skew.h"
 #include "replica/link/link.h"
-#include "replica/peers/ack_latency.h"
 #include "replica/peers/block_agreement_tracker.h"
 #include "replica/peers/catchup.h"
-#include "replica/peers/clock_skew.h"
 #include "replica/peers/feeds.h"
 #include "replica/peers/peers.h"
 #include "replica/peers/resync.h"

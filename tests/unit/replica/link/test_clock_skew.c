@@ -1,8 +1,8 @@
-/* tests/unit/replica/peers/test_clock_skew.c: Tests the estimate of peers' clock skew. */
+/* tests/unit/replica/link/test_clock_skew.c: Tests the estimate of peers' clock skew. */
 #include <criterion/criterion.h>
 #include <stdlib.h>
 
-#include "replica/peers/clock_skew.h"
+#include "replica/link/clock_skew.h"
 #include "tests/lib/cluster.h"
 
 Test(clock_skew, one_delayed_message_is_not_skew)

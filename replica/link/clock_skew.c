@@ -1,4 +1,4 @@
-#include "replica/peers/clock_skew.h"
+#include "replica/link/clock_skew.h"
 
 #include <stdlib.h>
 

@@ -1,7 +1,7 @@
-/* replica/peers/clock_skew.h: Estimates how far a peer's wall clock is from this node's,
+/* replica/link/clock_skew.h: Estimates how far a peer's wall clock is from this node's,
  * from the timestamps in its HAVE messages. No I/O, no clock. */
-#ifndef REPLICA_PEERS_CLOCK_SKEW_H
-#define REPLICA_PEERS_CLOCK_SKEW_H
+#ifndef REPLICA_LINK_CLOCK_SKEW_H
+#define REPLICA_LINK_CLOCK_SKEW_H
 #include <stdbool.h>
 #include <stdint.h>
 

@@ -1,4 +1,4 @@
-#include "replica/peers/ack_latency.h"
+#include "replica/link/ack_latency.h"
 
 #include "common/base/minmax.h"
 

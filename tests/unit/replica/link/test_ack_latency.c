@@ -1,7 +1,7 @@
 /* The measurement of how long a peer takes to acknowledge writes. */
 #include <criterion/criterion.h>
 
-#include "replica/peers/ack_latency.h"
+#include "replica/link/ack_latency.h"
 #include "tests/lib/cluster.h"
 
 /* Writes at node 0 over a link with this delay, and returns its view of node 1. */
