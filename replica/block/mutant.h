@@ -231,6 +231,7 @@
     X(leave_early, "a removed node stops its etcd member at once")                      \
     X(wait_for_lock, "an etcd member waits indefinitely for the restart lock")          \
     X(keep_remote_leader, "a voter that is far from the other two remains the leader")  \
+    X(await_loading, "a small etcd without a leader gets as long as a large one")       \
     X(keep_hung, "an etcd member that hangs is not restarted")                          \
     X(keep_stuck, "an etcd member that does not follow the leader is not replaced")     \
     X(keep_stuck_learner, "a learner that never catches up stays for 15 minutes")       \

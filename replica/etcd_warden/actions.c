@@ -168,28 +168,33 @@ void warden_load_data_info(struct warden *w)
     w->release = (uint32_t)load_number(w, RELEASE_FILE, UINT32_MAX);
 }
 
+uint64_t warden_database_bytes(const struct warden *w)
+{
+    char path[ERA_PATH_SIZE];
+    struct stat db;
+
+    cluster_files_era_path(w->era, "data/member/snap/db", path);
+    return stat(path, &db) == 0 ? (uint64_t)db.st_size : 0;
+}
+
 /* Returns the settings for starting this node's etcd member. The result points into
  * `bind_host`, a buffer that the caller provides. */
 static struct warden_settings make_config(const struct warden *w,
                                           char bind_host[ROSTER_ADDRESS_SIZE])
 {
-    char path[ERA_PATH_SIZE];
-    struct stat db = {0};
+    const uint64_t db_bytes = warden_database_bytes(w);
     uint64_t largest = 0;
 
-    cluster_files_era_path(w->era, "data/member/snap/db", path);
-    (void)stat(path, &db);
     for (size_t i = 0; i < w->roster.count; i++)
         largest = max_u64(largest, w->probe.status[i].file_bytes);
     own_address_etcd_host(w->conf->peer_listen, w->self->address, bind_host);
-    return (struct warden_settings){
-        .state_dir = w->conf->state_dir,
-        .bind_host = bind_host,
-        .self = w->self,
-        .era = w->era,
-        .snapshot_bytes = db.st_size == 0 ? largest : 0,
-        .quota_bytes = warden_settings_quota(warden_process_free_bytes(),
-                                             (uint64_t)db.st_size, largest)};
+    return (struct warden_settings){.state_dir = w->conf->state_dir,
+                                    .bind_host = bind_host,
+                                    .self = w->self,
+                                    .era = w->era,
+                                    .snapshot_bytes = db_bytes == 0 ? largest : 0,
+                                    .quota_bytes = warden_settings_quota(
+                                        warden_process_free_bytes(), db_bytes, largest)};
 }
 
 void warden_check_startable(struct warden *w)

@@ -65,5 +65,7 @@ void warden_update_voters(struct warden *w, uint8_t voters);
 void warden_save_release(struct warden *w, uint32_t release);
 /* Loads w->voters and w->release. Each is 0 if its file is missing or invalid. */
 void warden_load_data_info(struct warden *w);
+/* Returns the size of the member's database file, or 0 if there is none. */
+uint64_t warden_database_bytes(const struct warden *w);
 
 #endif

@@ -23,6 +23,7 @@ enum {
      * time to load the database. */
     PLAN_STUCK_MS = 30000,
     PLAN_LOAD_BYTES_PER_MS = 16 * 1024,
+    PLAN_SMALL_BYTES = 128 << 20, /* A database of this size loads within 8 s. */
     /* A learner blocks all other joins, so it is removed after being unreachable for
      * PLAN_LEARNER_UNREACHABLE_MS, or if it has not caught up in time. The first attempt
      * is short: a learner may never catch up with a leader that has returned to a snapshot

@@ -324,6 +324,7 @@ static void publish_status(struct loop_state *s, struct warden_status_shm *shm,
         s->changed_ms = now_ms;
     report->state = state;
     report->era = w->era;
+    report->small_database = warden_database_bytes(w) <= PLAN_SMALL_BYTES;
     report->version = (uint16_t)(w->binary.release / MEMBER_PATCHES);
     report->voters = s->is_founder ? 1 : s->has_data ? w->voters : 0;
     if (state != ETCD_WORKS && state != ETCD_RESTARTS)

@@ -219,12 +219,12 @@ static const char *next_step(const char *state)
         const char *state, *text;
     } steps[] = {
         {"waits", "wait: it is added as soon as etcd has a leader and no other member is "
-                  "catching up. If etcd has no leader for 10 minutes while all nodes "
-                  "run, Tally reinitializes it"},
+                  "catching up. If etcd has no leader while all nodes run, Tally "
+                  "reinitializes it after 1 to 10 minutes, depending on its size"},
         {"starts", "wait: if it does not find the leader within 30 s, plus a minute per "
                    "GiB of data, Tally replaces it. A new member gets up to 15 minutes. "
-                   "If etcd has no leader for 10 minutes while all nodes run, Tally "
-                   "reinitializes it"},
+                   "If etcd has no leader while all nodes run, Tally reinitializes it "
+                   "after 1 to 10 minutes, depending on its size"},
         {"learns", "wait: it is copying etcd's data. If that takes more than a minute, "
                    "Tally starts the copy again, and then allows it 15 minutes"},
         {"restarts", "wait: it restarts within 40 s, to load new certificates or a new "

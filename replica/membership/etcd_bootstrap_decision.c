@@ -14,7 +14,7 @@ struct summary {
      * (era) of etcd */
     bool complete;
     bool works, full, stalled, blocked;
-    bool has_working_leader;
+    bool has_working_leader, may_be_loading;
     unsigned usable_voters, voters;
     uint16_t min_version;
 };
@@ -25,6 +25,8 @@ static void add_report(struct summary *s, const struct node_report *report)
 
     s->works = s->works || works;
     s->has_working_leader = s->has_working_leader || (works && report->leads);
+    s->may_be_loading =
+        s->may_be_loading || !report->small_database || MUTANT(await_loading);
     s->full = s->full || report->state == ETCD_FULL;
     s->stalled = s->stalled || report->state == ETCD_STALLED;
     /* A voting etcd member that cannot start (port in use, disk full, etcd uninstalled)
@@ -102,8 +104,10 @@ static const char *bootstrap_reason(const struct membership *m, const struct sum
         return NULL;
     if (2 * s->usable_voters <= s->voters && !MUTANT(wait_for_lost))
         return "too many of its members were removed or lost their data to form a quorum";
-    if (m->etcd_down_ms != 0 && now_ms - m->etcd_down_ms >= ETCD_BOOTSTRAP_OUTAGE_MS)
-        return "it has been unavailable for ten minutes although all nodes are running";
+    if (m->etcd_down_ms != 0 &&
+        now_ms - m->etcd_down_ms >= (s->may_be_loading ? ETCD_BOOTSTRAP_OUTAGE_MS
+                                                       : ETCD_BOOTSTRAP_SHORT_OUTAGE_MS))
+        return "it remains unavailable although all nodes are running";
     return NULL;
 }
 

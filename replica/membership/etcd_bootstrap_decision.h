@@ -23,6 +23,9 @@ enum {
     /* etcd is also bootstrapped again if it has been down this long for no known reason.
      * A member with an 8 GiB database starts in less time. */
     ETCD_BOOTSTRAP_OUTAGE_MS = 10 * 60 * 1000,
+    /* This shorter limit applies if all nodes report a small database. It outlasts the
+     * wardens' deadlines for restarting their members. */
+    ETCD_BOOTSTRAP_SHORT_OUTAGE_MS = 60 * 1000,
 };
 
 /* Bootstraps a new, empty etcd cluster (a new "era") if one is needed and this node is

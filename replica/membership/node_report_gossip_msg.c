@@ -51,6 +51,8 @@ struct unreachable_ports node_report_unreachable(const struct node_report *repor
 void node_report_write(const struct node_report *report, const struct roster *roster,
                        struct writer *w)
 {
+    const uint8_t flags = (uint8_t)(report->address_missing | report->leads << 1 |
+                                    report->small_database << 2);
     uint8_t bytes[NODE_REPORT_MAX];
     struct writer body = writer_of(bytes, sizeof bytes);
 
@@ -66,8 +68,8 @@ void node_report_write(const struct node_report *report, const struct roster *ro
         write_u8(&body, report->unreachable[i].timed_out);
         write_u8(&body, report->unreachable[i].refused);
     }
-    if (report->address_missing || report->leads)
-        write_u8(&body, (uint8_t)(report->address_missing | report->leads << 1));
+    if (flags != 0)
+        write_u8(&body, flags);
     write_u16(w, (uint16_t)body.len);
     write_bytes(w, bytes, body.len);
     if (roster != NULL)
@@ -103,5 +105,6 @@ enum err node_report_read(const uint8_t *bytes, size_t len, struct node_report *
     flags = r.left > 0 ? read_u8(&r) : 0;
     report->address_missing = (flags & 1) != 0;
     report->leads = (flags & 2) != 0;
+    report->small_database = (flags & 4) != 0;
     return r.bad ? ERR_MALFORMED : roster_read(all.at, all.left, roster, NULL);
 }

@@ -4,7 +4,8 @@
  *               may append fields to the report.
  *   report      u8 state, u8 final, u64 era, u16 version, u16 min_version, u8 voters, u8
  *               count; then `count` times: key_prefix [8], u8 timed_out, u8 refused;
- *               then u8 flags, only if any is set: 1 address_missing, 2 leads */
+ *               then u8 flags, only if any is set: 1 address_missing, 2 leads,
+ *               4 small_database */
 #ifndef REPLICA_MEMBERSHIP_NODE_REPORT_GOSSIP_MSG_H
 #define REPLICA_MEMBERSHIP_NODE_REPORT_GOSSIP_MSG_H
 #include "replica/membership/roster.h"
@@ -58,6 +59,8 @@ struct node_report {
      * or the machine is a clone or behind NAT. */
     bool address_missing;
     bool leads; /* the node's member takes itself for the leader of several voters */
+    /* The node's member has no database, or one that loads within seconds. */
+    bool small_database;
     uint8_t unreachable_count;
     struct unreachable_ports unreachable[ROSTER_LIVE_MAX];
 };

@@ -69,6 +69,7 @@ static const uint64_t noticed_by[MUTANT_COUNT] = {
     [MUTANT_pass_stalled] = 64,
     [MUTANT_await_stalled] = 64,
     [MUTANT_keep_remote_leader] = 391,
+    [MUTANT_await_loading] = 271,
     [MUTANT_wait_for_lock] = 5350,
     [MUTANT_keep_stuck_learner] = 21826,
     [MUTANT_ignore_term] = 37317,

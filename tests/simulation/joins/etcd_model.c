@@ -485,7 +485,9 @@ static void check_removals(struct machine *m)
 struct node_report joins_etcd_tick(struct machine *m)
 {
     struct joins *w = m->world;
-    struct node_report report = {.era = m->membership.roster.era, .version = m->version};
+    struct node_report report = {.small_database = m->world->small_database,
+                                 .era = m->membership.roster.era,
+                                 .version = m->version};
     const bool removed = (m->live & m->bit) == 0;
 
     if (m->member.boot_ms != m->boot_ms)

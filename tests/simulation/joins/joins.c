@@ -588,7 +588,8 @@ static void settle(struct joins *w)
         }
         problem = joins_find_problem(w, &number);
         if (w->now_ms - calm_ms == SETTLE_MS && joins_etcd_has_stale_voters(w))
-            limit_ms += ETCD_BOOTSTRAP_OUTAGE_MS;
+            limit_ms += w->small_database ? ETCD_BOOTSTRAP_SHORT_OUTAGE_MS
+                                          : ETCD_BOOTSTRAP_OUTAGE_MS;
         if (problem != NULL && w->now_ms - calm_ms > limit_ms) {
             log_states(w);
             broken("long after the last fault, machine %u %s", number, problem);
@@ -611,6 +612,8 @@ static void run(const struct sim_options *options, struct sim_result *result)
     trace_begin(options->seed, &w->now_ms, options->verbose);
     rng_seed(&w->rng, options->seed, 0);
     rng_seed(&secrets, options->seed, 1);
+    /* Only some histories get the short outage limit, which masks other failures. */
+    w->small_database = options->seed % 16 == 15;
     w->has_remote_site = options->seed % 8 == 7;
     for (unsigned i = 0; i < JOINS_FAULT_COUNT; i++)
         w->has[i] = rng_chance(&w->rng, 2, 3) && (options->without & 1U << i) == 0;

@@ -182,6 +182,7 @@ struct joins {
     uint64_t now_ms, skipped_s;
     uint64_t *stats;
     bool has[JOINS_FAULT_COUNT]; /* enabled faults; all false after the fault phase */
+    bool small_database;         /* what all nodes report */
     bool has_remote_site;        /* see joins_is_remote() */
     struct machine machine[JOINS_MACHINES];
     size_t invitation_count, etcd_count, in_flight_count;
