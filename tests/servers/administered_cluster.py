@@ -8,7 +8,6 @@ import shutil
 import signal
 import subprocess
 import time
-import warnings
 
 from harness import TALLYCTL, run, seconds
 from joined_cluster import JoiningNode
@@ -18,8 +17,7 @@ SKIP = 10000  # more than all calls of a sequence
 DUPLICATES_WARNING = r"numbers again|duplicate numbers"
 # Status gives some of its advice only for a problem that "lasts more than a minute".
 PATIENCE_S = 60
-REPAIR_S = 150
-OUTAGE_S = 600  # Status may announce that etcd is reinitialized only after this long.
+REPAIR_S = 240  # includes the minute after which an etcd without a leader is reinitialized
 RETRY_S = 5  # interval between attempts to follow the same advice
 
 
@@ -81,6 +79,11 @@ def listed(report):
     return (report["nodes"] or {"list": []})["list"]
 
 
+def roles(node):
+    """Map the name of each machine that `node` lists to whether it is meant to be a voter of etcd."""
+    return {entry["name"].split("-")[0]: entry["member"] for entry in listed(node.report())}
+
+
 def describe(nodes):
     return "".join(f"{node.name}# {' '.join(words)}\n{node.command(*words).stdout}"
                    for node in nodes for words in (["status"], ["cluster"], ["--json", "peers"]))
@@ -91,6 +94,8 @@ class Administrator:
         self.net, self.nodes, self.ledger = net, nodes, ledger
         self.members, self.history = [nodes[0]], []
         self._cut, self._slow, self._last_address = set(), set(), 100
+        self._images = set()  # nodes that have started from an image since the last repair
+        self._lost_disks = set()  # names of the nodes whose disks were replaced since then
 
     def note(self, text):
         self.history.append(f"{time.strftime('%T')} {time.monotonic() - self.ledger.started:6.1f} s  {text}")
@@ -136,15 +141,18 @@ class Administrator:
         if not node.is_running():
             node.launch()
             assert poll(lambda: "peers" in node.report(), 60), f"{node.name} does not start"
+            self._track_stale_quorums()
 
     def stop(self, node):
         node.interrupt_join()
         node.stop()
+        self._track_stale_quorums()
 
     def kill(self, node):
         node.interrupt_join()
         if node.is_running():
             node.kill()
+            self._track_stale_quorums()
 
     def cut(self, node):
         self._cut.add(node)
@@ -164,6 +172,7 @@ class Administrator:
             for other in self.nodes[:i]:
                 speed = SLOW_LINE if self._slow & {one, other} else dict.fromkeys(SLOW_LINE, 0)
                 self.net.link(one.host, other.host, cut=bool(self._cut & {one, other}), **speed)
+        self._track_stale_quorums()
 
     def change_address(self, node):
         self._last_address += 1
@@ -287,33 +296,42 @@ class Administrator:
 
     def start_image(self, node, name):
         self._replace_disk(node, lambda: os.rename(os.path.join(node.folder, name), node.state))
-        self._allow_repeats_by_a_stale_quorum(node)
+        self._images.add(node)
+        self._track_stale_quorums()
 
-    def _allow_repeats_by_a_stale_quorum(self, node):
-        """guarantees.md allows an old image to repeat a number that a voter, or the other node of a pair, has missed
-        too, if every node that knows the number is unreachable."""
-        entries = {entry["name"].split("-")[0]: entry for entry in listed(node.report()) if not entry["self"]}
-        peers = [other for other in self._installed() if other.name in entries and not other.knows_its_removal()]
-        reachable = [other for other in peers if other.is_running() and not self._cut & {node, other}]
-        known = self._held_by([node, *reachable])[0]
-        for peer in peers:
-            if (entries[peer.name]["member"] or len(entries) == 1) and (totals := peer.totals()) is not None:
-                self.ledger.allow_repeats_except(known | set(totals))
+    def _track_stale_quorums(self):
+        """guarantees.md lets an old image repeat the numbers that it cannot learn of, while it forms etcd's quorum with
+        another stale node. Call this whenever a node has become reachable or unreachable."""
+        self.ledger.end_stale_quorums()
+        running = [node for node in self._installed() if node.is_running() and node not in self._cut]
+        for image in self._images.intersection(running):
+            is_voter = roles(image)
+            reachable = [node for node in running if not node.knows_its_removal()]
+            # The first machine of a pair is the only voter, but waits for the second.
+            partners = [node for node in reachable if node is not image and node.name in is_voter
+                        and (is_voter[node.name] or len(is_voter) == 2)]
+            if is_voter.get(image.name) and partners:
+                self.ledger.begin_stale_quorum(self._held_by(reachable)[0])
 
     def _replace_disk(self, node, fill):
         self.kill(node)
-        before = node.totals()
+        self._images.discard(node)
+        before, lost_s = node.totals(), time.monotonic()
         assert before is not None, f"the disk of {node.name} cannot be read"
         shutil.rmtree(node.state)
         node.invitation = None
         fill()
         held = self._held_by(self.members)[0]
-        self.ledger.allow_repeats_except(held)
         elsewhere = self._held_by(other for other in self._installed() if other not in self.members)[0]
         destroyed = set(before) - held - elsewhere
         self.ledger.destroyed |= destroyed
         self.note(f"  {len(destroyed)} counts were only on that disk")
         self.start(node)
+        # etcd prevents repeats until most of its voters have lost their disks. A node without peers has --skip.
+        self._lost_disks.add(node.name)
+        voters = {name for name, is_voter in roles(node).items() if is_voter}
+        if len(self.members) > 1 and node.name in voters and 2 * len(voters & self._lost_disks) > len(voters):
+            self.ledger.allow_repeats_except(held, lost_s)
 
     # Following the advice of status
 
@@ -344,13 +362,12 @@ class Administrator:
                         return False
             return False
 
-        repaired = poll(is_repaired, REPAIR_S, 2)
-        if not repaired and any("10 minutes" in p["do"] for node in nodes for p in node.report()["problems"]):
-            warnings.warn(f"the cluster is not OK after {REPAIR_S} s; waiting for etcd to be reinitialized")
-            repaired = poll(is_repaired, OUTAGE_S, 10)
-        if not repaired:
+        if not poll(is_repaired, REPAIR_S, 2):
             raise AssertionError(f"following status does not end in one cluster that is OK:\n{describe(nodes)}")
         self.members = nodes
+        self._images.clear()
+        self._lost_disks.clear()
+        self.ledger.end_stale_quorums()
         for node in nodes:
             self.ledger.end_warning(node)
         self.note("  all nodes are OK")

@@ -15,6 +15,7 @@ from cluster_callers import CallResult, ask
 # Calls cause most of the test's CPU use, so they are frequent only just after an event. Every number is recorded, so
 # that even a slow trickle exposes a repeated range of numbers.
 PAUSE_S, BURST_S, QUIET_PAUSE_S = 0.4, 1.5, 3
+CONNECT_S = 10  # Nodes may notice this much earlier or later than the test that they can reach each other.
 
 
 @dataclasses.dataclass
@@ -32,6 +33,7 @@ class Ledger:
         self.destroyed = set()  # receipts whose last copy was on a disk that the test replaced
         self.skipped = 0  # the sum of all `restore --skip`
         self._warnings = []  # [node, start, end]: a command warned that this node may issue duplicate numbers
+        self._stale_quorums = []  # [receipts that the quorum has missed, start, end]
         self._burst_started = self.started
         self._serials, self._stop, self._threads = itertools.count(), threading.Event(), {}
 
@@ -69,9 +71,18 @@ class Ledger:
     def has_final(self, node, since):
         return any(e.hit.node is node and e.hit.started > since and e.hit.is_final for e in list(self.entries))
 
-    def allow_repeats_except(self, receipts):
+    def allow_repeats_except(self, receipts, before=math.inf):
         for entry in list(self.entries):
-            entry.may_repeat |= entry.receipt not in receipts
+            entry.may_repeat |= entry.receipt not in receipts and entry.hit.started < before
+
+    def begin_stale_quorum(self, known):
+        """Until end_stale_quorums(), let calls repeat the number of an earlier one whose receipt is not `known`."""
+        missed = {entry.receipt for entry in list(self.entries)} - known
+        self._stale_quorums.append([missed, time.monotonic() - CONNECT_S, math.inf])
+
+    def end_stale_quorums(self):
+        for quorum in self._stale_quorums:
+            quorum[2] = min(quorum[2], time.monotonic() + CONNECT_S)
 
     def begin_warning(self, node, since):
         self._warnings.append([node, since, math.inf])
@@ -85,12 +96,21 @@ class Ledger:
         return entry.may_repeat or any(node is entry.hit.node and entry.hit.ended > start and entry.hit.started < end
                                        for node, start, end in self._warnings)
 
+    def _is_from_stale_quorum(self, first, repeat):
+        return any(first.receipt in missed and repeat.hit.ended > start and repeat.hit.started < end
+                   for missed, start, end in self._stale_quorums)
+
+    def _describe(self, entry):
+        return f"{entry.hit.node.name} at {entry.hit.ended - self.started:.1f} s"
+
     def check_final_numbers(self):
         heard = collections.defaultdict(list)
         for entry in list(self.entries):
             if entry.in_cluster and entry.hit.is_final and not self._is_excused(entry):
-                heard[entry.hit.number].append(f"{entry.hit.node.name} at {entry.hit.ended - self.started:.1f} s")
-        repeated = [f"{number} from {' and '.join(calls)}" for number, calls in heard.items() if len(calls) > 1]
+                heard[entry.hit.number].append(entry)
+        repeated = [f"{number} from {self._describe(first)} and {self._describe(repeat)}"
+                    for number, calls in heard.items() for first, repeat in itertools.combinations(calls, 2)
+                    if not self._is_from_stale_quorum(first, repeat)]
         assert not repeated, f"{len(repeated)} FINAL numbers were repeated without a warning: {repeated[:5]}"
 
     def check_totals(self, totals):
