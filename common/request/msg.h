@@ -222,8 +222,9 @@ enum refusal {
     REFUSAL_NO_MEMORY,
     REFUSAL_TIMED_OUT,
     REFUSAL_OLD_FORMAT,       /* value: the setting `format` */
-    REFUSAL_UNCONFIRMED = 80, /* a conditional write did not get its lock */
+    REFUSAL_UNCONFIRMED = 80, /* late=fail, and a node is unresponsive */
     REFUSAL_RETAINED_LIMIT,   /* too many deleted notes await garbage collection */
+    REFUSAL_NOTE_BUSY,        /* a conditional write timed out waiting for its lock */
 };
 
 /* One page of a list. `bytes` is borrowed, as in struct msg_text. */

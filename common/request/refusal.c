@@ -134,6 +134,8 @@ const char *refusal_unavailable_text(uint8_t cause)
         return "the node has too many requests in progress";
     case REFUSAL_UNCONFIRMED:
         return "not all nodes confirmed the write in time, so the note was not changed";
+    case REFUSAL_NOTE_BUSY:
+        return "timed out waiting for earlier writes of this note";
     case REFUSAL_RETAINED_LIMIT:
         return "too many deleted notes await garbage collection; see tallyctl status";
     case REFUSAL_NO_MEMORY:

@@ -125,11 +125,12 @@
     X(refuse_early, "a refusal reveals a write that is not durable")                 \
     X(keep_late, "a write with late=fail proceeds without the lock")                 \
     X(ignore_locks, "a conditional write does not wait for earlier locks")           \
-    X(lock_among_reachable, "a lock is exclusive without the unreachable members")   \
+    X(lock_among_responsive, "a lock is exclusive without the unresponsive members") \
     X(keep_overtaken_lock, "a lock is used although a value ranks above it")         \
     X(keep_abandoned_lock, "a lock stays after its node has crashed")                \
     X(rank_below_locks, "a write ranks below a lock that its node has seen")         \
     X(claim_above_locks, "a chain of claims outranks a lock")                        \
+    X(claim_out_of_turn, "a partial lock does not wait for responsive members")      \
     X(final_claim, "a conditional write is FINAL without the lock")                  \
     X(refuse_written, "a write is refused after its value was logged")               \
     X(refuse_resent, "a resent write is refused although it may have succeeded")     \

@@ -83,16 +83,19 @@ bool core_is_silent(const struct core *core, const struct id *stream)
     return is_written_by(core, stream, core->silent);
 }
 
-void core_set_unreachable(struct core *core, uint32_t members)
+void core_set_responsive(struct core *core, struct own_position agreed,
+                         uint32_t unresponsive)
 {
-    if (members != core->unreachable)
+    if (unresponsive != core->unresponsive ||
+        own_position_before(core->agreed_responsive, agreed))
         core_recheck_held(core);
-    core->unreachable = members;
+    core->agreed_responsive = agreed;
+    core->unresponsive = unresponsive;
 }
 
-bool core_is_unreachable(const struct core *core, const struct id *stream)
+bool core_is_unresponsive(const struct core *core, const struct id *stream)
 {
-    return is_written_by(core, stream, core->unreachable);
+    return is_written_by(core, stream, core->unresponsive);
 }
 
 bool core_all_in_sync(const struct core *core)
@@ -114,9 +117,9 @@ bool core_all_agree_on(const struct core *core, const struct position *at)
     return is_block_agreed(core, at, core->agreed);
 }
 
-bool core_reachable_agree_on(const struct core *core, const struct position *at)
+bool core_responsive_agree_on(const struct core *core, const struct position *at)
 {
-    return is_block_agreed(core, at, core->agreed_here);
+    return is_block_agreed(core, at, core->agreed_responsive);
 }
 
 void core_set_current(struct core *core, uint64_t current_ms)
@@ -135,8 +138,6 @@ bool core_set_agreed(struct core *core, struct own_position reachable,
 {
     const struct wait *first = waits_first(&core->settling);
 
-    if (own_position_before(core->agreed_here, reachable))
-        core_recheck_held(core);
     core->agreed_here = reachable;
     core->agreed = all;
     core->alike = in_sync;

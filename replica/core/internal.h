@@ -41,8 +41,8 @@ bool core_earlier_calls_ended(const struct core *core);
 /* Returns true if `stream` (a chain of log blocks) was written by a member whose slots no
  * longer count (core_set_presence()). */
 bool core_is_silent(const struct core *core, const struct id *stream);
-/* Returns true if `stream` was written by a member that is known to be unreachable. */
-bool core_is_unreachable(const struct core *core, const struct id *stream);
+/* Returns true if `stream` was written by an unresponsive member (peer_rules.h). */
+bool core_is_unresponsive(const struct core *core, const struct id *stream);
 /* Returns config.items_max, the number of counters that this node may create. */
 size_t core_names_max(const struct core *core);
 /* Returns config.retained_min, or its default. */
@@ -140,8 +140,8 @@ bool core_all_in_sync(const struct core *core);
 /* Returns true if this node wrote block `at`, every member holds it, and this node holds
  * all that they had written by then. */
 bool core_all_agree_on(const struct core *core, const struct position *at);
-/* Like core_all_agree_on(), but disregards unreachable members. */
-bool core_reachable_agree_on(const struct core *core, const struct position *at);
+/* Like core_all_agree_on(), but disregards unresponsive members. */
+bool core_responsive_agree_on(const struct core *core, const struct position *at);
 /* Defers the response to a retried write, whose ops are already in the durable log block
  * `at`, until the peers have acknowledged that block. See core_await(). */
 enum core_verdict core_await_retry(struct core *core, const struct msg_request *request,

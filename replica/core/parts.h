@@ -151,8 +151,9 @@ struct core {
     bool lags;             /* copies came too late, and have not caught up since */
     struct waits settling; /* answers that wait until all members agree */
     struct held_requests held;
-    uint32_t unreachable; /* see core_set_unreachable() */
-    uint64_t current_ms;  /* see core_set_current() */
+    struct own_position agreed_responsive; /* see core_set_responsive() */
+    uint32_t unresponsive;
+    uint64_t current_ms; /* see core_set_current() */
     struct member_levels levels;
     struct own_position agreed_here, agreed; /* see core_set_agreed() */
     bool alike, told;                        /* told: members are known */

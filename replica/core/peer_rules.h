@@ -288,15 +288,20 @@ void core_refuse_for_copies(const struct core *core, struct msg_response *respon
  * in time. */
 
 enum {
-    AGREE_MS = 500,      /* default timeout for agreement */
-    CORE_HOLD_MS = 1000, /* longest time for which a request is held (CORE_HOLD) */
+    AGREE_MS = 500, /* default timeout for agreement */
+    /* A member is *unresponsive* while it is unreachable, or has not agreed on a block for
+     * this long. */
+    CORE_UNRESPONSIVE_MS = 1000,
+    CORE_HOLD_MS = 2500, /* longest time for which a request is held (CORE_HOLD) */
     /* A held request that is DENIED has lost a race, and its response is delayed by this
      * much. Clients that retried at once would crowd out the one that can make progress. */
     CORE_BACKOFF_MS = 25,
 };
 
-/* Reports the unreachable members, as a bit mask in the order of core_trust(). */
-void core_set_unreachable(struct core *core, uint32_t members);
+/* Reports up to which position the responsive members agree, and the other members as a bit
+ * mask in the order of core_trust(). */
+void core_set_responsive(struct core *core, struct own_position agreed,
+                         uint32_t unresponsive);
 
 /* Reports up to which position the members have acknowledged this node's log blocks:
  * `reachable` considers only reachable members, and `all` every member. `in_sync` is true

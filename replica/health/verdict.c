@@ -671,7 +671,7 @@ static void check_agreement(struct verdict *v, const json_t *peers)
                         "check the network latency between all nodes, and that peer's "
                         "disk and load",
                         json_get_text(peer, "name", "?"), ack_ms,
-                        ack_ms < CORE_HOLD_MS ? lesser_effect : effect);
+                        ack_ms < CORE_UNRESPONSIVE_MS ? lesser_effect : effect);
     }
     if (disconnected)
         add_problem(v, VERDICT_ATTENTION,

@@ -1,7 +1,7 @@
 /* replica/link/ack_latency.h: Measures how long a peer takes to agree on this node's
- * writes (block_agreement_tracker.h), for status and metrics. That covers the round trip,
- * the peer's disk, and the transfer of the peer's own writes. Like TCP, it times one write
- * at a time. */
+ * writes (block_agreement_tracker.h), for status and metrics, and to detect unresponsive
+ * peers. That covers the round trip, the peer's disk, and the transfer of the peer's own
+ * writes. Like TCP, it times one write at a time. */
 #ifndef REPLICA_LINK_ACK_LATENCY_H
 #define REPLICA_LINK_ACK_LATENCY_H
 #include <stdbool.h>

@@ -152,12 +152,63 @@ static bool slots_count(struct peer *peer, uint64_t now_ms)
     return now_ms < a->slots_until_ms;
 }
 
+/* Just after startup, every peer counts as reachable: it takes a moment to connect. */
+static bool is_reachable(const struct peers *p, const struct peer *peer, uint64_t now_ms)
+{
+    return peer->here || now_ms - p->begun_ms < PEERS_SILENT_MS;
+}
+
+/* The measurement continues across sessions, so a peer that keeps reconnecting does not
+ * appear fast. Status gives each session a moment to deliver what the peer has missed. */
+static void measure_latency(const struct core *core, struct peer *peer, uint64_t now_ms)
+{
+    const struct stream *own = streams_last_own(core_streams(core));
+
+    if (own == NULL || own->frozen)
+        peer->ack_latency = (struct ack_latency){0};
+    else
+        ack_latency_update(&peer->ack_latency,
+                           (struct own_position){own->own, own->end.position.number},
+                           peer->agreement.agreed, now_ms);
+    peer->figures.ack_known =
+        link_up(peer->link) && now_ms - peer->met_ms >= PEERS_IDLE_MS &&
+        ack_latency_get(&peer->ack_latency, now_ms, &peer->figures.ack_ms);
+}
+
+/* Tells the core which peers are unresponsive. Returns when a waiting request needs the next
+ * check, or UINT64_MAX. */
+static uint64_t update_responsive(const struct peers *p, uint64_t now_ms)
+{
+    struct core *core = node_core(p->config.node);
+    struct own_position agreed = everything;
+    uint64_t next_ms = UINT64_MAX;
+    uint32_t unresponsive = 0;
+
+    for (size_t i = 0; i < p->count; i++) {
+        struct peer *peer = p->peer[i];
+        uint64_t due_ms = UINT64_MAX;
+
+        measure_latency(core, peer, now_ms);
+        if (peer->ack_latency.timing)
+            due_ms = peer->ack_latency.started_ms + CORE_UNRESPONSIVE_MS;
+        if (now_ms >= due_ms || !is_reachable(p, peer, now_ms)) {
+            unresponsive |= UINT32_C(1) << i;
+        } else {
+            agreed = earlier(agreed, peer->agreement.agreed);
+            next_ms = min_u64(next_ms, due_ms);
+        }
+    }
+    core_set_responsive(core, agreed, unresponsive);
+    return core_awaits_agreement(core) ? next_ms : UINT64_MAX;
+}
+
 uint64_t agreement_update(const struct peers *p, uint64_t now_ms)
 {
     struct core *core = node_core(p->config.node);
     struct own_position reachable = everything, all = everything;
+    const uint64_t next_ms = update_responsive(p, now_ms);
     uint64_t current_ms = now_ms;
-    uint32_t silent = 0, unreachable = 0;
+    uint32_t silent = 0;
     bool in_sync = true, caught_up = true;
 
     for (size_t i = 0; i < p->count; i++) {
@@ -169,15 +220,10 @@ uint64_t agreement_update(const struct peers *p, uint64_t now_ms)
         current_ms = min_u64(current_ms, peer->agreement.current_ms);
         all = earlier(all, peer->agreement.agreed);
         in_sync = in_sync && peer->here && peer->heard_have && peer_lacks(p, peer) == 0;
-        /* Just after startup, treat every peer as reachable: it takes a moment to
-         * connect. */
-        if (peer->here || now_ms - p->begun_ms < PEERS_SILENT_MS)
+        if (is_reachable(p, peer, now_ms))
             reachable = earlier(reachable, peer->agreement.agreed);
-        else
-            unreachable |= UINT32_C(1) << i;
     }
-    core_set_unreachable(core, unreachable);
     core_set_current(core, current_ms);
     core_set_presence(core, silent, caught_up);
-    return core_set_agreed(core, reachable, all, in_sync) ? now_ms : UINT64_MAX;
+    return core_set_agreed(core, reachable, all, in_sync) ? now_ms : next_ms;
 }

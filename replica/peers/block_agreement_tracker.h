@@ -57,7 +57,7 @@ void agreement_require_latest(struct peer *peer);
 /* Tells the core (the node's state machine) up to which of this node's log blocks the
  * peers are in sync with it, and which peers are silent. Call in every event loop
  * iteration. Returns now_ms if a response that waited for the peers can now be sent, and
- * otherwise UINT64_MAX. */
+ * otherwise the time of the next call that is needed, or UINT64_MAX. */
 uint64_t agreement_update(const struct peers *p, uint64_t now_ms);
 
 #endif

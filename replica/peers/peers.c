@@ -517,20 +517,6 @@ static uint64_t send_released(struct peers *p, uint64_t now_ms)
     return now_ms + PEERS_IDLE_MS;
 }
 
-static void measure_ack_latency(const struct peers *p, struct peer *peer, uint64_t now_ms)
-{
-    const struct stream *own = streams_last_own(core_streams(node_core(p->config.node)));
-
-    if (own == NULL || own->frozen || !link_up(peer->link) || !peer->heard_have)
-        peer->ack_latency = (struct ack_latency){0};
-    else
-        ack_latency_update(&peer->ack_latency,
-                           (struct own_position){own->own, own->end.position.number},
-                           peer->agreement.agreed, now_ms);
-    peer->figures.ack_known =
-        ack_latency_get(&peer->ack_latency, now_ms, &peer->figures.ack_ms);
-}
-
 static uint64_t peer_turn(struct peers *p, size_t i, uint64_t now_ms)
 {
     struct peer *peer = p->peer[i];
@@ -545,7 +531,6 @@ static uint64_t peer_turn(struct peers *p, size_t i, uint64_t now_ms)
     watch_rivals(peer, now_ms);
     due_ms = watch_silence(p, peer, now_ms);
     due_ms = min_u64(due_ms, greet(p, i, now_ms));
-    measure_ack_latency(p, peer, now_ms);
     if (!link_up(peer->link))
         return due_ms;
     due_ms = min_u64(due_ms, tell_holdings(p, i, now_ms));

@@ -49,6 +49,7 @@ static const uint64_t noticed_by[MUTANT_COUNT] = {
     [MUTANT_ignore_released] = 3524,
     [MUTANT_quota_sum_on_top] = 14111,
     [MUTANT_end_first] = 8,
+    [MUTANT_claim_out_of_turn] = 20,
     [MUTANT_collect_tombstone_early] = 44,
     [MUTANT_collect_loser_early] = 68,
     [MUTANT_stable_one_way] = 80,

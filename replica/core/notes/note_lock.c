@@ -53,11 +53,12 @@ enum note_lock_state note_lock_state(const struct core *core, const struct note_
         (!can_replace(core, key, &own) && !MUTANT(keep_overtaken_lock)))
         return NOTE_LOCK_NONE;
     *rank = own.rank;
-    if (!core_reachable_agree_on(core, &own.at))
+    if (!core_responsive_agree_on(core, &own.at))
         return NOTE_LOCK_WAITING;
-    exclusive = core_all_agree_on(core, &own.at) || MUTANT(lock_among_reachable);
+    exclusive = core_all_agree_on(core, &own.at) || MUTANT(lock_among_responsive);
     while (entries_next(&locks, &ahead) && !MUTANT(ignore_locks)) {
-        if (!core_is_unreachable(core, &ahead.at.stream))
+        if (!core_is_unresponsive(core, &ahead.at.stream) &&
+            (exclusive || !MUTANT(claim_out_of_turn)))
             return NOTE_LOCK_WAITING;
         exclusive = false;
     }

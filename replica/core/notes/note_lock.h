@@ -17,9 +17,11 @@
  *      rank, the node returns to step 2. A mismatch at any time means DENIED.
  *   4. The response is FINAL once the members agree on that second block. If they do not,
  *      it is PROVISIONAL, or UNKNOWN with late=fail.
- *   5. If a member is unreachable, or step 2 times out, late=fail means UNAVAILABLE. Any
- *      other request logs a *claim* and gets PROVISIONAL. A claim ranks just above the
- *      value that it expected, but never above a lock that could still replace that value.
+ *   5. Step 2 does not wait for unresponsive members, or for their locks. The lock is then
+ *      only partial, and late=fail means UNAVAILABLE. Any other request logs a *claim* and
+ *      gets PROVISIONAL. A claim ranks just above the value that it expected, but never
+ *      above a lock that could still replace that value. If step 2 times out, the response
+ *      is always UNAVAILABLE, so nodes that respond to each other still have one winner.
  *   6. A node releases those of its locks for which it holds no request, as after a crash.
  *      It does the same for nodes that have left the cluster.
  *
@@ -53,8 +55,8 @@
 
 enum note_lock_state {
     NOTE_LOCK_NONE,      /* the request has no lock, or a value has overtaken its rank */
-    NOTE_LOCK_WAITING,   /* for a reachable member's acknowledgement or release */
-    NOTE_LOCK_PARTIAL,   /* only unreachable members are in the way */
+    NOTE_LOCK_WAITING,   /* for a responsive member's acknowledgement or release */
+    NOTE_LOCK_PARTIAL,   /* only unresponsive members are in the way */
     NOTE_LOCK_EXCLUSIVE, /* the request may compare and write */
 };
 

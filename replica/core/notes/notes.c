@@ -430,7 +430,9 @@ static enum core_verdict write_under_lock(const struct attempt *a, bool undecide
     }
     if (lock == NOTE_LOCK_EXCLUSIVE && !undecided)
         return store(a, OP_PUT, rank);
-    if (undecided || (a->request->late_fails && !MUTANT(keep_late)))
+    if (lock != NOTE_LOCK_PARTIAL || undecided)
+        return refuse_for(a, REFUSAL_NOTE_BUSY, 0);
+    if (a->request->late_fails && !MUTANT(keep_late))
         return refuse_for(a, REFUSAL_UNCONFIRMED, 0);
     return store(a, OP_CLAIM, note_claim_rank(core, &a->key));
 }

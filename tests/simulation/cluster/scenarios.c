@@ -37,6 +37,7 @@ enum action {
     NEW_EPOCH,
     ETCD,       /* `amount` is an enum sim_etcd_step */
     WRITE_NOTE, /* it expires after `amount` ms, unless that is 0 */
+    ONE_WINNER, /* checks the outcome of the preceding CLAIM_NOTE steps */
     READ_NOTE,
     FORGET_NOTE,
     CLAIM_NOTE, /* with late=fail, unless `amount` is 0 */
@@ -176,6 +177,11 @@ static const struct step cut_link[] = {
     {900, CLAIM_NOTE, B, true}, {100, CLAIM_NOTE, C, true}, {300, CLAIM_NOTE, C},
     {20000, HEAL}, {5000, END}};
 
+/* Two nodes race before and after they have noticed that the third is down. */
+#define RACE {0, CLAIM_NOTE, A}, {0, CLAIM_NOTE, B}, {3000, ONE_WINNER}
+static const struct step race_in_an_outage[] = {
+    {8000, WRITE_NOTE, A}, {2000, KILL, C}, RACE, RACE, RACE, {0, START, C}, {5000, END}};
+
 /* A's clock is ahead. B writes after it has acknowledged A's lock, and A does not see that.
  * Later A acknowledges B's lock, misses the value, and makes two PROVISIONAL writes. */
 static const struct step writes_behind_a_lock[] = {
@@ -228,6 +234,7 @@ static const struct scenario {
     {&kind_cluster, 68, forked_stream, 3, NEVER_MS},
     {&kind_notes, 32, unsettled_claims, 3, 2000},
     {&kind_notes, 8, absent_loser, 3, 2000},
+    {&kind_notes, 20, race_in_an_outage, 3, 2000},
     {&kind_notes, 44, revoked_voucher, 2, 2000},
     {&kind_notes, 56, cut_link, 3, 2000},
     {&kind_notes, 68, slow_winner, 3, 2000},
@@ -421,6 +428,9 @@ static void perform(struct cluster *c, const struct step *step)
         break;
     case WRITE_NOTE:
         sim_notes_write_quiet(m, step->amount);
+        break;
+    case ONE_WINNER:
+        sim_notes_check_one_winner(c);
         break;
     case READ_NOTE:
         sim_notes_read_quiet(m);

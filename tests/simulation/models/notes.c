@@ -25,7 +25,7 @@ enum {
     VOUCHER_MS = 20 * 1000,
     VALUE_MAX = 24,
     /* The manual's timeouts for a lock, and for a conditional write's confirmation. */
-    LOCK_MS = 1000,
+    LOCK_MS = 2500,
     CONFIRM_MS = 2000,
     RECEIPT_MS = 10 * 60 * 1000,
     ABANDONED_MS = 20 * 1000, /* a running node releases its locks well within this */
@@ -861,6 +861,15 @@ void sim_notes_write_quiet(struct member *m, uint64_t for_ms)
     request.text = new_value(n);
     request.for_ms = for_ms;
     ask(n, m, &request);
+}
+
+void sim_notes_check_one_winner(const struct cluster *c)
+{
+    const struct key *key = &c->notes->key[QUIET];
+
+    for (size_t i = 1; i < key->count; i++)
+        if (!has_seen(c->archive, &key->puts[i], &key->puts[i - 1]))
+            broken("connected nodes both succeed with the same conditional write");
 }
 
 void sim_notes_read_quiet(struct member *m)

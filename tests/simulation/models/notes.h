@@ -35,6 +35,8 @@ void sim_notes_on_start(struct member *m);
 void sim_notes_write_quiet(struct member *m, uint64_t for_ms);
 /* Writes that note on the condition that it still has the value which `m` sees. */
 void sim_notes_claim_quiet(struct member *m, bool late_fails);
+/* Checks that no two writes of that note have been concurrent so far. */
+void sim_notes_check_one_winner(const struct cluster *c);
 /* Read or delete that note. */
 void sim_notes_read_quiet(struct member *m);
 void sim_notes_forget_quiet(struct member *m);

@@ -106,7 +106,7 @@ static unsigned count_winners(uint64_t seed, unsigned loss_percent)
         completion_id[i] = remember(c, i, "mine", true);
         cluster_run(c, seed % 7);
     }
-    cluster_run(c, 3100);
+    cluster_run(c, 4600);
     for (size_t i = 0; i < NODES; i++) {
         cr_expect_neq(status(c, i, completion_id[i]), 0);
         final += status(c, i, completion_id[i]) == STATUS_FINAL;
@@ -202,6 +202,21 @@ Test(agreement, the_lock_of_a_node_that_is_down_delays_nobody)
     cluster_run(c, 1);
     second = remember(c, 1, "two", true);
     cluster_run(c, 100);
+    cr_expect_eq(status(c, 0, first), STATUS_PROVISIONAL);
+    cr_expect_eq(status(c, 1, second), STATUS_DENIED);
+    cluster_free(c);
+}
+
+Test(agreement, two_connected_nodes_have_one_winner_just_after_the_third_has_failed)
+{
+    struct cluster *c = start_orderly_cluster();
+    uint64_t first, second;
+
+    cluster_crash(c, 2);
+    first = remember(c, 0, "one", true);
+    cluster_run(c, 1);
+    second = remember(c, 1, "two", true);
+    cluster_run(c, 1600);
     cr_expect_eq(status(c, 0, first), STATUS_PROVISIONAL);
     cr_expect_eq(status(c, 1, second), STATUS_DENIED);
     cluster_free(c);

@@ -557,6 +557,7 @@ static void agree(void)
     for (size_t i = 0; i < NODES; i++) {
         const struct own_position last = core_last_position(nodes[i]->core);
 
+        core_set_responsive(nodes[i]->core, last, 0);
         core_set_agreed(nodes[i]->core, last, last, false);
         core_respond(nodes[i]->core, on_response, NULL);
         turn(nodes[i]);
@@ -573,8 +574,10 @@ static void settle(void)
 /* The node gives up its current wait for the peer. */
 static void time_out(struct node *node)
 {
-    core_set_time(node->core, core_now(node->core) + 2000);
+    core_set_time(node->core, core_now(node->core) + CORE_HOLD_MS);
+    core_set_responsive(node->core, (struct own_position){UINT64_MAX, UINT64_MAX}, 1);
     turn(node);
+    core_set_responsive(node->core, (struct own_position){0}, 0);
 }
 
 static void restart_a(void)
@@ -619,6 +622,7 @@ Test(note_members, the_first_of_two_provisional_conditional_writes_wins)
     time_out(&a);
     now_ms += 5;
     enqueue(&b, SECOND, claim("", "two"));
+    turn(&b);
     time_out(&b);
     settle();
     expect_completed(SECOND, STATUS_PROVISIONAL, "two");
