@@ -197,7 +197,7 @@ class Configure(ServerTest):
         write(f"{self.folder}/var/lib/tally/node.key")
         os.makedirs(f"{self.folder}/run")
         os.remove(self.conf)
-        run_script(self.folder, shipped("debian/tally.preinst"), "upgrade", "0.1.0", "0.3.0")
+        run_script(self.folder, shipped("debian/tally.preinst"), "upgrade", "0.1.0", "9.0.0")
         write(self.conf, self.shipped)
         self.assertEqual(self.configure(freepbx="yes"), chosen)
         # A later change by the administrator is kept.
@@ -276,7 +276,7 @@ class Unit(ServerTest):
             esac"""
 
         def restarted():
-            output = run_script(self.folder, shipped("debian/tally.postinst"), "configure", "0.3.0",
+            output = run_script(self.folder, shipped("debian/tally.postinst"), "configure", "9.0.0",
                                 programs={"systemctl": systemctl}, DPKG_ROOT=self.folder)
             return re.findall(r"(\S*restart) tally@(\w+)", output)
         self.assertEqual(restarted(), [("reload-or-restart", "down"), ("restart", "up")])
