@@ -194,21 +194,30 @@ static void check_etcd_failure(struct checker *c, const json_t *node)
     report_problem(c, what, remedy);
 }
 
-/* Reports a connected node that sends no membership reports. An invited node is skipped,
- * since it has just connected and will report shortly. A node that was not invited may
- * still be configured by hand in tally.conf. */
+/* Returns true if the node was invited, or has invited another. */
+static bool has_used_invitation(const struct checker *c, const json_t *node)
+{
+    for (size_t i = 0; i < json_array_size(c->list); i++)
+        if (member_equals(json_array_get(c->list, i), "invited_by",
+                          json_get_text(node, "name", "?")))
+            return true;
+    return !json_is_null(json_object_get(node, "invited_by"));
+}
+
+/* Reports a connected node that sends no membership reports, and may still be configured
+ * by hand in tally.conf. While this node catches up, the transfer delays those reports. */
 static void check_not_adopted(struct checker *c, const json_t *node)
 {
     char what[TEXT_SIZE];
 
-    if (!json_get_true(node, "connected") || !member_equals(node, "etcd", ""))
+    if (!json_get_true(node, "connected") || !member_equals(node, "etcd", "") ||
+        has_used_invitation(c, node) || json_get_true(c->status, "catching_up"))
         return;
     snprintf(what, sizeof what, "%s has not switched to tallyctl cluster",
              json_get_text(node, "name", "?"));
-    if (json_is_null(json_object_get(node, "invited_by")))
-        report_problem(c, what,
-                       "on that node, upgrade Tally and run:\n"
-                       "  tallyctl cluster adopt");
+    report_problem(c, what,
+                   "on that node, upgrade Tally and run:\n"
+                   "  tallyctl cluster adopt");
 }
 
 /* Returns what happens next to a member in this state. The deadlines are those of

@@ -265,6 +265,17 @@ Test(verdict_nodes, an_uninvited_peer_without_an_etcd_state_must_run_cluster_ado
     expect_problems(1, "tallyctl cluster adopt");
 }
 
+Test(verdict_nodes, a_delayed_report_is_not_mistaken_for_a_missing_cluster_adopt)
+{
+    set_field(1, "etcd", json_null());
+    set_field(1, "invited_by", json_null());
+    json_object_set_new(status, "catching_up", json_true());
+    expect_problems(1, "is not ready (unknown)");
+    json_object_del(status, "catching_up");
+    set_field(2, "invited_by", json_string("b"));
+    expect_problems(1, "is not ready (unknown)");
+}
+
 Test(verdict_nodes, a_peer_section_without_effect_is_reported)
 {
     json_object_set_new(nodes, "unlisted", json_string("d"));
