@@ -188,6 +188,8 @@ class ClusterRecipes(AsteriskTest, JoinTest):
         first.start()
         wait_for_quorum()
         self.assertEqual(self.enter(62342), "auth-thankyou")
+        self.node_.ctl("close", "redeemed", "--forget")
+        self.assertEqual(self.enter(62342), "agent-incorrect")
 
 
 if __name__ == "__main__":
