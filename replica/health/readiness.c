@@ -106,8 +106,7 @@ static const struct {
          "automatically. If there is free space, check tallyd's log for the cause"},
     [READINESS_CATCHING_UP] =
         {"reads are refused: this node lacks writes that it missed during an outage",
-         "wait; tallyctl peers on the other nodes shows the progress. If they are down, "
-         "start one, or remove those that are permanently lost"},
+         "wait; tallyctl peers on the other nodes shows the progress"},
     [READINESS_WORKERS] =
         {"no worker is running, so no calls are accepted",
          "wait a moment. If this persists, check tallyd's log for why workers exit: "

@@ -417,6 +417,11 @@ bool network_awaits_peers(const struct network *n)
     return false;
 }
 
+bool network_awaits_backlog(const struct network *n)
+{
+    return peers_await_backlog(n->peers);
+}
+
 size_t network_count(const struct network *n)
 {
     return n->count;

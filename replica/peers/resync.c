@@ -43,18 +43,33 @@ static bool rejects_backlog(const struct peers *p, const struct peer *peer)
             peer->figures.refused_ms >= peer->resync.since_ms);
 }
 
-static bool is_in_sync_with_a_member(const struct peers *p)
+static bool is_in_sync_with_a_member(const struct peers *p, uint64_t now_ms)
 {
     for (size_t i = 0; i < p->count; i++)
         if (p->peer[i]->here && !p->peer[i]->joins &&
-            p->peer[i]->resync.state == RESYNC_DONE)
+            p->peer[i]->resync.state == RESYNC_DONE &&
+            now_ms >= p->peer[i]->resync.since_ms + PEERS_SILENT_MS)
             return true;
     return false;
 }
 
-static void update_states(const struct peers *p)
+static bool is_source(const struct peer *peer)
+{
+    return peer->here && peer->resync.state == RESYNC_PENDING;
+}
+
+bool peers_await_backlog(const struct peers *p)
+{
+    for (size_t i = 0; i < p->count; i++)
+        if (is_source(p->peer[i]))
+            return true;
+    return false;
+}
+
+static void update_states(const struct peers *p, uint64_t now_ms)
 {
     const bool isolated = !peer_any_is_here(p);
+    const bool in_sync = is_in_sync_with_a_member(p, now_ms);
 
     for (size_t i = 0; i < p->count; i++) {
         struct peer *peer = p->peer[i];
@@ -62,7 +77,9 @@ static void update_states(const struct peers *p)
         if (peer->resync.state == RESYNC_PENDING &&
             (rejects_backlog(p, peer) || !lacks_backlog(node_core(p->config.node), peer)))
             peer->resync.state = RESYNC_DONE;
-        if (peer->resync.state == RESYNC_DONE && isolated)
+        if (in_sync && !peer->here)
+            peer->resync.state = RESYNC_DONE;
+        if (isolated)
             peer->resync.state = RESYNC_UNKNOWN;
     }
 }
@@ -84,15 +101,12 @@ uint64_t resync_turn(struct peers *p, uint64_t now_ms)
     const struct peer *source = NULL;
     uint64_t next_ms = UINT64_MAX;
 
-    update_states(p);
+    update_states(p, now_ms);
     for (size_t i = 0; i < p->count; i++) {
         const struct peer *peer = p->peer[i];
         const uint64_t due_ms = peer->resync.since_ms + RESYNC_GRACE_MS;
 
-        /* Once this node is as current as a surviving member, it does not wait for blocks
-         * that only a failed peer holds. */
-        if (peer->resync.state != RESYNC_PENDING ||
-            (!peer->here && is_in_sync_with_a_member(p)))
+        if (!is_source(peer))
             continue;
         if (now_ms < due_ms)
             next_ms = min_u64(next_ms, due_ms);

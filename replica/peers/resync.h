@@ -3,8 +3,12 @@
  *
  * A node has had an outage if it was connected to no peer, as at startup. Each peer's next
  * HAVE then defines a backlog: the blocks that it lists and this node lacks. Later HAVEs do
- * not extend the backlog, so ordinary replication lag never stops reads. Neither does the
- * return of a peer, as long as this node stayed connected to another. */
+ * not extend the backlog, so ordinary replication lag never stops reads.
+ *
+ * Invariant: a node that has joined delays or refuses reads only while the source of a
+ * backlog is connected. Once it is in sync with a member, it expects no backlog from absent
+ * peers. A peer is absent if it has not connected within PEERS_SILENT_MS of that member:
+ * two nodes that return together may be equally stale. */
 #ifndef REPLICA_PEERS_RESYNC_H
 #define REPLICA_PEERS_RESYNC_H
 #include <stdbool.h>
@@ -13,8 +17,8 @@
 struct peer;
 struct peers;
 
-/* A backlog that arrives within this time is treated as ordinary lag. Otherwise every
- * restart in a busy cluster would fail some reads. */
+/* Reads wait this long for a backlog (peers_await_backlog()) before they are refused.
+ * Otherwise every restart in a busy cluster would fail some reads. */
 enum { RESYNC_GRACE_MS = 2000 };
 
 /* The state for one peer. Zero-initialized, it describes a node that has just started. */

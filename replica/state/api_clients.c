@@ -21,10 +21,12 @@ enum { BATCH_MAX = 64 };
 
 static const char read_timed_out[] =
     "{\"status\":\"UNAVAILABLE\",\"error\":\"an earlier write of this connection timed out\"}";
+static const char read_overloaded[] =
+    "{\"status\":\"UNAVAILABLE\",\"error\":\"too many requests are waiting\"}";
 static const char read_out_of_memory[] =
     "{\"status\":\"UNAVAILABLE\",\"error\":\"the node is out of memory\"}";
 
-/* A write request that has not completed yet, or a read that is queued behind one. */
+/* A write request that has not completed yet, or a queued read. */
 struct waiting_request {
     struct completion completion;
     struct api_clients *clients;
@@ -32,8 +34,9 @@ struct waiting_request {
      * the client has been sent STATUS_UNKNOWN. */
     uint64_t client;
     uint64_t deadline_ms;
-    bool submitted;              /* true once passed to node_count() */
-    struct msg_request *request; /* owned copy; NULL for a read */
+    bool submitted;                /* true once passed to node_count() */
+    bool needs_backlog, unordered; /* as in struct write */
+    struct msg_request *request;   /* owned copy; NULL for a read */
     struct waiting_request *prev, *next;
     size_t read_len;
     char read[]; /* the message of a read */
@@ -57,7 +60,7 @@ struct api_clients {
     uint64_t client;
     struct node_time now;
     bool accepted; /* the request was passed to accept_request() */
-    bool reads;    /* the request is a read that must follow earlier writes */
+    bool reads;    /* the request is a read */
     enum err err;  /* After a node error, no more requests may be submitted. */
 };
 
@@ -128,12 +131,15 @@ static void on_complete(struct completion *completion,
 
 /* ---- reads ---- */
 
-/* Returns the current connection's last submitted or last queued request, or NULL. */
+/* Returns the current connection's last submitted or last queued request, or NULL.
+ * HTTP clients share one connection, and must not wait for each other's requests. */
 static const struct waiting_request *last_request(const struct api_clients *p,
                                                   bool submitted)
 {
     const struct waiting_request *last = NULL;
 
+    if (p->about.tokens != NULL)
+        return NULL;
     for (const struct waiting_request *w = p->requests; w != NULL; w = w->next)
         if (w->submitted == submitted && door_same_connection(w->client, p->client))
             last = w;
@@ -215,7 +221,9 @@ static void add_request(struct api_clients *p, struct waiting_request *w)
                                 .completion_id = completion_to_id(&w->completion),
                                 .deadline_ms = w->deadline_ms,
                                 .priority = WRITE_FROM_API,
-                                .submit = submit};
+                                .submit = submit,
+                                .needs_backlog = w->needs_backlog,
+                                .unordered = w->unordered};
 
     DL_APPEND(p->requests, w);
     p->count++;
@@ -224,20 +232,37 @@ static void add_request(struct api_clients *p, struct waiting_request *w)
         p->err = write_queue_add(p->queue, &write, p->now);
 }
 
-/* Queues a read if its client has writes that wait for the node to become ready. */
+/* Returns true if a new request must be deferred to keep its connection's order. */
+static bool follows_deferred(const struct api_clients *p)
+{
+    const struct waiting_request *last =
+        write_queue_defers(p->queue, p->now.mono_ms) ? last_request(p, false) : NULL;
+
+    return last != NULL && last->needs_backlog;
+}
+
+/* Queues a read if its client has queued requests, or the node awaits its backlog.
+ * Returns false if the read can be answered now. */
 static bool queue_read(struct api_clients *p, const uint8_t *bytes, size_t len)
 {
-    const struct waiting_request *write = last_request(p, false);
-    struct waiting_request *w = write != NULL && p->count < API_CLIENTS_COUNTS_MAX
-                                    ? malloc(sizeof *w + len)
-                                    : NULL;
+    const struct waiting_request *last = last_request(p, false);
+    struct waiting_request *w;
 
-    if (w == NULL)
+    if (last == NULL && !write_queue_defers(p->queue, p->now.mono_ms))
         return false;
+    w = p->count < API_CLIENTS_COUNTS_MAX ? malloc(sizeof *w + len) : NULL;
+    if (w == NULL) {
+        send_reply(p, p->count < API_CLIENTS_COUNTS_MAX ? read_out_of_memory
+                                                        : read_overloaded);
+        return true;
+    }
     *w = (struct waiting_request){.completion = {.complete = on_complete},
                                   .clients = p,
                                   .client = p->client,
-                                  .deadline_ms = write->deadline_ms,
+                                  .deadline_ms =
+                                      last != NULL ? last->deadline_ms : UINT64_MAX,
+                                  .needs_backlog = true,
+                                  .unordered = last == NULL,
                                   .read_len = len};
     memcpy(w->read, bytes, len);
     add_request(p, w);
@@ -270,6 +295,7 @@ static void accept_request(void *arg, const struct msg_request *request, unsigne
                                   .clients = p,
                                   .client = p->client,
                                   .deadline_ms = p->now.mono_ms + wait_ms,
+                                  .needs_backlog = copy->compares || follows_deferred(p),
                                   .request = copy};
     add_request(p, w);
 }
@@ -322,9 +348,7 @@ enum err api_clients_receive(struct api_clients *p, struct node_time now)
     p->about.for_group = own.for_group;
     p->about.notes = own.notes;
     p->about.tokens = own.tokens;
-    /* HTTP clients share one connection, and must not wait for each other's writes. */
-    p->about.ask =
-        (struct control_ask){accept_request, p, own.tokens ? NULL : begin_read};
+    p->about.ask = (struct control_ask){accept_request, p, begin_read};
     p->about.now_ms = now.mono_ms;
     p->now = now;
     door_take(p->listener, BATCH_MAX, on_message, p);

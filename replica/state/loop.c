@@ -59,6 +59,17 @@ static bool is_ready(const void *arg, uint64_t now_ms)
            !awaits_peers(s, now_ms) && !awaits_etcd(s, now_ms);
 }
 
+/* The write_queue.awaits_backlog callback. After a start, the peers get MEMBERS_MS to
+ * report a backlog. The wait for that backlog ends when the node begins to refuse reads. */
+static bool awaits_backlog(const void *arg, uint64_t now_ms)
+{
+    const struct state *s = arg;
+
+    return s->network != NULL && core_serves_reads(node_core(s->node)) &&
+           (network_awaits_backlog(s->network) ||
+            (now_ms < s->members_due_ms && network_awaits_peers(s->network)));
+}
+
 /* Callers wait for their answers as long as answer-time, peers send again, and a segment is made in much
  * less. */
 static void wait_before_counts(struct state *s, uint64_t now_ms)
@@ -98,6 +109,10 @@ static uint64_t asked_due(struct state *s, uint64_t now_ms)
     if (group != NULL)
         due_ms = min_u64(due_ms, api_clients_expire(group, now_ms));
     due_ms = min_u64(due_ms, write_queue_expire(&s->writes, now_ms));
+    if (write_queue_can_resume(&s->writes, now_ms))
+        return now_ms;
+    if (now_ms < s->members_due_ms && awaits_backlog(s, now_ms))
+        due_ms = min_u64(due_ms, s->members_due_ms);
     return !write_queue_is_empty(&s->writes) && !s->waiting ? now_ms : due_ms;
 }
 
@@ -387,7 +402,10 @@ enum err state_open_doors(struct state *s)
                                               .arg = s};
     enum err err;
 
-    s->writes = (struct write_queue){.node = s->node, .is_ready = is_ready, .arg = s};
+    s->writes = (struct write_queue){.node = s->node,
+                                     .is_ready = is_ready,
+                                     .awaits_backlog = awaits_backlog,
+                                     .arg = s};
     err = workers_open(&s->writes, &s->workers);
     if (err == ERR_OK)
         err = api_clients_open(&control, &s->control);

@@ -40,31 +40,34 @@ static enum err submit_write(struct node *node, struct msg_request *request,
     return node_count(node, request, completion_id, now);
 }
 
-static void serve_read(struct workers *w, const struct msg_request *request,
-                       uint64_t completion_id)
+static enum err serve_read(struct node *node, struct msg_request *request,
+                           uint64_t completion_id, struct node_time now)
 {
     struct msg_response response;
 
-    core_set_wall(node_core(w->node), w->now.wall_ms);
-    node_get(w->node, request, &response);
+    core_set_wall(node_core(node), now.wall_ms);
+    node_get(node, request, &response);
     completion_deliver(NULL, completion_id, &response);
+    return ERR_OK;
 }
 
-/* The pending_config.submit callback. Reads are served at once. Writes are submitted in
- * order, and queued while the node cannot accept them. */
+/* The pending_config.submit callback. Writes are submitted in order, and queued while the
+ * node cannot accept them. Reads do not wait for them. */
 static bool submit(void *arg, const struct msg_request *request, uint64_t completion_id)
 {
     struct workers *w = arg;
+    const bool is_read = core_is_read_only(request->verb);
     const struct write write = {.request = request,
                                 .completion_id = completion_id,
                                 .deadline_ms = UINT64_MAX,
                                 .priority = WRITE_FROM_WORKER,
-                                .submit = submit_write};
+                                .submit = is_read ? serve_read : submit_write,
+                                .needs_backlog = request->verb == VERB_GET ||
+                                                 request->verb == VERB_RECALL ||
+                                                 request->compares,
+                                .unordered = is_read};
 
-    if (core_is_read_only(request->verb))
-        serve_read(w, request, completion_id);
-    else
-        w->err = write_queue_add(w->queue, &write, w->now);
+    w->err = write_queue_add(w->queue, &write, w->now);
     return w->err == ERR_OK;
 }
 

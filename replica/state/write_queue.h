@@ -3,7 +3,10 @@
  *
  * Writes from workers go first, because callers are waiting for them. Within a priority,
  * writes keep their order of arrival. Readiness is checked before every write, since any
- * write may use up the log's free space. */
+ * write may use up the log's free space.
+ *
+ * While the node awaits the writes that it missed during an outage, requests that depend
+ * on them are deferred: they wait in a separate list, and other writes overtake them. */
 #ifndef REPLICA_STATE_WRITE_QUEUE_H
 #define REPLICA_STATE_WRITE_QUEUE_H
 #include "replica/node/node.h"
@@ -11,25 +14,28 @@
 enum write_priority { WRITE_FROM_WORKER, WRITE_FROM_API, WRITE_PRIORITIES };
 
 struct write {
-    /* NULL for a read that must follow the writes before it. */
+    /* NULL for an API client's read. */
     const struct msg_request *request;
     /* If the queue refuses the write, it responds through completion_deliver(). */
     uint64_t completion_id;
     /* When the write stops waiting, as node_time.mono_ms; UINT64_MAX for never. */
     uint64_t deadline_ms;
     enum write_priority priority;
-    /* Passes the write to the node. `request` is a temporary copy, or NULL for a read. */
+    /* Passes the write to the node. `request` is a temporary copy, or NULL. */
     enum err (*submit)(struct node *node, struct msg_request *request,
                        uint64_t completion_id, struct node_time now);
+    bool needs_backlog; /* The request is deferred while the node awaits its backlog. */
+    bool unordered;     /* The request is a read that waits for nothing else. */
 };
 
-/* To create a queue, set the first three members and zero the others. */
+/* To create a queue, set the first four members and zero the others. */
 struct write_queue {
     struct node *node;
     bool (*is_ready)(const void *arg, uint64_t now_ms);
+    bool (*awaits_backlog)(const void *arg, uint64_t now_ms); /* optional */
     const void *arg;
 
-    struct queued_write *waiting[WRITE_PRIORITIES];
+    struct queued_write *waiting[WRITE_PRIORITIES], *deferred;
     uint64_t deadline_ms; /* No write times out before this time. */
 };
 
@@ -47,6 +53,11 @@ uint64_t write_queue_expire(struct write_queue *q, uint64_t now_ms);
 void write_queue_cancel(struct write_queue *q, enum write_priority priority,
                         uint64_t completion_id);
 
+/* Returns true if a new request with `needs_backlog` would be deferred. */
+bool write_queue_defers(const struct write_queue *q, uint64_t now_ms);
+/* Returns true if write_queue_drain() would resume deferred requests. */
+bool write_queue_can_resume(const struct write_queue *q, uint64_t now_ms);
+/* These two functions ignore deferred requests. */
 bool write_queue_has(const struct write_queue *q, enum write_priority priority);
 bool write_queue_is_empty(const struct write_queue *q);
 

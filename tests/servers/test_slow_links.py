@@ -2,6 +2,7 @@
 
 import json
 import unittest
+from concurrent.futures import ThreadPoolExecutor
 
 from cluster import Cluster
 from harness import call, eventually
@@ -41,6 +42,10 @@ class SlowLinks(Cluster):
         self.shape(bytes_per_s=8000)
         self.late.launch()
 
+    def wait_for_backlog(self):
+        self.late.wait_serving()
+        eventually(lambda: self.late.peer("source")["behind"] is not None, 60, "the source has listed its blocks")
+
     def ask(self, verb, *args):
         return call(self.late, verb, [*args, f"of={NUMBERS[-1]}"]).variables
 
@@ -71,8 +76,7 @@ class SlowLinks(Cluster):
         self.late.stop()
         self.late.wipe()
         self.start_slow_transfer()
-        self.late.wait_serving()
-        eventually(lambda: self.late.peer("source")["behind"] is not None, 60, "the source has listed its blocks")
+        self.wait_for_backlog()
         self.source.kill()
         self.late.kill()
         self.late.more = "join-wait = 0s"
@@ -85,6 +89,11 @@ class SlowLinks(Cluster):
     def test_a_returning_node_refuses_reads_until_it_has_the_writes_that_it_missed(self):
         self.late.stop()
         self.start_slow_transfer()
+        self.wait_for_backlog()
+        with ThreadPoolExecutor() as pool:  # These requests arrive before the node begins to refuse reads.
+            calls = [pool.submit(self.ask, *request) for request in (("recall", "dnc"), ("remember", "dnc=2", "if="))]
+            self.assertIn("has not yet caught up", unwrap(self.late.ctl("recall", "dnc", check=False).stderr))
+            self.assertEqual([done.result()["TALLY_STATUS"] for done in calls], 2 * ["UNAVAILABLE"])
         self.assert_refuses_reads("catching-up")
         self.assertEqual(self.late.count("hits")["TALLY_STATUS"], "PROVISIONAL")
         self.finish_transfer()

@@ -9,8 +9,12 @@ void outage_backlog_on_have(struct member *m, unsigned from)
 {
     if (m->heard[from])
         return;
-    held_copy(&m->backlog[from], &m->saying);
     m->backlog_ms[from] = member_time(m).mono_ms;
+    /* The node may be in sync with a peer that connected much earlier. */
+    for (unsigned i = 0; i < NODES_MAX; i++)
+        if (m->heard[i] && m->backlog_ms[from] >= m->backlog_ms[i] + PEERS_SILENT_MS)
+            return;
+    held_copy(&m->backlog[from], &m->saying);
 }
 
 /* Blocks that the peer no longer lists, and forked streams, may never arrive. */
@@ -33,14 +37,14 @@ void outage_backlog_check(struct member *m, uint64_t now_ms)
         struct msg_response response;
         struct peer_figures peer;
 
-        if (!lacks_backlog(m, from)) {
+        peers_figures(m->peers, i, &peer);
+        if (!peer.connected || !lacks_backlog(m, from)) {
             held_clear(&m->backlog[from]);
             continue;
         }
         if (now_ms < m->backlog_ms[from] + RESYNC_GRACE_MS)
             continue;
-        peers_figures(m->peers, i, &peer);
-        if (!peer.connected || peer.refused > 0 || node_refusals(m->process) > 0)
+        if (peer.refused > 0 || node_refusals(m->process) > 0)
             continue;
         node_get(m->process, &get, &response);
         if (response.status != STATUS_UNAVAILABLE)

@@ -92,10 +92,14 @@ enum err writes_add(struct sim *s, const struct msg_request *request,
         w->deadline_ms = now.mono_ms + rng_between(&s->writes.rng, 1, PAUSE_MAX_MS);
     }
     DL_APPEND(s->writes.expected[w->priority], w);
-    return write_queue_add(&s->writes.queue,
-                           &(struct write){request, completion_to_id(&w->completion),
-                                           w->deadline_ms, w->priority, submit},
-                           now);
+    return write_queue_add(
+        &s->writes.queue,
+        &(struct write){.request = request,
+                        .completion_id = completion_to_id(&w->completion),
+                        .deadline_ms = w->deadline_ms,
+                        .priority = w->priority,
+                        .submit = submit},
+        now);
 }
 
 void writes_begin(struct sim *s)

@@ -67,6 +67,22 @@ static void finish_transfer(struct cluster *c)
     cluster_free(c);
 }
 
+static void isolate_source_with_writes(struct cluster *c)
+{
+    cut(c, SOURCE, LATE, true);
+    cut(c, SOURCE, THIRD, true);
+    cluster_fill(c, SOURCE, "hits", false, BLOCKS);
+}
+
+static void expect_reads_when_source_returns(struct cluster *c)
+{
+    cluster_run(c, LONG_MS);
+    cut(c, SOURCE, LATE, false);
+    run_into_transfer(c);
+    cr_assert(serves_reads(c, LATE));
+    finish_transfer(c);
+}
+
 Test(resync, a_restarted_node_counts_but_refuses_reads_until_it_has_its_backlog)
 {
     struct cluster *c = slow_cluster(2);
@@ -92,18 +108,27 @@ Test(resync, a_node_that_was_cut_off_refuses_reads_until_it_has_its_backlog)
     finish_transfer(c);
 }
 
-Test(resync, reads_stay_refused_after_the_only_peer_fails_until_it_is_removed)
+Test(resync, reads_are_refused_only_while_the_source_is_connected)
 {
     struct cluster *c = slow_cluster(2);
 
     restart_with_backlog(c);
     cluster_crash(c, SOURCE);
     cluster_run(c, LONG_MS);
-    cr_assert_not(serves_reads(c, LATE));
-    cluster_list(c, LATE, SOURCE, false);
-    cluster_run(c, PEERS_IDLE_MS);
     cr_assert(serves_reads(c, LATE));
+    cr_assert_not(peers_await_backlog(cluster_peers(c, LATE)));
     cluster_free(c);
+}
+
+Test(resync,
+     a_restarted_node_in_sync_with_a_member_expects_no_backlog_from_an_absent_peer)
+{
+    struct cluster *c = slow_cluster(3);
+
+    isolate_source_with_writes(c);
+    cluster_crash(c, LATE);
+    cluster_start(c, LATE);
+    expect_reads_when_source_returns(c);
 }
 
 Test(resync, blocks_that_only_a_failed_peer_holds_are_not_awaited_if_a_member_survives)
@@ -123,14 +148,8 @@ Test(resync, the_backlog_of_a_returning_peer_does_not_stop_nodes_that_stayed_con
 {
     struct cluster *c = slow_cluster(3);
 
-    cut(c, SOURCE, LATE, true);
-    cut(c, SOURCE, THIRD, true);
-    cluster_fill(c, SOURCE, "hits", false, BLOCKS);
-    cluster_run(c, LONG_MS);
-    cut(c, SOURCE, LATE, false);
-    run_into_transfer(c);
-    cr_assert(serves_reads(c, LATE));
-    finish_transfer(c);
+    isolate_source_with_writes(c);
+    expect_reads_when_source_returns(c);
 }
 
 Test(resync, a_node_that_gave_up_joining_refuses_reads_once_it_learns_of_data)

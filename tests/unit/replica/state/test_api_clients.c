@@ -19,7 +19,14 @@ static char path[96];
 static struct api_clients *programs;
 static struct dial client, other_client;
 static struct write_queue queue;
-static bool node_ready;
+static bool node_ready, lacks_backlog;
+
+static bool awaits_backlog(const void *arg, uint64_t now_ms)
+{
+    (void)arg;
+    (void)now_ms;
+    return lacks_backlog;
+}
 
 static bool is_ready(const void *arg, uint64_t now_ms)
 {
@@ -53,7 +60,8 @@ static void set_up(void)
     folder.config.reply = completion_deliver;
     node_folder_start(&folder);
     snprintf(path, sizeof path, "%s/socket", folder.path);
-    queue = (struct write_queue){.node = folder.node, .is_ready = is_ready};
+    queue = (struct write_queue){
+        .node = folder.node, .is_ready = is_ready, .awaits_backlog = awaits_backlog};
     config.queue = &queue;
     cr_assert_eq(api_clients_open(&config, &programs), ERR_OK);
     init_client(&client);
@@ -159,6 +167,35 @@ Test(programs, counts_are_queued_while_the_node_is_not_ready_but_reads_are_serve
     cr_expect(write_queue_is_empty(&queue));
     cr_assert_eq(node_commit(folder.node, now()), ERR_OK);
     expect_response("{\"number\":1,\"total\":1,\"status\":\"FINAL\"}");
+}
+
+Test(programs, a_read_awaits_the_backlog_and_delays_only_its_own_connection)
+{
+    lacks_backlog = true;
+    send_request("{\"do\": \"counters\"}");
+    send_request(COUNT("a"));
+    run_loop(true);
+    send_from(&other_client, COUNT("b"));
+    run_loop(true);
+    cr_assert_eq(write_queue_drain(&queue, now()), ERR_OK);
+    cr_assert_eq(node_commit(folder.node, now()), ERR_OK);
+    expect_response_to(&other_client, "{\"number\":1,\"total\":1,\"status\":\"FINAL\"}");
+    cr_expect_eq(total(), 1);
+    lacks_backlog = false;
+    cr_assert_eq(write_queue_drain(&queue, now()), ERR_OK);
+    cr_assert_eq(node_commit(folder.node, now()), ERR_OK);
+    cr_expect_eq(total(), 2);
+}
+
+Test(programs, a_deferred_read_does_not_wait_until_the_node_accepts_writes)
+{
+    lacks_backlog = true;
+    send_request("{\"do\": \"counters\"}");
+    run_loop(false);
+    expect_no_response();
+    lacks_backlog = false;
+    cr_assert_eq(write_queue_drain(&queue, now()), ERR_OK);
+    expect_response("{\"counters\":[],\"more\":false}");
 }
 
 Test(programs, a_read_over_http_does_not_wait_for_the_writes_of_other_http_clients)
