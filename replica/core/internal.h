@@ -156,7 +156,6 @@ bool core_own_blocks_written(const struct core *core);
 /* Returns true if submit() may return CORE_HOLD, because the request arrived less than
  * CORE_HOLD_MS ago. */
 bool core_may_hold(const struct core *core);
-bool core_is_held(const struct core *core, const struct id *id);
 /* Schedules the resubmission of all held requests. */
 void core_recheck_held(struct core *core);
 

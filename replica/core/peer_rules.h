@@ -311,6 +311,8 @@ bool core_set_agreed(struct core *core, struct own_position reachable,
                      struct own_position all, bool in_sync);
 /* Returns true if any request may be waiting for the peers to receive this node's blocks. */
 bool core_awaits_agreement(const struct core *core);
+/* Returns true if the request with this id is held, and so has not taken effect yet. */
+bool core_is_held(const struct core *core, const struct id *id);
 /* Returns true if a held request may be able to proceed in the next commit. */
 bool core_has_ready_requests(const struct core *core);
 

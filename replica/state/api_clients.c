@@ -12,6 +12,7 @@
 #include "replica/control/component_verb_requests.h"
 #include "replica/control/count_request.h"
 #include "replica/core/final_numbers.h"
+#include "replica/core/peer_rules.h"
 #include "replica/state/doors.h"
 #include "replica/state/request_completion.h"
 
@@ -35,6 +36,7 @@ struct waiting_request {
     uint64_t client;
     uint64_t deadline_ms;
     bool submitted;                /* true once passed to node_count() */
+    bool blocked;                  /* it has left the write queue, but must_block() */
     bool needs_backlog, unordered; /* as in struct write */
     struct msg_request *request;   /* owned copy; NULL for a read */
     struct waiting_request *prev, *next;
@@ -54,6 +56,7 @@ struct api_clients {
     struct write_queue *queue;
     struct waiting_request *requests; /* in order of arrival */
     unsigned count;                   /* length of `requests` */
+    unsigned blocked;                 /* number of blocked requests */
     uint64_t deadline_ms; /* No submitted request times out before this time. */
 
     /* Context of the request being handled. */
@@ -146,6 +149,21 @@ static const struct waiting_request *last_request(const struct api_clients *p,
     return last;
 }
 
+/* Returns true if a request of `client` would overtake one that precedes `end` in the list.
+ * A read waits for a write that the core holds, and all later requests wait for that read. */
+static bool must_block(const struct api_clients *p, uint64_t client, bool is_read,
+                       const struct waiting_request *end)
+{
+    if (p->about.tokens != NULL || (!is_read && p->blocked == 0))
+        return false;
+    for (const struct waiting_request *w = p->requests; w != end; w = w->next)
+        if (door_same_connection(w->client, client) &&
+            (w->blocked || (is_read && w->submitted &&
+                            core_is_held(node_core(p->node), &w->request->id))))
+            return true;
+    return false;
+}
+
 /* Callback for a read, which must see the writes that its client sent before it. */
 static void begin_read(void *arg)
 {
@@ -205,6 +223,11 @@ static enum err submit(struct node *node, struct msg_request *request,
     struct waiting_request *w =
         (struct waiting_request *)completion_from_id(completion_id);
 
+    if (must_block(w->clients, w->client, request == NULL, w)) {
+        w->blocked = true;
+        w->clients->blocked++;
+        return ERR_OK;
+    }
     if (request == NULL)
         return answer_queued_read(w, now);
     w->submitted = true;
@@ -212,6 +235,34 @@ static enum err submit(struct node *node, struct msg_request *request,
     limit_number_wait(w, now, request);
     /* The last thing that node_count() does may be to complete and free w. */
     return node_count(node, request, completion_id, now);
+}
+
+/* Returns the first blocked request that may now proceed, or NULL. */
+static struct waiting_request *next_unblocked(const struct api_clients *p,
+                                              uint64_t now_ms)
+{
+    if (p->blocked == 0 || !p->queue->is_ready(p->queue->arg, now_ms))
+        return NULL;
+    for (struct waiting_request *w = p->requests; w != NULL; w = w->next)
+        if (w->blocked && !must_block(p, w->client, w->request == NULL, w))
+            return w;
+    return NULL;
+}
+
+enum err api_clients_resume(struct api_clients *p, struct node_time now)
+{
+    struct waiting_request *w;
+    struct msg_request copy;
+
+    while (p->err == ERR_OK && (w = next_unblocked(p, now.mono_ms)) != NULL) {
+        w->blocked = false;
+        p->blocked--;
+        if (w->request != NULL)
+            copy = *w->request;
+        p->err = submit(p->node, w->request != NULL ? &copy : NULL,
+                        completion_to_id(&w->completion), now);
+    }
+    return p->err;
 }
 
 /* Passes a new request to the write queue, which may complete and free it at once. */
@@ -241,14 +292,15 @@ static bool follows_deferred(const struct api_clients *p)
     return last != NULL && last->needs_backlog;
 }
 
-/* Queues a read if its client has queued requests, or the node awaits its backlog.
+/* Queues a read if its client has queued or held requests, or the node awaits its backlog.
  * Returns false if the read can be answered now. */
 static bool queue_read(struct api_clients *p, const uint8_t *bytes, size_t len)
 {
     const struct waiting_request *last = last_request(p, false);
     struct waiting_request *w;
 
-    if (last == NULL && !write_queue_defers(p->queue, p->now.mono_ms))
+    if (last == NULL && !write_queue_defers(p->queue, p->now.mono_ms) &&
+        !must_block(p, p->client, true, NULL))
         return false;
     w = p->count < API_CLIENTS_COUNTS_MAX ? malloc(sizeof *w + len) : NULL;
     if (w == NULL) {
@@ -304,6 +356,8 @@ static void accept_request(void *arg, const struct msg_request *request, unsigne
  * will complete it, but that response is discarded. */
 uint64_t api_clients_expire(struct api_clients *p, uint64_t now_ms)
 {
+    if (next_unblocked(p, now_ms) != NULL)
+        return now_ms;
     if (now_ms < p->deadline_ms)
         return p->deadline_ms;
     p->deadline_ms = UINT64_MAX;
@@ -401,7 +455,9 @@ void api_clients_close(struct api_clients *p)
     {
         if (w->submitted)
             continue;
-        write_queue_cancel(p->queue, WRITE_FROM_API, completion_to_id(&w->completion));
+        if (!w->blocked)
+            write_queue_cancel(p->queue, WRITE_FROM_API,
+                               completion_to_id(&w->completion));
         free_request(w);
     }
     p->listener = NULL;

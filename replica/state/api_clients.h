@@ -54,6 +54,9 @@ int api_clients_fd(const struct api_clients *p);
  * slow. Writes go through the write queue, and the caller must then commit them.
  * Errors: as node_count() */
 enum err api_clients_receive(struct api_clients *p, struct node_time now);
+/* Submits the pipelined requests that have waited for a held write. Call before each
+ * commit; api_clients_expire() returns the current time while there are any. */
+enum err api_clients_resume(struct api_clients *p, struct node_time now);
 
 /* Responds to the submitted requests that have timed out. Returns the time of the next
  * timeout (node_time.mono_ms), or UINT64_MAX if there is none. */

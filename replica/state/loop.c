@@ -241,8 +241,14 @@ static void begin_to_stop(struct state *s)
 /* What was put off is made durable before peers are told what is held. */
 static void commit_and_settle(struct state *s)
 {
-    enum err err = write_queue_drain(&s->writes, node_time_now());
+    struct api_clients *group = group_socket_programs(s->group);
+    const struct node_time now = node_time_now();
+    enum err err = write_queue_drain(&s->writes, now);
 
+    if (err == ERR_OK)
+        err = api_clients_resume(s->control, now);
+    if (err == ERR_OK && group != NULL)
+        err = api_clients_resume(group, now);
     if (err == ERR_OK)
         err = commit(s);
     if (err == ERR_OK && cluster_has_changed(&s->cluster))

@@ -217,6 +217,17 @@ class Notes(Cluster):
                 self.assertEqual([responses[i] for i in ids], [*({"status": "FINAL", "value": str(i)} for i in values),
                                                                {"name": "n", "value": str(values[-1])}])
 
+    def test_pipelined_requests_keep_their_order_while_a_write_waits_for_its_lock(self):
+        node = self.cluster(2)[0]
+        eventually(lambda: variables(node, "remember", "n=0")["TALLY_STATUS"] == "FINAL", 20, "it is stored")
+        write, read = {"do": "remember", "name": "n"}, {"do": "recall", "name": "n"}
+        with Program(os.path.join(node.state, "ipc", "control")) as client:
+            ids = [client.begin(request) for request in (write | {"value": "1", "if": "0"}, read,
+                                                         write | {"value": "2"}, read,
+                                                         write | {"value": "3", "if": "2"}, read)]
+            responses = dict(client.answer() for _ in ids)
+        self.assertEqual([responses[i]["value"] for i in ids], list("112233"))
+
     def test_only_an_identical_request_with_the_same_id_is_a_retry(self):
         node = self.node(scripts="").start()
         claim = {"do": "remember", "name": "n", "of": "a", "value": "1", "if": "", "id": "order-1"}
