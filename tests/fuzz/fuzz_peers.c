@@ -263,7 +263,15 @@ static void log_is_whole(void)
 
 static void still_well(void)
 {
+    size_t bad;
+
     pass(JOIN_WAIT_MS + PACE_LOST_MS);
+    /* A joining node waits for data that a peer has reported, until that peer is removed. */
+    if (!core_is_open(node_core(scene.node))) {
+        must(core_was_joining(node_core(scene.node)));
+        must(node_flush(scene.node, now()) == ERR_OK);
+        must(peers_set(scene.peers, NULL, 0, &bad) == ERR_OK);
+    }
     must(core_is_open(node_core(scene.node)));
     count((const uint8_t *)"hits", 4);
     log_is_whole();
