@@ -71,11 +71,28 @@ static void check_once(const struct ledger *l, const struct archived *block)
         check_count(l, i);
 }
 
+/* One call into a node can write several blocks. Each is applied before the next is sealed. */
+static void apply_predecessor(struct ledger *l, const uint8_t *bytes, size_t len)
+{
+    const struct archive_stream *stream;
+    struct position at;
+
+    if (!block_peek(bytes, len, &at) || at.number < 2)
+        return;
+    stream = archive_find(l->archive, &at.stream);
+    if (stream != NULL && at.number - 1 <= stream->count &&
+        held_has(l->archive, &l->held, stream->blocks[at.number - 2]) &&
+        !held_has(l->archive, &l->seen, stream->blocks[at.number - 2]))
+        ledger_applied(l);
+}
+
 /* Numbers are FINAL as long as there never was a peer. */
 static struct archived *add_block(struct ledger *l, const uint8_t *bytes, size_t len)
 {
-    struct archived *block = archive_add(l->archive, l->node, &l->seen, bytes, len);
+    struct archived *block;
 
+    apply_predecessor(l, bytes, len);
+    block = archive_add(l->archive, l->node, &l->seen, bytes, len);
     check_once(l, block);
     if (archive_stream(l->archive, block->stream)->provisional != l->peered)
         broken("a stream says of its numbers that they are %s",
