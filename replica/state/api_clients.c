@@ -57,7 +57,7 @@ struct api_clients {
     struct waiting_request *requests; /* in order of arrival */
     unsigned count;                   /* length of `requests` */
     unsigned blocked;                 /* number of blocked requests */
-    uint64_t deadline_ms; /* No submitted request times out before this time. */
+    uint64_t deadline_ms; /* No submitted or blocked request times out earlier. */
 
     /* Context of the request being handled. */
     uint64_t client;
@@ -226,6 +226,7 @@ static enum err submit(struct node *node, struct msg_request *request,
     if (must_block(w->clients, w->client, request == NULL, w)) {
         w->blocked = true;
         w->clients->blocked++;
+        w->clients->deadline_ms = min_u64(w->clients->deadline_ms, w->deadline_ms);
         return ERR_OK;
     }
     if (request == NULL)
@@ -352,27 +353,45 @@ static void accept_request(void *arg, const struct msg_request *request, unsigne
     add_request(p, w);
 }
 
+static void refuse_blocked(struct api_clients *p, struct waiting_request *w)
+{
+    if (w->request != NULL)
+        refuse(p, w->client, w->request, REFUSAL_TIMED_OUT);
+    else
+        door_send(p->listener, w->client, read_timed_out, strlen(read_timed_out));
+    DL_DELETE(p->requests, w);
+    p->count--;
+    p->blocked--;
+    free(w->request);
+    free(w);
+}
+
 /* A submitted request that times out stays in the list: the node may still count it and
  * will complete it, but that response is discarded. */
 uint64_t api_clients_expire(struct api_clients *p, uint64_t now_ms)
 {
+    struct waiting_request *w, *next;
+
     if (next_unblocked(p, now_ms) != NULL)
         return now_ms;
     if (now_ms < p->deadline_ms)
         return p->deadline_ms;
     p->deadline_ms = UINT64_MAX;
-    for (struct waiting_request *w = p->requests; w != NULL; w = w->next) {
-        if (!w->submitted || w->client == 0)
+    DL_FOREACH_SAFE(p->requests, w, next)
+    {
+        if (!(w->submitted || w->blocked) || w->client == 0)
             continue;
         if (w->deadline_ms > now_ms) {
             p->deadline_ms = min_u64(p->deadline_ms, w->deadline_ms);
+        } else if (w->blocked) {
+            refuse_blocked(p, w);
         } else {
             respond(p, w->client, w->request,
                     &(struct msg_response){.status = STATUS_UNKNOWN});
             w->client = 0;
         }
     }
-    return p->deadline_ms;
+    return next_unblocked(p, now_ms) != NULL ? now_ms : p->deadline_ms;
 }
 
 /* ---- receiving ---- */

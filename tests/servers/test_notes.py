@@ -228,6 +228,19 @@ class Notes(Cluster):
             responses = dict(client.answer() for _ in ids)
         self.assertEqual([responses[i]["value"] for i in ids], list("112233"))
 
+    def test_a_request_behind_a_waiting_read_is_refused_at_its_deadline(self):
+        node, peer = self.cluster(2)
+        eventually(lambda: variables(node, "remember", "n=0")["TALLY_STATUS"] == "FINAL", 20, "it is stored")
+        peer.kill()
+        with Program(os.path.join(node.state, "ipc", "control")) as client:
+            ids = [client.begin(request) for request in ({"do": "remember", "name": "n", "value": "1", "if": "0"},
+                                                         {"do": "recall", "name": "n"},
+                                                         {"do": "count", "counter": "late", "id": "a", "wait": 100})]
+            responses = dict(client.answer() for _ in ids)
+        self.assertEqual(responses[ids[1]]["value"], "1")
+        self.assertEqual(responses[ids[2]]["status"], "UNAVAILABLE")
+        self.assertNotIn("late", node.ctl("counters").stdout)
+
     def test_only_an_identical_request_with_the_same_id_is_a_retry(self):
         node = self.node(scripts="").start()
         claim = {"do": "remember", "name": "n", "of": "a", "value": "1", "if": "", "id": "order-1"}
