@@ -4,9 +4,8 @@
 #include <jansson.h>
 #include <stdio.h>
 
-#include "common/base/clock.h"
-#include "common/base/log.h"
 #include "common/request/refusal.h"
+#include "common/request/warning.h"
 #include "common/text/utf8.h"
 #include "replica/control/request_handler.h"
 #include "replica/control/verb_options.h"
@@ -72,13 +71,9 @@ size_t control_count_format_response(const struct msg_request *request,
 static void warn_of_months(const struct msg_request *request,
                            const struct voter_text *duration)
 {
-    static struct log_limit limit;
-    uint64_t suppressed;
-
-    if (verb_looks_like_months(duration->at, duration->len) &&
-        log_limit_pass(&limit, clock_mono_ms(), &suppressed))
-        log_warn("quota %.*s: for=%s: %s", request->name_len, request->name, duration->at,
-                 verb_warning_months);
+    if (verb_looks_like_months(duration->at, duration->len))
+        warning_report(WARNING_AMBIGUOUS, request->name, request->name_len, "for=%s: %s",
+                       duration->at, verb_warning_months);
 }
 
 static json_t *do_count(const struct control_view *view, const json_t *json)

@@ -1,35 +1,12 @@
 #include "replica/control/failing_lines.h"
 
-#include <string.h>
+#include "common/ipc/shared_text.h"
 
-/* FNV-1a, made nonzero. */
-static uint64_t hash(const char *text)
-{
-    uint64_t sum = UINT64_C(0xcbf29ce484222325);
-
-    for (; *text != '\0'; text++)
-        sum = (sum ^ (unsigned char)*text) * UINT64_C(0x100000001b3);
-    return sum | UINT64_C(1) << 63;
-}
-
-static void store_text(_Atomic char *to, const char *text)
-{
-    const size_t len = strnlen(text, FAILING_LINES_TEXT_SIZE - 1);
-
-    for (size_t i = 0; i < len; i++)
-        to[i] = text[i];
-    to[len] = '\0';
-}
-
-/* The text comes from the network and goes to terminals, so only ASCII is kept. */
 static json_t *load_text(const _Atomic char *from)
 {
     char text[FAILING_LINES_TEXT_SIZE];
-    size_t len = 0;
 
-    for (char c; len < sizeof text && (c = from[len]) != '\0'; len++)
-        text[len] = (char)(c >= ' ' && c <= '~' ? c : '?');
-    return json_stringn(text, len);
+    return json_string(shared_text_load(from, sizeof text, text));
 }
 
 static size_t replace_oldest(struct failing_lines *lines, uint64_t key, const char *line)
@@ -41,30 +18,32 @@ static size_t replace_oldest(struct failing_lines *lines, uint64_t key, const ch
             oldest = i;
     lines->entry[oldest].errors = 0;
     lines->key[oldest] = key;
-    store_text(lines->entry[oldest].line, line);
+    shared_text_store(lines->entry[oldest].line, FAILING_LINES_TEXT_SIZE, line);
     return oldest;
 }
 
 void failing_lines_record(struct failing_lines *lines, const char *line,
                           const char *extension, const char *error, uint64_t now_ms)
 {
-    const uint64_t key = hash(line);
+    const uint64_t key = shared_text_hash(line);
     struct failing_line *entry;
     size_t i = 0;
 
     while (i < FAILING_LINES_MAX && lines->key[i] != key)
         i++;
     if (error == NULL) {
-        if (i < FAILING_LINES_MAX && lines->entry[i].extension == hash(extension))
+        if (i < FAILING_LINES_MAX &&
+            lines->entry[i].extension == shared_text_hash(extension))
             lines->key[i] = lines->entry[i].errors = lines->entry[i].last_ms = 0;
         return;
     }
     entry = &lines->entry[i < FAILING_LINES_MAX ? i : replace_oldest(lines, key, line)];
-    store_text(entry->error, error);
-    entry->repeats =
-        entry->errors > 0 && entry->message == hash(error) ? entry->repeats + 1 : 1;
-    entry->message = hash(error);
-    entry->extension = hash(extension);
+    shared_text_store(entry->error, FAILING_LINES_TEXT_SIZE, error);
+    entry->repeats = entry->errors > 0 && entry->message == shared_text_hash(error)
+                         ? entry->repeats + 1
+                         : 1;
+    entry->message = shared_text_hash(error);
+    entry->extension = shared_text_hash(extension);
     entry->last_ms = now_ms;
     entry->errors++;
 }

@@ -11,6 +11,7 @@
 #include "replica/control/request_handler.h"
 #include "replica/control/settings_shm.h"
 #include "replica/control/status_nodes.h"
+#include "replica/control/warning_table.h"
 #include "replica/core/capacity.h"
 #include "replica/core/final_numbers.h"
 #include "replica/core/peer_rules.h"
@@ -212,7 +213,9 @@ static int status_cluster(json_t *status, const struct control_view *view)
         status_etcd(view), "archive", status_archive(), "lost_zone",
         view->about.lost_zone, "programs_failed", view->about.programs_failed, "nodes",
         control_status_nodes(view->about.cluster, view->about.now_ms));
-    failed = json_object_update(status, more);
+    failed =
+        json_object_update(status, more) |
+        json_object_set_new(status, "warnings", warning_table_json(view->about.now_ms));
     json_decref(more);
     return failed;
 }

@@ -175,6 +175,8 @@ bool shm_status_publish(struct shm_status *shm_status, struct node *node,
         return readiness.reason == READINESS_YES;
     }
     readiness_read(status, &facts);
+    /* Warnings contain names that [web] may not list. */
+    json_object_del(status, "warnings");
     if (web != NULL)
         text = build_document(&view, web, status);
     else

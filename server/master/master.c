@@ -3,6 +3,7 @@
  * calls or counters, and never touches nng, which aborts in a child that inherits it.
  * Here are its start, its signals and its loop; master.h names the rest. */
 #include "server/master/master.h"
+#include "replica/control/warning_table.h"
 #include "replica/state/verified_log_end.h"
 
 #include <bsd/unistd.h>
@@ -358,6 +359,7 @@ static enum err prepare(struct master *m)
     if (m->conf_path == NULL || m->figures == NULL || m->gauges == NULL ||
         m->shm_status == NULL || m->shm_pages == NULL || m->rates == NULL ||
         m->warden_status == NULL || m->zone == NULL || control_settings_map() != ERR_OK ||
+        warning_table_map() != ERR_OK ||
         verified_log_end_map(service_runtime_path("log-end", path)) != ERR_OK) {
         log_error("cannot start: out of memory");
         return ERR_MEMORY;

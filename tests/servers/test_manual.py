@@ -317,6 +317,7 @@ class Json(Cluster):
         self.addCleanup(LimitCall(node, "line=1").end)
         LimitCall(node, "line=1")
         self.ask("count", node, "count", "tries", "--of", "anna", "--for", "1h", "--max", "3")
+        self.ask("count", node, "count", "monthly", "--for", "1M")  # adds a warning to the status
         self.ask("limits", node, "limits")
         self.ask("quotas", node, "quotas")
         self.ask("get", node, "get", "hits")

@@ -294,6 +294,25 @@ static void print_settings(const json_t *status)
         printf("settings     changed in tally.conf, pending a restart: %s\n", waiting);
 }
 
+static void print_warnings(const json_t *status)
+{
+    const json_t *warning;
+    size_t i;
+
+    json_array_foreach(json_object_get(status, "warnings"), i, warning)
+    {
+        const json_int_t count = json_get_number(warning, "count");
+        char span[CTL_SPAN_SIZE];
+
+        ctl_format_span(json_get_unsigned(warning, "last_ms"), span);
+        printf("%swarning%s      %s: %s: %s (%" JSON_INTEGER_FORMAT " %s %s ago)\n",
+               ctl_color(CTL_WARN), ctl_color(CTL_PLAIN),
+               json_get_text(warning, "name", "-"), json_get_text(warning, "kind", "-"),
+               json_get_text(warning, "advice", "-"), count,
+               count == 1 ? "time," : "times, last", span);
+    }
+}
+
 static void print_host(const struct health *h)
 {
     char text[DISK_SPACE_TEXT_SIZE];
@@ -371,6 +390,7 @@ static enum ctl_exit status_run(struct ctl *ctl)
         print_dropped(status);
         print_settings(status);
         print_host(&h);
+        print_warnings(status);
     }
     json_decref(h.problems);
     json_decref(status);
