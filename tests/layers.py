@@ -37,7 +37,7 @@ def stack(below: tuple[str, ...], folders: tuple[str, ...]) -> dict[str, tuple[s
 COMMON = under("common", "base text conf request ipc")
 SCRIPT = under("common", "agi script")
 CORE = under("replica", "block tables core")
-CORE_PLUGINS = under("replica/core", "final_numbers televotes entries notes")
+CORE_PLUGINS = under("replica/core", "final_numbers televotes entries notes limits quotas capacity")
 NODE = under("replica", "disk log node link peers net membership etcd dir cluster output health control")
 STATE = under("replica", "shm state")
 CTL = ("replica/ctl/lib", *under("replica/ctl/lib", "input client history backup"), "replica/ctl/cmd")
@@ -50,6 +50,10 @@ LAYERS = {
     **stack(COMMON, SCRIPT + ("server/watcher", "server/call")),
     **dict.fromkeys(CORE_PLUGINS + ("replica/etcd",), COMMON + CORE),
     "replica/core/notes": (*COMMON, *CORE, "replica/core/entries"),
+    # Limits and quotas are one component, and share its store.
+    **dict.fromkeys(under("replica/core", "limits quotas"),
+                    COMMON + CORE + under("replica/core", "entries limits quotas")),
+    "replica/core/capacity": COMMON + CORE + under("replica/core", "entries quotas"),
     "server/watcher": (*COMMON, "common/agi", "replica/block"),  # the last only for mutant.h
     "replica/disk": COMMON,
     "replica/output": COMMON,

@@ -101,7 +101,7 @@ enum {
      * (final_numbers/etcd_counter_registers.h). */
     READS_SPELLINGS = 5,
     READS_ENTRIES = 6, /* can also decode notes (entries/replicated_entries.h) */
-    READS_LIMITS = 7,  /* can also decode call limits (entries/limit_index.h) */
+    READS_LIMITS = 7,  /* can also decode call limits (limits/limit_index.h) */
     READS_QUOTAS = 8,  /* can also decode the encodings that FORMAT.md marks as level 8 */
     READS_NEWEST = READS_QUOTAS,
 };

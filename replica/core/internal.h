@@ -1,5 +1,5 @@
 /* replica/core/internal.h: The core's services for its subsystems: FINAL numbers
- * (final_numbers/), votes (televotes/) and entry-based components (entries/, notes/). Code outside
+ * (final_numbers/), votes (televotes/) and entry-based components (notes/, limits/, quotas/). Code outside
  * replica/core/ must not include it. All returned pointers are owned by the core. */
 #ifndef REPLICA_CORE_INTERNAL_H
 #define REPLICA_CORE_INTERNAL_H

@@ -5,7 +5,7 @@
  *   number_assignments.c, op_payload.c, tables/counters.c, crypto.c, tables/requests.c, tables/shared_request_ids.c, waits.c
  *   block.c, then forks.c, then streams.c
  *   internal.c       what FINAL numbers, votes and entries may see
- *   entries/, notes/  limits, quotas and notes
+ *   notes/, limits/, quotas/  those features, on the stores in entries/
  *   final_numbers/, televotes/   these, as far as they only look or remember
  *   format_negotiation.c        which components may be written
  *   core.c           a core from its beginning to its end, and what is asked of it

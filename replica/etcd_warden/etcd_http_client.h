@@ -1,5 +1,5 @@
 /* replica/etcd_warden/etcd_http_client.h: The warden's blocking network client: sends HTTP requests to
- * etcd members, and tests TCP ports of other nodes. Each function runs its whole batch
+ * etcd members. It runs a whole batch
  * concurrently, and blocks until the batch is done or WARDEN_REQUESTS_TIMEOUT_MS has
  * passed, plus the network delay of HTTP requests (etcd/http.h).
  * It returns early if SIGTERM, which the process keeps blocked, becomes
@@ -12,6 +12,8 @@
 #include "replica/membership/roster.h"
 
 enum { WARDEN_REQUESTS_TIMEOUT_MS = 1000, WARDEN_REQUESTS_MAX = 2 * ROSTER_MAX };
+/* Interval between checks for SIGTERM during a wait. */
+enum { WARDEN_SIGNAL_POLL_MS = 20 };
 
 struct warden_requests;
 
@@ -26,6 +28,8 @@ void warden_requests_disconnect(struct warden_requests *r);
 /* Returns true once SIGTERM has arrived. SIGTERM interrupts only one batch: later ones,
  * such as requests during shutdown, get the full timeout. */
 bool warden_requests_stopping(struct warden_requests *r);
+/* Reports that the warden is alive. Call it regularly during a wait. */
+void warden_requests_heartbeat(struct warden_requests *r);
 
 struct member_request {
     /* "host:port" of the etcd member's node, as in the cluster's node list (roster) */
@@ -38,14 +42,5 @@ struct member_request {
 };
 void warden_requests_send(struct warden_requests *r, struct member_request *list,
                           size_t count);
-
-struct port_check {
-    const struct roster_node *node;
-    enum roster_port port;
-    enum { CHECK_OPEN, CHECK_REFUSED, CHECK_TIMED_OUT } result;
-    uint32_t rtt_us; /* round-trip time; 0 unless the port is open */
-};
-void warden_requests_check_ports(struct warden_requests *r, struct port_check *list,
-                                 size_t count);
 
 #endif

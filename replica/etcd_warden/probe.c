@@ -2,6 +2,8 @@
 
 #include <string.h>
 
+#include "replica/etcd_warden/port_check.h"
+
 json_t *warden_probe_request(struct warden_requests *requests,
                              const struct roster_node *node, const char *path,
                              const char *body)
@@ -78,7 +80,7 @@ void warden_probe_ports(struct warden_requests *requests, const struct roster *r
             list[count++] =
                 (struct port_check){.node = members[i - 1], .port = PORT_ETCD_MEMBERS};
     }
-    warden_requests_check_ports(requests, list, count);
+    port_check_run(requests, list, count);
     memset(rtt_us, 0, ROSTER_MAX * sizeof *rtt_us);
     for (size_t i = 0; i < count; i++)
         if (list[i].result == CHECK_OPEN)

@@ -19,6 +19,7 @@
 #include "replica/cluster/cluster_state_files.h"
 #include "replica/etcd_warden/internal.h"
 #include "replica/etcd_warden/landlock.h"
+#include "replica/etcd_warden/port_check.h"
 #include "replica/health/verdict_nodes.h"
 #include "replica/membership/tls_certificate.h"
 

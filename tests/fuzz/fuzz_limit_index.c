@@ -7,8 +7,8 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "replica/core/entries/limit_index.h"
 #include "replica/core/internal.h"
+#include "replica/core/limits/limit_index.h"
 #include "tests/lib/history.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);

@@ -3,7 +3,7 @@
 #include <inttypes.h>
 #include <stdlib.h>
 
-#include "replica/core/entries/quota_internal.h"
+#include "replica/core/quotas/quota_internal.h"
 #include "tests/simulation/broken.h"
 #include "tests/simulation/cluster/standalone_to_cluster_scenario.h"
 #include "tests/simulation/must_alloc.h"

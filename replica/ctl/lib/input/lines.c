@@ -1,64 +1,6 @@
 #include "replica/ctl/lib/input/lines.h"
 
 #include <string.h>
-#include <strings.h>
-
-/* ---- slices ---- */
-
-static bool is_in(char c, const char *set)
-{
-    return c != '\0' && strchr(set, c) != NULL;
-}
-
-struct slice slice_from(struct slice text, size_t count)
-{
-    return (struct slice){text.at + count, text.len - count};
-}
-
-size_t slice_span(struct slice text, const char *set)
-{
-    size_t at = 0;
-
-    while (at < text.len && is_in(text.at[at], set))
-        at++;
-    return at;
-}
-
-size_t slice_find(struct slice text, const char *set)
-{
-    for (; *set != '\0' && text.len > 0; set++) {
-        const char *found = memchr(text.at, *set, text.len);
-
-        if (found != NULL)
-            text.len = (size_t)(found - text.at);
-    }
-    return text.len;
-}
-
-bool slice_has_any(struct slice text, const char *set)
-{
-    return slice_find(text, set) < text.len;
-}
-
-struct slice slice_trim(struct slice text)
-{
-    text = slice_from(text, slice_span(text, " \t"));
-    while (text.len > 0 && is_in(text.at[text.len - 1], " \t"))
-        text.len--;
-    return text;
-}
-
-bool slice_starts_with(struct slice text, const char *prefix)
-{
-    const size_t len = strlen(prefix);
-
-    return text.len >= len && strncasecmp(text.at, prefix, len) == 0;
-}
-
-bool slice_equals(struct slice text, const char *other)
-{
-    return text.len == strlen(other) && slice_starts_with(text, other);
-}
 
 /* ---- lines without data ---- */
 
@@ -89,7 +31,7 @@ static bool read_separator(struct slice line, char *separator)
 {
     line = slice_from(line, slice_span(line, "\""));
     if (line.len < 5 || !slice_starts_with(line, "sep=") ||
-        !is_in(line.at[4], ",;\t|:") ||
+        slice_span(slice_from(line, 4), ",;\t|:") == 0 ||
         !is_empty(slice_from(line, 5 + slice_span(slice_from(line, 5), "\""))))
         return false;
     *separator = line.at[4];
@@ -110,7 +52,7 @@ static size_t prompt_len(struct slice line)
     if (*mark == '>' &&
         (memcmp(mark - 4, "*CLI", 4) == 0 || slice_equals(head, "sqlite")))
         return head.len + 1;
-    if (is_in(*mark, "#$") && (head.len + 1 == line.len || mark[1] == ' ') &&
+    if ((*mark == '#' || *mark == '$') && (head.len + 1 == line.len || mark[1] == ' ') &&
         slice_has_any(head, "@") && slice_has_any(head, "~/]"))
         return head.len + 1;
     return 0;

@@ -1,16 +1,16 @@
-/* replica/core/entries/quota_index.h: An in-memory index over the records of quotas, so
+/* replica/core/quotas/quota_index.h: An in-memory index over the records of quotas, so
  * that reading a total does not depend on how many counts it has. No I/O, no clock.
  *
  * The index is derived from the stored entries and is not checkpointed. It also holds
  * node-local data, such as the age of each record, which a restart loses. */
-#ifndef REPLICA_CORE_ENTRIES_QUOTA_INDEX_H
-#define REPLICA_CORE_ENTRIES_QUOTA_INDEX_H
+#ifndef REPLICA_CORE_QUOTAS_QUOTA_INDEX_H
+#define REPLICA_CORE_QUOTAS_QUOTA_INDEX_H
 #define HASH_NONFATAL_OOM 1
 #include <bsd/sys/tree.h>
 #include <uthash.h>
 
 #include "common/base/calendar.h"
-#include "replica/core/entries/quota_record.h"
+#include "replica/core/quotas/quota_record.h"
 
 /* Every record is in one of these FIFO queues, which quota_compaction.c works through. */
 enum quota_queue {

@@ -1,12 +1,12 @@
-/* tests/unit/replica/core/entries/test_limits.c: Tests limits on a cluster of
+/* tests/unit/replica/core/limits/test_limits.c: Tests limits on a cluster of
  * nodes in one process, with a simulated clock. */
 #include <criterion/criterion.h>
 #include <stdio.h>
 #include <string.h>
 
 #include "common/base/minmax.h"
-#include "replica/core/entries/limit_index.h"
 #include "replica/core/internal.h"
+#include "replica/core/limits/limit_index.h"
 #include "tests/lib/cluster.h"
 #include "tests/lib/history.h"
 #include "tests/lib/memory_disk.h"

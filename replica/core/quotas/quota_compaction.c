@@ -1,12 +1,12 @@
-#include "replica/core/entries/quota_internal.h"
+#include "replica/core/quotas/quota_internal.h"
 
 #include <limits.h>
 #include <string.h>
 
 #include "common/base/minmax.h"
 #include "replica/block/mutant.h"
-#include "replica/core/entries/quotas.h"
 #include "replica/core/internal.h"
+#include "replica/core/quotas/quotas.h"
 
 enum {
     INTERVAL_MS = 1000,

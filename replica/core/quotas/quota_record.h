@@ -1,10 +1,10 @@
-/* replica/core/entries/quota_record.h: The records in which quotas are stored, and their
+/* replica/core/quotas/quota_record.h: The records in which quotas are stored, and their
  * encoding as entries of the limits component (replica/FORMAT.md).
  *
  * The encoding extends that of release 5e97553, which ignores the extension and adds up
  * all unexpired records of a key. Nodes of both versions can therefore share a quota. */
-#ifndef REPLICA_CORE_ENTRIES_QUOTA_RECORD_H
-#define REPLICA_CORE_ENTRIES_QUOTA_RECORD_H
+#ifndef REPLICA_CORE_QUOTAS_QUOTA_RECORD_H
+#define REPLICA_CORE_QUOTAS_QUOTA_RECORD_H
 #include "replica/core/entries/replicated_entries.h"
 
 /* A record's type: the period that it counts in, or the kind of marker that it is. The

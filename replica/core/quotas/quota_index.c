@@ -1,4 +1,4 @@
-#include "replica/core/entries/quota_index.h"
+#include "replica/core/quotas/quota_index.h"
 
 #include <assert.h>
 #include <stdlib.h>

@@ -1,11 +1,11 @@
-/* replica/core/entries/quota_listing.c: Lists quotas and their statistics. */
+/* replica/core/quotas/quota_listing.c: Lists quotas and their statistics. */
 #include <stdio.h>
 #include <string.h>
 
 #include "common/conf/value.h"
-#include "replica/core/entries/quota_internal.h"
-#include "replica/core/entries/quotas.h"
 #include "replica/core/internal.h"
+#include "replica/core/quotas/quota_internal.h"
+#include "replica/core/quotas/quotas.h"
 
 /* The items of a listing are periods rather than records, so their keys are not the
  * map's. They replace the last byte of the quota's prefix: PERIOD_KIND and the period

@@ -1,4 +1,4 @@
-#include "replica/core/entries/quota_record.h"
+#include "replica/core/quotas/quota_record.h"
 
 #include <assert.h>
 #include <string.h>

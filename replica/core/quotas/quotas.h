@@ -1,4 +1,4 @@
-/* replica/core/entries/quotas.h: Quotas, which cap the sum of the counts in a period.
+/* replica/core/quotas/quotas.h: Quotas, which cap the sum of the counts in a period.
  * They are stored in the map of the limits component, which passes their requests to
  * these functions.
  *
@@ -7,10 +7,10 @@
  * holds all lower-ranking records, and denies the count if those leave no room for it.
  * The record also remembers the request id. When that expires, the node merges the record
  * into its one sum for the key and period. */
-#ifndef REPLICA_CORE_ENTRIES_QUOTAS_H
-#define REPLICA_CORE_ENTRIES_QUOTAS_H
+#ifndef REPLICA_CORE_QUOTAS_QUOTAS_H
+#define REPLICA_CORE_QUOTAS_QUOTAS_H
 #include "replica/core/core.h"
-#include "replica/core/entries/quota_index.h"
+#include "replica/core/quotas/quota_index.h"
 
 /* Returns true if the request, which the limits component received, is for a quota. */
 static inline bool quotas_handle(const struct msg_request *request)

@@ -1,4 +1,4 @@
-/* replica/core/entries/limits.c: The limits component. A limit caps the number of
+/* replica/core/limits/limits.c: The limits component. A limit caps the number of
  * concurrent calls. The component also stores quotas (quotas.h).
  *
  * A node writes first and checks afterwards. It logs a lease for the request, ranked
@@ -16,8 +16,8 @@
 #include "common/request/key.h"
 #include "common/request/refusal.h"
 #include "replica/block/mutant.h"
-#include "replica/core/entries/lease_expiry.h"
 #include "replica/core/internal.h"
+#include "replica/core/limits/lease_expiry.h"
 
 /* The first lease ever written also leaves a permanent entry under this key. The entry
  * proves that all members can read limits, even after a restart during which one of them

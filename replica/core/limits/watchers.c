@@ -1,4 +1,4 @@
-/* replica/core/entries/watchers.c: The state process's side of watched slots
+/* replica/core/limits/watchers.c: The state process's side of watched slots
  * (common/request/watch.h). It lists each Asterisk's holders, renews their leases while a
  * watcher fetches that list, and elects the call that opens a watcher. All of this is
  * node-local and in memory. No I/O, no clock. */
@@ -6,8 +6,8 @@
 
 #include "common/request/watch.h"
 #include "replica/block/mutant.h"
-#include "replica/core/entries/lease_expiry.h"
 #include "replica/core/internal.h"
+#include "replica/core/limits/lease_expiry.h"
 
 enum {
     WATCHED_MS = 3000, /* a watcher counts as alive for this long after a fetch */

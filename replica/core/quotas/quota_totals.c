@@ -1,11 +1,11 @@
-#include "replica/core/entries/quota_internal.h"
+#include "replica/core/quotas/quota_internal.h"
 
 #include <string.h>
 
 #include "common/base/minmax.h"
 #include "replica/block/mutant.h"
-#include "replica/core/entries/limit_index.h"
 #include "replica/core/internal.h"
+#include "replica/core/limits/limit_index.h"
 
 #define HOUR_MS        UINT64_C(3600000)
 /* A window that ends later than its period allows, by more than this, was opened by a

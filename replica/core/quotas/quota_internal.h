@@ -1,11 +1,11 @@
-/* replica/core/entries/quota_internal.h: Shared by the files that implement quotas.h.
+/* replica/core/quotas/quota_internal.h: Shared by the files that implement quotas.h.
  *   quotas.c            requests and responses
  *   quota_totals.c      which records count towards the total of a period at a given time
  *   quota_compaction.c  writes and drops records; merges counts whose ids have expired
  *   quota_listing.c     listings and statistics */
-#ifndef REPLICA_CORE_ENTRIES_QUOTA_INTERNAL_H
-#define REPLICA_CORE_ENTRIES_QUOTA_INTERNAL_H
-#include "replica/core/entries/quota_index.h"
+#ifndef REPLICA_CORE_QUOTAS_QUOTA_INTERNAL_H
+#define REPLICA_CORE_QUOTAS_QUOTA_INTERNAL_H
+#include "replica/core/quotas/quota_index.h"
 
 /* ---- quota_totals.c ---- */
 

@@ -1,18 +1,18 @@
-/* replica/core/entries/limit_index.h: An in-memory index over the entries of the limits
+/* replica/core/limits/limit_index.h: An in-memory index over the entries of the limits
  * component, so that checking a limit with 20,000 slots is as fast as checking one with
  * 2. A *lease* is what one entry uses of a limit: a call's slot.
  * No I/O, no clock.
  *
  * The index is derived from the stored entries and is not checkpointed. It also holds
  * node-local data, such as when a worker last renewed a lease, which a restart loses. */
-#ifndef REPLICA_CORE_ENTRIES_LIMIT_INDEX_H
-#define REPLICA_CORE_ENTRIES_LIMIT_INDEX_H
+#ifndef REPLICA_CORE_LIMITS_LIMIT_INDEX_H
+#define REPLICA_CORE_LIMITS_LIMIT_INDEX_H
 #define HASH_NONFATAL_OOM 1
 #include <uthash.h>
 
 #include "common/request/watch.h"
-#include "replica/core/entries/quotas.h"
 #include "replica/core/entries/replicated_entries.h"
+#include "replica/core/quotas/quotas.h"
 
 enum lease_kind { LEASE_SLOT = 'p' };
 

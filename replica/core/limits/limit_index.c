@@ -1,4 +1,4 @@
-#include "replica/core/entries/limit_index.h"
+#include "replica/core/limits/limit_index.h"
 
 #include <assert.h>
 #include <stdlib.h>

@@ -1,4 +1,4 @@
-#include "replica/core/entries/lease_expiry.h"
+#include "replica/core/limits/lease_expiry.h"
 
 #include <string.h>
 #include <utlist.h>

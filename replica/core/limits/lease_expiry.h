@@ -1,13 +1,13 @@
-/* replica/core/entries/lease_expiry.h: Renews and ends the leases on call slots. No I/O, no
+/* replica/core/limits/lease_expiry.h: Renews and ends the leases on call slots. No I/O, no
  * clock.
  *
  * A lease is *released* in memory when its call ends, when no worker has renewed it for
  * LEASE_TTL_MS, or when no worker from the time of its run is left. Its slot is free from
  * then on. It is *dropped* by an op in the log. A node that cannot write that op asks its
  * peers to (core_write_released()). */
-#ifndef REPLICA_CORE_ENTRIES_LEASE_EXPIRY_H
-#define REPLICA_CORE_ENTRIES_LEASE_EXPIRY_H
-#include "replica/core/entries/limit_index.h"
+#ifndef REPLICA_CORE_LIMITS_LEASE_EXPIRY_H
+#define REPLICA_CORE_LIMITS_LEASE_EXPIRY_H
+#include "replica/core/limits/limit_index.h"
 
 /* Maximum number of ops that lease_drop() writes. */
 enum { LEASE_DROPS_MAX = 3 };

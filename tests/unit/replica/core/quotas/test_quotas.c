@@ -1,13 +1,13 @@
-/* tests/unit/replica/core/entries/test_quotas.c: Tests quotas with a simulated clock: on
+/* tests/unit/replica/core/quotas/test_quotas.c: Tests quotas with a simulated clock: on
  * one core, where a test chooses which requests share a block, and on a cluster. */
 #include <criterion/criterion.h>
 #include <sodium.h>
 #include <stdlib.h>
 #include <string.h>
 
-#include "replica/core/entries/quota_internal.h"
-#include "replica/core/entries/quotas.h"
 #include "replica/core/internal.h"
+#include "replica/core/quotas/quota_internal.h"
+#include "replica/core/quotas/quotas.h"
 #include "tests/lib/cluster.h"
 #include "tests/lib/golden.h"
 #include "tests/lib/history.h"

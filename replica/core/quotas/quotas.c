@@ -1,4 +1,4 @@
-#include "replica/core/entries/quotas.h"
+#include "replica/core/quotas/quotas.h"
 
 #include <string.h>
 
@@ -7,8 +7,8 @@
 #include "common/request/note_validation.h"
 #include "common/request/refusal.h"
 #include "replica/block/mutant.h"
-#include "replica/core/entries/quota_internal.h"
 #include "replica/core/internal.h"
+#include "replica/core/quotas/quota_internal.h"
 #include "replica/core/request_key.h"
 
 /* What a request refers to. */

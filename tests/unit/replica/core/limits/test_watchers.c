@@ -1,4 +1,4 @@
-/* tests/unit/replica/core/entries/test_watchers.c: Tests the bounds and timers of the state
+/* tests/unit/replica/core/limits/test_watchers.c: Tests the bounds and timers of the state
  * process's side of watched slots. `sim --limits` covers its other rules. */
 #include <criterion/criterion.h>
 #include <stdio.h>

@@ -4,9 +4,9 @@
 
 #include "common/base/minmax.h"
 #include "replica/core/entries/key_counts_by_name.h"
-#include "replica/core/entries/quotas.h"
 #include "replica/core/entries/replicated_entries.h"
 #include "replica/core/internal.h"
+#include "replica/core/quotas/quotas.h"
 
 static const struct ordered_map *notes(const struct core *core)
 {
