@@ -44,7 +44,7 @@ test_packages="$quick_packages git $redis_libraries $php_libraries $sipp_librari
     dbus-x11 chromium chromium-driver
     mmdebstrap debian-archive-keyring libsystemd-shared
     $package_packages lintian"
-# These are unpacked instead of installed. tests/servers/harness.py puts them on PATH.
+# These are unpacked instead of installed. tests/support/harness.py puts them on PATH.
 test_servers="etcd-server nginx prometheus redis-tools php8.2-cli systemd-container sip-tester"
 
 # Containers, a machine of another architecture, and the portable RPM.

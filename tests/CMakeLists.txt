@@ -87,7 +87,7 @@ endforeach()
 target_link_libraries(bench_quota_size PRIVATE tests_lib)
 target_link_libraries(bare_etcd PRIVATE PkgConfig::CURL)
 
-# A disk that breaks: loaded into tallyd by tests/servers/test_faults.py.
+# A disk that breaks: loaded into tallyd by tests/servers/storage/test_faults.py.
 add_library(faulty MODULE faults/faulty.c)
 target_link_libraries(faulty PRIVATE ${CMAKE_DL_LIBS})
 set_target_properties(faulty PROPERTIES PREFIX "" LIBRARY_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR}/bin)
@@ -99,16 +99,16 @@ foreach(name fake_cpus fake_clock)
     set_target_properties(${name} PROPERTIES PREFIX "" LIBRARY_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR}/bin)
 endforeach()
 
-# Somebody else's program, for tests/servers/test_ipc.py.
-add_executable(nng_client servers/nng_client.c)
+# Somebody else's program, for tests/servers/api/test_ipc.py.
+add_executable(nng_client support/programs/nng_client.c)
 target_link_libraries(nng_client PRIVATE nng::nng)
 
-# A real etcd, asked as a node asks it, for tests/servers/test_etcd.py.
-add_executable(etcd_kv_client servers/etcd_kv_client.c)
+# A real etcd, asked as a node asks it, for tests/servers/final_numbers/test_etcd.py.
+add_executable(etcd_kv_client support/programs/etcd_kv_client.c)
 target_link_libraries(etcd_kv_client PRIVATE tests_lib tally_etcd)
 
-# A log with a number that was given twice, for tests/servers/test_tallyctl.py.
-add_executable(duplicate_number_log servers/duplicate_number_log.c)
+# A log with a number that was given twice, for tests/servers/tallyctl/test_tallyctl.py.
+add_executable(duplicate_number_log support/programs/duplicate_number_log.c)
 target_link_libraries(duplicate_number_log PRIVATE tests_lib)
 
 add_subdirectory(simulation)

@@ -71,7 +71,7 @@ def pytest_report_header():
 def pytest_collection_modifyitems(items):
     for item in items:
         if not PARTS & {marker.name for marker in item.iter_markers()}:
-            item.add_marker(item.path.parent.name)
+            item.add_marker(item.path.relative_to(item.config.rootpath).parts[0])
         if item.get_closest_marker("long") and not LONG:
             item.add_marker(pytest.mark.skip(reason="runs only with TALLY_LONG=1"))
         if shares_state(item):
@@ -97,7 +97,8 @@ def shares_state(item):
 @pytest.fixture(autouse=True)
 def isolated(request):
     """Seeds the random module, and afterwards restores what a test may have changed in the worker process."""
-    import harness  # Imported late, because harness reads the environment variables that prepare_environment() sets.
+    # Imported late, because harness reads the environment variables that prepare_environment() sets.
+    from support import harness
     random.seed(f"{harness.SEED} {request.node.name.partition('@')[0]}")
     descriptors = resource.getrlimit(resource.RLIMIT_NOFILE)
     with harness.port_scope():

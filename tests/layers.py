@@ -5,6 +5,7 @@
 
 - A directory includes only its own headers and those of the layers below it.
 - No source directory has more than FILES_MAX files, and tests/unit mirrors the source directories.
+- No Python module imports a test module. Shared code belongs in tests/support.
 - Every header is included somewhere.
 - The call graph between files has no cycle. A call through a table of functions, such as that of the components, is not
   an edge.
@@ -12,6 +13,7 @@
 BUILD_DIRECTORY must hold the object files of all programs.
 Exit code: 0 no findings, 1 findings (one per line), 2 nothing to check."""
 
+import ast
 import glob
 import os
 import re
@@ -118,6 +120,16 @@ def misplaced_unit_tests() -> Iterator[str]:
             yield f"tests/unit/{path}: move it to the directory of the code that it tests"
 
 
+def imported_tests() -> Iterator[str]:
+    """Yield a finding for each import of a test module."""
+    for path in sorted(glob.glob("tests/**/*.py", root_dir=ROOT, recursive=True)):
+        with open(os.path.join(ROOT, path), encoding="utf-8") as file:
+            tree = ast.parse(file.read(), path)
+        for node in ast.walk(tree):
+            if isinstance(node, (ast.Import, ast.ImportFrom)) and re.search(r"\btest_", ast.unparse(node)):
+                yield f"{path}:{node.lineno} imports a test module: move the shared code to tests/support"
+
+
 def calls(build: str) -> Graph:
     """Map each source file to the files that define the symbols it uses, according to the object files."""
     defined: dict[str, str] = {}
@@ -179,6 +191,7 @@ def main() -> int:
     folders = Counter(os.path.dirname(name) for name in names)
     findings += [f"{folder} has {count} files: split it" for folder, count in folders.items() if count > FILES_MAX]
     findings += misplaced_unit_tests()
+    findings += imported_tests()
     for group in cycles(graph):
         needs = [f"{name} needs {', '.join(sorted(graph[name] & set(group)))}" for name in group]
         findings.append("a cycle: " + "; ".join(needs))

@@ -9,9 +9,9 @@ import subprocess
 import unittest
 from collections import defaultdict
 
-from harness import BIN, ROOT, call, eventually, free_port
-from limit_callers import LimitCall
-from one_asterisk import DIRECTORY, AsteriskTest
+from support.asterisk.one_asterisk import DIRECTORY, AsteriskTest
+from support.harness import BIN, ROOT, call, eventually, free_port
+from support.limit_callers import LimitCall
 
 
 class Asterisk(AsteriskTest):

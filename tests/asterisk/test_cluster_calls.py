@@ -5,9 +5,9 @@ import unittest
 
 import pytest
 
-from three_asterisks import SORRY, SiteCalls, classic, digits
-from harness import eventually
-from site_of_nodes import NAMES
+from support.asterisk.site_of_nodes import NAMES
+from support.asterisk.three_asterisks import SORRY, SiteCalls, classic, digits
+from support.harness import eventually
 
 pytestmark = pytest.mark.slow
 

@@ -3,11 +3,10 @@
 import os
 import re
 import signal
-import unittest
 
-from harness import ROOT, free_port
-from http_api import ADMIN, api_settings, wait_serving
-from one_asterisk import AsteriskTest
+from support.asterisk.one_asterisk import AsteriskTest
+from support.harness import ROOT, free_port
+from support.http_api import ADMIN, api_settings, wait_serving
 
 
 class Curl(AsteriskTest):
@@ -38,7 +37,3 @@ TOKEN={ADMIN}
             self.rig("call", 510, CALL_ID=caller)
             self.assertEqual(dict(re.findall(r"app_verbose.c: (\w+)=<(.*)>", self.log()[offset:])),
                              {"example": agent, "plus": agent, "count": str(count), "refused": ""})
-
-
-if __name__ == "__main__":
-    unittest.main()

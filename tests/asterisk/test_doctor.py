@@ -6,8 +6,8 @@ import select
 import signal
 import socket
 
-from harness import ROOT, TALLYCTL, free_port, run
-from one_asterisk import DIRECTORY, AsteriskTest
+from support.asterisk.one_asterisk import DIRECTORY, AsteriskTest
+from support.harness import ROOT, TALLYCTL, free_port, run
 
 WATCHER_MODULES = ("app_dial app_originate app_stack res_rtp_multicast chan_rtp res_sorcery_config res_pjproject "
                    "res_rtp_asterisk func_cdr func_channel func_global func_logic func_sysinfo func_timeout").split()

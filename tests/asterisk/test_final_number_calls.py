@@ -2,14 +2,13 @@
 
 import json
 import re
-import unittest
 from collections import Counter
 
 import pytest
 
-from three_asterisks import SiteCalls, classic, digits
-from harness import eventually
-from site_of_nodes import NAMES
+from support.asterisk.site_of_nodes import NAMES
+from support.asterisk.three_asterisks import SiteCalls, classic, digits
+from support.harness import eventually
 
 pytestmark = pytest.mark.slow
 
@@ -84,7 +83,3 @@ class FinalCalls(SiteCalls):
         self.assertEqual(self.rigs["tally-2"].heard(), [digits(first + 1)])
         self.assertEqual(self.counted("tickets"), 2)
         self.assertAllFinal()
-
-
-if __name__ == "__main__":
-    unittest.main()

@@ -6,11 +6,11 @@ import shlex
 
 import pytest
 
-from harness import ROOT, avoid_midnight, eventually
-from limit_callers import in_use
-from page import blocks_of
-from pbx import BASE_INCLUDE, PbxTest, read
-from test_recipes import code_blocks, recipe_dialplan
+from support.asterisk.dialplans import code_blocks, recipe_dialplan
+from support.asterisk.pbx import BASE_INCLUDE, PbxTest, read
+from support.harness import ROOT, avoid_midnight, eventually
+from support.limit_callers import in_use
+from support.page import blocks_of
 
 GUIDE = read(ROOT, "deploy", "docs", "freepbx.md")
 MAXIMA = {"TALLY_MAX_1": 1, "TALLY_MAX_2": 1}

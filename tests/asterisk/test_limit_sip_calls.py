@@ -6,8 +6,8 @@ import re
 
 import pytest
 
-from harness import alive, eventually
-from pbx import BASE_INCLUDE, Manager, PbxTest
+from support.asterisk.pbx import BASE_INCLUDE, Manager, PbxTest
+from support.harness import alive, eventually
 
 LIMIT = "AGI(${TALLY}/limit,t=1)"
 REFUSE = ' same => n,ExecIf($["${TALLY_STATUS}" = "DENIED"]?Hangup(34))\n'

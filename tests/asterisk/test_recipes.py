@@ -5,13 +5,13 @@ import os
 import re
 import shlex
 import subprocess
-import unittest
 
-from harness import BIN, avoid_midnight, call, eventually, free_port
-from joined_cluster import JoinTest
-from limit_callers import LimitCall
-from one_asterisk import AsteriskTest
-from page import blocks_of
+from support.asterisk.dialplans import code_blocks, recipe_dialplan
+from support.asterisk.one_asterisk import AsteriskTest
+from support.harness import BIN, avoid_midnight, call, eventually, free_port
+from support.joined_cluster import JoinTest
+from support.limit_callers import LimitCall
+from support.page import blocks_of
 
 SORRY = ["please-try-call-later"]
 ROUTES = """[tally]
@@ -23,16 +23,6 @@ exten => _6X.,1,Set(CALLERID(name)=${URIDECODE(x%0Aagi_arg_1: y)})
 exten => _2XX,1,Goto(ring-phone,${EXTEN},1)
 """ + "".join(f"[{context}]\ninclude => default\n"  # for the rig's extension h
               for context in ("trunk1-out", "customer-out", "sim7-out", "ring-phone"))
-
-
-def code_blocks(kind):
-    return "\n".join(block.text for block in blocks_of("deploy/docs/recipes.md") if block.kind == kind)
-
-
-def recipe_dialplan(context):
-    """Returns the recipes as the page says to arrange them: in the phones' context, followed by their own contexts."""
-    blocks = [block.text for block in blocks_of("deploy/docs/recipes.md") if block.kind == "dialplan"]
-    return f"[{context}]\n" + "".join(sorted(blocks, key=lambda text: text.startswith("[")))
 
 
 class Recipes(AsteriskTest):
@@ -190,7 +180,3 @@ class ClusterRecipes(AsteriskTest, JoinTest):
         self.assertEqual(self.enter(62342), "auth-thankyou")
         self.node_.ctl("close", "redeemed", "--forget")
         self.assertEqual(self.enter(62342), "agent-incorrect")
-
-
-if __name__ == "__main__":
-    unittest.main()

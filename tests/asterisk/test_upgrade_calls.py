@@ -10,13 +10,13 @@ from concurrent.futures import ThreadPoolExecutor
 
 import pytest
 
-from fake_systemd import SystemdNode
-from harness import BIN, call, eventually
-from history_recorder import wait_final_writes
-from joined_cluster import JoiningNode, JoinTest, Load
-from one_asterisk import AsteriskTest
-from pbx import Manager
-from test_upgrade import WITH_LATE_FAIL, programs_of
+from support.asterisk.one_asterisk import AsteriskTest
+from support.asterisk.pbx import Manager
+from support.fake_systemd import SystemdNode
+from support.harness import BIN, call, eventually
+from support.joined_cluster import JoinTest, JoiningNode, Load
+from support.models.history_recorder import wait_final_writes
+from support.releases import WITH_LATE_FAIL, programs_of
 
 pytestmark = [pytest.mark.long, pytest.mark.slow]
 

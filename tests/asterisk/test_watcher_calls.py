@@ -1,16 +1,15 @@
 """Tests the watcher with a real Asterisk 22 and deploy/asterisk/extensions_tally.conf. The scripted cases are in
-tests/servers/test_watcher.py."""
+tests/servers/limits/test_watcher.py."""
 
 import json
 import os
 import re
 import signal
 import socket
-import unittest
 
-import test_limit_calls as gosub
-from harness import ROOT, eventually
-from one_asterisk import AsteriskTest
+from support.asterisk.dialplans import include_file
+from support.asterisk.limit_calls import LimitCallTest
+from support.harness import eventually
 
 DIALPLAN = r"""
 [general]
@@ -43,18 +42,7 @@ exten => relayed,1,AGI(@RELAY@,limit,trunk=2)
 """
 
 
-def include_file():
-    with open(os.path.join(ROOT, "deploy", "asterisk", "extensions_tally.conf"), encoding="utf-8") as file:
-        return file.read()
-
-
-class WatcherCalls(AsteriskTest):
-    ami_action, dial, channel, hang_up = (gosub.LimitCalls.ami_action, gosub.LimitCalls.dial, gosub.LimitCalls.channel,
-                                          gosub.LimitCalls.hang_up)
-    marks, expect, slots, expect_slots, expect_end = (
-        gosub.LimitCalls.marks, gosub.LimitCalls.expect, gosub.LimitCalls.slots, gosub.LimitCalls.expect_slots,
-        gosub.LimitCalls.expect_end)
-
+class WatcherCalls(LimitCallTest):
     def setUp(self):
         super().setUp()
         self.use(DIALPLAN.replace("@RELAY@", f"/srv/rig-{self.env['AMI_PORT']}/agi")
@@ -158,7 +146,3 @@ class WatcherCalls(AsteriskTest):
         self.node_.wait_log("the watcher did not arrive")
         self.hang_up(r"Local/out-1@.*;1")
         self.expect_slots()
-
-
-if __name__ == "__main__":
-    unittest.main()

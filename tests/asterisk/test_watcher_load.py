@@ -12,19 +12,17 @@ import socket
 import subprocess
 import threading
 import time
-import unittest
 
 import pytest
 
-from cluster import Cluster
-from harness import BIN, SEED, assert_latency, eventually, free_port, raise_descriptor_limit
-from limit_callers import in_use
-from netns import Net
-from one_asterisk import DIRECTORY, RIG
-from pbx import Manager
-from test_limits_cluster import wait_limits
-from test_upgrade import WITH_LIMITS, SystemdMember, programs_of
-from test_watcher_calls import include_file
+from support.asterisk.dialplans import include_file
+from support.asterisk.one_asterisk import DIRECTORY, RIG
+from support.asterisk.pbx import Manager
+from support.cluster import Cluster
+from support.harness import BIN, SEED, assert_latency, eventually, free_port, raise_descriptor_limit
+from support.limit_callers import in_use, wait_limits
+from support.netns import Net
+from support.releases import WITH_LIMITS, SystemdMember, programs_of
 
 pytestmark = pytest.mark.long
 PERCENT = int(os.environ.get("TALLY_PERCENT", "100"))
@@ -281,7 +279,3 @@ class WatcherLoad(Cluster):
             eventually(lambda n=number: len(statuses()) > n, 20, "the call has its answer")
         self.assertEqual((statuses().count("DENIED"), in_use(members[0], "trunk")), (3, 30))
         self.assertLessEqual(set(statuses()), {"FINAL", "PROVISIONAL", "DENIED"})
-
-
-if __name__ == "__main__":
-    unittest.main()

@@ -9,7 +9,7 @@ from counts import floor_round
 from figures import Series
 from processes import Failed, end, output, resident_kib
 from rivals import Bare, Tally, call_load, milliseconds
-from harness import eventually
+from support.harness import eventually
 
 EXITS = (0, 1, 4)  # agicall's, with calls that failed among them
 SERVERS = (Bare, Tally)

@@ -5,8 +5,8 @@ import collections
 from figures import Series
 from processes import Failed
 from replication import Cluster
-from contended_note import CLIENTS, increment_concurrently
-from harness import BIN
+from support.contended_note import CLIENTS, increment_concurrently
+from support.harness import BIN
 
 # Builds that answer UNKNOWN under contention apply fewer increments, so the time per applied increment is shown too.
 ROWS = (("until all finish", "ms"), ("per applied increment", "ms"), ("PROVISIONAL or UNKNOWN", "%"),

@@ -5,7 +5,7 @@ import time
 from figures import Series
 from processes import Failed, begin, output, resident_kib
 from rivals import BENCH_IPC, Tally, count_load
-from harness import eventually
+from support.harness import eventually
 
 EACH = 32  # of two connections
 

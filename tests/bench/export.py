@@ -5,7 +5,7 @@ import json
 import os
 
 from figures import Report, Series
-from harness import BIN, TALLYCTL
+from support.harness import BIN, TALLYCTL
 from processes import begin, text
 from rivals import new_folder
 

@@ -12,7 +12,7 @@ from figures import Series
 from processes import Failed, begin, die_with_parent, end, output
 from replication import CONNECTIONS, Cluster, rate
 from rivals import BENCH_IPC, new_folder
-from harness import BIN, eventually, free_port, run
+from support.harness import BIN, eventually, free_port, run
 
 MEMBERS = 3
 GOAL_RATE, GOAL_LATENCY = "0.70 or more", "1.50 or less"

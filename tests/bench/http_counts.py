@@ -9,8 +9,8 @@ from figures import Series
 from page_viewers import RATE, load
 from processes import begin, output
 from rivals import Tally
-from harness import BIN, free_port
-from http_api import ADMIN, api_settings, wait_serving
+from support.harness import BIN, free_port
+from support.http_api import ADMIN, api_settings, wait_serving
 
 CONNECTIONS = 64
 SLOW_CLIENTS = 1000

@@ -7,7 +7,7 @@ import time
 
 from calls import sockets_of
 from figures import Series
-from harness import AGICALL, BIN, eventually
+from support.harness import AGICALL, BIN, eventually
 from delay_proxy import DelayProxy
 from processes import begin, end, output, resident_kib
 from replication import Cluster

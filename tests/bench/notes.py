@@ -4,7 +4,7 @@ import os
 import time
 
 from figures import Series
-from harness import AGICALL, eventually
+from support.harness import AGICALL, eventually
 from processes import begin, output, resident_kib
 from replication import Cluster
 from rivals import Measured, Tally, milliseconds

@@ -13,7 +13,7 @@ import time
 from figures import Series
 from processes import Failed, begin, cpu_seconds, output
 from rivals import Tally, milliseconds
-from harness import AGICALL, call, eventually, free_port
+from support.harness import AGICALL, call, eventually, free_port
 
 VIEWERS = 1000
 RATE = 1000  # calls per second, all to counters shown on the page

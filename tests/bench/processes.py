@@ -9,8 +9,8 @@ import signal
 import subprocess
 import sys
 
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), os.pardir, "servers"))
-from harness import die_with_parent  # noqa: E402
+sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), os.pardir))
+from support.harness import die_with_parent  # noqa: E402
 
 LIMIT = 300  # seconds for a program that measures, beyond what it was told
 

@@ -3,9 +3,9 @@
 import os
 import subprocess
 
-from api_client import Program
+from support.api_client import Program
 from figures import Series
-from harness import BIN
+from support.harness import BIN
 from rivals import Tally
 
 OUTSTANDING = 200

@@ -10,7 +10,7 @@ import os
 from figures import Series
 from processes import begin, text
 from rivals import Redis, new_folder
-from harness import BIN
+from support.harness import BIN
 
 
 def one(counts, block):

@@ -13,7 +13,7 @@ import time
 from figures import Series
 from processes import Failed, begin, output
 from rivals import BENCH_IPC, Measured, milliseconds, new_folder
-from harness import AGICALL, TALLYD, eventually, free_port, run
+from support.harness import AGICALL, TALLYD, eventually, free_port, run
 
 CONNECTIONS = 2  # of bench_ipc to one node: as many as it has workers
 REMEMBERED = 1 << 18  # requests, by a node

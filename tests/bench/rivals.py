@@ -16,7 +16,7 @@ import shutil
 import subprocess
 
 from processes import Failed, begin, cpu_seconds, die_with_parent, end, text
-from harness import AGICALL, BIN, Node, eventually, free_port  # noqa: E402
+from support.harness import AGICALL, BIN, Node, eventually, free_port  # noqa: E402
 
 BENCH = os.path.abspath(os.environ.get("TALLY_BENCH", "build/bench"))  # where everything is written
 WORK = os.path.join(BENCH, "work")

@@ -17,7 +17,7 @@ from figures import Series
 from processes import Failed, begin, end, output
 from replication import Cluster
 from rivals import BENCH_IPC, Tally, call_load
-from harness import eventually
+from support.harness import eventually
 
 HEADERS = 66   # bytes of a segment
 WAIT_MS = 300 * 1000

@@ -10,9 +10,9 @@ import urllib.error
 import urllib.parse
 import urllib.request
 
-from cluster import Cluster
-from harness import ROOT, die_with_parent, eventually, free_port, seconds
-from test_kills import Load
+from support.cluster import Cluster
+from support.harness import ROOT, die_with_parent, eventually, free_port, seconds
+from support.load import Load
 
 PROMETHEUS = os.environ.get("TALLY_PROMETHEUS", "prometheus")
 SAMPLES = os.path.join(ROOT, "deploy", "monitoring")
@@ -100,7 +100,3 @@ class Queries(Cluster):
         metric, label = re.fullmatch(r"label_values\((\w+), (\w+)\)",
                                      DASHBOARD["templating"]["list"][1]["query"]["query"]).groups()
         self.assertEqual(self.get(f"label/{label}/values", **{"match[]": metric}), [f"127.0.0.1:{port}"])
-
-
-if __name__ == "__main__":
-    unittest.main()

@@ -6,8 +6,8 @@ import shutil
 import subprocess
 import urllib.request
 
-from cluster import Cluster
-from harness import ROOT, TMP, call, eventually, free_port, seconds
+from support.cluster import Cluster
+from support.harness import ROOT, TMP, call, eventually, free_port, seconds
 
 PROMTOOL = os.environ.get("TALLY_PROMTOOL", "promtool")
 SAMPLES = os.path.join(ROOT, "deploy", "monitoring")

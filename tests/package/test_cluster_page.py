@@ -16,10 +16,10 @@ import unittest
 
 import pytest
 
-from harness import ROOT, TMP, assert_latency, die_with_parent, eventually
-from machine import Machine
-from machines import Lan
-from page import Sessions
+from support.harness import ROOT, TMP, assert_latency, die_with_parent, eventually
+from support.machines import Lan
+from support.package.machine import Machine
+from support.page import Sessions
 
 pytestmark = [pytest.mark.ordered, pytest.mark.slow]
 
@@ -137,7 +137,7 @@ class ThreeCommands(Site):
         with tempfile.NamedTemporaryFile("w", dir=TMP) as zone:
             zone.write(self.page.take("zone", "DNS records for Asterisk"))
             zone.flush()
-            words = [sys.executable, "-B", os.path.join(ROOT, "tests", "asterisk", "dns.py"), DNS, zone.name]
+            words = [sys.executable, "-B", os.path.join(ROOT, "tests", "support", "asterisk", "dns.py"), DNS, zone.name]
             with subprocess.Popen([*self.lan.enter(), *words], stdin=subprocess.DEVNULL, stdout=subprocess.PIPE,
                                   text=True, preexec_fn=die_with_parent) as dns:
                 try:

@@ -12,7 +12,7 @@ import unittest
 
 import pytest
 
-from harness import BIN, ROOT, die_with_parent, eventually, free_port
+from support.harness import BIN, ROOT, die_with_parent, eventually, free_port
 
 pytestmark = [pytest.mark.platform, pytest.mark.long]
 
@@ -103,7 +103,3 @@ class ContainerCluster(unittest.TestCase):
         for port in self.ports:
             last = eventually(lambda at=port: self.final_number(at), 120, f"callers of port {port} hear FINAL numbers")
         self.assertEqual([self.final_number(port) for port in self.ports], [last + 1, last + 2, last + 3])
-
-
-if __name__ == "__main__":
-    unittest.main()

@@ -5,9 +5,9 @@ import ctypes
 import os
 import re
 
-import test_screenshots
-from harness import TMP
-from machine import Machine
+from support.harness import TMP
+from support.package.machine import Machine
+from support.screenshots import RecipeScreenshots, ScreenshotTest
 
 CLONE_NEWNET = 0x40000000
 
@@ -20,7 +20,7 @@ def enter_network(pid: int) -> None:
             raise OSError(ctypes.get_errno(), "setns")
 
 
-class OnFreshMachine(test_screenshots.Pictures):
+class OnFreshMachine(RecipeScreenshots, ScreenshotTest):
     machine: Machine
 
     @classmethod

@@ -7,9 +7,9 @@ import subprocess
 import tempfile
 import unittest
 
-from harness import BIN, ROOT, TMP, run
-from machine import Machine
-from page import blocks_of
+from support.harness import BIN, ROOT, TMP, run
+from support.package.machine import Machine
+from support.page import blocks_of
 
 
 class Install(unittest.TestCase):
@@ -65,7 +65,3 @@ class Install(unittest.TestCase):
         self.assertEqual(self.machine.sh("systemctl list-unit-files etcd.service", check=False).count("enabled"), 0)
         self.assertEqual(self.machine.sh("find /etc /usr /var/lib/etcd /root /srv -newer /srv/begun -type f "
                                          "! -path '/srv/tally/build/*' 2>/dev/null", check=False), "")
-
-
-if __name__ == "__main__":
-    unittest.main()

@@ -5,9 +5,9 @@ import os
 import re
 import unittest
 
-from harness import TMP
-from machine import Machine
-from page import blocks_of
+from support.harness import TMP
+from support.package.machine import Machine
+from support.page import blocks_of
 
 SECTION = ("Run several instances", "")
 
@@ -35,7 +35,3 @@ class Spread(unittest.TestCase):
             self.machine.run("agicall", "--keys", "1", re.sub(r"\$\{(\w+)\}", lambda name: instances[name[1]], url))
         self.assertEqual(self.counters(), {"tickets": 1})
         self.assertEqual(self.counters("-c", "/etc/tally/final.conf"), {"song-1": 1})
-
-
-if __name__ == "__main__":
-    unittest.main()

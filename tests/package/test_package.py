@@ -10,9 +10,9 @@ import sys
 import time
 import unittest
 
-from harness import ROOT, TMP, alive, die_with_parent, eventually
-from machine import Machine, remove_groups
-from page import blocks_of
+from support.harness import ROOT, TMP, alive, die_with_parent, eventually
+from support.package.machine import Machine, remove_groups
+from support.page import blocks_of
 
 BASE = os.environ.get("TALLY_DEBIAN", "")
 DEB, NEWER_DEB = os.environ.get("TALLY_DEB", ""), os.environ.get("TALLY_NEWER_DEB", "")
@@ -25,7 +25,7 @@ class Machines(unittest.TestCase):
     def test_a_machine_ends_with_the_run_that_booted_it_however_that_ends(self):
         os.makedirs(TMP, exist_ok=True)
         run = subprocess.Popen(
-            [sys.executable, "-B", "-c", "import sys; from machine import Machine\n"
+            [sys.executable, "-B", "-c", "import sys; from support.package.machine import Machine\n"
              "print(Machine(*sys.argv[1:]).boot().pid, flush=True); sys.stdin.read()",
              BASE, "vm", os.path.join(TMP, "machine.log")], env=dict(os.environ, PYTHONPATH=os.pathsep.join(sys.path)),
             stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True, preexec_fn=die_with_parent)

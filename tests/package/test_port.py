@@ -7,11 +7,11 @@ import shutil
 import socket
 import subprocess
 
-from harness import ROOT, ServerTest, eventually, free_port, run, seconds
-from machine import Machine
-from netns import Namespace
-from one_asterisk import DIRECTORY, RIG
-from page import blocks_of
+from support.asterisk.one_asterisk import DIRECTORY, RIG
+from support.harness import ROOT, ServerTest, eventually, free_port, run, seconds
+from support.netns import Namespace
+from support.package.machine import Machine
+from support.page import blocks_of
 
 CONF, INCLUDE = "/etc/tally/tally.conf", "/etc/tally/extensions_tally.conf"
 

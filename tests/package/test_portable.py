@@ -17,12 +17,12 @@ import urllib.request
 
 import pytest
 
-from harness import ROOT, TMP, die_with_parent, eventually, run, seconds
-from limit_callers import LimitCall
-from long_call_generator import SCRIPT
-from machines import Lan
-from netns import Namespace
-from restart_test_helpers import RestartTest, master_pid, restart
+from support.harness import ROOT, TMP, die_with_parent, eventually, run, seconds
+from support.limit_callers import LimitCall
+from support.machines import Lan
+from support.netns import Namespace
+from support.package.long_call_generator import SCRIPT
+from support.package.restart_test_helpers import RestartTest, master_pid, restart
 
 pytestmark = [pytest.mark.long, pytest.mark.platform]
 
@@ -107,7 +107,7 @@ class PortableTest(RestartTest):
     def dns(self, lan, record):
         with tempfile.NamedTemporaryFile("w", dir=TMP) as zone:
             print(record, file=zone, flush=True)
-            dns_py = os.path.join(ROOT, "tests", "asterisk", "dns.py")
+            dns_py = os.path.join(ROOT, "tests", "support", "asterisk", "dns.py")
             with self.server(lan, sys.executable, "-B", dns_py, SERVER, zone.name) as dns:
                 self.assertEqual(dns.stdout.readline(), "ready\n")
                 yield

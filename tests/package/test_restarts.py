@@ -4,10 +4,11 @@ import time
 
 import pytest
 
-from harness import LONG, eventually
-from restart_test_helpers import (DEB, DRAIN, EVENTS, HANGUP_SPREAD, HELD_CALLS, NEWER_DEB, RATE, RestartTest,
-                                  install, master_pid, node_status, old_worker_calls, restart)
-from long_call_generator import SCRIPT
+from support.harness import LONG, eventually
+from support.package.long_call_generator import SCRIPT
+from support.package.restart_test_helpers import (DEB, DRAIN, EVENTS, HANGUP_SPREAD, HELD_CALLS, NEWER_DEB, RATE,
+                                                  RestartTest, install, master_pid, node_status, old_worker_calls,
+                                                  restart)
 
 # Shell script that builds a newer, broken package: its tallyd links against a library that does not exist.
 BUILD_BROKEN = """

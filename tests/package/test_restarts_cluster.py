@@ -13,13 +13,13 @@ import time
 
 import pytest
 
-from three_asterisks import DIRECTORY, RIG, Rig
-from harness import ROOT, TMP, die_with_parent, eventually, run
-from machines import Lan
-from restart_test_helpers import (COUNTERS, DEB, DRAIN, EVENTS, HANGUP_SPREAD, HELD_CALLS, RATE, RestartTest,
-                                  node_status, restart)
-from site_of_nodes import ETCD, NAMES
-from long_call_generator import SCRIPT
+from support.asterisk.site_of_nodes import ETCD, NAMES
+from support.asterisk.three_asterisks import DIRECTORY, RIG, Rig
+from support.harness import ROOT, TMP, die_with_parent, eventually, run
+from support.machines import Lan
+from support.package.long_call_generator import SCRIPT
+from support.package.restart_test_helpers import (COUNTERS, DEB, DRAIN, EVENTS, HANGUP_SPREAD, HELD_CALLS, RATE,
+                                                  RestartTest, node_status, restart)
 
 pytestmark = pytest.mark.long
 

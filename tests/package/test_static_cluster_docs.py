@@ -14,10 +14,10 @@ import unittest
 
 import pytest
 
-from harness import TMP, eventually
-from machine import Machine
-from machines import Lan
-from page import Desk, Walk, blocks_of
+from support.harness import TMP, eventually
+from support.machines import Lan
+from support.package.machine import Machine
+from support.page import Desk, Walk, blocks_of
 
 pytestmark = [pytest.mark.ordered, pytest.mark.slow]
 
@@ -396,7 +396,3 @@ class SingleMachine(unittest.TestCase):
             machine.sh(step.text.replace("2026-12-24", "*"))
             self.assertEqual(number(), expected, step)
         self.assertEqual(machine.sh("find /var/lib/tally ! -user tally"), "")
-
-
-if __name__ == "__main__":
-    unittest.main()

@@ -2,7 +2,7 @@
  * immediately, as etcd 3.4 would. It is deterministic, and the caller sets its clock.
  * store_net.h adds a slow and unreliable network.
  *
- * tests/servers/test_simulated_etcd.py compares its responses with those of a real etcd.
+ * tests/servers/final_numbers/test_simulated_etcd.py compares its responses with those of a real etcd.
  * There is one known difference. This store always rejects a branch that both puts and
  * deletes a key. etcd misses the conflict if the delete covers all keys, or has a prefix
  * of only 0xff bytes. */

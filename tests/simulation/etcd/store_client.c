@@ -1,5 +1,5 @@
 /* tests/simulation/etcd/store_client.c: Sends requests to the simulated store, as
- * tests/servers/etcd_kv_client.c does to a real etcd.
+ * tests/support/programs/etcd_kv_client.c does to a real etcd.
  *
  *   store_client
  *

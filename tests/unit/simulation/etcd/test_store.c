@@ -1,5 +1,5 @@
 /* tests/unit/simulation/etcd/test_store.c: Tests that the simulated store behaves like
- * etcd. tests/servers/test_simulated_etcd.py compares it with a real one. */
+ * etcd. tests/servers/final_numbers/test_simulated_etcd.py compares it with a real one. */
 #include <criterion/criterion.h>
 #include <stdio.h>
 #include <string.h>

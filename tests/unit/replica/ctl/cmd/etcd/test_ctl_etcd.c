@@ -1,5 +1,5 @@
 /* tests/unit/replica/ctl/cmd/etcd/test_ctl_etcd.c: Tests the etcd settings that tallyctl
- * generates from tally.conf. tests/servers/test_etcd_settings.py checks that a real etcd
+ * generates from tally.conf. tests/servers/final_numbers/test_etcd_settings.py checks that a real etcd
  * runs with them. */
 #include <criterion/criterion.h>
 #include <stdio.h>

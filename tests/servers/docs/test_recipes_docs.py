@@ -1,0 +1,103 @@
+"""Run the commands and programs of deploy/docs/recipes.md. tests/asterisk/test_recipes.py covers its dialplans, and
+test_screenshots.py its displays."""
+
+import os
+import re
+import subprocess
+
+from support.harness import BIN, ROOT, ServerTest, avoid_midnight, call, eventually, free_port, seconds
+from support.page import blocks_of
+
+PAGE = "deploy/docs/recipes.md"
+# A stub for curl that fails once, as if the server were down, and then records its arguments.
+CURL = """#!/bin/sh
+[ -e tried ] || { : >tried; exit 7; }
+echo "$@" >sent
+"""
+
+
+class Page(ServerTest):
+    def setUp(self):
+        super().setUp()
+        self.blocks = {}
+        for block in blocks_of(PAGE):
+            self.blocks.setdefault(block.place[0], []).append(block)
+        self.node_ = self.node(scripts="").start()
+        self.write_script("tallyctl", f"#!/bin/sh\nexec '{BIN}/tallyctl' -d '{self.node_.state}' \"$@\"\n")
+        self.write_script("systemd-run", "#!/bin/sh\nexec \"$@\"\n")
+        self.write_script("curl", CURL)
+
+    def write_script(self, name, text):
+        path = os.path.join(self.folder, name)
+        with open(path, "w", encoding="utf-8") as file:
+            file.write(text)
+        os.chmod(path, 0o755)
+
+    def text(self, heading, kind):
+        block, = (block for block in self.blocks[heading] if block.kind == kind)
+        return block.text
+
+    def spawn(self, *args):
+        process = subprocess.Popen(args, cwd=self.folder, stdin=subprocess.DEVNULL, stdout=subprocess.PIPE,
+                                   stderr=subprocess.STDOUT, text=True,
+                                   env={**os.environ, "PATH": f"{self.folder}:{os.environ['PATH']}"})
+        self.addCleanup(process.wait)
+        self.addCleanup(process.kill)
+        return process
+
+    def wait_success(self, process):
+        out, _ = process.communicate(timeout=seconds(60))
+        self.assertEqual(process.returncode, 0, out)
+        return out
+
+    def shell(self, heading):
+        return self.spawn("sh", "-euc", self.text(heading, "sh"))
+
+    def test_a_message_is_sent_at_the_thousandth_call_even_if_the_first_attempt_fails(self):
+        process = self.shell("Notify when a counter reaches 1,000")
+        call(self.node_, "count", ["hits", "by=999"])
+        call(self.node_, "count", ["hits"])
+        self.wait_success(process)
+        with open(os.path.join(self.folder, "sent"), encoding="utf-8") as file:
+            self.assertEqual(file.read(), "-f -d Caller 1000! https://ntfy.example.org/radio\n")
+
+    def test_a_vote_is_closed_and_test_calls_are_subtracted(self):
+        call(self.node_, "count", ["tickets", "by=5"])
+        call(self.node_, "count", ["contest", "by=5"])
+        self.wait_success(self.shell("Undo test calls"))
+        self.assertEqual([self.node_.total(name) for name in ("tickets", "contest")], [2, 0])
+        self.assertIn("songs is now closed", self.wait_success(self.shell("Close the vote")))
+
+    def test_php_reads_the_totals(self):
+        port = free_port()
+        self.node_.stop()
+        self.node_.write_conf(scripts=f"[web]\nlisten = 127.0.0.1:{port}\ncounters = tickets\n")
+        self.node_.start()
+        call(self.node_, "count", ["tickets", "by=42"])
+        with open(os.path.join(self.folder, "total.php"), "w", encoding="utf-8") as file:
+            file.write(self.text("Read a total in PHP", "php").replace("8080", str(port)))
+        eventually(lambda: self.wait_success(self.spawn("php", "total.php")) == "tickets: 42\n", 10,
+                   "the total is read")
+
+    def test_yesterday_s_calls_are_exported_by_hour(self):
+        avoid_midnight()
+        block = self.text("Export yesterday's calls by hour", "sh")
+        call(self.node_, "count", ["hits", "by=3"])
+        block = block.replace("--until today", "--until tomorrow").replace("yesterday", "today")
+        self.wait_success(self.spawn("sh", "-euc", block))
+        with open(os.path.join(self.folder, "calls.csv"), encoding="utf-16") as file:
+            self.assertRegex(file.read(), r"hits\W+1\W+3\b")
+
+    def test_each_recipe_is_short_and_complete(self):
+        for heading, blocks in self.blocks.items():
+            with self.subTest(recipe=heading):
+                limit = 17 if heading == "Vouchers while a node is down" else 11  # It checks three requests.
+                self.assertLessEqual(sum(len(block.text.splitlines()) for block in blocks), limit)
+                self.assertFalse({block.kind for block in blocks} - {"dialplan", "ini", "sh", "php"})
+
+    def test_the_table_of_contents_links_to_each_recipe(self):
+        with open(os.path.join(ROOT, PAGE), encoding="utf-8") as file:
+            table, _, recipes = file.read().partition("\n## ")
+        anchors = [re.sub(r"[^\w -]", "", heading.lower()).replace(" ", "-")  # GitHub's rule for heading anchors
+                   for heading in re.findall(r"(?m)^### (.*)$", recipes)]
+        self.assertEqual(re.findall(r"\(#(.*?)\)", table), anchors)

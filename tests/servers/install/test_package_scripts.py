@@ -1,0 +1,317 @@
+"""Tests the package's maintainer scripts and the shell commands of its unit without a booted system: absolute paths
+are redirected into the test's directory, and systemd's programs are stand-ins. tests/package covers the real ones."""
+
+import os
+import re
+import shutil
+import signal
+import subprocess
+
+import pytest
+
+from support.fake_systemd import SystemdNode
+from support.harness import ROOT, TALLYCTL, ServerTest, die_with_parent, eventually, run, seconds
+from support.joined_cluster import JoinTest
+
+
+def shipped(path):
+    with open(os.path.join(ROOT, "deploy", path), encoding="utf-8") as file:
+        return file.read()
+
+
+def write(path, text=""):
+    os.makedirs(os.path.dirname(path), exist_ok=True)
+    with open(path, "w", encoding="utf-8") as file:
+        file.write(text)
+
+
+def run_script(root, script, *args, programs=None, **variables):
+    """Run a shell script with `root` as its root directory, and return its output. `programs` maps the names of
+    commands to the shell code that replaces them."""
+    for name, code in (programs or {}).items():
+        write(f"{root}/bin/{name}", f"#!/bin/sh\n{code}\n")
+        os.chmod(f"{root}/bin/{name}", 0o755)
+    script = re.sub(r"(?<![\w/])/(var|etc|run|usr|lib|opt)/", root + r"/\1/", script)
+    return subprocess.run(["sh", "-c", script, "sh", *args], check=True, text=True, stdin=subprocess.DEVNULL,
+                          stdout=subprocess.PIPE, timeout=seconds(30),
+                          env={**os.environ, "PATH": f"{root}/bin:{os.environ['PATH']}", **variables}).stdout
+
+
+def unit_command(setting):
+    """Return the script that a setting of the unit passes to sh -c."""
+    script, = re.findall(rf"(?m)^{setting}=[-+]*/bin/sh -c '(.*)'$", shipped("systemd/tally.service.in"))
+    return script.replace("$$", "$").replace("@STATE@", "tally")
+
+
+@pytest.mark.cluster
+class Purge(JoinTest):
+    def purge(self, state):
+        """Purge a state directory, and return the files that are left."""
+        packaged = os.path.join(self.folder, "var/lib/tally")
+        os.renames(state, packaged)
+        run_script(self.folder, shipped("debian/tally.postrm"), "purge")
+        if os.path.exists(packaged):
+            os.renames(packaged, state)
+            return sorted(run("find", state, "-mindepth", "1", "-printf", "%P\n").stdout.split())
+        return []
+
+    def test_purge_removes_every_file_that_nodes_create(self):
+        nodes = first, second = self.machine(1), self.machine(2)
+        for node in nodes:
+            node.hear()
+        second.join(first.invite()[0], "--add")
+        first.ctl("remember", "night=on")
+        first.ctl("count", "song", "--once", "100", "--vote", "final")
+        backup, restored = (os.path.join(self.folder, name) for name in ("backup", "restored"))
+        first.ctl("backup", backup, "--with-key")
+        run(TALLYCTL, "-d", restored, "restore", backup)
+        for node in nodes:
+            node.ctl("checkpoint")
+        for node in nodes:
+            node.stop()
+        self.assertLessEqual({"old", "etcd", "admissions", "member-levels"}, set(os.listdir(second.state)))
+        # These exist only if a join or a write was interrupted.
+        shutil.copytree(second.file("old"), second.file("old2"))
+        for name in ("entry.keep", "entry.drop", "entry.add", "entry.add.new", "node.key.next", "old2/to-add",
+                     "renumber", "log.going/0000000000000001.log"):
+            write(second.file(name))
+        for state in (first.state, second.state, restored):
+            self.assertEqual(self.purge(state), [])
+
+    def test_purge_keeps_the_administrator_s_files_and_a_new_node_starts_beside_them(self):
+        node = self.machine(1)
+        node.hear()
+        node.stop()
+        write(node.file("old", "FORMAT"), "tally state 1\n")
+        write(node.file("old", "lock"))
+        write(node.file("notes.txt"))
+        self.assertEqual(self.purge(node.state), ["FORMAT", "notes.txt", "old", "old/FORMAT", "old/lock"])
+        self.assertEqual(node.start().hear(), (1, "FINAL"))
+
+    def test_purge_keeps_the_data_of_a_node_that_another_supervisor_runs(self):
+        node = self.machine(1)
+        node.hear()
+        os.makedirs(f"{self.folder}/var/lib")
+        os.symlink(node.state, f"{self.folder}/var/lib/tally")
+        run_script(self.folder, shipped("debian/tally.postrm"), "purge")
+        node.stop()
+        self.assertEqual(node.start().hear(), (2, "FINAL"))
+
+
+class Configure(ServerTest):
+    """configure.sh, on a machine where the ports in TAKEN are in use."""
+
+    def setUp(self):
+        super().setUp()
+        self.conf, self.include = (f"{self.folder}/etc/tally/{name}.conf" for name in ("tally", "extensions_tally"))
+        self.template = f"{self.folder}/share/extensions_tally.conf"
+        self.shipped = shipped("tally.conf").replace("/var/lib/", f"{self.folder}/var/lib/")
+        write(self.conf, self.shipped)
+        write(self.template, shipped("asterisk/extensions_tally.conf"))
+        write(f"{self.folder}/share/tally.conf", self.shipped)
+        write(f"{self.folder}/share/ports.sh", """
+            has_freepbx() { [ -n "$FREEPBX" ]; }
+            listening() { echo "$TAKEN" | grep -qw "$1"; }
+            program_on() { echo node; }""")
+
+    def configure(self, *args, taken="", freepbx=""):
+        """Returns the listen addresses in tally.conf and the URLs in the include file."""
+        self.output = run_script(self.folder, shipped("configure.sh"), *args, TAKEN=taken, FREEPBX=freepbx,
+                                 programs={"dirname": f"echo {self.folder}/share"})
+        found = run("sed", "-n", r"s/^\(listen = \|TALLY=\)//p", self.conf, self.include, check=False)
+        return found.stdout.splitlines()
+
+    def test_a_new_node_takes_the_first_free_port_and_keeps_it_if_its_configuration_is_recreated(self):
+        chosen = ["127.0.0.1:4773", "agi://127.0.0.1:4773"]
+        self.assertEqual(self.configure(taken="4573 4673"), chosen)
+        self.assertEqual(self.configure(taken="4773"), chosen)
+        write(f"{self.folder}/var/lib/tally/node.key")
+        os.remove(self.conf)
+        self.assertEqual(self.configure("--create"), chosen)
+        write(self.conf, "[fastagi]\nlisten = 127.0.0.1:5000\n")
+        self.assertEqual(self.configure("--create")[0], "127.0.0.1:5000")
+
+    def test_an_existing_node_keeps_4573(self):
+        write(f"{self.folder}/var/lib/tally/node.key")
+        self.assertEqual(self.configure(taken="4573", freepbx="yes"), ["127.0.0.1:4573", "agi://127.0.0.1:4573"])
+        self.assertIn("Warning: FreePBX needs port 4573", self.output)
+
+    def test_a_new_node_with_a_prepared_include_file_leaves_4573_to_freepbx(self):
+        for before, after in ("192.0.2.1:4573", "192.0.2.1:4573"), ("127.0.0.1:4573", "127.0.0.1:4673"):
+            write(self.conf, self.shipped)
+            write(self.include, f"[globals]\nTALLY=agi://{before}\n")
+            self.assertEqual(self.configure(freepbx="yes"), ["127.0.0.1:4673", f"agi://{after}"])
+
+    def test_a_new_node_with_a_prepared_configuration_leaves_4573_to_freepbx(self):
+        for text in "[node]\nstate = new", self.shipped.replace("#country", "country"):
+            run("rm", "-f", self.include)
+            write(self.conf, text)
+            for _ in range(2):
+                self.assertEqual(self.configure(freepbx="yes"), ["127.0.0.1:4673", "agi://127.0.0.1:4673"])
+        for line in ("listen = 0.0.0.0:4573\n", "listen = 127.0.0.1:4573\r\n", ' Listen="0.0.0.0:4573" # all\n',
+                     "listen => '0.0.0.0:4573'\n", "listen = 127.0.0.1:4573\nlisten = [::]:4573\nlisten = /tmp/agi\n"):
+            run("rm", "-f", self.include)
+            write(self.conf, "[node]\nstate = new\n[fastagi]\n" + line)
+            self.assertEqual(self.configure(freepbx="yes")[-1], "agi://127.0.0.1:4673")
+            self.assertNotIn(":4573", run("cat", self.conf).stdout)
+
+    def test_an_existing_node_with_its_own_state_directory_and_a_witness_are_not_moved(self):
+        write(f"{self.folder}/etc/tally/My State/node.key")
+        for text in '[ Node ]\n State="My State" # here\n', "[node]\nstate = new\n[fastagi]\nworkers = 0\n":
+            run("rm", "-f", self.include)
+            write(self.conf, text)
+            self.assertEqual(self.configure(taken="4573", freepbx="yes"), ["agi://127.0.0.1:4573"])
+
+    def test_an_existing_node_keeps_4573_whichever_port_the_include_file_names(self):
+        self.configure(taken="4573")
+        write(f"{self.folder}/var/lib/tally/node.key")
+        write(self.conf, self.shipped)
+        for freepbx in "", "yes":
+            self.assertEqual(self.configure(taken="4573", freepbx=freepbx), ["127.0.0.1:4573", "agi://127.0.0.1:4673"])
+            self.assertRegex(self.output, "Warning: .* names port 4673")
+
+    def test_a_recreated_configuration_does_not_take_the_port_of_another_node(self):
+        write(f"{self.folder}/etc/tally/other.conf", "[fastagi]\nlisten = 127.0.0.1:4773\n")
+        write(self.include, "TALLY=agi://127.0.0.1:4773\n")
+        os.remove(self.conf)
+        self.assertEqual(self.configure("--create"), ["127.0.0.1:4573", "agi://127.0.0.1:4773"])
+
+    def test_a_node_keeps_its_port_if_dpkg_replaced_its_configuration_in_this_upgrade(self):
+        write(f"{self.folder}/var/lib/tally/node.key")
+        backup, unpacked = f"{self.conf}.dpkg-old", f"{self.folder}/share/tally.conf"
+        for port in 4573, 5000:
+            run("rm", "-f", self.include)
+            write(self.conf, self.shipped)
+            write(backup, self.shipped.replace(":4573", f":{port}"))
+            self.assertEqual(self.configure(freepbx="yes"), [f"127.0.0.1:{port}", f"agi://127.0.0.1:{port}"])
+
+        def unpack_next_version():
+            write(unpacked, self.shipped)
+            return os.stat(unpacked).st_ctime_ns > os.stat(backup).st_ctime_ns
+        write(self.conf, self.shipped)
+        eventually(unpack_next_version, 10, "the backup is older than the package's files")
+        self.assertEqual(self.configure()[0], "127.0.0.1:4573")
+
+    def test_a_node_keeps_its_port_if_dpkg_restores_its_deleted_configuration(self):
+        chosen = self.configure(freepbx="yes")
+        write(f"{self.folder}/var/lib/tally/node.key")
+        os.makedirs(f"{self.folder}/run")
+        os.remove(self.conf)
+        run_script(self.folder, shipped("debian/tally.preinst"), "upgrade", "0.1.0", "9.0.0")
+        write(self.conf, self.shipped)
+        self.assertEqual(self.configure(freepbx="yes"), chosen)
+        # A later change by the administrator is kept.
+        write(self.conf, self.shipped)
+        self.assertEqual(self.configure()[0], "127.0.0.1:4573")
+
+    def test_an_existing_node_is_recognized_in_any_syntax_that_tallyd_accepts(self):
+        def check(text, port):
+            run("rm", "-f", self.include)
+            write(self.conf, text)
+            self.assertEqual(self.configure(taken="4573"), [f"agi://127.0.0.1:{port}"], text)
+        write(f"{self.folder}/etc/tally/own/node.key")
+        for text in "\ufeff[node]\nstate = own\n", "[node];x\nstate: own\n", "[node]\nstate => 'own'\n":
+            check(text, 4573)
+            check(text + "[fastagi]\nlisten => 0.0.0.0:5000\n", 5000)
+        write(f"{self.folder}/var/lib/tally/node.key")
+        check(f"[node]\nstate = \u201c{self.folder}/var/lib/tally\u201d\n", 4573)
+
+    def test_an_edited_configuration_is_kept_and_gives_the_url(self):
+        for addresses, urls in ((["192.0.2.1:4573"], ["agi://192.0.2.1:4573"]),
+                                (['"127.0.0.1:5000" # ours'], ["agi://127.0.0.1:5000"]),
+                                (["/tmp/agi", "[::]:5000"], ["agi://[::1]:5000"]), (["/tmp/agi"], [])):
+            run("rm", "-f", self.include)
+            write(self.conf, "[web]\nlisten=127.0.0.1:80\n[fastagi]\n" + "".join(f"listen = {a}\n" for a in addresses))
+            self.assertEqual(self.configure(freepbx="yes"), addresses + urls)
+
+    def test_an_upgrade_replaces_the_include_file_unless_more_than_its_url_was_edited(self):
+        self.configure()
+        for edit, replaced in (("s|^TALLY=.*|TALLY=agi://pbx|", True), ("/^TALLY_WATCHER=/s/yes/no/", False)):
+            run("sed", "-i", edit, self.include)
+            run("sed", "-i", f"1i ; newer {replaced}", self.template)
+            self.assertEqual(self.configure(), ["127.0.0.1:4573", "agi://pbx"])
+            self.assertEqual(f"; newer {replaced}" in run("cat", self.include).stdout, replaced)
+
+
+class Unit(ServerTest):
+    def drops_sockets(self, result):
+        return "FDSTOREREMOVE=1" in run_script(self.folder, unit_command("ExecStopPost"), SERVICE_RESULT=result,
+                                               programs={"systemd-notify": 'echo "$@"', "sleep": ":"})
+
+    def test_callers_stay_queued_after_a_crash_but_not_after_a_start_that_failed_in_any_way(self):
+        node = SystemdNode(os.path.join(self.folder, "n"))
+        self.nodes.append(node)
+        node.env["RUNTIME_DIRECTORY"] = os.path.join(self.folder, "run/tally")
+        os.makedirs(node.env["RUNTIME_DIRECTORY"])
+        node.start().master.kill()
+        node.master.wait()
+        self.assertFalse(self.drops_sockets("signal"))
+        for result in ("signal", "core-dump", "timeout", "oom-kill", "exit-code"):
+            self.assertTrue(self.drops_sockets(result), result)
+        self.assertFalse(self.drops_sockets("success"))
+        node.start()
+        self.assertTrue(self.drops_sockets("exit-code"))
+
+    def test_a_reload_needs_only_the_shell(self):
+        with subprocess.Popen(["sleep", "30"], preexec_fn=die_with_parent) as master:
+            subprocess.run(["/bin/sh", "-c", unit_command("ExecReload")], check=True,
+                           env={"PATH": self.folder, "MAINPID": str(master.pid)})
+        self.assertEqual(master.returncode, -signal.SIGHUP)
+
+    def test_the_oom_killer_does_not_stop_the_service(self):
+        self.assertIn("\nOOMPolicy=continue\n", shipped("systemd/tally.service.in"))
+
+    def test_an_installation_starts_a_failed_instance_that_is_not_enabled_unless_policy_forbids_it(self):
+        if not shutil.which("deb-systemd-invoke"):
+            self.skipTest("there is no deb-systemd-invoke: install init-system-helpers")
+        os.makedirs(os.path.join(self.folder, "run/systemd/system"))
+        write(f"{self.folder}/usr/share/tally/configure.sh")
+        os.chmod(f"{self.folder}/usr/share/tally/configure.sh", 0o755)
+        shutil.copy(os.path.join(ROOT, "deploy", "restart_instances.sh"), f"{self.folder}/usr/share/tally")
+        systemctl = """case "$*" in
+            list-units*) printf 'tally@%s.service loaded %s - Tally\\n' down failed up active ;;
+            *is-enabled*) echo disabled ;;
+            *is-active*down*) exit 3 ;;
+            *restart*) echo "$*" ;;
+            esac"""
+
+        def restarted():
+            output = run_script(self.folder, shipped("debian/tally.postinst"), "configure", "9.0.0",
+                                programs={"systemctl": systemctl}, DPKG_ROOT=self.folder)
+            return re.findall(r"(\S*restart) tally@(\w+)", output)
+        self.assertEqual(restarted(), [("reload-or-restart", "down"), ("restart", "up")])
+        policy = os.path.join(self.folder, "usr/sbin/policy-rc.d")
+        write(policy, "#!/bin/sh\nexit 101\n")
+        os.chmod(policy, 0o755)
+        self.assertEqual(restarted(), [])
+
+
+class BesideThePortableBuild(ServerTest):
+    def test_the_package_is_not_unpacked_over_the_portable_build(self):
+        run_script(self.folder, shipped("debian/tally.preinst"), "install")
+        write(f"{self.folder}/opt/tally/manifest")
+        with self.assertRaises(subprocess.CalledProcessError):
+            run_script(self.folder, shipped("debian/tally.preinst"), "install")
+
+    def test_purging_a_removed_package_keeps_the_data_that_a_portable_or_source_installation_uses(self):
+        files = [f"{self.folder}/{path}" for path in
+                 ("var/lib/tally/FORMAT", "var/lib/tally/node.key", "etc/tally/extensions_tally.conf")]
+        for path in files:
+            write(path, "tally state 1\n")
+        for prefix in ("usr", "usr/local"):
+            unit = f"{self.folder}/{prefix}/lib/systemd/system/tally.service"
+            write(unit)
+            self.assertIn("so it stays", run_script(self.folder, shipped("debian/tally.postrm"), "purge"))
+            self.assertEqual([path for path in files if not os.path.exists(path)], [])
+            os.remove(unit)
+
+
+class Chroots(ServerTest):
+    def test_concurrent_requests_for_one_chroot_create_it_once(self):
+        script = shipped("debian/root.sh") + """
+            for _ in 1 2 3; do { keep_root sid "$1" && ls "$1"; } & done
+            wait"""
+        mmdebstrap = 'shift 4; echo created; mkdir "$1"; sleep 0.5'
+        output = run_script(self.folder, script, os.path.join(self.folder, "chroots", "sid"),
+                            programs={"mmdebstrap": mmdebstrap}, DEBIAN_MIRROR="unused")
+        self.assertEqual(output.split(), ["created"] + ["complete"] * 3)

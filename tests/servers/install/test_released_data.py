@@ -1,0 +1,207 @@
+"""Tests backward compatibility: data written by released versions opens completely, and the first release's JSON
+members and metrics still exist.
+
+Fixtures in tests/released/:
+state-1             first release: the state directory of a killed node, and a backup of it
+json/, metrics.txt  first release: the names of its JSON members and metrics
+cluster-1           first release with votes and etcd: three killed nodes, and one up-to-date etcd member's data
+votes-1             same release as cluster-1: a node killed in the middle of a vote
+state-e9fd1fd       0.2.0: a killed node with notes, quotas and watched slots, and an earlier backup of it
+cluster-e9fd1fd     0.2.0: three joined nodes and their etcd members, killed while a late=fail write was undecided"""
+
+import json
+import os
+import shutil
+import tarfile
+import urllib.request
+
+from support.cluster import Cluster
+from support.cluster_callers import ask
+from support.etcd import Etcd
+from support.harness import ROOT, TALLYCTL, ServerTest, call, eventually, free_port, run
+from support.joined_cluster import JoinTest, JoiningNode
+from support.limit_callers import in_use
+from support.models.history_recorder import wait_final_writes
+from support.netns import Net
+
+RELEASED = os.path.join(ROOT, "tests", "released")
+TOTALS = {"hits": 8, "load": 3840, "old": 7, "radio-2026": 1, "tickets": 5000}
+CLUSTER = {"heat-1": 3, "hits": 9, "load": 1000, "old": 3, "round-1": 3, "song-1": 3, "song-2": 3, "tickets": 3}
+COMMANDS = ("status", "counters", "get hits", "log", "key", "doctor", "verify", "fsck", "checkpoint")
+
+
+def unpack(name, directory):
+    with tarfile.open(os.path.join(RELEASED, name)) as packed:
+        packed.extractall(directory)
+
+
+def restore_backup(node):
+    key = shutil.move(os.path.join(node.state, "node.key"), node.folder)
+    shutil.rmtree(node.state)
+    run(TALLYCTL, "-d", node.state, "restore", os.path.join(node.folder, "backup"), "--skip", "0", "--key", key)
+    return node
+
+
+def names_in(*path):
+    with open(os.path.join(RELEASED, *path), encoding="utf-8") as file:
+        return set(file.read().split())
+
+
+def members(value, prefix=""):
+    """Returns the names of all members of a JSON value, with nested members as "outer.inner"."""
+    found = set()
+    if isinstance(value, list):
+        for item in value:
+            found |= members(item, prefix)
+    elif isinstance(value, dict):
+        for name, item in value.items():
+            found |= {prefix + name} | members(item, f"{prefix}{name}.")
+    return found
+
+
+class Released(ServerTest):
+    def setUp(self):
+        super().setUp()
+        unpack("state-1.tar.xz", self.folder)
+        self.metrics_port = free_port()
+        self.node_ = self.node("one", log=f"[metrics]\nlisten = 127.0.0.1:{self.metrics_port}\n")
+
+    def test_a_state_directory_of_the_first_release_opens_completely_and_counting_continues(self):
+        node = self.node_.start()
+        self.assertEqual({name: node.total(name) for name in TOTALS}, TOTALS)
+        repeated = call(node, "count", ["tickets", "id=call-1", "by=3", "tag=web"])
+        self.assertEqual(repeated.number, 3, "a repeat gets the first answer")
+        self.assertEqual(call(node, "count", ["hits"]).number, 9)
+        node.stop()
+        run(TALLYCTL, "-d", node.state, "verify")
+
+    def assertRepeatVote(self, node, counter, number):
+        result = call(node, "count", [counter, f"once={number}", "vote=final"])
+        self.assertEqual((result.number, result.variables["TALLY_REPEAT"]), (1, "1"), number)
+
+    def test_a_vote_open_during_the_upgrade_recognises_its_voters_in_any_number_format(self):
+        with tarfile.open(os.path.join(RELEASED, "votes-1.tar.xz")) as packed:
+            packed.extractall(self.folder)
+        node = self.node("votes", node="country = 49").start()
+        # In the fixture, each voter chose a different song and used a different number format.
+        for voter in range(1, 5):
+            for number in (f"+4930111000{voter}", f"004930111000{voter}", f"4930111000{voter}", f"030 111000{voter}"):
+                self.assertRepeatVote(node, f"song-{voter}", number)
+        self.assertRepeatVote(node, "song-5", "+49 30 1110005")  # exactly as written in the original vote
+        self.assertEqual([node.total(f"song-{voter}") for voter in range(1, 6)], [1] * 5)
+
+    def test_a_backup_of_the_first_release_is_restored(self):
+        node = restore_backup(self.node_).start()
+        self.assertEqual({name: node.total(name) for name in TOTALS}, TOTALS)
+
+    def test_all_json_members_and_metrics_of_the_first_release_still_exist(self):
+        node = self.node_.start()
+        for command in COMMANDS:
+            with self.subTest(command=command):
+                lines = node.ctl("--json", *command.split(), check=False).stdout.splitlines()
+                present = set().union(*(members(json.loads(line)) for line in lines))
+                self.assertEqual(names_in("json", command.split()[0] + ".txt") - present, set())
+        with urllib.request.urlopen(f"http://127.0.0.1:{self.metrics_port}/metrics", timeout=10) as page:
+            text = page.read().decode()
+        self.assertEqual({name for name in names_in("metrics.txt") if f"# TYPE {name} " not in text}, set())
+
+
+class ReleasedCluster(Cluster):
+    def test_a_released_cluster_keeps_its_votes_ids_and_final_numbers(self):
+        unpack("cluster-1.tar.xz", self.folder)
+        etcd = Etcd(os.path.join(self.folder, "etcd"), "--force-new-cluster", name="node-1").start()
+        self.addCleanup(etcd.kill)
+        scripts = f"[etcd]\nendpoint = {etcd.url}\n"
+        nodes = self.acquainted([self.member(f"node-{i}", scripts=scripts) for i in (1, 2, 3)])
+        for node in nodes:
+            eventually(lambda n=node: n.status()["numbers"] == "FINAL", 30, f"{node.name} gives FINAL numbers")
+            self.assertEqual({name: node.total(name) for name in CLUSTER}, CLUSTER)
+        for node, counter, args, wanted in (
+                (0, "hits", "tag=new", ("FINAL", 10, False)),
+                (1, "tickets", "id=order-0", ("FINAL", 1, True)),  # originally counted on node-1
+                (2, "tickets", "id=order-1", ("FINAL", 2, True)),
+                (1, "song-2", "once=493001 vote=final", ("FINAL", 1, True)),
+                (0, "song-1", "once=493022 vote=final", ("FINAL", 3, True)),
+                (0, "song-1", "once=493077 vote=final", ("FINAL", 4, False)),
+                (2, "heat-1", "once=49312 vote=heat", ("FINAL", 2, True)),
+                # the vote "heat" is closed, so a new count is denied
+                (2, "heat-1", "once=49319 vote=heat", ("DENIED", None, False)),
+                # the vote "round" is closed, and the record of who voted is deleted
+                (0, "round-1", "once=49329 vote=round", ("DENIED", None, False))):
+            with self.subTest(counter=counter, args=args):
+                response = ask(nodes[node], counter, *args.split())
+                self.assertEqual((response.status, response.number, response.repeat), wanted)
+        for node in nodes:
+            node.ctl("verify")
+
+
+def notes_of(node):
+    notes = map(json.loads, node.ctl("--json", "notes").stdout.splitlines())
+    return {(note["name"], note.get("of")): note["value"] for note in notes}
+
+
+def quotas_of(node):
+    quotas = map(json.loads, node.ctl("--json", "quotas").stdout.splitlines())
+    return [(quota["name"], quota.get("of"), quota["total"]) for quota in quotas]
+
+
+def redeem(node, code):
+    return call(node, "remember", ["voucher=used", f"of={code}", "if=new", "late=fail"]).variables["TALLY_STATUS"]
+
+
+class ReleasedNotesAndQuotas(ServerTest):
+    BACKED_UP = {("agent", "4930123456"): "201", ("agent", "anna"): "202", ("blacklist", "+44*"): "abroad",
+                 ("blacklist", "0900*"): "premium", ("blacklist", "499001234567"): "allowed",
+                 ("greeting", None): 'Grüß Gott, "Anna"', ("night", None): "on", ("phone", "192.168.1.11"): "hall",
+                 ("phone", "192.168.11.1"): "desk", ("voucher", "48151"): "new", ("voucher", "48152"): "used",
+                 ("voucher", "48153"): "new"}
+    WRITTEN_LATER = {("blacklist", "09005*"): "longer", ("forward", "207"): "0301234", ("voucher", "48153"): "used"}
+
+    def setUp(self):
+        super().setUp()
+        unpack("state-e9fd1fd.tar.xz", self.folder)
+        self.node_ = self.node("one", node="country = 49")
+
+    def test_a_node_of_0_2_0_keeps_its_notes_quotas_and_slots(self):
+        node = self.node_.start()
+        self.assertEqual(in_use(node, "watched"), 3)
+        self.assertEqual(notes_of(node), self.BACKED_UP | self.WRITTEN_LATER)
+        self.assertCountEqual(quotas_of(node), [
+            ("both", None, 2), ("credit", "anna", 3), ("credit", "carl", 1), ("faxes", "4930555", 2),
+            ("sms", "anna", 5), ("twice", "anna", 1), ("twice", "anna", 4)])
+        self.assertEqual((node.total("tickets"), call(node, "count", ["hits"]).number), (4992, 9))
+        self.assertEqual([redeem(node, code) for code in (48151, 48152, 48153)], ["FINAL", "DENIED", "DENIED"])
+        node.ctl("verify")
+
+    def test_a_backup_of_0_2_0_is_restored(self):
+        node = restore_backup(self.node_).start()
+        self.assertEqual((notes_of(node), node.total("tickets")), (self.BACKED_UP, 4990))
+
+
+class ReleasedJoinedCluster(JoinTest):
+    def test_a_cluster_of_0_2_0_keeps_its_data_and_withdraws_its_undecided_write(self):
+        # The nodes' addresses and ports are stored in their data, so they run in a network namespace.
+        net = Net(1)
+        self.addCleanup(net.close)
+        unpack("cluster-e9fd1fd.tar.xz", self.folder)
+        for i in (1, 2, 3):
+            node = JoiningNode(os.path.join(self.folder, f"node-{i}"), f"node-{i}", f"127.0.0.1{i}", 19574)
+            node.host = net.hosts[0]
+            self.nodes.append(node.launch())
+        for node in self.nodes:
+            node.wait_serving()
+            eventually(lambda: node.status()["numbers"] == "FINAL", 60, f"{node.name} gives FINAL numbers")
+        wait_final_writes(self.nodes)
+        expected = {("agent", "4930123456"): "201", ("blacklist", "+49900*"): "premium", ("forward", "207"): "0301234",
+                    ("night", None): "on", ("voucher", "48151"): "new", ("voucher", "48152"): "used",
+                    ("voucher", "48154"): "new"}
+        for node in self.nodes:
+            eventually(lambda: expected.items() <= notes_of(node).items(), 30, f"{node.name} has the notes")
+            self.assertCountEqual(quotas_of(node), [("credit", "anna", 3), ("faxes", "4930555", 2)])
+            self.assertEqual({name: node.total(name) for name in CLUSTER}, CLUSTER)
+        first, second, third = self.nodes
+        eventually(lambda: third.hear("hits", "id=next", "late=fail") == (10, "FINAL"), 60, "numbers continue")
+        self.assertEqual(redeem(first, 48152), "DENIED")
+        eventually(lambda: redeem(second, 48154) == "FINAL", 30, "the restored voucher is redeemed")
+        for node in self.nodes:
+            node.ctl("verify")

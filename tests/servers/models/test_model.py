@@ -1,0 +1,11 @@
+"""Compares a real node with a model of the manual, over random histories of requests, imports, reloads and restarts."""
+
+from support.harness import LONG, SEED, ServerTest
+
+
+class Model(ServerTest):
+    def test_every_response_agrees_with_the_model(self):
+        # Imported here because the quick tier, which lacks python3-hypothesis, collects this file too.
+        from support.models import model_machine
+        model_machine.run(self.node(), model_machine.Scope(), SEED, histories=1000 if LONG else 16, steps=30,
+                          shrink=LONG)

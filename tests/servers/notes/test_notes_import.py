@@ -1,0 +1,113 @@
+"""Tests tallyctl notes --import on a real node: --replace, files that are no lists, and exports of unusual notes."""
+
+import json
+import os
+import subprocess
+
+import pytest
+
+from support.cluster import Cluster
+from support.harness import AGICALL, run
+
+pytestmark = pytest.mark.quick
+
+
+class NotesImport(Cluster):
+    def ctl(self, node, *arguments, data=b""):
+        return subprocess.run([os.path.join(node.programs, "tallyctl"), "-d", node.state, *arguments], input=data,
+                              capture_output=True, timeout=120, check=False)
+
+    def load(self, node, data, *options):
+        return self.ctl(node, "notes", "list", "--import", "-", *options, data=data)
+
+    def notes(self, node, name="list"):
+        lines = self.ctl(node, "--json", "notes", name).stdout.splitlines()
+        return {note.get("of", ""): note["value"] for note in map(json.loads, lines)}
+
+    def test_replace_deletes_only_the_keys_that_the_file_lacks_and_only_after_writing(self):
+        node = self.node(scripts="").start()
+        node.ctl("remember", "other=1", "--of", "1000")
+        self.load(node, b"+49 30 5550101,a\n" + b"".join(b"%d,a\n" % key for key in range(1000, 2500)), "--yes")
+        before = self.notes(node)
+        new = b"0049305550101,b\n1001,a\n3000,b\n1002,b,2001-01-01\n1003,b,2099-01-01\n"
+        self.assertIn(b"4 to write, 1498 to delete, 1 refused.", self.load(node, new, "--replace").stdout)
+        self.assertEqual(self.notes(node), before)
+        done = self.load(node, new, "--replace", "--yes", "--json")
+        changes = [json.loads(line) for line in done.stdout.splitlines()]
+        self.assertEqual(changes[5], {"name": "list", "of": "1000", "was": "a", "value": None})
+        self.assertEqual([change["was"] for change in changes[:2]], ["a", "a"])
+        self.assertEqual(sorted(self.notes(node).values()), ["a", "b", "b", "b"])
+        self.assertEqual(node.ctl("recall", "list", "--of", "+49305550101").stdout, "b\n")
+        self.assertEqual(self.notes(node, "other"), {"1000": "1"})
+
+    def test_replace_deletes_nothing_for_a_failed_download_or_a_refused_line(self):
+        node = self.node(scripts="").start()
+        self.load(node, b"201\n202\n", "--yes")
+        for data, cause in ((b"", b"no notes"), (b"# nothing today\n", b"no notes"), (b"number\n", b"only a header"),
+                            (b"note,of,value,until\n", b"forget list --all"), (b"Oops\n", b"forget list --all"),
+                            (b"<html>502</html>", b"error page"), (b"404: Not Found", b"message"),
+                            (b"PK\x03\x04\x14\x00", b"workbook"), (b"201\n_20X\n", b"nothing is deleted")):
+            done = self.load(node, data, "--replace", "--yes")
+            self.assertEqual((done.returncode, self.notes(node)), (1, {"201": "1", "202": "1"}), data)
+            self.assertIn(cause, done.stderr)
+        self.assertEqual(self.ctl(node, "notes", "--import", "-", "--replace").returncode, 2)
+
+    def test_a_prefix_is_stored_and_each_pattern_is_named(self):
+        node = self.node(scripts="").start()
+        done = self.load(node, b"+49 900*\n_0900X.\n200-299\n", "--yes")
+        self.assertRegex(done.stdout, rb"line 1 is a prefix.*\nline 2 .* is a pattern.*\nline 3 .* is a range")
+        self.assertEqual(node.ctl("recall", "list", "--of", "+499001234567", "--match", "prefix").stdout, "1\n")
+
+    def test_an_export_of_any_keys_and_values_imports_as_the_same_notes(self):
+        node = self.node(scripts="").start()
+
+        def export(form):
+            return self.ctl(node, "notes", "--format", form).stdout
+        self.assertEqual(self.ctl(node, "notes", "--import", "-", "--yes", data=export("csv")).returncode, 0)
+        texts = [b"_0900.", b"200-299", b"0900*", b"1.5E+10", b"301234567.0", b"007", b"+4512345678", b"'007",
+                 b"=\"1\"", b"# a", b"sep=;", b"a;b|c,\"d\"", b"/CF/1 : 2", b"pbx*CLI> x", b"M\xfcller",
+                 b"\\xfc", b"'\\x41", b"\xf0\x9f\x93\x9e", b"number", b"-1-2"]
+        values = {text: text for text in texts} | {b"spaces": b" a ", b"long": 255 * b"\xfc"}
+        for key, value in values.items():
+            if b"\xfc" in value:  # Only a call can store a value that is not UTF-8.
+                run(AGICALL, node.url("remember"), b"list=" + value, b"of=" + key)
+            else:
+                self.assertEqual(self.ctl(node, "remember", b"list=" + value, b"--of=" + key).returncode, 0, key)
+        original = export("csv")
+        self.assertEqual(len(original.splitlines()), 1 + len(values))
+        self.assertIn(b"\"'M\\xfcller\",\n", original)
+        for form in ("csv", "excel"):
+            data = export(form)
+            node.ctl("forget", "list", "--all", "--yes")
+            done = self.load(node, data, "--yes", "--replace")
+            self.assertEqual((done.returncode, export("csv")), (0, original), done.stdout)
+
+    def test_the_preview_points_out_keys_that_match_more_or_less_than_one_number(self):
+        node = self.node(scripts="").start()
+        lines = self.load(node, b"0305550101\n555-0100\n0305550102\n*\n").stdout.splitlines()
+        self.assertEqual([b"stored as text" in line for line in lines[:4]], [False, True, False, False])
+        self.assertIn(b"is a prefix", lines[3])
+        lines = self.load(node, b"0305550101\n1-900-*\n900-*\n212.555*\n(212).555*\n").stdout.splitlines()
+        self.assertEqual([b"stored as text" in line for line in lines[:5]], [False, False, True, True, True])
+        self.assertIn(b"is a prefix", lines[1])
+
+    def test_an_import_that_runs_out_of_space_reports_what_it_wrote(self):
+        node = self.node(scripts="", log="counters = 100").start()
+        done = self.load(node, b"".join(b"%d\n" % key for key in range(1000, 1300)), "--yes")
+        self.assertEqual(done.returncode, 1)
+        self.assertIn(b"%d written" % len(self.notes(node)), done.stdout)
+
+    def test_replace_deletes_the_digits_of_a_key_that_is_no_phone_number(self):
+        node = self.node(scripts="").start()
+        self.load(node, b"192168111,a\n10203040,a\n", "--yes")
+        self.load(node, b"192.168.1.11,b\n10.20.30.40,b\n10203040,c\n", "--replace", "--yes")
+        self.assertEqual(self.notes(node), {"192.168.1.11": "b", "10.20.30.40": "b", "10203040": "c"})
+
+    def test_text_that_may_not_be_what_was_meant_is_pointed_out(self):
+        node = self.node(scripts="").start()
+        for text, cause in (("Jo\u0308rg,1", "NFD"), ("1,a\u00a0b", "no-break space"), ("1,\uff12", "full-width"),
+                            ("/list/1|a|", "| at the end"), ("/list/1|a\n/LIST/2|b", "lower case"),
+                            ("number,name\n0305550101,Anna\n0305550102,", "line 3 has no name"),
+                            ("queue,agent\nsales,anna\nsupport,bob\nsales,carl", "--key-column")):
+            self.assertIn(cause.encode(), self.load(node, text.encode(), "--json").stderr)
+        self.assertEqual(self.load(node, "030\u00a05550101,J\u00f6rg \uff08\u682a\uff09".encode()).stderr, b"")

@@ -1,0 +1,108 @@
+"""Tests what callers and operators see while replication is slow."""
+
+import json
+from concurrent.futures import ThreadPoolExecutor
+
+from support.cluster import Cluster
+from support.harness import call, eventually
+from support.monitored_node import MonitoredNode, unwrap
+from support.relay import Relay
+
+NUMBERS = [f"+4930{10000000 + i}" for i in range(10000)]
+
+
+class SlowLinks(Cluster):
+    def setUp(self):
+        super().setUp()
+        self.source = self.member("source").start()
+        self.source.count("hits")
+        self.late = MonitoredNode(f"{self.folder}/late", more="join-wait = 1h")
+        self.addCleanup(self.late.manager.close)
+        self.nodes.append(self.late)
+        self.relays = []
+        for node, peer in (self.source, self.late), (self.late, self.source):
+            relay = Relay(peer.peer_port)
+            self.addCleanup(relay.close)
+            self.relays.append(relay)
+            node.knows((peer.name, f"127.0.0.1:{relay.port}", peer.key))
+        self.source.reload()
+        self.wait_counting(self.late.launch())
+        self.late.count("hits")
+        self.wait_same([self.source, self.late])
+
+    def shape(self, latency_s=0, bytes_per_s=None):
+        for relay in self.relays:
+            relay.latency_s, relay.bytes_per_s = latency_s, bytes_per_s
+
+    def start_slow_transfer(self):
+        with open(f"{self.folder}/list", "w", encoding="utf-8") as file:
+            file.write("\n".join(NUMBERS))
+        self.source.ctl("notes", "dnc", "--import", file.name, "--yes")
+        self.shape(bytes_per_s=8000)
+        self.late.launch()
+
+    def wait_for_backlog(self):
+        self.late.wait_serving()
+        eventually(lambda: self.late.peer("source")["behind"] is not None, 60, "the source has listed its blocks")
+
+    def ask(self, verb, *args):
+        return call(self.late, verb, [*args, f"of={NUMBERS[-1]}"]).variables
+
+    def wait_health(self, status, prefix):
+        def matches():
+            try:
+                got, text = self.late.get(self.late.metrics_port, "/healthz")
+            except OSError:
+                return False
+            return got == status and text.startswith(prefix)
+        eventually(matches, 60, f"/healthz says {prefix}")
+
+    def assert_refuses_reads(self, reason):
+        self.wait_health(503, reason)
+        for request in ("recall", "dnc"), ("get", "faxes"), ("remember", "dnc=2", "if=1"):
+            self.assertEqual(self.ask(*request)["TALLY_STATUS"], "UNAVAILABLE", request)
+        for command in ("get", "hits"), ("counters",), ("notes",), ("quotas",), ("recall", "dnc"):
+            done = self.late.ctl(*command, check=False)
+            self.assertNotEqual(done.returncode, 0, command)
+            self.assertIn("has not yet caught up", unwrap(done.stderr), command)
+
+    def finish_transfer(self):
+        self.shape()
+        self.wait_health(200, "ok")
+        self.assertEqual(self.ask("recall", "dnc")["dnc"], "1")
+
+    def test_join_wait_does_not_end_a_join_that_is_known_to_be_incomplete(self):
+        self.late.stop()
+        self.late.wipe()
+        self.start_slow_transfer()
+        self.wait_for_backlog()
+        self.source.kill()
+        self.late.kill()
+        self.late.more = "join-wait = 0s"
+        self.late.write_conf()
+        self.late.launch()
+        self.assert_refuses_reads("joining")
+        self.source.launch()
+        self.finish_transfer()
+
+    def test_a_returning_node_refuses_reads_until_it_has_the_writes_that_it_missed(self):
+        self.late.stop()
+        self.start_slow_transfer()
+        self.wait_for_backlog()
+        with ThreadPoolExecutor() as pool:  # These requests arrive before the node begins to refuse reads.
+            calls = [pool.submit(self.ask, *request) for request in (("recall", "dnc"), ("remember", "dnc=2", "if="))]
+            self.assertIn("has not yet caught up", unwrap(self.late.ctl("recall", "dnc", check=False).stderr))
+            self.assertEqual([done.result()["TALLY_STATUS"] for done in calls], 2 * ["UNAVAILABLE"])
+        self.assert_refuses_reads("catching-up")
+        self.assertEqual(self.late.count("hits")["TALLY_STATUS"], "PROVISIONAL")
+        self.finish_transfer()
+
+    def test_status_says_that_a_slow_peer_stops_vouchers(self):
+        def problems():
+            self.late.count("hits")
+            return json.dumps(self.late.status()["problems"])
+        self.shape(latency_s=0.6)
+        text = eventually(lambda: "(vouchers) refuse" in (found := problems()) and found, 30, "the peer is slow")
+        self.assertRegex(text, r"peer source takes \d+ ms .* late=fail \(vouchers\) refuse callers")
+        self.shape()
+        eventually(lambda: "to acknowledge" not in problems(), 30, "the warning ends")

@@ -1,0 +1,356 @@
+"""Test fixture: a real Asterisk with a dialplan structured like FreePBX's, SIP calls through it, and one Tally node.
+
+Requires root. FreePBX 17's dialplan runs on the Asterisk in ASTERISK_DIR. FreePBX 16's needs Macro(), and runs on the
+Asterisk 16 in ASTERISK_16_DIR."""
+
+import atexit
+import contextlib
+import glob
+import itertools
+import os
+import re
+import shutil
+import signal
+import socket
+import socketserver
+import struct
+import tempfile
+import threading
+import time
+
+from support.asterisk import sip
+from support.asterisk.one_asterisk import RIG
+from support.harness import ROOT, TMP, ServerTest, alive, eventually, free_port, run, seconds
+from support.limit_callers import in_use
+
+CONFIGS = os.path.join(ROOT, "tests", "asterisk")
+BASE_INCLUDE, FREEPBX_INCLUDE = "extensions_tally.conf", "extensions_tally_freepbx.conf"
+
+
+def read(*path):
+    with open(os.path.join(*path), encoding="utf-8", errors="replace") as file:
+        return file.read()
+
+
+def write(folder, **files):
+    for name, text in files.items():
+        with open(os.path.join(folder, f"{name}.conf"), "w", encoding="utf-8") as file:
+            file.write(text)
+
+
+class Manager:
+    """An AMI connection. `events` holds all events and responses, as dicts."""
+
+    def __init__(self, port):
+        self.events, self._changed, self._ids = [], threading.Condition(), itertools.count()
+        self._socket = socket.create_connection(("127.0.0.1", port))
+        threading.Thread(target=self._read, daemon=True).start()
+        self.action("Login", Username="rig", Secret="rig")
+
+    def _read(self):
+        event = {}
+        with contextlib.suppress(OSError), self._socket, self._socket.makefile(errors="replace") as lines:
+            for line in lines:
+                name, _, value = line.partition(":")
+                if name.strip():
+                    event[name] = event[name] + "\n" + value.strip() if name in event else value.strip()
+                    continue
+                with self._changed:
+                    self.events.append(event)
+                    self._changed.notify_all()
+                event = {}
+
+    def find(self, kind, start=0, **fields):
+        return [event for event in self.events[start:]
+                if event.get("Event") == kind and fields.items() <= event.items()]
+
+    def wait(self, condition, what):
+        """Like eventually(), for a condition that only an event can change."""
+        with self._changed:
+            value = self._changed.wait_for(condition, seconds(40))
+        assert value, f"{what}: not within {seconds(40):g} s"
+        return value
+
+    def send(self, name, **fields):
+        lines = [f"{key}: {value}\r\n" for key, value in {"Action": name, **fields}.items()]
+        self._socket.sendall("".join([*lines, "\r\n"]).encode())
+
+    def action(self, name, **fields):
+        start, action_id = len(self.events), str(next(self._ids))
+        self.send(name, ActionID=action_id, **fields)
+        return self.wait(lambda: self.find(None, start, ActionID=action_id), f"the response to {name}")[0]
+
+    def cli(self, command):
+        return self.action("Command", Command=command).get("Output", "")
+
+    def get(self, channel, variable):
+        return self.action("Getvar", Channel=channel, Variable=variable).get("Value", "")
+
+
+class RingGroupAgi(socketserver.StreamRequestHandler):
+    """Stands in for FreePBX's own FastAGI server: reads an argument of the subroutine, and jumps to a label."""
+
+    def ask(self, command):
+        self.wfile.write(f"{command}\n".encode())
+        return self.rfile.readline().decode()
+
+    def handle(self):
+        while self.rfile.readline().strip():
+            pass
+        self.ask("SET VARIABLE MEMBERS " + re.search(r"\((.*)\)", self.ask("GET VARIABLE ARG3"))[1])
+        self.ask("SET PRIORITY ring")
+
+
+class Pbx:
+    """Asterisk, and the parties that it calls."""
+
+    def __init__(self, release, options):
+        variable = "ASTERISK_16_DIR" if release == 16 else "ASTERISK_DIR"
+        assert os.environ.get(variable), f"{variable} is not set: use `sh tests/run.sh --only asterisk`"
+        os.makedirs(TMP, exist_ok=True)
+        self.release, self.chroot, self.folder = release, os.environ[variable], tempfile.mkdtemp(prefix="pbx-", dir=TMP)
+        self.ami_port, self.sip_port, rtp_port = free_port(), free_port(), free_port(80)
+        self.root = os.path.join(self.chroot, "srv", f"rig-{self.ami_port}")
+        self.callees = sip.Sipp(os.path.join(self.folder, "callees"), sip.callee_scenario(self.sip_port))
+        self.own_agi = socketserver.TCPServer(("127.0.0.1", 0), RingGroupAgi)
+        threading.Thread(target=self.own_agi.serve_forever, daemon=True).start()
+        for path in glob.glob(os.path.join(CONFIGS, "freepbx", "*.conf")):
+            shutil.copy(path, self.folder)
+        write(self.folder,
+              asterisk=read(CONFIGS, "conf", "asterisk.conf") + options,
+              modules=read(self.folder, "modules.conf") + ("load = app_macro.so\n" if release == 16 else ""),
+              pjsip=read(self.folder, "pjsip.conf").replace("@SIP_PORT@", str(self.sip_port))
+              .replace("@CALLEES_PORT@", str(self.callees.port)),
+              extensions=self.expand(read(self.folder, "extensions.conf")), extensions_custom="", globals_custom="",
+              rtp=f"[general]\nrtpstart = {rtp_port + 1}\nrtpend = {rtp_port + 78}\nstrictrtp = no\n", pjproject="",
+              cdr="[general]\nunanswered = yes\n", cdr_manager="[general]\nenabled = yes\n")
+        self.pid = self.ami = None
+        atexit.register(self.close)
+
+    def rig(self, verb):
+        run("bash", RIG, verb, self.chroot, env=dict(os.environ, AMI_PORT=str(self.ami_port), RIG_CONF=self.folder))
+
+    def start(self):
+        self.rig("start")
+        self.pid, self.ami = int(read(self.root, "pid")), Manager(self.ami_port)
+
+    def kill(self):
+        if self.pid and alive(self.pid):
+            os.kill(self.pid, signal.SIGKILL)
+            eventually(lambda: not alive(self.pid), 30, "Asterisk exits")
+        self.pid = None
+
+    def close(self):
+        atexit.unregister(self.close)
+        self.kill()
+        self.callees.close()
+        self.own_agi.shutdown()
+        self.own_agi.server_close()
+        shutil.rmtree(self.root, ignore_errors=True)
+        shutil.rmtree(self.folder, ignore_errors=True)
+
+    def log(self):
+        return read(self.root, "log", "full")
+
+    def flush_log(self):
+        """Returns the log once it has all messages so far. Asterisk writes it in a thread of its own."""
+        mark = f"mark{len(self.ami.events)}-{len(self.log())}"
+        self.ami.cli(f"dialplan set global LOG_MARK {mark}")
+        eventually(lambda: mark in self.log(), 30, "the log is written")
+        return self.log()
+
+    def expand(self, dialplan):
+        call = r"Macro(\1,\2)" if self.release == 16 else r"Gosub(macro-\1,s,1(\2))"
+        leave = "MacroExit()" if self.release == 16 else "Return()"
+        return re.sub(r"(?m)\bCALL\(([\w-]+),?(.*)\)$", call, dialplan).replace("LEAVE()", leave)
+
+    def channels(self):
+        """Returns the names of the channels that exist, according to the events so far."""
+        ended = {event["Uniqueid"] for event in self.ami.find("Hangup")}
+        return {event["Channel"] for event in self.ami.find("Newchannel") if event["Uniqueid"] not in ended}
+
+    def flush_records(self, start):
+        """Returns the call records since event `start`. Asterisk posts records in order, so those of all ended channels
+        precede that of a new call."""
+        sentinel = f"sentinel{len(self.ami.events)}"
+        self.ami.action("Originate", Channel="Local/s@sentinel", Application="NoOp", ChannelId=sentinel, Async="yes")
+        self.ami.wait(lambda: self.ami.find("Cdr", start, UniqueID=sentinel), "the sentinel's record")
+        return [record for record in self.ami.find("Cdr", start) if "sentinel" not in record["Channel"]]
+
+
+class Leg:
+    """A called party that is ringing."""
+
+    def __init__(self, call, channel):
+        self.call, self.channel, self.sipp = call, channel, call.pbx.callees
+        self.call_id = call.ami.get(channel, "CHANNEL(pjsip,call-id)")
+        self.sipp.wait_logged(self.call_id, "ringing")
+
+    def answer(self):
+        self.sipp.command(self.call_id, sip.ANSWER)
+        self.sipp.wait_logged(self.call_id, "answered")
+        self.call.ami.wait(lambda: self.call.events("BridgeEnter") and
+                           self.call.ami.find("BridgeEnter", self.call.start, Channel=self.channel), "the bridge")
+        assert self.call.status() == 200
+
+    def reject(self):
+        """Responds with 503."""
+        self.sipp.command(self.call_id, sip.REJECT)
+
+    def hang_up(self):
+        """Sends BYE, or responds with 486 while ringing."""
+        self.sipp.command(self.call_id, sip.HANG_UP)
+
+
+class Call:
+    """An incoming SIP call."""
+
+    _serials = itertools.count(1)
+
+    def __init__(self, pbx, folder, endpoint, caller_id, number):
+        self.pbx, self.ami, self.id, self.legs = pbx, pbx.ami, f"call{next(self._serials)}", []
+        self.start = len(self.ami.events)
+        self.sipp = sip.Sipp(os.path.join(folder, self.id), sip.caller_scenario(endpoint, caller_id, number),
+                             "-m", "1", "-r", "100", "-cid_str", self.id, f"127.0.0.1:{pbx.sip_port}")
+        first = self.ami.wait(lambda: [event for event in self.ami.find("Newchannel", self.start, Exten=number)
+                                       if event["Channel"].startswith(f"PJSIP/{endpoint}-")], f"{number} is called")[0]
+        self.channel, self.unique_id = first["Channel"], first["Uniqueid"]
+
+    def events(self, kind, **fields):
+        return self.ami.find(kind, self.start, Uniqueid=self.unique_id, **fields)
+
+    def seen(self):
+        return [event["What"] for event in self.events("UserEvent")]
+
+    def reaches(self, prefix):
+        return self.ami.wait(lambda: [what for what in self.seen() if what.startswith(prefix)], prefix)[0]
+
+    def statuses(self):
+        return [event["Value"] for event in self.events("VarSet", Variable="TALLY_STATUS") if event["Value"]]
+
+    def sounds(self):
+        return re.findall(rf"<{re.escape(self.channel)}> Playing '([^'.]*)", self.pbx.flush_log())
+
+    def status(self):
+        """Returns the final response to the INVITE. After a failure, it also waits for the call's last event."""
+        status = int(self.sipp.wait_logged(self.id, "status").split()[1])
+        if status != 200:
+            self.ends()
+        return status
+
+    def dialled(self):
+        """Returns the PJSIP channels that were dialled for this call, also through Local channels."""
+        return [event["DestChannel"] for event in self.ami.find("DialBegin", self.start, Linkedid=self.unique_id)
+                if event["DestChannel"].startswith("PJSIP/")]
+
+    def rings(self, endpoint):
+        """Asserts that the next party to be dialled is `endpoint`, and returns it."""
+        self.ami.wait(lambda: self.dialled()[len(self.legs):] or self.events("Hangup"), f"{endpoint} rings")
+        channel = "".join(self.dialled()[len(self.legs):][:1])
+        assert channel.startswith(f"PJSIP/{endpoint}-"), f"expected {endpoint}, got '{channel}' after {self.seen()}"
+        self.legs.append(Leg(self, channel))
+        return self.legs[-1]
+
+    def talks_to(self, endpoint):
+        self.rings(endpoint).answer()
+        return self
+
+    def press(self, keys):
+        """Also sends silence, because Asterisk processes a queued key only when the next frame arrives."""
+        assert self.status() == 200
+        port, sequence = int(self.ami.get(self.channel, "CHANNEL(rtp,src)").split(":")[1]), itertools.count()
+        with socket.socket(type=socket.SOCK_DGRAM) as media:
+            media.bind(("127.0.0.1", 0))
+
+            def arrived(count):
+                number = next(sequence)
+                header = struct.pack(">BBHII", 0x80, 0, number, 160 * number, 1)
+                media.sendto(header + b"\xff" * 160, ("127.0.0.1", port))
+                return self.sipp.logged(self.id).count("key") >= count and len(self.events("DTMFEnd")) >= count
+            for count, key in enumerate(keys, 1):
+                self.sipp.command(self.id, sip.PRESS_KEY, key)
+                eventually(lambda: arrived(count), 30, f"key {key} arrives")
+
+    def transfer(self, number, replaces=None):
+        """A blind transfer, or an attended one if `replaces` is a second call of this phone."""
+        target = f"sip:{number}@127.0.0.1:{self.pbx.sip_port}"
+        if replaces:
+            tag = self.ami.get(replaces.channel, "CHANNEL(pjsip,local_tag)").split("=")[-1]
+            target += f"?Replaces={replaces.id}%3Bto-tag%3D{tag}%3Bfrom-tag%3Dcaller"
+        self.sipp.command(self.id, sip.TRANSFER, f"<{target}>")
+        kind = "AttendedTransfer" if replaces else "BlindTransfer"
+        self.ami.wait(lambda: self.ami.find(kind, self.start, Result="Success"), "the transfer succeeds")
+        return self.ends()
+
+    def hang_up(self):
+        assert self.status() == 200
+        self.sipp.command(self.id, sip.HANG_UP)
+        return self.ends()
+
+    def ends(self):
+        self.ami.wait(lambda: self.events("Hangup"), "the caller's channel ends")
+        return self
+
+    def gets_bye(self):
+        self.sipp.wait_logged(self.id, "bye")
+
+
+class PbxTest(ServerTest):
+    """The tests of a class share one Asterisk. Each test has its own node."""
+
+    release = 17
+    options = ""  # Further lines for [options] of asterisk.conf
+
+    @classmethod
+    def setUpClass(cls):
+        cls.pbx = Pbx(cls.release, cls.options)
+        cls.addClassCleanup(cls.pbx.close)
+
+    def setUp(self):
+        super().setUp()
+        if not self.pbx.pid or not alive(self.pbx.pid):
+            self.pbx.start()
+        self.ami, self.log_start = self.pbx.ami, len(self.pbx.log())
+        self.node_ = self.node(scripts="", workers=1).start()
+        self.addCleanup(self.hang_up_everything)
+
+    def hang_up_everything(self):
+        if self.pbx.pid and alive(self.pbx.pid):
+            while channels := self.pbx.channels():
+                self.ami.cli("channel request hangup all")
+                self.ami.wait(lambda: not channels & self.pbx.channels(), f"{channels} end")
+            self.ami.events.clear()
+
+    def node_logs(self):
+        if not hasattr(self, "log_start"):  # Asterisk did not start.
+            return super().node_logs()
+        return f"{super().node_logs()}--- Asterisk\n{self.pbx.log()[self.log_start:][-12000:]}"
+
+    def use(self, custom="", includes=(BASE_INCLUDE, FREEPBX_INCLUDE), **variables):
+        """Writes extensions_custom.conf and globals_custom.conf, and reloads the dialplan."""
+        shipped = "".join(read(ROOT, "deploy", "asterisk", name) for name in includes)
+        variables = {"OWN_AGI_PORT": self.pbx.own_agi.server_address[1], "TALLY_TIMEOUT": 600} | variables
+        write(os.path.join(self.pbx.root, "etc"),
+              extensions_custom=f"{self.pbx.expand(custom)}\n{shipped.replace(':4573', f':{self.node_.port}')}",
+              globals_custom="".join(f"{name}={value}\n" for name, value in variables.items()))
+        self.ami.cli("dialplan reload")
+
+    def call(self, number, caller_id="200", endpoint="phone"):
+        call = Call(self.pbx, self.folder, endpoint, caller_id, number)
+        self.addCleanup(call.sipp.close)
+        return call
+
+    def call_in(self, number, caller_id="030123456"):
+        return self.call(number, caller_id, "carrier")
+
+    def freeze_node(self):
+        os.killpg(self.node_.master.pid, signal.SIGSTOP)
+
+    def expect_slots(self, **expected):
+        """Waits until exactly these slots are in use."""
+        def matches():
+            if {name: used for name, used in in_use(self.node_).items() if used} == expected:
+                return True
+            time.sleep(0.15)  # Each poll starts a process.
+            return False
+        eventually(matches, 20, f"the slots in use are {expected}")

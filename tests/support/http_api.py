@@ -1,0 +1,130 @@
+"""A node with the HTTP API, a client for it, and a check of its responses against the OpenAPI description."""
+
+import hashlib
+import http.client
+import json
+import os
+import re
+import signal
+import subprocess
+from typing import NamedTuple
+
+from support.harness import ROOT, ServerTest, eventually, free_port, run, seconds
+
+DESCRIPTION = os.path.join(ROOT, "server", "api", "openapi.json")
+VALIDATOR = os.path.join(ROOT, "tests", "support", "programs", "validate_openapi.pl")
+ADMIN = "secret-of-admin"
+
+
+def token(name, **rights):
+    """Returns the section for a token whose secret is secret-of-NAME."""
+    digest = hashlib.sha256(f"secret-of-{name}".encode()).hexdigest()
+    return f"[token {name}]\nhash = {digest}\n" + "".join(f"{right} = {names}\n" for right, names in rights.items())
+
+
+def api_settings(port, more=""):
+    """Returns [api] and a token with all rights. `more` starts with further settings of [api]."""
+    return token("admin", count="*", read="*", write="*") + f"[api]\nlisten = 127.0.0.1:{port}\n{more}\n"
+
+
+def make_certificate(folder, name="api"):
+    """Creates a self-signed certificate for 127.0.0.1, and returns the paths of it and its key."""
+    cert, key = (os.path.join(folder, f"{name}.{suffix}") for suffix in ("pem", "key"))
+    run("openssl", "req", "-x509", "-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:prime256v1", "-nodes", "-subj",
+        "/CN=tally", "-addext", "subjectAltName=IP:127.0.0.1", "-out", cert, "-keyout", key)
+    return cert, key
+
+
+class Response(NamedTuple):
+    code: int
+    headers: http.client.HTTPMessage
+    text: str
+
+    @property
+    def json(self):
+        return json.loads(self.text)
+
+
+def send(connection, method, path, body=None, secret=ADMIN, key=None, headers=None):
+    """Sends a request without waiting for the response. A dict is sent as JSON."""
+    headers = {**({"Authorization": f"Bearer {secret}"} if secret else {}), **({"Idempotency-Key": key} if key else {}),
+               **(headers or {})}
+    connection.request(method, path, json.dumps(body) if isinstance(body, dict) else body, headers)
+
+
+def receive(connection):
+    response = connection.getresponse()
+    return Response(response.status, response.headers, response.read().decode())
+
+
+def connect(port, tls=None):
+    if tls:
+        return http.client.HTTPSConnection("127.0.0.1", port, timeout=seconds(60), context=tls)
+    return http.client.HTTPConnection("127.0.0.1", port, timeout=seconds(60))
+
+
+def request(port, *args, tls=None, **options):
+    connection = connect(port, tls)
+    try:
+        send(connection, *args, **options)
+        return receive(connection)
+    finally:
+        connection.close()
+
+
+def wait_serving(port, tls=None):
+    def serves():
+        try:
+            return request(port, "GET", "/v1/status", tls=tls).code == 200
+        except (OSError, http.client.HTTPException):
+            return False
+    eventually(serves, 20, "the HTTP API serves")
+
+
+def validate(responses, description=DESCRIPTION):
+    """Returns what JSON::Validator finds wrong with the description and with [(method, path, Response)]."""
+    with open(description, encoding="utf-8") as file:
+        templates = json.load(file)["paths"]
+    records = []
+    for method, path, response in responses:
+        template = next((each for each in templates if re.fullmatch(
+            each.replace("{name}", "[^/]+").replace("{key}", ".*"), path.split("?")[0])), "")
+        if method.lower() in templates.get(template, ()):
+            content_type = response.headers["Content-Type"].split(";")[0]
+            records.append({"method": method, "path": template, "code": response.code, "type": content_type,
+                            "headers": dict(response.headers),
+                            "body": response.json if "json" in content_type else response.text})
+    done = subprocess.run(["perl", VALIDATOR, description], input=json.dumps(records), capture_output=True, text=True,
+                          timeout=seconds(120), check=False)
+    assert done.returncode == 0, done.stderr
+    return done.stdout.splitlines()
+
+
+class ApiTest(ServerTest):
+    def start(self, more="", tls=None):
+        self.port, self.tls, self.responses = free_port(), tls, []
+        self.server = self.node(workers=1, scripts=api_settings(self.port, more)).start()
+        wait_serving(self.port, tls)
+        return self.server
+
+    def api_pid(self, other_than=None):
+        return eventually(lambda: next((pid for pid in self.server.pids("api") if pid != other_than), None), 20,
+                          "an API process runs")
+
+    def reload(self, more=""):
+        old, offset = self.api_pid(), len(self.server.log())
+        self.server.write_conf(workers=1, scripts=api_settings(self.port, more))
+        self.server.master.send_signal(signal.SIGHUP)
+        self.server.wait_log("the new configuration is in force", start=offset)
+        self.api_pid(other_than=old)
+        wait_serving(self.port, self.tls)
+
+    def ask(self, code, method, path, *args, **options):
+        """Makes a request, checks its status code, and keeps the response for assert_described()."""
+        response = request(self.port, method, path, *args, tls=self.tls, **options)
+        self.assertEqual(response.code, code, f"{method} {path}: {response.text}")
+        self.responses.append((method, path, response))
+        return response
+
+    def assert_described(self):
+        self.assertEqual(validate(self.responses), [])

@@ -1,0 +1,1 @@
+"""Random workloads, and the models that check their results against the manual."""

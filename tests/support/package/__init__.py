@@ -1,0 +1,1 @@
+"""Fixtures that boot a machine and install Tally on it."""

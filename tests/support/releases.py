@@ -1,0 +1,47 @@
+"""Builds released versions from the git history, for tests of upgrades and mixed clusters."""
+
+import fcntl
+import os
+import shutil
+import subprocess
+import unittest
+
+from support.cluster import Member
+from support.fake_systemd import SystemdNode
+from support.harness import ROOT
+
+FIRST_RELEASE = "fd4d4b39a271b0b4e4e238a0eef43c1b60d09a17"
+WITH_VOTES = "10ba86c2f5f6f91a1a9aca90795c0deb14e794f5"  # the first release with votes and etcd
+WITH_LIMITS = "5e975539801c93ce1cd49b098689788d1d3cb53c"  # the last release with libnng at the peer port
+WITH_LATE_FAIL = "e9fd1fdf5273710df7ac2696b9a9de0437b56cfa"  # 0.2.0, the first release with late=fail for notes
+
+
+def programs_of(release):
+    """Returns the directory of a release's binaries, building them if needed. A lock serialises concurrent tests."""
+    releases = os.path.join(ROOT, "build", "releases")
+    os.makedirs(releases, exist_ok=True)
+    with open(os.path.join(releases, f"{release[:7]}.lock"), "w", encoding="utf-8") as lock:
+        fcntl.flock(lock, fcntl.LOCK_EX)
+        return build_release(release, os.path.join(releases, release[:7]))
+
+
+def build_release(release, directory):
+    programs = os.path.join(directory, "build", "bin")
+    if os.path.exists(os.path.join(programs, "tallyctl")):
+        return programs
+    git = ["git", "-C", ROOT, "archive", release]
+    source = subprocess.run(git, capture_output=True, check=False)
+    if source.returncode != 0:
+        raise unittest.SkipTest(f"release {release[:7]} is not in this repository's history")
+    shutil.rmtree(directory, ignore_errors=True)
+    os.makedirs(directory)
+    subprocess.run(["tar", "x", "-C", directory], input=source.stdout, check=True)
+    # A build without debug symbols is faster.
+    for command in (["cmake", "--preset", "release", "-DCMAKE_BUILD_TYPE=Release"],
+                    ["ninja", "-C", "build", "tallyd", "tallyctl"]):
+        subprocess.run(command, cwd=directory, stdout=subprocess.DEVNULL, check=True)
+    return programs
+
+
+class SystemdMember(Member, SystemdNode):
+    """A cluster member whose calls survive a restart."""
