@@ -302,6 +302,11 @@ bool dialer_is_up(const struct dialer *dialer)
     return dialer->state == DIALER_UP && !dialer->connection->broken;
 }
 
+const struct connection *dialer_connection(const struct dialer *dialer)
+{
+    return dialer_is_up(dialer) ? dialer->connection : NULL;
+}
+
 bool dialer_is_new(struct dialer *dialer)
 {
     bool is_new = dialer->is_new && dialer_is_up(dialer);

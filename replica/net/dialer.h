@@ -55,6 +55,8 @@ void dialer_free(struct dialer *dialer);
 void dialer_tick(struct dialer *dialer, uint64_t now_ms, uint64_t *due_ms);
 /* Returns true while the connection is established and the greeting has been received. */
 bool dialer_is_up(const struct dialer *dialer);
+/* Returns the connection, or NULL unless dialer_is_up(). */
+const struct connection *dialer_connection(const struct dialer *dialer);
 /* Returns true if the connection was established since the last call. */
 bool dialer_is_new(struct dialer *dialer);
 /* Caps the current backoff at DIALER_BACKOFF_ALIVE_MS. Call when a message from the peer

@@ -200,6 +200,15 @@ static void on_send(void *arg, size_t peer, const uint8_t *bytes, size_t len)
         route_send(n->way[peer], bytes, len);
 }
 
+static bool is_in_transit(void *arg, size_t peer, enum peers_direction direction)
+{
+    const struct network *n = arg;
+
+    return peer < n->count &&
+           (direction == PEERS_INBOUND ? route_is_receiving(n->way[peer])
+                                       : route_is_sending(n->way[peer]));
+}
+
 struct peers *network_peers(const struct network *n)
 {
     return n->peers;
@@ -361,6 +370,7 @@ static struct peers *open_peers(struct network *n)
                                   .key = *n->config.key,
                                   .join_wait_ms = n->config.join_wait_ms,
                                   .send = on_send,
+                                  .is_in_transit = is_in_transit,
                                   .arg = n,
                                   .random = randombytes_buf,
                                   .whence = on_whence,

@@ -2,10 +2,12 @@
 
 #include <assert.h>
 #include <errno.h>
+#include <linux/sockios.h>
 #include <netinet/in.h>
 #include <netinet/tcp.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/ioctl.h>
 #include <sys/socket.h>
 
 #include "common/base/err.h"
@@ -133,6 +135,15 @@ void connection_send(struct connection *connection, const uint8_t *bytes, size_t
     send_frame(connection, head, sizeof head, bytes, len);
 }
 
+bool connection_is_sending(const struct connection *connection)
+{
+    enum { IDLE_BYTES_MAX = 4096 }; /* Heartbeats alone stay below this. */
+    int fd, unacknowledged;
+
+    return uv_fileno((const uv_handle_t *)&connection->tcp, &fd) == 0 &&
+           ioctl(fd, SIOCOUTQ, &unacknowledged) == 0 && unacknowledged > IDLE_BYTES_MAX;
+}
+
 /* ---- receiving ---- */
 
 /* An empty buffer makes libuv report UV_ENOBUFS. */
@@ -153,6 +164,7 @@ static void record_read(struct connection *connection, ssize_t len)
 {
     if (len >= 0) {
         peer_reader_filled(&connection->reader, (size_t)len);
+        connection->read_ms = uv_now(connection->tcp.loop);
         return;
     }
     uv_read_stop((uv_stream_t *)&connection->tcp);
@@ -219,6 +231,12 @@ bool connection_receive(struct connection *connection, uint8_t **bytes, size_t *
 bool connection_has_message(const struct connection *connection)
 {
     return peer_reader_peek(&connection->reader) == ERR_OK;
+}
+
+bool connection_is_receiving(const struct connection *connection)
+{
+    return connection->reader.end > connection->reader.start &&
+           uv_now(connection->tcp.loop) - connection->read_ms < CONNECTION_TIMEOUT_MS;
 }
 
 bool connection_has_ended(const struct connection *connection)

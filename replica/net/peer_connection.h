@@ -31,6 +31,7 @@ struct connection {
     bool eof;    /* nothing more will be received */
     bool paused; /* reading is paused because the reader's buffer is full */
     struct peer_reader reader;
+    uint64_t read_ms; /* when bytes last arrived, on the loop's clock */
     void (*on_input)(void *owner);
 };
 
@@ -55,6 +56,11 @@ bool connection_has_message(const struct connection *connection);
 /* Returns true if the connection should be closed: it is broken, or its stream has ended
  * or is invalid and all messages before that point have been consumed. */
 bool connection_has_ended(const struct connection *connection);
+
+/* Returns true if part of a message has arrived, and the rest has not stalled. */
+bool connection_is_receiving(const struct connection *connection);
+/* Returns true if more than a few packets are queued or unacknowledged. */
+bool connection_is_sending(const struct connection *connection);
 
 /* Sends a message, or silently drops it if the send queue is full. Whatever cannot be
  * sent at once is copied. */

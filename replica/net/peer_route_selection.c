@@ -50,6 +50,7 @@ void route_retry_now(struct route *route)
 
 void route_on_inbound(struct route *route, struct connection *connection, uint64_t now_ms)
 {
+    route->inbound = connection;
     if (dialer_is_up(route->dialer))
         return;
     dialer_retry_soon(route->dialer);
@@ -65,6 +66,8 @@ void route_on_inbound(struct route *route, struct connection *connection, uint64
 
 void route_on_closing(struct route *route, const struct connection *connection)
 {
+    if (route->inbound == connection)
+        route->inbound = NULL;
     if (route->reverse == connection)
         route->reverse = NULL;
 }
@@ -103,6 +106,25 @@ bool route_is_new(struct route *route)
 
     route->is_new = false;
     return is_new;
+}
+
+static bool on_either_path(const struct route *route,
+                           bool (*test)(const struct connection *))
+{
+    const struct connection *outbound = dialer_connection(route->dialer);
+
+    return (outbound != NULL && test(outbound)) ||
+           (route->inbound != NULL && test(route->inbound));
+}
+
+bool route_is_receiving(const struct route *route)
+{
+    return on_either_path(route, connection_is_receiving);
+}
+
+bool route_is_sending(const struct route *route)
+{
+    return on_either_path(route, connection_is_sending);
 }
 
 void route_send(struct route *route, const uint8_t *bytes, size_t len)

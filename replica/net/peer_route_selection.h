@@ -22,6 +22,8 @@ enum { ROUTE_REVERSE_DELAY_MS = 1000 };
 struct route {
     struct conf_peer peer;
     struct dialer *dialer;
+    /* The inbound connection of the peer's last message, or NULL. */
+    const struct connection *inbound;
     /* The remaining members are private to peer_route_selection.c. They describe the reverse path:
      * sending over the connection that the peer opened to this node. */
     struct connection *reverse; /* owned by the listener; NULL if not used for sending */
@@ -64,6 +66,9 @@ bool route_is_open(const struct route *route);
 bool route_is_reverse(const struct route *route);
 /* Returns true if a connection was established since the last call. */
 bool route_is_new(struct route *route);
+/* Return connection_is_receiving() and connection_is_sending() for either path. */
+bool route_is_receiving(const struct route *route);
+bool route_is_sending(const struct route *route);
 /* Sends a message, best effort: it may be dropped. */
 void route_send(struct route *route, const uint8_t *bytes, size_t len);
 

@@ -178,3 +178,9 @@ void peer_send(struct peers *p, size_t i, uint8_t type, size_t len)
 
     p->config.send(p->config.arg, i, p->sealed, sealed);
 }
+
+bool peer_is_in_transit(const struct peers *p, size_t i, enum peers_direction direction)
+{
+    return p->config.is_in_transit != NULL &&
+           p->config.is_in_transit(p->config.arg, i, direction);
+}

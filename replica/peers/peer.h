@@ -165,5 +165,6 @@ uint64_t peer_is_ahead(const struct peers *p, const struct peer *peer);
 void peer_send(struct peers *p, size_t i, uint8_t type, size_t len);
 /* Say what was wrong with what it sent, at a bounded rate. */
 void peer_log_dropped(struct peer *peer, const char *what, uint64_t now_ms);
+bool peer_is_in_transit(const struct peers *p, size_t i, enum peers_direction direction);
 
 #endif

@@ -436,8 +436,9 @@ static uint64_t have_due(const struct peers *p, const struct peer *peer)
 /* The parts of a peer's turn return when there will be something to do, if nothing comes. */
 
 /* Whoever hears this node says what it holds. Who does not, or only greets, may take what it hears for played back (link.h). */
-static uint64_t watch_silence(struct peers *p, struct peer *peer, uint64_t now_ms)
+static uint64_t watch_silence(struct peers *p, size_t i, uint64_t now_ms)
 {
+    struct peer *peer = p->peer[i];
     bool greets = now_ms - peer->heard_ms < PEERS_SILENT_MS;
     struct id run, challenge;
 
@@ -445,6 +446,8 @@ static uint64_t watch_silence(struct peers *p, struct peer *peer, uint64_t now_m
         peer->said_ms = now_ms;
     if (now_ms - peer->said_ms < PEERS_SILENT_MS)
         return peer->said_ms + PEERS_SILENT_MS;
+    if (peer_is_in_transit(p, i, PEERS_INBOUND))
+        return now_ms + PEERS_STEP_MS;
     p->config.random(&run, sizeof run);
     p->config.random(&challenge, sizeof challenge);
     link_down(peer->link, &run, &challenge);
@@ -529,7 +532,7 @@ static uint64_t peer_turn(struct peers *p, size_t i, uint64_t now_ms)
     /* The caller applies a changed roster between receiving it and this turn. */
     peer->roster_applied = peer->roster_received;
     watch_rivals(peer, now_ms);
-    due_ms = watch_silence(p, peer, now_ms);
+    due_ms = watch_silence(p, i, now_ms);
     due_ms = min_u64(due_ms, greet(p, i, now_ms));
     if (!link_up(peer->link))
         return due_ms;

@@ -87,6 +87,8 @@ struct peer_config {
     struct public_key key;
 };
 
+enum peers_direction { PEERS_INBOUND, PEERS_OUTBOUND };
+
 struct peers_config {
     const struct crypto *crypto;
     struct node *node;
@@ -96,6 +98,9 @@ struct peers_config {
                        * reported blocks that it lacks */
     /* Send one sealed message to the peer of this index, of the list given last. It may be lost. */
     void (*send)(void *arg, size_t peer, const uint8_t *bytes, size_t len);
+    /* Optional. Returns true while a long message is crossing a slow link. The peer is then
+     * not silent, and the message is not lost. */
+    bool (*is_in_transit)(void *arg, size_t peer, enum peers_direction direction);
     void *arg;
     void (*random)(void *to, size_t len);
     /* Where the message that is being received comes from, for people, within PEERS_WHENCE bytes. NULL: not known. */

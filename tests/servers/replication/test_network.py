@@ -167,6 +167,23 @@ class Slow(Networked):
         self.assertGreater(size, 400000)
         self.assertLess(passed[0, 1], 1.3 * size, "bytes sent for so many bytes of log")
 
+    def test_a_block_that_outlasts_the_silence_timeout_is_sent_once_and_keeps_the_peer_connected(self):
+        a, b = self.hosts(2)
+        b.count("hits")
+        self.wait_same([a, b])
+        self.net.link(a.host, b.host, rate=15000)
+        with open(f"{self.folder}/list.csv", "w", encoding="utf-8") as file:
+            file.write("of,value\n" + "".join(f"k{i},{200 * 'x'}\n" for i in range(500)))
+        before = self.net.figures()["links"]
+        a.ctl("notes", "text", "--import", file.name, "--yes")
+        self.wait_same([a, b], 60)
+        self.net.link(a.host, b.host, rate=10**7)
+        a.count("hits")  # This count arrives after any retransmissions.
+        self.wait_same([a, b], 60)
+        self.assertNotIn("received for 5 s", b.log())
+        sent = max(link["bytes"] - old["bytes"] for old, link in zip(before, self.net.figures()["links"]))
+        self.assertLess(sent, 1.5 * a.status()["log"]["end"])
+
 
 class Wire(Networked):
     """What passes between nodes, as somebody on the way sees it."""
