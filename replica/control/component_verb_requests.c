@@ -95,7 +95,7 @@ static json_t *do_read(const struct control_view *view, const json_t *json)
         return forbidden_response(CONF_NOTES_READ);
     if (!control_options_parse(json, verb, &options, &request, error))
         return control_invalid(error);
-    json_response = control_begin_read(view);
+    json_response = control_begin_note_read(view, &request);
     if (json_response != NULL)
         return json_response;
     core_read(view->core, &request, &response);

@@ -166,6 +166,8 @@ struct control_ask {
     void *arg;
     /* Optional. Called before a read that must see its connection's earlier writes. */
     void (*begin_read)(void *arg);
+    /* Optional. Also called if the read is a recall, or with NULL if it is a listing. */
+    void (*reads_notes)(void *arg, const struct msg_request *recall);
 };
 
 struct cluster;

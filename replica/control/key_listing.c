@@ -198,7 +198,9 @@ json_t *control_list_keys(const struct control_view *view,
         return control_error(
             "expected a \"limit\" from 1 to 500, a string as \"search\", "
             "and true or false as \"distinct\"");
-    json_response = control_begin_read(view);
+    json_response = component == components[COMPONENT_NOTES]
+                        ? control_begin_note_read(view, NULL)
+                        : control_begin_read(view);
     if (json_response != NULL)
         return json_response;
     list = json_array();

@@ -52,3 +52,13 @@ json_t *control_begin_read(const struct control_view *view)
     core_set_wall(view->core, clock_wall_ms());
     return NULL;
 }
+
+json_t *control_begin_note_read(const struct control_view *view,
+                                const struct msg_request *recall)
+{
+    const struct control_ask *node = &view->about.ask;
+
+    if (node->reads_notes != NULL)
+        node->reads_notes(node->arg, recall);
+    return control_begin_read(view);
+}

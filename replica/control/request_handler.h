@@ -38,6 +38,9 @@ bool control_node_is_leaving(const struct control_view *view);
 /* Prepares a read, so that it sees the earlier writes of its connection. Returns NULL, or
  * the error response if the node knows that its data is incomplete. */
 json_t *control_begin_read(const struct control_view *view);
+/* Does the same for a recall, or for a listing of notes if `recall` is NULL. */
+json_t *control_begin_note_read(const struct control_view *view,
+                                const struct msg_request *recall);
 /* Returns the error response for a change that the node refused, or whose outcome is
  * unknown. */
 json_t *control_refused(const struct control_view *view, enum status status);

@@ -14,6 +14,7 @@
 #include "replica/core/final_numbers.h"
 #include "replica/core/peer_rules.h"
 #include "replica/state/doors.h"
+#include "replica/state/note_scope.h"
 #include "replica/state/request_completion.h"
 
 /* Maximum requests per api_clients_receive() call, so that the next commit is not
@@ -31,12 +32,14 @@ static const char read_out_of_memory[] =
 struct waiting_request {
     struct completion completion;
     struct api_clients *clients;
-    /* Id of the client's connection (doors.h), or 0 once the request has timed out and
-     * the client has been sent STATUS_UNKNOWN. */
-    uint64_t client;
+    uint64_t client; /* id of the client's connection (doors.h) */
     uint64_t deadline_ms;
-    bool submitted;                /* true once passed to node_count() */
-    bool blocked;                  /* it has left the write queue, but must_block() */
+    bool submitted;   /* true once passed to node_count() */
+    bool timed_out;   /* the client has been sent STATUS_UNKNOWN */
+    bool blocked;     /* it has left the write queue, but find_blocker() stopped it */
+    bool has_waiters; /* it is another request's `blocker` */
+    const struct waiting_request *blocker; /* NULL if the request may try again */
+    struct note_scope scope;
     bool needs_backlog, unordered; /* as in struct write */
     struct msg_request *request;   /* owned copy; NULL for a read */
     struct waiting_request *prev, *next;
@@ -62,9 +65,10 @@ struct api_clients {
     /* Context of the request being handled. */
     uint64_t client;
     struct node_time now;
-    bool accepted; /* the request was passed to accept_request() */
-    bool reads;    /* the request is a read */
-    enum err err;  /* After a node error, no more requests may be submitted. */
+    bool accepted;           /* the request was passed to accept_request() */
+    struct note_scope scope; /* of a read */
+    bool reads;              /* the request is a read */
+    enum err err;            /* After a node error, no more requests may be submitted. */
 };
 
 /* ---- responses ---- */
@@ -88,7 +92,7 @@ static void respond(struct api_clients *p, uint64_t client,
 {
     char text[CONTROL_COUNT_RESPONSE_SIZE];
 
-    if (p->listener == NULL || client == 0)
+    if (p->listener == NULL)
         return;
     if (request->verb == VERB_COUNT)
         door_send(p->listener, client, text,
@@ -106,14 +110,31 @@ static void refuse(struct api_clients *p, uint64_t client,
     respond(p, client, request, &response);
 }
 
+static void wake_waiters(struct waiting_request *blocker)
+{
+    if (!blocker->has_waiters)
+        return;
+    blocker->has_waiters = false;
+    for (struct waiting_request *w = blocker->next; w != NULL; w = w->next)
+        if (w->blocker == blocker)
+            w->blocker = NULL;
+}
+
+static void remove_request(struct api_clients *p, struct waiting_request *w)
+{
+    wake_waiters(w);
+    DL_DELETE(p->requests, w);
+    p->count--;
+    p->blocked -= w->blocked;
+    free(w->request);
+    free(w);
+}
+
 static void free_request(struct waiting_request *w)
 {
     struct api_clients *p = w->clients;
 
-    DL_DELETE(p->requests, w);
-    p->count--;
-    free(w->request);
-    free(w);
+    remove_request(p, w);
     if (p->listener == NULL && p->count == 0)
         free(p);
 }
@@ -125,10 +146,10 @@ static void on_complete(struct completion *completion,
     const char *read_error =
         response->refusal == REFUSAL_TIMED_OUT ? read_timed_out : read_out_of_memory;
 
-    if (w->request != NULL)
-        respond(w->clients, w->client, w->request, response);
-    else
+    if (w->request == NULL)
         door_send(w->clients->listener, w->client, read_error, strlen(read_error));
+    else if (!w->timed_out)
+        respond(w->clients, w->client, w->request, response);
     free_request(w);
 }
 
@@ -144,24 +165,41 @@ static const struct waiting_request *last_request(const struct api_clients *p,
     if (p->about.tokens != NULL)
         return NULL;
     for (const struct waiting_request *w = p->requests; w != NULL; w = w->next)
-        if (w->submitted == submitted && door_same_connection(w->client, p->client))
+        if (w->submitted == submitted && !w->blocked &&
+            door_same_connection(w->client, p->client))
             last = w;
     return last;
 }
 
-/* Returns true if a request of `client` would overtake one that precedes `end` in the list.
- * A read waits for a write that the core holds, and all later requests wait for that read. */
-static bool must_block(const struct api_clients *p, uint64_t client, bool is_read,
-                       const struct waiting_request *end)
+/* Returns the earlier request of the same connection that `w` must not overtake, or NULL.
+ * A read of a note waits for a write that the core holds, and later requests for that note
+ * wait for the read. If `w` is not in the list, it counts as the newest request. */
+static struct waiting_request *find_blocker(const struct api_clients *p,
+                                            const struct waiting_request *w)
 {
+    const bool is_read = w->request == NULL;
+    struct waiting_request *blocked = NULL, *write = NULL;
+
     if (p->about.tokens != NULL || (!is_read && p->blocked == 0))
-        return false;
-    for (const struct waiting_request *w = p->requests; w != end; w = w->next)
-        if (door_same_connection(w->client, client) &&
-            (w->blocked || (is_read && w->submitted &&
-                            core_is_held(node_core(p->node), &w->request->id))))
-            return true;
-    return false;
+        return NULL;
+    for (struct waiting_request *e = p->requests; e != NULL && e != w; e = e->next) {
+        if (!note_scopes_overlap(e->scope, w->scope) ||
+            !door_same_connection(e->client, w->client))
+            continue;
+        if (e->blocked)
+            blocked = e;
+        else if (is_read && write == NULL && e->submitted &&
+                 core_is_held(node_core(p->node), &e->request->id))
+            write = e;
+    }
+    return blocked != NULL ? blocked : write;
+}
+
+static void reads_notes(void *arg, const struct msg_request *recall)
+{
+    struct api_clients *p = arg;
+
+    p->scope = note_scope_of(recall);
 }
 
 /* Callback for a read, which must see the writes that its client sent before it. */
@@ -192,9 +230,7 @@ static enum err answer_queued_read(struct waiting_request *w, struct node_time n
     reply = control_answer(p->node, &p->about, w->read, w->read_len);
     send_reply(p, reply);
     free(reply);
-    DL_DELETE(p->requests, w);
-    p->count--;
-    free(w);
+    remove_request(p, w);
     return p->err;
 }
 
@@ -222,8 +258,11 @@ static enum err submit(struct node *node, struct msg_request *request,
 {
     struct waiting_request *w =
         (struct waiting_request *)completion_from_id(completion_id);
+    struct waiting_request *blocker = find_blocker(w->clients, w);
 
-    if (must_block(w->clients, w->client, request == NULL, w)) {
+    if (blocker != NULL) {
+        blocker->has_waiters = true;
+        w->blocker = blocker;
         w->blocked = true;
         w->clients->blocked++;
         w->clients->deadline_ms = min_u64(w->clients->deadline_ms, w->deadline_ms);
@@ -232,6 +271,7 @@ static enum err submit(struct node *node, struct msg_request *request,
     if (request == NULL)
         return answer_queued_read(w, now);
     w->submitted = true;
+    wake_waiters(w);
     w->clients->deadline_ms = min_u64(w->clients->deadline_ms, w->deadline_ms);
     limit_number_wait(w, now, request);
     /* The last thing that node_count() does may be to complete and free w. */
@@ -245,7 +285,7 @@ static struct waiting_request *next_unblocked(const struct api_clients *p,
     if (p->blocked == 0 || !p->queue->is_ready(p->queue->arg, now_ms))
         return NULL;
     for (struct waiting_request *w = p->requests; w != NULL; w = w->next)
-        if (w->blocked && !must_block(p, w->client, w->request == NULL, w))
+        if (w->blocked && w->blocker == NULL)
             return w;
     return NULL;
 }
@@ -301,7 +341,8 @@ static bool queue_read(struct api_clients *p, const uint8_t *bytes, size_t len)
     struct waiting_request *w;
 
     if (last == NULL && !write_queue_defers(p->queue, p->now.mono_ms) &&
-        !must_block(p, p->client, true, NULL))
+        find_blocker(
+            p, &(struct waiting_request){.client = p->client, .scope = p->scope}) == NULL)
         return false;
     w = p->count < API_CLIENTS_COUNTS_MAX ? malloc(sizeof *w + len) : NULL;
     if (w == NULL) {
@@ -316,6 +357,7 @@ static bool queue_read(struct api_clients *p, const uint8_t *bytes, size_t len)
                                       last != NULL ? last->deadline_ms : UINT64_MAX,
                                   .needs_backlog = true,
                                   .unordered = last == NULL,
+                                  .scope = p->scope,
                                   .read_len = len};
     memcpy(w->read, bytes, len);
     add_request(p, w);
@@ -349,6 +391,7 @@ static void accept_request(void *arg, const struct msg_request *request, unsigne
                                   .client = p->client,
                                   .deadline_ms = p->now.mono_ms + wait_ms,
                                   .needs_backlog = copy->compares || follows_deferred(p),
+                                  .scope = note_scope_of(copy),
                                   .request = copy};
     add_request(p, w);
 }
@@ -359,11 +402,7 @@ static void refuse_blocked(struct api_clients *p, struct waiting_request *w)
         refuse(p, w->client, w->request, REFUSAL_TIMED_OUT);
     else
         door_send(p->listener, w->client, read_timed_out, strlen(read_timed_out));
-    DL_DELETE(p->requests, w);
-    p->count--;
-    p->blocked--;
-    free(w->request);
-    free(w);
+    remove_request(p, w);
 }
 
 /* A submitted request that times out stays in the list: the node may still count it and
@@ -379,7 +418,7 @@ uint64_t api_clients_expire(struct api_clients *p, uint64_t now_ms)
     p->deadline_ms = UINT64_MAX;
     DL_FOREACH_SAFE(p->requests, w, next)
     {
-        if (!(w->submitted || w->blocked) || w->client == 0)
+        if (!(w->submitted || w->blocked) || w->timed_out)
             continue;
         if (w->deadline_ms > now_ms) {
             p->deadline_ms = min_u64(p->deadline_ms, w->deadline_ms);
@@ -388,7 +427,7 @@ uint64_t api_clients_expire(struct api_clients *p, uint64_t now_ms)
         } else {
             respond(p, w->client, w->request,
                     &(struct msg_response){.status = STATUS_UNKNOWN});
-            w->client = 0;
+            w->timed_out = true;
         }
     }
     return next_unblocked(p, now_ms) != NULL ? now_ms : p->deadline_ms;
@@ -405,6 +444,7 @@ static bool on_message(void *arg, uint64_t client, const uint8_t *bytes, size_t 
 
     p->client = client;
     p->accepted = p->reads = false;
+    p->scope.kind = NOTE_SCOPE_NONE;
     reply = control_answer(p->node, &p->about, (const char *)bytes, len);
     /* A read has no effect, so it can be repeated later. */
     if (!p->accepted && !(p->reads && queue_read(p, bytes, len)))
@@ -421,7 +461,7 @@ enum err api_clients_receive(struct api_clients *p, struct node_time now)
     p->about.for_group = own.for_group;
     p->about.notes = own.notes;
     p->about.tokens = own.tokens;
-    p->about.ask = (struct control_ask){accept_request, p, begin_read};
+    p->about.ask = (struct control_ask){accept_request, p, begin_read, reads_notes};
     p->about.now_ms = now.mono_ms;
     p->now = now;
     door_take(p->listener, BATCH_MAX, on_message, p);

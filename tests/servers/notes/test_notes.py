@@ -227,18 +227,26 @@ class Notes(Cluster):
             responses = dict(client.answer() for _ in ids)
         self.assertEqual([responses[i]["value"] for i in ids], list("112233"))
 
-    def test_a_request_behind_a_waiting_read_is_refused_at_its_deadline(self):
+    def test_a_held_write_delays_only_pipelined_requests_for_the_same_note(self):
         node, peer = self.cluster(2)
-        eventually(lambda: variables(node, "remember", "n=0")["TALLY_STATUS"] == "FINAL", 20, "it is stored")
+        eventually(lambda: variables(node, "remember", "n=0", "of=+4930123456")["TALLY_STATUS"] == "FINAL", 20,
+                   "it is stored")
         peer.kill()
+        note = {"name": "n", "of": "+4930123456"}
+        requests = {"write": {"do": "remember", **note, "value": "1", "if": "0", "wait": 100},
+                    "read": {"do": "recall", **note, "of": "+49 30 123456"},
+                    "overwrite": {"do": "remember", **note, "value": "2", "wait": 100},
+                    "other note": {"do": "recall", "name": "n", "of": "other"},
+                    "count": {"do": "count", "counter": "c", "id": "a"},
+                    "get": {"do": "get", "name": "c"},
+                    "listing": {"do": "notes"}}
         with Program(os.path.join(node.state, "ipc", "control")) as client:
-            ids = [client.begin(request) for request in ({"do": "remember", "name": "n", "value": "1", "if": "0"},
-                                                         {"do": "recall", "name": "n"},
-                                                         {"do": "count", "counter": "late", "id": "a", "wait": 100})]
-            responses = dict(client.answer() for _ in ids)
-        self.assertEqual(responses[ids[1]]["value"], "1")
-        self.assertEqual(responses[ids[2]]["status"], "UNAVAILABLE")
-        self.assertNotIn("late", node.ctl("counters").stdout)
+            names = {client.begin(request): name for name, request in requests.items()}
+            responses = {names[number]: response for number, response in (client.answer() for _ in names)}
+        self.assertEqual(list(responses)[-2:], ["read", "listing"])
+        self.assertEqual((responses["write"]["status"], responses["overwrite"]["status"]), ("UNKNOWN", "UNAVAILABLE"))
+        self.assertEqual((responses["read"]["value"], responses["listing"]["notes"][0]["value"]), ("1", "1"))
+        self.assertEqual(responses["get"]["total"], 1)
 
     def test_only_an_identical_request_with_the_same_id_is_a_retry(self):
         node = self.node(scripts="").start()
