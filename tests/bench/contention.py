@@ -9,8 +9,8 @@ from support.contended_note import CLIENTS, increment_concurrently
 from support.harness import BIN
 
 # Builds that answer UNKNOWN under contention apply fewer increments, so the time per applied increment is shown too.
-ROWS = (("until all finish", "ms"), ("per applied increment", "ms"), ("PROVISIONAL or UNKNOWN", "%"),
-        ("missing from the value", "%"))
+ROWS = (("until all finish", "ms"), ("per applied increment", "ms"), ("per FINAL increment", "ms"),
+        ("PROVISIONAL or UNKNOWN", "%"), ("missing from the value", "%"))
 
 
 def measure(programs: str, times: int, late_fails: bool) -> tuple:
@@ -23,8 +23,8 @@ def measure(programs: str, times: int, late_fails: bool) -> tuple:
     value = max(values)
     if programs == BIN and (len(values) > 1 or not statuses["FINAL"] <= value <= wanted):
         raise Failed(f"the nodes read {values} after {dict(statuses)}")
-    return (1000 * elapsed_s, 1000 * elapsed_s / value, 100 * (1 - statuses["FINAL"] / wanted),
-            100 * (1 - value / wanted))
+    return (1000 * elapsed_s, 1000 * elapsed_s / value, 1000 * elapsed_s / max(1, statuses["FINAL"]),
+            100 * (1 - statuses["FINAL"] / wanted), 100 * (1 - value / wanted))
 
 
 def contention(report, settings) -> None:
