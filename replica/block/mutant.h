@@ -42,6 +42,7 @@
     X(queue_api_first, "queued API writes go before those of workers")               \
     X(queue_drain_unready, "queued writes reach a node that is not ready")           \
     X(queue_past_deadline, "a queued write does not time out")                       \
+    X(queue_ignore_backlog, "a request does not wait for the backlog that it needs") \
     X(need_removal, "an old file that cannot be removed ends the process")
 
 #define CLUSTER_MUTANTS(X)                                                               \
@@ -68,6 +69,7 @@
     X(forget_joining, "a node that joins counts at once behind a restart")               \
     X(join_incomplete, "join-wait ends a join although data is known to be missing")     \
     X(read_behind, "a node serves reads while it lacks the backlog of its outage")       \
+    X(forget_backlog, "a restarted node serves reads when its transfer breaks off")      \
     X(join_empty, "a node has caught up with a peer that holds nothing")                 \
     X(name_unmet, "a node names a cluster though it has met none of its peers")          \
     X(adopt_bare, "another's checkpoint is taken over without the own blocks above it")  \
@@ -134,6 +136,8 @@
     X(final_claim, "a conditional write is FINAL without the lock")                  \
     X(refuse_written, "a write is refused after its value was logged")               \
     X(refuse_resent, "a resent write is refused although it may have succeeded")     \
+    X(retain_unbounded, "tombstones for an absent member grow without limit")        \
+    X(no_backoff, "the loser of a race is denied at once")                           \
     X(no_receipt, "a retry is refused once its value has been replaced")             \
     X(collect_tombstone_early, "a tombstone is dropped before it is stable")         \
     X(collect_loser_early, "an outranked entry is dropped before it is stable")      \

@@ -189,7 +189,8 @@ void core_settle(struct core *core, const struct wait *wait, bool known,
 bool core_add_decided(struct core *core, uint64_t completion_id,
                       const struct msg_response *response)
 {
-    const bool backs_off = core->held.resubmitting && response->status == STATUS_DENIED;
+    const bool backs_off = core->held.resubmitting && response->status == STATUS_DENIED &&
+                           !MUTANT(no_backoff);
     const struct wait wait = {.completion_id = completion_id,
                               .due_ms = backs_off ? core->now_ms + CORE_BACKOFF_MS : 0,
                               .decided = malloc(sizeof *response + response->text.len)};

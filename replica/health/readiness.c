@@ -106,7 +106,7 @@ static const struct {
          "automatically. If there is free space, check tallyd's log for the cause"},
     [READINESS_CATCHING_UP] =
         {"reads are refused: this node lacks writes that it missed during an outage",
-         "wait; tallyctl peers on the other nodes shows the progress"},
+         "wait, and start any peer that is down; tallyctl peers there shows the progress. If no peer can return, restart tallyd to serve the incomplete data"},
     [READINESS_WORKERS] =
         {"no worker is running, so no calls are accepted",
          "wait a moment. If this persists, check tallyd's log for why workers exit: "

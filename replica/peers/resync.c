@@ -53,15 +53,18 @@ static bool is_in_sync_with_a_member(const struct peers *p, uint64_t now_ms)
     return false;
 }
 
-static bool is_source(const struct peer *peer)
+static bool is_source(const struct peers *p, const struct peer *peer)
 {
-    return peer->here && peer->resync.state == RESYNC_PENDING;
+    const bool since_startup =
+        peer->resync.since_ms < p->begun_ms + PEERS_SILENT_MS && !MUTANT(forget_backlog);
+
+    return peer->resync.state == RESYNC_PENDING && (peer->here || since_startup);
 }
 
 bool peers_await_backlog(const struct peers *p)
 {
     for (size_t i = 0; i < p->count; i++)
-        if (is_source(p->peer[i]))
+        if (is_source(p, p->peer[i]))
             return true;
     return false;
 }
@@ -79,7 +82,7 @@ static void update_states(const struct peers *p, uint64_t now_ms)
             peer->resync.state = RESYNC_DONE;
         if (in_sync && !peer->here)
             peer->resync.state = RESYNC_DONE;
-        if (isolated)
+        if (isolated && !is_source(p, peer))
             peer->resync.state = RESYNC_UNKNOWN;
     }
 }
@@ -106,7 +109,7 @@ uint64_t resync_turn(struct peers *p, uint64_t now_ms)
         const struct peer *peer = p->peer[i];
         const uint64_t due_ms = peer->resync.since_ms + RESYNC_GRACE_MS;
 
-        if (!is_source(peer))
+        if (!is_source(p, peer))
             continue;
         if (now_ms < due_ms)
             next_ms = min_u64(next_ms, due_ms);

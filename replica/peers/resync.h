@@ -5,10 +5,14 @@
  * HAVE then defines a backlog: the blocks that it lists and this node lacks. Later HAVEs do
  * not extend the backlog, so ordinary replication lag never stops reads.
  *
- * Invariant: a node that has joined delays or refuses reads only while the source of a
- * backlog is connected. Once it is in sync with a member, it expects no backlog from absent
- * peers. A peer is absent if it has not connected within PEERS_SILENT_MS of that member:
- * two nodes that return together may be equally stale. */
+ * Invariant: losing a connection never makes a node serve data that it was not serving
+ * before. A node that learns of a backlog as it starts refuses reads until it has caught up.
+ * A node that was already serving alone, like the survivor of a pair, resumes if the source
+ * fails.
+ *
+ * A node has caught up when it is in sync with a member, and the other peers have delivered
+ * their backlogs or are absent. They get PEERS_SILENT_MS to connect, because two nodes that
+ * return together may be equally stale. */
 #ifndef REPLICA_PEERS_RESYNC_H
 #define REPLICA_PEERS_RESYNC_H
 #include <stdbool.h>

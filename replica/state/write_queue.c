@@ -114,7 +114,8 @@ static enum err submit_or_enqueue(struct write_queue *q, const struct write *wri
 enum err write_queue_add(struct write_queue *q, const struct write *write,
                          struct node_time now)
 {
-    if (!write->needs_backlog || !write_queue_defers(q, now.mono_ms))
+    if (!write->needs_backlog || !write_queue_defers(q, now.mono_ms) ||
+        MUTANT(queue_ignore_backlog))
         return submit_or_enqueue(q, write, now);
     enqueue(q, &q->deferred, write);
     return ERR_OK;

@@ -350,7 +350,7 @@ static enum core_verdict store(const struct attempt *a, enum op_kind kind, uint6
     struct entry entry;
 
     forget_sealed_counts(core);
-    if (retained.keys >= retained.max &&
+    if (retained.keys >= retained.max && !MUTANT(retain_unbounded) &&
         (has_receipt(a->request) || !note_winner(note_latest(core, &a->key), &entry)))
         return refuse_for(a, REFUSAL_RETAINED_LIMIT, 0);
     if (has_value && !had_value && !has_capacity(core, &a->key))

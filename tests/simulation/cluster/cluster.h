@@ -86,6 +86,7 @@ struct cluster_figures {
 /* ---- what a history draws for itself ---- */
 
 struct cluster_plan {
+    size_t items_max; /* 0 for a capacity that no history reaches */
     bool has[CLUSTER_FAULT_COUNT];
     bool real_crypto;
     unsigned nodes,
@@ -230,6 +231,7 @@ struct member {
     /* Each peer's first HAVE to this process, and when it arrived (outage_backlog.h). */
     struct held backlog[NODES_MAX];
     uint64_t backlog_ms[NODES_MAX];
+    uint64_t started_ms; /* the process's first turn, on its monotonic clock */
     bool saying_joins;
     struct held saying; /* what the message that is being taken says, if it is that */
     uint64_t join_ms;   /* its own clock's, when it need not wait any longer */

@@ -216,7 +216,9 @@ static void configure(struct member *m, struct node_config *config)
     config->core.crypto = m->cluster->crypto;
     config->core.key = m->cluster->keys[m->node];
     snprintf(config->core.node_name, sizeof config->core.node_name, "node-%u", m->node);
-    config->core.items_max = 1000;
+    config->core.items_max =
+        m->cluster->plan.items_max > 0 ? m->cluster->plan.items_max : 1000;
+    config->core.retained_min = m->cluster->plan.items_max;
     config->core.requests = plan->requests;
     config->core.quota_ids_ms = SIM_QUOTA_IDS_MS;
     draw(&config->core.cluster, sizeof config->core.cluster);

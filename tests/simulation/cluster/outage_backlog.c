@@ -32,13 +32,18 @@ void outage_backlog_check(struct member *m, uint64_t now_ms)
 {
     static const struct msg_request get = {.verb = VERB_GET, .name = "x", .name_len = 1};
 
+    if (!m->has_settled)
+        m->started_ms = now_ms;
     for (size_t i = 0; i < m->peer_count; i++) {
         const unsigned from = m->peer[i];
+        /* With more peers, the node may catch up with another one instead. */
+        const bool is_required =
+            m->peer_count == 1 && m->backlog_ms[from] < m->started_ms + PEERS_SILENT_MS;
         struct msg_response response;
         struct peer_figures peer;
 
         peers_figures(m->peers, i, &peer);
-        if (!peer.connected || !lacks_backlog(m, from)) {
+        if (!(peer.connected || is_required) || !lacks_backlog(m, from)) {
             held_clear(&m->backlog[from]);
             continue;
         }

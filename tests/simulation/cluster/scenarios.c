@@ -40,7 +40,8 @@ enum action {
     ONE_WINNER, /* checks the outcome of the preceding CLAIM_NOTE steps */
     READ_NOTE,
     FORGET_NOTE,
-    CLAIM_NOTE, /* with late=fail, unless `amount` is 0 */
+    FORGET_UNUSED, /* deletes `amount` keys that have never been written */
+    CLAIM_NOTE,    /* with late=fail, unless `amount` is 0 */
 };
 
 struct step {
@@ -150,6 +151,17 @@ static const struct step interrupted_catch_up[] = {
     {15000, CHECKPOINT}, {5000, ISOLATE, A}, {100, CALLS, B, 3000}, {3000, CHECKPOINT},
     {10000, ROT, B}, {0, END}};
 
+/* A restarted node loses its only peer while it catches up. */
+static const struct step broken_transfer[] = {
+    {8000, CALLS, A, 2}, {2000, KILL, A}, {100, CALLS, B, 3000}, {7000, THIN, A},
+    {100, START, A}, {3000, ISOLATE, A}, {10000, HEAL}, {5000, END}};
+
+/* Tombstones accumulate while a node is down. */
+static const struct step many_tombstones[] = {
+    {8000, KILL, A}, {7000, FORGET_UNUSED, B, 60}, {2000, FORGET_UNUSED, B, 60},
+    {2000, FORGET_UNUSED, B, 60}, {2000, FORGET_UNUSED, B, 60}, {2000, START, A},
+    {5000, END}};
+
 /* A node's note loses a race against one that expires, and the node is down for longer
  * than expired notes are kept. It also misses the claims of several vouchers. */
 static const struct step absent_loser[] = {
@@ -220,6 +232,7 @@ static const struct scenario {
     unsigned call_ms; /* mean interval between random counts */
     bool votes;
     bool joiner; /* the last node is not a member until ADMIT */
+    unsigned items_max;
 } scenarios[] = {
     {&kind_cluster, 4, forgotten_vote, 2, NEVER_MS, .votes = true},
     {&kind_cluster, 16, hidden_numbers, 3, NEVER_MS},
@@ -232,6 +245,8 @@ static const struct scenario {
     {&kind_cluster, 44, interrupted_catch_up, 2, NEVER_MS},
     {&kind_cluster, 56, checkpoint_under_load, 3, 40},
     {&kind_cluster, 68, forked_stream, 3, NEVER_MS},
+    {&kind_cluster, 80, broken_transfer, 2, NEVER_MS},
+    {&kind_notes, 86, many_tombstones, 2, 2000, .items_max = 40},
     {&kind_notes, 32, unsettled_claims, 3, 2000},
     {&kind_notes, 8, absent_loser, 3, 2000},
     {&kind_notes, 20, race_in_an_outage, 3, 2000},
@@ -259,6 +274,7 @@ static void replace_plan(struct cluster *c, const struct scenario *s)
         .crash_ms = NEVER_MS,
         .fault_ms = NEVER_MS,
         .counters = 1,
+        .items_max = s->items_max,
         .tag_max = TAG_MAX_BYTES,
         .requests = 2048,
         .turn_counts = 700,
@@ -437,6 +453,9 @@ static void perform(struct cluster *c, const struct step *step)
         break;
     case FORGET_NOTE:
         sim_notes_forget_quiet(m);
+        break;
+    case FORGET_UNUSED:
+        sim_notes_forget_unused(m, step->amount);
         break;
     case CLAIM_NOTE:
         sim_notes_claim_quiet(m, step->amount != 0);

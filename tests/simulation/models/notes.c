@@ -27,6 +27,7 @@ enum {
     /* The manual's timeouts for a lock, and for a conditional write's confirmation. */
     LOCK_MS = 2500,
     CONFIRM_MS = 2000,
+    BACKOFF_MS = 25,
     RECEIPT_MS = 10 * 60 * 1000,
     ABANDONED_MS = 20 * 1000, /* a running node releases its locks well within this */
     DROPS_MAX = 15,           /* most entries that one write drops */
@@ -88,6 +89,7 @@ struct sim_notes {
     struct key key[KEYS], locks[KEYS];
     struct value *values;
     unsigned written;
+    unsigned forgotten; /* keys that sim_notes_forget_unused() has used, from the last */
     struct idmap write_ids; /* index in `writes` of each write */
     struct write *writes;
     size_t write_count;
@@ -623,6 +625,16 @@ static void check_refusal(const struct member *m, const struct msg_request *requ
     broken("a refused write has taken effect");
 }
 
+/* Checks that a request that has competed for the lock is not denied at once. */
+static void check_backoff(const struct cluster *c, unsigned number, const struct id *id)
+{
+    const struct put *lock = find_put(&c->notes->locks[number], id, NULL, NULL, 0);
+
+    if (lock != NULL && write_of(c->notes, id)->submitted == 1 &&
+        !c->plan.has[CLUSTER_clock] && c->now_ms < lock->written_ms + BACKOFF_MS)
+        broken("the loser of a race is denied without a backoff");
+}
+
 void sim_notes_on_request(struct member *m, struct msg_request *request, bool is_retry)
 {
     if (request->verb != VERB_REMEMBER && request->verb != VERB_FORGET)
@@ -653,6 +665,8 @@ void sim_notes_on_response(struct member *m, const struct msg_request *request,
         broken("a write with late=fail is PROVISIONAL");
     if (response->status == STATUS_DENIED || response->status == STATUS_UNAVAILABLE)
         check_refusal(m, request, mine);
+    if (response->status == STATUS_DENIED)
+        check_backoff(c, number, &request->id);
     if (response->status == STATUS_UNKNOWN && !request->late_fails &&
         c->plan.copies <= 1 && write_of(c->notes, &request->id)->submitted == 1)
         broken("a node does not know the outcome of a first attempt");
@@ -883,6 +897,25 @@ void sim_notes_forget_quiet(struct member *m)
     const struct msg_request request = make_request(n, VERB_FORGET, QUIET);
 
     ask(n, m, &request);
+}
+
+void sim_notes_forget_unused(struct member *m, unsigned count)
+{
+    const struct cluster *c = m->cluster;
+    struct sim_notes *n = c->notes;
+    size_t tombstones = 0;
+
+    for (unsigned i = KEYS - n->forgotten; i < KEYS; i++)
+        tombstones += current_put(c->archive, &m->ledger.seen, &n->key[i]) != NULL;
+    /* The block that reaches the limit may exceed it. */
+    if (tombstones > 2 * c->plan.items_max + count)
+        broken("%zu tombstones are kept for an absent node", tombstones);
+    while (count-- > 0) {
+        const struct msg_request request =
+            make_request(n, VERB_FORGET, KEYS - ++n->forgotten);
+
+        ask(n, m, &request);
+    }
 }
 
 void sim_notes_claim_quiet(struct member *m, bool late_fails)

@@ -40,6 +40,8 @@ void sim_notes_check_one_winner(const struct cluster *c);
 /* Read or delete that note. */
 void sim_notes_read_quiet(struct member *m);
 void sim_notes_forget_quiet(struct member *m);
+/* Checks the limit on tombstones, and then deletes `count` more keys. */
+void sim_notes_forget_unused(struct member *m, unsigned count);
 /* Call before any request is submitted; `is_retry` if it has been submitted before. */
 void sim_notes_on_request(struct member *m, struct msg_request *request, bool is_retry);
 void sim_notes_on_response(struct member *m, const struct msg_request *request,

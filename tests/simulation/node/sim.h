@@ -158,6 +158,7 @@ struct sim {
         struct write_queue queue;
         struct sim_write *expected[WRITE_PRIORITIES]; /* what the queue must hold */
         uint64_t paused_until_ms; /* on the process's monotonic clock */
+        bool read_is_deferred;
         struct rng rng;
     } writes;
 

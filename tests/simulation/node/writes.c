@@ -1,6 +1,7 @@
 /* tests/simulation/node/writes.c: Passes counts through the real write queue, and checks
  * its order, priorities and deadlines. With every third seed, the node pauses at random,
- * and some counts get the priority and deadline of an API client. */
+ * and some counts get the priority and deadline of an API client. During a pause, it also
+ * awaits a backlog, for which reads must be deferred. */
 #include <stdlib.h>
 #include <utlist.h>
 
@@ -29,6 +30,39 @@ static bool is_ready(const void *arg, uint64_t now_ms)
     const struct sim *s = arg;
 
     return now_ms >= s->writes.paused_until_ms && !simdisk_dead(s->disk);
+}
+
+static bool awaits_backlog(const void *arg, uint64_t now_ms)
+{
+    const struct sim *s = arg;
+
+    return now_ms < s->writes.paused_until_ms;
+}
+
+static enum err submit_read(struct node *node, struct msg_request *request,
+                            uint64_t completion_id, struct node_time now)
+{
+    struct sim *s = (struct sim *)(uintptr_t)completion_id;
+
+    (void)node;
+    (void)request;
+    if (awaits_backlog(s, now.mono_ms))
+        broken("a read does not wait for the backlog");
+    s->writes.read_is_deferred = false;
+    return ERR_OK;
+}
+
+static void add_read(struct sim *s)
+{
+    const struct write read = {.completion_id = (uintptr_t)s,
+                               .deadline_ms = UINT64_MAX,
+                               .submit = submit_read,
+                               .needs_backlog = true,
+                               .unordered = true};
+
+    s->writes.read_is_deferred = true;
+    if (write_queue_add(&s->writes.queue, &read, process_time(s)) != ERR_OK)
+        broken("a read fails");
 }
 
 static void free_write(struct sim_write *w)
@@ -91,6 +125,8 @@ enum err writes_add(struct sim *s, const struct msg_request *request,
         w->priority = WRITE_FROM_API;
         w->deadline_ms = now.mono_ms + rng_between(&s->writes.rng, 1, PAUSE_MAX_MS);
     }
+    if (!s->writes.read_is_deferred)
+        add_read(s);
     DL_APPEND(s->writes.expected[w->priority], w);
     return write_queue_add(
         &s->writes.queue,
@@ -104,8 +140,10 @@ enum err writes_add(struct sim *s, const struct msg_request *request,
 
 void writes_begin(struct sim *s)
 {
-    s->writes.queue =
-        (struct write_queue){.node = s->process.node, .is_ready = is_ready, .arg = s};
+    s->writes.queue = (struct write_queue){.node = s->process.node,
+                                           .is_ready = is_ready,
+                                           .awaits_backlog = awaits_backlog,
+                                           .arg = s};
     s->writes.paused_until_ms = 0;
 }
 
@@ -113,6 +151,9 @@ void writes_end(struct sim *s)
 {
     struct sim_write *w, *next;
 
+    if (s->writes.read_is_deferred)
+        write_queue_cancel(&s->writes.queue, WRITE_FROM_WORKER, (uintptr_t)s);
+    s->writes.read_is_deferred = false;
     for (unsigned i = 0; i < WRITE_PRIORITIES; i++) {
         DL_FOREACH_SAFE(s->writes.expected[i], w, next)
         {

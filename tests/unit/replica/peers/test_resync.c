@@ -108,11 +108,27 @@ Test(resync, a_node_that_was_cut_off_refuses_reads_until_it_has_its_backlog)
     finish_transfer(c);
 }
 
-Test(resync, reads_are_refused_only_while_the_source_is_connected)
+Test(resync, a_restarted_node_keeps_refusing_reads_if_its_transfer_breaks_off)
 {
     struct cluster *c = slow_cluster(2);
 
     restart_with_backlog(c);
+    cut(c, SOURCE, LATE, true);
+    cluster_run(c, LONG_MS);
+    cr_assert_not(serves_reads(c, LATE));
+    cut(c, SOURCE, LATE, false);
+    finish_transfer(c);
+}
+
+Test(resync, a_node_that_was_serving_alone_resumes_if_the_source_fails)
+{
+    struct cluster *c = slow_cluster(2);
+
+    cut(c, SOURCE, LATE, true);
+    cluster_fill(c, SOURCE, "hits", false, BLOCKS);
+    cluster_run(c, LONG_MS);
+    cut(c, SOURCE, LATE, false);
+    run_into_transfer(c);
     cluster_crash(c, SOURCE);
     cluster_run(c, LONG_MS);
     cr_assert(serves_reads(c, LATE));
