@@ -20,6 +20,66 @@ void refusal_set(struct msg_response *response, enum refusal cause, int64_t valu
     response->refusal_value = value;
 }
 
+/* ---- types ---- */
+
+/* The causes of STATUS_DENIED that have no code, because the request implies them. */
+enum denial { DENIAL_CLOSED, DENIAL_FULL, DENIAL_MISMATCH, DENIAL_MAX, DENIAL_OTHER };
+
+static enum denial implied_denial(const struct msg_request *request,
+                                  const struct msg_response *response)
+{
+    if (response->closed)
+        return DENIAL_CLOSED;
+    if (request->verb == VERB_LIMIT)
+        return DENIAL_FULL;
+    if (request->compares)
+        return DENIAL_MISMATCH;
+    return msg_has_max(request) && response->total > request->max - request->amount
+               ? DENIAL_MAX
+               : DENIAL_OTHER;
+}
+
+const char *refusal_type(const struct msg_request *request,
+                         const struct msg_response *response)
+{
+    static const char *const denials[] = {[DENIAL_CLOSED] = "vote_closed",
+                                          [DENIAL_FULL] = "max_reached",
+                                          [DENIAL_MISMATCH] = REFUSAL_TYPE_MISMATCH,
+                                          [DENIAL_MAX] = "max_reached",
+                                          [DENIAL_OTHER] = "denied"};
+
+    if (response->status == STATUS_UNKNOWN)
+        return REFUSAL_TYPE_UNKNOWN;
+    if (response->status == STATUS_ERROR)
+        return request->verb == VERB_COUNT ? REFUSAL_TYPE_ID_REUSED
+                                           : REFUSAL_TYPE_INVALID;
+    switch (response->refusal) {
+    case REFUSAL_NONE:
+        return response->status == STATUS_DENIED
+                   ? denials[implied_denial(request, response)]
+                   : REFUSAL_TYPE_UNAVAILABLE;
+    case REFUSAL_ABOVE_MAX:
+        return denials[DENIAL_MAX];
+    case REFUSAL_TOTAL_RANGE:
+        return "total_out_of_range";
+    case REFUSAL_COUNTER_LIMIT:
+    case REFUSAL_KEY_LIMIT:
+    case REFUSAL_RETAINED_LIMIT:
+    case REFUSAL_DISK_FULL:
+    case REFUSAL_NO_MEMORY:
+        return REFUSAL_TYPE_NO_SPACE;
+    case REFUSAL_TOO_FEW_NODES:
+    case REFUSAL_PEERS_LAG:
+    case REFUSAL_PEER_VERSION:
+    case REFUSAL_NO_VOTER_SECRET:
+    case REFUSAL_UNCONFIRMED:
+        return "peers_unavailable";
+    default:
+        return response->status == STATUS_DENIED ? denials[DENIAL_OTHER]
+                                                 : REFUSAL_TYPE_UNAVAILABLE;
+    }
+}
+
 /* ---- explanations ---- */
 
 __attribute__((format(printf, 2, 3))) static void explain(char text[CAUSE_SIZE],
@@ -90,26 +150,24 @@ static const char *format_subject(const struct msg_request *request,
     return subject;
 }
 
-/* Explains a STATUS_DENIED response that carries no cause code, because the request
- * implies the cause: a closed vote, a full limit, a failed comparison or an exceeded
- * max. */
 static void explain_denial(const struct msg_request *request,
                            const struct msg_response *response, char text[CAUSE_SIZE])
 {
+    const enum denial denial = implied_denial(request, response);
     char subject[SUBJECT_SIZE];
 
     format_subject(request, subject);
-    if (response->closed)
+    if (denial == DENIAL_CLOSED)
         explain(text, "the vote is closed");
-    else if (request->verb == VERB_LIMIT && response->total > request->max)
+    else if (denial == DENIAL_FULL && response->total > request->max)
         explain(text, "%s is full: %" PRId64 " slots in use, and the limit is %" PRId64,
                 subject, response->total, request->max);
-    else if (request->verb == VERB_LIMIT)
+    else if (denial == DENIAL_FULL)
         explain(text, "%s is full: %" PRId64 " of %" PRId64 " slots in use", subject,
                 response->total, request->max);
-    else if (request->compares)
+    else if (denial == DENIAL_MISMATCH)
         explain_mismatch(request, response, text);
-    else if (msg_has_max(request) && response->total > request->max - request->amount)
+    else if (denial == DENIAL_MAX)
         explain(text,
                 "%s is at %" PRId64 ": adding %" PRId32 " would exceed max %" PRId64,
                 subject, response->total, request->amount, request->max);

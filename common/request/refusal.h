@@ -13,6 +13,20 @@ enum {
 #define REFUSAL_REMOVED_TEXT     "this node was removed from its cluster, or is about to be"
 #define REFUSAL_UNSUPPORTED_TEXT "the node does not support this request"
 #define REFUSAL_ID_REUSED_TEXT   "the id was used for another count"
+#define REFUSAL_NOT_WRITTEN_TEXT "nothing was written: "
+
+/* The values of "type" that several modules use. API clients compare them, so they never
+ * change. deploy/docs/client-api.md lists all types. */
+#define REFUSAL_TYPE_INVALID      "invalid_request"
+#define REFUSAL_TYPE_UNAUTHORIZED "unauthorized"
+#define REFUSAL_TYPE_FORBIDDEN    "forbidden"
+#define REFUSAL_TYPE_NOT_FOUND    "not_found"
+#define REFUSAL_TYPE_TOO_LARGE    "too_large"
+#define REFUSAL_TYPE_ID_REUSED    "id_reused"
+#define REFUSAL_TYPE_MISMATCH     "value_mismatch"
+#define REFUSAL_TYPE_NO_SPACE     "no_space"
+#define REFUSAL_TYPE_UNAVAILABLE  "unavailable"
+#define REFUSAL_TYPE_UNKNOWN      "unknown_outcome"
 
 /* The phrases that differ between interfaces. Only `unknown` is required. */
 struct refusal_wording {
@@ -25,6 +39,11 @@ struct refusal_wording {
 
 /* Sets the cause of a refusal and the status that goes with it. */
 void refusal_set(struct msg_response *response, enum refusal cause, int64_t value);
+
+/* Classifies a response that is neither FINAL nor PROVISIONAL for API clients. Returns a
+ * static identifier, such as "vote_closed". */
+const char *refusal_type(const struct msg_request *request,
+                         const struct msg_response *response);
 
 /* Explains a response that is neither FINAL nor PROVISIONAL, such as "trunk1 is full:
  * 30 of 30 slots in use". Returns `text`, which may quote any bytes of a note's value, or

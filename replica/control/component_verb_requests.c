@@ -25,7 +25,7 @@ static json_t *json_error_message(const struct verb_spec *verb,
             "it is not yet known whether this was written: read it back, or try again",
         .error = REFUSAL_UNSUPPORTED_TEXT,
         .denied = verb->denied_message,
-        .unchanged = "nothing was written: ",
+        .unchanged = REFUSAL_NOT_WRITTEN_TEXT,
         .suggests_retry = true};
     char text[REFUSAL_TEXT_SIZE];
 
@@ -52,8 +52,10 @@ char *control_component_format_response(const struct msg_request *request,
 
     if (succeeded || response->status == STATUS_DENIED)
         set_result(json, row, response);
-    if (!succeeded)
+    if (!succeeded) {
         json_object_set_new(json, "error", json_error_message(row, request, response));
+        json_object_set_new(json, "type", json_string(refusal_type(request, response)));
+    }
     text = json != NULL ? json_dumps(json, JSON_COMPACT) : NULL;
     json_decref(json);
     return text;
@@ -69,7 +71,8 @@ static bool is_allowed(const struct control_view *view, enum conf_notes needed)
 static json_t *forbidden_response(enum conf_notes needed)
 {
     return json_pack(
-        "{s:s, s:o}", "status", status_name(STATUS_ERROR), "error",
+        "{s:s, s:s, s:o}", "status", status_name(STATUS_ERROR), "type",
+        REFUSAL_TYPE_FORBIDDEN, "error",
         json_sprintf("API clients may do this only with notes = %s in [programs] of "
                      "tally.conf",
                      needed == CONF_NOTES_WRITE ? "write" : "read"));

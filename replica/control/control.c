@@ -3,10 +3,12 @@
 #include <jansson.h>
 #include <string.h>
 
+#include "common/request/refusal.h"
 #include "common/text/nearest.h"
 #include "replica/control/component_verb_requests.h"
 #include "replica/control/request_handler.h"
 #include "replica/control/token_access.h"
+#include "replica/output/json_get.h"
 
 #define REQUESTS(X) \
     X(count)        \
@@ -185,10 +187,25 @@ static json_t *answer(struct node *node, const struct control_about *about,
     return reply;
 }
 
+/* Classifies an error whose handler has not set a more specific "type". */
+static json_t *with_error_type(json_t *response)
+{
+    const bool is_temporary =
+        json_get_true(response, "again") || strcmp(json_get_text(response, "status", ""),
+                                                   status_name(STATUS_UNAVAILABLE)) == 0;
+
+    if (json_object_get(response, "error") != NULL &&
+        json_object_get(response, "type") == NULL)
+        json_object_set_new(
+            response, "type",
+            json_string(is_temporary ? REFUSAL_TYPE_UNAVAILABLE : REFUSAL_TYPE_INVALID));
+    return response;
+}
+
 char *control_answer(struct node *node, const struct control_about *about,
                      const char *request, size_t len)
 {
-    json_t *json = answer(node, about, request, len);
+    json_t *json = with_error_type(answer(node, about, request, len));
     char *reply = json != NULL ? json_dumps(json, JSON_COMPACT) : NULL;
 
     json_decref(json);

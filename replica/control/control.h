@@ -1,6 +1,6 @@
 /* replica/control/control.h: what tallyctl and other programs ask, and the state process answers, at IPC_CONTROL_PATH
  * (common/ipc/ipc.h) and at the socket of [programs] in tally.conf. Both are one JSON object each, UTF-8, within the limits
- * below. Numbers are 64-bit integers. A request that cannot be answered gets {"error": "a sentence for people"}; with
+ * below. Numbers are 64-bit integers. A request that cannot be answered gets {"error": "a sentence for people", "type": see refusal.h}; with
  * "again": true beside it nothing was done, and the same may be asked in a moment. At the
  * socket of [programs] there are only count, get, counters, a short status and, if its `notes` allows it, those about notes;
  * deploy/docs/client-api.md is for their users.
@@ -142,9 +142,9 @@ enum {
 /* What is answered without a look at the request. "status" is for those who count. */
 #define CONTROL_NO_PLACE                                                                   \
     "{\"status\":\"UNAVAILABLE\",\"error\":\"too many clients are connected: try again\"," \
-    "\"again\":true}"
+    "\"again\":true,\"type\":\"unavailable\"}"
 #define CONTROL_TOO_LONG \
-    "{\"status\":\"ERROR\",\"error\":\"the request is longer than 64 KiB\"}"
+    "{\"status\":\"ERROR\",\"error\":\"the request is longer than 64 KiB\",\"type\":\"too_large\"}"
 
 /* Has the node do it, as node_retire(); on an error the process stops, so that there is no answer to be relied on. */
 struct control_retire {

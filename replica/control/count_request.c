@@ -60,9 +60,11 @@ size_t control_count_format_response(const struct msg_request *request,
                      response->repeat ? ",\"repeat\":true" : "");
     else
         len = snprintf(
-            text, CONTROL_COUNT_RESPONSE_SIZE, "{\"status\":\"%s\",%s\"error\":\"%s\"}",
-            status, response->status == STATUS_ERROR ? "\"code\":\"id_reused\"," : "",
-            escape_json(refusal_format(&wording, request, response, cause), escaped));
+            text, CONTROL_COUNT_RESPONSE_SIZE,
+            "{\"status\":\"%s\",%s\"error\":\"%s\",\"type\":\"%s\"}", status,
+            response->status == STATUS_ERROR ? "\"code\":\"id_reused\"," : "",
+            escape_json(refusal_format(&wording, request, response, cause), escaped),
+            refusal_type(request, response));
     return (size_t)len;
 }
 

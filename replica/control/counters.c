@@ -40,9 +40,7 @@ static json_t *no_such_counter(const struct control_view *view, const char *name
 
     /* A suggestion could reveal a name that the token may not read. */
     if (view->token != NULL)
-        return json_pack(
-            "{s:s, s:o}", "code", "not_found", "error",
-            json_sprintf("nothing was ever counted under the name %s", name));
+        item = NULL;
     /* Look for a similar name only among the first counters: scanning a million names
      * would block calls. */
     for (size_t i = 0; item != NULL && i < CONTROL_PAGE_MAX; i++, item = next(item)) {
@@ -56,14 +54,13 @@ static json_t *no_such_counter(const struct control_view *view, const char *name
         if (near.best != before)
             near.best = memcpy(best, candidate, sizeof best);
     }
-    if (near.best == NULL)
-        return json_pack(
-            "{s:o}", "error",
-            json_sprintf("nothing was ever counted under the name %s", name));
-    return json_pack("{s:o}", "error",
-                     json_sprintf("nothing was ever counted under the name %s: did you "
-                                  "mean %s?",
-                                  name, near.best));
+    return json_pack(
+        "{s:o, s:s}", "error",
+        near.best == NULL
+            ? json_sprintf("nothing was ever counted under the name %s", name)
+            : json_sprintf("nothing was ever counted under the name %s: did you mean %s?",
+                           name, near.best),
+        "type", REFUSAL_TYPE_NOT_FOUND);
 }
 
 /* Returns the counter called `name`, or NULL if nothing was ever counted under that

@@ -28,15 +28,20 @@ bool control_node_is_leaving(const struct control_view *view)
 json_t *control_refused(const struct control_view *view, enum status status)
 {
     if (status == STATUS_UNKNOWN)
-        return control_error("the node is restarting to recover: try again");
+        return json_pack("{s:s, s:s}", "error",
+                         "the node is restarting to recover: try again", "type",
+                         REFUSAL_TYPE_UNKNOWN);
     if (node_short(view->node))
         return json_pack("{s:s, s:b}", "error",
                          "the log is starting a new segment: try again", "again", 1);
     if (status == STATUS_UNAVAILABLE && view->figures.full)
-        return json_pack("{s:o}", "error",
+        return json_pack("{s:o, s:s}", "error",
                          json_sprintf("nothing was changed: %s; try again",
-                                      refusal_unavailable_text(REFUSAL_DISK_FULL)));
-    return control_error("the node is not accepting requests: see tallyctl status");
+                                      refusal_unavailable_text(REFUSAL_DISK_FULL)),
+                         "type", REFUSAL_TYPE_NO_SPACE);
+    return json_pack("{s:s, s:s}", "error",
+                     "the node is not accepting requests: see tallyctl status", "type",
+                     REFUSAL_TYPE_UNAVAILABLE);
 }
 
 json_t *control_begin_read(const struct control_view *view)

@@ -2,19 +2,22 @@
 
 #include <string.h>
 
+#include "common/request/refusal.h"
 #include "replica/output/json_get.h"
 
-static json_t *refuse(const char *code, json_t *message)
+/* "code" is the older name of "type". */
+static json_t *refuse(const char *type, json_t *message)
 {
-    return json_pack("{s:s, s:s, s:o}", "status", status_name(STATUS_ERROR), "code", code,
-                     "error", message);
+    return json_pack("{s:s, s:s, s:s, s:o}", "status", status_name(STATUS_ERROR), "code",
+                     type, "type", type, "error", message);
 }
 
 bool token_authenticate(struct control_view *view, const json_t *json, json_t **refusal)
 {
     view->token = conf_token_find(view->about.tokens, json_get_text(json, "token", ""));
     if (view->token == NULL)
-        *refusal = refuse("unauthorized", json_string("the token is wrong or revoked"));
+        *refusal = refuse(REFUSAL_TYPE_UNAUTHORIZED,
+                          json_string("the token is wrong or revoked"));
     return view->token != NULL;
 }
 
@@ -26,7 +29,7 @@ static bool has_right(const struct control_view *view, enum conf_right right,
         conf_token_allows(view->about.tokens, view->token, right, name, strlen(name)))
         return true;
     *refusal =
-        refuse("forbidden",
+        refuse(REFUSAL_TYPE_FORBIDDEN,
                json_sprintf("the token may not %s %s: see %s in [token %s] of tally.conf",
                             conf_right_names[right], name, conf_right_names[right],
                             view->token->name));

@@ -1,6 +1,6 @@
 /* replica/control/token_access.h: Authenticates and authorizes the requests that come from the
  * HTTP API process, which is not trusted. Each carries its client's secret in the member
- * "token". A refusal has the "code" "unauthorized" or "forbidden". No I/O. */
+ * "token". A refusal has the "type" "unauthorized" or "forbidden". No I/O. */
 #ifndef REPLICA_CONTROL_TOKEN_ACCESS_H
 #define REPLICA_CONTROL_TOKEN_ACCESS_H
 #include "replica/control/request_handler.h"

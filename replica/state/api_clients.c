@@ -22,11 +22,11 @@
 enum { BATCH_MAX = 64 };
 
 static const char read_timed_out[] =
-    "{\"status\":\"UNAVAILABLE\",\"error\":\"an earlier write of this connection timed out\"}";
+    "{\"status\":\"UNAVAILABLE\",\"error\":\"an earlier write of this connection timed out\",\"type\":\"unavailable\"}";
 static const char read_overloaded[] =
-    "{\"status\":\"UNAVAILABLE\",\"error\":\"too many requests are waiting\"}";
+    "{\"status\":\"UNAVAILABLE\",\"error\":\"too many requests are waiting\",\"type\":\"unavailable\"}";
 static const char read_out_of_memory[] =
-    "{\"status\":\"UNAVAILABLE\",\"error\":\"the node is out of memory\"}";
+    "{\"status\":\"UNAVAILABLE\",\"error\":\"the node is out of memory\",\"type\":\"no_space\"}";
 
 /* A write request that has not completed yet, or a queued read. */
 struct waiting_request {

@@ -70,12 +70,15 @@ struct exchange {
     char target[];
 };
 
-/* Strips the scheme and authority from a target in absolute form (RFC 9112, 3.2.2). */
+/* Strips the scheme and authority from a target in absolute form (RFC 9112, 3.2.2).
+ * A generated client doubles the first slash if its base URL ends in one. */
 static const char *origin_form(const char *target)
 {
     const char *scheme_end = *target != '/' ? strstr(target, "://") : NULL;
 
-    return scheme_end != NULL ? scheme_end + 3 + strcspn(scheme_end + 3, "/?") : target;
+    if (scheme_end != NULL)
+        target = scheme_end + 3 + strcspn(scheme_end + 3, "/?");
+    return target + (strncmp(target, "//", 2) == 0);
 }
 
 /* The URI log callback is the only place where libmicrohttpd shows the undecoded target. */
@@ -142,6 +145,7 @@ static enum MHD_Result respond(const struct exchange *x, struct api_response r)
     if (response == NULL)
         return MHD_NO;
     add_header(response, r.status != NULL, "Tally-Status", r.status);
+    add_header(response, r.error_type[0] != '\0', "Tally-Error", r.error_type);
     /* A Basic challenge would make a browser open its login dialog over the console. */
     add_header(response, r.code == 401 && !x->request.is_bearer, "WWW-Authenticate",
                "Basic realm=\"Tally\"");
@@ -219,6 +223,23 @@ static const char *header(const struct exchange *x, const char *name)
     return MHD_lookup_connection_value(x->connection, MHD_HEADER_KIND, name);
 }
 
+static enum MHD_Result add_precondition(void *arg, enum MHD_ValueKind kind,
+                                        const char *name, const char *value)
+{
+    (void)kind;
+    *(unsigned *)arg |= api_precondition_of(name, value != NULL ? value : "");
+    return MHD_YES;
+}
+
+static unsigned preconditions(const struct exchange *x)
+{
+    unsigned found = 0;
+
+    (void)MHD_get_connection_values(x->connection, MHD_HEADER_KIND, add_precondition,
+                                    &found);
+    return found;
+}
+
 static const struct web_file *find_file(const char *method, const char *url)
 {
     if (strcmp(method, "GET") == 0 || strcmp(method, "HEAD") == 0)
@@ -238,6 +259,7 @@ static enum MHD_Result handle(struct exchange *x, const char *method, const char
                                   .host = header(x, "Host"),
                                   .origin = header(x, "Origin"),
                                   .fetch_site = header(x, "Sec-Fetch-Site"),
+                                  .preconditions = preconditions(x),
                                   .body = x->body != NULL ? x->body : "",
                                   .body_len = x->body_len};
     const struct web_file *file = find_file(method, origin_form(url));

@@ -2,11 +2,11 @@
 
 #include <sodium.h>
 #include <stdio.h>
-#include <stdlib.h>
 #include <string.h>
 #include <strings.h>
 
 #include "common/request/verb.h"
+#include "server/api/options.h"
 
 /* What follows the path of a route: nothing, /NAME, or /NAME with an optional /KEY. */
 enum operands { NONE, NAME, NAME_AND_KEY };
@@ -43,7 +43,8 @@ static unsigned reject(struct api_request *request, unsigned code, const char *e
 /* ---- headers ---- */
 
 /* Browsers attach cached Basic credentials to requests that other sites make. Sec-Fetch-Site
- * takes precedence over Origin, because a proxy may have rewritten Host. */
+ * takes precedence over Origin, because a proxy may have rewritten Host. Browsers omit it
+ * over plain HTTP. They never attach a Bearer token by themselves, so that needs no check. */
 static bool is_cross_origin(const struct api_http *http)
 {
     const char *origin_host = http->origin != NULL ? strstr(http->origin, "://") : NULL;
@@ -51,6 +52,9 @@ static bool is_cross_origin(const struct api_http *http)
     if (http->fetch_site != NULL)
         return strcmp(http->fetch_site, "same-origin") != 0 &&
                strcmp(http->fetch_site, "none") != 0;
+    if (http->authorization != NULL &&
+        strncasecmp(http->authorization, "Bearer ", 7) == 0)
+        return false;
     return http->origin != NULL && (origin_host == NULL || http->host == NULL ||
                                     strcasecmp(origin_host + 3, http->host) != 0);
 }
@@ -89,142 +93,45 @@ static bool wants_plain_text(const struct api_http *http)
             strcasestr(http->accept, "json") == NULL);
 }
 
-/* ---- options ---- */
-
-/* Takes over `value`, which is NULL if it could not be decoded. */
-static unsigned add_member(struct api_request *request, json_t *call, const char *name,
-                           json_t *value)
+enum api_precondition api_precondition_of(const char *name, const char *value)
 {
-    if (name != NULL && json_object_get(call, name) != NULL) {
-        json_decref(value);
-        return reject(
-            request, 400,
-            "an option is given twice, or repeats a part of the path or a header");
-    }
-    if (json_object_set_new(call, name, value) != 0)
-        return reject(request, 400,
-                      "expected percent-encoded UTF-8 without NUL: write % as %25");
-    return 0;
+    if (strcasecmp(name, "If-None-Match") == 0)
+        return *value == '*' && value[1 + strspn(value + 1, " \t")] == '\0'
+                   ? API_IF_ABSENT
+                   : API_IF_CHANGED;
+    if (strcasecmp(name, "If-Modified-Since") == 0 || strcasecmp(name, "If-Range") == 0)
+        return API_IF_CHANGED;
+    return strcasecmp(name, "If") == 0 || strncasecmp(name, "If-", 3) == 0
+               ? API_IF_OTHER
+               : API_UNCONDITIONAL;
 }
 
-static unsigned add_members(struct api_request *request, json_t *call, json_t *object)
+/* Responses have no validators, so a cached copy is never current, and a read that
+ * revalidates one gets the full response (RFC 9110, 13.1.2 and 13.1.3). */
+static const char *add_preconditions(struct api_request *request, json_t *call,
+                                     const struct route *route, unsigned preconditions)
 {
-    unsigned code = 0;
-    const char *name;
-    json_t *value;
+    const bool is_put = strcmp(route->method, "PUT") == 0;
+    const unsigned supported = is_put ? API_IF_ABSENT
+                               : strcmp(route->method, "GET") == 0
+                                   ? API_IF_ABSENT | API_IF_CHANGED
+                                   : API_UNCONDITIONAL;
 
-    json_object_foreach(object, name, value)
-    {
-        if (code == 0)
-            code = add_member(request, call, name, json_incref(value));
-    }
-    return code;
-}
-
-/* Percent-decodes text into a JSON string. Returns NULL if it is malformed. In a form, "+"
- * is a space, except at the start: Asterisk's CURL() sends +4930123456 unescaped. */
-static json_t *decode(const char *text, size_t len, bool is_form)
-{
-    char *bytes = malloc(len + 1);
-    bool valid = bytes != NULL;
-    size_t used = 0;
-    json_t *string;
-
-    for (size_t i = 0; i < len && valid; i++, used++) {
-        bytes[used] = (char)(is_form && i > 0 && text[i] == '+' ? ' ' : text[i]);
-        if (text[i] == '%') {
-            valid = len - i > 2 && sodium_hex2bin((unsigned char *)&bytes[used], 1,
-                                                  &text[i + 1], 2, NULL, NULL, NULL) == 0;
-            i += 2;
-        }
-        valid = valid && bytes[used] != '\0';
-    }
-    string = valid ? json_stringn(bytes, used) : NULL;
-    free(bytes);
-    return string;
-}
-
-/* Gives a form field the JSON type of its option. Anything malformed stays a string, which
- * the state process then rejects. */
-static json_t *with_type(const char *name, json_t *string)
-{
-    const enum verb_option option = verb_find_option(name, strlen(name));
-    const bool is_number = strcmp(name, "wait") == 0 || strcmp(name, "limit") == 0 ||
-                           (option != VERB_OPTIONS && verb_options[option].is_number);
-    const bool is_flag = strcmp(name, "all") == 0 || strcmp(name, "distinct") == 0;
-    json_t *value = string != NULL && (is_number || is_flag)
-                        ? json_loads(json_string_value(string), JSON_DECODE_ANY, NULL)
-                        : NULL;
-
-    if (value == NULL)
-        return string;
-    json_decref(string);
-    return value;
-}
-
-static unsigned add_field(struct api_request *request, json_t *call, const char *field,
-                          size_t len)
-{
-    const size_t name_len = strcspn(field, "=&");
-    json_t *name, *value;
-    unsigned code;
-
-    if (name_len == len)
-        return reject(request, 400, "expected options as NAME=VALUE, or a JSON object");
-    name = decode(field, name_len, true);
-    value = decode(field + name_len + 1, len - name_len - 1, true);
-    code = add_member(request, call, json_string_value(name),
-                      name != NULL ? with_type(json_string_value(name), value) : value);
-    json_decref(name);
-    return code;
-}
-
-static unsigned add_form(struct api_request *request, json_t *call, const char *form)
-{
-    unsigned code = 0;
-
-    for (form += strspn(form, "&"); *form != '\0' && code == 0;
-         form += strspn(form, "&")) {
-        const size_t len = strcspn(form, "&");
-
-        if (strncmp(form, "format=", 7) != 0)
-            code = add_field(request, call, form, len);
-        else if (len != strlen("format=text") || strncmp(form, "format=text", len) != 0)
-            code = reject(request, 400, "format: expected text; the default is JSON");
-        else
-            request->plain_text = true;
-        form += len;
-    }
-    return code;
-}
-
-/* Content-Type is ignored, because CURL() and curl -d label JSON as a form. */
-static unsigned add_body(struct api_request *request, json_t *call,
-                         const struct api_http *http)
-{
-    json_t *object;
-    unsigned code;
-
-    if (strlen(http->body) != http->body_len)
-        return reject(request, 400, "the body contains a NUL byte: expected UTF-8");
-    if (http->body[strspn(http->body, " \t\r\n")] != '{')
-        return add_form(request, call, http->body);
-    object = json_loads(http->body, JSON_REJECT_DUPLICATES, NULL);
-    if (object == NULL)
-        return reject(request, 400,
-                      "the body is not valid JSON in UTF-8, or has a duplicate member");
-    code = add_members(request, call, object);
-    json_decref(object);
-    return code;
+    if ((preconditions & ~supported) != 0)
+        return "this precondition is not supported: use If-None-Match: * to create a note "
+               "with PUT, the option \"if\" to compare its value, or \"max\" to limit a count";
+    request->if_absent = (preconditions & API_IF_ABSENT) != 0;
+    return is_put && request->if_absent ? api_options_add(call, "if", json_string(""))
+                                        : NULL;
 }
 
 /* The header may be a quoted string, as the IETF's draft specifies, or bare. */
-static unsigned add_id(struct api_request *request, json_t *call, const char *key)
+static const char *add_id(json_t *call, const char *key)
 {
     const size_t len = strlen(key);
     const size_t quotes = len >= 2 && key[0] == '"' && key[len - 1] == '"';
 
-    return add_member(request, call, "id", json_stringn(key + quotes, len - 2 * quotes));
+    return api_options_add(call, "id", json_stringn(key + quotes, len - 2 * quotes));
 }
 
 /* ---- routes ---- */
@@ -260,17 +167,32 @@ static const struct route *find_route(const struct api_http *http, char *allow)
 
 /* The key is the rest of the path, and may contain slashes. An empty key is passed on and
  * rejected, so that a withheld number does not select the global note. */
-static unsigned add_operands(struct api_request *request, json_t *call,
-                             const struct verb_spec *verb, const char *name)
+static const char *add_operands(json_t *call, const struct verb_spec *verb,
+                                const char *name)
 {
     const size_t len = strcspn(name, "/?");
     const char *key = name + len + 1;
-    unsigned code =
-        add_member(request, call, verb->name_member, decode(name, len, false));
+    const char *error =
+        api_options_add(call, verb->name_member, api_options_decode(name, len));
 
-    if (code != 0 || name[len] != '/')
-        return code;
-    return add_member(request, call, "of", decode(key, strcspn(key, "?"), false));
+    if (error != NULL || name[len] != '/')
+        return error;
+    return api_options_add(call, "of", api_options_decode(key, strcspn(key, "?")));
+}
+
+/* A note's own "for" and "wait" override those of its batch. */
+static unsigned add_note(struct api_request *request, json_t *call, json_t *note)
+{
+    const char *error;
+
+    if (!json_is_object(note))
+        return reject(request, 400, "\"notes\": expected objects");
+    if (json_object_get(note, "for") != NULL)
+        json_object_del(call, "for");
+    if (json_object_get(note, "wait") != NULL)
+        json_object_del(call, "wait");
+    error = api_options_add_object(call, note);
+    return error != NULL ? reject(request, 400, error) : 0;
 }
 
 /* Makes one call for each element of "notes". The other options apply to all of them. */
@@ -296,10 +218,8 @@ static unsigned split_batch(struct api_request *request, json_t *common)
             json_object_set_new(call, "id", json_sprintf("%s#%zu", id, i));
         if (json_array_append_new(request->calls, call) != 0)
             code = reject(request, 503, "out of memory");
-        else if (!json_is_object(note))
-            code = reject(request, 400, "\"notes\": expected objects");
         else
-            code = add_members(request, call, note);
+            code = add_note(request, call, note);
     }
     json_decref(notes);
     return code;
@@ -310,19 +230,20 @@ static unsigned build_calls(struct api_request *request, json_t *call,
 {
     const char *query = strchr(http->target, '?');
     const struct verb_spec *verb = &verb_specs[route->verb];
-    unsigned code = 0;
+    const char *error = add_preconditions(request, call, route, http->preconditions);
 
-    if (route->operands != NONE)
-        code = add_operands(request, call, verb, http->target + strlen(route->path) + 1);
-    if (code == 0 && query != NULL)
-        code = add_form(request, call, query + 1);
-    if (code == 0)
-        code = add_body(request, call, http);
-    if (code == 0 && http->idempotency_key != NULL && route->operands != NONE &&
+    if (error == NULL && route->operands != NONE)
+        error = add_operands(call, verb, http->target + strlen(route->path) + 1);
+    if (error == NULL && query != NULL)
+        error = api_options_add_form(call, query + 1);
+    if (error == NULL)
+        error = api_options_add_body(call, http->body, http->body_len);
+    if (error == NULL && http->idempotency_key != NULL && route->operands != NONE &&
         verb_accepts(verb, VERB_IN_API, VERB_OPTION_ID))
-        code = add_id(request, call, http->idempotency_key);
-    if (code != 0)
-        return code;
+        error = add_id(call, http->idempotency_key);
+    request->plain_text |= json_object_del(call, "format") == 0;
+    if (error != NULL)
+        return reject(request, 400, error);
     if (route->kind == API_BATCH)
         return split_batch(request, call);
     return json_array_append(request->calls, call) == 0

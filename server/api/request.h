@@ -14,12 +14,24 @@ enum {
     API_ALLOW_SIZE = 48,
 };
 
+/* The kinds of conditional headers (RFC 9110, 13.1), as bits. */
+enum api_precondition {
+    API_UNCONDITIONAL = 0,
+    API_IF_ABSENT = 1,  /* If-None-Match: * */
+    API_IF_CHANGED = 2, /* revalidation of a cached copy */
+    API_IF_OTHER = 4,
+};
+
+/* Classifies a request header. */
+enum api_precondition api_precondition_of(const char *name, const char *value);
+
 /* An HTTP request as it was received. A header is NULL if it is absent. */
 struct api_http {
     const char *method;
     const char *target; /* path and query, still percent-encoded */
     const char *authorization, *idempotency_key, *accept, *host, *origin, *fetch_site;
-    const char *body; /* followed by a NUL; unused if it is too long */
+    unsigned preconditions; /* the union of api_precondition_of() over all headers */
+    const char *body;       /* followed by a NUL; unused if it is too long */
     size_t body_len;
 };
 
@@ -29,6 +41,7 @@ struct api_request {
     enum api_kind kind;
     bool plain_text; /* the client wants a bare value, and errors without a body */
     bool is_bearer;  /* the client used the Bearer scheme */
+    bool if_absent;  /* the request has If-None-Match: * */
     char secret[API_SECRET_MAX + 1];
     /* The array of requests for the state process. It has one element, except in a batch. */
     json_t *calls;

@@ -1,9 +1,10 @@
 #include "server/api/response.h"
 
 #include <microhttpd.h>
+#include <stdio.h>
 #include <string.h>
 
-#include "common/request/msg.h"
+#include "common/request/refusal.h"
 #include "replica/output/json_get.h"
 
 #define TEXT_TYPE "text/plain; charset=utf-8"
@@ -18,15 +19,38 @@ static unsigned error_code(const json_t *result)
     static const struct {
         const char *member, *value;
         unsigned code;
-    } codes[] = {{"code", "unauthorized", 401}, {"code", "forbidden", 403},
-                 {"code", "not_found", 404},    {"code", "id_reused", 422},
-                 {"status", "DENIED", 409},     {"status", "UNAVAILABLE", 503},
+    } codes[] = {{"type", REFUSAL_TYPE_UNAUTHORIZED, 401},
+                 {"type", REFUSAL_TYPE_FORBIDDEN, 403},
+                 {"type", REFUSAL_TYPE_NOT_FOUND, 404},
+                 {"type", REFUSAL_TYPE_ID_REUSED, 422},
+                 {"status", "DENIED", 409},
+                 {"status", "UNAVAILABLE", 503},
                  {"status", "UNKNOWN", 504}};
 
     for (size_t i = 0; i < sizeof codes / sizeof *codes; i++)
         if (has_member(result, codes[i].member, codes[i].value))
             return codes[i].code;
     return 400;
+}
+
+/* Returns the type of an error that the API process has found itself. */
+static const char *type_of_code(unsigned code)
+{
+    static const struct {
+        unsigned code;
+        const char *type;
+    } types[] = {{401, REFUSAL_TYPE_UNAUTHORIZED},
+                 {403, REFUSAL_TYPE_FORBIDDEN},
+                 {404, "no_route"},
+                 {405, "no_route"},
+                 {413, REFUSAL_TYPE_TOO_LARGE},
+                 {429, "too_many_logins"},
+                 {503, REFUSAL_TYPE_UNAVAILABLE}};
+
+    for (size_t i = 0; i < sizeof types / sizeof *types; i++)
+        if (types[i].code == code)
+            return types[i].type;
+    return REFUSAL_TYPE_INVALID;
 }
 
 /* Takes over `body`. */
@@ -40,27 +64,34 @@ static struct api_response with_json(struct api_response response, json_t *body)
 struct api_response api_problem(const struct api_request *request, unsigned code,
                                 const char *error, const json_t *more)
 {
-    const char *status = status_name(code == 409   ? STATUS_DENIED
-                                     : code == 503 ? STATUS_UNAVAILABLE
-                                     : code == 504 ? STATUS_UNKNOWN
-                                                   : STATUS_ERROR);
+    const char *status = status_name(code == 409 || code == 412 ? STATUS_DENIED
+                                     : code == 503              ? STATUS_UNAVAILABLE
+                                     : code == 504              ? STATUS_UNKNOWN
+                                                                : STATUS_ERROR);
+    const char *type = json_get_text(more, "type", type_of_code(code));
+    struct api_response response = {
+        .code = code, .type = "application/problem+json", .status = status};
 
+    snprintf(response.error_type, sizeof response.error_type, "%s", type);
     /* Asterisk's CURL() would return an error's body as the value. */
-    if (request->plain_text)
-        return (struct api_response){code, TEXT_TYPE, status, strdup("")};
-    return with_json(
-        (struct api_response){code, "application/problem+json", status, NULL},
-        json_pack("{s:s, s:i, s:s, s:s, s:O*, s:O*, s:O*}", "title",
-                  MHD_get_reason_phrase_for(code), "status", (int)code, "detail", error,
-                  "tally_status", status, "value", json_object_get(more, "value"),
-                  "written", json_object_get(more, "written"), "results",
-                  json_object_get(more, "results")));
+    if (request->plain_text) {
+        response.type = TEXT_TYPE;
+        response.body = strdup("");
+        return response;
+    }
+    return with_json(response,
+                     json_pack("{s:s, s:s, s:i, s:s, s:s, s:O*, s:O*, s:O*}", "type",
+                               type, "title", MHD_get_reason_phrase_for(code), "status",
+                               (int)code, "detail", error, "tally_status", status,
+                               "value", json_object_get(more, "value"), "written",
+                               json_object_get(more, "written"), "results",
+                               json_object_get(more, "results")));
 }
 
 static struct api_response success(const struct api_request *request, json_t *result)
 {
     static const char *const members[] = {"value", "number", "total", "written"};
-    struct api_response response = {200, "application/json", NULL, NULL};
+    struct api_response response = {.code = 200, .type = "application/json"};
 
     if (request->kind == API_WRITE || request->kind == API_BATCH)
         response.status = status_name(
@@ -79,31 +110,55 @@ static struct api_response success(const struct api_request *request, json_t *re
     return with_json(response, json_incref(result));
 }
 
+/* Reports how much of a batch was written, and why the note at index `failed` was not. */
+static struct api_response batch_problem(const struct api_request *request,
+                                         json_t *results, size_t written, size_t failed)
+{
+    const json_t *failure = json_array_get(results, failed);
+    const char *cause = json_get_text(failure, "error", "");
+    const size_t prefix_len = strlen(REFUSAL_NOT_WRITTEN_TEXT);
+    struct api_response response;
+    json_t *problem;
+
+    if (strncmp(cause, REFUSAL_NOT_WRITTEN_TEXT, prefix_len) == 0)
+        cause += prefix_len;
+    problem = json_pack(
+        "{s:s*, s:o, s:I, s:O}", "type",
+        written > 0 ? "partial_batch" : json_get_text(failure, "type", NULL), "detail",
+        json_sprintf("wrote %s%zu of %zu notes; notes[%zu]: %s",
+                     has_member(failure, "status", "UNKNOWN") ? "at least " : "", written,
+                     json_array_size(results), failed, cause),
+        "written", (json_int_t)written, "results", results);
+    response = api_problem(request, error_code(failure),
+                           json_get_text(problem, "detail", ""), problem);
+    json_decref(problem);
+    return response;
+}
+
 /* A batch succeeds only if all its notes do. An unknown outcome takes precedence over other
  * failures, because the client has to retry. */
 static struct api_response batch_response(const struct api_request *request,
                                           json_t *results)
 {
-    json_t *result, *failure = NULL, *summary;
+    json_t *result, *summary;
     enum status status = STATUS_FINAL;
     struct api_response response;
-    json_int_t written = 0;
-    size_t i;
+    size_t i, written = 0, failed = SIZE_MAX;
 
     json_array_foreach(results, i, result)
     {
         if (json_object_get(result, "error") == NULL)
             written++;
-        else if (failure == NULL || has_member(result, "status", "UNKNOWN"))
-            failure = result;
+        else if (failed == SIZE_MAX || has_member(result, "status", "UNKNOWN"))
+            failed = i;
         if (has_member(result, "status", "PROVISIONAL"))
             status = STATUS_PROVISIONAL;
     }
-    summary = json_pack("{s:s, s:I, s:O*}", "status", status_name(status), "written",
-                        written, "results", failure != NULL ? results : NULL);
-    response = failure != NULL ? api_problem(request, error_code(failure),
-                                             json_get_text(failure, "error", ""), summary)
-                               : success(request, summary);
+    if (failed != SIZE_MAX)
+        return batch_problem(request, results, written, failed);
+    summary = json_pack("{s:s, s:I}", "status", status_name(status), "written",
+                        (json_int_t)written);
+    response = success(request, summary);
     json_decref(summary);
     return response;
 }
@@ -112,7 +167,8 @@ static struct api_response batch_response(const struct api_request *request,
 static json_t *substitute(bool may_have_written)
 {
     return json_pack(
-        "{s:s, s:s}", "status", may_have_written ? "UNKNOWN" : "UNAVAILABLE", "error",
+        "{s:s, s:s, s:s}", "status", may_have_written ? "UNKNOWN" : "UNAVAILABLE", "type",
+        may_have_written ? REFUSAL_TYPE_UNKNOWN : REFUSAL_TYPE_UNAVAILABLE, "error",
         may_have_written
             ? "the state process did not respond, and may have done this: "
               "send the same request again"
@@ -136,10 +192,19 @@ struct api_response api_response_build(const struct api_request *request, json_t
         return batch_response(request, results);
     result = json_array_get(results, 0);
     if (json_object_get(result, "error") != NULL)
-        return api_problem(request, error_code(result),
+        return api_problem(request,
+                           request->if_absent &&
+                                   has_member(result, "type", REFUSAL_TYPE_MISMATCH)
+                               ? 412
+                               : error_code(result),
                            json_get_text(result, "error", ""), result);
-    if (!writes && json_is_null(json_object_get(result, "value")))
+    if (!writes && json_is_null(json_object_get(result, "value"))) {
+        json_object_clear(result);
+        json_object_set_new(result, "type", json_string(REFUSAL_TYPE_NOT_FOUND));
         return api_problem(request, 404, "no note is stored under this name and key",
-                           NULL);
+                           result);
+    }
+    if (!writes && request->if_absent)
+        return (struct api_response){.code = 304, .type = TEXT_TYPE, .body = strdup("")};
     return success(request, result);
 }

@@ -1,6 +1,7 @@
 /* tests/fuzz/fuzz_http_api.c: The translation of HTTP requests and responses. The input has
- * one line for each member of struct api_http, where an empty header is absent, then a line
- * with the state process's response, then the body. */
+ * one line for each member of struct api_http, where an empty header is absent and a
+ * precondition takes two lines, name and value. Then come a line
+ * with the state process's response, and the body. */
 #include <stdint.h>
 #include <stdlib.h>
 #include <string.h>
@@ -73,7 +74,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     struct api_response response;
     struct api_request request;
     struct api_http http;
-    const char *result;
+    const char *condition, *result;
     unsigned code;
 
     require(text != NULL);
@@ -86,6 +87,8 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     http.host = next_header(&rest);
     http.origin = next_header(&rest);
     http.fetch_site = next_header(&rest);
+    condition = next_line(&rest);
+    http.preconditions = api_precondition_of(condition, next_line(&rest));
     result = next_line(&rest);
     http.body = rest;
     http.body_len = size - (size_t)(rest - text);

@@ -23,6 +23,7 @@ static void print_json(const struct count_args *args, const json_t *response,
 
     json_object_update(json, (json_t *)response);
     json_object_del(json, "code");
+    json_object_del(json, "type");
     json_object_set_new(json, "status", json_string(status));
     ctl_print_json_new(json);
 }

@@ -43,7 +43,7 @@ export const sentence = text => text.replace(/^"(\w+)":/, (_, option) => option 
  * @returns {Promise<any>}
  */
 export async function request(method, path, query = {}, body = undefined) {
-    // URLSearchParams would encode a leading space as +, which the API reads as a plus sign.
+    // URLSearchParams would encode a leading space as +, which the API reads as a plus sign before a phone number.
     const fields = Object.entries(query).filter(([, value]) => value)
         .map(([name, value]) => `${name}=${encodeURIComponent(String(value))}`);
     const headers = new Headers({Authorization: `Bearer ${session.secret}`});

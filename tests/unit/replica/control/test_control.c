@@ -124,19 +124,22 @@ Test(control, get_gives_the_total)
 
 Test(control, get_of_a_counter_that_does_not_exist_says_so_and_names_the_nearest)
 {
-    expect("{\"do\": \"get\", \"name\": \"tickets\"}",
-           "{\"error\":\"nothing was ever counted under the name tickets\"}");
+    expect(
+        "{\"do\": \"get\", \"name\": \"tickets\"}",
+        "{\"error\":\"nothing was ever counted under the name tickets\",\"type\":\"not_found\"}");
     node_folder_count(&folder, "tickets", 1, "");
     expect("{\"do\": \"get\", \"name\": \"ticket\"}",
            "{\"error\":\"nothing was ever counted under the name ticket: did you mean "
-           "tickets?\"}");
+           "tickets?\",\"type\":\"not_found\"}");
     expect("{\"do\": \"get\", \"name\": \"ticketss\"}",
            "{\"error\":\"nothing was ever counted under the name ticketss: did you mean "
-           "tickets?\"}");
-    expect("{\"do\": \"get\", \"name\": \"a b\"}",
-           "{\"error\":\"expected a counter name: 1 to 64 letters, digits and ._-\"}");
-    expect("{\"do\": \"get\"}",
-           "{\"error\":\"expected a counter name: 1 to 64 letters, digits and ._-\"}");
+           "tickets?\",\"type\":\"not_found\"}");
+    expect(
+        "{\"do\": \"get\", \"name\": \"a b\"}",
+        "{\"error\":\"expected a counter name: 1 to 64 letters, digits and ._-\",\"type\":\"invalid_request\"}");
+    expect(
+        "{\"do\": \"get\"}",
+        "{\"error\":\"expected a counter name: 1 to 64 letters, digits and ._-\",\"type\":\"invalid_request\"}");
 }
 
 Test(control, counters_come_in_order_and_in_pages)
@@ -168,14 +171,18 @@ Test(control, counters_come_in_order_and_in_pages)
         "{\"counters\":[{\"name\":\"vote-10\",\"total\":4}],\"more\":true,\"last\":\"vote-10\"}");
     expect("{\"do\": \"counters\", \"prefix\": \"w\"}",
            "{\"counters\":[],\"more\":false}");
-    expect("{\"do\": \"counters\", \"limit\": 0}",
-           "{\"error\":\"expected a limit from 1 to 1000\"}");
-    expect("{\"do\": \"counters\", \"limit\": 1001}",
-           "{\"error\":\"expected a limit from 1 to 1000\"}");
-    expect("{\"do\": \"counters\", \"limit\": \"many\"}",
-           "{\"error\":\"expected a limit from 1 to 1000\"}");
-    expect("{\"do\": \"counters\", \"after\": 7}",
-           "{\"error\":\"expected strings of at most 64 bytes as prefix and after\"}");
+    expect(
+        "{\"do\": \"counters\", \"limit\": 0}",
+        "{\"error\":\"expected a limit from 1 to 1000\",\"type\":\"invalid_request\"}");
+    expect(
+        "{\"do\": \"counters\", \"limit\": 1001}",
+        "{\"error\":\"expected a limit from 1 to 1000\",\"type\":\"invalid_request\"}");
+    expect(
+        "{\"do\": \"counters\", \"limit\": \"many\"}",
+        "{\"error\":\"expected a limit from 1 to 1000\",\"type\":\"invalid_request\"}");
+    expect(
+        "{\"do\": \"counters\", \"after\": 7}",
+        "{\"error\":\"expected strings of at most 64 bytes as prefix and after\",\"type\":\"invalid_request\"}");
 }
 
 Test(control, counters_are_told_by_their_names_and_unknown_ones_left_out)
@@ -189,7 +196,7 @@ Test(control, counters_are_told_by_their_names_and_unknown_ones_left_out)
            "{\"counters\":[{\"name\":\"b\",\"total\":1},{\"name\":\"a\",\"total\":-2}],"
            "\"more\":false}");
     expect("{\"do\": \"counters\", \"names\": \"b\"}",
-           "{\"error\":\"expected at most 500 names\"}");
+           "{\"error\":\"expected at most 500 names\",\"type\":\"invalid_request\"}");
     for (int i = 0; i < CONTROL_NAMES_MAX; i++) {
         snprintf(name, sizeof name, "%064d", i);
         json_array_append_new(names, json_string(name));
@@ -253,8 +260,9 @@ Test(control, a_count_that_is_not_durable_yet_is_not_seen)
 
     cr_assert_eq(node_count(folder.node, &req, 1, (struct node_time){1, 1}), ERR_OK);
     expect("{\"do\": \"counters\"}", "{\"counters\":[],\"more\":false}");
-    expect("{\"do\": \"get\", \"name\": \"hits\"}",
-           "{\"error\":\"nothing was ever counted under the name hits\"}");
+    expect(
+        "{\"do\": \"get\", \"name\": \"hits\"}",
+        "{\"error\":\"nothing was ever counted under the name hits\",\"type\":\"not_found\"}");
     cr_assert_eq(node_commit(folder.node, (struct node_time){1, 1}), ERR_OK);
     expect("{\"do\": \"get\", \"name\": \"hits\"}", "{\"name\":\"hits\",\"total\":1}");
 }
@@ -329,8 +337,9 @@ Test(control,
 {
     node_folder_count(&folder, "hits", 1, "");
     node_folder_count(&folder, "old", 1, "");
-    expect("{\"do\": \"retire\", \"name\": \"old\"}",
-           "{\"error\":\"the node is not running: nothing was changed\"}");
+    expect(
+        "{\"do\": \"retire\", \"name\": \"old\"}",
+        "{\"error\":\"the node is not running: nothing was changed\",\"type\":\"invalid_request\"}");
     about.retire.run = run_retire;
     expect("{\"do\": \"retire\", \"name\": \"old\", \"reason\": \"why\"}",
            "{\"name\":\"old\",\"total\":1,\"retired\":true,\"changed\":true}");
@@ -338,7 +347,7 @@ Test(control,
            "{\"name\":\"old\",\"total\":1,\"retired\":true,\"changed\":false}");
     expect(
         "{\"do\": \"retire\", \"name\": \"olt\"}",
-        "{\"error\":\"nothing was ever counted under the name olt: did you mean old?\"}");
+        "{\"error\":\"nothing was ever counted under the name olt: did you mean old?\",\"type\":\"not_found\"}");
     expect("{\"do\": \"counters\"}",
            "{\"counters\":[{\"name\":\"hits\",\"total\":1}],\"more\":false}");
     expect(
@@ -369,8 +378,9 @@ Test(control, who_closes_a_vote_before_the_log_has_its_first_file_is_to_ask_agai
     folder.made = eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK);
     node_folder_begin(&folder);
     about.close.run = run_close;
-    expect("{\"do\": \"close\", \"name\": \"song\"}",
-           "{\"error\":\"the log is starting a new segment: try again\",\"again\":true}");
+    expect(
+        "{\"do\": \"close\", \"name\": \"song\"}",
+        "{\"error\":\"the log is starting a new segment: try again\",\"again\":true,\"type\":\"unavailable\"}");
     node_folder_settle(&folder);
     expect(
         "{\"do\": \"close\", \"name\": \"song\"}",
@@ -418,11 +428,12 @@ Test(control, a_request_that_makes_no_sense_is_answered_with_a_sentence)
     }
     expect(
         "{\"do\": \"dance\"}",
-        "{\"error\":\"unknown request: it is misspelled, or the client and the node are different versions\"}");
-    expect("{\"do\": \"get\", \"nmae\": \"hits\"}",
-           "{\"error\":\"get does not take \\\"nmae\\\": did you mean \\\"name\\\"?\"}");
+        "{\"error\":\"unknown request: it is misspelled, or the client and the node are different versions\",\"type\":\"invalid_request\"}");
+    expect(
+        "{\"do\": \"get\", \"nmae\": \"hits\"}",
+        "{\"error\":\"get does not take \\\"nmae\\\": did you mean \\\"name\\\"?\",\"type\":\"invalid_request\"}");
     expect("{\"do\": \"get\", \"x\": \"hits\"}",
-           "{\"error\":\"get does not take \\\"x\\\"\"}");
+           "{\"error\":\"get does not take \\\"x\\\"\",\"type\":\"invalid_request\"}");
 }
 
 /* ---- count ---- */

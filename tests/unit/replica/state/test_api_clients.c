@@ -233,14 +233,14 @@ Test(programs, a_timeout_gives_unavailable_if_queued_and_unknown_if_submitted)
     folder.now_ms += 1000;
     cr_expect_eq(write_queue_expire(&queue, folder.now_ms), UINT64_MAX);
     expect_response(
-        "{\"status\":\"UNAVAILABLE\",\"error\":\"nothing was counted: the state process did not accept the request in time; try again\"}");
+        "{\"status\":\"UNAVAILABLE\",\"error\":\"nothing was counted: the state process did not accept the request in time; try again\",\"type\":\"unavailable\"}");
     cr_expect(write_queue_is_empty(&queue));
     send_request(COUNT("a"));
     run_loop(true);
     folder.now_ms += 1000;
     cr_expect_eq(api_clients_expire(programs, folder.now_ms), UINT64_MAX);
     expect_response(
-        "{\"status\":\"UNKNOWN\",\"error\":\"it is not yet known whether this was counted: retry with the same id, which counts at most once\"}");
+        "{\"status\":\"UNKNOWN\",\"error\":\"it is not yet known whether this was counted: retry with the same id, which counts at most once\",\"type\":\"unknown_outcome\"}");
     cr_assert_eq(node_commit(folder.node, now()), ERR_OK);
     expect_no_response();
     cr_expect_eq(total(), 1);
@@ -289,5 +289,5 @@ Test(programs, a_read_times_out_with_the_queued_write_before_it)
     write_queue_expire(&queue, folder.now_ms + 1000);
     /* The client discards responses to all but its latest request. */
     expect_response(
-        "{\"status\":\"UNAVAILABLE\",\"error\":\"an earlier write of this connection timed out\"}");
+        "{\"status\":\"UNAVAILABLE\",\"error\":\"an earlier write of this connection timed out\",\"type\":\"unavailable\"}");
 }

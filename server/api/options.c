@@ -1,0 +1,224 @@
+#include "server/api/options.h"
+
+#include <sodium.h>
+#include <stdlib.h>
+#include <string.h>
+#include <strings.h>
+
+#include "common/request/verb.h"
+#include "server/api/multipart.h"
+
+#define DIGITS "0123456789"
+
+/* ---- types ---- */
+
+static bool is_number_option(const char *name)
+{
+    const enum verb_option option = verb_find_option(name, strlen(name));
+
+    return strcmp(name, "wait") == 0 || strcmp(name, "limit") == 0 ||
+           (option != VERB_OPTIONS && verb_options[option].is_number);
+}
+
+/* Python encodes a boolean as True or False, and PHP as 1 or 0. */
+static json_t *parse_flag(const char *text)
+{
+    if (strcasecmp(text, "true") == 0 || strcmp(text, "1") == 0)
+        return json_true();
+    return strcasecmp(text, "false") == 0 || strcmp(text, "0") == 0 ? json_false() : NULL;
+}
+
+/* Does not take over `value`. A malformed number stays a string, which the state process
+ * rejects. */
+static const char *add_typed(json_t *call, const char *name, json_t *value)
+{
+    const char *text = json_is_string(value) ? json_string_value(value) : "";
+    json_t *typed = NULL;
+
+    if (name == NULL || value == NULL)
+        return "expected UTF-8 without NUL; in a URL or form, write % as %25";
+    if (strcmp(name, "format") == 0) {
+        if (strcmp(text, "text") != 0)
+            return "format: expected text; the default is JSON";
+    } else if (json_object_get(call, name) != NULL) {
+        return "an option is given twice, or repeats a part of the path or a header";
+    } else if (strcmp(name, "all") == 0 || strcmp(name, "distinct") == 0) {
+        typed = parse_flag(text);
+        if (typed == NULL)
+            return "\"all\" and \"distinct\": expected true or false";
+    } else if (is_number_option(name)) {
+        typed = json_loads(text, JSON_DECODE_ANY, NULL);
+    }
+    return json_object_set_new(call, name, typed != NULL ? typed : json_incref(value)) ==
+                   0
+               ? NULL
+               : "out of memory";
+}
+
+const char *api_options_add(json_t *call, const char *name, json_t *value)
+{
+    const char *error = add_typed(call, name, value);
+
+    json_decref(value);
+    return error;
+}
+
+/* ---- forms ---- */
+
+static json_t *decode(const char *text, size_t len, bool plus_is_space)
+{
+    char *bytes = malloc(len + 1);
+    bool valid = bytes != NULL;
+    size_t used = 0;
+    json_t *string;
+
+    for (size_t i = 0; i < len && valid; i++, used++) {
+        bytes[used] = (char)(plus_is_space && text[i] == '+' ? ' ' : text[i]);
+        if (text[i] == '%') {
+            valid = len - i > 2 && sodium_hex2bin((unsigned char *)&bytes[used], 1,
+                                                  &text[i + 1], 2, NULL, NULL, NULL) == 0;
+            i += 2;
+        }
+        valid = valid && bytes[used] != '\0';
+    }
+    string = valid ? json_stringn(bytes, used) : NULL;
+    free(bytes);
+    return string;
+}
+
+json_t *api_options_decode(const char *text, size_t len)
+{
+    return decode(text, len, false);
+}
+
+/* Returns true for a whole international number such as +4930123456, which Asterisk's
+ * CURL() sends unescaped, or a prefix such as +49900*. Any other "+" encodes a space. */
+static bool is_international(const char *text, size_t len)
+{
+    enum { DIGITS_MIN = 8, DIGITS_MAX = 15 };
+    const size_t digits = *text == '+' && text[1] != '0' ? strspn(text + 1, DIGITS) : 0;
+
+    if (digits > 0 && len == digits + 2)
+        return text[len - 1] == '*';
+    return len == digits + 1 && digits >= DIGITS_MIN && digits <= DIGITS_MAX;
+}
+
+/* Takes over `name` and `value`. */
+static const char *add_field(json_t *call, json_t *name, json_t *value)
+{
+    const char *error = api_options_add(call, json_string_value(name), value);
+
+    json_decref(name);
+    return error;
+}
+
+const char *api_options_add_form(json_t *call, const char *form)
+{
+    const char *error = NULL;
+
+    for (form += strspn(form, "&"); *form != '\0' && error == NULL;
+         form += strspn(form, "&")) {
+        const size_t name_len = strcspn(form, "=&");
+        const char *value = form + name_len + 1;
+        size_t len;
+
+        if (form[name_len] != '=')
+            return "expected options as NAME=VALUE, or a JSON object";
+        len = strcspn(value, "&");
+        error = add_field(call, decode(form, name_len, true),
+                          decode(value, len, !is_international(value, len)));
+        form = value + len;
+    }
+    return error;
+}
+
+static const char *add_multipart(json_t *call, const char *body)
+{
+    const char *cursor = body;
+    struct multipart_field field;
+    enum err err;
+
+    while ((err = multipart_next(body, &cursor, &field)) == ERR_OK) {
+        const char *error = add_field(call, json_stringn(field.name, field.name_len),
+                                      json_stringn(field.value, field.value_len));
+
+        if (error != NULL)
+            return error;
+    }
+    return err == ERR_NOT_FOUND
+               ? NULL
+               : "the multipart form is truncated, or has a part without a name or with a transfer encoding";
+}
+
+/* ---- JSON ---- */
+
+/* Copies valid JSON, and turns its numbers and booleans into strings. A number thus keeps
+ * its spelling, which conversion to a double would lose. The caller frees the copy. */
+static char *quote_scalars(const char *json)
+{
+    char *copy = malloc(3 * strlen(json) + 1), *out = copy;
+    bool in_string = false;
+
+    if (copy == NULL)
+        return NULL;
+    while (*json != '\0') {
+        const bool is_scalar = !in_string && strchr("-tf" DIGITS, *json) != NULL;
+        const size_t len = is_scalar       ? strcspn(json, ",]} \t\r\n")
+                           : *json == '\\' ? 2
+                                           : 1;
+
+        in_string ^= *json == '"';
+        if (is_scalar)
+            *out++ = '"';
+        out = mempcpy(out, json, len);
+        if (is_scalar)
+            *out++ = '"';
+        json += len;
+    }
+    *out = '\0';
+    return copy;
+}
+
+const char *api_options_add_object(json_t *call, json_t *object)
+{
+    const char *name, *error = NULL;
+    json_t *value;
+
+    json_object_foreach(object, name, value)
+    {
+        if (error == NULL)
+            error = add_typed(call, name, value);
+    }
+    return error;
+}
+
+static const char *add_json(json_t *call, const char *body)
+{
+    json_t *valid =
+        json_loads(body, JSON_REJECT_DUPLICATES | JSON_DECODE_INT_AS_REAL, NULL);
+    char *quoted = valid != NULL ? quote_scalars(body) : NULL;
+    json_t *object = quoted != NULL ? json_loads(quoted, 0, NULL) : NULL;
+    const char *error =
+        object != NULL ? api_options_add_object(call, object)
+                       : "the body is not valid JSON in UTF-8, or has a duplicate member";
+
+    json_decref(object);
+    free(quoted);
+    json_decref(valid);
+    return error;
+}
+
+/* Content-Type is ignored, because CURL() and curl -d label JSON as a form. */
+const char *api_options_add_body(json_t *call, const char *body, size_t len)
+{
+    const char *start = body + strspn(body, " \t\r\n");
+
+    if (strlen(body) != len)
+        return "the body contains a NUL byte: expected UTF-8";
+    /* JSON encoders write these for an empty PHP array and for an omitted body. */
+    if (strcmp(start, "[]") == 0 || strcmp(start, "null") == 0)
+        return NULL;
+    if (strncmp(start, "--", 2) == 0)
+        return add_multipart(call, start);
+    return *start == '{' ? add_json(call, start) : api_options_add_form(call, body);
+}
