@@ -78,7 +78,7 @@ enum err conf_check_listen(const struct conf *conf, struct conf_error *error)
         return ERR_OK;
     conf_error_set(error, conf->path, at->line,
                    "listen = %s: this machine has no such address, so tallyd cannot "
-                   "start or reload with this file",
+                   "listen there",
                    at->text);
     return ERR_NOT_FOUND;
 }

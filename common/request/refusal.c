@@ -59,6 +59,7 @@ const char *refusal_type(const struct msg_request *request,
                    ? denials[implied_denial(request, response)]
                    : REFUSAL_TYPE_UNAVAILABLE;
     case REFUSAL_ABOVE_MAX:
+    case REFUSAL_DENIED_BEFORE:
         return denials[DENIAL_MAX];
     case REFUSAL_TOTAL_RANGE:
         return "total_out_of_range";

@@ -10,6 +10,7 @@
 #include "common/conf/value.h"
 #include "replica/control/request_handler.h"
 #include "replica/control/settings_shm.h"
+#include "replica/control/status_listeners.h"
 #include "replica/control/status_nodes.h"
 #include "replica/control/warning_table.h"
 #include "replica/core/capacity.h"
@@ -344,7 +345,7 @@ static json_t *do_status(const struct control_view *view, const json_t *json)
         control_status_add_calls(status, &view->about.calls, view->about.now_ms) != 0 ||
         json_object_set_new(status, "limits", json_limits(view->core)) != 0 ||
         json_object_set_new(status, "asterisks", json_asterisks(view->core)) != 0 ||
-        status_settings(status) != 0 ||
+        status_settings(status) != 0 || status_listeners_add(status) != 0 ||
         status_commits(status, view->about.commits) != 0) {
         json_decref(status);
         status = NULL;

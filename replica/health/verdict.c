@@ -8,6 +8,7 @@
 
 #include "replica/core/number_giver.h"
 #include "replica/core/peer_rules.h"
+#include "replica/health/certificate_validity.h"
 #include "replica/health/verdict_nodes.h"
 #include "replica/output/json_get.h"
 #include "replica/output/out.h"
@@ -224,10 +225,32 @@ static void check_programs_socket(struct verdict *v, const json_t *status)
                     "API clients of the group in [programs] of tally.conf cannot count: "
                     "their socket could not be opened\n"
                     "check tallyd's log for the cause, then run: systemctl reload tally");
-    if (json_get_true(json_object_get(status, "calls"), "api_failing"))
-        add_problem(v, VERDICT_ATTENTION,
-                    "the HTTP API process has crashed or cannot start\n"
-                    "check tallyd's log, and cert and key in [api] of tally.conf");
+}
+
+/* Warns of HTTP listeners that are not serving, and of certificates that need renewal. */
+static void check_listeners(struct verdict *v, const json_t *status, uint64_t now_ms)
+{
+    const json_t *each;
+    size_t i;
+
+    json_array_foreach(json_object_get(status, "listener_errors"), i, each)
+    {
+        add_problem(
+            v, VERDICT_ATTENTION,
+            "%s\ncheck tallyd's log, and that section of tally.conf. Calls are not "
+            "affected, and tallyd keeps trying",
+            json_is_string(each) ? json_string_value(each) : "?");
+    }
+    json_array_foreach(json_object_get(status, "certificates"), i, each)
+    {
+        const struct certificate_validity validity = {
+            json_get_unsigned(each, "begins_ms"), json_get_unsigned(each, "ends_ms")};
+        char text[CERTIFICATE_TEXT_SIZE];
+
+        if (!certificate_validity_check(&validity, json_get_text(each, "section", "?"),
+                                        now_ms, text))
+            add_problem(v, VERDICT_ATTENTION, "%s\n" CERTIFICATE_REMEDY, text);
+    }
 }
 
 /* Warns of a wrong clock or an unknown time zone. Counting continues, but log timestamps,
@@ -721,6 +744,7 @@ enum verdict_word verdict_of(const json_t *status, const json_t *peers,
     check_failing_lines(&v, status);
     check_busy_workers(&v, status);
     check_programs_socket(&v, status);
+    check_listeners(&v, status, around->now_ms);
     check_time(&v, status, around->now_ms);
     check_log_damage(&v, status);
     check_archive(&v, status);
@@ -752,6 +776,15 @@ json_t *verdict_of_keys(const json_t *status, const json_t *peers)
     {
         check_peer_clock(&v, peer, json_get_text(peer, "name", "?"));
     }
+    return v.attention;
+}
+
+json_t *verdict_of_listeners(const json_t *status, uint64_t now_ms)
+{
+    struct verdict v = {.attention = json_array()};
+
+    check_programs_socket(&v, status);
+    check_listeners(&v, status, now_ms);
     return v.attention;
 }
 

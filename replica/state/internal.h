@@ -40,7 +40,6 @@ struct state {
     const struct warden_status_shm *warden_status;
     char name[NODE_NAME_MAX + 1];
     unsigned copies_wait_ms;
-    uint8_t told_bits;          /* that the master has heard */
     struct network *network;    /* NULL: it has listened for no peer so far */
     struct control_about about; /* for programs */
     struct control_calls_source calls;

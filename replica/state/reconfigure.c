@@ -9,6 +9,7 @@
 
 #include "common/base/clock.h"
 #include "common/base/log.h"
+#include "replica/control/status_listeners.h"
 #include "replica/core/peer_rules.h"
 #include "replica/node/node_time.h"
 
@@ -19,18 +20,23 @@ static uint8_t bits_for_master(const struct state *s)
 {
     return (uint8_t)((cluster_has_roster(&s->cluster) ? STATE_HAS_LIST : 0) |
                      (cluster_runs_etcd(&s->cluster) ? STATE_RUNS_ETCD : 0) |
+                     (s->about.programs_failed ? STATE_PROGRAMS_FAILED : 0) |
                      (s->network != NULL ? STATE_LISTENS : 0));
+}
+
+static void notify_master(struct state *s, bool reloaded)
+{
+    const uint8_t bits = (uint8_t)(bits_for_master(s) | (reloaded ? STATE_RELOADED : 0));
+
+    /* It is no error if the master has ended (EPIPE), or has not read the earlier answers yet (EAGAIN). */
+    if (send(s->settings_fd, &bits, 1, MSG_NOSIGNAL | MSG_DONTWAIT) != 1 &&
+        errno != EPIPE && errno != EAGAIN)
+        err_errno("respond to", "the master");
 }
 
 void state_tell_alive(struct state *s)
 {
-    const uint8_t bits = bits_for_master(s);
-
-    /* It is no error if the master has ended (EPIPE), or has not read the earlier answers yet (EAGAIN). */
-    if (send(s->settings_fd, &bits, 1, MSG_NOSIGNAL | MSG_DONTWAIT) == 1)
-        s->told_bits = bits;
-    else if (errno != EPIPE && errno != EAGAIN)
-        err_errno("respond to", "the master");
+    notify_master(s, false);
 }
 
 static enum err open_network(struct state *s)
@@ -94,8 +100,7 @@ enum err state_follow_cluster(struct state *s, bool reloaded)
         err = node_commit(s->node, node_time_now());
     if (err == ERR_OK && (reloaded || !is_same_etcd(&before, &s->in_force.etcd)))
         final_numbers_set(s->final_numbers, &s->in_force.etcd);
-    if (!reloaded || bits_for_master(s) != s->told_bits)
-        state_tell_alive(s); /* The master reads the list, too. */
+    notify_master(s, reloaded && err == ERR_OK); /* The master reads the list, too. */
     s->status_ms = 0;
     return err;
 }
@@ -116,6 +121,8 @@ void state_take_written(struct state *s, unsigned copies, const struct conf_etcd
     memcpy(written->listen, s->conf->peer_listen, sizeof written->listen);
     written->copies = copies;
     written->etcd = *etcd;
+    status_listeners_set_certificate(STATUS_CERTIFICATE_ETCD,
+                                     etcd->endpoint_count > 0 ? etcd->cert : "");
     written->count = count;
     memcpy(written->peers, peers, count * sizeof *peers);
 }

@@ -28,9 +28,11 @@ enum {
 
 /* Bits of each byte that the state process sends to the master. */
 enum {
-    STATE_HAS_LIST = 1,  /* of nodes */
-    STATE_RUNS_ETCD = 2, /* a warden is to run */
-    STATE_LISTENS = 4,   /* for peers */
+    STATE_HAS_LIST = 1,        /* of nodes */
+    STATE_RUNS_ETCD = 2,       /* a warden is to run */
+    STATE_LISTENS = 4,         /* for peers */
+    STATE_PROGRAMS_FAILED = 8, /* the socket of [programs] could not be opened */
+    STATE_RELOADED = 16,       /* acknowledges one struct state_settings */
 };
 
 /* What a new configuration changes in the state process that runs, as one message of a SOCK_SEQPACKET socket from the

@@ -15,6 +15,7 @@
 #include "common/base/log.h"
 #include "common/base/minmax.h"
 #include "common/ipc/shmem.h"
+#include "replica/control/status_listeners.h"
 #include "server/api/response.h"
 #include "server/api/state_client.h"
 #include "server/process/http_connections.h"
@@ -436,6 +437,7 @@ int api_main(const struct conf *conf, int listen_fd)
     int state_fd;
 
     server.conf = conf;
+    status_listeners_set_certificate(STATUS_CERTIFICATE_API, conf->api.cert);
     web_security_policy("", false, server.policy);
     json_object_seed(0); /* Seeding reads a file, so it must precede the sandbox. */
     shmem_unmap_all();   /* The shared memory has totals and settings. */

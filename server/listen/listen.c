@@ -296,9 +296,58 @@ static int bind_calls(struct opening *o)
     return 0;
 }
 
+static void log_failure(const struct opening *o, int error, char text[LISTEN_ERROR_SIZE])
+{
+    const struct conf_listen *at = &o->failed;
+    char program[TCP_PROGRAM_SIZE];
+
+    if (is_path(at))
+        snprintf(text, LISTEN_ERROR_SIZE, "cannot listen on %s: %s%s; see %s", at->text,
+                 strerror(error),
+                 error == EADDRINUSE
+                     ? ": another program is listening there (ss -lxp shows which)"
+                 : error == ENOENT ? ": its directory does not exist"
+                                   : "",
+                 o->setting);
+    else if (o->clashes)
+        snprintf(
+            text, LISTEN_ERROR_SIZE,
+            "cannot listen on %s: another section of tally.conf uses this port; change %s",
+            at->text, o->setting);
+    else if (error == EADDRINUSE && conf_clashes_with_peers(o->old->peers, at))
+        snprintf(text, LISTEN_ERROR_SIZE,
+                 "cannot listen on %s: the port is in use for peers; first change only "
+                 "peer-listen= in [node] and reload, then set %s",
+                 at->text, o->setting);
+    else if (error == EADDRINUSE)
+        snprintf(text, LISTEN_ERROR_SIZE,
+                 "cannot listen on %s: %s: another program is listening there: %s; give "
+                 "Tally another port with %s",
+                 at->text, strerror(error),
+                 tcp_listener_program(&at->addr, program) ? program
+                                                          : "ss -ltnp shows which",
+                 o->setting);
+    else if (error == EADDRNOTAVAIL)
+        snprintf(text, LISTEN_ERROR_SIZE,
+                 "cannot listen on %s: %s: this machine has no such address; change %s",
+                 at->text, strerror(error), o->setting);
+    else
+        snprintf(text, LISTEN_ERROR_SIZE, "cannot listen on %s: %s%s", at->text,
+                 strerror(error),
+                 error == EACCES ? ": ports below 1024 require root; use a higher one"
+                                 : "");
+    log_error("%s", text);
+}
+
 static int bind_site(struct opening *o, enum listen_use use, const struct conf_listen *at)
 {
-    return at->len > 0 ? bind_for(o, use, at) : 0;
+    const int error = at->len > 0 ? bind_for(o, use, at) : 0;
+
+    if (error == 0 || (o->reloads && !is_same(&o->old->missing[use].at, at)))
+        return error;
+    o->new->missing[use].at = *at;
+    log_failure(o, error, o->new->missing[use].error);
+    return 0;
 }
 
 /* A socket like that of the state process. */
@@ -366,8 +415,11 @@ static int try_peers(struct opening *o)
 
 static int bind_all(struct opening *o)
 {
+    enum { HTTP_WAIT_MS = 1000 }; /* short, because it delays calls */
     int error = bind_calls(o);
 
+    if (o->wait_ms > HTTP_WAIT_MS)
+        o->wait_ms = HTTP_WAIT_MS;
     if (error == 0)
         error = bind_site(o, LISTEN_METRICS, &o->conf->metrics.listen);
     if (error == 0)
@@ -378,11 +430,9 @@ static int bind_all(struct opening *o)
     return error == 0 && o->reloads ? try_peers(o) : error;
 }
 
-static int backlog_of(const struct opening *o, enum listen_use use)
+static int http_backlog(enum listen_use use)
 {
-    return use == LISTEN_METRICS ? METRICS_CONNECTIONS
-           : use == LISTEN_CALLS ? (int)o->conf->backlog
-                                 : WEB_CONNECTIONS_MAX;
+    return use == LISTEN_METRICS ? METRICS_CONNECTIONS : WEB_CONNECTIONS_MAX;
 }
 
 /* Whoever reaches a new socket is lost if a later one fails. So those come first which nobody could reach before, and those
@@ -397,48 +447,14 @@ static int listen_all(struct opening *o)
             int its_turn = holds(o->old, new->fd)           ? KEPT
                            : overlaps_any(o->old, &new->at) ? NEW_BESIDE_OLD
                                                             : NEW;
+            int backlog =
+                new->use == LISTEN_CALLS ? (int)o->conf->backlog : http_backlog(new->use);
 
-            if (turn == its_turn && listen(new->fd, backlog_of(o, new->use)) != 0)
+            if (turn == its_turn && listen(new->fd, backlog) != 0)
                 return fail(o, &new->at, settings[new->use], errno);
         }
     }
     return 0;
-}
-
-static void log_failure(const struct opening *o, int error)
-{
-    const struct conf_listen *at = &o->failed;
-    char program[TCP_PROGRAM_SIZE];
-
-    if (is_path(at))
-        log_error("cannot listen on %s: %s%s; see %s", at->text, strerror(error),
-                  error == EADDRINUSE
-                      ? ": another program is listening there (ss -lxp shows which)"
-                  : error == ENOENT ? ": its directory does not exist"
-                                    : "",
-                  o->setting);
-    else if (o->clashes)
-        log_error(
-            "cannot listen on %s: another section of tally.conf uses this port; change %s",
-            at->text, o->setting);
-    else if (error == EADDRINUSE && conf_clashes_with_peers(o->old->peers, at))
-        log_error("cannot listen on %s: the port is in use for peers; first change only "
-                  "peer-listen= in [node] and reload, then set %s",
-                  at->text, o->setting);
-    else if (error == EADDRINUSE)
-        log_error("cannot listen on %s: %s: another program is listening there: %s; give "
-                  "Tally another port with %s",
-                  at->text, strerror(error),
-                  tcp_listener_program(&at->addr, program) ? program
-                                                           : "ss -ltnp shows which",
-                  o->setting);
-    else if (error == EADDRNOTAVAIL)
-        log_error("cannot listen on %s: %s: this machine has no such address; change %s",
-                  at->text, strerror(error), o->setting);
-    else
-        log_error("cannot listen on %s: %s%s", at->text, strerror(error),
-                  error == EACCES ? ": ports below 1024 require root; use a higher one"
-                                  : "");
 }
 
 static enum err open_set(struct opening *o)
@@ -453,7 +469,7 @@ static enum err open_set(struct opening *o)
     stop_sharing(o->old);
     stop_sharing(o->new);
     if (error != 0) {
-        log_failure(o, error);
+        log_failure(o, error, o->new->error);
         listeners_drop(o->new, o->old);
         return ERR_IO;
     }
@@ -473,6 +489,34 @@ enum err listeners_open(const struct conf *conf, const struct listeners *old,
                         .wait_ms = wait_ms};
 
     return open_set(&o);
+}
+
+void listeners_retry(struct listeners *listeners, enum listen_use use)
+{
+    struct listener new = {.use = use, .at = listeners->missing[use].at};
+
+    if (bind_one(&new.at, false, &new.fd) != 0)
+        return;
+    if (listen(new.fd, http_backlog(use)) != 0) {
+        close(new.fd);
+        return;
+    }
+    listeners->all[listeners->count++] = new;
+    listeners->missing[use] = (struct listen_failure){.error = ""};
+}
+
+void listeners_reject_queued(const struct listeners *listeners, enum listen_use use)
+{
+    const int listener = listeners_fd(listeners, use);
+
+    /* The bound keeps clients that reconnect at once from occupying the master. */
+    for (int i = 0; listener >= 0 && i <= http_backlog(use); i++) {
+        const int fd = accept4(listener, NULL, NULL, SOCK_CLOEXEC);
+
+        if (fd < 0)
+            return;
+        close(fd);
+    }
 }
 
 /* Writes the address as tally.conf has it. The kernel tells a path with a length of its own. */

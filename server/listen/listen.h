@@ -26,9 +26,19 @@ struct listener {
     bool left;
 };
 
+enum { LISTEN_ERROR_SIZE = 384 };
+
+struct listen_failure {
+    struct conf_listen at;
+    char error[LISTEN_ERROR_SIZE]; /* the cause and its remedy; "" if nothing failed */
+};
+
 struct listeners {
     size_t count;
     struct listener all[2 * (CONF_LISTEN_MAX + 3)];
+    /* The HTTP listeners that could not be opened, by use. Calls do not depend on them. */
+    struct listen_failure missing[LISTEN_NOBODY];
+    char error[LISTEN_ERROR_SIZE]; /* why listeners_open() failed */
     /* peer-listen. The state process has that socket. */
     char peers[CONF_ADDRESS_MAX + 1];
     /* Without peer-listen, the state process listens at an address of its own choice because of
@@ -41,6 +51,7 @@ struct listeners {
  * While an address is in use by someone else, tries for up to wait_ms: the children of a master that was killed may just be
  * ending. An IPv6 address for calls on a machine without IPv6 is left out, with a warning, if another one is there. With
  * `old`, a new peer-listen is tried, too: the state process opens it later.
+ * An HTTP listener that cannot be opened is logged and recorded in `missing`. It is an error only if a reload has changed its address.
  * On error all is as it was before, and it was logged with what to do: ERR_IO. */
 enum err listeners_open(const struct conf *conf, const struct listeners *old,
                         unsigned wait_ms, struct listeners *listeners);
@@ -50,6 +61,12 @@ enum err listeners_open(const struct conf *conf, const struct listeners *old,
  * over, and closes those that are no listening sockets. */
 enum err listeners_inherit(const struct conf *conf, const int *fds, size_t count,
                            unsigned wait_ms, struct listeners *listeners);
+
+/* Tries once to open the missing HTTP listener for `use`. Logs nothing. */
+void listeners_retry(struct listeners *listeners, enum listen_use use);
+
+/* Closes the connections that are queued at an HTTP listener which no process serves. */
+void listeners_reject_queued(const struct listeners *listeners, enum listen_use use);
 
 /* Put what listeners_open() opened, with *now as `old`, in the place of *now. Sockets for calls that are not in `next` stay in
  * *now as left ones until listeners_end_left(). If `next` takes no calls, they are closed, because no worker starts any more.

@@ -30,6 +30,7 @@
 #include "replica/state/state.h"
 #include "server/master/reload.h"
 #include "server/master/service.h"
+#include "server/master/site_health.h"
 #include "server/master/spawn.h"
 #include "server/master/tree.h"
 #include "server/process/sandbox.h"
@@ -50,6 +51,8 @@ enum {
     /* A node that is ready serves so long before it is restarted: old workers need a moment to find the state process.
      * Otherwise they could miss one after another of quick restarts. */
     SERVE_MIN_MS = 200,
+    /* Interval between checks of a failing HTTP server, or of an unfinished reload. */
+    RECHECK_MS = 1000,
 };
 
 static void log_figures(const struct master *m, const char *what)
@@ -223,12 +226,14 @@ static bool turn(struct master *m)
     reload_tell_state(m);
     tree_watch(m, now);
     tell_served(m, now);
+    site_health_check(m, now);
     tree_start_due(m, now);
     old_workers_poll(m->old_workers, tree_state(m, now), now);
     figures_set(&figures_master(m->figures)->old_calls,
                 old_workers_calls(m->old_workers, m->workers_lock_fd));
     if (m->phase == PHASE_RUN)
         tree_replace_one(m, now);
+    reload_report(m, now);
     go_on_ending(m, now);
     suspend_answer_time(m, now);
     return m->phase != PHASE_RUN && m->state.now.pid == 0 && m->warden.now.pid == 0 &&
@@ -244,6 +249,9 @@ static int timeout_ms(const struct master *m)
     /* It was asked for while the one before was not in force yet. */
     if (m->phase == PHASE_RUN && m->reload_asked && !m->replacing)
         return 0;
+    if ((site_health_is_degraded(m) || m->reload_socket.client >= 0) &&
+        now + RECHECK_MS < due)
+        due = now + RECHECK_MS;
     if (leave_ms(m) < due)
         due = leave_ms(m);
     if (old_workers_due_ms(m->old_workers) < due)
@@ -276,17 +284,21 @@ static int wait_for_news(struct master *m, struct pollfd *fds, nfds_t count)
 
 static int run(struct master *m)
 {
-    struct pollfd fds[5] = {{.fd = m->signals_fd, .events = POLLIN},
-                            {.fd = m->ready_fd[0], .events = POLLIN},
-                            {.events = POLLIN},
-                            {.fd = timezone_fd(m->zone), .events = POLLIN},
-                            {.fd = old_workers_fd(m->old_workers), .events = POLLIN}};
+    struct pollfd fds[] = {{.fd = m->signals_fd, .events = POLLIN},
+                           {.fd = m->ready_fd[0], .events = POLLIN},
+                           {.events = POLLIN},
+                           {.fd = timezone_fd(m->zone), .events = POLLIN},
+                           {.fd = old_workers_fd(m->old_workers), .events = POLLIN},
+                           {.events = POLLIN}};
 
     while (!turn(m)) {
         /* One that has ended is not looked at until there is another: its end would be news for ever. */
         fds[2].fd = m->state.now.pid > 0 ? m->settings_fd : -1;
         fds[2].events = reload_is_untold(m) ? POLLIN | POLLOUT : POLLIN;
-        if (wait_for_news(m, fds, 5) < 0 && errno != EINTR) {
+        fds[5].fd = reload_may_begin(m) && m->reload_socket.client < 0
+                        ? m->reload_socket.listener
+                        : -1;
+        if (wait_for_news(m, fds, sizeof fds / sizeof *fds) < 0 && errno != EINTR) {
             err_errno("wait for", "signals");
             tree_kill(m, EXIT_FAILED);
         }
@@ -359,7 +371,7 @@ static enum err prepare(struct master *m)
     if (m->conf_path == NULL || m->figures == NULL || m->gauges == NULL ||
         m->shm_status == NULL || m->shm_pages == NULL || m->rates == NULL ||
         m->warden_status == NULL || m->zone == NULL || control_settings_map() != ERR_OK ||
-        warning_table_map() != ERR_OK ||
+        status_listeners_map() != ERR_OK || warning_table_map() != ERR_OK ||
         verified_log_end_map(service_runtime_path("log-end", path)) != ERR_OK) {
         log_error("cannot start: out of memory");
         return ERR_MEMORY;
@@ -380,7 +392,7 @@ static enum err prepare(struct master *m)
     if (err == ERR_OK)
         err = state_dir_enter(conf, &m->lock_fd);
     if (err == ERR_OK)
-        reload_take_list(conf);
+        reload_prepare(m);
     if (err == ERR_OK && service_keeps())
         err = old_workers_open(m->figures, CONTROL_OLD_WORKERS_MAX, clock_mono_ms(),
                                &m->old_workers);
@@ -477,12 +489,13 @@ static int tell_good(const struct conf *conf)
 
 static void usage(FILE *to)
 {
-    fputs("usage: tallyd [-c FILE] [-k | -n | -p]\n"
+    fputs("usage: tallyd [-c FILE] [-k | -n | -p | -r]\n"
           "Serve FastAGI calls, in the foreground, until SIGTERM or SIGINT.\n"
           "  -c, --conf FILE  the configuration (default " CONF_DEFAULT_PATH ")\n"
           "  -k               print this node's key, creating it if needed, and exit\n"
           "  -n               check the configuration and exit: 0 valid, 2 invalid\n"
           "  -p               create the [programs] socket directory, as root, and exit\n"
+          "  -r               reload the running node, and exit: 0 if all was applied\n"
           "  -V, --version    print the version and exit\n"
           "  -h, --help       print this and exit\n"
           "SIGHUP reloads the configuration, SIGUSR1 logs statistics; a second\n"
@@ -499,14 +512,14 @@ int main(int argc, char **argv)
     static struct master master;
     const char *path = CONF_DEFAULT_PATH;
     struct conf_error error;
-    bool check = false, key = false, share = false;
+    bool check = false, key = false, share = false, reload = false;
     int option;
 
     std_fds_ensure_open();
     master.argv0 = argv[0];
     master.argv0_len = strlen(argv[0]);
     setproctitle_init(argc, argv, environ);
-    while ((option = getopt_long(argc, argv, "c:knpVh", names, NULL)) != -1) {
+    while ((option = getopt_long(argc, argv, "c:knprVh", names, NULL)) != -1) {
         switch (option) {
         case 'c':
             path = optarg;
@@ -520,6 +533,9 @@ int main(int argc, char **argv)
         case 'p':
             share = true;
             break;
+        case 'r':
+            reload = true;
+            break;
         case 'V':
             puts("tallyd " TALLY_VERSION);
             return EXIT_OK;
@@ -530,6 +546,10 @@ int main(int argc, char **argv)
             fputs("Try 'tallyd --help'.\n", stderr);
             return EXIT_USAGE;
         }
+    }
+    if (reload && (key || check || share)) {
+        fputs("tallyd: -r cannot be combined with -k, -n or -p\n", stderr);
+        return EXIT_USAGE;
     }
     if (optind < argc) {
         fputs("tallyd: unexpected argument; try 'tallyd --help'\n", stderr);
@@ -546,5 +566,7 @@ int main(int argc, char **argv)
         return tell_good(master.conf);
     if (share)
         return share_folder(master.conf);
+    if (reload)
+        return reload_socket_request(master.conf->state_dir) ? EXIT_OK : EXIT_FAILED;
     return serve(&master);
 }

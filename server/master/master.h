@@ -12,12 +12,14 @@
 
 #include "common/conf/conf.h"
 #include "common/script/script.h"
+#include "replica/control/status_listeners.h"
 #include "replica/shm/gauges.h"
 #include "replica/shm/status.h"
 #include "replica/state/state.h"
 #include "server/listen/listen.h"
 #include "server/master/backoff.h"
 #include "server/master/old_workers.h"
+#include "server/master/reload_socket.h"
 #include "server/process/figures.h"
 #include "server/web/call_rates.h"
 
@@ -58,6 +60,8 @@ struct site {
     struct slot slot;
     enum listen_use use; /* without such a socket no process runs */
     bool moves;          /* the process was ended for its successor */
+    uint64_t failing_until_ms;
+    char error[STATUS_LISTENER_ERROR_SIZE]; /* why it is not serving, or "" */
 };
 
 enum phase {
@@ -112,6 +116,11 @@ struct master {
     struct old_workers *old_workers; /* NULL: workers do not outlive masters here */
     uint64_t ready_ms;               /* when the node became ready; 0: it has not */
     bool leaves; /* the master ends, and its workers go on under the next one */
+
+    struct reload_socket reload_socket;
+    unsigned reloaded_generation; /* the generation that the last reload began */
+    unsigned unacknowledged;      /* reloads that the state process has yet to apply */
+    bool conf_was_linked; /* at the start; some file systems report no link counts */
 
     unsigned generation;
     bool replacing; /* workers of an older generation are to be replaced */

@@ -5,6 +5,7 @@
 #include <stdio.h>
 #include <string.h>
 #include <sys/socket.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
 #include "common/base/log.h"
@@ -42,8 +43,9 @@ static bool needs_new_state(const struct conf *old, const struct conf *new)
            (new->peer_listen[0] != '\0' && old->join_ms != new->join_ms);
 }
 
-/* If the list cannot be read, the state process says why. */
-bool reload_take_list(struct conf *conf)
+/* Takes what workers need from the list of nodes, and returns true if that has changed. If
+ * the list cannot be read, the state process says why. */
+static bool take_list(struct conf *conf)
 {
     static struct roster roster;
     const struct roster_node *node = NULL;
@@ -78,7 +80,7 @@ static void keep_fixed(const struct conf *old, struct conf *new, char *names, si
         len += (size_t)snprintf(names + len, size - len, "%s%s", len > 0 ? ", " : "",
                                 fixed[i].name);
     }
-    reload_take_list(new);
+    take_list(new);
     if (new->peer_listen[0] == '\0' && !new->listed) {
         new->peer_count = 0;
         new->copies = 1;
@@ -180,6 +182,9 @@ static void replace_listeners(struct master *m, const struct conf *conf,
     if (listeners_fd(next, LISTEN_WEB) != web_fd || !same_pages(m->conf, conf))
         tree_move_site(&m->site[SITE_WEB]);
     tree_renew_api(m);
+    /* The new configuration may have fixed the cause of earlier failures. */
+    for (size_t i = 0; i < SITES; i++)
+        m->site[i].failing_until_ms = 0;
 }
 
 /* Workers fork with the new one from now on, and those there are get their successors. */
@@ -191,7 +196,7 @@ static void take_conf(struct master *m, struct conf *conf, struct script_table *
     conf_free(m->conf);
     m->scripts = scripts;
     m->conf = conf;
-    m->generation++;
+    m->reloaded_generation = ++m->generation;
     m->replacing = true;
     log_set_level(conf->level);
     tree_fit(m);
@@ -232,6 +237,7 @@ void reload_tell_state(struct master *m)
             err_errno("send the new settings to", "the state process");
     }
     m->state.now.generation = m->generation;
+    m->unacknowledged++;
 }
 
 /* For tallyctl status. */
@@ -254,24 +260,58 @@ static void tell_refusal(void)
     control_settings_publish(&settings);
 }
 
-/* Reads the file and opens all that it asks for. On an error, which is logged, nothing is left. */
-static enum err open_new(const struct master *m, struct conf **conf,
-                         struct script_table **scripts, struct listeners *listeners)
+/* A path leads to a deleted file only if that file is bind-mounted, as into a container, and
+ * was then replaced outside. */
+static bool is_unlinked(const char *path)
 {
-    struct conf_error error;
-    enum err err = reload_read(m->conf_path, conf, scripts, &error);
+    struct stat file;
 
+    return stat(path, &file) == 0 && file.st_nlink == 0;
+}
+
+void reload_prepare(struct master *m)
+{
+    take_list(m->conf);
+    m->conf_was_linked = !is_unlinked(m->conf_path);
+    reload_socket_open(&m->reload_socket);
+}
+
+static enum err check_reloadable(const struct master *m, struct conf_error *error)
+{
+    if (tree_lacks_room(m))
+        snprintf(error->text, sizeof error->text, "%zu replaced workers still have calls",
+                 m->old_count);
+    else if (m->conf_was_linked && is_unlinked(m->conf_path))
+        conf_error_set(error, m->conf_path, 0,
+                       "the file was replaced, but its mount still shows the old one: "
+                       "restart the container, and mount the directory instead");
+    else
+        return ERR_OK;
+    return ERR_REFUSED;
+}
+
+/* Reads the file and opens all that it asks for. On an error, which is logged and copied to *error, nothing is left. */
+static enum err open_new(const struct master *m, struct conf **conf,
+                         struct script_table **scripts, struct listeners *listeners,
+                         struct conf_error *error)
+{
+    enum err err = check_reloadable(m, error);
+
+    if (err == ERR_OK)
+        err = reload_read(m->conf_path, conf, scripts, error);
     if (err != ERR_OK) {
-        log_error("%s", error.text);
+        log_error("%s", error->text);
         return err;
     }
-    err = reload_check_files(*conf, &error);
+    err = reload_check_files(*conf, error);
     if (err == ERR_OK)
-        err = group_socket_prepare(&m->conf->programs, &(*conf)->programs, &error);
-    if (err != ERR_OK)
-        log_error("%s", error.text);
-    else
+        err = group_socket_prepare(&m->conf->programs, &(*conf)->programs, error);
+    if (err != ERR_OK) {
+        log_error("%s", error->text);
+    } else {
         err = listeners_open(*conf, &m->listeners, 0, listeners);
+        snprintf(error->text, sizeof error->text, "%s", listeners->error);
+    }
     if (err == ERR_OK)
         return ERR_OK;
     script_table_free(*scripts);
@@ -280,7 +320,7 @@ static enum err open_new(const struct master *m, struct conf **conf,
 }
 
 /* Returns true if it is in force now; else nothing has changed. */
-static bool reload(struct master *m)
+static bool reload(struct master *m, struct conf_error *error)
 {
     struct script_table *scripts;
     struct listeners listeners;
@@ -288,15 +328,9 @@ static bool reload(struct master *m)
     char names[128];
     bool renews;
 
-    if (tree_lacks_room(m)) {
-        log_error(
-            "%zu replaced workers still have calls: the old configuration stays in force",
-            m->old_count);
-        return false;
-    }
     m->listeners.peers_implicit =
         m->conf->peer_listen[0] == '\0' && (m->state_bits & STATE_LISTENS) != 0;
-    if (open_new(m, &conf, &scripts, &listeners) != ERR_OK) {
+    if (open_new(m, &conf, &scripts, &listeners, error) != ERR_OK) {
         log_error("the old configuration stays in force");
         return false;
     }
@@ -333,25 +367,33 @@ static void follow_list(struct master *m)
     if (m->phase != PHASE_RUN || !m->list_asked || m->replacing || tree_lacks_room(m))
         return;
     m->list_asked = false;
-    if (!reload_take_list(m->conf))
+    if (!take_list(m->conf))
         return;
     m->generation++;
     m->replacing = true;
 }
 
+bool reload_may_begin(const struct master *m)
+{
+    return m->phase == PHASE_RUN && !m->replacing;
+}
+
 void reload_if_asked(struct master *m)
 {
     struct figures_master *figures = figures_master(m->figures);
+    struct conf_error error;
 
     follow_list(m);
+    if (reload_may_begin(m) && reload_socket_accept(&m->reload_socket))
+        m->reload_asked = true;
     /* A start may have left sockets, too. Its workers have taken those callers once the node is ready. */
     if (m->phase == PHASE_RUN && is_in_force(m) && (m->ready_said || m->reload_asked))
         listeners_end_left(&m->listeners);
-    if (m->phase != PHASE_RUN || !m->reload_asked || m->replacing)
+    if (!m->reload_asked || !reload_may_begin(m))
         return;
     m->reload_asked = false;
     service_reloading();
-    if (reload(m)) {
+    if (reload(m, &error)) {
         figures_add(&figures->reloads,
                     1); /* tree_replace_one() says when it is in force. */
         return;
@@ -361,4 +403,49 @@ void reload_if_asked(struct master *m)
     snprintf(m->reload_note, sizeof m->reload_note,
              "The last reload failed: see the log");
     tree_tell_ready(m);
+    reload_socket_respond(
+        &m->reload_socket, false,
+        "%s\nnothing was reloaded: the old configuration stays in force, including its tokens",
+        error.text);
+}
+
+/* Returns what has yet to adopt the last reload, or NULL. */
+static const char *lagging_process(const struct master *m)
+{
+    const struct process *api = &m->site[SITE_API].slot.now;
+
+    if (m->state.now.pid == 0 || !m->state.now.ready || m->renewing ||
+        reload_is_untold(m) || m->unacknowledged > 0)
+        return "the state process";
+    if (api->pid > 0 && api->generation < m->reloaded_generation)
+        return "the HTTP API process";
+    return m->replacing ? "a worker" : NULL;
+}
+
+/* Describes a part of the last reload that is not in force, or returns "". */
+static const char *unapplied_part(const struct master *m)
+{
+    for (size_t i = 0; i < SITES; i++)
+        if (m->site[i].error[0] != '\0')
+            return m->site[i].error;
+    if ((m->state_bits & STATE_PROGRAMS_FAILED) != 0)
+        return "The socket of [programs] could not be opened: see the log";
+    return m->reload_note;
+}
+
+void reload_report(struct master *m, uint64_t now)
+{
+    struct reload_socket *s = &m->reload_socket;
+    const char *lagging = lagging_process(m), *unapplied = unapplied_part(m);
+
+    if (m->phase != PHASE_RUN)
+        reload_socket_respond(s, false, "the reload did not finish: tallyd is stopping");
+    else if (lagging == NULL && *unapplied == '\0')
+        reload_socket_respond(s, true, "%s: reloaded", m->conf_path);
+    else if (lagging == NULL)
+        reload_socket_respond(s, false, "%s was applied only in part. %s", m->conf_path,
+                              unapplied);
+    else if (now >= s->deadline_ms)
+        reload_socket_respond(
+            s, false, "the reload is still waiting for %s: see tallyctl status", lagging);
 }

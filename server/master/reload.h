@@ -28,7 +28,11 @@ bool reload_is_untold(const struct master *m);
  * this does nothing, and m->settings_fd is writable once there is room. */
 void reload_tell_state(struct master *m);
 
-/* In the state directory: take from the list of nodes what workers need of it. Returns true if that has changed. */
-bool reload_take_list(struct conf *conf);
+/* Reads the list of nodes and opens the socket for tallyd -r. The master calls this once, in the state directory. */
+void reload_prepare(struct master *m);
+/* Returns false while the node is stopping, or workers are still being replaced. */
+bool reload_may_begin(const struct master *m);
+/* Responds to tallyd -r once every process has the new configuration, or at its deadline. */
+void reload_report(struct master *m, uint64_t now);
 
 #endif

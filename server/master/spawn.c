@@ -15,6 +15,7 @@
 #include "replica/state/state.h"
 #include "server/api/api.h"
 #include "server/master/service.h"
+#include "server/master/site_health.h"
 #include "server/metrics/metrics.h"
 #include "server/process/sandbox.h"
 #include "server/web/web.h"
@@ -47,6 +48,7 @@ static void child_begin(const struct master *m, const struct slot *slot,
     signal(SIGHUP, SIG_IGN);
     signal(SIGPIPE, SIG_IGN);
     close(m->signals_fd);
+    reload_socket_close(&m->reload_socket);
     old_workers_close(m->old_workers);
     if (use != LISTEN_CALLS && m->workers_lock_fd >= 0)
         close(m->workers_lock_fd);
@@ -212,8 +214,10 @@ void spawn_site(struct master *m, struct site *site)
             exit(api_main(m->conf, listeners_fd(&m->listeners, LISTEN_API)));
         exit(site->use == LISTEN_WEB ? web_child(m) : metrics_child(m));
     }
-    if (pid < 0)
+    if (pid < 0) {
+        site_health_failed(m, site, clock_mono_ms());
         return;
+    }
     started(m, slot, &slot->now, pid, 0);
     figures_add(&figures->metrics_started, site->use == LISTEN_METRICS);
     figures_add(&figures->webs_started, site->use == LISTEN_WEB);
@@ -257,6 +261,7 @@ void spawn_state(struct master *m)
     if (m->settings_fd >= 0)
         close(m->settings_fd);
     m->settings_fd = ends[0];
+    m->unacknowledged = 0;
     if (pid < 0)
         return;
     started(m, slot, &slot->now, pid, 0);

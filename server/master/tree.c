@@ -17,6 +17,7 @@
 #include "replica/state/state.h"
 #include "server/api/api.h"
 #include "server/master/service.h"
+#include "server/master/site_health.h"
 #include "server/master/spawn.h"
 #include "server/worker/worker.h"
 
@@ -275,6 +276,7 @@ void tree_hear_state(struct master *m)
         m->unheard = 0;
         m->list_asked = m->list_asked || (said & STATE_HAS_LIST) != 0;
         m->state_bits = said;
+        m->unacknowledged -= (said & STATE_RELOADED) != 0;
         m->state.now.ready = m->state_has_served = true;
         m->renewing = m->renewing && m->state.now.generation != m->generation;
     }
@@ -527,11 +529,17 @@ static void site_ended(const struct master *m, struct site *site, int status,
         site->slot.start_ms = now;
         return;
     }
-    if (site->use == LISTEN_API)
+    if (site->use == LISTEN_API) {
+        site->failing_until_ms = now + BACKOFF_FORGOTTEN_MS;
         figures_set(&figures_master(m->figures)->api_failing_until_ms,
-                    now + BACKOFF_FORGOTTEN_MS);
-    if (state_wanted(m))
-        start_later(&site->slot, &process, status, now);
+                    site->failing_until_ms);
+    }
+    if (!state_wanted(m))
+        return;
+    start_later(&site->slot, &process, status, now);
+    /* After an occasional crash, the successor serves the clients that are waiting. */
+    if ((WIFEXITED(status) && status != 0) || site->slot.start_ms >= now + BACKOFF_MAX_MS)
+        site_health_failed(m, site, now);
 }
 
 static void warden_ended(struct master *m, int status, uint64_t now)

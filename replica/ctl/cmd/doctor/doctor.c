@@ -99,21 +99,13 @@ static void check_counter_limit(struct doctor *d)
 /* Reports what tallyctl status finds wrong with notes and quotas, if anything. */
 static void check_keys(struct doctor *d)
 {
-    json_t *peers = NULL, *problems;
-    const json_t *problem;
-    size_t i;
+    json_t *peers = NULL;
 
     if (d->status == NULL)
         return;
     (void)ctl_node_try_request(&d->ctl->node, ctl_plain_request("peers"), CTL_TIMEOUT_MS,
                                &peers);
-    problems = verdict_of_keys(d->status, peers);
-    json_array_foreach(problems, i, problem)
-    {
-        doctor_say(d, "key-value", json_get_text(problem, "do", ""), "%s",
-                   json_get_text(problem, "what", ""));
-    }
-    json_decref(problems);
+    doctor_say_problems(d, "key-value", verdict_of_keys(d->status, peers));
     json_decref(peers);
 }
 
@@ -123,7 +115,7 @@ static void examine(struct doctor *d)
         check_serving,      doctor_directory,    doctor_key,         doctor_room,
         doctor_sync,        doctor_clock,        doctor_descriptors, doctor_ports,
         doctor_protections, check_counter_limit, check_keys,         doctor_etcd,
-        doctor_asterisk,    doctor_sounds};
+        doctor_asterisk,    doctor_sounds,       doctor_listeners};
 
     processes_look(&d->processes);
     if (d->ctl->node.running)

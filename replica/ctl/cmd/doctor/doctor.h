@@ -26,6 +26,8 @@ void doctor_say(struct doctor *d, const char *check, const char *remedy,
  * not affect the exit status, because only another system would fix it. */
 void doctor_warn(struct doctor *d, const char *check, const char *format, ...)
     __attribute__((format(printf, 3, 4)));
+/* Adds a line for each problem of a verdict (health/verdict.h), and frees the array. */
+void doctor_say_problems(struct doctor *d, const char *check, json_t *problems);
 /* Runs a shell script with `arg` as $0. Returns its exit status, or -1. If that is 0,
  * *output is its standard output, which the caller frees; otherwise it is NULL. */
 int doctor_capture(const char *script, const char *arg, char **output);
@@ -39,6 +41,8 @@ void doctor_sync(struct doctor *d);
 void doctor_clock(struct doctor *d);
 void doctor_descriptors(struct doctor *d);
 void doctor_ports(struct doctor *d);
+/* replica/ctl/cmd/doctor/listeners.c: optional listeners and TLS certificates. */
+void doctor_listeners(struct doctor *d);
 /* replica/ctl/cmd/doctor/protections.c: what needs a recent kernel or systemd. */
 void doctor_protections(struct doctor *d);
 /* replica/ctl/cmd/doctor/etcd.c: etcd, if the node runs and asks one. */

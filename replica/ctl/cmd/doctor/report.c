@@ -36,3 +36,16 @@ void doctor_warn(struct doctor *d, const char *check, const char *format, ...)
     add_line(d, check, NULL, true, format, args);
     va_end(args);
 }
+
+void doctor_say_problems(struct doctor *d, const char *check, json_t *problems)
+{
+    const json_t *problem;
+    size_t i;
+
+    json_array_foreach(problems, i, problem)
+    {
+        doctor_say(d, check, json_get_text(problem, "do", ""), "%s",
+                   json_get_text(problem, "what", ""));
+    }
+    json_decref(problems);
+}

@@ -20,6 +20,7 @@ static void print_value(const struct ctl *ctl, const char *name, const json_t *r
         json_t *json = json_pack("{s:s}", "name", name);
 
         json_object_update(json, (json_t *)response);
+        json_object_del(json, "type");
         ctl_print_json_new(json);
         return;
     }
