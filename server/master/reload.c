@@ -438,9 +438,11 @@ void reload_report(struct master *m, uint64_t now)
     struct reload_socket *s = &m->reload_socket;
     const char *lagging = lagging_process(m), *unapplied = unapplied_part(m);
 
+    /* During a restart, systemd ends the client with a signal. An exit code would make the
+     * unit's ExecStopPost= treat the restart as a failed start, and drop queued callers. */
     if (m->phase != PHASE_RUN)
-        reload_socket_respond(s, false, "the reload did not finish: tallyd is stopping");
-    else if (lagging == NULL && *unapplied == '\0')
+        return;
+    if (lagging == NULL && *unapplied == '\0')
         reload_socket_respond(s, true, "%s: reloaded", m->conf_path);
     else if (lagging == NULL)
         reload_socket_respond(s, false, "%s was applied only in part. %s", m->conf_path,

@@ -7,6 +7,9 @@ import os
 import re
 import signal
 import subprocess
+import tempfile
+import time
+from pathlib import Path
 from typing import NamedTuple
 
 from support.harness import ROOT, ServerTest, eventually, free_port, run, seconds
@@ -27,11 +30,21 @@ def api_settings(port, more=""):
     return token("admin", count="*", read="*", write="*") + f"[api]\nlisten = 127.0.0.1:{port}\n{more}\n"
 
 
-def make_certificate(folder, name="api"):
-    """Creates a self-signed certificate for 127.0.0.1, and returns the paths of it and its key."""
+def make_certificate(folder, name="api", days=(-1, 89)):
+    """Creates a self-signed certificate for 127.0.0.1, and returns the paths of it and its key. `days` has the start
+    and end of its validity, relative to now."""
     cert, key = (os.path.join(folder, f"{name}.{suffix}") for suffix in ("pem", "key"))
-    run("openssl", "req", "-x509", "-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:prime256v1", "-nodes", "-subj",
-        "/CN=tally", "-addext", "subjectAltName=IP:127.0.0.1", "-out", cert, "-keyout", key)
+    start, end = (time.strftime("%y%m%d%H%M%SZ", time.gmtime(time.time() + day * 86400)) for day in days)
+    with tempfile.TemporaryDirectory(dir=folder) as ca:  # Only openssl ca takes a start date.
+        Path(ca, "index").touch()
+        Path(ca, "conf").write_text(f"[own]\ndatabase = {ca}/index\nserial = {ca}/serial\ncopy_extensions = copy\n"
+                                    "policy = policy\n[policy]\ncommonName = supplied\n", encoding="utf-8")
+        run("openssl", "req", "-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:prime256v1", "-nodes", "-subj",
+            "/CN=tally", "-addext", "subjectAltName=IP:127.0.0.1", "-addext", "basicConstraints=critical,CA:true",
+            "-out", f"{ca}/request", "-keyout", key)
+        run("openssl", "ca", "-batch", "-selfsign", "-notext", "-create_serial", "-md", "sha256", "-name", "own",
+            "-config", f"{ca}/conf", "-outdir", ca, "-in", f"{ca}/request", "-keyfile", key, "-out", cert,
+            "-startdate", start, "-enddate", end)
     return cert, key
 
 

@@ -155,7 +155,7 @@ class Routes(ApiTest):
 
     def test_plain_text_has_only_the_value_and_errors_have_no_body(self):
         self.start()
-        self.assertEqual(self.ask(200, "PUT", "/v1/notes/to?of=+4930123456&format=text", "value=+4940+1").text,
+        self.assertEqual(self.ask(200, "PUT", "/v1/notes/to?of=+4930123456&format=text", "value=%2B4940+1").text,
                          "+4940 1")
         for accept, is_text in (("text/plain", True), ("text/plain; charset=utf-8", True),
                                 ("text/plain, */*; q=0.01", True), ("text/plain, application/json", False)):
@@ -472,7 +472,7 @@ class Process(ApiTest):
 
 
 class Settings(ApiTest):
-    def test_a_node_whose_tls_key_is_missing_starts_and_serves_calls(self):
+    def test_a_node_whose_tls_key_is_missing_serves_calls_and_disconnects_clients(self):
         cert, key = make_certificate(self.folder)
         os.rename(key, f"{key}.moved")
         port = free_port()
@@ -480,6 +480,8 @@ class Settings(ApiTest):
         self.assertEqual(call(node, "count", ["n"]).number, 1)
         node.wait_log("cannot serve the HTTP API")
         eventually(lambda: "HTTP API process" in node.ctl("status", check=False).stdout, 20, "status reports it")
+        with self.assertRaises((ConnectionError, ssl.SSLError)):
+            request(port, "GET", "/", tls=ssl.create_default_context(cafile=cert))
         os.rename(f"{key}.moved", key)
         wait_serving(port, ssl.create_default_context(cafile=cert))
 

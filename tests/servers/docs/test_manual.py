@@ -15,6 +15,7 @@ from support.documents import anchors, links
 from support.fake_systemd import DialingCall, SystemdNode
 from support.harness import (AGICALL, BIN, ROOT, TALLYCTL, TALLYD, ServerTest, call, eventually, free_port, run,
                              setting_tables)
+from support.http_api import api_settings, make_certificate
 from support.joined_cluster import JoiningNode
 from support.limit_callers import LimitCall
 from support.state_files import doubled, flip
@@ -352,6 +353,12 @@ class Json(Cluster):
                 call(node, "no-such-script")
             self.ask(title, node, "status")
 
+    def ask_for_certificates(self, title):
+        cert, key = make_certificate(self.folder)
+        node = self.node("tls", scripts=api_settings(free_port(), f"cert = {cert}\nkey = {key}")).start()
+        node.wait_log("serving the HTTP API", 20)
+        self.ask(title, node, "status")
+
     def ask_for_cluster(self, title):
         """Of nodes that tallyctl cluster has joined."""
         port = free_port(4)
@@ -395,6 +402,7 @@ class Json(Cluster):
         self.told[running] |= self.told[stopped]
         self.ask(running, node, "status")
         self.ask_for_old_workers(running)
+        self.ask_for_certificates(running)
         self.ask_for_cluster(running)
         self.printed[stopped] |= self.printed[running] & set(self.told[stopped])
         node.stop()

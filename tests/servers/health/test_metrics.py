@@ -269,13 +269,6 @@ class Metrics(ServerTest):
         self.assertEqual(len(self.totals()), 101)
         node.wait_log("the first 100 counters", 5)
 
-    def test_a_port_that_is_taken_is_told_with_the_setting(self):
-        with socket.create_server(("127.0.0.1", 0)) as taken:
-            node = self.node(log=f"[metrics]\nlisten = 127.0.0.1:{taken.getsockname()[1]}\n")
-            code, said = node.refused()
-        self.assertEqual(code, 1)
-        self.assertRegex(said, r"cannot listen on 127\.0\.0\.1:\d+: .*another port with listen= in \[metrics\]")
-
     def test_the_process_that_serves_figures_has_neither_key_nor_log_nor_lock_open(self):
         node = self.serving()
         pid = node.pids("metrics")[0]

@@ -252,11 +252,9 @@ class Unit(ServerTest):
         node.start()
         self.assertTrue(self.drops_sockets("exit-code"))
 
-    def test_a_reload_needs_only_the_shell(self):
-        with subprocess.Popen(["sleep", "30"], preexec_fn=die_with_parent) as master:
-            subprocess.run(["/bin/sh", "-c", unit_command("ExecReload")], check=True,
-                           env={"PATH": self.folder, "MAINPID": str(master.pid)})
-        self.assertEqual(master.returncode, -signal.SIGHUP)
+    def test_the_unit_waits_for_the_result_of_a_reload(self):
+        self.assertEqual(re.findall(r"(?m)^ExecReload=(.*)", shipped("systemd/tally.service.in"))[-1],
+                         "@SBIN@/tallyd -r -c @CONF@")
 
     def test_the_oom_killer_does_not_stop_the_service(self):
         self.assertIn("\nOOMPolicy=continue\n", shipped("systemd/tally.service.in"))
