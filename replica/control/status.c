@@ -10,7 +10,6 @@
 #include "common/conf/value.h"
 #include "replica/control/request_handler.h"
 #include "replica/control/settings_shm.h"
-#include "replica/control/status_listeners.h"
 #include "replica/control/status_nodes.h"
 #include "replica/control/warning_table.h"
 #include "replica/core/capacity.h"
@@ -18,6 +17,7 @@
 #include "replica/core/peer_rules.h"
 #include "replica/dir/key.h"
 #include "replica/disk/archiver.h"
+#include "replica/health/status_listeners.h"
 
 static json_t *json_id(const struct id *id)
 {

@@ -9,8 +9,8 @@
 
 #include "common/base/clock.h"
 #include "common/base/log.h"
-#include "replica/control/status_listeners.h"
 #include "replica/core/peer_rules.h"
+#include "replica/health/status_listeners.h"
 #include "replica/node/node_time.h"
 
 /* Bytes that old log leaves free for all others on this file system. tallyctl doctor complains below half of it. */

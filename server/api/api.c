@@ -15,7 +15,7 @@
 #include "common/base/log.h"
 #include "common/base/minmax.h"
 #include "common/ipc/shmem.h"
-#include "replica/control/status_listeners.h"
+#include "replica/health/status_listeners.h"
 #include "server/api/response.h"
 #include "server/api/state_client.h"
 #include "server/process/http_connections.h"

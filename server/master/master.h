@@ -12,7 +12,7 @@
 
 #include "common/conf/conf.h"
 #include "common/script/script.h"
-#include "replica/control/status_listeners.h"
+#include "replica/health/status_listeners.h"
 #include "replica/shm/gauges.h"
 #include "replica/shm/status.h"
 #include "replica/state/state.h"

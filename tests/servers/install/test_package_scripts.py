@@ -4,13 +4,12 @@ are redirected into the test's directory, and systemd's programs are stand-ins. 
 import os
 import re
 import shutil
-import signal
 import subprocess
 
 import pytest
 
 from support.fake_systemd import SystemdNode
-from support.harness import ROOT, TALLYCTL, ServerTest, die_with_parent, eventually, run, seconds
+from support.harness import ROOT, TALLYCTL, ServerTest, eventually, run, seconds
 from support.joined_cluster import JoinTest
 
 

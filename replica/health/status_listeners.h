@@ -1,8 +1,8 @@
-/* replica/control/status_listeners.h: The members "listener_errors" and "certificates" of the
+/* replica/health/status_listeners.h: The members "listener_errors" and "certificates" of the
  * "status" response. The processes that know them publish them in shared memory. Outside
  * tallyd that memory is not mapped, and nothing is published or reported. */
-#ifndef REPLICA_CONTROL_STATUS_LISTENERS_H
-#define REPLICA_CONTROL_STATUS_LISTENERS_H
+#ifndef REPLICA_HEALTH_STATUS_LISTENERS_H
+#define REPLICA_HEALTH_STATUS_LISTENERS_H
 #include <jansson.h>
 
 #include "common/base/err.h"

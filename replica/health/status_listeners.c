@@ -1,4 +1,4 @@
-#include "replica/control/status_listeners.h"
+#include "replica/health/status_listeners.h"
 
 #include <string.h>
 
