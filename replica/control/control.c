@@ -17,6 +17,7 @@
     X(get)          \
     X(reset)        \
     X(token)        \
+    X(keys)         \
     X(counters)     \
     X(retire)       \
     X(close)        \

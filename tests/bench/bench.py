@@ -17,6 +17,7 @@ from counts import durable
 from figures import Report
 from final_numbers import finals
 from http_counts import http_counts
+from imports import lists, replace
 from log_scaling import growth
 from limits import limits
 from notes import notes
@@ -32,7 +33,7 @@ from page_viewers import viewers
 PARTS = {"calls": closed_loop, "arrivals": arrivals, "memory": memory, "counts": durable, "counters": counters,
          "recovery": recovery, "growth": growth, "past": past, "cluster": replication, "finals": finals,
          "notes": notes, "limits": limits, "quotas": quotas, "pages": viewers, "http": http_counts,
-         "contention": contention, "sizes": sizes, "soak": soak}
+         "contention": contention, "replace": replace, "lists": lists, "sizes": sizes, "soak": soak}
 
 
 class Settings:
@@ -47,6 +48,7 @@ class Settings:
         self.soak_seconds = 60 * options.soak
         self.redis = True
         self.baseline = options.baseline
+        self.lines = options.lines
 
 
 def say(text, keep=False):
@@ -64,6 +66,7 @@ def options_of(words):
     parser.add_argument("--seconds", type=float, default=0)
     parser.add_argument("--soak", type=float, default=0)
     parser.add_argument("--baseline", type=os.path.abspath)
+    parser.add_argument("--lines", type=int, default=0)
     parser.add_argument("--only", default="")
     options = parser.parse_args(words)
     options.parts = [part for part in options.only.split(",") if part]
@@ -71,7 +74,7 @@ def options_of(words):
         if part not in PARTS:
             parser.error(f"no part {part}; there are {', '.join(PARTS)}")
     if not options.parts:
-        options.parts = [part for part in PARTS if part not in ("sizes", "soak")]
+        options.parts = [part for part in PARTS if part not in ("lists", "sizes", "soak")]
     if options.soak and "soak" not in options.parts:
         options.parts.append("soak")
     if "soak" in options.parts and not options.soak:

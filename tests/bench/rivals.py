@@ -64,9 +64,9 @@ class Tally(Measured):
 
     name = "Tally"
 
-    def __init__(self, wait_ms=0, calls=20000):
+    def __init__(self, wait_ms=0, calls=20000, counters=2000000):
         super().__init__(new_folder("tally"), fastagi=f"calls = {calls}\nbacklog = 4096",
-                         log="counters = 2000000", scripts=SCRIPTS.format(wait_ms=wait_ms))
+                         log=f"counters = {counters}", scripts=SCRIPTS.format(wait_ms=wait_ms))
 
     def __enter__(self):
         self.launch()

@@ -5,7 +5,7 @@
 # busy machine gives poor figures.
 #
 #   sh tests/bench/run.sh [--quick] [--rounds N] [--seconds S] [--only PARTS] [--soak MINUTES] [--baseline DIR]
-#                         [--no-build] [--no-install]
+#                         [--lines N] [--no-build] [--no-install]
 #
 #   --quick          about 3 minutes in place of 25: short rounds, small logs; to see that it works
 #   --rounds N       rounds of each figure, 5 unless told otherwise, 3 at most of what takes long
@@ -29,11 +29,15 @@
 #                      pages      1,000 screens with a page of results while calls are counted: how late both are
 #                      http       durable counts over HTTP against the UNIX socket; calls beside 1,000 slow HTTP clients
 #                      contention eight clients of three nodes increment one note by compare-and-set
+#                      replace    --replace of a million lines of which 1 % have changed: CPU time and log
+#                      lists      import, replace, export and delete ten million numbers against one million, during
+#                                 calls; needs 4 GiB of memory, and runs only if it is named
 #                      sizes      network, checkpoint and kernel memory per count, counter and call; in no run unless it
 #                                 is named
 #                      soak       10 minutes of calls; likewise
 #   --soak MINUTES   the soak besides, for so long
-#   --baseline DIR   the bin directory of another build, which the part `contention` compares with
+#   --baseline DIR   the bin directory of another build, which the parts `contention` and `replace` compare with
+#   --lines N        length of the list in the parts `replace` and `lists`
 #   --no-build       use what is in the build folder (TALLY_BUILD, build/ unless set) as it is
 #   --no-install     install nothing; rows and pictures that lack something are left out, and named
 #

@@ -1,11 +1,12 @@
 /* tests/fuzz/fuzz_notes_file.c: Fuzzes the file parser of `tallyctl notes --import`. Each
  * row must have an error, be skipped, or have NUL-terminated fields and a nonempty value. Line
- * numbers must increase. */
+ * numbers must increase, and the plan must account for every accepted line. */
 #include <stdint.h>
 #include <stdlib.h>
 #include <string.h>
 
-#include "replica/ctl/cmd/notes/notes_file.h"
+#include "replica/ctl/cmd/notes/list_check.h"
+#include "replica/ctl/cmd/notes/plan.h"
 #include "replica/ctl/lib/input/file_type.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
@@ -42,6 +43,28 @@ static void read_all(const char *name, const char *key, const char *value,
     }
 }
 
+static void plan_all(struct columns_options options, const char *text, size_t size)
+{
+    struct import_source source = {.options = options, .country = size % 2 == 0 ? 1 : 49};
+    char message[LIST_CHECK_MESSAGE_SIZE];
+    struct list_check check = {.lines = 0};
+    struct plan plan = {.count = 0};
+    static struct import_line line;
+    unsigned overridden;
+
+    if (notes_file_init(&source.rows, "cf", &options, text, size) != NULL)
+        return;
+    while (import_line_next(&source, &line))
+        if (line.accepted && plan_add_line(&plan, &line, &overridden))
+            list_check_add(&check, &source, &line, overridden);
+    (void)list_check_judge(&check, &source, message);
+    if (plan.changes[PLAN_ADDED] != plan.count ||
+        plan.count + plan.changes[PLAN_REPEATED] != check.lines ||
+        plan_counters_needed(&plan, 0) > plan.count)
+        abort();
+    plan_free(&plan);
+}
+
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
     /* Allocate no spare byte, so that AddressSanitizer catches a read past the end. */
@@ -56,6 +79,9 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     read_all("cf", NULL, NULL, text, size);
     read_all("cf", "2", "none", text, size);
     read_all("cf", "number", "3", text, size);
+    plan_all((struct columns_options){.utc = true}, text, size);
+    plan_all((struct columns_options){.key = "2,1", .until = "none", .prefixes = true},
+             text, size);
     free(text);
     return 0;
 }

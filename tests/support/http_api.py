@@ -114,9 +114,9 @@ def validate(responses, description=DESCRIPTION):
 
 
 class ApiTest(ServerTest):
-    def start(self, more="", tls=None):
+    def start(self, more="", tls=None, node=""):
         self.port, self.tls, self.responses = free_port(), tls, []
-        self.server = self.node(workers=1, scripts=api_settings(self.port, more)).start()
+        self.server = self.node(workers=1, node=node, scripts=api_settings(self.port, more)).start()
         wait_serving(self.port, tls)
         return self.server
 

@@ -8,6 +8,7 @@
  */
 
 const TIMEOUT_MS = 30000;
+const BATCH_ITEMS = 500, BATCH_BYTES = 60000; // The API accepts 500 items in 64 KiB.
 let clockOffsetMs = 0;
 
 /** Returns the time on the node's clock, accurate to a second. The browser's clock may be wrong. */
@@ -47,7 +48,8 @@ export async function request(method, path, query = {}, body = undefined) {
     const fields = Object.entries(query).filter(([, value]) => value)
         .map(([name, value]) => `${name}=${encodeURIComponent(String(value))}`);
     const headers = new Headers({Authorization: `Bearer ${session.secret}`});
-    const uncertain = method === "GET" ? "" : " The change may or may not have been saved: check before you retry.";
+    const uncertain = method === "GET" || path === "keys" ? ""
+        : " The change may or may not have been saved: check before you retry.";
     let response;
 
     // The browser resends a request if an idle connection closes, which must not fail a compare-and-set.
@@ -97,6 +99,25 @@ export async function listAll(route, query, signal) {
     for await (const item of list(route, query, signal))
         items.push(item);
     return items;
+}
+
+/** @param {string} text */
+export const byteLength = text => new TextEncoder().encode(text).length;
+
+/** Splits items into arrays that each fit into one request. @template T @param {T[]} items */
+export function* batches(items) {
+    let batch = /** @type {T[]} */ ([]), bytes = 0;
+    for (const item of items) {
+        const size = byteLength(JSON.stringify(item));
+        if (batch.length === BATCH_ITEMS || bytes + size > BATCH_BYTES) {
+            yield batch;
+            [batch, bytes] = [[], 0];
+        }
+        batch.push(item);
+        bytes += size;
+    }
+    if (batch.length > 0)
+        yield batch;
 }
 
 /** Returns the path for writing to a name. @param {string} route @param {string} name */

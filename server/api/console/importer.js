@@ -1,15 +1,15 @@
 // The dialog that previews a list and stores its notes in batches.
-import {request, sentence, writePath} from "./api.js";
+import {batches, nodeTimeMs, request, sentence, writePath} from "./api.js";
 import {$, EXPIRIES, element, notifyWritten, openDialog, plural, setOptions, setText, showError} from "./dom.js";
-import {byteLength, parseList} from "./list_parser.js";
+import {clearKeyCache} from "./keys.js";
+import {parseList} from "./list_parser.js";
 
 /** @typedef {import("./list_parser.js").ListedNote} ListedNote */
 
-const BATCH_NOTES = 500, BATCH_BYTES = 60000; // The API accepts 500 notes in 64 KiB.
 const FILE_MIB = 32;
 const PREVIEW_LINES = 5;
 /** @type {import("./list_parser.js").Setting[]} Each setting depends on those before it. */
-const SETTINGS = ["encoding", "separator", "header", "key", "value"];
+const SETTINGS = ["encoding", "separator", "list", "header", "key", "value", "match"];
 
 const dialog = $("#importer");
 /** @param {string} name */
@@ -21,10 +21,22 @@ let source = "";
 let choices = {};
 /** @type {ListedNote[]} */
 let notes = [];
+let previewing = new AbortController();
 
-function preview() {
-    const list = parseList(source, {...choices, fallback: field("fallback").value,
-                                    textKeys: field("text-keys").checked});
+async function preview() {
+    previewing.abort();
+    previewing = new AbortController();
+    field("submit").disabled = true;
+    setText(field("summary"), source === "" ? "" : "Checking the list…");
+    const {signal} = previewing;
+    const list = await parseList(source, {...choices, fallback: field("fallback").value,
+                                          textKeys: field("text-keys").checked}, signal);
+    if (!signal.aborted)
+        showPreview(list);
+}
+
+/** @param {import("./list_parser.js").ParsedList} list */
+function showPreview(list) {
     const skips = field("skip").checked, hiddenErrors = list.invalid.length - PREVIEW_LINES;
 
     notes = list.notes;
@@ -34,15 +46,15 @@ function preview() {
         if (setting)
             setOptions(field(name), [["", "Choose…"], ...setting.options], setting.value);
     }
-    field("fallback").parentElement.hidden = list.error !== "";
-    field("fallback").placeholder = list.settings.value && list.settings.value.value !== "-1" ? "None" : "1";
+    field("fallback").parentElement.hidden = list.error !== "" || Boolean(list.settings.list);
+    field("fallback").placeholder = list.fallback || "None";
     field("text-keys").parentElement.hidden = !list.hasTextKeys;
     field("skip").parentElement.hidden = list.invalid.length === 0;
     showError(dialog, source === "" ? "" : list.error || list.invalid.slice(0, PREVIEW_LINES).join("\n") +
         (hiddenErrors > 0 ? `\nAnd ${plural(hiddenErrors, "more invalid line")}.` : ""));
     field("preview").hidden = notes.length === 0;
     $("tbody", dialog).replaceChildren(...notes.slice(0, PREVIEW_LINES).map(note => element(
-        "tr", {}, ...[`${note.line}`, note.of, note.value].map(text => element("td", {}, element("bdi", {}, text))))));
+        "tr", {}, ...[`${note.line}`, note.key, note.value].map(text => element("td", {}, element("bdi", {}, text))))));
     setText(field("summary"), notes.length === 0 ? "" : [
         ...list.remarks, "Notes with the same keys are overwritten. The rest of the list stays."].join(" "));
     field("submit").disabled = notes.length === 0 || (list.invalid.length > 0 && !skips);
@@ -65,7 +77,7 @@ async function readFile() {
     if (!file)
         return;
     if (file.size > FILE_MIB * 2 ** 20)
-        return showError(dialog, `${file.name} is larger than ${FILE_MIB} MiB. Split it into several files.`);
+        return showError(dialog, `${file.name} is larger than ${FILE_MIB} MiB. Import it with tallyctl notes --import.`);
     const content = await file.arrayBuffer().catch(() => null);
     if (file !== field("file").files[0])
         return;
@@ -73,21 +85,6 @@ async function readFile() {
         setSource(new Uint8Array(content));
     else
         showError(dialog, `The browser cannot read ${file.name}. Choose it again.`);
-}
-
-/** @param {ListedNote[]} all */
-function* batches(all) {
-    let batch = /** @type {ListedNote[]} */ ([]), bytes = 0;
-    for (const note of all) {
-        const size = byteLength(JSON.stringify(note));
-        if (batch.length === BATCH_NOTES || bytes + size > BATCH_BYTES) {
-            yield batch;
-            [batch, bytes] = [[], 0];
-        }
-        batch.push(note);
-        bytes += size;
-    }
-    yield batch;
 }
 
 /** Stores the notes. Stops at the first batch that fails, or when the dialog is closed. */
@@ -103,7 +100,8 @@ async function store() {
         if (!dialog.open)
             throw stopped("The import was cancelled.");
         setText(field("summary"), `${progress()}…`);
-        const body = {for: duration, notes: batch.map(({of, value}) => ({of, value}))};
+        const body = {notes: batch.map(({of, value, endsMs}) => ({
+            of, value, for: endsMs ? `${Math.max(1, Math.round((endsMs - nodeTimeMs()) / 1000))}s` : duration}))};
         await request("POST", path, {}, body).then(result => {
             status = result.status === "FINAL" ? status : result.status;
             written += result.written;
@@ -124,6 +122,7 @@ export function openImporter(name) {
     if ($("fieldset", dialog).disabled)
         return; // A cancelled import is still waiting for its last batch.
     $("form", dialog).reset();
+    clearKeyCache();
     field("name").value = name;
     setOptions(field("expiry"), EXPIRIES, "");
     setSource("");

@@ -1,10 +1,14 @@
-// Turns a pasted or uploaded list into notes. Where the list is ambiguous, the user has to choose. No I/O.
+// Turns a pasted or uploaded list into notes. Where the list is ambiguous, the user has to choose.
+// The node judges the keys, so there are no rules for phone numbers here.
 // Source of the quoting rules: RFC 4180.
+import {byteLength, nodeTimeMs} from "./api.js";
+import {describeKeys} from "./keys.js";
 
 /**
- * @typedef {{line: number, cells: string[]}} Row
- * @typedef {{line: number, of: string, value: string}} ListedNote
- * @typedef {"encoding" | "separator" | "header" | "key" | "value"} Setting
+ * @typedef {{line: number, cells: string[], escaped?: boolean}} Row `escaped`: it has escapes of Tally's export.
+ * @typedef {{line: number, of?: string, key: string, value: string, endsMs?: number}} ListedNote `key` is as stored.
+ * @typedef {import("./keys.js").KeyInfo} KeyInfo
+ * @typedef {"encoding" | "separator" | "header" | "key" | "value" | "match" | "list"} Setting
  * @typedef {Partial<Record<Setting, string>> & {fallback?: string, textKeys?: boolean}} Choices
  * @typedef {object} ParsedList
  * @property {Partial<Record<Setting, {options: string[][], value: string}>>} settings Those that apply to this list.
@@ -13,9 +17,10 @@
  * @property {string[]} invalid A message for each line that is not among the notes.
  * @property {string[]} remarks What else is left out, and warnings.
  * @property {boolean} hasTextKeys
+ * @property {string} fallback What an empty value stands for, unless the user has entered a default.
  */
 
-const KEY_BYTES = 128, VALUE_BYTES = 255;
+const VALUE_BYTES = 255;
 const ENCODINGS = [["windows-1252", "Western (Windows)"], ["windows-1250", "Central European"],
                    ["windows-1251", "Cyrillic"], ["macintosh", "Western (Mac)"], ["shift_jis", "Japanese"],
                    ["gb18030", "Chinese"]];
@@ -24,11 +29,19 @@ const KEY_TITLE = /^(key|(phone|telephone)( ?number)?|number|caller ?id|(telefon
 const VALUE_TITLE = /^(value|wert|valeur|valor)$/i;
 const NAME_TITLE = /name|company|firma|^(nom|nombre|nome|naam)$/i;
 const EXPIRY_TITLE = /\b(until|till|ends|bis|expir\w+|ablauf\w*|caducidad|scadenza)\b/i;
-// A spreadsheet's exponent notation, and the patterns of Asterisk, SQL, shells and regular expressions.
-const EXPONENT = /^[+-]?\d([.,]\d+)?E\+\d+$/i;
-const PATTERN = /^[_^](?=.*[\dX.!])[\d+XZN.![\]*#$-]+$|^\+?\d[\d -]+(\.[.*]+|[?%]+)$|^[0+][\d -]+X+$/i;
-// A date, an IPv4 address, an item of a numbered list, or a complete number followed by a space and another one.
-const LOOKALIKE = /^(\d{4}-\d\d-\d\d|\d\d?[./]\d\d?[./]\d{4}|\d{1,3}(\.\d{1,3}){3})$|^[1-9]\d*[.)]\s|\d{9}\s+\d/;
+const DESCRIPTION_TITLE = /^(description|reason|comments?|remarks?|name|beschreibung|grund|bemerkung|kommentar)$/i;
+const PREFIX_TITLE = /pr[eéä]fi(x|jo|sso)|vorwahl/i;
+const EXPORT_TITLES = ["note", "of", "value", "until"];
+const SAMPLE_ROWS = 20, COLUMNS_MAX = 200;
+const PHONE_KINDS = ["number", "prefix", "incomplete"], NUMERIC_KINDS = [...PHONE_KINDS, "code", "fragment"];
+/** @type {Record<string, string>} Why a key of each kind would match no caller. */
+const DOUBTS = {
+    fragment: "is only the start of a phone number. End a prefix with *",
+    incomplete: "seems to lack its area code or leading 0",
+    joined: "is not a phone number, but seems to be two fields",
+    text: "is not a phone number or a prefix such as 0900*. Write numbers with + and the country code",
+    word: "is not a phone number or a prefix such as 0900*",
+};
 const SAVE_AS_CSV = "Save it as CSV, or copy the cells and paste them here.";
 const USE_TALLYCTL = "Import it with: tallyctl notes --import FILE";
 
@@ -41,61 +54,10 @@ const OTHER_FORMATS = [
     [/^\s*BEGIN:VCARD/i, "a vCard file. Export the contacts as CSV."],
     [/^\s*(\{\s*"|\[\s*[{["\d])/, "JSON. Export the list as CSV."],
     [/^\/\S+\/.*\s: /m, `the output of Asterisk's “database show”. ${USE_TALLYCTL}`],
-    [/^\W*note\W+of\W+value\b/m, `an export of Tally. ${USE_TALLYCTL}`],
 ];
-
-/** @param {string} text */
-export const byteLength = text => new TextEncoder().encode(text).length;
 
 /** Removes the direction marks and zero-width spaces that come with a copied phone number. @param {string} text */
 export const visible = text => text.replace(/[\u200b\u200e\u200f\u202a-\u202e\u2066-\u2069\ufeff]/g, "");
-
-/** Returns true for a phone number, an extension, or a prefix such as 0900*. @param {string} text */
-function isNumber(text) {
-    const digits = text.replace(/\D/g, "").length;
-    return /^[\s(+]*\d([\d\s()./\u2010-\u2013-]*\d)?\)?([\s-]*\*|\s*)$/.test(visible(text)) && digits <= 17 &&
-           !LOOKALIKE.test(text);
-}
-
-/** Returns true for 030 1000 - 030 1999 or 200-299, but not for a number such as 555-555. @param {string} text */
-function isRange(text) {
-    const [, from = "", to = ""] = /^\+?(\d+)(?:[-\u2013~]|\.\.+|to|bis)\+?(\d+)$/.exec(text.replace(/\s/g, "")) || [];
-    return Math.min(from.length, to.length) >= 5 ? from.slice(0, 3) === to.slice(0, 3)
-        : /^(\d)\d?00-\1\d?99$/.test(`${from}-${to}`) && from.length === to.length;
-}
-
-/** Returns why a key that stands for several numbers would match none of them, or "". @param {string} key */
-export const checkRange = key => isRange(key) || PATTERN.test(key)
-    ? `${key} is a ${isRange(key) ? "range" : "pattern"}. List each number, or a prefix such as 0900*` : "";
-
-/**
- * Returns a number's digits, followed by the national forms that it may have. The node's country is not known here.
- * @param {string} number
- */
-function spellings(number) {
-    const given = number.replace(/(?<=\d.*)\(0\)|[^\d+*]/g, ""), digits = given.replace(/^(\+|00)/, "");
-
-    if (!/^[1-9]\d{9,}$/.test(digits))
-        return [given];
-    return [digits, ...digits[0] === "1" ? [digits.slice(1)].filter(rest => rest.length === 10)
-        : [1, 2, 3].map(length => `0${digits.slice(length)}`)];
-}
-
-/** Returns true for a key such as 9123-4567 or 900-*, which the node may take for text. @param {string} key */
-function mayBeText(key) {
-    if (key.endsWith("*"))
-        return key.includes(".") ? !/^(\+|0\d{3})/.test(key)
-            : /^([1-9].*[/-]|0\d[/-]\d\d\D)/.test(key) && !/\(|^(\d|[2-9]\d\d)\D+[2-9]\d\d\D/.test(key);
-    return /^[1-9][\d ]*[./-][\d ./-]*$/.test(key) && /(\d\D*){7}/.test(key) &&
-           !/^(1\D)?\d{3}\D\d{3}\D\d{4}$/.test(key);
-}
-
-/**
- * Returns true if most of the column is numbers that are too long to be row numbers.
- * @param {Row[]} rows @param {number} column
- */
-const isPhoneColumn = (rows, column) => 2 * rows.filter(
-    ({cells}) => isNumber(cells[column] || "") && /(\d\D*){7}|\*$/.test(cells[column])).length >= rows.length;
 
 /** @param {string} text */
 function checkFormat(text) {
@@ -152,6 +114,7 @@ function splitRows(text, separator) {
             else if (/^ *"/.test(raw))
                 error = error || `Line ${line}: a quotation mark opens a cell, but none closes it at its end.`;
             row.cells.push(unmark(quoted === undefined ? raw.trim() : quoted.replace(/""/g, '"')));
+            row.escaped = row.escaped || /^"?'(['\s\x80-\uffff]|.*\\)/.test(raw);
             at += raw.length + 1;
         } while (text[at - 1] !== "\n");
         while (row.cells[row.cells.length - 1] === "")
@@ -172,59 +135,76 @@ function detectSeparator(text) {
     return present.length === 0 ? "none" : likely.length === 1 ? likely[0] : "";
 }
 
-/** Returns why the note cannot be stored, or "". @param {string} key @param {string} value @param {boolean} textKeys */
-function checkNote(key, value, textKeys) {
-    if (key === "")
-        return "the key is empty";
-    if (byteLength(key) > KEY_BYTES)
-        return `the key is longer than ${KEY_BYTES} bytes`;
+/**
+ * @typedef {(setting: Setting, options: string[][], detected: string, question: string) => string} Choose
+ * @typedef {object} Context
+ * @property {Choices} choices
+ * @property {Choose} choose
+ * @property {ParsedList} result
+ * @property {(texts: string[]) => Promise<(text: string) => KeyInfo>} describe
+ */
+
+/** Returns why the note cannot be stored, or "". @param {string} key @param {string} value */
+function checkText(key, value) {
     if (byteLength(value) > VALUE_BYTES)
         return `the value is longer than ${VALUE_BYTES} bytes`;
     if (/[^ -~\x80-\uffff]/.test(key + value))
         return "a cell contains a line break, a tab or another control character";
     if ((key + value).includes("\ufffd"))
         return "a character was lost in a conversion between encodings";
-    const damaged = /^\d{5,}[.,]00?$/.test(key) ? key
-        : [key, value].find(cell => EXPONENT.test(cell) || /^\d{6,}[.,]0$/.test(cell));
-    if (damaged)
-        return `a spreadsheet has reformatted the number as ${damaged}. Format the column as text and enter it again`;
-    if (checkRange(key))
-        return checkRange(key);
-    if (!textKeys && !isNumber(key))
-        return `“${key}” is not a phone number or a prefix such as 0900*`;
     return value === "" ? "the value is empty. Enter a default value" : "";
 }
 
-/** @typedef {(setting: Setting, options: string[][], detected: string, question: string) => string} Choose */
+/**
+ * Has the node describe all keys, and those values that may be floating-point numbers. Returns that description, and
+ * a function that says why the node objects to a note, or returns "".
+ * @param {{of: string, value: string}[]} notes @param {Context} context
+ */
+async function describeNotes(notes, {describe}) {
+    const mayBeFloat = (/** @type {string} */ value) => /^\d+[.,E]/i.test(value);
+    const info = await describe([...notes.map(note => note.of), ...notes.map(note => note.value).filter(mayBeFloat)]);
+    /** @param {string} of @param {string} value */
+    const check = (of, value) => of !== "" && info(of).problem ? `${of.slice(0, 64)} ${info(of).problem}`
+        : mayBeFloat(value) && info(value).kind === "float" ? `${value} ${info(value).problem}` : "";
+
+    return {info, check};
+}
 
 /**
  * Decides which columns hold the keys and values, and removes a row of titles from `rows`.
- * @param {Row[]} rows @param {Choose} choose
+ * @param {Row[]} rows @param {Context} context
  */
-function chooseColumns(rows, choose) {
-    const first = rows[0].cells, hasNumber = first.some(isNumber);
+async function chooseColumns(rows, {choose, describe}) {
+    const info = await describe(rows.slice(0, SAMPLE_ROWS + 1).flatMap(row => row.cells.slice(0, COLUMNS_MAX)));
+    const first = rows[0].cells, hasNumber = first.some(cell => NUMERIC_KINDS.includes(info(cell).kind));
     const hasTitle = first.some(cell => KEY_TITLE.test(cell) || VALUE_TITLE.test(cell));
     const header = choose("header", [["titles", "Column titles"], ["note", "A note"]],
                           hasNumber === hasTitle ? "" : hasTitle ? "titles" : "note",
                           `Is the first line, “${first.join(", ").slice(0, 80)}”, column titles or a note?`);
     const titles = header === "titles" ? rows.splice(0, 1)[0].cells : [];
     const width = titles.length || rows.reduce((most, row) => Math.max(most, row.cells.length), 0);
+    /** @param {number} column @param {string[]} kinds */
+    const isMostly = (column, kinds) => {
+        const cells = rows.slice(0, SAMPLE_ROWS).map(row => row.cells[column]).filter(Boolean);
+        return cells.length > 0 && 2 * cells.filter(cell => kinds.includes(info(cell).kind)).length >= cells.length;
+    };
 
     if (rows.length === 0)
         throw new Error("The list has column titles, but no notes.");
     if (width === 1)
-        return {key: 0, value: -1, width};
-    const columns = [...Array(Math.min(width, 200)).keys()];
+        return {key: 0, value: -1, width, titles, isMostly};
+    const columns = [...Array(Math.min(width, COLUMNS_MAX)).keys()];
     const options = columns.map(i => [String(i), `${i + 1}: ${(titles[i] || rows[0].cells[i] || "").slice(0, 30)}`]);
     const only = (/** @type {number[]} */ found) => found.length === 1 ? String(found[0]) : "";
-    const phones = columns.filter(i => isPhoneColumn(rows, i));
+    const phones = columns.filter(i => isMostly(i, PHONE_KINDS));
     // A column that is titled "Number" may count the rows.
     const titled = columns.filter(i => KEY_TITLE.test(titles[i] || "") &&
                                        (/^key$/i.test(titles[i]) || phones.length === 0 || phones.includes(i)));
     // In "extension,number", either column may have the keys. In a phone book, the names do not.
     const isPhoneBook = NAME_TITLE.test(titles[0] || "") && rows.some(({cells}) => /^\D*$|\s/.test(cells[0]));
-    const likely = only(titled) || only(phones);
-    const key = Number(choose("key", options, likely === "0" || (isPhoneBook && only(titled)) ? likely : "",
+    const likely = only(titles.length > 0 ? titled : phones);
+    const collapses = 2 * new Set(rows.map(({cells}) => cells[Number(likely)])).size < rows.length;
+    const key = Number(choose("key", options, !collapses && (likely === "0" || isPhoneBook) ? likely : "",
                               "Which column has the keys?"));
     const expiry = titles.find((title, i) => i !== key && EXPIRY_TITLE.test(title));
     const caveat = expiry ? `The times in “${expiry}” will not make notes expire, unless you use tallyctl. ` : "";
@@ -232,63 +212,118 @@ function chooseColumns(rows, choose) {
     const value = Number(choose("value", [...options.filter((_, i) => i !== key), ["-1", "None: use the default"]],
                                 expiry ? "" : only(valueTitled) || only(others),
                                 `${caveat}Which column has the values?`));
-    return {key, value, width};
+    return {key, value, width, titles, isMostly};
 }
 
-/** @param {string} text @param {Choices} choices @param {Choose} choose @param {ParsedList} result */
-function readNotes(text, choices, choose, result) {
+/** @param {Row[]} rows @param {Context} context */
+async function readList(rows, context) {
+    const {choices, choose, result} = context;
+    const {key, value: column, width, titles, isMostly} = await chooseColumns(rows, context);
+    const mayBePrefixes = (isMostly(key, ["fragment"]) && !isMostly(key, ["number"])) ||
+                          (PREFIX_TITLE.test(titles[key] || "") && !isMostly(key, ["prefix"]));
+    const match = mayBePrefixes && choose("match", [["prefix", "Prefixes"], ["exact", "Whole keys"]], "",
+                                          "Are the keys prefixes of numbers, or whole keys?");
+    // An empty description stands for 1, but an empty forwarding target is an error.
+    const isDescription = DESCRIPTION_TITLE.test(titles[column] || "") ||
+        (titles.length === 0 && isMostly(key, PHONE_KINDS) && isMostly(column, ["word"]));
+
+    result.fallback = column < 0 || isDescription ? "1" : "";
+    const notes = rows.map(({line, cells}) => ({
+        line, cells, of: match === "prefix" ? (cells[key] || "").replace(/[^*]$/, "$&*") : cells[key] || "",
+        value: cells[column] || choices.fallback || result.fallback}));
+    const {info, check} = await describeNotes(notes, context);
+
+    for (const {line, cells, of, value} of notes) {
+        const doubt = match === "exact" && info(of).kind === "fragment" ? "" : DOUBTS[info(of).kind];
+        const problem = cells.length > width ? "there are more cells than column titles"
+            : of === "" ? "the key is empty"
+            : checkText(of, value) || check(of, value) || (doubt && !choices.textKeys ? `“${of}” ${doubt}` : "");
+
+        result.hasTextKeys = result.hasTextKeys || Boolean(doubt);
+        if (problem)
+            result.invalid.push(`Line ${line}: ${problem}.`);
+        else
+            result.notes.push({line, of: info(of).of, key: info(of).key, value});
+    }
+    if (width > (column < 0 ? 1 : 2))
+        result.remarks.push(`Columns left out: ${width - (column < 0 ? 1 : 2)}.`);
+}
+
+/** Returns why an export's expiry time cannot be used, or "". @param {string} until */
+function checkExpiry(until) {
+    if (!/^\d{4}-\d\d-\d\dT[\d:.]+(Z|[+-]\d\d:?\d\d)$/.test(until) || isNaN(Date.parse(until)))
+        return `the expiry time ${until} is not in the format of --format csv. ${USE_TALLYCTL}`;
+    return Date.parse(until) <= nodeTimeMs() ? "it has already expired" : "";
+}
+
+/** Reads the output of "tallyctl notes --format csv" or "excel". @param {Row[]} rows @param {Context} context */
+async function readExport([header, ...rows], context) {
+    const columns = EXPORT_TITLES.map(title => header.cells.findIndex(cell => cell.toLowerCase() === title));
+    const all = rows.map(row => {
+        const [name, of, value, until] = columns.map(column => row.cells[column] || "");
+        return {...row, name, of, value, until};
+    });
+    const names = [...new Set(all.map(note => note.name))].filter(Boolean);
+
+    if (names.length === 0)
+        throw new Error("The export has no notes.");
+    const chosen = context.choose("list", names.map(name => [name, name]), names.length === 1 ? names[0] : "",
+                                  "Which list of this export do you want to import?");
+    const notes = all.filter(note => note.name === chosen || note.name === "");
+    const {info, check} = await describeNotes(notes, context);
+
+    for (const {line, cells, escaped, name, of, value, until} of notes) {
+        // The API normalizes keys, so only tallyctl can restore one that was stored with another country setting.
+        const problem = name === "" || cells.length > header.cells.length ? "the cells do not match the column titles"
+            : checkText(of, value) || check(of, value) || (until && checkExpiry(until)) ||
+              (escaped || (of !== "" && info(of).key !== of) ? `the console would alter it. ${USE_TALLYCTL}` : "");
+
+        if (problem)
+            context.result.invalid.push(`Line ${line}: ${problem}.`);
+        else
+            context.result.notes.push({line, of: of || undefined, key: of, value, endsMs: Date.parse(until) || 0});
+    }
+}
+
+/** Keeps only the last line of each key. @param {ParsedList} result */
+function dropRepeats(result) {
+    const last = new Map(result.notes.map(note => [note.key, note]));
+    const lost = result.notes.find(note => note.value !== (last.get(note.key) || note).value);
+
+    if (last.size < result.notes.length)
+        result.remarks.push(`Lines left out because their key is repeated later: ${result.notes.length - last.size}.`);
+    if (lost)
+        result.remarks.push(`The key on line ${lost.line} is repeated with another value, and the last line wins.`);
+    result.notes = result.notes.filter(note => last.get(note.key) === note);
+}
+
+/** @param {string} text @param {Context} context */
+async function readNotes(text, context) {
     checkFormat(text);
     const declared = /^"?sep=([\t;,|])"?\n/.exec(text);
     const body = text.slice(declared ? declared[0].length - 1 : 0)
         .replace(/^([+(]*\d[\d ()./*-]*) #.*/gm, "$1"); // Removes the comment from "0305550101 # lottery".
     const detected = declared ? declared[1] : detectSeparator(body);
-    const separator = detected === "none" ? detected : choose(
+    const separator = detected === "none" ? detected : context.choose(
         "separator", [...SEPARATORS, ["none", "None: one column"]], detected, "Which character separates the columns?");
     const {rows, comments, error} = splitRows(body, separator === "none" ? "\n" : separator);
 
     if (error || rows.length === 0)
         throw new Error(error || "The list is empty.");
-    const columns = chooseColumns(rows, choose);
-    const fallback = choices.fallback || (columns.value < 0 ? "1" : "");
-    /** @type {Map<string, ListedNote>} */
-    const seen = new Map(), byNationalForm = new Map();
-    let duplicates = 0;
-
-    for (const {line, cells} of rows) {
-        const key = cells[columns.key] || "", value = cells[columns.value] || fallback, numeric = isNumber(key);
-        const of = numeric ? visible(key).replace(/\s/g, " ").replace(/[\u2010-\u2013]/g, "-").trim() : key;
-        const [id, ...national] = numeric && (!choices.textKeys || /^[+(0]|^\d+$/.test(of)) ? spellings(of) : [of];
-        const earlier = [id, ...national].map(each => seen.get(each)).find(Boolean) || byNationalForm.get(id);
-        const problem = cells.length > columns.width ? "there are more cells than column titles"
-            : checkNote(of, value, Boolean(choices.textKeys)) ||
-              (earlier && earlier.value !== value ? `${of} is also on line ${earlier.line}, with another value` : "");
-
-        result.hasTextKeys = result.hasTextKeys || (key !== "" && !numeric);
-        if (problem)
-            result.invalid.push(`Line ${line}: ${problem}.`);
-        else if (earlier && earlier.of === of)
-            duplicates++;
-        else {
-            const note = {line, of, value};
-            seen.set(id, note);
-            national.forEach(each => byNationalForm.set(each, note));
-            result.notes.push(note);
-        }
-    }
-    for (const [what, count] of Object.entries({"Comment lines": comments, "Repeated lines": duplicates,
-                                                "Columns": columns.width - (columns.value < 0 ? 1 : 2)}))
-        if (count > 0)
-            result.remarks.push(`${what} left out: ${count}.`);
-    const doubtful = !choices.textKeys && result.notes.find(note => mayBeText(note.of));
-    if (doubtful)
-        result.remarks.push(`Keys such as ${doubtful.of} on line ${doubtful.line} may be stored as text, which ` +
-                            "matches no caller. Write phone numbers with + and the country code, or as digits only.");
+    const titles = rows[0].cells.map(cell => cell.toLowerCase());
+    await (EXPORT_TITLES.slice(0, 3).every(title => titles.includes(title)) ? readExport : readList)(rows, context);
+    dropRepeats(context.result);
+    if (comments > 0)
+        context.result.remarks.push(`Comment lines left out: ${comments}.`);
 }
 
-/** @param {string | Uint8Array} source Pasted text, or a file's content. @param {Choices} choices */
-export function parseList(source, choices) {
+/**
+ * @param {string | Uint8Array} source Pasted text, or a file's content. @param {Choices} choices
+ * @param {AbortSignal} [signal]
+ */
+export async function parseList(source, choices, signal) {
     /** @type {ParsedList} */
-    const result = {settings: {}, error: "", notes: [], invalid: [], remarks: [], hasTextKeys: false};
+    const result = {settings: {}, error: "", notes: [], invalid: [], remarks: [], hasTextKeys: false, fallback: ""};
     /** @type {Choose} */
     const choose = (setting, options, detected, question) => {
         const [value] = options.find(([each]) => each === choices[setting]) || [detected];
@@ -301,7 +336,8 @@ export function parseList(source, choices) {
     try {
         const text = typeof source === "string" ? source : decode(source, () => choose(
             "encoding", ENCODINGS, "", "This file is not UTF-8. In which encoding was it saved?"));
-        readNotes(`${text.replace(/^\ufeff/, "").replace(/\r\n?/g, "\n")}\n`, choices, choose, result);
+        await readNotes(`${text.replace(/^\ufeff/, "").replace(/\r\n?/g, "\n")}\n`,
+                        {choices, choose, result, describe: texts => describeKeys(texts, signal)});
     } catch (error) {
         if (!(error instanceof Error) || error.name !== "Error")
             throw error;

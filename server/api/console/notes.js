@@ -3,7 +3,7 @@ import {ApiError, listAll, may, nodeTimeMs, putNote, request, session, writePath
 import {$, EXPIRIES, confirmAction, describe, element, formatTime, notifyWritten, openDialog, refresh, renderRows,
         rowButton, setOptions, setText, showError} from "./dom.js";
 import {openImporter} from "./importer.js";
-import {checkRange} from "./list_parser.js";
+import {describeKeys} from "./keys.js";
 import {SearchView} from "./search.js";
 
 /** @typedef {import("./api.js").Note} Note */
@@ -77,10 +77,14 @@ function openEditor(note) {
 
         if (text === "")
             throw new Error("The value is empty.");
-        if (!note && checkRange(key.value.trim()))
-            throw new Error(`${checkRange(key.value.trim())}.`);
-        notifyWritten(`Saved ${describe(target())}.`,
-                      await putNote({...target(), value: text, for: duration}, expected).catch(offerOverwrite));
+        const item = target();
+        if (!note && item.of) {
+            const {kind, problem} = (await describeKeys([item.of]))(item.of);
+            if (problem && kind !== "invalid") // The write explains what is invalid.
+                throw new Error(`${item.of} ${problem}.`);
+        }
+        notifyWritten(`Saved ${describe(item)}.`,
+                      await putNote({...item, value: text, for: duration}, expected).catch(offerOverwrite));
     });
     (note ? value : name.value ? key : name).focus();
 }

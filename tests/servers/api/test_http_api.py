@@ -30,6 +30,7 @@ from support.page import blocks_of, pattern
 OPERATIONS = [
     ("GET", "/v1/status", None, None),
     ("GET", "/v1/token", None, None),
+    ("POST", "/v1/keys", {"keys": ["+49 30 1234567", "_0900X.", ""]}, None),
     ("POST", "/v1/counters/mine", None, "count"),
     ("GET", "/v1/counters/mine", None, "read"),
     ("GET", "/v1/counters", None, None),

@@ -89,14 +89,16 @@ class Notes(Cluster):
         node.ctl("remember", "forward=7", "--of", "0049 30 123456")
         shown = node.ctl("notes", "forward", "--import", numbers, check=False)
         self.assertEqual((shown.returncode, shown.stderr), (1, ""))
-        self.assertEqual(shown.stdout, "forward              +49 30 123456        201  in place of 7\n"
+        self.assertEqual(shown.stdout, "forward              4930123456           201  in place of 7\n"
                          "line 3 is refused: a spreadsheet has truncated this number: format its column as text\n"
-                         "Line 1 is treated as a header.\n1 to write, 1 refused.\n"
+                         "Line 1 is treated as a header.\nColumn 1 (Nummer): key\nColumn 2 (Ziel): value\n"
+                         "Notes: 0 added, 1 changed, 0 unchanged, 0 deleted.\n1 to write, 1 refused.\n"
                          "Nothing was written yet: run the same command with --yes.\n")
         self.assertEqual(variables(node, "recall", "forward", "of=agi_callerid")["forward"], "7")
         done = node.ctl("--json", "notes", "forward", "--import", numbers, "--yes", check=False)
         self.assertEqual(json.loads(done.stdout.splitlines()[0]),
-                         {"line": 2, "name": "forward", "of": "+49 30 123456", "was": "7", "value": "201"})
+                         {"line": 2, "name": "forward", "of": "+49 30 123456", "was": "7", "value": "201",
+                          "key": "4930123456", "change": "changed"})
         self.assertEqual(variables(node, "recall", "forward", "of=agi_callerid")["forward"], "201")
 
     def test_notes_round_trip_through_export_and_import(self):

@@ -2,7 +2,11 @@
 
 import json
 import os
+import pty
+import re
+import signal
 import subprocess
+import time
 
 import pytest
 
@@ -10,6 +14,10 @@ from support.cluster import Cluster
 from support.harness import AGICALL, run
 
 pytestmark = pytest.mark.quick
+
+
+def numbers(*bounds):
+    return b"".join(b"+4930%d\n" % (5550000 + i) for i in range(*bounds))
 
 
 class NotesImport(Cluster):
@@ -29,8 +37,9 @@ class NotesImport(Cluster):
         node.ctl("remember", "other=1", "--of", "1000")
         self.load(node, b"+49 30 5550101,a\n" + b"".join(b"%d,a\n" % key for key in range(1000, 2500)), "--yes")
         before = self.notes(node)
-        new = b"0049305550101,b\n1001,a\n3000,b\n1002,b,2001-01-01\n1003,b,2099-01-01\n"
-        self.assertIn(b"4 to write, 1498 to delete, 1 refused.", self.load(node, new, "--replace").stdout)
+        new = b"key,value,expires\n0049305550101,b\n1001,a\n3000,b\n1002,b,2001-01-01\n1003,b,2099-01-01\n"
+        self.assertIn(b"1 added, 2 changed, 1 unchanged, 1498 deleted.\n3 to write, 1498 to delete, 1 refused.",
+                      self.load(node, new, "--replace").stdout)
         self.assertEqual(self.notes(node), before)
         done = self.load(node, new, "--replace", "--yes", "--json")
         changes = [json.loads(line) for line in done.stdout.splitlines()]
@@ -84,18 +93,106 @@ class NotesImport(Cluster):
 
     def test_the_preview_points_out_keys_that_match_more_or_less_than_one_number(self):
         node = self.node(scripts="").start()
-        lines = self.load(node, b"0305550101\n555-0100\n0305550102\n*\n").stdout.splitlines()
+        lines = self.load(node, b"0305550101\n555-0100\n0305550102\n*\n", "--key-column", "1").stdout.splitlines()
         self.assertEqual([b"stored as text" in line for line in lines[:4]], [False, True, False, False])
         self.assertIn(b"is a prefix", lines[3])
         lines = self.load(node, b"0305550101\n1-900-*\n900-*\n212.555*\n(212).555*\n").stdout.splitlines()
         self.assertEqual([b"stored as text" in line for line in lines[:5]], [False, False, True, True, True])
         self.assertIn(b"is a prefix", lines[1])
 
-    def test_an_import_that_runs_out_of_space_reports_what_it_wrote(self):
+    def test_a_misread_list_is_refused_as_a_whole_until_an_option_resolves_it(self):
+        node = self.node(scripts="", node="country = 1").start()
+        self.load(node, b"201\n", "--yes")
+        both = {"12125550100": "1", "12135550101": "1"}
+        for data, cause, options, notes in (
+            (b"Area Code,Phone\n212,5550100\n213,5550101\n", "line 2.*-column 1,2", ["--key-column=Area Code,Phone"],
+             both),
+            (b"5550100,212\n5550101,213\n", "line 1.*--key-column 2,1", ["--key-column=2,1"], both),
+            (b"7,a\n7,b\n7,c\n", "line 2.*also on line 1", ["--key-column=1"], {"7": "c"}),
+            (b"prefix,rate\n4915112,9\n", "line 2.*--prefixes", ["--prefixes"], {"4915112*": "9"}),
+            (b"+53\n+882*\n", "line 1.*--prefixes", ["--prefixes"], {"+53*": "1", "+882*": "1"}),
+            (b"target,extension\n2125550100,201\n", "--key-column", ["--key-column=2"], {"201": "2125550100"}),
+            (b"2125550100\n555-0101\n", "line 2.*text", ["--key-column=1"], {"12125550100": "1", "555-0101": "1"}),
+            (b"2125550100 201\n", "line 1.*two fields", ["--key-column=1"], {"2125550100201": "1"}),
+            (b"Phone\n5550100\n", "line 2.*area code", ["--key-column=1"], {"5550100": "1"}),
+            (b"number,name,visit\n201,a,2001-01-01\n202,b,2099-01-01\n", "line 3.*--expiry-column",
+             ["--value-column=name"], {"201": "a", "202": "b"}),
+        ):
+            with self.subTest(data):
+                before = self.notes(node)
+                done = self.load(node, data, "--replace", "--yes")
+                self.assertEqual((done.returncode, self.notes(node)), (1, before))
+                self.assertRegex(done.stderr.decode(), cause)
+                done = self.load(node, data, "--replace", "--yes", *options)
+                self.assertEqual((done.returncode, self.notes(node)), (0, notes), done.stderr)
+
+    def test_capacity_is_checked_first_and_the_suggested_setting_is_the_lowest_that_fits(self):
         node = self.node(scripts="", log="counters = 100").start()
-        done = self.load(node, b"".join(b"%d\n" % key for key in range(1000, 1300)), "--yes")
-        self.assertEqual(done.returncode, 1)
-        self.assertIn(b"%d written" % len(self.notes(node)), done.stdout)
+        self.ctl(node, "notes", "other", "--import", "-", "--yes", data=numbers(40))
+        for options in ([], ["--yes"]):
+            done = self.load(node, numbers(300), *options)
+            self.assertEqual((done.returncode, self.notes(node)), (1, {}))
+            self.assertIn(b"counters = 320 ", done.stderr)
+        node.write_conf(scripts="", log="counters = 320")
+        node.master.send_signal(signal.SIGHUP)
+        node.wait_log("the new configuration is in force")
+        self.assertEqual(self.load(node, numbers(300), "--yes").returncode, 0)
+        self.assertEqual(node.ctl("remember", "list=1", "--of", "201", check=False).returncode, 1)
+        self.assertIn(b"counters = 321 ", self.load(node, b"201\n", "--yes").stderr)
+        self.assertIn(b"counters = 321 ", self.load(node, numbers(100, 401), "--replace", "--yes").stderr)
+        self.assertEqual(self.load(node, numbers(100, 400), "--replace", "--yes").returncode, 0)
+        self.assertEqual(list(self.notes(node)), re.findall(r"\d+", numbers(100, 400).decode()))
+
+    def test_only_a_new_value_or_expiry_time_is_written(self):
+        node = self.node(scripts="", node="country = 49").start()
+        year = time.gmtime().tm_year + 2
+
+        def changes(data):
+            end = self.log_end(node)
+            done = self.load(node, b"key,value,expires\n" + data, "--yes", "--json")
+            return [json.loads(line)["change"] for line in done.stdout.splitlines()], self.log_end(node) > end
+        self.assertEqual(changes(numbers(1000)), (1000 * ["added"], True))
+        self.assertEqual(changes(numbers(1000)), (1000 * ["unchanged"], False))
+        # These files are small enough for their keys to be looked up one by one.
+        self.assertEqual(changes(b"0305550007,2\n+49 30 5550007,1\n"), (["repeated", "unchanged"], False))
+        self.assertEqual(changes(b"030555000,1\n"), (["added"], True))
+        for until in (b"%d-01-01" % year, b"%d-02-01" % year, b""):
+            self.assertEqual(changes(b"0305550007,1," + until), (["changed"], True))
+        self.assertNotIn("until", node.ctl("notes").stdout)
+
+    def log_end(self, node):
+        return json.loads(node.ctl("--json", "status", check=False).stdout)["log"]["end"]
+
+    def test_an_interrupted_import_says_what_it_wrote_and_is_completed_by_the_same_command(self):
+        node = self.node(scripts="").start()
+        self.load(node, b"201\n", "--yes")
+        terminal, stderr = pty.openpty()
+        self.addCleanup(os.close, terminal)
+        with subprocess.Popen([os.path.join(node.programs, "tallyctl"), "-d", node.state, "notes", "list", "--import",
+                               "-", "--replace", "--yes"], stdin=subprocess.PIPE, stdout=subprocess.PIPE,
+                              stderr=stderr, pipesize=4096) as process:
+            os.close(stderr)
+            process.stdin.write(numbers(5000))
+            process.stdin.close()
+            process.stdout.readline()  # The import now blocks on its output.
+            time.sleep(1.1)  # Progress is shown after a second.
+            process.send_signal(signal.SIGINT)
+            process.stdout.read()
+        written, shown = len(self.notes(node)) - 1, os.read(terminal, 4096)
+        self.assertEqual(process.returncode, 1)
+        self.assertRegex(shown, rb"import: +\d+ %%.*after writing %d of 5000 notes and deleting 0" % written)
+        self.assertIn(b"\n%d written, 1 deleted" % (5000 - written),
+                      self.load(node, numbers(5000), "--replace", "--yes").stdout)
+        self.assertEqual(len(self.notes(node)), 5000)
+
+    def test_a_file_may_exceed_64_mib_but_not_the_stated_limits(self):
+        node = self.node(scripts="").start()
+        self.assertEqual(self.load(node, b"# " + (65 << 20) * b"x" + b"\n201\n", "--yes").returncode, 0)
+        with open(os.path.join(self.folder, "sparse"), "wb") as file:
+            file.truncate(2 << 30)
+        for done in (self.ctl(node, "notes", "list", "--import", file.name), self.load(node, 50_000_001 * b"\n")):
+            self.assertIn(b"2 GiB or 50 million lines", done.stderr)
+        self.assertEqual(self.notes(node), {"201": "1"})
 
     def test_replace_deletes_the_digits_of_a_key_that_is_no_phone_number(self):
         node = self.node(scripts="").start()

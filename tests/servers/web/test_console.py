@@ -12,7 +12,7 @@ import unittest
 
 import pytest
 
-from support import browser
+from support import browser, list_corpus
 from support.browser import DESKTOP, HOSTILE, PHONE
 from support.harness import TALLYCTL, eventually
 from support.http_api import ADMIN, ApiTest, token, wait_serving
@@ -24,8 +24,8 @@ NAMES = [[A, "Müller"], [B, "Li"]]
 
 # Each case is (file content, the user's choices, the notes or a part of the message).
 LISTS = [
-    (f"{A}\r\n\r\n# spam\r\n{B}\r\n{A}\r\n0900*", {}, [[A, "1"], [B, "1"], ["0900*", "1"]]),
-    (f"{A}\r\u202a{B}\u202c\r".replace(" ", "\xa0"), {"fallback": "yes"}, [[A, "yes"], [B, "yes"]]),
+    (f"{A}\r\n\r\n# spam\r\n{B}\r\n{A}\r\n0900*", {}, [[B, "1"], [A, "1"], ["0900*", "1"]]),
+    (f"{A}\r\u202a201\u202c\r", {"fallback": "yes"}, [[A, "yes"], ["201", "yes"]]),
     (f"\ufeffTelefon;Name;;\r\n{A};Müller;;\r\n{B};Li;;\r\n;;;\r\n", {}, NAMES),
     (f"Name\tPhone number\nMüller\t{A}\nLi\t{B}\n".encode("utf-16"), {}, NAMES),
     (f"sep=;\n{A};a,b\n", {}, [[A, "a,b"]]),
@@ -42,25 +42,30 @@ LISTS = [
     (f"{A},Li,2026-01-01\n", {"key": "0"}, "Which column has the values"),
     (f"Phone,Name\n{A},Li, Na\n", {}, "Line 2: there are more cells"),
     (f'{A},"two\nlines"\n{B},\n', {}, "Line 1: a cell contains a line break"),
-    (f'{A},"two\nlines"\n{B},\n', {}, "Line 3: the value is empty"),
+    (f'{A},"two\nlines"\n{B},\n{A},201\n', {}, "Line 3: the value is empty"),
     (f'{A},a\n{B},"b\n', {}, "Line 2: a quotation mark"),
-    (f"{A},a\n0301234567,b\n", {}, "also on line 1"),
-    *((f"{one},a\n{other},b\n", {"textKeys": text_keys}, "also on line 1") for text_keys in (False, True)
-      for one, other in ((A, "+49 30 1234567"), ("004930 1234567", A), (B, "+49 (0)40 7654321"), (B, "49407654321"),
-                         ("(212) 555-0100", "+1 212 555 0100"), (A, "0301234567"))),
+    *((f"{one},a\n{other},b\n", {}, [[other, "b"]])
+      for one, other in ((A, "+49 30 1234567"), ("004930 1234567", A), (B, "+49 (0)40 7654321"), (B, "49407654321"))),
+    (f"{A},a\n{A},b\n{A},c\n", {}, "Which column has the keys"),
+    (f"target,extension\n{A},201\n", {"header": "titles"}, "Which column has the keys"),
+    ("+53\n0900\n", {}, "prefixes of numbers, or whole keys"),
+    ("+53\n0900\n", {"match": "prefix"}, [["+53*", "1"], ["0900*", "1"]]),
+    ("note,of,value\na,201,x\nb,202,y\n", {}, "Which list"),
+    ("note,of,value\na,201,x\nb,202,y\n", {"list": "b"}, [["202", "y"]]),
+    ("note,of,value\na,201,'M\\xfcller\n", {}, "would alter it"),
     (f"{B},a\n+31 40 7654321,b\n", {}, [[B, "a"], ["+31 40 7654321", "b"]]),
     (f"{A},{'ü' * 128}\n", {}, "longer than 255 bytes"),
-    (f"{A};a\n4,93012E+11;b\n", {"textKeys": True}, "Line 2: a spreadsheet has reformatted"),
-    (f"{A}\n4,93012E+11\n", {}, "Line 2: a spreadsheet has reformatted"),
+    (f"{A};a\n4,93012E+11;b\n", {"textKeys": True}, "a spreadsheet has reformatted"),
+    (f"{A}\n4,93012E+11\n", {}, "a spreadsheet has reformatted"),
     (f"{A}\n4930123456 201\n", {}, "is not a phone number"),
     ("2026-01-01,201\n", {}, "Which column has the keys"),
     ("Key\n10.1.1.11\n10.1.11.1\n", {"textKeys": True}, [["10.1.1.11", "1"], ["10.1.11.1", "1"]]),
-    (f"{A}\n4930123456.0\n", {}, "Line 2: a spreadsheet has reformatted"),
+    (f"{A}\n4930123456.0\n", {}, "a spreadsheet has reformatted"),
     (f"{A}\n0301000-0301999\n", {}, "is a range"),
-    (f"{A}\n{B} Li\n", {}, "is not a phone number"),
+    (f"{A}\n{B} Li\n", {}, "is more than a number"),
     (f"{A}\n030 1000 - 030 1999\n", {}, "is a range"),
     (f"{A}\n200-299\n", {"textKeys": True}, "is a range"),
-    ("555-555\n(212) 555-0100\n1-900-*\n", {}, [["555-555", "1"], ["(212) 555-0100", "1"], ["1-900-*", "1"]]),
+    ("1-900-*\n555-555\n", {"textKeys": True}, [["1-900-*", "1"], ["555-555", "1"]]),
     ("Key\n0900.1*\n2026-11*\n1.5\n15\n", {"textKeys": True},
      [[key, "1"] for key in ("0900.1*", "2026-11*", "1.5", "15")]),
     *((f"{A}\n{key}\n", {"textKeys": True}, "is a pattern") for key in ("_0900X.", "0900.*", "0900...", "0900%")),
@@ -71,8 +76,8 @@ LISTS = [
     (f"Number,Expires\n{A},2036-01-01\n", {}, "“Expires” will not make notes expire"),
     (f"Number,Value,Valid until\n{A},a,2036-01-01\n", {}, "“Valid until” will not make notes expire"),
     (f"Number,Value,Valid until\n{A},a,2036-01-01\n", {"value": "1"}, [[A, "a"]]),
-    (f"Key;Value\n{A};4,91712E+11\n", {}, "Line 2: a spreadsheet has reformatted"),
-    (f"Key;Value\n{A};491712345678.0\n", {}, "Line 2: a spreadsheet has reformatted"),
+    (f"Key;Value\n{A};4,91712E+11\n", {}, "a spreadsheet has reformatted"),
+    (f"Key;Value\n{A};491712345678.0\n", {}, "a spreadsheet has reformatted"),
     (f"=\"{A}\",'0171\n'{B},'t Hooft\n", {}, [[A, "0171"], [B, "'t Hooft"]]),
     (f'{A}," a "\n', {}, [[A, " a "]]),
     ("Phone\n", {}, "no notes"),
@@ -175,8 +180,9 @@ class Console(ApiTest):
     def parse(self, cases):
         """Runs the list parser in the page on each (content, choices)."""
         return json.loads(self.window.run(
-            "return import('./list_parser.js').then(({parseList}) => JSON.stringify(JSON.parse(arguments[0]).map("
-            "([bytes, choices]) => parseList(new Uint8Array(bytes), choices))))",
+            "return import('./list_parser.js').then(({parseList}) => JSON.parse(arguments[0]).reduce("
+            "async (done, [bytes, choices]) => [...await done, await parseList(new Uint8Array(bytes), choices)], []))"
+            ".then(JSON.stringify)",
             json.dumps([[list(each.encode() if isinstance(each, str) else each), choices] for each, choices in cases])))
 
     def test_notes_are_edited_by_keyboard_and_stay_text(self):
@@ -245,17 +251,18 @@ class Console(ApiTest):
         self.fill("#notes-view input", "1-900-*" + ENTER)
         self.wait_keys("1900*")
 
-    def test_imported_numbers_match_callers_or_cause_a_warning(self):
+    def test_imported_numbers_match_callers_or_are_refused(self):
         self.start()
         self.open(PHONE)
+        self.sign_in()
         matching = ("212-555-*", "(212) 555-*", "1 212-*", "1 (212) 555-*", "+1.212*", "1-212-555-0100")
         for i, (key, result) in enumerate(zip(matching, self.parse((key, {}) for key in matching))):
-            self.assertEqual(result["remarks"], [])
+            self.assertEqual(result["invalid"], [])
             self.put(f"list{i}", "1", of=result["notes"][0]["of"])
             self.ask(200, "GET", f"/v1/notes/list{i}/{'+1' if key[0] in '+1' else ''}2125550100?match=prefix")
         doubtful = ("900-*", "06-12*", "49-900*", "212.555*", "9123-4567", "44-20-7946-0000", "612.345.678")
         for key, result in zip(doubtful, self.parse((f"{A}\n{key}", {}) for key in doubtful)):
-            self.assertIn(f"{key} on line 2 may be stored as text", "".join(result["remarks"]))
+            self.assertIn(f"Line 2: “{key}” is not a phone number", "".join(result["invalid"]))
 
     def test_notes_are_found_as_people_type_them(self):
         self.start()
@@ -391,7 +398,7 @@ class Console(ApiTest):
         self.wait_text("#import-submit:disabled", "Import 1 note")
         self.check_layout("import")
         self.click("#import-skip")
-        self.click("#import-submit")
+        self.click("#import-submit:enabled")
         self.wait_keys("49301234567")
         self.assertEqual(self.values("blacklist"), {"49301234567": "=1+1"})
 
@@ -402,7 +409,7 @@ class Console(ApiTest):
         self.wait_text("#importer .error", "In which encoding")
         self.window.act('#import-encoding [value="windows-1252"]', "click")
         self.check_layout("import")
-        self.click("#import-submit")
+        self.click("#import-submit:enabled")
         self.wait_closed()
         self.assertEqual(self.values("crm"), notes)
         self.wait_text(".summary", "The first 50 notes")
@@ -412,14 +419,41 @@ class Console(ApiTest):
         self.upload("EXTEN", A.encode())
         self.click("#import-submit:enabled")
         self.wait("#importer .error", lambda texts: texts and "Line 1: " in texts[0] and "Stored 0 of 1" in texts[0])
-        for style in ("csv", "excel"):
+        for style in ("excel", "csv"):
             export = subprocess.check_output([TALLYCTL, "-c", node.conf, "notes", "blacklist", "--format", style])
-            [result] = self.parse([(export, {})])
-            self.assertIn("an export of Tally", result["error"])
+            self.window.press(ESCAPE)
+            self.upload(style, export)
+            self.click("#import-submit:enabled")
+            self.wait_closed()
+            self.assertEqual(self.values(style), self.values("blacklist"))
+            self.put("blacklist", "on")
+            self.put("blacklist/0900*", "007", **{"for": "30d"})
+        self.assertAlmostEqual(*(self.notes(name)["0900*"]["ends_ms"] for name in ("csv", "blacklist")), delta=600_000)
+
+    def test_tallyctl_and_the_console_store_what_a_list_means_or_ask(self):
+        node = self.start(node=list_corpus.COUNTRY)
+        self.open(DESKTOP)
+        self.sign_in()
+        cases = list(list_corpus.corpus())
+        for i, (case, result) in enumerate(zip(cases, self.parse((case.content, {}) for case in cases))):
+            with self.subTest(case.label):
+                done = subprocess.run([TALLYCTL, "-c", node.conf, "notes", f"ctl{i}", "--import", "-", "--yes"],
+                                      input=case.content, capture_output=True, timeout=120, check=False)
+                if case.plain or done.returncode == 0:
+                    self.assertEqual((done.returncode, self.values(f"ctl{i}")), (0, case.notes), done.stderr)
+                else:
+                    self.assertEqual(done.returncode, 1)
+                    self.assertLessEqual(self.values(f"ctl{i}").items(), case.notes.items())
+                if case.plain or not (result["error"] or result["invalid"]):
+                    self.assertEqual({note["key"]: note["value"] for note in result["notes"]}, case.notes, result)
+                    self.ask(200, "POST", f"/v1/notes/web{i}",
+                             {"notes": [{"of": note["of"], "value": note["value"]} for note in result["notes"]]})
+                    self.assertEqual(self.values(f"web{i}"), case.notes)
 
     def test_a_list_gives_the_right_notes_or_names_the_cause(self):
-        self.start()
+        self.start(node=list_corpus.COUNTRY)
         self.open(DESKTOP)
+        self.sign_in()
         for (content, _, expected), result in zip(LISTS, self.parse(case[:2] for case in LISTS)):
             messages = " ".join([result["error"], *result["invalid"]]).strip()
             with self.subTest(content):

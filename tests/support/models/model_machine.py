@@ -291,6 +291,9 @@ class Session(stateful.RuleBasedStateMachine):
             path = self.write_file(rows)
         self.model.import_notes(name, rows, replace)
         done = self.node.ctl("notes", name, "--import", path, "--yes", *words, check=False)
+        if "confirm them with --key-column" in done.stderr:  # Random rows may repeat one key, or lack an area code.
+            done = self.node.ctl("notes", name, "--import", path, "--yes", *words, *done.stderr.split()[-2:],
+                                 check=False)
         hypothesis.note(f"# exit status {done.returncode}: {done.stderr}" if done.returncode else "# imported")
 
     def import_total(self, name, total):

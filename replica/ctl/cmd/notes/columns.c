@@ -6,8 +6,8 @@
 #include <string.h>
 
 #include "common/base/minmax.h"
+#include "common/request/key_shape.h"
 #include "common/text/name.h"
-#include "replica/ctl/cmd/notes/key_shape.h"
 #include "replica/ctl/lib/input/column_titles.h"
 #include "replica/ctl/lib/input/datetime.h"
 
@@ -33,8 +33,10 @@ struct survey {
     struct lines data;     /* positioned before the first data row */
     struct csv_row header; /* has no cells if there is no header */
     struct column column[CSV_COLUMNS_MAX + 2];
-    size_t first;         /* the first column that is not empty */
-    bool third_is_future; /* the third column from there has a time in the future */
+    size_t first; /* the first column that is not empty */
+    /* first line on which the third column from there has a time in the future, or 0 */
+    unsigned future_line;
+    struct csv_row key_parts; /* --key-column, split at its commas */
 };
 
 __attribute__((format(printf, 2, 3))) static bool refuse(const struct survey *s,
@@ -216,6 +218,28 @@ static void survey_rows(struct survey *s)
         s->out->width = s->first + 2;
 }
 
+/* Returns true for an error message or a sentence. */
+static bool is_message(struct slice text)
+{
+    static const char error_words[] =
+        "bad cannot denied error exceeded expired failed failure fehler forbidden found "
+        "invalid limit maintenance moved not please refused requests required timed "
+        "timeout unable unauthorized unavailable upstream";
+    size_t words = 1, last = 0;
+
+    for (size_t i = 1; i < text.len; i++)
+        if (text.at[i - 1] == ' ' && text.at[i] != ' ') {
+            words++;
+            last = i;
+        }
+    if (words == 1)
+        return text.len > 0 && text.at[0] >= 'A' && text.at[0] <= 'Z' &&
+               !slice_has_any(text, SLICE_DIGITS "-_") &&
+               column_titles_has_word(text, "error forbidden unauthorized");
+    return words >= 6 || column_titles_has_word(text, error_words) ||
+           (slice_span(slice_from(text, text.len - 1), ".!") > 0 && text.at[last] >= 'a');
+}
+
 /* A download that failed, or a command that printed an error, yields a few lines of prose
  * without any number. */
 static bool check_not_message(const struct survey *s, struct lines lines)
@@ -233,7 +257,7 @@ static bool check_not_message(const struct survey *s, struct lines lines)
             row.count == 1 || (slice_has_any(row.cell[0], " ") &&
                                memmem(row.raw.at, row.raw.len, ", ", 2) != NULL);
 
-        if (prose && !row.quoted[0] && key_shape_is_message(slice_trim(row.raw)))
+        if (prose && !row.quoted[0] && is_message(slice_trim(row.raw)))
             return refuse(s,
                           "line %u looks like a message, not a key: \"%.*s\". If it is a "
                           "key, put it in quotes",
@@ -287,6 +311,8 @@ static bool has_titles(const struct survey *s, const struct csv_row *row,
     size_t known = 0;
 
     if (is_export_header(row) || find_title(row, s->options->key) != COLUMNS_NONE ||
+        (s->key_parts.count > 1 &&
+         find_title(row, s->key_parts.cell[0].at) != COLUMNS_NONE) ||
         find_title(row, s->options->value) != COLUMNS_NONE)
         return true;
     for (size_t i = 0; i < row->used; i++) {
@@ -351,7 +377,7 @@ static bool is_heading(const struct survey *s, const struct csv_row *row)
  * without any is their header, whatever its language. */
 static void find_untitled_header(struct survey *s)
 {
-    const size_t chosen = parse_column_number(s->options->key);
+    const size_t chosen = parse_column_number(csv_cell(&s->key_parts, 0).at);
     const struct column *keys = &s->column[chosen != COLUMNS_NONE ? chosen : s->first];
     struct lines lines = s->data, before = lines;
     struct csv_row row;
@@ -374,6 +400,14 @@ static void find_untitled_header(struct survey *s)
 
 /* ---- choice of columns ---- */
 
+bool columns_is_key(const struct columns *columns, size_t column)
+{
+    for (size_t i = 0; i < columns->joined_count; i++)
+        if (columns->joined[i] == column)
+            return true;
+    return column == columns->key;
+}
+
 /* Counts the columns with a title of this kind, except that of the keys, and returns the
  * first in *found. */
 static size_t count_titled(const struct survey *s, enum column_title title, size_t *found)
@@ -383,7 +417,8 @@ static size_t count_titled(const struct survey *s, enum column_title title, size
     for (size_t i = s->header.count; i-- > 0;) {
         const struct column *c = &s->column[i];
 
-        if (c->title == title && i != s->out->key && i != s->out->value &&
+        if (c->title == title && !columns_is_key(s->out, i) && i != s->out->value &&
+            i != s->out->until &&
             (title != TITLE_NUMBER || is_most(c->with_digit, c->filled))) {
             *found = i;
             count++;
@@ -405,21 +440,39 @@ static bool resolve_option(const struct survey *s, const char *option, const cha
     return true;
 }
 
-/* Returns true if the column holds an expiry time, although its title does not say so. */
-static bool has_future_time(const struct survey *s, size_t column)
+static bool resolve_key_option(const struct survey *s)
+{
+    struct columns *out = s->out;
+
+    if (s->key_parts.count < 2 || find_title(&s->header, s->options->key) != COLUMNS_NONE)
+        return resolve_option(s, "--key-column", s->options->key, &out->key);
+    if (s->key_parts.count > 1 + COLUMNS_JOINED_MAX)
+        return refuse(s, "--key-column joins at most %d columns", 1 + COLUMNS_JOINED_MAX);
+    for (size_t i = 0, column; i < s->key_parts.count; i++) {
+        if (!resolve_option(s, "--key-column", s->key_parts.cell[i].at, &column))
+            return false;
+        if (columns_is_key(out, column))
+            return refuse(s, "--key-column names column %zu twice", column + 1);
+        *(i == 0 ? &out->key : &out->joined[out->joined_count++]) = column;
+    }
+    return true;
+}
+
+/* Returns the first line on which the column has a time in the future, or 0. */
+static unsigned find_future_time(const struct survey *s, size_t column)
 {
     struct lines lines = s->data;
     struct csv_row row;
     uint64_t ms;
 
     if (s->column[column].filled == 0 || s->column[column].title == TITLE_ADDED)
-        return false;
+        return 0;
     while (next_row(s, &lines, &row))
         if (datetime_parse(csv_cell(&row, column).at, s->options->utc, s->options->now_ms,
                            &ms) == NULL &&
             ms > s->options->now_ms)
-            return true;
-    return false;
+            return row.line;
+    return 0;
 }
 
 /* Returns true if the file has no more than the default columns: key, value, expiry. */
@@ -427,8 +480,8 @@ static bool has_default_columns(const struct survey *s)
 {
     for (size_t i = s->first + 2; i < s->out->width; i++)
         if (s->column[i].filled > 0 &&
-            (i > s->first + 2 ||
-             !(s->third_is_future || s->column[i].title == TITLE_EXPIRY)))
+            (i > s->first + 2 || !(s->future_line != 0 || i == s->out->until ||
+                                   s->column[i].title == TITLE_EXPIRY)))
             return false;
     return true;
 }
@@ -437,8 +490,9 @@ static bool refuse_key(const struct survey *s, size_t one, size_t other)
 {
     return refuse(s,
                   "the keys may be in column %zu or in column %zu: choose one with "
-                  "--key-column. To look up callers, choose the column of their numbers",
-                  one + 1, other + 1);
+                  "--key-column. To look up callers, choose the column of their numbers, "
+                  "or join the parts of a number with --key-column %zu,%zu",
+                  one + 1, other + 1, one + 1, other + 1);
 }
 
 /* Chooses between the first column and `titled`, whose title suggests keys. */
@@ -470,7 +524,7 @@ static bool choose_key(struct survey *s)
     size_t titled = COLUMNS_NONE, count = count_titled(s, TITLE_KEY, &titled);
 
     if (s->options->key != NULL)
-        return resolve_option(s, "--key-column", s->options->key, &s->out->key);
+        return resolve_key_option(s);
     if (count == 0 || first->title == TITLE_NUMBER)
         count = count_titled(s, TITLE_NUMBER, &titled);
     if (count > 1 && !(titled == s->first && has_default_columns(s)))
@@ -508,19 +562,25 @@ static bool choose_until(struct survey *s)
     struct columns *out = s->out;
     const size_t third = s->first + 2;
 
+    if (s->options->until != NULL)
+        return true;
     if (count_titled(s, TITLE_EXPIRY, &out->until) > 1)
         return refuse(s, "several columns have a title that suggests an expiry time: "
-                         "rename all but one");
+                         "choose one with --expiry-column");
     /* In "contract,expires", the date is what the dialplan wants to look up. */
     if (out->until == s->first + 1 && out->key == s->first && s->options->value == NULL &&
         s->column[out->key].title != TITLE_NUMBER &&
         s->column[out->key].title != TITLE_KEY && has_default_columns(s))
         out->until = COLUMNS_NONE;
-    if (out->until == COLUMNS_NONE && s->third_is_future && out->key < third &&
-        out->value != third) {
-        out->until = third;
-        out->width = out->width > third ? out->width : third + 1;
-    }
+    /* Released versions took these for expiry times, so they are not silently ignored. */
+    if (out->until == COLUMNS_NONE && s->future_line != 0 && out->key < third &&
+        !columns_is_key(out, third) && out->value != third &&
+        (s->options->value == NULL || csv_cell(&s->header, third).len == 0))
+        return refuse(
+            s,
+            "line %u has a future time in column %zu: use --expiry-column %zu if notes "
+            "should expire then, or else --expiry-column none",
+            s->future_line, third + 1, third + 1);
     return true;
 }
 
@@ -529,12 +589,13 @@ static bool choose_value(struct survey *s)
     struct columns *out = s->out;
     size_t count = 0, first = COLUMNS_NONE, titled = COLUMNS_NONE, titles;
 
-    if (out->key == s->first && has_default_columns(s)) {
+    if (out->key == s->first && out->joined_count == 0 && has_default_columns(s) &&
+        (out->until != s->first + 1 || s->column[s->first + 2].filled == 0)) {
         out->value = out->until == s->first + 1 ? COLUMNS_NONE : s->first + 1;
         return true;
     }
     for (size_t i = out->width; i-- > 0;)
-        if (i != out->key && i != out->until && s->column[i].filled > 0 &&
+        if (!columns_is_key(out, i) && i != out->until && s->column[i].filled > 0 &&
             s->column[i].title != TITLE_ADDED && s->column[i].title != TITLE_INDEX &&
             s->column[i].title != TITLE_REMARK &&
             !(i < out->key && s->header.filled >= 2 &&
@@ -554,10 +615,11 @@ static bool choose_value(struct survey *s)
     else if (count <= 1 && titles <= 1)
         out->value = first;
     else if (s->header.filled < 2 && count == 2 && s->column[s->first + 2].dates > 0)
-        return refuse(s,
-                      "column %zu has dates, but no valid expiry time in the future: "
-                      "correct them, or ignore that column with --value-column %zu",
-                      s->first + 3, first + 1);
+        return refuse(
+            s,
+            "column %zu has dates: make them expiry times with --expiry-column %zu, "
+            "or ignore that column with --value-column %zu",
+            s->first + 3, s->first + 3, first + 1);
     else
         return refuse(
             s,
@@ -569,11 +631,14 @@ static bool choose_value(struct survey *s)
 
 static bool choose_columns(struct survey *s)
 {
-    const char *value = s->options->value;
+    const char *value = s->options->value, *until = s->options->until;
     struct columns *out = s->out;
 
     if (value != NULL && strcmp(value, "none") != 0 &&
         !resolve_option(s, "--value-column", value, &out->value))
+        return false;
+    if (until != NULL && strcmp(until, "none") != 0 &&
+        !resolve_option(s, "--expiry-column", until, &out->until))
         return false;
     if (is_export_header(&s->header) && s->options->key == NULL && value == NULL) {
         out->name = find_title(&s->header, "note");
@@ -581,12 +646,20 @@ static bool choose_columns(struct survey *s)
         out->value = find_title(&s->header, "value");
         return choose_until(s);
     }
-    s->third_is_future = has_future_time(s, s->first + 2);
+    s->future_line = find_future_time(s, s->first + 2);
     if (!choose_key(s) || !choose_until(s) || (value == NULL && !choose_value(s)))
         return false;
-    if (out->key == out->value)
+    if (columns_is_key(out, out->value))
         return refuse(s, "column %zu cannot hold both the keys and the values",
-                      out->key + 1);
+                      out->value + 1);
+    if (columns_is_key(out, out->until))
+        return refuse(s, "column %zu cannot hold both the keys and the expiry times",
+                      out->until + 1);
+    /* In "target,extension", the choice contradicts both titles. */
+    if (s->options->key == NULL && value == NULL &&
+        s->column[out->key].title == TITLE_VALUE &&
+        s->column[out->value].title == TITLE_OTHER)
+        return refuse_key(s, out->key, out->value);
     return true;
 }
 
@@ -599,18 +672,22 @@ static void describe_columns(const struct survey *s)
     out->value_paths = is_most(values->paths, values->filled);
     out->number_title = keys->title == TITLE_NUMBER && keys->numbers > 0;
     out->numbers = out->number_title || 2 * keys->numbers > keys->filled;
-    out->noteworthy =
-        out->name == COLUMNS_NONE && (out->key != s->first || !has_default_columns(s));
+    out->phone_title = column_titles_is_phone(csv_cell(&s->header, out->key));
+    out->prefix_title =
+        out->joined_count == 0 && column_titles_is_prefix(csv_cell(&s->header, out->key));
     out->value_names = values->title == TITLE_NAME && out->numbers;
     out->value_optional =
         is_description(values) || out->value_names ||
         (values->title != TITLE_VALUE && is_most(keys->phones, keys->filled) &&
          !is_most(values->numbers, values->filled));
-    if (out->key >= out->width)
-        out->width = out->key + 1;
-    if (out->value != COLUMNS_NONE && out->value >= out->width &&
-        s->options->value != NULL)
-        out->width = out->value + 1;
+    for (size_t i = out->width; i < COLUMNS_NONE; i++)
+        if (columns_is_key(out, i) || i == out->until ||
+            (i == out->value && s->options->value != NULL) ||
+            (i == s->first + 2 && s->future_line != 0))
+            out->width = i + 1;
+    out->used = min_u64(out->width, CSV_COLUMNS_MAX);
+    while (out->used > 0 && s->column[out->used - 1].filled == 0)
+        out->used--;
 }
 
 bool columns_detect(struct columns *columns, struct lines lines,
@@ -619,6 +696,11 @@ bool columns_detect(struct columns *columns, struct lines lines,
     struct survey s = {.out = columns, .options = options, .data = lines};
 
     s.error = error;
+    if (options->key != NULL) {
+        struct lines option = lines_of(options->key, strlen(options->key));
+
+        (void)csv_next(&option, ',', &s.key_parts);
+    }
     *columns = (struct columns){.separator = detect_separator(lines),
                                 .name = COLUMNS_NONE,
                                 .key = COLUMNS_NONE,

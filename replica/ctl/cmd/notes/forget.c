@@ -16,8 +16,6 @@ enum { BATCH_SIZE = MSG_ITEMS_MAX };
 struct forget_state {
     const char *name;
     bool dry_run, is_quota;
-    bool (*is_selected)(void *arg, const json_t *note); /* NULL selects all */
-    void *arg;
     char last_of[KEY_ESCAPED_SIZE + 1]; /* ":" and the last key of a quota */
     /* BATCH_SIZE elements, of which the first `count` await submission */
     struct ctl_batch_item *items;
@@ -58,8 +56,6 @@ static bool add_note(void *arg, const json_t *note)
     const char *of = json_get_text(note, "of", "");
     struct msg_request *request = &f->items[f->count].request;
 
-    if (f->is_selected != NULL && !f->is_selected(f->arg, note))
-        return !interrupt_seen();
     if (f->is_quota) {
         /* The listing also has slots, and an item for each period of a key. */
         if (json_object_get(note, "period") == NULL ||
@@ -81,27 +77,6 @@ static bool add_note(void *arg, const json_t *note)
     if (++f->count == BATCH_SIZE)
         flush_batch(f);
     return f->code == CTL_OK && !interrupt_seen();
-}
-
-enum ctl_exit notes_forget_selected(struct ctl *ctl, const char *name,
-                                    bool (*is_selected)(void *arg, const json_t *note),
-                                    void *arg, size_t *count)
-{
-    static struct ctl_batch_item items[BATCH_SIZE];
-    static char of[BATCH_SIZE][OF_MAX_BYTES];
-    struct forget_state f = {.name = name,
-                             .dry_run = ctl->cmdline->option[CTL_OPT_YES] == NULL,
-                             .is_selected = is_selected,
-                             .arg = arg,
-                             .items = items,
-                             .of = of};
-    const enum ctl_exit code = listing_each(ctl, "notes", name, add_note, &f);
-
-    flush_batch(&f);
-    *count = f.total;
-    if (code != CTL_OK || f.code != CTL_OK)
-        return code != CTL_OK ? code : f.code;
-    return interrupt_seen() ? CTL_FAILED : CTL_OK;
 }
 
 static enum ctl_exit forget_notes(struct ctl *ctl, struct forget_state *f)

@@ -3,12 +3,6 @@
 #define REPLICA_CTL_CMD_NOTES_FORGET_H
 #include "replica/ctl/lib/ctl.h"
 
-/* Deletes the notes named `name` for which `is_selected` returns true, given their element
- * of the listing, and stores their number in *count. Without --yes it only counts. */
-enum ctl_exit notes_forget_selected(struct ctl *ctl, const char *name,
-                                    bool (*is_selected)(void *arg, const json_t *note),
-                                    void *arg, size_t *count);
-
 /* Implements "tallyctl forget NOTE --all". Without --yes it only prints how many notes
  * would be deleted. */
 enum ctl_exit notes_forget_all(struct ctl *ctl, const char *name);

@@ -108,7 +108,8 @@ static enum ctl_exit list_notes(struct ctl *ctl, const char *name, const char *f
 static enum ctl_exit notes_run(struct ctl *ctl)
 {
     static const enum ctl_option import_options[] = {
-        CTL_OPT_YES, CTL_OPT_REPLACE, CTL_OPT_KEY_COLUMN, CTL_OPT_VALUE_COLUMN};
+        CTL_OPT_YES,          CTL_OPT_REPLACE,       CTL_OPT_KEY_COLUMN,
+        CTL_OPT_VALUE_COLUMN, CTL_OPT_EXPIRY_COLUMN, CTL_OPT_PREFIXES};
     const char *name = ctl->cmdline->arg_count > 0 ? ctl->cmdline->arg[0] : NULL;
     const char *format = ctl->cmdline->option[CTL_OPT_FORMAT];
     const char *file = ctl->cmdline->option[CTL_OPT_IMPORT];
@@ -140,14 +141,16 @@ const struct ctl_command ctl_notes_command = {
     .description =
         "FILE is the output of --format csv or of Asterisk's \"database show\", or a CSV\n"
         "list of keys and values; - is standard input. Without --yes, it only shows what\n"
-        "would be written. See migration.md for commands that produce such a file.\n\n"
+        "would be written. See key-value.md for the rules.\n\n"
         "Example: list call forwardings, and export them for a spreadsheet\n"
         "  tallyctl notes forward\n"
         "  tallyctl notes forward --format excel >forward.csv\n",
     .option = {{CTL_OPT_FORMAT, "csv, excel or json"},
                {CTL_OPT_IMPORT, "import notes from a file"},
-               {CTL_OPT_KEY_COLUMN, "title or number of the column of keys"},
+               {CTL_OPT_KEY_COLUMN, "title or number of the keys' column; 1,2 joins"},
                {CTL_OPT_VALUE_COLUMN, "the same for values; none stores 1"},
+               {CTL_OPT_EXPIRY_COLUMN, "the same for expiry times, or none"},
+               {CTL_OPT_PREFIXES, "store each key as a prefix, such as 0900*"},
                {CTL_OPT_REPLACE, "also delete the keys that are not in the file"},
                {CTL_OPT_YES, "apply the changes instead of only showing them"}},
     .run = notes_run,

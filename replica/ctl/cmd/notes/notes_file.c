@@ -4,9 +4,9 @@
 #include <string.h>
 #include <strings.h>
 
+#include "common/request/key_shape.h"
 #include "common/text/name.h"
 #include "common/text/utf8.h"
-#include "replica/ctl/cmd/notes/key_shape.h"
 #include "replica/ctl/lib/input/column_titles.h"
 
 const char notes_file_header[] = "note,of,value,until";
@@ -97,14 +97,16 @@ const char *notes_file_init(struct notes_file *r, const char *name,
     struct lines ahead = lines_of(text, len);
     struct slice line;
 
-    *r = (struct notes_file){
-        .lines = ahead, .name = name, .any_key = options->key != NULL};
+    *r = (struct notes_file){.lines = ahead,
+                             .name = name,
+                             .any_key = options->key != NULL,
+                             .prefixes = options->prefixes};
     if (!lines_next(&ahead, &line))
         return "the file contains no notes";
     if (!is_database_show(r->lines))
         return detect_table(r, options);
     r->format = NOTES_FILE_DATABASE_SHOW;
-    return options->key == NULL && options->value == NULL
+    return options->key == NULL && options->value == NULL && options->until == NULL
                ? NULL
                : "the file is output of \"database show\", which has no columns to choose";
 }
@@ -217,6 +219,25 @@ static void check_among_numbers(const struct notes_file *r, struct notes_file_ro
             row, "is not a number, unlike the other keys: to store it, use --key-column");
 }
 
+static void append_to_key(struct notes_file_row *row, struct slice text)
+{
+    memmove(row->key, row->of.at, row->of.len);
+    memcpy(row->key + row->of.len, text.at, text.len);
+    row->of = (struct slice){row->key, row->of.len + text.len};
+    row->key[row->of.len] = '\0';
+}
+
+static void join_key(const struct columns *columns, struct notes_file_row *row)
+{
+    for (size_t i = 0; i < columns->joined_count; i++) {
+        const struct slice part = csv_cell(&row->cells, columns->joined[i]);
+
+        if (part.len == 0 || row->of.len == 0)
+            row->error = "a part of the key is missing";
+        append_to_key(row, part);
+    }
+}
+
 static void parse_list_row(const struct notes_file *r, struct notes_file_row *row)
 {
     row->name = (struct slice){r->name, strlen(r->name)};
@@ -225,6 +246,8 @@ static void parse_list_row(const struct notes_file *r, struct notes_file_row *ro
         row->value = one;
     if (r->columns.key == 0 && !row->cells.quoted[0])
         strip_comment(row);
+    row->of = key_shape_clean(row->of, row->key);
+    join_key(&r->columns, row);
     if (row->of.len == 0)
         row->error = "there is no key";
     else if (row->error == NULL)
@@ -268,10 +291,9 @@ static void parse_table_row(struct notes_file *r, struct notes_file_row *row)
             parse_list_row(r, row);
         /* In a single column, the comma of 4,93012E+11 looks like a separator. */
         if (!is_verbatim(r, cells) &&
-            (key_shape_is_mangled(row->of) || key_shape_is_mangled(row->value) ||
+            (key_shape_is_mangled_key(row->of) || key_shape_is_mangled(row->value) ||
              (slice_has_any(cells->raw, "E") && key_shape_is_mangled(cells->raw))))
-            row->error =
-                "a spreadsheet has truncated this number: format its column as text";
+            row->error = key_shape_mangled_error;
     }
 }
 
@@ -357,6 +379,8 @@ bool notes_file_next(struct notes_file *r, struct notes_file_row *row)
         }
         if (row->skipped == NULL)
             validate_row(r, row);
+        if (r->prefixes && row->of.len > 0 && row->of.at[row->of.len - 1] != '*')
+            append_to_key(row, (struct slice){"*", 1});
         return true;
     }
     return false;

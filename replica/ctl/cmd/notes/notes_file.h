@@ -28,6 +28,7 @@ struct notes_file {
     enum notes_file_format format;
     struct columns columns; /* all zero for "database show" */
     bool any_key;           /* --key-column was given, so keys need not look alike */
+    bool prefixes;          /* --prefixes was given, so each key gets a star */
     /* "database show": one more than lines.footers at the last entry; 0 before the first */
     unsigned listing;
     char error[COLUMNS_ERROR_SIZE];
@@ -42,7 +43,8 @@ struct notes_file_row {
     const char *skipped; /* what the row is, if it is neither a note nor an error */
     const char *warning; /* why a valid row may not be what was meant; else NULL */
     struct csv_row cells;
-    char message[256]; /* storage for `error` */
+    char key[CSV_ROW_MAX + 2]; /* storage for `of`, if it differs from its cell */
+    char message[256];         /* storage for `error` */
 };
 
 /* Starts parsing `text`, which must remain valid until parsing ends. If `name` is not

@@ -44,6 +44,8 @@ static void tell(struct progress *p, uint64_t now)
     ctl_format_span((all - p->done) / (p->done / taken + 1), left);
     snprintf(line, sizeof line, "%s: %3" PRIu64 " %%, %s of %s, %s/s, %s left", p->what,
              all == 0 ? 100 : p->done * 100 / all, done, total, rate, left);
+    if (p->unit != NULL)
+        snprintf(line, sizeof line, "%s: %" PRIu64 " %s", p->what, p->done, p->unit);
     fprintf(stderr, "\r%-*.*s", WIDTH, WIDTH, line);
     p->shown = true;
     p->told_ms = now;

@@ -12,7 +12,8 @@
 struct progress {
     const char *what; /* the caller's */
     bool shown, on_terminal;
-    uint64_t total, done; /* bytes */
+    const char *unit; /* what is counted, such as "notes"; NULL for bytes */
+    uint64_t total, done;
     uint64_t begun_ms, told_ms;
 };
 struct progress progress_begin(const char *what, uint64_t total);

@@ -113,7 +113,7 @@ enum column_title column_titles_classify(struct slice cell)
          "t\303\251l\303\251phone n\303\272mero tel\303\251fono numero "
          "telefono telefoon"},
         {TITLE_OTHER,
-         "account agent category code count country customer date email exten "
+         "account agent category code count country customer date email ext exten "
          "extension language pin queue room source status type user username "
          "voucher benutzer datum durchwahl kunde nebenstelle"},
         {TITLE_INDEX, "id index nr row"},
@@ -128,4 +128,17 @@ enum column_title column_titles_classify(struct slice cell)
         if (column_titles_has_word(cell, kinds[i].words))
             return kinds[i].title;
     return TITLE_UNKNOWN;
+}
+
+bool column_titles_is_phone(struct slice cell)
+{
+    return column_titles_classify(cell) == TITLE_NUMBER &&
+           (!slice_has_any(cell, " _-") ||
+            column_titles_has_word(cell, "phone telephone tel mobile caller telefon"));
+}
+
+bool column_titles_is_prefix(struct slice cell)
+{
+    return column_titles_has_word(
+        cell, "prefix prefixes pr\303\244fix vorwahl pr\303\251fixe prefijo prefisso");
 }

@@ -21,6 +21,9 @@ enum column_title {
     TITLE_OTHER, /* a common title of either keys or values, such as "extension" */
 };
 enum column_title column_titles_classify(struct slice cell);
+/* Returns true for "Number" or "Phone number", but not for "Order number". */
+bool column_titles_is_phone(struct slice cell);
+bool column_titles_is_prefix(struct slice cell);
 
 /* Returns true if `cell` is the title of a column of totals: it contains a known word and
  * no digit. */

@@ -2,6 +2,8 @@
 
 #include <string.h>
 
+#include "common/text/name.h"
+
 /* ---- lines without data ---- */
 
 /* Spreadsheets write an empty row as bare separators. DOS ends a file with Ctrl-Z. */
@@ -81,6 +83,16 @@ static struct slice read_line(struct lines *lines)
     return slice_starts_with(line, "\xef\xbb\xbf") ? slice_from(line, 3) : line;
 }
 
+/* Recognizes the usual line of a large list quickly: digits up to its end or a separator. */
+static bool starts_with_number_cell(struct slice line)
+{
+    size_t at = line.len > 1 && line.at[0] == '+';
+
+    while (at < line.len && is_digit(line.at[at]))
+        at++;
+    return at > 0 && (at == line.len || line.at[at] == ',' || line.at[at] == ';');
+}
+
 bool lines_next(struct lines *lines, struct slice *line)
 {
     while (lines->at < lines->end) {
@@ -88,6 +100,8 @@ bool lines_next(struct lines *lines, struct slice *line)
         size_t prompt;
 
         *line = read_line(lines);
+        if (starts_with_number_cell(*line))
+            return true;
         text = slice_trim(*line);
         prompt = prompt_len(text);
         if (prompt > 0) {

@@ -3,7 +3,7 @@
  * Source: Asterisk main/db.c, handle_cli_database_show(). */
 #ifndef REPLICA_CTL_LIB_INPUT_LINES_H
 #define REPLICA_CTL_LIB_INPUT_LINES_H
-#include "replica/ctl/lib/input/slice.h"
+#include "common/text/slice.h"
 
 /* A position in the caller's text. Copy it to read ahead. */
 struct lines {

@@ -4,29 +4,44 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/stat.h>
 
 #include "common/text/lenient_conf_lexer.h"
 #include "replica/ctl/lib/input/file_type.h"
 #include "replica/ctl/lib/input/utf16.h"
 
-enum { FILE_MAX = 64 * 1024 * 1024 }; /* bytes */
+#define BYTES_MAX ((size_t)INT32_MAX)
+enum { LINES_MAX = 50 * 1000 * 1000, CHUNK_BYTES = 1024 * 1024 };
 
-static bool read_stream(FILE *file, char **text, size_t *len)
+/* The file is copied and not mapped: an import parses it twice, and the next download may
+ * overwrite it in between.
+ * Errors: ERR_TOO_LONG, or ERR_IO with errno set. */
+static enum err read_stream(FILE *file, char **text, size_t *len)
 {
-    size_t size = 0, got;
+    size_t size = 0, got, newlines = 0, returns = 0;
+    struct stat st;
 
+    if (fstat(fileno(file), &st) == 0 && S_ISREG(st.st_mode) &&
+        (uint64_t)st.st_size > BYTES_MAX)
+        return ERR_TOO_LONG;
     do {
-        if (*len == size) {
-            char *grown = realloc(*text, size = size == 0 ? 65536 : 2 * size);
+        if (size - *len < CHUNK_BYTES) {
+            char *grown = realloc(*text, size += size / 4 + CHUNK_BYTES);
 
             if (grown == NULL)
-                return false;
+                return ERR_IO;
             *text = grown;
         }
-        got = fread(*text + *len, 1, size - *len, file);
+        got = fread(*text + *len, 1, CHUNK_BYTES, file);
+        for (const char *at = *text + *len, *end = at + got; at < end; at++) {
+            newlines += *at == '\n';
+            returns += *at == '\r';
+        }
         *len += got;
-    } while (got > 0 && *len <= FILE_MAX);
-    return ferror(file) == 0;
+        if (*len > BYTES_MAX || newlines > LINES_MAX || returns > LINES_MAX)
+            return ERR_TOO_LONG;
+    } while (got == CHUNK_BYTES);
+    return ferror(file) == 0 ? ERR_OK : ERR_IO;
 }
 
 /* Replaces the UTF-16 buffer *text with a UTF-8 one, or with NULL if it is invalid. */
@@ -45,7 +60,7 @@ bool read_file_text(const struct ctl *ctl, const char *arg, char **text, size_t 
     const bool is_stdin = strcmp(arg, "-") == 0;
     FILE *file = stdin;
     const char *what;
-    bool ok;
+    enum err err;
 
     *text = NULL;
     *len = 0;
@@ -54,14 +69,16 @@ bool read_file_text(const struct ctl *ctl, const char *arg, char **text, size_t 
     errno = 0;
     if (!is_stdin)
         file = fopen(path, "r");
-    ok = file != NULL && read_stream(file, text, len);
-    if (!ok)
+    err = file != NULL ? read_stream(file, text, len) : ERR_IO;
+    if (err == ERR_IO)
         ctl_complain("cannot read %s: %s", path, strerror(errno));
-    else if (*len > FILE_MAX)
-        ctl_complain("%s is larger than 64 MiB: import it in parts", path);
+    else if (err == ERR_TOO_LONG)
+        ctl_complain(
+            "%s exceeds the limit of 2 GiB or 50 million lines: remove the columns or lines that are not needed",
+            path);
     if (file != NULL && !is_stdin)
         fclose(file);
-    if (!ok || *len > FILE_MAX)
+    if (err != ERR_OK)
         return false;
     if (lenient_is_utf16(*text, *len) && !convert_utf16(text, len)) {
         ctl_complain("%s is damaged or truncated UTF-16: save it as UTF-8", path);

@@ -6,7 +6,7 @@
 /* Reads the file named by the command-line argument `arg` ("-" for standard input) into
  * *text, which the caller frees even after an error. UTF-16, as saved by spreadsheets, is
  * converted to UTF-8. Prints an error and returns false if the file is unreadable,
- * larger than 64 MiB, or rejected by file_type_check(). */
+ * above 2 GiB or 50 million lines, or rejected by file_type_check(). */
 bool read_file_text(const struct ctl *ctl, const char *arg, char **text, size_t *len);
 
 #endif

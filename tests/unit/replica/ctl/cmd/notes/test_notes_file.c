@@ -79,7 +79,6 @@ Test(notes_file, a_key_value_list_is_accepted_in_any_spreadsheet_format)
                 "1 cf/0301=a;b,c|2 cf/0302=say \"hi\"|");
     expect_rows("cf", "\"0301\" , \" 201 \" ,,\n", "1 cf/0301= 201 |");
     expect_rows("cf", "0301,a;b\n0302,c\n", "1 cf/0301=a;b|2 cf/0302=c|");
-    expect_rows("cf", "0301,201,2030-01-01 12:00\n", "1 cf/0301=201 2030-01-01 12:00|");
 }
 
 Test(notes_file, a_key_without_a_value_column_gets_the_value_1)
@@ -160,15 +159,11 @@ Test(notes_file, columns_are_chosen_by_their_titles)
     expect_rows(NULL, "value,of,note,x\non,201,dnd,y\n", "2 dnd/201=on|");
 }
 
-Test(notes_file, key_value_and_expiry_in_this_order_need_no_known_titles)
+Test(notes_file, key_and_value_in_this_order_need_no_known_titles)
 {
     expect_rows("n", "Extension,Number\n201,0305550101\n", "2 n/201=0305550101|");
     expect_rows("n", "date,phone\n2026-12-24,0305550101\n", "2 n/2026-12-24=0305550101|");
     expect_rows("n", "contract,expires\nC1,2020-01-01\n", "2 n/C1=2020-01-01|");
-    expect_rows("n", "wer,was,wann\n201,a,2030-01-01\n202,b\n",
-                "2 n/201=a 2030-01-01|3 n/202=b|");
-    expect_rows("n", "201,a\n202,b\n203,c,2030-01-01\n",
-                "1 n/201=a|2 n/202=b|3 n/203=c 2030-01-01|");
     expect_rows("n", "id,phone\n4711,0305550101\n", "2 n/4711=0305550101|");
     expect_rows("n", "anna,on\nuser,name\n", "1 n/anna=on|2 n/user=name|");
     expect_rows("n", "sales,0305550101\n", "1 n/sales=0305550101|");
@@ -319,4 +314,34 @@ Test(notes_file, swapped_columns_are_refused)
                  "--key-column");
     expect_rows("cf", "201,0305550101\n201,0305550102\n",
                 "1 cf/201=0305550101|2 cf/201=0305550102|");
+}
+
+Test(notes_file, only_a_title_or_an_option_makes_a_column_the_expiry_time)
+{
+    expect_error("n", "201,a\n202,b,2030-01-01\n", "line 2 has a future time");
+    options.value = "2";
+    expect_error("n", "201,a,2030-01-01\n", "--expiry-column 3");
+    expect_rows("n", "number,name,visit\n201,a,2030-01-01\n", "2 n/201=a|");
+    options.value = NULL;
+    options.until = "none";
+    expect_rows("n", "number,name,expires\n201,a,2030-01-01\n", "2 n/201=a|");
+    options.until = "2";
+    expect_rows("n", "201,2030-01-01,a\n", "1 n/201=a 2030-01-01|");
+    options.until = "3";
+    expect_rows("cf", "0301,201,2030-01-01 12:00\n", "1 cf/0301=201 2030-01-01 12:00|");
+    expect_rows("n", "wer,was,wann\n201,a,2030-01-01\n202,b\n",
+                "2 n/201=a 2030-01-01|3 n/202=b|");
+    expect_rows("n", "201,a\n202,b\n203,c,2030-01-01\n",
+                "1 n/201=a|2 n/202=b|3 n/203=c 2030-01-01|");
+}
+
+Test(notes_file, a_key_is_joined_from_several_columns)
+{
+    options.key = "3,1";
+    expect_rows("n", "555,a,030\n556,b,\n",
+                "1 n/030555=a|2! a part of the key is missing|");
+    options.prefixes = true;
+    expect_rows("n", "555,a,030\n556*,b,030\n", "1 n/030555*=a|2 n/030556*=b|");
+    options.key = "1,1";
+    expect_error("n", "555,a\n", "twice");
 }

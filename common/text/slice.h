@@ -1,6 +1,6 @@
-/* replica/ctl/lib/input/slice.h: Searches and compares substrings without copying them. */
-#ifndef REPLICA_CTL_LIB_INPUT_SLICE_H
-#define REPLICA_CTL_LIB_INPUT_SLICE_H
+/* common/text/slice.h: Searches and compares substrings without copying them. */
+#ifndef COMMON_TEXT_SLICE_H
+#define COMMON_TEXT_SLICE_H
 #include <stdbool.h>
 #include <stddef.h>
 

@@ -1,4 +1,4 @@
-#include "replica/ctl/lib/input/slice.h"
+#include "common/text/slice.h"
 
 #include <string.h>
 #include <strings.h>

@@ -1,0 +1,68 @@
+/* replica/control/keys.c: The request "keys", which says how this node would read texts as
+ * keys. The console previews a list with it. It reads no stored data. */
+#include "common/request/key.h"
+#include "common/request/key_shape.h"
+#include "replica/control/request_handler.h"
+#include "replica/control/settings_shm.h"
+
+static json_t *describe(struct slice cell, unsigned country)
+{
+    char buffer[KEY_SHAPE_SIZE], key[KEY_ESCAPED_SIZE], error[VERB_ERROR_SIZE];
+    const struct slice of = key_shape_clean(cell, buffer);
+    struct verb_args args = {.name = {.at = "list", .len = 4},
+                             .value = {.at = "1", .len = 1}};
+    struct key_spellings spellings;
+    struct msg_request request;
+    const char *problem;
+
+    args.option[VERB_OPTION_OF] =
+        (struct voter_text){of.at, of.len, VOTER_FROM_USER, country};
+    if (!verb_parse_request(&verb_specs[VERB_REMEMBER], VERB_IN_API, &args, &request,
+                            error))
+        return json_pack(
+            "{s:s, s:s}", "kind", "invalid", "problem",
+            "is empty, too long, a variable's name, or has a control character");
+    key_spellings(&request, &spellings);
+    key_escape(spellings.key[spellings.fresh].bytes, spellings.key[spellings.fresh].len,
+               key);
+    problem =
+        key_shape_is_mangled_key(of)
+            ? "is a number that a spreadsheet has reformatted: format its column as text"
+            : key_shape_check(of);
+    return json_pack("{s:s, s:s%, s:s, s:s*}", "kind",
+                     key_shape_is_mangled(of) ? "float"
+                                              : key_shape_name(key_shape_of(of, country)),
+                     "of", of.at, of.len, "key", key, "problem", problem);
+}
+
+static json_t *do_keys(const struct control_view *view, const json_t *json)
+{
+    const json_t *keys = json_object_get(json, "keys"), *key;
+    bool valid = json_is_array(keys) && json_array_size(keys) <= CONTROL_LISTED_MAX;
+    struct control_settings settings = {.country = 0};
+    json_t *results;
+    size_t i;
+
+    (void)view;
+    json_array_foreach(keys, i, key)
+    {
+        valid = valid && json_is_string(key);
+    }
+    if (!valid)
+        return control_invalid("\"keys\": expected an array of up to 500 strings");
+    (void)control_settings_read(&settings);
+    results = json_array();
+    json_array_foreach(keys, i, key)
+    {
+        const struct slice cell = {json_string_value(key), json_string_length(key)};
+
+        if (json_array_append_new(results, describe(cell, settings.country)) != 0) {
+            json_decref(results);
+            return NULL;
+        }
+    }
+    return json_pack("{s:o}", "keys", results);
+}
+
+const struct control_request control_keys_request = {
+    .name = "keys", .handler = do_keys, .for_tokens = true, .members = {"keys"}};

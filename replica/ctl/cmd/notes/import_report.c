@@ -1,0 +1,217 @@
+#include "replica/ctl/cmd/notes/import_report.h"
+
+#include <stdio.h>
+#include <string.h>
+
+#include "common/request/key.h"
+#include "common/request/key_shape.h"
+#include "replica/output/json_text.h"
+
+enum { WARNINGS_MAX = 10, TERMINAL_NOTES_MAX = 50 };
+
+static const char *const change_names[PLAN_CHANGES] = {[PLAN_ADDED] = "added",
+                                                       [PLAN_CHANGED] = "changed",
+                                                       [PLAN_UNCHANGED] = "unchanged",
+                                                       [PLAN_REPEATED] = "repeated"};
+
+/* Returns false if a terminal has shown enough notes of the kind that *shown counts. */
+static bool begin_note(struct import_report *r, size_t *shown)
+{
+    if (!r->terminal)
+        return true;
+    if (!r->json && (*shown)++ >= TERMINAL_NOTES_MAX) {
+        r->omitted++;
+        return false;
+    }
+    progress_end(&r->progress);
+    return true;
+}
+
+static const char *listed_key(const struct plan *plan, const struct plan_note *note,
+                              char text[KEY_ESCAPED_SIZE])
+{
+    key_escape(plan_key(plan, note).at, note->key_len, text);
+    return text;
+}
+
+static json_t *json_of_slice(struct slice text)
+{
+    return json_of_bytes(text.at, text.len);
+}
+
+static void print_json(const struct plan *plan, const struct notes_file_row *row,
+                       const struct plan_line *planned)
+{
+    const struct plan_note *note = &plan->notes[planned->note];
+    const bool has_key = row->of.len > 0;
+    char key[KEY_ESCAPED_SIZE];
+
+    ctl_print_json_new(json_pack(
+        "{s:I, s:s, s:o*, s:o, s:o, s:s*, s:s}", "line", (json_int_t)row->line, "name",
+        row->name.at, "of", has_key ? json_of_slice(row->of) : NULL, "was",
+        json_of_slice(plan_old_value(plan, note)), "value", json_of_slice(row->value),
+        "key", has_key ? listed_key(plan, note, key) : NULL, "change",
+        change_names[plan_change_of(plan, planned)]));
+}
+
+static void print_key(const struct plan *plan, const struct plan_note *note)
+{
+    char key[KEY_ESCAPED_SIZE];
+
+    printf("%-20s ", plan->names[note->name].text);
+    for (int at = ctl_print_key(listed_key(plan, note, key)); at < 20; at++)
+        putchar(' ');
+    putchar(' ');
+}
+
+/* Points out a key that matches more than one number, or that only looks like a number. */
+static void print_remark(const struct import_source *source,
+                         const struct notes_file_row *row)
+{
+    const enum key_shape shape = key_shape_of(row->of, source->country);
+
+    if (shape == KEY_SHAPE_PREFIX)
+        printf("  (line %u is a prefix: recall needs match=prefix)", row->line);
+    else if (shape == KEY_SHAPE_TEXT && source->rows.format == NOTES_FILE_LIST &&
+             key_shape_is_number(row->of) &&
+             (source->rows.columns.phones || row->of.at[row->of.len - 1] == '*'))
+        printf("  (line %u is stored as text: for a phone number, write +COUNTRYCODE)",
+               row->line);
+}
+
+static void print_text(const struct import_report *r, const struct notes_file_row *row,
+                       const struct plan_line *planned)
+{
+    const struct plan_note *note = &r->plan->notes[planned->note];
+    const struct slice old = plan_old_value(r->plan, note);
+
+    print_key(r->plan, note);
+    ctl_print_text(row->value.at, row->value.len);
+    if (row->until.len > 0)
+        printf("  until %s", row->until.at);
+    if (note->line != row->line) {
+        printf("  (line %u overrides this)", (unsigned)note->line);
+    } else if (old.len > 0 && (old.len != row->value.len ||
+                               memcmp(old.at, row->value.at, old.len) != 0)) {
+        fputs("  in place of ", stdout);
+        ctl_print_text(old.at, old.len);
+    }
+    print_remark(r->source, row);
+    putchar('\n');
+}
+
+static void print_unused_line(const struct import_report *r, const struct import_line *l)
+{
+    if (l->row.skipped != NULL && r->json) {
+        ctl_complain("line %u is skipped: %s", l->row.line, l->row.skipped);
+    } else if (l->row.skipped != NULL) {
+        printf("line %u is skipped: %s\n", l->row.line, l->row.skipped);
+    } else if (r->json) {
+        ctl_print_json_new(json_pack("{s:I, s:o}", "line", (json_int_t)l->row.line,
+                                     "error", json_of_bytes(l->error, strlen(l->error))));
+    } else {
+        printf("line %u is refused: ", l->row.line);
+        ctl_print_text(l->error, strlen(l->error));
+        putchar('\n');
+    }
+}
+
+void import_report_line(struct import_report *report, const struct import_line *line,
+                        const struct plan_line *planned)
+{
+    const struct notes_file_row *row = &line->row;
+
+    if (planned == NULL) {
+        progress_end(&report->progress);
+        print_unused_line(report, line);
+        return;
+    }
+    if (begin_note(report, &report->shown[plan_change_of(report->plan, planned)])) {
+        if (report->json)
+            print_json(report->plan, row, planned);
+        else
+            print_text(report, row, planned);
+    }
+    if (row->warning == NULL || report->warnings++ >= WARNINGS_MAX)
+        return;
+    progress_end(&report->progress);
+    ctl_complain("warning: line %u has %s, and is stored %s%s", row->line, row->warning,
+                 row->warning == notes_file_no_name ? "with the value 1" : "unchanged",
+                 report->warnings == WARNINGS_MAX ? "; further warnings are omitted"
+                                                  : "");
+}
+
+void import_report_deletion(struct import_report *report, const struct plan_note *note)
+{
+    const struct plan *plan = report->plan;
+    const struct slice old = plan_old_value(plan, note);
+    char key[KEY_ESCAPED_SIZE];
+
+    if (!begin_note(report, &report->shown_deletions))
+        return;
+    if (report->json) {
+        ctl_print_json_new(
+            json_pack("{s:s, s:s*, s:o, s:n}", "name", plan->names[note->name].text, "of",
+                      note->key_len > 0 ? listed_key(plan, note, key) : NULL, "was",
+                      json_of_slice(old), "value"));
+        return;
+    }
+    print_key(plan, note);
+    fputs("(deleted)  in place of ", stdout);
+    ctl_print_text(old.at, old.len);
+    putchar('\n');
+}
+
+static const char *use_of(const struct columns *columns, size_t column)
+{
+    if (columns_is_key(columns, column))
+        return columns->joined_count > 0 ? "part of the key" : "key";
+    if (column == columns->until)
+        return column == columns->value ? "value and expiry time" : "expiry time";
+    if (column == columns->value)
+        return "value";
+    return column == columns->name ? "name" : "ignored";
+}
+
+static void print_columns(const struct columns *columns)
+{
+    struct csv_row header = {.count = 0};
+
+    if (columns->header_line != 0) {
+        struct lines lines = lines_of(columns->header.at, columns->header.len);
+
+        (void)csv_next(&lines, columns->separator, &header);
+        printf("Line %u is treated as a header.\n", columns->header_line);
+    }
+    for (size_t i = 0; i < columns->used; i++) {
+        const struct slice title = csv_cell(&header, i);
+
+        printf("Column %zu%s", i + 1, title.len > 0 ? " (" : "");
+        ctl_print_text(title.at, title.len);
+        printf("%s: %s\n", title.len > 0 ? ")" : "", use_of(columns, i));
+    }
+}
+
+void import_report_summary(const struct import_report *report, bool complete)
+{
+    const size_t *changes = report->plan->changes;
+
+    if (report->json)
+        return;
+    if (report->omitted > 0)
+        printf("%zu more are not shown: redirect the output to see all.\n",
+               report->omitted);
+    print_columns(&report->source->rows.columns);
+    if (complete && changes[PLAN_REPEATED] > 0)
+        printf("Lines whose key is repeated later: %zu.\n", changes[PLAN_REPEATED]);
+    if (complete)
+        printf("Notes: %zu added, %zu changed, %zu unchanged, %zu deleted.\n",
+               changes[PLAN_ADDED], changes[PLAN_CHANGED], changes[PLAN_UNCHANGED],
+               report->deleted);
+    printf("%zu %s, ", report->written, report->dry_run ? "to write" : "written");
+    if (report->replaces)
+        printf("%zu %s, ", report->deleted, report->dry_run ? "to delete" : "deleted");
+    printf("%zu refused.\n", report->refused);
+    if (report->dry_run && report->written + report->deleted > 0)
+        puts("Nothing was written yet: run the same command with --yes.");
+}

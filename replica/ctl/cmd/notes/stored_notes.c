@@ -1,0 +1,123 @@
+#include "replica/ctl/cmd/notes/stored_notes.h"
+
+#include <sodium.h>
+#include <string.h>
+
+#include "common/base/minmax.h"
+#include "common/request/key.h"
+#include "replica/ctl/lib/client/paged_entry_listing.h"
+#include "replica/ctl/lib/history/progress.h"
+#include "replica/ctl/lib/interrupt.h"
+
+struct loader {
+    struct plan *plan;
+    struct progress progress;
+    bool out_of_memory;
+};
+
+static struct slice key_of(const json_t *note, char key[OF_MAX_BYTES + 1])
+{
+    const char *of = json_get_text(note, "of", "");
+
+    return (struct slice){key, min_u64(key_unescape(of, strlen(of), key), OF_MAX_BYTES)};
+}
+
+static bool add_note(void *arg, const json_t *note)
+{
+    struct loader *loader = arg;
+    const char *hex = json_get_text(note, "value_hex", NULL);
+    struct slice value = {json_get_text(note, "value", ""), 0};
+    char key[OF_MAX_BYTES + 1], bytes[TEXT_MAX_BYTES];
+
+    if (hex != NULL && sodium_hex2bin((uint8_t *)bytes, sizeof bytes, hex, strlen(hex),
+                                      NULL, &value.len, NULL) == 0)
+        value.at = bytes;
+    else
+        value.len = strnlen(value.at, TEXT_MAX_BYTES);
+    loader->out_of_memory |=
+        !plan_add_stored(loader->plan, json_get_text(note, "name", ""), key_of(note, key),
+                         value, (uint64_t)json_get_number(note, "ends_ms"));
+    progress_advance(&loader->progress, 1);
+    return !loader->out_of_memory && !interrupt_seen();
+}
+
+static struct loader begin(struct plan *plan)
+{
+    struct loader loader = {.plan = plan, .progress = progress_begin("read", 0)};
+
+    loader.progress.unit = "stored notes";
+    return loader;
+}
+
+static enum ctl_exit finish(struct loader *loader, enum ctl_exit code)
+{
+    progress_end(&loader->progress);
+    if (!loader->out_of_memory)
+        return code;
+    ctl_complain("out of memory");
+    return CTL_FAILED;
+}
+
+enum ctl_exit stored_notes_load_all(struct ctl *ctl, const char *name, struct plan *plan)
+{
+    struct loader loader = begin(plan);
+
+    return finish(&loader, listing_each(ctl, "notes", name, add_note, &loader));
+}
+
+/* Uses a listing, because recall reports neither the stored spelling nor the expiry time.
+ * The cursor is the greatest one that sorts before NAME "\0" KEY. */
+enum ctl_exit stored_notes_find(struct ctl *ctl, const char *name, struct slice key,
+                                json_t **note)
+{
+    const size_t name_len = strlen(name), len = name_len + (key.len > 0) + key.len;
+    uint8_t cursor[UINT8_MAX];
+    char after[2 * sizeof cursor + 1], buffer[OF_MAX_BYTES + 1];
+    json_t *page, *first;
+    struct slice found;
+    enum ctl_exit code;
+
+    memcpy(cursor, name, name_len + 1);
+    memcpy(cursor + name_len + 1, key.at, key.len);
+    cursor[len - 1]--;
+    memset(cursor + len, 0xff, sizeof cursor - len);
+    sodium_bin2hex(after, sizeof after, cursor, sizeof cursor);
+    *note = NULL;
+    code = ctl_request(ctl,
+                       json_pack("{s:s, s:s, s:s, s:i}", "do", "notes", "name", name,
+                                 "after", after, "limit", 1),
+                       &page);
+    if (code != CTL_OK)
+        return code;
+    first = json_array_get(json_object_get(page, "notes"), 0);
+    found = key_of(first, buffer);
+    if (found.len == key.len && memcmp(found.at, key.at, key.len) == 0)
+        *note = json_incref(first);
+    json_decref(page);
+    return CTL_OK;
+}
+
+enum ctl_exit stored_notes_load_listed(struct ctl *ctl, struct import_source source,
+                                       struct plan *plan)
+{
+    struct loader loader = begin(plan);
+    enum ctl_exit code = CTL_OK;
+    struct import_line line;
+
+    while (code == CTL_OK && !interrupt_seen() && import_line_next(&source, &line)) {
+        struct key_spellings s = {.count = line.accepted};
+
+        if (line.accepted && line.request.of.len > 0)
+            key_spellings(&line.request, &s);
+        for (size_t i = 0; i < s.count && code == CTL_OK; i++) {
+            json_t *note;
+
+            code = stored_notes_find(ctl, line.row.name.at,
+                                     (struct slice){s.key[i].bytes, s.key[i].len}, &note);
+            if (note != NULL)
+                (void)add_note(&loader, note);
+            json_decref(note);
+        }
+    }
+    return finish(&loader, code);
+}

@@ -1,0 +1,17 @@
+/* replica/ctl/cmd/notes/stored_notes.h: Fetches the stored notes that an import is compared
+ * with. All functions print their errors. The first two stop early after interrupt_seen(). */
+#ifndef REPLICA_CTL_CMD_NOTES_STORED_NOTES_H
+#define REPLICA_CTL_CMD_NOTES_STORED_NOTES_H
+#include "replica/ctl/cmd/notes/plan.h"
+#include "replica/ctl/lib/ctl.h"
+
+/* Adds all notes called `name` to the plan, or those of all names if it is NULL. */
+enum ctl_exit stored_notes_load_all(struct ctl *ctl, const char *name, struct plan *plan);
+/* Adds only the notes that the file may write, with a request for each spelling of a key. */
+enum ctl_exit stored_notes_load_listed(struct ctl *ctl, struct import_source source,
+                                       struct plan *plan);
+/* Sets *note to the listing's item for exactly this key, or to NULL. The caller releases it. */
+enum ctl_exit stored_notes_find(struct ctl *ctl, const char *name, struct slice key,
+                                json_t **note);
+
+#endif

@@ -1,0 +1,131 @@
+"""Benchmarks for large lists: a nightly --replace beside another build, and the cost of a list ten times as long."""
+
+import collections
+import contextlib
+import os
+import re
+import subprocess
+import threading
+import time
+from concurrent.futures import ThreadPoolExecutor
+
+from figures import Series
+from processes import Failed
+from rivals import Tally
+from support.harness import BIN, call, die_with_parent
+
+CALL_INTERVAL = 0.1  # seconds
+
+
+def number(index: int) -> str:
+    """Return distinct 13-digit numbers in no particular order."""
+    return f"+4915{index * 387420489 % 10 ** 9:09}"
+
+
+def write_list(node: Tally, count: int, changed: bool) -> str:
+    """Write a list and return its path. If it is `changed`, 0.5 % of its lines have new keys, and 0.5 % new values."""
+    path = os.path.join(node.folder, "list.csv")
+    with open(path, "w", encoding="ascii") as file:
+        file.writelines(f"{number(i + count * (changed and i % 200 == 1))},D00{int(changed and i % 200 == 2)}\n"
+                        for i in range(count))
+    return path
+
+
+def peak_mib(pids) -> float:
+    total = 0
+    for pid in pids:
+        with open(f"/proc/{pid}/status", encoding="ascii") as file:
+            total += int(re.search(r"VmHWM:\s+(\d+)", file.read()).group(1))
+    return total / 1024
+
+
+def measure(node: Tally, *words: str) -> dict:
+    """Run tallyctl, and return what it and the node have used together. The node's peak is that since its start."""
+    cpu, log, started = node.cpu(), node.status()["log"]["end"], time.monotonic()
+    with subprocess.Popen([os.path.join(node.programs, "tallyctl"), "-d", node.state, *words], stdin=subprocess.DEVNULL,
+                          stdout=subprocess.PIPE, preexec_fn=die_with_parent) as process:
+        lines = sum(chunk.count(b"\n") for chunk in iter(lambda: process.stdout.read(1 << 20), b""))
+        _, status, usage = os.wait4(process.pid, 0)
+    if status != 0:
+        raise Failed(f"tallyctl {' '.join(words)}: exit code {os.waitstatus_to_exitcode(status)}")
+    return {"wall time": time.monotonic() - started, "CPU time": node.cpu() - cpu + usage.ru_utime + usage.ru_stime,
+            "peak memory": peak_mib(node.processes()) + usage.ru_maxrss / 1024,
+            "log": (node.status()["log"]["end"] - log) / 2 ** 20, "lines": lines}
+
+
+def expect_notes(node: Tally, count: int) -> None:
+    [stored] = (each["keys"] for each in node.status()["capacity"] if each["kind"] == "notes")
+    if stored != count:
+        raise Failed(f"the node has {stored} notes instead of {count}")
+
+
+def import_list(node: Tally, count: int, changed: bool) -> dict:
+    used = measure(node, "notes", "dnc", "--import", write_list(node, count, changed), "--replace", "--yes")
+    expect_notes(node, count)
+    if node.ctl("recall", "dnc", "--of", number(2)).stdout != f"D00{int(changed)}\n":
+        raise Failed("the list has a wrong value")
+    return used
+
+
+def replace(report, settings) -> None:
+    count = settings.lines or (1000000 if settings.full else 2000)
+    builds = [("own", BIN)] + ([("baseline", settings.baseline)] if settings.baseline else [])
+    series = collections.defaultdict(Series)
+    for _ in range(settings.few_rounds):
+        for build, programs in builds:
+            report.say(f"--replace of {count:,} lines, {build} build")
+            node = Tally(counters=2 * count)
+            node.programs = programs
+            with node:
+                import_list(node, count, False)
+                for what, value in import_list(node, count, True).items():
+                    series[build, what].add(value)
+    for what, unit, goal in (("CPU time", "s", "0.33"), ("log", "MiB", "0.03")):
+        report.row("replace", f"`--replace` of {count:,} lines, 1 % changed: {what}", series["own", what],
+                   series["baseline", what], "other build", f"{goal} of version 0.2.0 or less", unit)
+
+
+@contextlib.contextmanager
+def calls(report, node: Tally, count: int):
+    """Keep calls that count, and calls that read the list, going on. Report their statuses."""
+    stop = threading.Event()
+
+    def run() -> list:
+        done = []
+        while not done or not stop.wait(CALL_INTERVAL):
+            done += [call(node, "count", ["calls"]), call(node, "recall", ["dnc", f"of={number(0)}"])]
+        return done
+
+    with ThreadPoolExecutor() as pool:
+        caller = pool.submit(run)
+        try:
+            yield
+        finally:
+            stop.set()
+    made = caller.result()
+    statuses = collections.Counter(each.variables.get("TALLY_STATUS") for each in made)
+    outcome = "were all FINAL" if set(statuses) == {"FINAL"} else f"failed in part: {dict(statuses)}"
+    report.note(f"with {count:,} numbers, {len(made):,} calls {outcome}; the longest took "
+                f"{1000 * max(each.seconds for each in made):.0f} ms")
+
+
+def life_cycle(report, count: int) -> dict:
+    """Import, replace, export and delete a list, and return what each step has used."""
+    report.say(f"a list of {count:,} numbers")
+    with Tally(counters=count + count // 10) as node, calls(report, node, count):
+        steps = {"import": import_list(node, count, False), "replace": import_list(node, count, True),
+                 "export": measure(node, "notes", "dnc", "--format", "csv"),
+                 "delete": measure(node, "forget", "dnc", "--all", "--yes")}
+        expect_notes(node, 0)
+    if steps["export"]["lines"] != 1 + count:
+        raise Failed(f"the export of {count} notes has {steps['export']['lines']} lines")
+    return steps
+
+
+def lists(report, settings) -> None:
+    count = settings.lines or (10000000 if settings.full else 5000)
+    small, large = life_cycle(report, count // 10), life_cycle(report, count)
+    for step in large:
+        for what, unit in (("wall time", "s"), ("CPU time", "s"), ("peak memory", "MiB")):
+            report.row("lists", f"{step} {count:,} numbers: {what}", Series([large[step][what]]),
+                       Series([small[step][what]]), "a tenth:", "13 or less", unit)
