@@ -75,6 +75,8 @@ const char *note_check_name(const char *name, size_t len)
     /* Leading underscores only make Asterisk pass a variable on to other channels. */
     for (; len > 0 && *name == '_'; len--)
         name++;
+    if (len == 0 || *name < 'A' || *name > 'Z')
+        return NULL; /* All reserved names start with a capital letter. */
     if (is_read_only_variable(name, len))
         return "this is a read-only Asterisk variable: choose another name";
     if (is_result_variable(name, len))

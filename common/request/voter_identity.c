@@ -209,6 +209,10 @@ bool voter_is_mistyped_key(const struct voter_text *text)
 {
     struct plain plain;
 
+    /* Most keys are numbers, which need not be normalized to rule out a variable. */
+    if (text->len > 0 && (*text->at == '+' || is_digit(*text->at)) &&
+        is_digit(text->at[text->len - 1]) && memchr(text->at, '{', text->len) == NULL)
+        return false;
     return text->from == VOTER_FROM_USER && normalize(text, &plain) &&
            (has_unexpanded_variable(&plain) || is_call_variable_name(&plain) ||
             (is_variable_name(plain.text) && strchr(plain.text, '_') == NULL));

@@ -5,7 +5,9 @@
 
 static bool is_in(char c, const char *set)
 {
-    return c != '\0' && strchr(set, c) != NULL;
+    while (*set != '\0' && *set != c)
+        set++;
+    return *set != '\0';
 }
 
 struct slice slice_from(struct slice text, size_t count)
@@ -50,7 +52,9 @@ bool slice_starts_with(struct slice text, const char *prefix)
 {
     const size_t len = strlen(prefix);
 
-    return text.len >= len && strncasecmp(text.at, prefix, len) == 0;
+    /* Most comparisons fail at the first byte. Bit 0x20 is the case of a letter. */
+    return len == 0 || (text.len >= len && (*text.at | 0x20) == (*prefix | 0x20) &&
+                        strncasecmp(text.at, prefix, len) == 0);
 }
 
 bool slice_equals(struct slice text, const char *other)

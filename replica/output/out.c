@@ -121,6 +121,8 @@ static int print_escaped(const char *text, size_t len, bool doubles_backslash)
             bytes = 1;
         } else if (*text == '\\' && doubles_backslash) {
             columns = printf("\\\\");
+        } else if (bytes == 1) {
+            putchar_unlocked(*text);
         } else {
             fwrite(text, 1, bytes, stdout);
         }

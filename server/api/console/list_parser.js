@@ -341,7 +341,7 @@ export async function parseList(source, choices, signal) {
     } catch (error) {
         if (!(error instanceof Error) || error.name !== "Error")
             throw error;
-        result.error = error.message;
+        return {...result, error: error.message};
     }
     return result;
 }

@@ -242,7 +242,7 @@ class Routes(ApiTest):
 class Access(ApiTest):
     def test_every_operation_needs_a_valid_token_with_the_right_on_the_name(self):
         self.assertEqual(
-            {(method.lower(), path.split("?")[0].replace("mine", "{name}").replace("/key", "/{key}"))
+            {(method.lower(), path.split("?")[0].replace("mine", "{name}").replace("}/key", "}/{key}"))
              for method, path, _, _ in OPERATIONS} | {("get", "/v1/openapi.json")},
             {(method, path) for path,
              item in description()["paths"].items() for method in item if method != "parameters"})

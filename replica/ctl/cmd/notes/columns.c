@@ -505,7 +505,7 @@ static bool choose_titled_key(struct survey *s, size_t titled)
         return refuse_key(s, s->first, titled);
     if (first->title == TITLE_UNKNOWN || first->title == TITLE_OTHER ||
         (is_default && (first->title == TITLE_INDEX ||
-                        (first->title == TITLE_NAME &&
+                        (first->title == TITLE_NAME && first->filled > 0 &&
                          first->with_digit == first->filled && first->names == 0)))) {
         /* As in "extension,number", where the second column is the value. */
         if (is_default && first->with_digit == first->filled)
@@ -712,7 +712,9 @@ bool columns_detect(struct columns *columns, struct lines lines,
     find_titled_header(&s);
     if (s.header.filled < 2)
         find_untitled_header(&s);
-    survey_rows(&s);
+    /* The first survey has taken any header, headings and comments for data. */
+    if (columns->data_line != 0 || s.column[0].comments > 0)
+        survey_rows(&s);
     if (columns->rows == 0 && !is_export_header(&s.header)) {
         columns->key = 0;
         return true;

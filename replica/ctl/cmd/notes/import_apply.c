@@ -95,11 +95,22 @@ static size_t read_batch(struct batch *b, struct import_source *source, size_t n
     const struct plan *plan = b->report->plan;
     size_t count = 0;
 
-    for (b->count = 0; count < BATCH_SIZE && import_line_next(source, &b->lines[count]);
-         count++) {
-        if (b->lines[count].accepted && plan_writes(plan, &plan->lines[next]))
-            add_write(b, &b->lines[count], &plan->notes[plan->lines[next].note]);
-        next += b->lines[count].accepted;
+    b->count = 0;
+    while (count < BATCH_SIZE && notes_file_next(&source->rows, &b->lines[count].row)) {
+        struct import_line *line = &b->lines[count++];
+
+        plan_prefetch(plan, next);
+        line->accepted =
+            next < plan->line_count && plan->lines[next].number == line->row.line;
+        if (!line->accepted) {
+            import_line_parse(source, line); /* The report needs its error. */
+            continue;
+        }
+        if (plan_writes(plan, &plan->lines[next])) {
+            import_line_parse(source, line);
+            add_write(b, line, &plan->notes[plan->lines[next].note]);
+        }
+        next++;
     }
     return count;
 }

@@ -48,13 +48,18 @@ static bool make_request(const struct import_source *source, struct import_line 
            (l->row.until.len == 0 || parse_expiry(source, l));
 }
 
-bool import_line_next(struct import_source *source, struct import_line *line)
+void import_line_parse(const struct import_source *source, struct import_line *line)
 {
-    if (!notes_file_next(&source->rows, &line->row))
-        return false;
     line->error[0] = '\0';
     line->expired = false;
     line->ends_ms = 0;
     line->accepted = line->row.skipped == NULL && make_request(source, line);
+}
+
+bool import_line_next(struct import_source *source, struct import_line *line)
+{
+    if (!notes_file_next(&source->rows, &line->row))
+        return false;
+    import_line_parse(source, line);
     return true;
 }

@@ -23,7 +23,9 @@ struct import_line {
     struct verb_args given;
 };
 
-/* Reads the next line. Returns false at the end of the file. */
+/* Fills in the rest of *line from its row. */
+void import_line_parse(const struct import_source *source, struct import_line *line);
+/* Reads and parses the next line. Returns false at the end of the file. */
 bool import_line_next(struct import_source *source, struct import_line *line);
 
 #endif

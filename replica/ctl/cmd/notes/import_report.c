@@ -96,7 +96,8 @@ static void print_text(const struct import_report *r, const struct notes_file_ro
         fputs("  in place of ", stdout);
         ctl_print_text(old.at, old.len);
     }
-    print_remark(r->source, row);
+    if (strspn(row->of.at, "+" SLICE_DIGITS) < row->of.len)
+        print_remark(r->source, row);
     putchar('\n');
 }
 

@@ -31,10 +31,11 @@ static bool is_show_line(struct slice line)
  * a list count against this format. */
 static bool is_database_show(struct lines lines)
 {
+    const bool has_paths = memchr(lines.at, '/', (size_t)(lines.end - lines.at)) != NULL;
     size_t entries = 0, others = 0;
     struct slice line;
 
-    while (lines_next(&lines, &line))
+    while ((has_paths || others == 0) && lines_next(&lines, &line))
         if (is_show_line(line))
             entries++;
         else

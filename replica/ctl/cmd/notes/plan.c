@@ -150,10 +150,10 @@ void plan_free(struct plan *plan)
 /* ---- lines ---- */
 
 static struct plan_note *find_spelling(const struct plan *plan, uint32_t name,
-                                       const struct key_spelling *spelling)
+                                       const struct key_spelling *spelling, uint32_t hash)
 {
     const struct slice key = {spelling->bytes, spelling->len};
-    const uint32_t note = find_slot(plan, name, key, hash_of(plan, name, key))->note;
+    const uint32_t note = find_slot(plan, name, key, hash)->note;
 
     return note != 0 && !plan->notes[note - 1].merged ? &plan->notes[note - 1] : NULL;
 }
@@ -165,13 +165,18 @@ static struct plan_note *resolve(struct plan *plan, uint32_t name,
 {
     static const struct slice none = {"", 0};
     struct plan_note *found[KEY_SPELLINGS_MAX], *target = NULL;
+    uint32_t hash[KEY_SPELLINGS_MAX];
     struct key_spellings s;
 
     if (request->of.len == 0)
         return insert(plan, name, none, none);
     key_spellings(request, &s);
     for (size_t i = 0; i < s.count; i++) {
-        found[i] = find_spelling(plan, name, &s.key[i]);
+        hash[i] = hash_of(plan, name, (struct slice){s.key[i].bytes, s.key[i].len});
+        __builtin_prefetch(&plan->slots[hash[i] & (plan->slot_count - 1)]);
+    }
+    for (size_t i = 0; i < s.count; i++) {
+        found[i] = find_spelling(plan, name, &s.key[i], hash[i]);
         if (i == 0 && s.given_is_exact && found[i] != NULL)
             return found[i];
         if (target == NULL && (i == 0 || i != s.raw_prefix) &&
@@ -249,6 +254,16 @@ bool plan_writes(const struct plan *plan, const struct plan_line *line)
 
     return change == PLAN_ADDED || change == PLAN_CHANGED ||
            plan->notes[line->note].merges;
+}
+
+void plan_prefetch(const struct plan *plan, size_t index)
+{
+    enum { AHEAD = 4 };
+
+    if (index + AHEAD >= plan->line_count)
+        return;
+    __builtin_prefetch(&plan->notes[plan->lines[index + AHEAD].note].line);
+    __builtin_prefetch(plan->text + plan->notes[plan->lines[index].note].text);
 }
 
 bool plan_is_obsolete(const struct plan_note *note)

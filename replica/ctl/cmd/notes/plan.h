@@ -68,6 +68,8 @@ struct slice plan_key(const struct plan *plan, const struct plan_note *note);
 struct slice plan_old_value(const struct plan *plan, const struct plan_note *note);
 enum plan_change plan_change_of(const struct plan *plan, const struct plan_line *line);
 bool plan_writes(const struct plan *plan, const struct plan_line *line);
+/* Speeds up a pass over the lines that has reached `index`: their notes are scattered. */
+void plan_prefetch(const struct plan *plan, size_t index);
 /* Returns true for a stored note that the file lacks. */
 bool plan_is_obsolete(const struct plan_note *note);
 

@@ -200,6 +200,7 @@ Test(notes_file, ambiguous_columns_are_refused_until_an_option_chooses)
 Test(notes_file, an_empty_description_is_1_but_an_empty_target_is_refused)
 {
     expect_rows("n", "number,description\n201,\n", "2 n/201=1|");
+    expect_rows("n", "name,number\n,201\n", "2 n/201=1|");
     expect_rows("n", "number,name\n201,\n202,Anna\n", "2 n/201=1|3 n/202=Anna|");
     expect_rows("n", "0305550101,\n0305550102,spam\n",
                 "1 n/0305550101=1|2 n/0305550102=spam|");
