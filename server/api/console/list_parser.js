@@ -56,9 +56,6 @@ const OTHER_FORMATS = [
     [/^\/\S+\/.*\s: /m, `the output of Asterisk's “database show”. ${USE_TALLYCTL}`],
 ];
 
-/** Removes the direction marks and zero-width spaces that come with a copied phone number. @param {string} text */
-export const visible = text => text.replace(/[\u200b\u200e\u200f\u202a-\u202e\u2066-\u2069\ufeff]/g, "");
-
 /** @param {string} text */
 function checkFormat(text) {
     for (const [pattern, description] of OTHER_FORMATS)

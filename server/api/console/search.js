@@ -1,10 +1,12 @@
 // A listing with a name filter, a search field and paging, as the views of notes and quotas have.
 import {list, listAll, session} from "./api.js";
 import {$, focusRow, plural, refresh, renderRows, setOptions, setText} from "./dom.js";
-import {visible} from "./list_parser.js";
 
 const PAGE_ROWS = 50;
 const TYPING_MS = 200; // pause in typing that starts a search
+
+/** Removes the direction marks and zero-width spaces that come with a copied phone number. @param {string} text */
+const visible = text => text.replace(/[\u200b\u200e\u200f\u202a-\u202e\u2066-\u2069\ufeff]/g, "");
 
 /**
  * Returns the texts to search for. Phone numbers are stored without separators and often with a country code,
