@@ -39,7 +39,7 @@ def stack(below: tuple[str, ...], folders: tuple[str, ...]) -> dict[str, tuple[s
 COMMON = under("common", "base text conf request ipc")
 SCRIPT = under("common", "agi script")
 CORE = under("replica", "block tables core")
-CORE_PLUGINS = under("replica/core", "final_numbers televotes entries notes limits quotas capacity")
+CORE_PLUGINS = under("replica/core", "final_numbers televotes entries notes limits quotas capacity names")
 NODE = under("replica", "disk log node link peers net membership etcd dir cluster output health control")
 STATE = under("replica", "shm state")
 CTL = ("replica/ctl/lib", *under("replica/ctl/lib", "input client history backup"), "replica/ctl/cmd")
@@ -53,7 +53,7 @@ LAYERS = {
     **dict.fromkeys(CORE_PLUGINS + ("replica/etcd",), COMMON + CORE),
     "replica/core/notes": (*COMMON, *CORE, "replica/core/entries"),
     # Limits and quotas are one component, and share its store.
-    **dict.fromkeys(under("replica/core", "limits quotas"),
+    **dict.fromkeys(under("replica/core", "limits quotas names"),
                     COMMON + CORE + under("replica/core", "entries limits quotas")),
     "replica/core/capacity": COMMON + CORE + under("replica/core", "entries quotas"),
     "server/watcher": (*COMMON, "common/agi", "replica/block"),  # the last only for mutant.h
@@ -76,7 +76,7 @@ PRIVATE_HEADERS = {
     "server/worker/internal.h": ("server/worker",),
     "replica/core/internal.h": ("replica/core", *CORE_PLUGINS),
     "replica/core/final_number_hooks.h": ("replica/core", *CORE_PLUGINS[:2]),
-    "replica/core/televote_hooks.h": ("replica/core", *CORE_PLUGINS[:2]),
+    "replica/core/televote_hooks.h": ("replica/core", "replica/core/names", *CORE_PLUGINS[:2]),
 }
 INCLUDE = re.compile(r'^#include "([^"]+)"', re.MULTILINE)
 

@@ -324,7 +324,7 @@ static bool parse_per(const char *text, struct msg_request *request)
 }
 
 const char verb_warning_months[] =
-    "M means minutes, not months: for a calendar month, use per=month";
+    "M means minutes, not months: use days, or per=month for a quota";
 
 bool verb_looks_like_months(const char *text, size_t len)
 {

@@ -101,6 +101,7 @@ static json_t *do_read(const struct control_view *view, const json_t *json)
     json_response = control_begin_note_read(view, &request);
     if (json_response != NULL)
         return json_response;
+    control_options_warn(view, &options, &request);
     core_read(view->core, &request, &response);
     json_response = json_pack("{s:s%}", "name", request.name, (size_t)request.name_len);
     set_result(json_response, verb, &response);
@@ -125,6 +126,7 @@ static json_t *do_write(const struct control_view *view, const json_t *json)
         return control_error("the node is not running: nothing was changed");
     if (is_reset)
         request.per = PER_ANY;
+    control_options_warn(view, &options, &request);
     node->run(node->arg, &request, options.wait_ms);
     return NULL;
 }

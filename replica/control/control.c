@@ -21,6 +21,7 @@
     X(counters)     \
     X(retire)       \
     X(close)        \
+    X(kinds)        \
     X(checkpoint)   \
     X(epoch)        \
     X(invite)       \
@@ -113,6 +114,21 @@ static json_t *unknown_member(const struct control_view *view,
     return NULL;
 }
 
+/* Returns an error if a flag is not a boolean, which its handler would take for false. */
+static json_t *invalid_flag(const json_t *json)
+{
+    static const char *const flags[] = {"all", "forget", "undo"};
+
+    for (size_t i = 0; i < sizeof flags / sizeof *flags; i++) {
+        const json_t *value = json_object_get(json, flags[i]);
+
+        if (value != NULL && !json_is_boolean(value) && !json_is_null(value))
+            return json_pack("{s:o}", "error",
+                             json_sprintf("\"%s\": expected true or false", flags[i]));
+    }
+    return NULL;
+}
+
 static json_t *answer_row(const struct control_view *view,
                           const struct control_request *row, const json_t *json)
 {
@@ -130,6 +146,8 @@ static json_t *answer_row(const struct control_view *view,
     if (view->token != NULL && !token_authorize(view, row, json, &error))
         return error;
     error = unknown_member(view, row, json);
+    if (error == NULL)
+        error = invalid_flag(json);
     if (error == NULL)
         return answer(view, json);
     if (row->verb != NULL && row->verb->writes)

@@ -77,9 +77,11 @@
  *   {"do": "retire", "name": NAME, "undo": BOOLEAN, "reason": TEXT}
  *       leave a counter out of lists until it is counted again, or show it. "undo" and "reason" may be left out.
  *       "name", "total", "retired", "changed": false where it was so already. It is durable then. Only from a process.
- *   {"do": "close", "name": NAME, "forget": BOOLEAN}
- *       close a vote, as core_close(). "forget" may be left out.
+ *   {"do": "close", "name": NAME, "forget": BOOLEAN, "all": BOOLEAN}
+ *       close a vote, as core_close(), and with "all" the counter too. Both flags are optional.
  *       "name", "forgotten", "changed": false where it was so already. It is durable then. Only from a process.
+ *   {"do": "kinds", "name": NAME}
+ *       "kinds": the result of core_name_kinds().
  *   {"do": "recall", "name": NAME, "of": KEY}
  *       "name", "value": null if nothing is stored. "of" may be left out, and then the note is everybody's
  *   {"do": "remember", "name": NAME, "value": TEXT, "of": KEY, "for": "24h", "if": TEXT, "late": "fail", "id": TEXT}

@@ -5,7 +5,6 @@
 #include <stdio.h>
 
 #include "common/request/refusal.h"
-#include "common/request/warning.h"
 #include "common/text/utf8.h"
 #include "replica/control/request_handler.h"
 #include "replica/control/verb_options.h"
@@ -70,14 +69,6 @@ size_t control_count_format_response(const struct msg_request *request,
 
 /* ---- handler ---- */
 
-static void warn_of_months(const struct msg_request *request,
-                           const struct voter_text *duration)
-{
-    if (verb_looks_like_months(duration->at, duration->len))
-        warning_report(WARNING_AMBIGUOUS, request->name, request->name_len, "for=%s: %s",
-                       duration->at, verb_warning_months);
-}
-
 static json_t *do_count(const struct control_view *view, const json_t *json)
 {
     const struct control_ask *node = &view->about.ask;
@@ -94,7 +85,7 @@ static json_t *do_count(const struct control_view *view, const json_t *json)
             "UUID; reuse it for retries. Over HTTP, send it as Idempotency-Key");
     if (node->run == NULL)
         return control_error("the node is not running: only a running node counts");
-    warn_of_months(&request, &options.given.option[VERB_OPTION_FOR]);
+    control_options_warn(view, &options, &request);
     node->run(node->arg, &request, options.wait_ms);
     return NULL;
 }

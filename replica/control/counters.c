@@ -87,6 +87,7 @@ static json_t *get_quota(const struct control_view *view, const json_t *json)
 
     if (!control_options_parse(json, verb, &options, &request, error))
         return control_error(error);
+    control_options_warn(view, &options, &request);
     core_read(view->core, &request, &response);
     if (component_for_request(view->core, &request) == &counters_component)
         return no_such_counter(view, options.given.name.at);
@@ -211,6 +212,9 @@ static json_t *do_counters(const struct control_view *view, const json_t *json)
     unavailable = control_begin_read(view);
     if (unavailable != NULL)
         return unavailable;
+    if (names != NULL && (limit_json != NULL || json_object_get(json, "prefix") != NULL ||
+                          json_object_get(json, "after") != NULL))
+        return control_error("names cannot be combined with prefix, after or limit");
     if (names != NULL)
         return counters_named(view, names);
     if (limit < 1 || limit > CONTROL_PAGE_MAX)

@@ -3,8 +3,11 @@
 #include <jansson.h>
 #include <stdio.h>
 
+#include "common/request/option_warnings.h"
 #include "replica/control/count_request.h"
+#include "replica/control/request_handler.h"
 #include "replica/control/settings_shm.h"
+#include "replica/core/name_kinds.h"
 
 /* Converts an option's JSON value to the text it would have on tallyctl's command line.
  * Returns false if the value has the wrong JSON type. */
@@ -85,4 +88,15 @@ bool control_options_parse(const json_t *json, const struct verb_spec *verb,
     return read_options(json, verb, options, error) &&
            (!verb->writes || read_wait(json, &options->wait_ms, error)) &&
            verb_parse_request(verb, VERB_IN_API, &options->given, request, error);
+}
+
+void control_options_warn(const struct control_view *view,
+                          const struct control_options *options,
+                          const struct msg_request *request)
+{
+    if (view->node == NULL)
+        return;
+    option_warn_args(&options->given);
+    if (view->about.for_group)
+        core_check_name_kind(view->core, request);
 }

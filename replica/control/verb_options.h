@@ -20,4 +20,11 @@ bool control_options_parse(const struct json_t *json, const struct verb_spec *ve
                            struct control_options *options, struct msg_request *request,
                            char error[VERB_ERROR_SIZE]);
 
+struct control_view;
+/* Raises the warnings (common/request/warning.h) for a parsed request. The kind of
+ * its name is checked only for API clients, because tallyctl probes several kinds. */
+void control_options_warn(const struct control_view *view,
+                          const struct control_options *options,
+                          const struct msg_request *request);
+
 #endif

@@ -1,5 +1,7 @@
 /* replica/core/count.c: The counters component. Deduplicates and admits counts and
  * retirements, and builds the pending block. */
+#include "common/request/warning.h"
+#include "replica/core/closed_counters.h"
 #include "replica/core/core.h"
 
 #include <assert.h>
@@ -7,6 +9,7 @@
 
 #include "common/request/refusal.h"
 #include "replica/block/mutant.h"
+#include "replica/core/final_numbers.h"
 #include "replica/core/parts.h"
 
 /* Converts `heard`, the last log block that the requesting worker knew of, to a position
@@ -397,7 +400,8 @@ static enum core_verdict count(struct core *core, const struct msg_request *requ
         return respond_with(response, STATUS_ERROR);
     if (first != NULL && !awaits_etcd(core, first))
         return respond_with_first(core, first, &wait, response);
-    response->closed = request->votes && core_vote_is_closed(core, &wait.id);
+    response->closed = (request->votes && core_vote_is_closed(core, &wait.id)) ||
+                       core_counter_denies(core, request);
     if (response->closed)
         return respond_with(response, STATUS_DENIED);
     if (!is_provably_new(core, request))
@@ -418,6 +422,13 @@ enum core_verdict core_count(struct core *core, const struct msg_request *reques
 
     if (verdict == CORE_RESPONDED)
         core_keep_below(request->max, response);
+    if ((request->late_fails || request->wait_ms > 0) &&
+        core_status(core) == STATUS_PROVISIONAL &&
+        !giver_row(core_giver(core))->uses_etcd)
+        warning_report(
+            WARNING_IGNORED, request->name, request->name_len,
+            "wait and late have no effect, because a cluster without etcd has no "
+            "FINAL numbers: set up etcd, or remove them");
     return verdict;
 }
 

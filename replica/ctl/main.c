@@ -8,6 +8,7 @@
 #include "common/base/log.h"
 #include "common/base/std_fds.h"
 #include "replica/ctl/cmd/commands.h"
+#include "replica/ctl/lib/client/command_warnings.h"
 
 /* Changes into the node's state directory. If access is denied and the command allows it,
  * uses the node's API socket for local programs ([programs] in tally.conf) instead. */
@@ -44,6 +45,7 @@ static enum ctl_exit execute(const struct ctl_cmdline *cmdline,
         code = open_node(&ctl, command->allows_api_socket);
     if (code != CTL_OK)
         return code;
+    command_warnings_check(&ctl, command);
     code = command->run(&ctl);
     ctl_node_close(&ctl.node);
     return code;

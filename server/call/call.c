@@ -4,6 +4,7 @@
 #include <limits.h>
 #include <stdlib.h>
 
+#include "common/request/option_warnings.h"
 #include "server/call/agi_command.h"
 #include "server/call/agi_result.h"
 #include "server/call/count_step.h"
@@ -142,6 +143,9 @@ static enum begin_result fail_invalid_step(struct call *call)
 /* Has the worker send call->out.request to the state process. */
 static enum begin_result begin_request(struct call *call, struct call_todo *todo)
 {
+    if (call->origin != NULL)
+        option_warn_unexpanded(call->origin, "name", call->out.request.name,
+                               call->out.request.name_len);
     call->state = CALL_STATE_REQUEST;
     *todo = (struct call_todo){.what = CALL_REQUEST,
                                .ms = call->limits->answer_ms,

@@ -3,6 +3,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "common/request/warning.h"
 #include "server/call/interpolate.h"
 #include "server/call/last_error_text.h"
 #include "server/call/voter_id_args.h"
@@ -63,7 +64,7 @@ static bool expand_option(struct call *call, const struct script_step *step,
         call_error_set_option(call, option, value, len, expected);
     } else if (option == VERB_OPTION_FOR && verb_looks_like_months(value, len)) {
         call_error_set_option(call, option, value, len, verb_warning_months);
-        call->error_to_console = call->error_to_log = true;
+        call->error_to_console = true;
     }
     return expected == NULL;
 }
@@ -78,6 +79,9 @@ static void expand_tag(const struct call *call, const struct script_text *text,
     size_t len;
 
     interpolate_text(call, text, unix_s, tag, sizeof tag, &len, &has_empty);
+    if (len > TAG_MAX_BYTES)
+        warning_report(WARNING_IGNORED, request->name, request->name_len,
+                       "tag is truncated: use at most %d bytes", TAG_MAX_BYTES);
     request->tag_len = tag_write(tag, len, request->tag);
 }
 
@@ -174,8 +178,12 @@ bool count_step_build_count(struct call *call, const struct script_step *step,
         !check_combination(call, step, unix_s, request) ||
         !call_voter_apply_once(call, step, unix_s, request))
         return false;
-    if (request->wait_ms > max_wait_ms)
+    if (request->wait_ms > max_wait_ms) {
         request->wait_ms = max_wait_ms;
+        warning_report(WARNING_IGNORED, request->name, request->name_len,
+                       "wait is shortened to %u ms: raise answer-time in tally.conf",
+                       max_wait_ms);
+    }
     mark_dated_quota(call, step, request);
     expand_tag(call, &step->option[VERB_OPTION_TAG], unix_s, request);
     return true;

@@ -4,6 +4,7 @@
 
 #include "common/agi/dialplan_arguments.h"
 #include "common/request/verb.h"
+#include "common/script/call_inputs.h"
 #include "common/text/name.h"
 #include "common/text/nearest.h"
 
@@ -94,39 +95,11 @@ static const char *similar_option_bare(const struct agi_text *argument)
 
 /* ---- arguments that a script reads ---- */
 
-static bool reads_option(const struct script *script, const struct agi_text *name)
-{
-    for (size_t i = 0; i < script->slots; i++)
-        if (script->slot[i].kind == SCRIPT_SLOT_OPTION &&
-            argument_equals(name, script->slot[i].name))
-            return true;
-    return false;
-}
-
 static bool reads_any_option(const struct script *script)
 {
     for (size_t i = 0; i < script->slots; i++)
         if (script->slot[i].kind == SCRIPT_SLOT_OPTION)
             return true;
-    return false;
-}
-
-static bool names_counter(const struct script *script, size_t slot)
-{
-    for (size_t i = 0; i < script->counter.count; i++)
-        if (script->counter.piece[i].from == SCRIPT_SLOT &&
-            script->counter.piece[i].slot == slot)
-            return true;
-    return false;
-}
-
-/* Returns true if the script reads the argument by position, as ${arg1} does. */
-static bool reads_position(const struct script *script, size_t position,
-                           bool counter_in_url)
-{
-    for (size_t i = 0; i < script->slots; i++)
-        if (script->slot[i].kind == SCRIPT_SLOT_ARG && script->slot[i].index == position)
-            return !counter_in_url || !names_counter(script, i);
     return false;
 }
 
@@ -137,7 +110,7 @@ static const char *suggest_option(const struct agi_env *env, const struct script
     const char *suggestion;
 
     if (argument_split(argument, &name, &value))
-        return reads_option(script, &name) ? NULL : similar_option(&name);
+        return script_reads_option(script, &name) ? NULL : similar_option(&name);
     suggestion = similar_option_bare(argument);
     /* If the suggested option is also given as NAME=VALUE, this argument is not a
      * misspelling of it: a bare number next to by=, for example. */
@@ -154,14 +127,14 @@ bool misspelled_args_find(const struct agi_env *env, const struct script *script
         struct agi_text suggestion;
 
         found->argument = argument_trim(env->arg[i]);
-        if (reads_position(script, i, counter_in_url) ||
+        if (script_reads_position(script, i, counter_in_url) ||
             argument_is_from_caller(env, &found->argument))
             continue;
         found->suggestion = suggest_option(env, script, &found->argument);
         if (found->suggestion == NULL)
             continue;
         suggestion = (struct agi_text){found->suggestion, strlen(found->suggestion)};
-        if (reads_option(script, &suggestion))
+        if (script_reads_option(script, &suggestion))
             return true;
     }
     return false;
@@ -184,25 +157,12 @@ const struct agi_text *misspelled_args_find_injected(const struct agi_env *env,
 
     for (size_t i = 0; i < env->args; i++)
         if ((argument_absorbs_next(env, i) && reads_any_option(script)) ||
-            (argument_split(&env->arg[i], &name, &value) && reads_option(script, &name) &&
+            (argument_split(&env->arg[i], &name, &value) &&
+             script_reads_option(script, &name) &&
              (argument_is_injected(env, i) ||
               (writes && argument_name_is_injected(env, i)) ||
-              (reads_position(script, i, counter_in_url) &&
+              (script_reads_position(script, i, counter_in_url) &&
                argument_is_from_caller(env, &env->arg[i])))))
             return &env->arg[i];
     return NULL;
-}
-
-bool misspelled_args_by_ignored(const struct agi_env *env, const struct script *script,
-                                struct agi_text *value)
-{
-    bool by_one = false;
-
-    if (env->args == 0)
-        return false;
-    for (size_t i = 0; i < script->steps.count; i++)
-        by_one |= script->steps.step[i].verb == SCRIPT_COUNT &&
-                  script->steps.step[i].option[VERB_OPTION_BY].count == 0;
-    return by_one && argument_value(env, "by", value) == ERR_OK && value->len > 0 &&
-           !argument_equals(value, "1");
 }

@@ -21,11 +21,6 @@ struct misspelled_arg {
 bool misspelled_args_find(const struct agi_env *env, const struct script *script,
                           bool counter_in_url, struct misspelled_arg *found);
 
-/* Returns true if AGI() has a by= other than 1, but a count step of the script always
- * counts by 1. Sets *value to the argument's value. */
-bool misspelled_args_by_ignored(const struct agi_env *env, const struct script *script,
-                                struct agi_text *value);
-
 /* Returns a NAME=VALUE argument that the script reads and that the caller may have
  * supplied, after a comma or in place of a positional argument. NULL if there is none. */
 const struct agi_text *misspelled_args_find_injected(const struct agi_env *env,

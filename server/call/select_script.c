@@ -3,6 +3,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "common/script/call_inputs.h"
 #include "server/call/interpolate.h"
 #include "server/call/last_error_text.h"
 #include "server/call/limit_step.h"
@@ -80,7 +81,6 @@ static bool parse_path(struct call *call, const struct agi_text *path)
 static enum err load_arguments(struct call *call, const struct agi_env *env)
 {
     struct misspelled_arg misspelled;
-    struct agi_text by;
     const struct agi_text *injected =
         misspelled_args_find_injected(env, call->script, call->counter_len > 0);
     enum err err;
@@ -101,11 +101,8 @@ static enum err load_arguments(struct call *call, const struct agi_env *env)
                        CALL_ERROR_QUOTE(&misspelled.argument), misspelled.suggestion);
         return ERR_MALFORMED;
     }
-    if (misspelled_args_by_ignored(env, call->script, &by)) {
-        call_error_set(call, "by=%.*s has no effect, because this script counts by 1",
-                       CALL_ERROR_QUOTE(&by));
-        call->error_to_log = true;
-    }
+    if (call->origin != NULL)
+        script_warn_of_inputs(call->script, env, call->counter_len > 0, call->origin);
     return ERR_OK;
 }
 

@@ -6,6 +6,7 @@
 #include "common/agi/dialplan_arguments.h"
 #include "common/agi/variable_references.h"
 #include "common/request/note_validation.h"
+#include "common/request/option_warnings.h"
 #include "server/call/count_step.h"
 #include "server/call/interpolate.h"
 #include "server/call/last_error_text.h"
@@ -346,6 +347,8 @@ static bool check_combination(struct call *call, const struct step_args *step_ar
     struct verb_conflict conflict;
     const char *value;
 
+    if (call->origin != NULL)
+        option_warn_combination(call->origin, given);
     if (verb_check_combination(step_args->verb->number, given, &conflict))
         return true;
     /* The step does not keep the text of its options. */

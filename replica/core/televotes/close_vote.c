@@ -49,11 +49,17 @@ static bool add_to_sums(void *arg, const struct vote *vote)
     return closed_votes_add_void(arg, vote->key, vote->key_len, vote->epoch, vote->value);
 }
 
-bool core_vote_has_voters(const struct core *core, const char *name, uint8_t len)
+bool core_vote_in_sample(const struct core *core, const char *name, uint8_t len,
+                         size_t voters)
 {
     const struct id voter = id_of_voter(name, len, "", 0);
 
-    return voters_any(core_voters(core), voter.byte + ID_BYTES - ID_VOTE_BYTES);
+    return voters_any(core_voters(core), voter.byte + ID_BYTES - ID_VOTE_BYTES, voters);
+}
+
+bool core_vote_has_voters(const struct core *core, const char *name, uint8_t len)
+{
+    return core_vote_in_sample(core, name, len, SIZE_MAX);
 }
 
 enum core_verdict core_close(struct core *core, const struct core_closing *wanted,

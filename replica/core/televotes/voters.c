@@ -658,10 +658,11 @@ static bool remove_from_page(struct voters *v, size_t slot,
     return true;
 }
 
-bool voters_any(const struct voters *v, const uint8_t suffix[ID_VOTE_BYTES])
+bool voters_any(const struct voters *v, const uint8_t suffix[ID_VOTE_BYTES], size_t limit)
 {
-    for (size_t i = 0; i < (size_t)1 << v->bits; i += slots_of_page(v, i))
-        for (uint32_t k = 0; v->table[i] != NULL && k < v->table[i]->count; k++)
+    for (size_t i = 0; i < (size_t)1 << v->bits && limit > 0; i += slots_of_page(v, i))
+        for (uint32_t k = 0; v->table[i] != NULL && k < v->table[i]->count && limit > 0;
+             k++, limit--)
             if (has_suffix(&v->table[i]->vote[k], suffix))
                 return true;
     return false;

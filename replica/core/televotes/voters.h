@@ -71,9 +71,10 @@ bool voters_supersede(struct voters *v, const struct id *voter, uint64_t origin,
 bool voters_set_number(struct voters *v, const struct id *voter, uint64_t origin,
                        int64_t number, struct vote_change *change);
 
-/* Returns true if some voter's id ends in `suffix`, the bytes that identify a vote. May
- * scan the whole table. */
-bool voters_any(const struct voters *v, const uint8_t suffix[ID_VOTE_BYTES]);
+/* Returns true if some voter's id ends in `suffix`, the bytes that identify a vote.
+ * Examines at most `limit` voters. */
+bool voters_any(const struct voters *v, const uint8_t suffix[ID_VOTE_BYTES],
+                size_t limit);
 
 typedef bool voters_void_fn(void *arg, const struct vote *vote);
 

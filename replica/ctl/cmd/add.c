@@ -129,10 +129,8 @@ static enum ctl_exit print_result(struct ctl *ctl, const struct correction *c,
         printf("%.*s %+" PRId32 ": the total is now %" PRId64 " (%s), id %s\n",
                c->request.name_len, c->request.name, c->request.amount, c->response.total,
                status_name(c->response.status), id);
-    if (lookup->is_new) {
+    if (lookup->is_new)
         warn_new_counter(c, lookup->suggestion);
-        quotas_hint(ctl, ctl->cmdline->arg[0]);
-    }
     return CTL_OK;
 }
 

@@ -1,18 +1,23 @@
 /* replica/ctl/cmd/close_televote.c: The command tallyctl close, which closes a vote to new voters
- * and, with --forget, deletes the record of who voted. */
+ * or, with --all, a counter to all callers. */
 #include <stdio.h>
+#include <string.h>
 
+#include "common/request/name_kind.h"
+#include "replica/ctl/lib/client/command_warnings.h"
 #include "replica/ctl/lib/client/unknown_counter_name.h"
 #include "replica/ctl/lib/ctl.h"
 
-static void print_result(const struct ctl *ctl, const json_t *response, const char *name)
+static void print_result(const struct ctl *ctl, const json_t *response, const char *name,
+                         bool counter_continues)
 {
     if (ctl->json) {
         ctl_print_json(response);
         return;
     }
-    printf("%s %s closed%s\n", name,
+    printf("%s %s closed%s%s\n", name,
            json_get_true(response, "changed") ? "is now" : "was already",
+           counter_continues ? " to counts with once= and without vote=" : "",
            json_get_true(response, "forgotten") ? ", and its voters are forgotten" : "");
 }
 
@@ -39,17 +44,33 @@ static void warn_if_unknown(struct ctl_node *node, const char *name, bool voters
 
 static enum ctl_exit close_vote(struct ctl *ctl, const char *name)
 {
+    const bool all = ctl->cmdline->option[CTL_OPT_ALL] != NULL;
     json_t *response;
+    /* Older nodes reject the member "all", so it is sent only if it is true. */
     enum ctl_exit code =
         ctl_request(ctl,
-                    json_pack("{s:s, s:s, s:b}", "do", "close", "name", name, "forget",
-                              ctl->cmdline->option[CTL_OPT_FORGET] != NULL),
+                    json_pack("{s:s, s:s, s:b, s:o*}", "do", "close", "name", name,
+                              "forget", ctl->cmdline->option[CTL_OPT_FORGET] != NULL,
+                              "all", all ? json_true() : NULL),
                     &response);
+    bool counter_continues;
+    int kinds;
 
     if (code != CTL_OK)
         return code;
-    print_result(ctl, response, name);
-    if (json_get_true(response, "changed") && !json_get_true(response, "has_voters"))
+    kinds =
+        json_get_true(response, "has_voters") ? NAME_VOTE : command_name_kinds(ctl, name);
+    counter_continues = !all && kinds > 0 && (kinds & NAME_COUNTER) != 0;
+    print_result(ctl, response, name, counter_continues);
+    if (counter_continues)
+        ctl_complain(
+            "%s is a counter, and no voters are recorded under that name, so this "
+            "does not stop its other counts: give the name in vote=, or run tallyctl close --all %s",
+            name, name);
+    else if (kinds > 0)
+        name_kind_warn(name, strlen(name), "close", NAME_VOTE | NAME_COUNTER,
+                       (unsigned)kinds);
+    else if (json_get_true(response, "changed"))
         warn_if_unknown(&ctl->node, name,
                         json_object_get(response, "has_voters") != NULL);
     json_decref(response);
@@ -79,14 +100,15 @@ const struct ctl_command ctl_close_command = {
     .max_args = CTL_MANY_ARGS,
     .summary = "close votes to new voters",
     .description =
-        "NAME is the value of vote= in AGI(), or otherwise the counter's name. The "
-        "totals\n"
-        "remain, and voters who call again still hear their original number. Use "
-        "--forget\n"
+        "NAME is the value of vote= in AGI(), or otherwise the counter's name. If calls\n"
+        "have no once=, name the counters and add --all. Closing is permanent. The totals\n"
+        "remain, and voters who call again still hear their original number. Use --forget\n"
         "only once tallyctl peers shows that all nodes have caught up.\n\n"
         "Example:\n"
         "  tallyctl close final\n"
-        "  tallyctl close final --forget\n",
-    .option = {{CTL_OPT_FORGET, "also delete the record of who voted"}},
+        "  tallyctl close final --forget\n"
+        "  tallyctl close --all song-1 song-2 song-3\n",
+    .option = {{CTL_OPT_ALL, "also deny all counts of the counter NAME"},
+               {CTL_OPT_FORGET, "also delete the record of who voted"}},
     .run = close_run,
 };

@@ -79,7 +79,6 @@ static enum ctl_exit count_run(struct ctl *ctl)
     struct count_args args = {.counter = ctl->cmdline->arg[0],
                               .id = ctl->cmdline->option[CTL_OPT_ID]};
     struct verb_args given = {0};
-    const struct voter_text *duration = &given.option[VERB_OPTION_FOR];
     struct msg_request parsed;
     enum ctl_exit code =
         ctl_component_parse_options(ctl, verb, args.counter, &given, &parsed);
@@ -89,8 +88,6 @@ static enum ctl_exit count_run(struct ctl *ctl)
 
     if (code != CTL_OK)
         return code;
-    if (verb_looks_like_months(duration->at, duration->len))
-        ctl_complain("--for %s: %s", duration->at, verb_warning_months);
     if (!ctl->node.running) {
         ctl_complain("cannot count: the node is not running");
         return CTL_UNREACHABLE;

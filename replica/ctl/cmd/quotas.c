@@ -41,13 +41,6 @@ static bool is_listed(struct ctl *ctl, const char *component, const char *name,
     return search.found;
 }
 
-void quotas_hint(struct ctl *ctl, const char *name)
-{
-    if (is_listed(ctl, "limits", name, "period"))
-        ctl_complain("the quota %s was not changed: give --of, --for or --per for that",
-                     name);
-}
-
 /* ---- add, set and forget ---- */
 
 static enum ctl_exit parse_target(struct ctl *ctl, const char *name,

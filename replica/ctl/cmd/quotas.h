@@ -9,8 +9,6 @@ extern const struct ctl_command ctl_quotas_command;
 
 /* Returns true if the command line has --of, --for or --per. */
 bool quotas_options_given(const struct ctl_cmdline *cmdline);
-/* If `name` is a quota, explains on standard error how to address it. */
-void quotas_hint(struct ctl *ctl, const char *name);
 
 /* The quota that a command line names. Do not copy the struct: `get` points into it. */
 struct quota_target {

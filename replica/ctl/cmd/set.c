@@ -124,10 +124,8 @@ static enum ctl_exit print_result(struct ctl *ctl, const struct set_state *s)
                 "total again");
         return CTL_FAILED;
     }
-    if (s->lookup.is_new) {
+    if (s->lookup.is_new)
         warn_new_counter(s);
-        quotas_hint(ctl, s->name);
-    }
     /* tallyctl add requires --reason, but scripts rely on running tallyctl set without
      * it. So set only prints a reminder, and only on a terminal. */
     if (s->reason == NULL && s->target != s->old_total && isatty(STDERR_FILENO) == 1)

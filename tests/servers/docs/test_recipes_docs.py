@@ -61,6 +61,12 @@ class Page(ServerTest):
         with open(os.path.join(self.folder, "sent"), encoding="utf-8") as file:
             self.assertEqual(file.read(), "-f -d Caller 1000! https://ntfy.example.org/radio\n")
 
+    def test_the_televote_ends_for_candidates_with_and_without_votes(self):
+        call(self.node_, "count", ["song-1"])
+        self.wait_success(self.shell("A televote"))
+        for name in ("song-1", "song-9"):
+            self.assertEqual(call(self.node_, "count", [name]).variables["TALLY_STATUS"], "DENIED")
+
     def test_a_vote_is_closed_and_test_calls_are_subtracted(self):
         call(self.node_, "count", ["tickets", "by=5"])
         call(self.node_, "count", ["contest", "by=5"])

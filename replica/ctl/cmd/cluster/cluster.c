@@ -36,6 +36,9 @@ static enum ctl_exit list_nodes(struct ctl *ctl, const json_t *status)
               address_width = json_get_width(nodes, "address");
     size_t i;
 
+    if (ctl->cmdline->arg_count > 1)
+        ctl_complain("%.64s is ignored: cluster list shows all nodes",
+                     ctl->cmdline->arg[1]);
     if (ctl->json) {
         json_array_foreach(nodes, i, node) ctl_print_json(node);
     } else if (nodes == NULL &&

@@ -92,11 +92,14 @@ static enum ctl_exit forget_notes(struct ctl *ctl, struct forget_state *f)
         ctl_complain("nothing is stored as %s", f->name);
         return CTL_FAILED;
     }
-    if (f->is_quota)
+    if (ctl->json)
+        ctl_print_json_new(json_pack("{s:s, s:I, s:b}", "name", f->name, "keys",
+                                     (json_int_t)f->total, "changed", !f->dry_run));
+    else if (f->is_quota)
         printf("%zu quota keys %s.\n", f->total, f->dry_run ? "to reset" : "reset");
     else
         printf("%zu notes %s.\n", f->total, f->dry_run ? "to forget" : "forgotten");
-    if (f->dry_run)
+    if (f->dry_run && !ctl->json)
         puts("Nothing was changed yet: run the same command with --yes.");
     return code == CTL_OK && interrupt_seen() ? CTL_FAILED : code;
 }

@@ -703,22 +703,6 @@ Test(arguments, others_are_left_alone)
     end();
 }
 
-/* It always was ignored there, and dialplans may pass it on. */
-Test(arguments, a_script_that_counts_by_1_logs_that_by_has_no_effect)
-{
-    begin("");
-    greet("hits", "agi_arg_1: by=5\n");
-    assert_sends("ANSWER\n");
-    cr_assert_not_null(todo.why);
-    cr_expect_str_eq(todo.why, "by=5 has no effect, because this script counts by 1");
-    end();
-    begin("");
-    greet("hits", "agi_arg_1: by=1\n");
-    assert_sends("ANSWER\n");
-    cr_expect_null(todo.why);
-    end();
-}
-
 Test(arguments, names_of_a_script_s_own_may_differ_in_capital_letters)
 {
     begin("[script s]\nstep = verbose ${arg.color}-${arg.COLOR}-${arg.size}\n");

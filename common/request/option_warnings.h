@@ -1,0 +1,22 @@
+/* common/request/option_warnings.h: Warns (warning.h) of options that are valid, but do
+ * not do what they appear to. `subject` is the name of the warning. No I/O. */
+#ifndef COMMON_REQUEST_OPTION_WARNINGS_H
+#define COMMON_REQUEST_OPTION_WARNINGS_H
+#include "common/request/verb.h"
+
+/* Warns if text that Tally takes literally has syntax that it expands elsewhere: a time
+ * code, agi_NAME or ${NAME}. `what` names the text, such as "of" or "value". */
+void option_warn_unexpanded(const char *subject, const char *what, const char *text,
+                            size_t len);
+
+/* Checks the value of one option. */
+void option_warn_value(const char *subject, enum verb_option option, const char *text,
+                       size_t len);
+
+/* Checks a set of options that verb_check_combination() accepts. */
+void option_warn_combination(const char *subject, unsigned given);
+
+/* Checks the value and all options of a request from a client. */
+void option_warn_args(const struct verb_args *args);
+
+#endif

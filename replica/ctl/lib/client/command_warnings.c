@@ -1,0 +1,124 @@
+#include "replica/ctl/lib/client/command_warnings.h"
+
+#include <string.h>
+
+#include "common/request/name_kind.h"
+#include "common/request/option_warnings.h"
+#include "common/request/warning.h"
+
+enum { TIMEOUT_MS = 1000 };
+
+/* The commands whose arguments name something that should exist. */
+static const struct name_arguments {
+    const char *command;
+    int count;               /* number of leading arguments that are names */
+    unsigned kinds;          /* what they apply to, without --of, --for and --per */
+    unsigned selected_kinds; /* what they apply to with one of these options */
+} name_arguments[] = {
+    {"get", CTL_MANY_ARGS, NAME_COUNTER | NAME_QUOTA, NAME_ANY_QUOTA},
+    {"add", 1, NAME_COUNTER, NAME_ANY_QUOTA},
+    {"set", 1, NAME_COUNTER, NAME_ANY_QUOTA},
+    {"when", 1, NAME_COUNTER | NAME_QUOTA, 0},
+    {"counters", 1, NAME_COUNTER, 0},
+    {"watch", CTL_MANY_ARGS, NAME_COUNTER, 0},
+    {"retire", CTL_MANY_ARGS, NAME_COUNTER, 0},
+    {"recall", CTL_MANY_ARGS, NAME_ANY_NOTE, NAME_ANY_NOTE},
+    {"forget", CTL_MANY_ARGS, NAME_ANY_NOTE | NAME_ANY_QUOTA,
+     NAME_ANY_NOTE | NAME_ANY_QUOTA},
+    {"notes", 1, NAME_ANY_NOTE, 0},
+    /* close checks the kind itself, because only its response is exact about votes. */
+    {"close", CTL_MANY_ARGS, NAME_KEYED | NAME_UNKEYED, 0},
+    {"quotas", 1, NAME_ANY_QUOTA, 0},
+    {"limits", 1, NAME_ANY_LIMIT | NAME_ANY_QUOTA, 0},
+};
+
+static void print_warning(const struct warning *warning)
+{
+    ctl_complain("%s: %s", warning->name, warning->advice);
+}
+
+int command_name_kinds(struct ctl *ctl, const char *name)
+{
+    json_t *response;
+    int kinds;
+
+    if (!ctl->node.running || ctl->node.socket != NULL ||
+        ctl_node_try_request(&ctl->node,
+                             json_pack("{s:s, s:s}", "do", "kinds", "name", name),
+                             TIMEOUT_MS, &response) != ERR_OK)
+        return -1;
+    kinds = (int)json_get_number(response, "kinds");
+    json_decref(response);
+    return kinds;
+}
+
+/* Checks a name or pattern, which may be NULL. Returns false if the node cannot say. */
+static bool check_name(struct ctl *ctl, const char *name, unsigned wanted)
+{
+    const char *command = ctl->cmdline->command;
+    int found;
+
+    if (name == NULL)
+        return true;
+    option_warn_unexpanded(command, "name", name, strlen(name));
+    if (!name_valid(name, strlen(name)))
+        return true;
+    found = command_name_kinds(ctl, name);
+    if (found > 0)
+        name_kind_warn(name, strlen(name), command, wanted, (unsigned)found);
+    else if (found == 0 && ctl->cmdline->option[CTL_OPT_QUOTA] != NULL)
+        ctl_complain("this node has no quota named %s: see tallyctl quotas", name);
+    return found >= 0;
+}
+
+static void check_arguments(struct ctl *ctl, const struct name_arguments *row)
+{
+    const char *const *option = ctl->cmdline->option;
+    unsigned wanted = row->kinds;
+
+    if (option[CTL_OPT_OF] != NULL)
+        wanted = row->selected_kinds & NAME_KEYED;
+    else if (option[CTL_OPT_FOR] != NULL || option[CTL_OPT_PER] != NULL)
+        wanted = row->selected_kinds & NAME_UNKEYED;
+    if (option[CTL_OPT_QUOTA] != NULL)
+        wanted &= NAME_ANY_QUOTA;
+    for (int i = 0; i < row->count && i < ctl->cmdline->arg_count; i++)
+        if (!check_name(ctl, ctl->cmdline->arg[i], wanted))
+            break;
+}
+
+static void check_values(const struct ctl_cmdline *cmdline,
+                         const struct ctl_command *command)
+{
+    const char *reason = cmdline->option[CTL_OPT_REASON];
+    unsigned given = 0;
+
+    for (enum verb_option o = 0; o < VERB_OPTIONS; o++) {
+        const char *value = ctl_cmdline_option(cmdline, verb_options[o].name);
+
+        if (value == NULL)
+            continue;
+        given |= 1U << o;
+        option_warn_value(command->name, o, value, strlen(value));
+    }
+    option_warn_combination(command->name, given);
+    if (reason != NULL)
+        option_warn_unexpanded(command->name, "reason", reason, strlen(reason));
+    if (command->has_verb_options && command->max_args == 1)
+        option_warn_unexpanded(command->name, command->args, cmdline->arg[0],
+                               strlen(cmdline->arg[0]));
+}
+
+void command_warnings_check(struct ctl *ctl, const struct ctl_command *command)
+{
+    const char *const *option = ctl->cmdline->option;
+
+    warning_set_handler(print_warning);
+    check_values(ctl->cmdline, command);
+    check_name(ctl, option[CTL_OPT_COUNTER], NAME_COUNTER);
+    check_name(ctl, option[CTL_OPT_NOTES], NAME_ANY_NOTE);
+    for (size_t i = 0; i < sizeof name_arguments / sizeof *name_arguments; i++)
+        if (strcmp(name_arguments[i].command, command->name) == 0 &&
+            option[CTL_OPT_IMPORT] == NULL)
+            check_arguments(ctl, &name_arguments[i]);
+}

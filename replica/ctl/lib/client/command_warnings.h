@@ -1,0 +1,14 @@
+/* replica/ctl/lib/client/command_warnings.h: Warns on standard error if a command is
+ * given the wrong kind of name, or syntax that only calls expand. */
+#ifndef REPLICA_CTL_LIB_CLIENT_COMMAND_WARNINGS_H
+#define REPLICA_CTL_LIB_CLIENT_COMMAND_WARNINGS_H
+#include "replica/ctl/lib/ctl.h"
+
+/* Call this before the command runs. It also becomes the process's warning handler. */
+void command_warnings_check(struct ctl *ctl, const struct ctl_command *command);
+
+/* Returns the kinds (enum name_kind) as which the node knows the name, or -1 if the node
+ * is stopped, does not respond or is too old to report them. */
+int command_name_kinds(struct ctl *ctl, const char *name);
+
+#endif
