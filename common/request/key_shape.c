@@ -348,7 +348,7 @@ const char *key_shape_name(enum key_shape shape)
 bool key_shape_is_split(struct slice head, struct slice tail, unsigned country)
 {
     enum { HEAD_MAX = 7, NORTH_AMERICA = 1 };
-    char text[KEY_SHAPE_SIZE], whole[PHONE_SIZE], alone[PHONE_SIZE] = "";
+    char text[KEY_SHAPE_SIZE];
     size_t digits;
 
     if (head.len == 0 || head.len > HEAD_MAX || tail.len == 0 || tail.len > PHONE_SIZE ||
@@ -362,7 +362,8 @@ bool key_shape_is_split(struct slice head, struct slice tail, unsigned country)
     country = country != 0 ? country : NORTH_AMERICA;
     snprintf(text, sizeof text, "%.*s-%.*s", (int)head.len, head.at, (int)tail.len,
              tail.at);
-    (void)voter_parse_number(tail.at, tail.len, country, alone);
-    return voter_parse_number(text, strlen(text), country, whole) == VOTER_NUMBER_PLAIN &&
-           strcmp(whole, alone) != 0;
+    /* With spaces, any ten digits pass for a number, so a long tail must have none. */
+    return (digits < WHOLE_DIGITS_MIN || is_digits(tail) || head.at[0] == '+') &&
+           key_shape_of(tail, country) != KEY_SHAPE_NUMBER &&
+           key_is_phone(text, strlen(text), country);
 }
