@@ -241,11 +241,13 @@ class Model:
 
     def import_notes(self, name, rows, replace):
         """Rejects rows that have no value, or whose key is a pattern such as the regular expression 192.168.*."""
+        def is_number(key):
+            return key and re.fullmatch(r"(?!\d\d\.\d\d\.\d{4}|\d{4}-\d\d?-\d\d?$)(?=.*\d)[\d*#+()/. -]+", key)
+
         stored = [key for note, key in self.notes if note == name]
-        if replace and any(key and is_phone(key) for key in stored) and \
-                not any(is_phone(key) or key in stored for key, _ in rows):
-            return
         accepted = [(key, value) for key, value in rows if value and ".*" not in key]
+        if replace and any(map(is_number, stored)) and not any(is_number(key) or key in stored for key, _ in accepted):
+            return
         for key, value in accepted:
             self.remember(Request("remember", name, key, value=value))
         if replace and accepted == rows:
