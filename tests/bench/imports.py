@@ -15,6 +15,7 @@ from rivals import Tally
 from support.harness import BIN, call, die_with_parent
 
 CALL_INTERVAL = 0.1  # seconds
+UNITS = {"wall time": "s", "CPU time": "s", "peak memory": "MiB"}
 
 
 def number(index: int) -> str:
@@ -111,11 +112,16 @@ def calls(report, node: Tally, count: int):
 
 def life_cycle(report, count: int) -> dict:
     """Import, replace, export and delete a list, and return what each step has used."""
-    report.say(f"a list of {count:,} numbers")
+    steps = {}
     with Tally(counters=count + count // 10) as node, calls(report, node, count):
-        steps = {"import": import_list(node, count, False), "replace": import_list(node, count, True),
-                 "export": measure(node, "notes", "dnc", "--format", "csv"),
-                 "delete": measure(node, "forget", "dnc", "--all", "--yes")}
+        for step, run in (("import", lambda: import_list(node, count, False)),
+                          ("replace", lambda: import_list(node, count, True)),
+                          ("export", lambda: measure(node, "notes", "dnc", "--format", "csv")),
+                          ("delete", lambda: measure(node, "forget", "dnc", "--all", "--yes"))):
+            report.say(f"{step} {count:,} numbers")
+            steps[step] = run()
+            used = ", ".join(f"{what} {steps[step][what]:.1f} {unit}" for what, unit in UNITS.items())
+            report.say(f"{step} {count:,} numbers: {used}", keep=True)
         expect_notes(node, 0)
     if steps["export"]["lines"] != 1 + count:
         raise Failed(f"the export of {count} notes has {steps['export']['lines']} lines")
@@ -126,6 +132,6 @@ def lists(report, settings) -> None:
     count = settings.lines or (10000000 if settings.full else 5000)
     small, large = life_cycle(report, count // 10), life_cycle(report, count)
     for step in large:
-        for what, unit in (("wall time", "s"), ("CPU time", "s"), ("peak memory", "MiB")):
+        for what, unit in UNITS.items():
             report.row("lists", f"{step} {count:,} numbers: {what}", Series([large[step][what]]),
                        Series([small[step][what]]), "a tenth:", "13 or less", unit)
