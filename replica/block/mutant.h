@@ -194,6 +194,12 @@
     X(quota_keep_counts, "counts are never merged")                                      \
     X(quota_sum_on_top, "a sum ranks above a reset that cancels its parts")              \
     X(quota_split_countdown, "each value of a computed for= has its own total")          \
+    X(quota_exact_deadline, "a countdown that was computed earlier opens a total")       \
+    X(quota_join_next_line, "two fixed periods of one call share a total")               \
+    X(quota_ignore_recent, "a fixed period joins a longer one once it has ended")        \
+    X(quota_ignore_max, "a period with a lower max is taken for a countdown")            \
+    X(quota_forget_period, "the last record of an ended period is dropped")              \
+    X(quota_sum_loses_order, "merging changes which period was counted last")            \
     X(quota_share_ids, "an id that was counted in one period is a retry in another")     \
     X(quota_skip_barrier, "a retry at another node does not await agreement")            \
     X(quota_miss_reset, "a count does not see a reset in its block")                     \

@@ -118,9 +118,12 @@ void core_set_time(struct core *core, uint64_t now_ms);
 void core_set_wall(struct core *core, uint64_t wall_ms);
 uint64_t core_wall(const struct core *core);
 
-/* Sets the local calendar. Call it before each request that has `per`. */
+/* Sets the local calendar. Call it before each count of a quota. */
 struct calendar;
 void core_set_calendar(struct core *core, const struct calendar *calendar);
+/* Returns the name of a dated quota whose totals this node has begun to delete, once for
+ * each date, and otherwise NULL. The name is valid until the next block is gathered. */
+const char *core_take_evicted_quota(struct core *core);
 
 /* ---- step 1: requests ---- */
 

@@ -70,7 +70,7 @@ enum err node_count(struct node *node, const struct msg_request *request,
         return err;
     core_set_time(node->core, now.mono_ms);
     core_set_wall(node->core, now.wall_ms);
-    if (request->per != PER_NONE)
+    if (request->verb == VERB_COUNT && msg_names_quota(request))
         set_calendar(node, now.wall_ms);
     verdict =
         core_submit(node->core, request, completion_id, count_room(node), &response);
@@ -262,6 +262,16 @@ static bool writes_unasked(const struct node *node)
            (core_is_open(node->core) && core_position(node->core).number > 0);
 }
 
+static void log_eviction(struct node *node)
+{
+    const char *name = core_take_evicted_quota(node->core);
+
+    if (name != NULL)
+        log_warn(
+            "deleting the totals of quota %s and of all quotas whose date is as old: past dates have more keys than counters in section [log] of tally.conf allows. Raise it to keep more dates",
+            name);
+}
+
 static enum err commit(struct node *node, struct node_time now)
 {
     const uint8_t *bytes = NULL;
@@ -270,6 +280,7 @@ static enum err commit(struct node *node, struct node_time now)
 
     core_set_wall(node->core, now.wall_ms);
     core_gather_unasked(node->core, writes_unasked(node) ? count_room(node) : 0);
+    log_eviction(node);
     if (!core_gathered(node->core) && !node_must_seal(node)) {
         /* Not where it merely has no peers for a moment: it joins on when they are back, also after a crash. */
         err = core_has_joined(node->core) ? log_joins(node, false) : ERR_OK;

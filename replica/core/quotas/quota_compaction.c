@@ -1,6 +1,7 @@
 #include "replica/core/quotas/quota_internal.h"
 
 #include <limits.h>
+#include <stdio.h>
 #include <string.h>
 
 #include "common/base/minmax.h"
@@ -67,7 +68,7 @@ void quota_drop(struct core *core, const struct quota_record *record)
 struct sum {
     const struct quota_window *window;
     int64_t amount;
-    uint64_t rank;
+    uint64_t rank, top_rank; /* of its first and its latest count */
 };
 
 struct run {
@@ -88,12 +89,39 @@ static bool has_room(struct run *run, size_t ops)
     return fits;
 }
 
+static bool is_evicted(const struct core *core, const struct quota_record *record)
+{
+    return record->value.stale_s != 0 && record->window != NULL &&
+           quota_stale_s(record->quota, core_wall(core)) <=
+               min_u64(quotas_index(core)->evicted_s, core_wall(core) / 1000);
+}
+
 static bool try_drop(struct run *run, const struct quota_record *record)
 {
     if (!has_room(run, quota_drop_ops(run->core, record)))
         return false;
     quota_drop(run->core, record);
+    if (record->value.stale_s > run->index->dropped_s && is_evicted(run->core, record)) {
+        run->index->dropped_s = record->value.stale_s;
+        snprintf(run->index->dropped_name, sizeof run->index->dropped_name, "%s",
+                 record->quota->name->name);
+    }
     return true;
+}
+
+/* Returns true if the record is the last of one of its key's recent periods. It outlasts
+ * its period, because requests that do not identify their period depend on it. */
+static bool marks_recent_period(const struct quota_record *record, uint64_t wall_ms)
+{
+    const struct quota_window *window = record->window;
+
+    /* This shortcut avoids a search through the many windows of a short period. */
+    if (window->prev->period == window->period &&
+        window->prev->top_rank > window->top_rank)
+        return false;
+    return quota_record_top_rank(record) == window->top_rank &&
+           quota_is_live(record->quota, wall_ms) && !MUTANT(quota_forget_period) &&
+           quota_recent_window(record->quota, window->period) == window;
 }
 
 /* Returns true if the record has no further effect, apart from its request id. */
@@ -108,13 +136,10 @@ static bool is_obsolete(const struct core *core, const struct quota_record *reco
     if (record->value.type == QUOTA_SHADOW)
         return record != record->quota->shadow ||
                !quota_shadows_counter(core, record->quota);
-    if (record->value.stale_s != 0 &&
-        quota_stale_s(record->quota, wall_ms) <=
-            min_u64(quotas_index(core)->evicted_s, wall_ms / 1000))
-        return true;
-    return record->window == NULL ||
-           quota_has_expired(record->ends_ms,
-                             wall_ms - min_u64(wall_ms, EXPIRY_GRACE_MS));
+    return record->window == NULL || is_evicted(core, record) ||
+           (quota_has_expired(record->ends_ms,
+                              wall_ms - min_u64(wall_ms, EXPIRY_GRACE_MS)) &&
+            !marks_recent_period(record, wall_ms));
 }
 
 static bool should_drop(const struct core *core, const struct quota_record *record)
@@ -146,7 +171,8 @@ static struct sum *sum_for(struct run *run, const struct quota_window *window)
         return NULL;
     run->reserved_ops += ops;
     run->sums[run->sum_count] =
-        (struct sum){window, window->own_sum->value.amount, window->own_sum->rank};
+        (struct sum){window, window->own_sum->value.amount, window->own_sum->rank,
+                     quota_record_top_rank(window->own_sum)};
     return &run->sums[run->sum_count++];
 }
 
@@ -174,6 +200,7 @@ static bool try_merge(struct run *run, struct quota_record *record)
     if (!try_drop(run, record))
         return false;
     sum->amount = (int64_t)amount;
+    sum->top_rank = max_u64(sum->top_rank, quota_record_top_rank(record));
     sum->rank = MUTANT(quota_sum_on_top) ? run->index->ranking.top + 1
                                          : min_u64(sum->rank, record->rank);
     return true;
@@ -191,6 +218,7 @@ static void write_sum(struct core *core, const struct sum *sum)
               &(struct quota_value){.type = old->value.type,
                                     .amount = sum->amount,
                                     .max = sum->window->max,
+                                    .number = (int64_t)min_u64(sum->top_rank, TOTAL_MAX),
                                     .stale_s = old->value.stale_s},
               NULL);
     /* In this order the key always has a record, and so keeps its place in the index. */
@@ -323,4 +351,14 @@ uint64_t quotas_due(const struct core *core)
     const struct quota_index *index = quotas_index(core);
 
     return index->quotas != NULL ? index->due_ms : UINT64_MAX;
+}
+
+const char *core_take_evicted_quota(struct core *core)
+{
+    struct quota_index *index = quotas_index(core);
+
+    if (index->reported_s == index->dropped_s)
+        return NULL;
+    index->reported_s = index->dropped_s;
+    return index->dropped_name;
 }

@@ -143,40 +143,45 @@ static void remove_quota(struct quota_index *index, struct quota *quota)
 
 /* ---- windows ---- */
 
-bool quota_is_fixed(const struct quota *quota, uint64_t period)
+uint64_t quota_record_top_rank(const struct quota_record *record)
 {
-    for (size_t i = 0; i < QUOTA_FIXED_MAX; i++)
-        if (quota->fixed[i] == period)
-            return true;
-    return false;
+    const struct quota_value *value = &record->value;
+
+    return value->since_s == 0 && value->type != QUOTA_LEGACY && value->number > 0 &&
+                   !MUTANT(quota_sum_loses_order)
+               ? max_u64(record->rank, (uint64_t)value->number)
+               : record->rank;
 }
 
-/* Records the shorter of two overlapping durations in quota->fixed, unless it opened first:
- * a countdown's window may also overlap that of the next deadline. */
-static void find_fixed(struct quota *quota, const struct quota_window *added)
+/* The result is independent of the order of the calls, so it is the same on every node and
+ * after a restart. */
+static void update_latest(struct quota_window *window, const struct quota_record *record)
 {
-    for (const struct quota_window *w = quota->windows;
-         w != NULL && (w->ends_ms == 0 ||
-                       w->ends_ms + added->period > added->ends_ms + QUOTA_DURATION);
-         w = w->next) {
-        const struct quota_window *shorter = w->period < added->period ? w : added,
-                                  *longer = shorter == w ? added : w;
+    const uint64_t rank = quota_record_top_rank(record);
+    const int64_t max = record->value.max;
 
-        if (shorter->period < QUOTA_DURATION || shorter->period == longer->period ||
-            shorter->ends_ms + longer->period + QUOTA_SAME_CALL_MS <
-                longer->ends_ms + shorter->period ||
-            quota_is_fixed(quota, shorter->period))
-            continue;
-        memmove(quota->fixed + 1, quota->fixed,
-                sizeof quota->fixed - sizeof *quota->fixed);
-        quota->fixed[0] = shorter->period;
+    window->top_rank = max_u64(window->top_rank, rank);
+    if (max > 0 &&
+        (rank > window->max_rank || (rank == window->max_rank && max > window->max))) {
+        window->max = max;
+        window->max_rank = rank;
     }
+}
+
+static void recompute_latest(const struct quota *quota, struct quota_window *window)
+{
+    window->top_rank = window->max_rank = 0;
+    window->max = 0;
+    for (const struct quota_record *r = quota->records; r != NULL; r = r->above)
+        if (r->window == window)
+            update_latest(window, r);
 }
 
 static bool add_to_window(struct quota_index *index, struct quota_record *record)
 {
     struct quota *quota = record->quota;
     struct quota_window *window = quota->windows, *next;
+    const uint64_t rank = quota_record_top_rank(record);
 
     /* Subtracting 1 makes an expiry time of 0, for never, the latest. */
     while (window != NULL && window->ends_ms - 1 >= record->ends_ms - 1 &&
@@ -191,19 +196,18 @@ static bool add_to_window(struct quota_index *index, struct quota_record *record
         window->period = record->value.type;
         window->ends_ms = record->ends_ms;
         window->stale_s = record->value.stale_s;
-        find_fixed(quota, window);
         DL_PREPEND_ELEM(quota->windows, next, window);
     }
     window->amount += (uint64_t)record->value.amount;
     window->records++;
-    if (record->value.max > 0 && (record->rank >= window->top_rank || window->max == 0))
-        window->max = quota->name->max = record->value.max;
-    window->top_rank = max_u64(window->top_rank, record->rank);
+    update_latest(window, record);
+    if (record->value.max > 0 && window->max_rank == rank)
+        quota->name->max = window->max;
     record->window = window;
     /* Sums, and the records of a checkpoint, are not added in the order of their counts. */
-    if (record->rank >= quota->name->rank) {
+    if (rank >= quota->name->rank) {
         quota->name->period = window->period;
-        quota->name->rank = record->rank;
+        quota->name->rank = rank;
     }
     quota->name->keyed = quota->prefix_len > strlen(quota->prefix) + 3;
     quota_index_set_uses_space(index, quota, true);
@@ -221,8 +225,11 @@ static void remove_from_window(struct quota_index *index, struct quota_record *r
     window->amount -= (uint64_t)record->value.amount;
     if (window->own_sum == record)
         window->own_sum = NULL;
-    if (--window->records > 0)
+    if (--window->records > 0) {
+        if (quota_record_top_rank(record) == window->top_rank)
+            recompute_latest(quota, window);
         return;
+    }
     DL_DELETE(quota->windows, window);
     free(window);
     if (quota->windows == NULL)
@@ -312,7 +319,7 @@ static bool add_record(struct quota_index *index, struct quota *quota,
     below = decoding ? NULL : find_below(quota, record);
     DL_APPEND_ELEM2(quota->records, below, record, below, above);
     RB_INSERT(quota_ids, &quota->ids, record);
-    index->ranking.top = max_u64(index->ranking.top, record->rank);
+    index->ranking.top = max_u64(index->ranking.top, quota_record_top_rank(record));
     if (record->value.type == QUOTA_SHADOW &&
         (quota->shadow == NULL || compare_ranks(record, quota->shadow) > 0))
         quota->shadow = record;

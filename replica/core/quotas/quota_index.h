@@ -45,15 +45,10 @@ struct quota_window {
     size_t records;
     uint64_t top_rank; /* of the latest count */
     int64_t max;       /* given by the latest count that had one */
+    uint64_t max_rank; /* of that count */
     /* The settled record into which this node merges its other counts, or NULL. */
     struct quota_record *own_sum;
     struct quota_window *prev, *next;
-};
-
-enum {
-    QUOTA_FIXED_MAX = 3,
-    /* Requests this close in time may come from consecutive lines of a dialplan. */
-    QUOTA_SAME_CALL_MS = 1000,
 };
 
 /* Statistics for all keys of a name. */
@@ -78,11 +73,9 @@ struct quota {
     struct quota_record *records; /* sorted by rank, lowest first */
     RB_HEAD(quota_ids, quota_record) ids;
     struct quota_window *windows; /* sorted by expiry time, latest first */
-    /* The latest durations that have opened a window beside a longer one, and are therefore no countdown. */
-    uint64_t fixed[QUOTA_FIXED_MAX];
-    uint64_t reset_rank;         /* rank of the latest QUOTA_RESET; 0 if there is none */
-    struct quota_record *shadow; /* the latest QUOTA_SHADOW, or NULL */
-    bool uses_space;             /* it was not stale when last checked */
+    uint64_t reset_rank;          /* rank of the latest QUOTA_RESET; 0 if there is none */
+    struct quota_record *shadow;  /* the latest QUOTA_SHADOW, or NULL */
+    bool uses_space;              /* it was not stale when last checked */
     UT_hash_handle hh;
     uint8_t prefix_len;
     char prefix[]; /* see struct quota_key */
@@ -109,6 +102,11 @@ struct quota_index {
     size_t stale_keys;
     uint64_t oldest_s;
     uint64_t evicted_s; /* quotas that became stale up to this time are dropped */
+    /* The highest stale_s of a record that this node has evicted, the name of that record,
+     * and the highest stale_s that core_take_evicted_quota() has reported. */
+    uint64_t dropped_s;
+    char dropped_name[NAME_MAX_BYTES + 1];
+    uint64_t reported_s;
     /* ---- storage for the struct listed_key that was returned last ---- */
     char listed_key[ENTRIES_KEY_MAX], listed_period[40];
 };
@@ -136,9 +134,8 @@ struct quota_name *quota_index_find_name(const struct quota_index *index,
 struct quota_name *quota_index_add_name(struct quota_index *index, const char *name,
                                         size_t len);
 
-/* Returns true if `period` is in quota->fixed. */
-bool quota_is_fixed(const struct quota *quota, uint64_t period);
-
+/* Returns the rank of a count or, for a sum, that of the latest count in it. */
+uint64_t quota_record_top_rank(const struct quota_record *record);
 struct quota_key quota_record_key(const struct quota *quota, const struct id *id);
 /* Moves the record to the tail of `queue`. */
 void quota_index_requeue(struct quota_index *index, struct quota_record *record,

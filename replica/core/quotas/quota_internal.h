@@ -1,11 +1,52 @@
 /* replica/core/quotas/quota_internal.h: Shared by the files that implement quotas.h.
  *   quotas.c            requests and responses
+ *   quota_countdown.c   whether a for= is a fixed period or a countdown
  *   quota_totals.c      which records count towards the total of a period at a given time
+ *   quota_period.c      the length and precision of periods
+ *   quota_legacy.c      the records of release 5e97553
  *   quota_compaction.c  writes and drops records; merges counts whose ids have expired
  *   quota_listing.c     listings and statistics */
 #ifndef REPLICA_CORE_QUOTAS_QUOTA_INTERNAL_H
 #define REPLICA_CORE_QUOTAS_QUOTA_INTERNAL_H
 #include "replica/core/quotas/quota_index.h"
+
+#define QUOTA_MINUTE_MS UINT64_C(60000)
+#define QUOTA_HOUR_MS   (60 * QUOTA_MINUTE_MS)
+#define QUOTA_DAY_MS    (24 * QUOTA_HOUR_MS)
+
+enum {
+    /* Requests this close in time may come from consecutive lines of a dialplan. */
+    QUOTA_SAME_CALL_MS = 1000,
+    /* While a key has a total, it keeps the last record of this many periods. */
+    QUOTA_RECENT_PERIODS = 4,
+};
+
+/* The period that a request refers to. */
+struct quota_choice {
+    uint64_t period;
+    bool ambiguous; /* the request could also mean another period */
+};
+
+/* ---- quota_period.c ---- */
+
+/* Returns the greatest length of a period, or 0 if it has no bound. */
+uint64_t quota_period_length_ms(uint64_t period);
+/* Returns the unit of a round duration, such as a person would write: whole days or hours,
+ * or fewer than 120 minutes or seconds. Returns 0 for any other duration. */
+uint64_t quota_round_unit_ms(uint64_t duration_ms);
+/* Returns how far apart two values of one countdown may put its deadline. */
+uint64_t quota_tolerance_ms(uint64_t a_ms, uint64_t b_ms);
+
+/* ---- quota_legacy.c ---- */
+
+/* Returns true if `period` could have opened the legacy window, which then counts towards
+ * it. So a shortened for= does not inherit the total. */
+bool quota_legacy_window_fits(const struct quota_window *window, uint64_t period,
+                              uint64_t wall_ms);
+/* Returns true if the count must be stored as a legacy record. Until all members are
+ * upgraded, some keys are stored in the lossy spelling of older releases, under which only
+ * legacy records are found afterwards. */
+bool quota_legacy_is_required(const struct core *core, const struct msg_request *request);
 
 /* ---- quota_totals.c ---- */
 
@@ -22,6 +63,11 @@ int64_t quota_clamp(uint64_t amount);
 
 /* In the functions below, `quota` may be NULL. */
 
+/* Iterates over the windows that have not expired. */
+#define FOR_OPEN_WINDOWS(w, quota, wall_ms)                                          \
+    for (const struct quota_window *(w) = (quota) != NULL ? (quota)->windows : NULL; \
+         (w) != NULL && !quota_has_expired((w)->ends_ms, wall_ms); (w) = (w)->next)
+
 struct quota_total {
     int64_t amount, max;
     uint64_t ends_ms; /* when the first of its windows ends; 0 if none does */
@@ -33,18 +79,13 @@ struct quota_total quota_total(const struct quota *quota, uint64_t period,
 /* Returns the record of request `id` in `period`, or NULL. */
 struct quota_record *quota_find_count(const struct quota *quota, const struct id *id,
                                       uint64_t period);
-/* Returns the period in which a request with for= counts. That is the period of an open
- * window if for= is a countdown: the time left until a deadline, such as midnight, at which
- * that window ends. */
-uint64_t quota_resolve_duration(const struct core *core, const struct quota *quota,
-                                const struct msg_request *request);
-
-struct quota_periods {
-    uint64_t latest; /* the period counted last; QUOTA_LEGACY if none is known */
-    bool several;
-};
-/* Examines the periods in which the quota has a total. */
-struct quota_periods quota_periods(const struct quota *quota, uint64_t wall_ms);
+/* Returns the window in which `period` was counted last, even if it has expired. Returns
+ * NULL unless the period is among the QUOTA_RECENT_PERIODS that were counted last. */
+const struct quota_window *quota_recent_window(const struct quota *quota,
+                                               uint64_t period);
+/* Returns the period that was counted last, even if it has ended, or QUOTA_LEGACY if none
+ * is known. The choice is ambiguous if another period has a total. */
+struct quota_choice quota_latest_period(const struct quota *quota, uint64_t wall_ms);
 /* Returns true if the quota has a total in any period. */
 bool quota_is_live(const struct quota *quota, uint64_t wall_ms);
 /* Returns the time from which all of the quota's totals are stale (struct quota_value):
@@ -52,6 +93,14 @@ bool quota_is_live(const struct quota *quota, uint64_t wall_ms);
 uint64_t quota_stale_s(const struct quota *quota, uint64_t wall_ms);
 /* Returns true if the quota was counted after the counter of the same name. */
 bool quota_shadows_counter(const struct core *core, const struct quota *quota);
+
+/* ---- quota_countdown.c ---- */
+
+/* Returns the period of a request with for=: its own duration or, for a countdown, that of
+ * the running total which it continues. `quota` may be NULL. */
+struct quota_choice quota_resolve_duration(const struct quota *quota,
+                                           const struct msg_request *request,
+                                           uint64_t wall_ms);
 
 /* ---- quota_compaction.c ---- */
 

@@ -34,7 +34,9 @@ struct quota_value {
     int64_t amount;
     int64_t max;      /* the request's max; 0 if it gave none */
     uint64_t since_s; /* wall-clock time of the request; 0 for a sum of counts */
-    int64_t number;   /* the total after this count, as far as its node knew */
+    /* The total after this count, as far as its node knew. For a sum: the rank of its
+     * latest count, or 0 if that is unknown. */
+    int64_t number;
     /* For QUOTA_ENDLESS under a name with a date: the wall-clock time from which the count
      * takes no key space and may be evicted. Otherwise 0. */
     uint64_t stale_s;

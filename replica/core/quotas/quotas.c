@@ -1,11 +1,14 @@
 #include "replica/core/quotas/quotas.h"
 
+#include <ctype.h>
 #include <string.h>
 
 #include "common/base/minmax.h"
+#include "common/conf/value.h"
 #include "common/request/key.h"
 #include "common/request/note_validation.h"
 #include "common/request/refusal.h"
+#include "common/request/warning.h"
 #include "replica/block/mutant.h"
 #include "replica/core/internal.h"
 #include "replica/core/quotas/quota_internal.h"
@@ -17,6 +20,7 @@ struct target {
     struct quota_key key; /* of the request's record */
     struct quota *quota;  /* NULL if the key has no records */
     uint64_t period;
+    bool ambiguous; /* the request could also mean another period */
 };
 
 /* Returns the period that the request names with for= or per=, or by omitting them. */
@@ -34,16 +38,13 @@ static bool takes_any_period(const struct msg_request *request)
            (request->verb == VERB_GET && period_of(request) == QUOTA_ENDLESS);
 }
 
-/* Returns the period in which the key, or else its name, was counted last. */
-static uint64_t latest_period(const struct core *core, const struct target *t,
-                              const struct msg_request *request)
+/* Returns the period in which the name was counted last, for a key that has no total. */
+static uint64_t period_of_name(const struct quota_index *index,
+                               const struct msg_request *request)
 {
     const struct quota_name *name =
-        quota_index_find_name(t->index, request->name, request->name_len);
-    const uint64_t period = quota_periods(t->quota, core_wall(core)).latest;
+        quota_index_find_name(index, request->name, request->name_len);
 
-    if (period != QUOTA_LEGACY || quota_is_live(t->quota, core_wall(core)))
-        return period;
     return name != NULL && name->period != QUOTA_LEGACY ? name->period : QUOTA_ENDLESS;
 }
 
@@ -51,20 +52,58 @@ static struct target target_of(const struct core *core, const struct msg_request
 {
     struct target t = {.index = quotas_index(core),
                        .key = quota_key_of(request, &request->id)};
+    struct quota_choice choice = {.period = period_of(request)};
 
     t.quota = quota_index_find(t.index, t.key.bytes, t.key.prefix_len);
-    t.period = period_of(request);
-    if (takes_any_period(request))
-        t.period = latest_period(core, &t, request);
-    else if (t.period >= QUOTA_DURATION)
-        t.period = quota_resolve_duration(core, t.quota, request);
+    if (takes_any_period(request) && quota_is_live(t.quota, core_wall(core)))
+        choice = quota_latest_period(t.quota, core_wall(core));
+    else if (takes_any_period(request))
+        choice.period = period_of_name(t.index, request);
+    else if (choice.period >= QUOTA_DURATION)
+        choice = quota_resolve_duration(t.quota, request, core_wall(core));
+    t.period = choice.period;
+    t.ambiguous = choice.ambiguous;
     return t;
 }
 
-static bool is_ambiguous(const struct core *core, const struct target *t,
-                         const struct msg_request *request)
+/* A correction stops no call, so it is refused rather than guessed. */
+static bool is_ambiguous_correction(const struct target *t,
+                                    const struct msg_request *request)
 {
-    return request->per == PER_ANY && quota_periods(t->quota, core_wall(core)).several;
+    return request->per == PER_ANY && t->ambiguous;
+}
+
+static void warn_of_shared_name(const struct msg_request *request)
+{
+    warning_report(
+        WARNING_AMBIGUOUS, request->name, request->name_len,
+        "the name is both a counter and a quota, and get reads whichever was counted last: give the quota a second name");
+}
+
+static void warn_of_period(const struct target *t, const struct msg_request *request)
+{
+    char duration[VALUE_NUMBER_SIZE];
+
+    if (!t->ambiguous || request->per == PER_ANY)
+        return;
+    if (takes_any_period(request)) {
+        warning_report(
+            WARNING_AMBIGUOUS, request->name, request->name_len,
+            "the quota has several periods, and get read the one that was counted last: add the period, such as per=day, or use a second name");
+        return;
+    }
+    value_number_format(request->for_ms, value_period, duration);
+    warning_report(
+        WARNING_AMBIGUOUS, request->name, request->name_len,
+        "for=%s may be a countdown or a fixed period, and %s: write a countdown as per=day (or hour, week, month), or give a fixed period a second name",
+        duration,
+        t->period == period_of(request) ? "got its own total"
+                                        : "shared the total of another duration");
+}
+
+static bool has_counter(const struct core *core, const struct msg_request *request)
+{
+    return counters_find(core_counters(core), request->name, request->name_len) != NULL;
 }
 
 static struct id id_of(const struct quota_key *key)
@@ -207,8 +246,11 @@ bool quotas_intercept(const struct core *core, const struct msg_request *request
                                       request->name_len)) == NULL)
         return false;
     quota = target_of(core, request).quota;
-    if (counters_find(core_counters(core), request->name, request->name_len) != NULL)
+    if (has_counter(core, request)) {
+        if (quota_shadows_counter(core, quota) || quota_is_live(quota, core_wall(core)))
+            warn_of_shared_name(request);
         return quota_shadows_counter(core, quota);
+    }
     /* A name that is counted by key has no total of its own. */
     return quota != NULL || !name->keyed;
 }
@@ -235,7 +277,8 @@ void quotas_read(const struct core *core, const struct msg_request *request,
         (struct msg_response){.id = request->id, .status = entries_status(core, request)};
     response->number = response->total =
         quota_total(t.quota, t.period, core_wall(core)).amount;
-    if (is_ambiguous(core, &t, request))
+    warn_of_period(&t, request);
+    if (is_ambiguous_correction(&t, request))
         refusal_set(response, REFUSAL_AMBIGUOUS_PERIOD, 0);
 }
 
@@ -297,16 +340,23 @@ static enum calendar_unit find_date(const struct calendar *calendar,
 {
     enum { MONTH_LEN = sizeof "YYYYMM" - 1 };
     char name[NAME_MAX_BYTES];
+    bool follows_digit[NAME_MAX_BYTES];
     size_t len = 0;
 
-    for (size_t i = 0; i < request->name_len; i++)
-        if (strchr("-_./", request->name[i]) == NULL)
-            name[len++] = request->name[i];
-    if (calendar->date[0] == '\0' || memmem(name, len, calendar->date, MONTH_LEN) == NULL)
+    if (calendar->date[0] == '\0')
         return CALENDAR_UNITS;
-    return memmem(name, len, calendar->date, strlen(calendar->date)) != NULL
-               ? CALENDAR_DAY
-               : CALENDAR_MONTH;
+    for (size_t i = 0; i < request->name_len; i++)
+        if (strchr("-_./", request->name[i]) == NULL) {
+            follows_digit[len] = i > 0 && isdigit((unsigned char)request->name[i - 1]);
+            name[len++] = request->name[i];
+        }
+    if (memmem(name, len, calendar->date, strlen(calendar->date)) != NULL)
+        return CALENDAR_DAY;
+    /* The six digits of a month occur by chance inside phone and account numbers. */
+    for (size_t i = 0; i + MONTH_LEN <= len; i++)
+        if (!follows_digit[i] && memcmp(name + i, calendar->date, MONTH_LEN) == 0)
+            return CALENDAR_MONTH;
+    return CALENDAR_UNITS;
 }
 
 /* Returns quota_value.stale_s for a new count. A correction takes that of the key's other counts. */
@@ -360,7 +410,7 @@ static bool refuse_count(const struct core *core, const struct target *t,
 {
     const int64_t sum = total + request->amount;
 
-    if (is_ambiguous(core, t, request))
+    if (is_ambiguous_correction(t, request))
         refusal_set(response, REFUSAL_AMBIGUOUS_PERIOD, 0);
     else if (msg_has_max(request) && sum > request->max)
         deny(core, request, total, response);
@@ -385,23 +435,11 @@ static void open_key(struct core *core, const struct target *t,
         increment_pending(core, key.bytes, 1U + request->name_len);
     }
     set_pending(core, t->key.bytes, t->key.prefix_len, (struct pending){.amount = 0});
-    if (request->of.len == 0 &&
-        counters_find(core_counters(core), request->name, request->name_len) != NULL &&
+    if (request->of.len == 0 && has_counter(core, request) &&
         !quota_shadows_counter(core, t->quota))
         put_marker(core, t, request, QUOTA_SHADOW,
                    counters_admitted_total(core_counters(core), request->name,
                                            request->name_len));
-}
-
-/* Until all members are upgraded, some keys are stored in the lossy spelling of older
- * releases. Only legacy records are found under that spelling afterwards. */
-static uint64_t stored_type(const struct core *core, const struct target *t,
-                            const struct msg_request *request)
-{
-    return request->key_spellings != NULL && request->key_spellings->released_is_lossy &&
-                   core_has_member_below(core, READS_QUOTAS)
-               ? QUOTA_LEGACY
-               : t->period;
 }
 
 /* Counts a request whose id is new, or has expired along with its record `old`. */
@@ -415,7 +453,8 @@ static enum core_verdict count_new(struct core *core, const struct target *t,
     const size_t staged_len = t->key.prefix_len + sizeof t->period;
     struct quota_key staged = t->key;
     enum core_verdict verdict = CORE_RESPONDED;
-    const uint64_t type = stored_type(core, t, request);
+    const uint64_t type =
+        quota_legacy_is_required(core, request) ? QUOTA_LEGACY : t->period;
     struct pending pending;
     struct entry entry;
 
@@ -552,16 +591,19 @@ enum core_verdict quotas_submit(struct core *core, const struct msg_request *req
         response->status = STATUS_ERROR;
     if (!status_has_number(response->status))
         return CORE_RESPONDED;
-    if (t.period >= QUOTA_DURATION && !takes_any_period(request)) {
-        /* By the time of the response, a countdown might resolve differently. */
-        resolved.for_ms = t.period - QUOTA_DURATION;
-        request = &resolved;
-    }
     /* The index shows a record or a reset only once its block is written. */
     if (core_gathers(core, &id) || depends_on_pending(core, &t))
         return CORE_SEAL_FIRST;
     if (request->verb == VERB_FORGET)
         return reset(core, request, completion_id, space, response);
+    warn_of_period(&t, request);
+    if (request->of.len == 0 && has_counter(core, request))
+        warn_of_shared_name(request);
+    if (t.period >= QUOTA_DURATION && !takes_any_period(request)) {
+        /* By the time of the response, a countdown might resolve differently. */
+        resolved.for_ms = t.period - QUOTA_DURATION;
+        request = &resolved;
+    }
     if (record != NULL && record->queue == QUOTA_DENIED) {
         refusal_set(response, REFUSAL_DENIED_BEFORE, 0);
         return CORE_RESPONDED;

@@ -57,6 +57,20 @@ static void report_lost_node(struct when *w)
     w->reported_lost = true;
 }
 
+/* Returns the counter, which the caller releases, or NULL. "get" may prefer a quota of the
+ * same name, so it is used only if there is no such counter. */
+static json_t *fetch_counter(struct when *w)
+{
+    json_t *list =
+        live_ask(&w->live, json_pack("{s:s, s:[s]}", "do", "counters", "names", w->name));
+    json_t *counter = json_incref(json_array_get(json_object_get(list, "counters"), 0));
+
+    json_decref(list);
+    if (counter != NULL || w->live.lost)
+        return counter;
+    return live_ask(&w->live, json_pack("{s:s, s:s}", "do", "get", "name", w->name));
+}
+
 /* Returns the counter's current total, or 0 if it does not exist yet or the node does not
  * respond. */
 static int64_t poll_total(struct when *w)
@@ -66,8 +80,7 @@ static int64_t poll_total(struct when *w)
 
     json_decref(status);
     if (!w->live.lost)
-        counter =
-            live_ask(&w->live, json_pack("{s:s, s:s}", "do", "get", "name", w->name));
+        counter = fetch_counter(w);
     if (counter != NULL)
         total = json_get_number(counter, "total");
     json_decref(counter);

@@ -11,6 +11,7 @@ import pytest
 from support.cluster import Cluster
 from support.harness import BIN, ServerTest, call, eventually
 from support.releases import programs_of
+from support.stopped_clock import StoppedClock
 
 WITH_QUOTAS = "5e97553"  # the first release with quotas
 UTC_OFFSET = datetime.timedelta(hours=5, minutes=30)
@@ -93,6 +94,30 @@ class OneNode(ServerTest):
         self.assertEqual(count(node, "pin", "of=new"), ("FINAL", "1"))
         node.kill()
         self.assertEqual(totals(node), {("pin", "new", "none"): 1})
+
+    def test_a_name_that_is_a_counter_and_a_quota_is_reported_and_when_reads_the_counter(self):
+        node = self.node().start()
+        count(node, "calls", "by=1000")
+        count(node, "calls", "of=anna", "for=1h")
+        self.assertNotIn("ambiguous", node.ctl("status").stdout)
+        count(node, "calls", "for=1h")
+        self.assertRegex(node.ctl("status").stdout, "calls: ambiguous: .*second name")
+        count(node, "only-quota", "for=1h")
+        self.assertEqual([node.ctl("when", name, "1", "--", "printenv", "TALLY_TOTAL").stdout
+                          for name in ("calls", "only-quota")], ["1000\n", "1\n"])
+
+
+class MovingClock(ServerTest):
+    def test_a_written_date_gives_up_its_space_without_other_requests(self):
+        node = self.node(log="counters = 10")
+        days = [datetime.datetime(2037, 3, day, tzinfo=datetime.timezone.utc) for day in (10, 13, 16)]
+        clock = StoppedClock(node, int(days[0].timestamp()))
+        node.start()
+        for day in days:
+            clock.set(int(day.timestamp()))
+            for key in range(8):
+                eventually(lambda d=day, k=key: count(node, f"calls-{d:%Y%m%d}", f"of=key-{k}")[0] == "FINAL",
+                           what="past dates give up their space")
 
 
 @pytest.mark.cluster

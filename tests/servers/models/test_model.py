@@ -1,6 +1,7 @@
 """Compares a real node with a model of the manual, over random histories of requests, imports, reloads and restarts."""
 
 from support.harness import LONG, SEED, ServerTest
+from support.models.period_history import History
 
 
 class Model(ServerTest):
@@ -9,3 +10,6 @@ class Model(ServerTest):
         from support.models import model_machine
         model_machine.run(self.node(), model_machine.Scope(), SEED, histories=1000 if LONG else 16, steps=30,
                           shrink=LONG)
+
+    def test_quota_periods_agree_with_the_model_while_the_clock_moves(self):
+        History(self.node(), SEED).run(steps=2000 if LONG else 50)

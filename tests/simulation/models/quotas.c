@@ -19,7 +19,11 @@ enum {
         GENERATION_MS, /* greatest age of a key at its reset; its counts are merged before */
     /* Time after the faults in which request ids and the window of TIMED expire. */
     DRAIN_MS = 60 * 1000,
-    DEADLINE_MS = 24 * 3600 * 1000, /* later than any history ends */
+    DEADLINE_MS = 24 * 3600 * 1000,   /* later than any history ends */
+    COUNTDOWN_AGE_MS = 7 * 60 * 1000, /* the first value is computed this much earlier */
+    /* Periods that end close enough together for SHORT_MS to look like a countdown. */
+    LONG_MS = 7000 * 1000,
+    SHORT_MS = 5 * 1000,
     /* A retry or resend within this time finds its id, even on a fast clock. */
     REMEMBERED_MS = 10 * 1000,
 };
@@ -29,11 +33,20 @@ enum sim_quota {
     /* two periods of one key */
     ENDLESS,
     TIMED,
-    /* These four are used only in the final checks. */
+    /* The quotas from here to FORGOTTEN are used only in the final checks. */
     RACED,     /* counted by all nodes at once */
     BATCHED,   /* counted several times in one block */
     RESTARTED, /* reset, and then counted by every node */
     COUNTDOWN, /* its for= is the time left until a deadline */
+    /* two periods of one key that are counted side by side */
+    PAIRED_LONG,
+    PAIRED_SHORT,
+    /* two periods of one key; the shorter is added later, with a lower max */
+    ADDED_LONG,
+    ADDED_SHORT,
+    /* two periods of one key; the first is counted before and after the second */
+    OUTER,
+    INNER,
     /* The first of the keys that are counted for GENERATION_MS each, and reset soon
      * after. With a single key, each reset would hide the failure of the one before. */
     FORGOTTEN,
@@ -72,22 +85,32 @@ struct sim_quotas {
 
 /* ---- requests ---- */
 
+static uint64_t duration_ms(const struct sim_quotas *q, enum sim_quota quota)
+{
+    static const uint64_t fixed_ms[QUOTAS] = {
+        [TIMED] = WINDOW_MS,    [PAIRED_LONG] = LONG_MS,  [PAIRED_SHORT] = SHORT_MS,
+        [ADDED_LONG] = LONG_MS, [ADDED_SHORT] = SHORT_MS, [INNER] = LONG_MS};
+
+    if (quota != COUNTDOWN)
+        return fixed_ms[quota];
+    return DEADLINE_MS - q->cluster->now_ms +
+           (q->stage == DRAINING ? COUNTDOWN_AGE_MS : 0);
+}
+
 static struct msg_request make_request(const struct sim_quotas *q, enum verb verb,
                                        enum sim_quota quota)
 {
-    static const char keys[QUOTAS + 1] = "abbdefghijklmnopqrstuvwxyzA";
+    static const char keys[QUOTAS + 1] = "abbdefgPPQQRRhijklmnopqrstuvwxyzA";
     const int64_t maxima[QUOTAS] = {
-        [SMALL] = q->max, [TIMED] = q->max, [RACED] = 2, [BATCHED] = 10};
+        [SMALL] = q->max, [TIMED] = q->max, [RACED] = 2,
+        [BATCHED] = 10,   [ADDED_LONG] = 9, [ADDED_SHORT] = 5};
 
     return (struct msg_request){.verb = (uint8_t)verb,
                                 .name = "faxes",
                                 .name_len = 5,
                                 .of = {&keys[quota], 1},
                                 .max = verb == VERB_COUNT ? maxima[quota] : 0,
-                                .for_ms = quota == TIMED ? WINDOW_MS
-                                          : quota == COUNTDOWN
-                                              ? DEADLINE_MS - q->cluster->now_ms
-                                              : 0,
+                                .for_ms = duration_ms(q, quota),
                                 .per = verb == VERB_FORGET ? PER_ANY : PER_NONE};
 }
 
@@ -205,6 +228,9 @@ static void check_calm(const struct sim_quotas *q, const struct count *count,
 {
     if (count->quota == COUNTDOWN && q->stage == REOPENED && response->total != 2)
         broken("two counts until one deadline do not share a total");
+    if ((count->quota == PAIRED_SHORT || count->quota == ADDED_SHORT) &&
+        response->total > count->amount)
+        broken("two fixed periods of a key share a total");
     if (count->quota == RESTARTED && count->final != 0 &&
         response->status != STATUS_FINAL)
         broken("the retry of a FINAL count at another node is not FINAL");
@@ -316,7 +342,7 @@ static void check_total(const struct sim_quotas *q, enum sim_quota quota, struct
     }
 }
 
-/* Returns the number of windows that the key has for the period, and sets *records to the
+/* Returns the number of live windows that the key has for the period, and sets *records to the
  * number of records in them. */
 static size_t count_windows(const struct sim_quotas *q, enum sim_quota quota,
                             uint64_t period, size_t *records)
@@ -328,7 +354,7 @@ static size_t count_windows(const struct sim_quotas *q, enum sim_quota quota,
     *records = 0;
     for (const struct quota_window *w = found != NULL ? found->windows : NULL; w != NULL;
          w = w->next) {
-        windows += w->period == period;
+        windows += w->period == period && quota_window_is_live(w, wall_ms);
         *records += w->period == period ? w->records : 0;
     }
     return windows;
@@ -340,6 +366,31 @@ static void start_draining(struct sim_quotas *q)
     for (const struct count *count = q->counts; count < q->counts + q->count; count++)
         if (count->waiting > 0)
             q->top_rank = UINT64_MAX;
+}
+
+static void start_periods(struct sim_quotas *q)
+{
+    static const enum sim_quota quotas[] = {PAIRED_LONG, PAIRED_SHORT, ADDED_LONG,
+                                            OUTER,       INNER,        OUTER};
+    const unsigned node = draw_node(q);
+
+    for (size_t i = 0; i < sizeof quotas / sizeof *quotas; i++)
+        start(q, quotas[i], 1, node);
+}
+
+/* Checks that a get without a period reads `period` on every node. */
+static void check_latest(const struct sim_quotas *q, enum sim_quota quota,
+                         uint64_t period)
+{
+    for (unsigned i = 0; i < q->cluster->plan.nodes; i++) {
+        uint64_t wall_ms;
+        const struct quota *records = records_at(q, i, quota, &wall_ms);
+
+        if (bounds_of(q, quota).lower > 0 &&
+            quota_latest_period(records, wall_ms).period != period)
+            broken("node %u does not read quota %u in the period that was counted last",
+                   i, quota);
+    }
 }
 
 /* A sum that ranked above its parts would escape a concurrent reset. */
@@ -359,8 +410,11 @@ static void check_drained(const struct sim_quotas *q)
     const struct cluster *c = q->cluster;
     size_t records;
 
-    if (!c->plan.has[CLUSTER_clock])
+    if (!c->plan.has[CLUSTER_clock]) {
         check_total(q, TIMED, (struct bounds){0, 0});
+        check_latest(q, PAIRED_SHORT, QUOTA_DURATION + SHORT_MS);
+    }
+    check_latest(q, OUTER, QUOTA_ENDLESS);
     if (has_lost_a_disk(c))
         return;
     check_sums(q);
@@ -381,6 +435,8 @@ static void start_race(struct sim_quotas *q)
     start(q, BATCHED, 5, node);
     start(q, BATCHED, 1, node);
     start(q, RESTARTED, 0, draw_node(q));
+    start(q, PAIRED_SHORT, 1, draw_node(q));
+    start(q, ADDED_SHORT, 1, draw_node(q));
     start(q, COUNTDOWN, 1, draw_node(q));
     for (unsigned i = 0; i < 5; i++)
         start(q, RACED, 1, draw_node(q));
@@ -398,6 +454,7 @@ bool sim_quotas_finish(struct cluster *c)
         return false;
     if (q->stage == RUNNING) {
         start_draining(q);
+        start_periods(q);
     } else if (q->stage == DRAINING) {
         check_drained(q);
         start_race(q);

@@ -49,7 +49,8 @@ class Scope:
     key_groups: tuple = tuple(KEY_GROUPS)
     countries: tuple = (None, "49", "1", "43")
     caller_names: tuple = (None, "Smith, Anna", "max=50", "once=agi_callerid", "$1", "$2", "x,$1")
-    periods: tuple = (None, "for=1h", "for=2h", "per=hour", "per=day", "per=week", "per=month")
+    # The durations are too different to be values of one countdown. period_history.py covers those.
+    periods: tuple = (None, "for=1h", "for=3h", "per=hour", "per=day", "per=week", "per=month")
     list_formats: tuple = ("numbers", "phone book", "columns")
     # False leaves out what 5e97553 lacks: max=0, match=, get with a period, --replace and `tallyctl quotas`.
     current: bool = True

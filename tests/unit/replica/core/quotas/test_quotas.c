@@ -1,10 +1,12 @@
 /* tests/unit/replica/core/quotas/test_quotas.c: Tests quotas with a simulated clock: on
  * one core, where a test chooses which requests share a block, and on a cluster. */
 #include <criterion/criterion.h>
+#include <criterion/redirect.h>
 #include <sodium.h>
 #include <stdlib.h>
 #include <string.h>
 
+#include "common/request/warning.h"
 #include "replica/core/internal.h"
 #include "replica/core/quotas/quota_internal.h"
 #include "replica/core/quotas/quotas.h"
@@ -21,6 +23,12 @@ static struct history blocks;
 static struct cluster *c;
 static uint64_t now_ms, last_id;
 static struct msg_response responses[RESPONSES];
+static unsigned warnings;
+
+static void on_warning(const struct warning *warning)
+{
+    warnings += warning->kind == WARNING_AMBIGUOUS;
+}
 
 static struct core *new_core(void)
 {
@@ -34,6 +42,7 @@ static void set_up(void)
     cr_assert_geq(sodium_init(), 0);
     now_ms = 1700000000000;
     core = new_core();
+    warning_set_handler(on_warning);
 }
 
 static void tear_down(void)
@@ -138,6 +147,20 @@ static int64_t total(const char *of, uint64_t for_ms)
 static struct ordered_map *map_of(const struct core *at)
 {
     return core_component_state(at, COMPONENT_LIMITS);
+}
+
+/* Lets compaction finish, and rebuilds the index from the records as a checkpoint does. */
+static void compact_and_reload(void)
+{
+    struct ordered_map_cursor at = {.key = "", .key_len = 0};
+    struct quota_index *index = quotas_index(core);
+
+    pass(CORE_QUOTA_IDS_MS + 5000);
+    cr_assert(quota_index_clear(index, SIZE_MAX));
+    *index = (struct quota_index){.quotas = NULL};
+    while (ordered_map_next(map_of(core), at.key, at.key_len, &at))
+        cr_assert(quota_index_changed(index, map_of(core), at.key, at.key_len, true));
+    quota_index_decoded(index);
 }
 
 #define EXPECT_RESPONSE(response, wanted_status, wanted_number) \
@@ -259,7 +282,83 @@ Test(quotas, a_period_that_is_one_unit_shorter_starts_its_own_total)
     EXPECT_RESPONSE(run(count_of("a", 1, 1, HOUR_MS)), STATUS_FINAL, 1);
 }
 
-/* A restart may lose the knowledge that the two periods have run side by side. */
+/* The values are computed up to 50 minutes before they are counted, some of them at a full
+ * minute or hour. After the first count, the clocks go back, stay or go forward. */
+Test(quotas, a_countdown_in_seconds_limits_despite_delays_and_daylight_saving_time)
+{
+    static const uint64_t began_s[] = {7201, 36000, 43200, 50460, 61234, 79200, 83400};
+    static const uint64_t first_s[] = {0, 600, 607};
+
+    for (uint64_t i = 0; i < UINT64_C(3) * 3 * 6; i++) {
+        const uint64_t day_ms = (now_ms / DAY_MS + 2) * DAY_MS;
+
+        now_ms = day_ms + first_s[i % 3] * 1000 + i / 9 * 600000;
+        run(count_of("a", 1, 1, DAY_MS - first_s[i % 3] * 1000));
+        for (size_t n = 0; n < sizeof began_s / sizeof *began_s; n++) {
+            now_ms =
+                day_ms + began_s[n] * 1000 + i / 3 % 3 * HOUR_MS - HOUR_MS + n * 60000;
+            if (now_ms < day_ms + DAY_MS)
+                cr_assert_eq(run(count_of("a", 1, 1, DAY_MS - began_s[n] * 1000)).status,
+                             STATUS_DENIED, "case %d, call %zu", (int)i, n);
+        }
+    }
+}
+
+Test(quotas, a_duration_with_two_readings_is_reported)
+{
+    run(count_of("seconds", 1, 1, 50001000));
+    run(count_of("hours", 1, 1, 2 * HOUR_MS));
+    run(count_of("lowered", 1, 4, 2 * HOUR_MS));
+    run(count_of("changed", 1, 1, DAY_MS));
+    now_ms += 600000;
+    EXPECT_RESPONSE(run(count_of("seconds", 1, 1, 49701000)), STATUS_DENIED, 1);
+    cr_expect_eq(warnings, 0);
+    EXPECT_RESPONSE(run(count_of("hours", 1, 1, HOUR_MS)), STATUS_DENIED, 1);
+    EXPECT_RESPONSE(run(count_of("lowered", 1, 2, HOUR_MS)), STATUS_FINAL, 1);
+    EXPECT_RESPONSE(run(count_of("changed", 1, 1, HOUR_MS)), STATUS_FINAL, 1);
+    cr_expect_eq(warnings, 3);
+}
+
+Test(quotas, a_day_stays_apart_from_its_week_after_a_restart)
+{
+    run(count_of("a", 100, 0, 7 * DAY_MS));
+    run(count_of("a", 100, 0, DAY_MS));
+    now_ms += 6 * DAY_MS;
+    compact_and_reload();
+    EXPECT_RESPONSE(run(count_of("a", 5, 0, DAY_MS)), STATUS_FINAL, 5);
+    cr_expect_eq(warnings, 0);
+    now_ms += 2 * DAY_MS;
+    compact_and_reload();
+    cr_expect_eq(ordered_map_count(map_of(core)), 0);
+}
+
+Test(quotas, get_keeps_its_period_after_a_restart_and_when_that_period_ends)
+{
+    run(count_of("a", 1, 0, DAY_MS));
+    run(count_of("a", 450, 0, 0));
+    run(count_of("a", 1, 0, DAY_MS));
+    compact_and_reload();
+    cr_expect_eq(total("a", 0), 2);
+    now_ms += DAY_MS;
+    compact_and_reload();
+    cr_expect_eq(total("a", 0), 0);
+    cr_expect_eq(warnings, 2);
+    cr_expect_eq(run(with_per(count_of("a", -1, 0, 0), PER_ANY)).refusal,
+                 REFUSAL_AMBIGUOUS_PERIOD);
+}
+
+Test(quotas, a_key_keeps_one_record_for_each_of_its_recent_periods)
+{
+    run(count_of("a", 1, 0, 0));
+    for (uint64_t day = 0; day < 40; day++) {
+        run(count_of("a", 1, 0, HOUR_MS + day / 2 * 1000));
+        run(count_of("a", 1, 0, HOUR_MS + day / 2 * 1000));
+        now_ms += DAY_MS;
+    }
+    compact_and_reload();
+    cr_expect_eq(ordered_map_count(map_of(core)), 1 + QUOTA_RECENT_PERIODS);
+}
+
 Test(quotas, a_shorter_period_with_a_lower_maximum_is_not_taken_for_a_countdown)
 {
     run(count_of("a", 5, 10, 7 * DAY_MS));
@@ -451,6 +550,8 @@ Test(quotas, past_dates_take_no_space_and_stay_readable_until_there_are_too_many
         now_ms += 7 * DAY_MS;
         pass(CORE_QUOTA_IDS_MS + 5000);
         cr_expect_eq(quotas_key_count(core), 0);
+        cr_expect_eq(core_take_evicted_quota(core) != NULL, day >= 3);
+        cr_expect_null(core_take_evicted_quota(core));
         for (size_t past = 0; past <= day; past++)
             cr_expect_eq(total(days[past], 0), past + 3 > day ? 7 : 0, "%s on %s",
                          days[past], days[day]);
@@ -461,14 +562,14 @@ Test(quotas, past_dates_take_no_space_and_stay_readable_until_there_are_too_many
 Test(quotas, a_name_that_spells_out_the_current_date_gives_up_its_space)
 {
     static const char *const names[] = {"a-20231114", "b-2023-11-14", "c-202311",
-                                        "d-20231014"};
+                                        "d-20231014", "e-4930202311"};
     struct calendar calendar = {
         .next_ends_ms = {[CALENDAR_DAY] = now_ms + 2 * DAY_MS,
                          [CALENDAR_MONTH] = now_ms + 47 * DAY_MS}};
 
     memcpy(calendar.date, "20231114", sizeof calendar.date);
     core_set_calendar(core, &calendar);
-    for (size_t i = 0; i < 4; i++) {
+    for (size_t i = 0; i < 5; i++) {
         struct msg_request request = count_of("a", 1, 0, 0);
 
         request.name_len = (uint8_t)strlen(names[i]);
@@ -477,10 +578,10 @@ Test(quotas, a_name_that_spells_out_the_current_date_gives_up_its_space)
     }
     now_ms += 2 * DAY_MS;
     pass(2000);
-    cr_expect_eq(quotas_key_count(core), 2);
+    cr_expect_eq(quotas_key_count(core), 3);
     now_ms += 45 * DAY_MS;
     pass(2000);
-    cr_expect_eq(quotas_key_count(core), 1);
+    cr_expect_eq(quotas_key_count(core), 2);
 }
 
 Test(quotas, a_block_cannot_add_more_keys_than_there_is_space_for)
@@ -598,10 +699,11 @@ Test(quotas, a_total_without_a_stored_period_counts_for_the_periods_that_fit_it)
     cr_expect_eq(total("hour", HOUR_MS), 0);
 }
 
-Test(quotas, a_countdown_in_hours_continues_a_total_without_a_stored_period)
+Test(quotas, a_countdown_continues_a_total_without_a_stored_period)
 {
     put_legacy("a", 2, now_ms + 14 * HOUR_MS - 60000);
     EXPECT_RESPONSE(run(count_of("a", 1, 2, 13 * HOUR_MS)), STATUS_DENIED, 2);
+    EXPECT_RESPONSE(run(count_of("a", 1, 2, 13 * HOUR_MS + 7000)), STATUS_DENIED, 2);
 }
 
 Test(quotas, records_keep_their_encoding)
@@ -750,4 +852,30 @@ Test(quotas, a_reset_spares_the_later_counts_of_an_isolated_node)
     cluster_run(c, 20000);
     cr_expect(total_at(core_at(0), "a", 0) == 5 && total_at(core_at(1), "a", 0) == 5);
     cr_expect_eq(ordered_map_count(map_of(core_at(1))), 1);
+}
+
+Test(quotas, a_node_logs_that_it_deletes_the_totals_of_a_past_date)
+{
+    static const char *const keys[] = {"a", "b", "c"};
+    unsigned logged = 0;
+    char line[512];
+
+    cr_redirect_stderr();
+    start_cluster(1, 1);
+    core_set_items_max(core_at(0), 2);
+    for (size_t i = 0; i < 3; i++) {
+        const struct msg_request request = count_of(keys[i], 0, 0, 0);
+        const struct quota_key key = quota_key_of(&request, &request.id);
+
+        quota_put(core_at(0), &key, (struct entry){.rank = last_id},
+                  &(struct quota_value){.type = QUOTA_ENDLESS, .amount = 1, .stale_s = 1},
+                  NULL);
+    }
+    run_at(0, count_of("today", 1, 0, 0));
+    cluster_run(c, 10000);
+    cr_expect_eq(total_at(core_at(0), "a", 0), 0);
+    fclose(stderr);
+    while (fgets(line, sizeof line, cr_get_redirected_stderr()) != NULL)
+        logged += strstr(line, "deleting the totals of quota faxes ") != NULL;
+    cr_expect_eq(logged, 1);
 }

@@ -1,0 +1,116 @@
+/* replica/core/quotas/quota_countdown.c: Chooses the total for a request with for=, which
+ * is either a fixed period or a countdown: the time left until a deadline such as midnight.
+ * The choice depends only on the request, its time and the key's records. The rule is under
+ * "Computed durations" in deploy/docs/call-limits.md. */
+#include "replica/core/quotas/quota_internal.h"
+
+#include "common/base/minmax.h"
+#include "replica/block/mutant.h"
+
+#define QUARTER_HOUR_MS (QUOTA_HOUR_MS / 4)
+
+/* How a request relates to a running total of another duration. The highest one wins. */
+enum reading { FIXED, PROBABLY_FIXED, PROBABLY_COUNTDOWN, COUNTDOWN };
+
+static uint64_t distance(uint64_t a, uint64_t b)
+{
+    return max_u64(a, b) - min_u64(a, b);
+}
+
+static uint64_t opened_ms(const struct quota_window *window)
+{
+    return window->ends_ms - quota_period_length_ms(window->period);
+}
+
+/* Returns true if the key has counted `period` separately since `window` was opened. */
+static bool was_counted_beside(const struct quota *quota, uint64_t period,
+                               const struct quota_window *window)
+{
+    const struct quota_window *own = quota_recent_window(quota, period);
+
+    /* A rank is the time of its count, unless a clock that was ahead has raised it. */
+    return own != NULL && !MUTANT(quota_ignore_recent) &&
+           (own->top_rank < own->ends_ms ? own->top_rank : opened_ms(own)) +
+                   QUOTA_SAME_CALL_MS >=
+               opened_ms(window);
+}
+
+static enum reading classify(const struct quota *quota, const struct quota_window *window,
+                             const struct msg_request *request, uint64_t wall_ms)
+{
+    const uint64_t old_ms = quota_period_length_ms(window->period),
+                   new_ms = request->for_ms;
+    const uint64_t old_unit = quota_round_unit_ms(old_ms),
+                   new_unit = quota_round_unit_ms(new_ms);
+    const int round_count = (old_unit != 0) + (new_unit != 0);
+    const bool have_max = request->max > 0 && window->max > 0;
+    const bool same_max = have_max && request->max == window->max;
+    /* A shorter fixed period would limit nothing unless its maximum were lower. */
+    const bool max_fits =
+        same_max || (have_max && new_ms < old_ms && request->max > window->max);
+    /* No countdown changes this much between two lines of a dialplan. */
+    const bool is_next_line = distance(wall_ms, opened_ms(window)) < QUOTA_SAME_CALL_MS &&
+                              (min_u64(old_unit, new_unit) >= QUOTA_MINUTE_MS ||
+                               distance(old_ms, new_ms) >= max_u64(old_ms, new_ms) / 4);
+
+    if ((is_next_line && !MUTANT(quota_join_next_line)) ||
+        was_counted_beside(quota, QUOTA_DURATION + new_ms, window))
+        return FIXED;
+    if (distance(wall_ms + new_ms, window->ends_ms) > quota_tolerance_ms(old_ms, new_ms))
+        return same_max && new_ms < old_ms ? PROBABLY_FIXED : FIXED;
+    /* In every time zone, a countdown in hours falls only at a quarter hour of UTC. */
+    if (min_u64(old_unit, new_unit) >= QUOTA_HOUR_MS &&
+        wall_ms / QUARTER_HOUR_MS == opened_ms(window) / QUARTER_HOUR_MS)
+        return PROBABLY_FIXED;
+    if (have_max && !max_fits && !MUTANT(quota_ignore_max))
+        return round_count > 0 ? PROBABLY_FIXED : PROBABLY_COUNTDOWN;
+    return round_count <= (same_max ? 1 : 0) ? COUNTDOWN : PROBABLY_COUNTDOWN;
+}
+
+/* Nodes that count at the same moment may each open a window. The fullest continues. */
+static bool is_fuller(const struct quota_window *a, const struct quota_window *b)
+{
+    return a->amount != b->amount ? (int64_t)a->amount > (int64_t)b->amount
+                                  : a->period > b->period;
+}
+
+struct quota_choice quota_resolve_duration(const struct quota *quota,
+                                           const struct msg_request *request,
+                                           uint64_t wall_ms)
+{
+    const uint64_t period = QUOTA_DURATION + request->for_ms;
+    const struct quota_window *best = NULL;
+    enum reading best_reading = FIXED;
+
+    if (quota_find_count(quota, &request->id, period) != NULL ||
+        MUTANT(quota_split_countdown))
+        return (struct quota_choice){.period = period};
+    FOR_OPEN_WINDOWS(w, quota, wall_ms)
+    if (w->period == period && quota_window_is_live(w, wall_ms))
+        return (struct quota_choice){.period = period};
+    FOR_OPEN_WINDOWS(w, quota, wall_ms)
+    {
+        const struct quota_record *original;
+        enum reading reading;
+
+        if (w->period < QUOTA_DURATION || !quota_window_is_live(w, wall_ms))
+            continue;
+        reading = classify(quota, w, request, wall_ms);
+        /* A retry may repeat the original for=, which fits only the original's time. */
+        original = quota_find_count(quota, &request->id, w->period);
+        if (reading < PROBABLY_COUNTDOWN && original != NULL)
+            reading = (enum reading)max_u64(
+                reading, classify(quota, w, request, original->value.since_s * 1000));
+        if (reading >= PROBABLY_COUNTDOWN && original != NULL)
+            return (struct quota_choice){w->period, reading != COUNTDOWN};
+        if (best == NULL || reading > best_reading ||
+            (reading == best_reading && is_fuller(w, best))) {
+            best = w;
+            best_reading = reading;
+        }
+    }
+    return (struct quota_choice){
+        .period = best_reading >= PROBABLY_COUNTDOWN ? best->period : period,
+        .ambiguous =
+            best_reading == PROBABLY_FIXED || best_reading == PROBABLY_COUNTDOWN};
+}
