@@ -48,6 +48,30 @@ class Doctor(Cluster):
         node.stop()
         self.assertIn("is free", self.lines(node)["port"][0]["what"])
 
+    def serving(self, node):
+        line, = self.lines(node)["serving"]
+        return line["ok"], line["degraded"], "not running" in line["what"]
+
+    def test_a_crashed_node_fails_and_a_stopped_one_gets_a_warning(self):
+        node = self.node(scripts="").start()
+        node.ctl("count", "hits")
+        node.kill()
+        eventually(lambda: "NOT RUNNING" in node.ctl("status", check=False).stdout, 20, "the node is gone")
+        self.assertChange(self.lines(node)["serving"], "not running, and was not shut down", "systemctl start")
+        node.start().ctl("count", "hits")
+        node.stop()
+        self.assertEqual(self.serving(node), (True, True, True))
+
+    def test_the_host_is_checked_before_the_first_start(self):
+        node = self.node(scripts="")
+        self.assertEqual(self.serving(node), (True, True, True))
+        self.assertLessEqual({"room", "disk sync", "port"}, set(self.lines(node)))
+        os.mkdir(node.state, 0o700)
+        self.assertEqual(self.serving(node), (True, True, True))
+        self.assertEqual(os.listdir(node.state), [])
+        os.mkdir(os.path.join(node.state, "other"))
+        self.assertIn("not a state directory", run(TALLYCTL, "-c", node.conf, "doctor", check=False).stderr)
+
     def test_a_configuration_is_found_from_where_the_admin_stands(self):
         node = self.node(scripts="")
         node.start()

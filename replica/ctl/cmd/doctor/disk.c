@@ -28,6 +28,8 @@ void doctor_directory(struct doctor *d)
 {
     struct stat st;
 
+    if (d->state == DOCTOR_STATE_MISSING)
+        return;
     if (stat(".", &st) != 0) {
         doctor_say(d, "directory", "run this as root or as the node's user",
                    "cannot be read: %s", strerror(errno));
@@ -45,6 +47,8 @@ void doctor_key(struct doctor *d)
 {
     struct stat key, folder;
 
+    if (d->state == DOCTOR_STATE_MISSING)
+        return;
     if (lstat(KEY_FILE, &key) != 0) {
         if (errno == ENOENT && access("log", F_OK) != 0)
             return; /* not made yet */

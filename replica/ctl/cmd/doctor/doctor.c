@@ -1,7 +1,11 @@
 /* replica/ctl/cmd/doctor/doctor.c: tallyctl doctor: the machine and the directory that a node stands on, and what to change. */
 #include "replica/ctl/cmd/doctor/doctor.h"
+#include "replica/dir/state_dir.h"
 #include "replica/health/verdict.h"
 
+#include <dirent.h>
+#include <errno.h>
+#include <libgen.h>
 #include <limits.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -47,7 +51,7 @@ static bool read_conf(struct ctl *ctl, const char *cwd, struct conf **conf)
         ctl_complain("%s", error.text);
         return false;
     }
-    if (path == NULL) {
+    if (ctl->cmdline->option[CTL_OPT_DIR] != NULL) {
         char real[PATH_MAX];
         bool same = realpath((*conf)->state_dir, real) != NULL && strcmp(real, cwd) == 0;
 
@@ -59,14 +63,42 @@ static bool read_conf(struct ctl *ctl, const char *cwd, struct conf **conf)
     return true;
 }
 
-/* Checks that a running node serves calls and API clients. */
+/* Reports a node that is not running. That is only a warning if it has not started yet or was
+ * shut down, which leaves a checkpoint that covers the entire log. */
+static void report_not_running(struct doctor *d)
+{
+    json_t *status = NULL;
+
+    if (d->state != DOCTOR_STATE_EXISTS)
+        doctor_warn(
+            d, "serving",
+            "the node is not running, and its state directory is %s, as before the first start",
+            d->state == DOCTOR_STATE_EMPTY ? "empty" : "missing");
+    else if (ctl_node_request(&d->ctl->node, ctl_plain_request("status"), &status) !=
+             ERR_OK)
+        doctor_say(d, "serving", "run: tallyctl fsck",
+                   "the node is not running, and its files cannot be read");
+    else if (json_get_number(json_object_get(status, "log"), "end") ==
+                 json_get_number(json_object_get(status, "checkpoint"), "lsn") ||
+             d->ctl->node.is_backup || access(STATE_RESTORED, F_OK) == 0)
+        doctor_warn(d, "serving", "the node is not running, so it serves no calls");
+    else
+        doctor_say(d, "serving",
+                   "check journalctl -u tally, and run: systemctl start tally",
+                   "the node is not running, and was not shut down cleanly");
+    json_decref(status);
+}
+
+/* Checks that the node serves calls and API clients. */
 static void check_serving(struct doctor *d)
 {
     struct readiness_facts facts;
     struct readiness readiness;
 
-    if (!d->ctl->node.running)
+    if (!d->ctl->node.running) {
+        report_not_running(d);
         return;
+    }
     if (d->status != NULL) {
         readiness_read(d->status, &facts);
         readiness_evaluate(&facts, &readiness);
@@ -117,12 +149,49 @@ static void examine(struct doctor *d)
         doctor_protections, check_counter_limit, check_keys,         doctor_etcd,
         doctor_asterisk,    doctor_sounds,       doctor_listeners};
 
-    processes_look(&d->processes);
+    if (d->state == DOCTOR_STATE_EXISTS)
+        processes_look(&d->processes);
     if (d->ctl->node.running)
         (void)ctl_node_try_request(&d->ctl->node, ctl_plain_request("status"),
                                    CTL_TIMEOUT_MS, &d->status);
     for (size_t i = 0; i < sizeof checks / sizeof checks[0]; i++)
         checks[i](d);
+}
+
+static enum doctor_state state_at(const char *path)
+{
+    DIR *dir = opendir(path);
+    const struct dirent *entry;
+    bool is_empty = true;
+
+    if (dir == NULL)
+        return errno == ENOENT ? DOCTOR_STATE_MISSING : DOCTOR_STATE_EXISTS;
+    while (is_empty && (entry = readdir(dir)) != NULL)
+        is_empty = strcmp(entry->d_name, ".") == 0 || strcmp(entry->d_name, "..") == 0 ||
+                   strcmp(entry->d_name, "lost+found") == 0;
+    closedir(dir);
+    return is_empty ? DOCTOR_STATE_EMPTY : DOCTOR_STATE_EXISTS;
+}
+
+/* Enters the state directory or, before the first start, the directory in which tallyd will
+ * create it. A directory given with -d must hold a node, since it may be mistyped. */
+static enum ctl_exit enter_state_dir(struct doctor *d)
+{
+    struct ctl_location location;
+    char path[sizeof location.state_dir];
+    const enum ctl_exit code = ctl_locate_node(d->ctl, &location);
+
+    if (code != CTL_OK)
+        return code;
+    memcpy(path, location.state_dir, sizeof path);
+    if (d->ctl->cmdline->option[CTL_OPT_DIR] == NULL)
+        d->state = state_at(path);
+    if (d->state != DOCTOR_STATE_EXISTS &&
+        chdir(d->state == DOCTOR_STATE_EMPTY ? path : dirname(path)) == 0)
+        return CTL_OK;
+    return ctl_node_open(&d->ctl->node, location.state_dir, location.node_name) == ERR_OK
+               ? CTL_OK
+               : CTL_FAILED;
 }
 
 static enum ctl_exit doctor_run(struct ctl *ctl)
@@ -132,7 +201,10 @@ static enum ctl_exit doctor_run(struct ctl *ctl)
     struct conf *conf;
     const json_t *line;
     size_t i;
+    const enum ctl_exit code = enter_state_dir(&d);
 
+    if (code != CTL_OK)
+        return code;
     if (getcwd(cwd, sizeof cwd) == NULL)
         cwd[0] = '\0';
     if (!read_conf(ctl, cwd, &conf))
@@ -163,8 +235,10 @@ const struct ctl_command ctl_doctor_command = {
         "Checks disk sync speed (with a temporary file), free space, the permissions of\n"
         "the state directory and key, and the clock. With a configuration, also checks\n"
         "file descriptors, ports, and the local Asterisk's dialplan, modules and sounds.\n"
-        "If the node is running, also checks its sandbox, its systemd unit and etcd.\n\n"
+        "Reports whether the node is serving. If it is running, also checks its sandbox,\n"
+        "its systemd unit and etcd.\n\n"
         "Example: before the first call\n"
         "  tallyctl doctor\n",
+    .without_node = true,
     .run = doctor_run,
 };

@@ -1,5 +1,5 @@
 /* replica/ctl/cmd/doctor/doctor.h: the checks of tallyctl doctor. Each says one line, or none if it
- * cannot tell. The working directory is the state directory. */
+ * cannot tell. The working directory is the state directory, or its parent if it is missing. */
 #ifndef REPLICA_CTL_CMD_DOCTOR_DOCTOR_H
 #define REPLICA_CTL_CMD_DOCTOR_DOCTOR_H
 #include <jansson.h>
@@ -10,7 +10,11 @@
 #include "replica/ctl/lib/ctl.h"
 #include "replica/ctl/lib/processes.h"
 
+/* The state directory, which is empty or missing before the first start. */
+enum doctor_state { DOCTOR_STATE_EXISTS, DOCTOR_STATE_EMPTY, DOCTOR_STATE_MISSING };
+
 struct doctor {
+    enum doctor_state state;
     struct ctl *ctl;
     const struct conf *conf; /* NULL: only the state directory is known */
     struct processes processes;
@@ -22,8 +26,8 @@ struct doctor {
 /* Add a line. remedy: what to change; NULL: nothing, all is well. */
 void doctor_say(struct doctor *d, const char *check, const char *remedy,
                 const char *format, ...) __attribute__((format(printf, 4, 5)));
-/* Adds a line about a protection or guarantee that this system cannot provide. It does
- * not affect the exit status, because only another system would fix it. */
+/* Adds a line that does not affect the exit status, such as one about a protection that this
+ * system cannot provide. */
 void doctor_warn(struct doctor *d, const char *check, const char *format, ...)
     __attribute__((format(printf, 3, 4)));
 /* Adds a line for each problem of a verdict (health/verdict.h), and frees the array. */
