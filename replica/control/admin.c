@@ -1,5 +1,6 @@
 /* replica/control/admin.c: The administrative requests: "close" a vote, report the
  * "kinds" of a name, write a "checkpoint", and start a new "epoch". */
+#include <stdio.h>
 #include <string.h>
 
 #include "common/request/refusal.h"
@@ -75,9 +76,22 @@ static json_t *do_checkpoint(const struct control_view *view, const json_t *json
     return json_pack("{s:o}", "last", control_json_u64(view->figures.checkpoint));
 }
 
+/* Returns true if a peer is not connected, and sets *peer to the first such peer. */
+static bool find_unreachable(const struct network *network, struct network_peer *peer)
+{
+    for (size_t i = 0; network != NULL && i < network_count(network); i++) {
+        network_peer(network, i, peer);
+        if (!peer->figures.connected)
+            return true;
+    }
+    return false;
+}
+
 static json_t *do_epoch(const struct control_view *view, const json_t *json)
 {
     struct etcd_health health;
+    struct network_peer peer;
+    char error[320];
 
     (void)json;
     if (view->node == NULL)
@@ -85,6 +99,15 @@ static json_t *do_epoch(const struct control_view *view, const json_t *json)
     if (view->about.final_numbers == NULL ||
         !final_numbers_health(view->about.final_numbers, &health))
         return control_error("this node does not use etcd: see [etcd] in tally.conf");
+    if (core_number_status(view->core) == STATUS_FINAL &&
+        find_unreachable(view->about.network, &peer)) {
+        snprintf(error, sizeof error,
+                 "nothing was changed: a new epoch needs every node, and %.64s is "
+                 "unreachable. Numbers are FINAL now, and would be PROVISIONAL until it "
+                 "returns. Start or remove that node first",
+                 peer.figures.name);
+        return control_error(error);
+    }
     core_new_epoch(view->core);
     return json_pack("{s:s}", "numbers", status_name(core_number_status(view->core)));
 }

@@ -19,7 +19,8 @@ static enum ctl_exit epoch_run(struct ctl *ctl)
     if (ctl->json)
         ctl_print_json(response);
     else
-        puts("starting a new epoch; tallyctl status shows when numbers are FINAL again");
+        puts("starting a new epoch, which needs every node to be running;\n"
+             "tallyctl status shows when numbers are FINAL again");
     json_decref(response);
     return CTL_OK;
 }
@@ -30,7 +31,7 @@ const struct ctl_command ctl_epoch_command = {
     .description =
         "Run this once, on one node, when tallyctl status advises it: etcd was wiped or\n"
         "restored from an old snapshot. All nodes must be running. No number is issued\n"
-        "twice.\n\n"
+        "twice. While numbers are FINAL and a node is unreachable, nothing is changed.\n\n"
         "Example: etcd is back after losing its disks\n"
         "  tallyctl epoch\n",
     .run = epoch_run,

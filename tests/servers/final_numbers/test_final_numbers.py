@@ -244,6 +244,19 @@ class Final(ServerTest):
             numbers.append(int(node.count("hits")["TALLY_NUMBER"]))
         self.assertEqual(numbers, [1, 2, 3, 5, 6, 7], "4 was PROVISIONAL")
 
+    def test_epoch_changes_nothing_while_numbers_are_final_and_a_node_is_down(self):
+        a, _, c = self.start_cluster()
+        for node in self.nodes:
+            eventually(lambda n=node: self.count_if_final(n), 20, f"{node.name} gives a FINAL number")
+        epoch = a.status()["etcd"]["epoch"]
+        c.stop()
+        eventually(lambda: '"connected":false' in a.ctl("--json", "peers", check=False).stdout, 20, "c is missed")
+        eventually(lambda: self.count_if_final(a), 20, "numbers are FINAL without c")
+        done = a.ctl("epoch", check=False)
+        self.assertEqual(done.returncode, 1)
+        self.assertIn("needs every node, and c is unreachable", done.stderr)
+        self.assertEqual(a.status()["etcd"]["epoch"], epoch)
+
     def count_if_final(self, node):
         variables = node.count("hits")
         return variables if variables["TALLY_STATUS"] == "FINAL" else None
