@@ -31,6 +31,8 @@ root=$(cd "$(dirname "$0")/.." && pwd)
 build=${TALLY_BUILD:-$root/build}
 # shellcheck source=deploy/ports.sh
 . "$root/deploy/ports.sh"
+# shellcheck source=deploy/build_dir.sh
+. "$root/deploy/build_dir.sh"
 port=4573 port_given=no nodes=1 dir=$build/run once=no install=yes compile=yes
 while [ $# -gt 0 ]; do
     case $1 in
@@ -107,6 +109,7 @@ fi
 if [ "$compile" = yes ]; then
     mkdir -p "$build"
     log=$build/run-build.log
+    [ -f "$build/build.ninja" ] || adopt_build_dir "$build"
     say "building (the first build takes a few minutes)"
     # An existing build directory keeps its options. In a new one, the tests would need more packages, and -Werror would
     # stop at a newer compiler's warnings.

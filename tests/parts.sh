@@ -6,6 +6,8 @@
 # NAME is a part, or the tier "quick" or "rest". tests/run.sh calls this from the repository root and sets TALLY_BUILD,
 # TALLY_RESULTS and TALLY_LONG. Test failures are recorded in TALLY_RESULTS and do not affect the exit status.
 set -eu
+# shellcheck source=deploy/build_dir.sh
+. deploy/build_dir.sh
 
 cpus=$(nproc)
 # Most server tests spend their time waiting, so several run on each CPU.
@@ -28,7 +30,10 @@ step() {
 }
 
 build_dir() { if [ "$1" = release ]; then echo "$TALLY_BUILD"; else echo "$TALLY_BUILD/$1"; fi; }
-configure() { cmake --preset "$1" -B "$(build_dir "$1")" -DTALLY_TESTS=ON --log-level=WARNING >/dev/null; }
+configure() {
+    [ "$1" != release ] || adopt_build_dir "$TALLY_BUILD"
+    cmake --preset "$1" -B "$(build_dir "$1")" -DTALLY_TESTS=ON --log-level=WARNING >/dev/null
+}
 
 # compile PRESET [TARGET...]: prints every 100th progress line, and all diagnostics.
 compile() {

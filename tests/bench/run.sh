@@ -71,6 +71,9 @@ if [ "$install" = yes ]; then
     TALLY_BUILD=$build sh deploy/setup.sh --bench || say "the comparisons that need missing packages are left out"
 fi
 if [ "$do_build" = yes ]; then
+    # shellcheck source=deploy/build_dir.sh
+    . deploy/build_dir.sh
+    adopt_build_dir "$build"
     { cmake --preset release -B "$build" -DTALLY_TESTS=ON &&
         ninja -C "$build" tallyd tallyctl agicall bare bare_etcd floor bench_ipc bench_recovery bench_export \
             bench_quota_size faulty; } \

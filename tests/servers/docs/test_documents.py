@@ -21,7 +21,8 @@ def files(pattern):
 class Pages(unittest.TestCase):
     def setUp(self):
         self.manual = files("deploy/docs/**/*.md")
-        self.pages = sorted({*run("git", "-C", ROOT, "ls-files", "*.md").stdout.split(), *self.manual})
+        self.pages = ["README.md", *(page for top in ("common", "deploy", "replica", "server", "tests")
+                                     for page in files(f"{top}/**/*.md"))]
         self.assertGreater(len(self.manual), 8)
 
     def test_every_link_leads_to_an_existing_file_and_heading(self):

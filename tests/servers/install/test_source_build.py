@@ -6,7 +6,7 @@ import tempfile
 import unittest
 from pathlib import Path
 
-from support.harness import ROOT, run
+from support.harness import ROOT, free_port, run
 
 
 class Scratch(unittest.TestCase):
@@ -40,6 +40,41 @@ class Configure(Scratch):
         for text in ("libcurl>=7.61", "uthash>=2.1", "nng>=1.5 and <2.0", "deploy/setup.sh"):
             self.assertIn(text, done.stderr)
         self.assertNotIn("libsodium", done.stderr)
+
+
+class ConfiguredDirectory(Scratch):
+    """Runs the scripts of README's commands after a plain `cmake -B build`, on a project that compiles nothing."""
+
+    PROJECT = """cmake_minimum_required(VERSION 3.20)
+        project(small C)
+        enable_testing()
+        foreach(name tallyd tallyctl agicall)
+            add_custom_target(${name} touch ${name}.${USER_OPTION})
+        endforeach()
+        add_test(NAME options COMMAND touch tests.${TALLY_TESTS}.${USER_OPTION})
+        set_tests_properties(options PROPERTIES LABELS format)
+        """
+
+    def assert_script_creates(self, name, generator, *script):
+        for path in ("CMakePresets.json", "deploy/run.sh", "deploy/ports.sh", "deploy/build_dir.sh", "tests/parts.sh"):
+            (self.folder / path).parent.mkdir(exist_ok=True)
+            shutil.copy(os.path.join(ROOT, path), self.folder / path)
+        (self.folder / "CMakeLists.txt").write_text(self.PROJECT)
+        build = self.folder / "build"
+        run("cmake", "-S", str(self.folder), "-B", str(build), "-G", generator, "-DUSER_OPTION=kept")
+        done = run("env", "-C", str(self.folder), f"TALLY_BUILD={build}", f"TALLY_RESULTS={self.folder}", "TALLY_LONG=0",
+                   "sh", *script, check=False)
+        self.assertTrue((build / name).exists(), done.stdout + done.stderr)
+
+    def test_the_demo_builds_in_a_directory_for_make(self):
+        self.assert_script_creates("tallyd.kept", "Unix Makefiles", "deploy/run.sh", "--no-install", "--port",
+                                   str(free_port(17)))
+
+    def test_the_tests_run_in_a_directory_for_make(self):
+        self.assert_script_creates("tests.ON.kept", "Unix Makefiles", "tests/parts.sh", "format")
+
+    def test_the_tests_run_in_a_directory_for_the_default_compiler(self):
+        self.assert_script_creates("tests.ON.kept", "Ninja", "tests/parts.sh", "format")
 
 
 class OtherDistributions(Scratch):
