@@ -10,6 +10,9 @@ x-node: &node
   command: ["sh", "/join.sh", "node-1", "node-2", "node-3"]
   restart: always
   stop_grace_period: 1m
+  environment:
+    # Daily counters and quotas reset at midnight in this time zone, such as Europe/Berlin.
+    TZ: UTC
   cap_drop: [ALL]
   security_opt: ["no-new-privileges"]
 services:

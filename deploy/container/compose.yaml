@@ -1,6 +1,8 @@
 # One node in a container, for the Asterisk on this machine:
 #
 #   podman-compose -f deploy/container/compose.yaml up -d        (or: docker compose -f ... up -d)
+#
+# To get tally.conf and Asterisk's include file, extensions_tally.conf: podman cp CONTAINER:/etc/tally /etc/
 name: tally
 services:
   tally:
