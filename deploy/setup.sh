@@ -39,7 +39,7 @@ sipp_libraries="libgsl27 libpcap0.8 libsctp1"
 test_packages="$quick_packages git $redis_libraries $php_libraries $sipp_libraries
     clang libclang-rt-dev lld llvm
     clang-format clang-tidy shellcheck python3-flake8 eslint
-    python3-hypothesis tmux nng-utils etcd-client openssl curl libjson-validator-perl
+    python3-hypothesis python3-phonenumbers tmux nng-utils etcd-client openssl curl libjson-validator-perl
     iproute2 nftables procps btrfs-progs
     dbus-x11 chromium chromium-driver
     mmdebstrap debian-archive-keyring libsystemd-shared

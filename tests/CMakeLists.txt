@@ -111,13 +111,17 @@ target_link_libraries(etcd_kv_client PRIVATE tests_lib tally_etcd)
 add_executable(duplicate_number_log support/programs/duplicate_number_log.c)
 target_link_libraries(duplicate_number_log PRIVATE tests_lib)
 
+# The normalization of phone numbers, for test_phone_numbers.py.
+add_executable(phone_keys support/programs/phone_keys.c)
+target_link_libraries(phone_keys PRIVATE tally_common)
+
 add_subdirectory(simulation)
 include(simulation/tests.cmake)
 
 # Everything that the Python tests run.
 add_custom_target(server_test_programs)
 add_dependencies(server_test_programs tallyd tallyctl agicall tally-agi nng_client etcd_kv_client store_client
-    duplicate_number_log resume faulty fake_cpus fake_clock ${bench_programs})
+    duplicate_number_log phone_keys resume faulty fake_cpus fake_clock ${bench_programs})
 
 if(NOT TALLY_SANITIZE)
     tally_test(layers "layers;quick" 600 /usr/bin/python3 -B tests/layers.py ${CMAKE_BINARY_DIR})

@@ -3,14 +3,15 @@
  * A key is opaque text, unless it is plainly a phone number or a prefix of one ("0900*").
  * Those have several spellings, and which one is stored depends on the release and on the
  * `country` setting that wrote it. A client therefore sends the key as it was given, and
- * the node picks the spelling that is in use (replica/core/request_key.h). */
+ * the node picks the spelling that is in use (replica/core/request_key.h). The current rule
+ * is in key_forms.c, and what older releases stored is in key_legacy.c. */
 #ifndef COMMON_REQUEST_KEY_H
 #define COMMON_REQUEST_KEY_H
 #include "common/request/msg.h"
 
 enum {
     KEY_ESCAPED_SIZE = 4 * OF_MAX_BYTES + 1, /* buffer size for key_escape() */
-    KEY_SPELLINGS_MAX = 7,
+    KEY_SPELLINGS_MAX = 10,
 };
 
 /* Returns NULL if the bytes may be stored as a key, or else a static error message. */
@@ -66,6 +67,13 @@ void key_spellings(const struct msg_request *request, struct key_spellings *spel
  * end in the same digits. Only `count`, `key` and `is_domestic` are set. */
 void key_prefix_spellings(const struct msg_request *request,
                           struct key_spellings *spellings);
+
+/* ---- older releases (key_legacy.c) ---- */
+
+/* Lists the spellings as 0.2.0 does, to which an irregular form (common/text/phone.h) is a
+ * key of its own. */
+void key_regular_spellings(const struct msg_request *request,
+                           struct key_spellings *spellings);
 
 /* Marks the randomly drawn id of a request, unless its key has a lossy spelling. An entry
  * with a marked id under 192168111 was thus written for that key, and not by a released

@@ -257,7 +257,9 @@ static void make_phone_ids(enum voter_use use, const char *name, uint8_t name_le
                            struct voter_ids *ids)
 {
     char spelling[PHONE_SPELLINGS][PHONE_SPELLING_SIZE];
-    const size_t count = phone_spellings(number, text->country, spelling);
+    char misread[PHONE_MISREADINGS][PHONE_SIZE];
+    const size_t count = phone_spellings(number, text->country, spelling),
+                 misreadings = phone_misreadings(number, text->country, misread);
 
     static_assert(PHONE_SPELLINGS + 1 <= VOTER_SPELLINGS,
                   "with the text as it was given");
@@ -266,6 +268,33 @@ static void make_phone_ids(enum voter_use use, const char *name, uint8_t name_le
     ids->count = 1;
     for (size_t i = 0; i < count; i++)
         add_spelling(ids, make_id(use, name, name_len, spelling[i], strlen(spelling[i])));
+    for (size_t i = 0; i < misreadings && ids->count < VOTER_SPELLINGS; i++)
+        add_spelling(ids, make_id(use, name, name_len, misread[i], strlen(misread[i])));
+}
+
+/* Messages have no field for the id that 0.2.0 records. It is marked by the current id in
+ * the next position, where that otherwise never appears and does no harm to older nodes. */
+enum { REGULAR_ID_AT = 1, MARK_AT = 2 };
+
+void voter_supersede_id(struct voter_ids *ids, struct id id)
+{
+    const struct voter_ids regular = *ids;
+
+    if (id_equal(&id, &regular.id))
+        return;
+    ids->id = ids->spelling[MARK_AT] = id;
+    ids->spelling[0] = regular.count > 0 ? regular.spelling[0] : regular.id;
+    ids->spelling[REGULAR_ID_AT] = regular.id;
+    ids->count = MARK_AT + 1;
+    if (regular.count > 1)
+        add_spelling(ids, regular.spelling[1]);
+}
+
+const struct id *voter_superseded_id(const struct id *id, const struct id spelling[],
+                                     size_t count)
+{
+    return count > MARK_AT && id_equal(&spelling[MARK_AT], id) ? &spelling[REGULAR_ID_AT]
+                                                               : NULL;
 }
 
 enum voter_kind voter_parse(enum voter_use use, const char *name, uint8_t name_len,
@@ -273,29 +302,36 @@ enum voter_kind voter_parse(enum voter_use use, const char *name, uint8_t name_l
 {
     const struct voter_text trimmed = voter_trim(*text);
     enum phone_kind phone = PHONE_NONE;
-    char number[PHONE_SIZE];
+    char number[PHONE_SIZE], irregular[PHONE_SIZE];
+    bool is_irregular = false;
     struct plain plain;
 
     if (normalize(&trimmed, &plain)) {
         if (is_constant(&plain, text->from))
             return VOTER_CONSTANT;
         extract_uri_user(&plain);
-        if (use == VOTER_ONCE || text->from == VOTER_FROM_CALLER || *plain.at == '+')
-            phone = phone_parse(plain.at, plain.len, text->country, number);
+        if (use == VOTER_ONCE || text->from == VOTER_FROM_CALLER || *plain.at == '+') {
+            phone = phone_parse_regular(plain.at, plain.len, text->country, number);
+            is_irregular =
+                phone_parse_irregular(plain.at, plain.len, text->country, irregular);
+        }
         if (phone == PHONE_HIDDEN || is_anonymous(&plain))
             return VOTER_ANONYMOUS;
     }
     if (phone == PHONE_NUMBER && phone_is_plain(plain.at, plain.len, text->country)) {
         make_phone_ids(use, name, name_len, text, number, ids);
-        return VOTER_KNOWN;
+    } else {
+        *ids = voter_make_ids(use, name, name_len, &trimmed, text);
+        if (phone == PHONE_NUMBER) {
+            /* Released versions took an address or a date for a phone number. */
+            ids->spelling[0] = make_id(use, name, name_len, text->at, text->len);
+            ids->count = 1;
+            add_spelling(ids, make_id(use, name, name_len, number, strlen(number)));
+        }
     }
-    *ids = voter_make_ids(use, name, name_len, &trimmed, text);
-    if (phone == PHONE_NUMBER) {
-        /* Released versions took an address or a date for a phone number. */
-        ids->spelling[0] = make_id(use, name, name_len, text->at, text->len);
-        ids->count = 1;
-        add_spelling(ids, make_id(use, name, name_len, number, strlen(number)));
-    }
+    if (is_irregular)
+        voter_supersede_id(ids,
+                           make_id(use, name, name_len, irregular, strlen(irregular)));
     return VOTER_KNOWN;
 }
 
@@ -312,8 +348,8 @@ bool voter_is_withheld(const struct voter_text *number)
            is_anonymous(&plain);
 }
 
-enum voter_number voter_parse_number(const char *text, size_t len, unsigned country,
-                                     char number[PHONE_SIZE])
+static enum voter_number parse_number(const char *text, size_t len, unsigned country,
+                                      bool regular_only, char number[PHONE_SIZE])
 {
     struct plain plain;
     size_t digits = 0;
@@ -327,8 +363,22 @@ enum voter_number voter_parse_number(const char *text, size_t len, unsigned coun
                         !normalize(&(struct voter_text){.at = text, .len = len}, &plain)))
         return VOTER_NUMBER_NONE;
     extract_uri_user(&plain);
-    if (phone_parse(plain.at, plain.len, country, number) != PHONE_NUMBER)
+    if (!regular_only && phone_parse_irregular(plain.at, plain.len, country, number))
+        return VOTER_NUMBER_PLAIN;
+    if (phone_parse_regular(plain.at, plain.len, country, number) != PHONE_NUMBER)
         return VOTER_NUMBER_NONE;
     return phone_is_plain(plain.at, plain.len, country) ? VOTER_NUMBER_PLAIN
                                                         : VOTER_NUMBER_LOOSE;
+}
+
+enum voter_number voter_parse_number(const char *text, size_t len, unsigned country,
+                                     char number[PHONE_SIZE])
+{
+    return parse_number(text, len, country, false, number);
+}
+
+enum voter_number voter_parse_regular_number(const char *text, size_t len,
+                                             unsigned country, char number[PHONE_SIZE])
+{
+    return parse_number(text, len, country, true, number);
 }

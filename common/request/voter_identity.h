@@ -62,6 +62,14 @@ struct voter_ids voter_make_ids(enum voter_use use, const char *name, uint8_t na
                                 const struct voter_text *text,
                                 const struct voter_text *original);
 
+/* Makes `id` the id of a number in an irregular form (phone.h). *ids must come from the
+ * regular reading of that number, whose id stays as an alternative. */
+void voter_supersede_id(struct voter_ids *ids, struct id id);
+/* Returns the id that voter_supersede_id() replaced, or NULL if it replaced none. The
+ * arguments are the members of struct voter_ids. */
+const struct id *voter_superseded_id(const struct id *id, const struct id spelling[],
+                                     size_t count);
+
 enum { VOTER_KEY_MAX = 128 }; /* maximum key length, in bytes */
 
 /* Strips leading and trailing spaces and control characters, such as the carriage return
@@ -87,5 +95,8 @@ enum voter_number {
  * canonical form unless the result is VOTER_NUMBER_NONE. */
 enum voter_number voter_parse_number(const char *text, size_t len, unsigned country,
                                      char number[PHONE_SIZE]);
+/* Parses a phone number as releases up to 0.2.0 do, without the irregular forms. */
+enum voter_number voter_parse_regular_number(const char *text, size_t len,
+                                             unsigned country, char number[PHONE_SIZE]);
 
 #endif

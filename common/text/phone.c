@@ -4,6 +4,8 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "common/text/phone_patterns.h"
+
 enum {
     DIGITS_MAX = PHONE_SIZE + 4, /* max. digits, including a dialing prefix */
     /* A number with fewer digits is an internal extension, unless the country's national
@@ -16,7 +18,8 @@ enum {
 
 /* National numbering plans, sorted by country calling code. Source: the metadata of
  * Google's libphonenumber. Where that lists many lengths, this table has the length that
- * nearly all numbers use. */
+ * nearly all numbers use. Stored keys depend on these values, so corrections belong in
+ * phone_patterns.c. */
 static const struct country {
     uint16_t code;
     char trunk_prefix[3]; /* trunk prefix, such as "0" in "030 1234567"; "" if none */
@@ -288,8 +291,8 @@ static bool is_keypad_word(const struct digits *digits)
 
 /* ---- Public functions ---- */
 
-enum phone_kind phone_parse(const char *text, size_t len, unsigned country,
-                            char number[PHONE_SIZE])
+enum phone_kind phone_parse_regular(const char *text, size_t len, unsigned country,
+                                    char number[PHONE_SIZE])
 {
     const struct country *home = find_country(country);
     struct digits digits;
@@ -522,6 +525,106 @@ bool phone_is_plain(const char *text, size_t len, unsigned country)
            (layout.spaces && digits.len >= 10) ||
            starts_with_own_code(&layout, &digits, country) ||
            starts_with_area_code(&layout, &digits, country);
+}
+
+/* ---- Irregular forms ---- */
+
+/* Returns true if the dialed digits are a possible international number as they are, or after
+ * the regular exit code. That reading takes precedence over a carrier's exit code: in Hong
+ * Kong, 001 212 555 0100 is New York and not Morocco. */
+static bool may_be_regular_call(struct digits digits, const struct country *home)
+{
+    strip_exit_code(&digits, home);
+    /* All numbers with the codes 1 and 7 have the same length. */
+    return has_country_code(digits.text,
+                            *digits.text == '1' || *digits.text == '7' ? 0 : 1) ||
+           is_non_geographic(&digits);
+}
+
+static bool apply_pattern(const struct phone_pattern *p, struct digits digits,
+                          const struct country *home, char number[PHONE_SIZE])
+{
+    size_t code_len;
+
+    if (p->kind != PATTERN_REGULAR)
+        return !digits.international && phone_pattern_apply(p, digits.text, number) &&
+               (p->kind == PATTERN_DIALED ||
+                (has_country_code(number, 2) && !may_be_regular_call(digits, home)));
+    strip_exit_code(&digits, home);
+    if (!digits.international)
+        add_country_code(&digits, home);
+    if (digits.len > DIGITS_MAX)
+        return false;
+    if (digits.international)
+        strip_trunk_zero(&digits, home);
+    return country_of(digits.text, &code_len) == home &&
+           phone_pattern_apply(p, digits.text + code_len, number);
+}
+
+/* A pattern that matches ten digits is sign enough of a phone number, as in 1-800-123-456. */
+static bool is_plain_match(const char *text, size_t len, const struct digits *digits,
+                           unsigned country)
+{
+    struct layout layout;
+
+    if (phone_is_plain(text, len, country))
+        return true;
+    if (digits->international || digits->len < 10)
+        return false;
+    layout = layout_of(text, len);
+    return !layout.dots && !layout.loose_end && !is_date(&layout, digits->text);
+}
+
+bool phone_parse_irregular(const char *text, size_t len, unsigned country,
+                           char number[PHONE_SIZE])
+{
+    size_t count;
+    const struct phone_pattern *patterns = phone_patterns_of(country, &count);
+    const struct country *home = count > 0 ? find_country(country) : NULL;
+    struct digits digits, result = {.international = true};
+
+    if (home == NULL || len == 0 || !extract_digits(text, len, &digits))
+        return false;
+    for (size_t i = 0; i < count; i++) {
+        if (!apply_pattern(&patterns[i], digits, home, result.text))
+            continue;
+        result.len = strlen(result.text);
+        if (is_zeros(&result) || !is_plain_match(text, len, &digits, country))
+            return false;
+        memcpy(number, result.text, result.len + 1);
+        return true;
+    }
+    return false;
+}
+
+enum phone_kind phone_parse(const char *text, size_t len, unsigned country,
+                            char number[PHONE_SIZE])
+{
+    return phone_parse_irregular(text, len, country, number)
+               ? PHONE_NUMBER
+               : phone_parse_regular(text, len, country, number);
+}
+
+size_t phone_misreadings(const char *number, unsigned country,
+                         char misread[PHONE_MISREADINGS][PHONE_SIZE])
+{
+    size_t count, found = 0;
+    const struct phone_pattern *patterns = phone_patterns_of(country, &count);
+
+    for (size_t i = 0; i < count && found < PHONE_MISREADINGS; i++) {
+        char digits[PHONE_SIZE], text[2 * PHONE_SIZE];
+
+        if (patterns[i].kind == PATTERN_EXIT ||
+            !phone_pattern_reverse(&patterns[i], number, digits))
+            continue;
+        if (patterns[i].kind == PATTERN_REGULAR)
+            snprintf(text, sizeof text, "+%u%s", country, digits);
+        else
+            stpcpy(text, digits);
+        found += phone_parse_regular(text, strlen(text), country, misread[found]) ==
+                 PHONE_NUMBER;
+    }
+    return found;
 }
 
 /* ---- Prefixes of numbers ---- */

@@ -11,6 +11,7 @@
 enum {
     PHONE_SIZE = 15 + 1, /* buffer size for a canonical number and its NUL */
     PHONE_SPELLINGS = 3,
+    PHONE_MISREADINGS = 2,
     PHONE_SPELLING_SIZE = PHONE_SIZE + 2,
 };
 
@@ -29,13 +30,25 @@ bool phone_country_exists(unsigned country);
 enum phone_kind phone_parse(const char *text, size_t len, unsigned country,
                             char number[PHONE_SIZE]);
 
+/* The two steps of phone_parse(). The first accepts only the forms in phone_patterns.c, and
+ * only if they are written like a phone number. The second applies the country's trunk prefix
+ * and usual number length, which is all that releases up to 0.2.0 do. */
+bool phone_parse_irregular(const char *text, size_t len, unsigned country,
+                           char number[PHONE_SIZE]);
+enum phone_kind phone_parse_regular(const char *text, size_t len, unsigned country,
+                                    char number[PHONE_SIZE]);
+/* Lists what phone_parse_regular() makes of the irregular national forms of the canonical
+ * `number`, except for those with a carrier code. Returns how many it wrote. */
+size_t phone_misreadings(const char *number, unsigned country,
+                         char misread[PHONE_MISREADINGS][PHONE_SIZE]);
+
 /* Lists the other formats in which carriers may send the canonical `number`: with "+",
  * with "00", and as a national number. Returns how many it wrote. */
 size_t phone_spellings(const char *number, unsigned country,
                        char spelling[PHONE_SPELLINGS][PHONE_SPELLING_SIZE]);
 
-/* Returns true if a text that phone_parse() accepts is also written like a phone number,
- * and not like an IP address, a date, a version or a serial number. */
+/* Returns true if a text that phone_parse_regular() accepts is also written like a phone
+ * number, and not like an IP address, a date, a version or a serial number. */
 bool phone_is_plain(const char *text, size_t len, unsigned country);
 
 /* Writes the national form of an international number or prefix. Returns false if it does

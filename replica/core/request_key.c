@@ -61,7 +61,10 @@ const struct msg_request *request_key_resolve(const struct core *core,
 
     if (request->of.len == 0 || component->has_key == NULL || MUTANT(keep_spelling))
         return request;
-    key_spellings(request, &r->spellings);
+    if (core_has_member_below(core, READS_IRREGULAR))
+        key_regular_spellings(request, &r->spellings);
+    else
+        key_spellings(request, &r->spellings);
     if (s->count == 1 && !by_prefix && !s->given_is_exact)
         return request;
     r->request = *request;

@@ -77,9 +77,10 @@ struct key_scope {
 
 /* Derives the deduplication ids for an id= or once= value of several pieces, such as
  * ${callerid}-${arg1}, with the caller's number in canonical form. */
-static enum voter_kind read_pieces(const struct call *call, const struct key_scope *scope,
+static enum voter_kind join_pieces(const struct call *call, const struct key_scope *scope,
                                    const struct script_text *text, int64_t unix_s,
-                                   const struct agi_text *given, struct voter_ids *names)
+                                   const struct agi_text *given, bool regular_only,
+                                   struct voter_ids *names)
 {
     char key[KEY_MAX + PHONE_SIZE];
     size_t len = 0;
@@ -96,7 +97,8 @@ static enum voter_kind read_pieces(const struct call *call, const struct key_sco
             if (voter_parse(VOTER_ONCE, "", 0, &caller, names) == VOTER_ANONYMOUS &&
                 (scope->use == VOTER_ONCE || !identifies_call(call, text)))
                 return VOTER_ANONYMOUS;
-            if (phone_parse(value.at, value.len, caller.country, number) == PHONE_NUMBER)
+            if ((regular_only ? phone_parse_regular : phone_parse)(
+                    value.at, value.len, caller.country, number) == PHONE_NUMBER)
                 value = (struct agi_text){number, strlen(number)};
         }
         if (value.len > sizeof key - len)
@@ -109,6 +111,21 @@ static enum voter_kind read_pieces(const struct call *call, const struct key_sco
                             &(struct voter_text){.at = key, .len = len},
                             &(struct voter_text){.at = given->at, .len = given->len});
     return VOTER_KNOWN;
+}
+
+/* Derives the ids of join_pieces(), including the one that releases up to 0.2.0 record. */
+static enum voter_kind read_pieces(const struct call *call, const struct key_scope *scope,
+                                   const struct script_text *text, int64_t unix_s,
+                                   const struct agi_text *given, struct voter_ids *names)
+{
+    const enum voter_kind kind =
+        join_pieces(call, scope, text, unix_s, given, true, names);
+    struct voter_ids current;
+
+    if (kind == VOTER_KNOWN && call->limits->country != 0 &&
+        join_pieces(call, scope, text, unix_s, given, false, &current) == VOTER_KNOWN)
+        voter_supersede_id(names, current.id);
+    return kind;
 }
 
 static enum voter_kind read_key(const struct call *call, const struct key_scope *scope,

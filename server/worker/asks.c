@@ -191,7 +191,7 @@ static void write_for_release(struct ask *ask, struct writer *w)
     struct msg_request request = ask->request;
     struct key_spellings s;
 
-    key_spellings(&request, &s);
+    key_regular_spellings(&request, &s);
     request.of = (struct msg_text){s.key[s.released].bytes, s.key[s.released].len};
     if (request.max_is_zero)
         ask->unsupported = STATUS_DENIED;

@@ -124,13 +124,17 @@ static bool find_known_id(const struct core *core, const struct msg_request *req
 
 /* Returns the key from which a new caller's id is derived. Older versions identify a
  * caller by the text exactly as given, so that spelling is used while any member runs
- * one. */
+ * one. Likewise, an irregular number keeps its former id while a member needs that. */
 static const struct id *key_for_new_caller(const struct core *core,
                                            const struct msg_request *request)
 {
+    const struct id *key = request->votes ? &request->voter : &request->id,
+                    *former =
+                        voter_superseded_id(key, request->spelling, request->spellings);
+
     if (request->spellings > 0 && core_has_older_member(core))
         return &request->spelling[0];
-    return request->votes ? &request->voter : &request->id;
+    return former != NULL && core_has_member_below(core, READS_IRREGULAR) ? former : key;
 }
 
 /* Registers the id for the first spelling of the caller's phone number as an alias,

@@ -62,8 +62,8 @@ class ConfiguredDirectory(Scratch):
         (self.folder / "CMakeLists.txt").write_text(self.PROJECT)
         build = self.folder / "build"
         run("cmake", "-S", str(self.folder), "-B", str(build), "-G", generator, "-DUSER_OPTION=kept")
-        done = run("env", "-C", str(self.folder), f"TALLY_BUILD={build}", f"TALLY_RESULTS={self.folder}", "TALLY_LONG=0",
-                   "sh", *script, check=False)
+        done = run("env", "-C", str(self.folder), f"TALLY_BUILD={build}", f"TALLY_RESULTS={self.folder}",
+                   "TALLY_LONG=0", "sh", *script, check=False)
         self.assertTrue((build / name).exists(), done.stdout + done.stderr)
 
     def test_the_demo_builds_in_a_directory_for_make(self):

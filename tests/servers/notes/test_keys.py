@@ -39,6 +39,17 @@ def keys(node, name):
 
 
 class Keys(ServerTest):
+    def test_a_number_in_an_irregular_form_is_the_same_caller(self):
+        node = self.node(node="country = 54", scripts="[script poll]\nonce = ${callerid}-x\n").start()
+        national, international = "0111555550101", "+5491155550101"
+        node.ctl("remember", "blocked=yes", "--of", national)
+        self.assertEqual(keys(node, "blocked"), [international[1:]])
+        # This is the id that 0.2.0 made of another caller's number.
+        variables(node, "count", "poll", "once=54111555550102-x")
+        for caller in (national, international, "0111555550102"):
+            call(node, "poll/poll", env={"agi_callerid": caller})
+        self.assertEqual(node.total("poll"), 2)
+
     def test_a_listed_key_can_be_given_to_every_command(self):
         node = self.node(node="country = 1", scripts="").start()
         names = ["M\udcfcller", "M\u00fcller", "M\\xfcller", "\udcfc" * 128, "EXTEN", "+4520123456", "4520123456"]

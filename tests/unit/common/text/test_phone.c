@@ -67,6 +67,20 @@ Test(phone, national_numbers_get_the_country_code)
         expect_number(cases[i].country, cases[i].text, cases[i].number);
 }
 
+Test(phone, irregular_forms_are_normalized)
+{
+    expect_number(54, "0351 15-555-0101", "5493515550101");
+    expect_number(54, "+54 11 15 5555 0101", "5491155550101");
+    expect_number(55, "0 15 11 95555-0101", "5511955550101");
+    expect_number(55, "011 95555-0101", "5511955550101");
+    expect_number(52, "+52 1 55 5555 0101", "525555550101");
+    expect_number(39, "335555010", "39335555010");
+    expect_number(977, "984-5550101", "9779845550101");
+    expect_number(977, "+9845550101", "9845550101");
+    expect_number(852, "001 49 30 5550102", "49305550102");
+    expect_number(852, "001 212 555 0100", "12125550100");
+}
+
 Test(phone, zeros_and_keypad_spellings_of_anonymous_or_restricted_are_hidden)
 {
     static const char *const hidden[] = {"0",          "00",         "0000000000",

@@ -343,3 +343,62 @@ Test(request_key, rewriting_a_prefix_that_a_release_stored_makes_it_match)
     cr_expect_str_eq(recall_as(KEY_FROM_CLIENT, "1-900-*", false), "new");
     cr_expect_str_eq(recall_as(KEY_STORED, "1-900-*", false), "");
 }
+
+/* `stored` is the key that 0.2.0 makes of `dialed`. */
+static const struct irregular {
+    uint16_t country;
+    const char *dialed, *stored, *international;
+    bool has_carrier_code;
+} irregular[] = {
+    {54, "0111555550101", "54111555550101", "+5491155550101", false},
+    {39, "335 555010", "335555010", "+39335555010", false},
+    {375, "80295550101", "80295550101", "+375295550101", false},
+    {977, "9845550101", "9845550101", "+9779845550101", false},
+    {352, "35227550101", "35235227550101", "+35227550101", false},
+    {55, "01511955550101", "551511955550101", "+5511955550101", true},
+    {852, "00149305550102", "149305550102", "+49305550102", true},
+    {852, "0018613855550102", "18613855550102", "+8613855550102", true},
+};
+
+Test(request_key, a_key_that_was_stored_for_an_irregular_form_stays_reachable)
+{
+    for (size_t i = 0; i < sizeof irregular / sizeof *irregular; i++) {
+        const struct irregular *n = &irregular[i];
+
+        country = n->country;
+        remember(KEY_STORED, n->stored, "old");
+        expect(n->dialed, "old");
+        expect(n->international, n->has_carrier_code ? "" : "old");
+        remember(KEY_FROM_CLIENT, n->dialed, "new");
+        expect(n->dialed, "new");
+        remember(KEY_STORED, n->international + 1, "second");
+        submit(request_of(VERB_FORGET, KEY_FROM_CLIENT, n->dialed, ""));
+        expect(n->dialed, "");
+        expect(n->international, "");
+        cr_expect(admits(VERB_COUNT, KEY_STORED, n->stored));
+        cr_expect_not(admits(VERB_COUNT, KEY_FROM_CALL, n->dialed), "%s", n->dialed);
+    }
+}
+
+Test(request_key, an_irregular_form_is_stored_where_an_older_member_looks_for_it)
+{
+    country = irregular->country;
+    remember(KEY_FROM_CALL, irregular->international, "other");
+    join_released_member();
+    core_set_min_read_level(core, READS_QUOTAS);
+    submit(request_of(VERB_REMEMBER, KEY_FROM_CALL, irregular->dialed, "x"));
+    cr_expect_str_eq(recall_as(KEY_STORED, irregular->stored, false), "x");
+    expect(irregular->international, "other");
+}
+
+Test(request_key, an_irregular_form_matches_its_dialed_and_its_international_prefix)
+{
+    country = 852;
+    remember(KEY_FROM_CLIENT, "00149*", "dialed");
+    remember(KEY_FROM_CLIENT, "+33*", "France");
+    remember(KEY_FROM_CLIENT, "+98*", "Iran");
+    expect_match("00149305550102", "dialed");
+    expect_match("00133155550102", "France");
+    country = 977;
+    expect_match("9845550101", "");
+}

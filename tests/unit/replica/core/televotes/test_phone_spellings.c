@@ -9,7 +9,8 @@
 #include "replica/core/peer_rules.h"
 #include "tests/lib/node_pair.h"
 
-enum { GERMANY = 49 };
+enum { GERMANY = 49, ARGENTINA = 54 };
+static unsigned country = GERMANY;
 static const char *const spellings[] = {"+49301234567", "0049301234567", "49301234567",
                                         "0301234567", "+49 30 1234567"};
 enum { SPELLINGS = sizeof spellings / sizeof *spellings };
@@ -54,7 +55,7 @@ static void vote_as_old_version(struct node *node, uint64_t caller, const char *
 static struct msg_request make_vote_request(uint64_t caller, const char *number)
 {
     const struct voter_text text = {
-        .at = number, .len = strlen(number), .country = GERMANY};
+        .at = number, .len = strlen(number), .country = country};
     struct msg_request request = history_req(caller, "song-1", 1);
     struct voter_ids ids;
 
@@ -115,6 +116,26 @@ Test(number_formats, a_new_voter_is_also_recognized_by_nodes_of_an_older_version
     set_read_level(READS_ENTRIES);
     vote(&a, 4, spellings[0]);
     cr_expect(responses[4].repeat, "and the caller is known when all nodes are new");
+}
+
+/* 0.2.0 takes 011 15 5555 0101 for 54111555550101. */
+Test(number_formats, a_voter_with_an_irregular_number_counts_once_across_an_upgrade)
+{
+    country = ARGENTINA;
+    set_read_level(READS_QUOTAS);
+    core_set_min_read_level(a.core, READS_QUOTAS);
+    vote(&a, 1, "0111555550101");
+    vote_as_old_version(&b, 2, "54111555550101");
+    sync_nodes();
+    cr_expect_eq(votes_at(&a), 1, "both nodes count the caller under one id");
+    set_read_level(READS_IRREGULAR);
+    vote(&a, 3, "011 15-5555-0101");
+    vote(&a, 4, "+5491155550101");
+    cr_expect(responses[3].repeat && responses[4].repeat);
+    vote(&a, 5, "0111555550102");
+    vote(&b, 6, "+5491155550102");
+    sync_nodes();
+    cr_expect_eq(votes_at(&a), 2, "a new voter has one id in both forms");
 }
 
 /* Restarts the node. It then knows the voters from its log, but has not yet learned which
