@@ -117,6 +117,9 @@ target_link_libraries(phone_keys PRIVATE tally_common)
 
 add_subdirectory(simulation)
 include(simulation/tests.cmake)
+if(TALLY_COVERAGE)
+    include(coverage.cmake)
+endif()
 
 # Everything that the Python tests run.
 add_custom_target(server_test_programs)

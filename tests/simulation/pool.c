@@ -156,7 +156,11 @@ static _Noreturn void child(const struct task *task, uint64_t seed, int fd)
         run_here(&options);
         send_report();
     }
+#ifdef TALLY_COVERAGE
+    exit(0); /* An exit handler writes the coverage data. */
+#else
     _exit(0);
+#endif
 }
 
 static void job_start(struct job *job, const struct task *task)
