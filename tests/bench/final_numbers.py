@@ -4,15 +4,16 @@ The baseline (bare_etcd.c) does only the etcd work that three nodes need: each o
 transaction in flight, which claims numbers for all of a node's outstanding counts. A real node also syncs the counts to
 disk, sends them to its peers, and logs their numbers before it responds."""
 
+import contextlib
 import os
 import shutil
-import subprocess
 
 from figures import Series
-from processes import Failed, begin, die_with_parent, end, output
+from processes import Failed, begin, output
 from replication import CONNECTIONS, Cluster, rate
 from rivals import BENCH_IPC, new_folder
-from support.harness import BIN, eventually, free_port, run
+from support.etcd import PROGRAMS, three_members
+from support.harness import BIN, eventually
 
 MEMBERS = 3
 GOAL_RATE, GOAL_LATENCY = "0.70 or more", "1.50 or less"
@@ -20,44 +21,29 @@ GOAL_RATE, GOAL_LATENCY = "0.70 or more", "1.50 or less"
 
 def missing():
     """Return the reason why etcd cannot run here, or None if it can."""
-    for program in ("etcd", "etcdctl"):
+    for program in PROGRAMS:
         if not shutil.which(program):
-            return f"{program} is not installed (Debian's etcd-server and etcd-client)"
+            return f"{program} is not installed (Debian's etcd-server, etcd-client and openssl)"
     return None
 
 
-class Etcd:
-    """A three-member etcd cluster on loopback, with fsync enabled."""
+@contextlib.contextmanager
+def etcd_cluster():
+    """Run a three-member etcd cluster on loopback, with fsync enabled. Yield its members."""
+    with contextlib.ExitStack() as stack:
+        folder = new_folder("etcd")
+        stack.callback(shutil.rmtree, folder, ignore_errors=True)
+        members = three_members(folder, fsync=True)
+        for member in members:
+            stack.callback(member.kill)
+            member.launch()
+        for member in members:
+            member.wait_serving()
+        yield members
 
-    def __init__(self):
-        self.folder = new_folder("etcd")
-        ports = [free_port(2) for _ in range(MEMBERS)]
-        self.urls = [f"http://127.0.0.1:{port}" for port in ports]
-        self._peers = [f"http://127.0.0.1:{port + 1}" for port in ports]
-        self._processes = []
 
-    def __enter__(self):
-        initial_cluster = ",".join(f"m{i}={peer}" for i, peer in enumerate(self._peers))
-        for i, (url, peer) in enumerate(zip(self.urls, self._peers)):
-            with open(os.path.join(self.folder, f"m{i}.log"), "wb") as log:
-                self._processes.append(subprocess.Popen(
-                    ["etcd", f"--name=m{i}", f"--data-dir={self.folder}/m{i}", f"--listen-client-urls={url}",
-                     f"--advertise-client-urls={url}", f"--listen-peer-urls={peer}",
-                     f"--initial-advertise-peer-urls={peer}", f"--initial-cluster={initial_cluster}"],
-                    stdin=subprocess.DEVNULL, stdout=log, stderr=log, env={"PATH": os.environ["PATH"]},
-                    start_new_session=True, preexec_fn=die_with_parent))
-        health = ["etcdctl", f"--endpoints={','.join(self.urls)}", "endpoint", "health"]
-        eventually(lambda: run(*health, check=False).returncode == 0, 30, "etcd serves")
-        return self
-
-    def __exit__(self, *_):
-        for process in self._processes:
-            end(process)
-        shutil.rmtree(self.folder, ignore_errors=True)
-
-    def section(self):
-        """Return the [etcd] section of tally.conf for this cluster."""
-        return "[etcd]\n" + "".join(f"endpoint = {url}\n" for url in self.urls)
+def etcd_section(members):
+    return "[etcd]\n" + "".join(f"endpoint = {member.url}\n" for member in members)
 
 
 def run_nodes(cluster, each, seconds):
@@ -71,7 +57,7 @@ def run_nodes(cluster, each, seconds):
 
 def run_baseline(etcd, each, seconds):
     return output([begin(os.path.join(BIN, "bare_etcd"), "--clients", MEMBERS, "--batch", each, "--seconds", seconds,
-                         etcd.urls[0])])
+                         etcd[0].url)])
 
 
 def latency_ms(results):
@@ -83,7 +69,7 @@ def finals(report, settings):
     if why := missing():
         report.note(f"rows of FINAL numbers are left out: {why}")
         return
-    with Etcd() as etcd, Cluster(MEMBERS, etcd.section()) as cluster:
+    with etcd_cluster() as etcd, Cluster(MEMBERS, etcd_section(etcd)) as cluster:
         for member in cluster.members:
             eventually(lambda m=member: m.status()["numbers"] == "FINAL", 30, f"{member.name} gives FINAL numbers")
         for outstanding in (64, 512):

@@ -17,7 +17,7 @@ PROGRAMS = ("etcd", "etcdctl", "openssl")
 class Etcd:
     """One etcd member with its data in `folder`. It forms a single-member cluster unless created by three_members()."""
 
-    def __init__(self, folder, *options, tls=None, name="default"):
+    def __init__(self, folder, *options, tls=None, name="default", fsync=False):
         for program in PROGRAMS:
             if not shutil.which(program):
                 raise unittest.SkipTest(f"{program} is not installed: sh deploy/setup.sh --tests")
@@ -33,7 +33,7 @@ class Etcd:
             "initial-cluster": f"{name}=http://127.0.0.1:{port + 1}"}
         # Skipping fsync is safe here: killing a process does not lose what it has written.
         # At the default bcrypt cost, checking a password on a busy machine outlasts the node's request timeout.
-        self._options = ["--unsafe-no-fsync", "--bcrypt-cost=4", *options]
+        self._options = [*([] if fsync else ["--unsafe-no-fsync"]), "--bcrypt-cost=4", *options]
         self._tls = [f"--cacert={tls.ca}", f"--cert={tls.client}.pem", f"--key={tls.client}.key"] if tls else []
         self._process = None
 
@@ -137,10 +137,10 @@ class Etcd:
             self._process = None
 
 
-def three_members(folder):
+def three_members(folder, fsync=False):
     """Return three unstarted members of one cluster. launch() all of them before waiting for any: a member does not
     serve until it has a quorum."""
-    members = [Etcd(os.path.join(folder, name), name=name) for name in ("e1", "e2", "e3")]
+    members = [Etcd(os.path.join(folder, name), name=name, fsync=fsync) for name in ("e1", "e2", "e3")]
     cluster = ",".join(member.settings["initial-cluster"] for member in members)
     for member in members:
         member.settings["initial-cluster"] = cluster

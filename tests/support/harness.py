@@ -518,15 +518,12 @@ def call(node, path="fast", args=(), limit=10, env=None, result=None):
     return result
 
 
-class Callers:
-    """Threads that place calls to one node one after another until told to stop; for tests which end
-    processes meanwhile. A call that breaks off is not an error here: the test looks at `calls`."""
+class CallerThreads:
+    """Runs one thread for each target during a `with` block. Each repeats the subclass's place_call(target)."""
 
-    def __init__(self, node, threads=4, path="count", args=("load",)):
-        self.node, self.path, self.args = node, path, args
-        self.calls = []  # Call, in the order in which they ended
+    def __init__(self, targets, pause_s=0):
         self._over = threading.Event()
-        self._threads = [threading.Thread(target=self._run, daemon=True) for _ in range(threads)]
+        self._threads = [threading.Thread(target=self._run, args=(target, pause_s), daemon=True) for target in targets]
 
     def __enter__(self):
         for thread in self._threads:
@@ -541,19 +538,32 @@ class Callers:
         for thread in self._threads:
             thread.join()
 
+    def _run(self, target, pause_s):
+        while not self._over.wait(pause_s):
+            self.place_call(target)
+
+
+class Callers(CallerThreads):
+    """Threads that place calls to one node one after another until told to stop; for tests which end
+    processes meanwhile. A call that breaks off is not an error here: the test looks at `calls`."""
+
+    def __init__(self, node, threads=4, path="count", args=("load",)):
+        super().__init__([node] * threads)
+        self.node, self.path, self.args = node, path, args
+        self.calls = []  # Call, in the order in which they ended
+
     def numbers(self):
         return [c.number for c in self.calls if c.number is not None]
 
-    def _run(self):
-        while not self._over.is_set():
-            result = Call()
-            try:
-                call(self.node, self.path, self.args, limit=30, result=result)
-            except (OSError, AssertionError):
-                # Nobody listens, or he who did was killed.
-                self._over.wait(0.005)
-            if result.commands:
-                self.calls.append(result)
+    def place_call(self, node):
+        result = Call()
+        try:
+            call(node, self.path, self.args, limit=30, result=result)
+        except (OSError, AssertionError):
+            # Nobody listens, or he who did was killed.
+            self._over.wait(0.005)
+        if result.commands:
+            self.calls.append(result)
 
 
 class ServerTest(unittest.TestCase):

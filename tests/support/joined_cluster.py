@@ -11,12 +11,12 @@ import shutil
 import signal
 import ssl
 import subprocess
-import threading
 import time
 import unittest
 
 from support.cluster_callers import ask
-from support.harness import Node, ServerTest, assert_latency, die_with_parent, eventually, free_port, seconds
+from support.harness import (CallerThreads, Node, ServerTest, assert_latency, die_with_parent, eventually, free_port,
+                             seconds)
 
 
 class JoiningNode(Node):
@@ -115,27 +115,20 @@ def finish(process, code=0):
     return " ".join(output.split())
 
 
-class Load:
+class Load(CallerThreads):
     """Places sequential calls on each node, each with a unique id=, for the duration of a `with` block."""
 
     def __init__(self, nodes, pause_s=0.02, args=()):
-        self.answers, self._stop, self._ids = [], threading.Event(), itertools.count()
-        self._threads = [threading.Thread(target=self._call, args=(node, pause_s, args)) for node in nodes]
+        super().__init__(nodes, pause_s)
+        self.answers, self._args, self._ids = [], args, itertools.count()
 
-    def _call(self, node, pause_s, args):
-        while not self._stop.wait(pause_s):
-            self.answers.append(ask(node, "load", f"id={id(self)}-{time.monotonic()}-{next(self._ids)}", *args))
+    def place_call(self, node):
+        self.answers.append(ask(node, "load", f"id={id(self)}-{time.monotonic()}-{next(self._ids)}", *self._args))
 
     def __enter__(self):
-        for thread in self._threads:
-            thread.start()
+        super().__enter__()
         self.wait_more()
         return self
-
-    def __exit__(self, *_):
-        self._stop.set()
-        for thread in self._threads:
-            thread.join()
 
     def wait_more(self):
         """Wait until, on every node, a call started from now on has received a number."""

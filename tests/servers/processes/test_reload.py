@@ -13,8 +13,8 @@ import threading
 import unittest
 import urllib.request
 
-from support.harness import (LONG, SCRIPTS, SEED, TALLYD, Caller, Node, ServerTest, call, eventually, free_port, run,
-                             seconds)
+from support.harness import (LONG, SCRIPTS, SEED, TALLYD, Caller, CallerThreads, Node, ServerTest, call, eventually,
+                             free_port, run, seconds)
 from support.netns import Loopback
 
 RELOADS = 500 if LONG else 20
@@ -78,34 +78,22 @@ class Endpoint:
             return False
 
 
-class Load:
+class Load(CallerThreads):
     """Calls each endpoint in a loop, one thread per endpoint, and records failed calls in `lost`."""
 
     def __init__(self, *endpoints):
-        self.lost, self.calls = [], 0
-        self._stop, self._lock = threading.Event(), threading.Lock()
-        self._threads = [threading.Thread(target=self._run, args=[endpoint], daemon=True) for endpoint in endpoints]
+        super().__init__(endpoints)
+        self.lost, self.calls, self._lock = [], 0, threading.Lock()
 
-    def __enter__(self):
-        for thread in self._threads:
-            thread.start()
-        return self
-
-    def __exit__(self, *_):
-        self._stop.set()
-        for thread in self._threads:
-            thread.join()
-
-    def _run(self, endpoint):
-        while not self._stop.is_set():
-            try:
-                number, why = call(endpoint, "count", ["load"], limit=30).number, "no number"
-            except (OSError, AssertionError) as error:
-                number, why = None, repr(error)
-            with self._lock:
-                self.calls += number is not None
-                if number is None:
-                    self.lost.append(f"{endpoint.at}: {why}")
+    def place_call(self, endpoint):
+        try:
+            number, why = call(endpoint, "count", ["load"], limit=30).number, "no number"
+        except (OSError, AssertionError) as error:
+            number, why = None, repr(error)
+        with self._lock:
+            self.calls += number is not None
+            if number is None:
+                self.lost.append(f"{endpoint.at}: {why}")
 
 
 class Settings:
