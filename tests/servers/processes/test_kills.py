@@ -142,7 +142,8 @@ class Kills(ServerTest):
                 for pid in node.workers(2):
                     os.kill(pid, signal.SIGKILL)
                     eventually(lambda: not alive(pid), 5, "the worker is gone")
-            heard = eventually(lambda: self.try_call(node), 10, "a call is taken")
+            # The caller gives up before the default answer-time of 10 s.
+            heard = eventually(lambda: self.try_call(node, limit=8), 10, "a call is taken")
             self.assertIn('STREAM FILE please-try-call-later ""', heard.commands)
             assert_latency(heard.seconds, 3)
         os.kill(state, signal.SIGCONT)
@@ -151,9 +152,9 @@ class Kills(ServerTest):
         self.assertIn(number, (2, 3, 4))
         self.assertEqual(node.total("fast"), number)
 
-    def try_call(self, node):
+    def try_call(self, node, limit=10):
         try:
-            heard = call(node)
+            heard = call(node, limit=limit)
         except OSError:
             return None
         return heard if heard.ended else None

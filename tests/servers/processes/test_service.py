@@ -138,10 +138,16 @@ class Service(ServerTest):
         node, manager = self.managed(watchdog=0.8)
         node.start()
         state = node.state_pid()
-        begun = time.monotonic()
-        for _ in range(10):
+        intervals = []
+        for _ in range(5):
+            while manager.said():  # Discard queued messages, which would appear to arrive at once.
+                pass
             manager.alive()
-        assert_latency(time.monotonic() - begun, 10 * 0.8, "more often than it was asked to")
+            begun = time.monotonic()
+            manager.alive()
+            intervals.append(time.monotonic() - begun)
+        self.assertLess(min(intervals), 0.8, "no keep-alive followed another within the watchdog timeout")
+        assert_latency(max(intervals), 0.8, "the interval between keep-alives")
         self.assertEqual(node.state_pid(), state)
 
     def test_a_watchdog_that_is_no_number_is_said_and_harms_nobody(self):

@@ -92,6 +92,8 @@ class Loopback(Cluster):
                 begun = time.monotonic()
                 self.assertEqual(call(node, "count", ["hits", "id=me"]).variables["TALLY_STATUS"], "PROVISIONAL")
                 waits.append(time.monotonic() - begun)
+            # A node that waits for its peers until its timeout of one second delays every one of these calls.
+            self.assertLess(min(waits), 0.7, waits)
             assert_latency(sorted(waits)[2], 0.3, waits)
 
     def test_a_wiped_node_says_no_number_before_it_has_caught_up(self):

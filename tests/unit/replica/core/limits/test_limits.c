@@ -185,6 +185,20 @@ Test(limits, a_restored_node_does_not_grant_an_occupied_slot_as_FINAL)
     cr_expect_eq(slots_used(0), 2, "it has met its peers meanwhile");
 }
 
+Test(limits, a_grant_does_not_wait_for_a_node_that_is_known_to_be_down)
+{
+    struct msg_response response;
+    uint64_t completion_id;
+
+    start_cluster(NODES, 1);
+    cluster_crash(c, 2);
+    cluster_run(c, 20000);
+    completion_id = submit(0, make_request(VERB_LIMIT, 1, 2));
+    cluster_run(c, 30);
+    cr_assert_eq(cluster_answers(c, 0, completion_id, &response), 1);
+    cr_expect_eq(response.status, STATUS_PROVISIONAL);
+}
+
 Test(limits, a_node_started_while_a_peer_is_down_grants_slots_once_limits_have_been_used)
 {
     start_cluster(NODES, 1);
