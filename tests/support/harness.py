@@ -73,14 +73,18 @@ def seconds(limit):
 
 def eventually(condition, limit=10, what="the condition"):
     """Wait until condition() is true and return its value; after limit seconds the test fails."""
-    end = time.monotonic() + seconds(limit)
+    begun = time.monotonic()
+    end = begun + seconds(limit)
     while True:
+        polled = time.monotonic()
         value = condition()
         if value:
             return value
         if time.monotonic() > end:
             raise AssertionError(f"{what}: not within {seconds(limit):g} s")
-        time.sleep(0.01)
+        # Back off during a long wait for an expensive condition, such as one that runs tallyctl.
+        now = time.monotonic()
+        time.sleep(max(0.01, min(5 * (now - polled), (now - begun) / 10, 0.15)))
 
 
 def assert_latency(elapsed, limit, what="elapsed time"):
@@ -346,17 +350,20 @@ class Node:
     def tree(self):
         """pid -> command line of the processes of all its process groups."""
         found = {}
-        for path in glob.glob("/proc/[0-9]*/stat"):
+        for pid in map(int, filter(str.isdigit, os.listdir("/proc"))):
+            path = f"/proc/{pid}/stat"
             try:
+                if os.getpgid(pid) not in self.groups:
+                    continue
                 with open(path, encoding="ascii", errors="replace") as file:
                     fields = file.read().rpartition(")")[2].split()
-                if has_exited(fields) or int(fields[2]) not in self.groups:
+                if has_exited(fields):
                     continue
                 with open(path[:-4] + "cmdline", "rb") as file:
                     title = file.read().replace(b"\0", b" ").decode(errors="replace").strip()
             except OSError:
                 continue
-            found[int(path.split("/")[2])] = title
+            found[pid] = title
         return found
 
     def pids(self, role):

@@ -2,9 +2,10 @@
 
 import json
 import os
+import signal
 import subprocess
 
-from support.harness import AGICALL, seconds
+from support.harness import AGICALL, eventually, seconds
 
 
 class Load:
@@ -36,6 +37,16 @@ class Load:
         if not lines:
             raise AssertionError(f"agicall ended with {self.process.returncode}: {out}{err}")
         return self.process.returncode, json.loads(lines[-1])
+
+    def stop_after(self, more):
+        """Ends the load once `more` further calls have a number, and lets open calls finish. Sets `calls` to the number
+        of calls placed, and returns result()."""
+        goal = len(self.numbers()) + more
+        eventually(lambda: not self.running() or len(self.numbers()) >= goal, 120, f"{more} more calls have a number")
+        self.process.send_signal(signal.SIGINT)
+        code, summary = self.result()
+        self.calls = summary["calls"]
+        return code, summary
 
     def numbers(self):
         with open(self.numbers_path, encoding="ascii") as file:

@@ -36,8 +36,8 @@ def build_release(release, directory):
     shutil.rmtree(directory, ignore_errors=True)
     os.makedirs(directory)
     subprocess.run(["tar", "x", "-C", directory], input=source.stdout, check=True)
-    # A build without debug symbols is faster.
-    for command in (["cmake", "--preset", "release", "-DCMAKE_BUILD_TYPE=Release"],
+    # An unoptimised build takes less than half the time. Warnings in released code cannot be fixed.
+    for command in (["cmake", "--preset", "release", "-DCMAKE_BUILD_TYPE=None", "-DCMAKE_C_FLAGS=-w"],
                     ["ninja", "-C", "build", "tallyd", "tallyctl"]):
         subprocess.run(command, cwd=directory, stdout=subprocess.DEVNULL, check=True)
     return programs

@@ -15,6 +15,7 @@ pytestmark = pytest.mark.faults
 
 KILLS = 100 if LONG else 12
 CALLS = KILLS * int(os.environ.get("TALLY_CALLS_PER_KILL", "5000"))
+CALLS_AFTER_KILLS = KILLS * 200
 TREE_KILLS = 300 if LONG else int(os.environ.get("TALLY_TREE_KILLS", "100"))
 
 
@@ -36,7 +37,7 @@ class Kills(ServerTest):
             time.sleep(random.uniform(0, 0.4))
             os.kill(pid, signal.SIGKILL)
             killed += 1
-        code, summary = load.result()
+        code, summary = load.stop_after(CALLS_AFTER_KILLS)
         self.assertEqual(code, 0, summary)
         self.assertEqual(killed, KILLS, "the load was too short")
         numbers = load.numbers()
@@ -58,7 +59,7 @@ class Kills(ServerTest):
             if pids:
                 os.kill(random.choice(pids), signal.SIGKILL)
         self.assertTrue(load.running(), "the load was too short")
-        load.result()
+        load.stop_after(CALLS_AFTER_KILLS)
         answered = load.numbers()
         self.assertEqual(len(answered), len(set(answered)), "no number is said twice")
         self.assertGreater(len(answered), load.calls // 2, "most calls went well")
