@@ -40,6 +40,8 @@ set(CMAKE_POSITION_INDEPENDENT_CODE ON)
 if(TALLY_SANITIZE)
     add_compile_options(-fsanitize=${TALLY_SANITIZE} -fno-sanitize-recover=all)
     add_link_options(-fsanitize=${TALLY_SANITIZE} -fno-sanitize-recover=all)
+    # Line tables are enough for a sanitizer's stack traces, and are faster to compile and link.
+    add_compile_options($<$<CONFIG:RelWithDebInfo>:-g1>)
     # The sandbox's allow list has no room for what a sanitizer does when it reports.
     add_compile_definitions(TALLY_SANITIZE)
     # It links such programs in a third of the time.

@@ -7,6 +7,15 @@ add_library(tally_criterion INTERFACE)
 target_link_libraries(tally_criterion INTERFACE PkgConfig::CRITERION
     -Wl,--no-as-needed -lnanomsg -Wl,--as-needed)
 
+# gold links the many test programs faster than the default linker. Sanitizer builds use lld.
+if(NOT TALLY_SANITIZE)
+    include(CheckLinkerFlag)
+    check_linker_flag(C -fuse-ld=gold HAS_GOLD)
+    if(HAS_GOLD)
+        target_link_options(tally_criterion INTERFACE -fuse-ld=gold)
+    endif()
+endif()
+
 # tally_test(NAME LABELS TIMEOUT COMMAND...) registers a test that runs in the repository root. TIMEOUT is in seconds.
 # In a sanitizer build, any sanitizer report fails the test. Only the plain build has tests labelled "quick".
 function(tally_test name labels timeout)
@@ -28,6 +37,8 @@ set(unit_speed -O1)
 if(TALLY_SANITIZE)
     set(unit_speed -O0)
 endif()
+# Debug information for the variables in Criterion's macros takes a third of the compile time.
+list(APPEND unit_speed $<$<CONFIG:RelWithDebInfo>:-g1>)
 # These simulate minutes of activity, and take twice as long with sanitizers.
 set(slow_unit_tests test_catchup test_node test_peers)
 file(GLOB_RECURSE unit_tests CONFIGURE_DEPENDS unit/test_*.c)
@@ -52,21 +63,25 @@ target_compile_definitions(test_etcd_old_libcurl PRIVATE OLD_LIBCURL CURL_DISABL
 target_compile_options(test_etcd_old_libcurl PRIVATE ${unit_speed})
 tally_test(test_etcd_old_libcurl unit 600 $<TARGET_FILE:test_etcd_old_libcurl> --tap=-)
 
-if(TALLY_FUZZ)
+# The asan preset replays the corpus. Finding new inputs needs the instrumented libraries of the fuzz preset.
+if(TALLY_FUZZ OR (TALLY_SANITIZE MATCHES address AND CMAKE_C_COMPILER_ID STREQUAL Clang))
     file(GLOB fuzzers CONFIGURE_DEPENDS fuzz/fuzz_*.c)
     add_custom_target(fuzzers)
     foreach(source ${fuzzers})
         get_filename_component(name ${source} NAME_WE)
         add_executable(${name} ${source})
         add_dependencies(fuzzers ${name})
+        target_compile_options(${name} PRIVATE -fsanitize=fuzzer)
         target_link_options(${name} PRIVATE -fsanitize=fuzzer)
         target_link_libraries(${name} PRIVATE tests_lib tally_fake tally_agi tally_greeting tally_ctl tally_warden tally_etcd tally_replica
             tally_common)
         string(REGEX REPLACE "^fuzz_" "tests/fuzz/corpus/" corpus ${name})
         tally_test(${name}.replay fuzz 1800 $<TARGET_FILE:${name}> -runs=0 -seed=1 -rss_limit_mb=1024
             -artifact_prefix=${CMAKE_CURRENT_BINARY_DIR}/ ${corpus})
-        tally_test(${name}.explore "fuzz;long" 1800 ${CMAKE_COMMAND} -E env TALLY_BUILD=${CMAKE_BINARY_DIR}/..
-            sh tests/fuzz/run.sh --seconds 120 ${name})
+        if(TALLY_FUZZ)
+            tally_test(${name}.explore "fuzz;long" 1800 ${CMAKE_COMMAND} -E env TALLY_BUILD=${CMAKE_BINARY_DIR}/..
+                sh tests/fuzz/run.sh --seconds 120 ${name})
+        endif()
     endforeach()
     target_sources(fuzz_handover_msg PRIVATE ${CMAKE_SOURCE_DIR}/server/worker/master_handover_msg.c)
     target_sources(fuzz_http_api PRIVATE ${CMAKE_SOURCE_DIR}/server/api/request.c ${CMAKE_SOURCE_DIR}/server/api/response.c)

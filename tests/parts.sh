@@ -16,6 +16,8 @@ few_jobs=${TALLY_JOBS:-$((cpus < 4 ? cpus * 2 : 8))}
 # Which pytest tests to run: "parallel", "alone" (those with that marker) or "both".
 phase=both
 wrapper=
+# Compilers and clang-tidy run faster if malloc() uses transparent huge pages.
+huge_pages=glibc.malloc.hugetlb=1
 # Yes if the quick tier has run: its builds and tests are not repeated. Background parts inherit this.
 export TALLY_AFTER_QUICK="${TALLY_AFTER_QUICK:-no}"
 
@@ -40,18 +42,20 @@ compile() {
     configure "$1" || return
     compile_dir=$(build_dir "$1")
     shift
-    { NINJA_STATUS='[%f/%t] ' ninja -C "$compile_dir" "$@" || echo "ninja: exit status $?"; } |
+    { GLIBC_TUNABLES=$huge_pages NINJA_STATUS='[%f/%t] ' ninja -C "$compile_dir" "$@" || echo "ninja: exit status $?"; } |
         sed -uE '/^ninja: exit status/q1; /^\[[0-9]*00\//b; /^\[[0-9]+\//d'
 }
 
 # build PRESET [TARGET...]: does nothing if this run has already built, or failed to build, all targets of the preset.
+# It first waits for a background part that is building the same preset.
 build() {
+    flock 9
     if [ -e "$TALLY_RESULTS/build-$1.log" ]; then
         [ ! -e "$TALLY_RESULTS/build-$1.failed" ]
     else
         step "build-$1${2:+-$2}" compile "$@"
     fi
-}
+} 9>"$TALLY_BUILD/$1.lock"
 
 # configured: configures the release build, for checks that need no binaries.
 configured() { [ -e "$TALLY_RESULTS/build-release.log" ] || step configure configure release; }
@@ -110,7 +114,7 @@ part_build() { # gcc and clang builds without warnings, a debug build with an ad
 }
 
 part_lint() { # clang-tidy, shellcheck, flake8 and ESLint on new code
-    ! configured || run_ctest lint release -L '^lint$'
+    ! configured || (export GLIBC_TUNABLES=$huge_pages && run_ctest lint release -L '^lint$')
 }
 
 part_unit() { # unit tests with ASan and UBSan, the slowest ones without; with --long, all on both builds
@@ -124,7 +128,8 @@ part_unit() { # unit tests with ASan and UBSan, the slowest ones without; with -
 }
 
 part_fuzz() { # replays the corpus of each libFuzzer target; with --long, fuzzes each for two minutes
-    ! build fuzz fuzzers || run_ctest fuzz fuzz -L '^fuzz$'
+    if [ "$TALLY_LONG" = 1 ]; then preset=fuzz; else preset=asan; fi
+    ! build "$preset" fuzzers || run_ctest fuzz "$preset" -L '^fuzz$'
 }
 
 part_simulation() { # simulated nodes and clusters with crashes and faulty disks and networks, and the mutants
@@ -214,11 +219,12 @@ tier_rest() {
     TALLY_AFTER_QUICK=yes
     build release || return 0
     part_format
-    part_build
-    part_unit
+    build_component
+    background 15 build
     background 19 lint fuzz simulation
     phase=parallel
     server_tests servers "$many_jobs" 'servers or cluster'
+    part_unit
     part_sanitized
     part_bench
     server_tests faults "$few_jobs" 'faults or breakage'

@@ -56,7 +56,9 @@ case $tier in
 quick) packages=--quick ;;
 long) packages=--long TALLY_LONG=1 ;;
 esac
-export TALLY_BUILD TALLY_RESULTS TALLY_LONG PYTHONDONTWRITEBYTECODE=1
+export TALLY_BUILD TALLY_RESULTS TALLY_LONG
+# Without cached bytecode, every pytest worker would compile all tests again.
+unset PYTHONDONTWRITEBYTECODE
 
 begun=$(date +%s)
 [ "$tier" = rest ] || rm -rf "$TALLY_RESULTS"

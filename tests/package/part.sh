@@ -13,7 +13,7 @@ make_newer() {
     dpkg-deb -R "$1" "$packages/newer" &&
         sed -i 's/^Version: .*/&+newer/' "$packages/newer/DEBIAN/control" &&
         echo '# newer' >>"$packages/newer/etc/tally/tally.conf" &&
-        dpkg-deb --root-owner-group -b "$packages/newer" "$2"
+        dpkg-deb --root-owner-group -Zgzip -z1 -b "$packages/newer" "$2"
 }
 
 # What an installed Debian has of what is used here, and dig. What the package needs is there already, since the machines
