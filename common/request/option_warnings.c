@@ -9,7 +9,8 @@
 /* "%d0" is a byte of a percent-encoded URL, not the day. */
 static bool starts_with_time_code(const char *text, size_t len)
 {
-    return len >= 2 && text[0] == '%' && memchr("YmdHM", text[1], 5) != NULL &&
+    return len >= 2 && text[0] == '%' && text[1] != '\0' &&
+           strchr("YmdHM", text[1]) != NULL &&
            !(text[1] == 'd' && len > 2 && isxdigit((unsigned char)text[2]));
 }
 
