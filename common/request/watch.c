@@ -15,10 +15,12 @@ void watch_put_holder(struct writer *w, const struct watch_holder *holder)
 
 bool watch_read_holder(struct reader *r, struct watch_holder *holder)
 {
+    struct watch_name parts;
+
     holder->hash = read_bytes(r, WATCH_HASH_BYTES);
     holder->name.len = read_u8(r);
     holder->name.bytes = (const char *)read_bytes(r, holder->name.len);
-    return !r->bad && watch_name_is_safe(holder->name.bytes, holder->name.len);
+    return !r->bad && watch_split_name(holder->name, &parts);
 }
 
 struct id watch_id(const uint8_t *tag, const uint8_t *hash)
@@ -53,8 +55,22 @@ bool watch_name_is_safe(const char *name, size_t len)
         const char c = name[i];
 
         if (!(c >= 'a' && c <= 'z') && !(c >= 'A' && c <= 'Z') &&
-            !(c >= '0' && c <= '9') && (c == '\0' || strchr("/_.@;:+*#-", c) == NULL))
+            !(c >= '0' && c <= '9') && (c == '\0' || strchr("/_.@;:+*#- ", c) == NULL))
             return false;
     }
     return len > 0 && len <= WATCH_NAME_MAX;
+}
+
+bool watch_split_name(struct msg_text name, struct watch_name *parts)
+{
+    uint8_t len = 0;
+
+    while (len < name.len && name.bytes[len] != WATCH_GROUP_SEPARATOR)
+        len++;
+    *parts = (struct watch_name){.channel = {name.bytes, len}};
+    if (len < name.len)
+        parts->group =
+            (struct msg_text){name.bytes + len + 1, (uint8_t)(name.len - len - 1)};
+    return name.len <= WATCH_NAME_MAX && watch_name_is_safe(name.bytes, len) &&
+           (len == name.len || watch_name_is_safe(parts->group.bytes, parts->group.len));
 }

@@ -8,7 +8,10 @@
  *
  * The id of a watched call is the tag, a hash that identifies its channel, and a fixed mark.
  * Its leases store the name under which Asterisk finds the channel. So the log needs no
- * new format, and a restarted node knows which of its slots are watched. */
+ * new format, and a restarted node knows which of its slots are watched.
+ *
+ * A holder can also be the channel that a caller is about to dial. That channel has no name
+ * yet, but Dial() puts it into a group of its own, so its leases store "CALLER>GROUP". */
 #ifndef COMMON_REQUEST_WATCH_H
 #define COMMON_REQUEST_WATCH_H
 #include "common/request/msg.h"
@@ -79,5 +82,13 @@ bool watch_id_is_watched(const struct id *id);
 /* Returns true if the name has 1 to WATCH_NAME_MAX bytes, none of which Asterisk would
  * expand or split at. Callers can influence the names of channels. */
 bool watch_name_is_safe(const char *name, size_t len);
+
+/* The parts of a holder's name. `group` is empty unless the holder is a dialed channel. */
+struct watch_name {
+    struct msg_text channel, group;
+};
+enum { WATCH_GROUP_SEPARATOR = '>' };
+/* Returns false if the name is too long, or a part of it is not safe. */
+bool watch_split_name(struct msg_text name, struct watch_name *parts);
 
 #endif

@@ -182,6 +182,9 @@
     X(keep_loopback_after_boot, "watched calls that died in a reboot keep their slots")  \
     X(look_once, "a holder that is missing once is released")                            \
     X(trust_name, "a holder lives while any channel has its name")                       \
+    X(ignore_dialing, "a slot is released before Dial() has created its channel")        \
+    X(ignore_group, "the slot of a dialed channel ends with its caller")                 \
+    X(ignore_dial_result, "a caller keeps the slot of a dialed channel that has ended")  \
     X(trust_garbled, "a malformed response shows that holders are missing")              \
     X(quota_check_first, "a count is not checked against concurrent ones")               \
     X(quota_rank_by_clock, "a count does not rank above those that its node has seen")   \

@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "common/request/refusal.h"
+#include "common/request/warning.h"
 #include "server/call/agi_command.h"
 #include "server/call/last_error_text.h"
 
@@ -48,6 +49,16 @@ static void copy_dialled_host(const struct agi_text *url, char host[WATCHER_HOST
         memcpy(host, url->at + start, end - start);
 }
 
+/* A watcher only compares the unique id of a channel that it can find by name. The id may
+ * then have any systemname as its prefix, if that does not split the watcher's results. */
+static bool is_usable_unique_id(const struct limit_step *limit, const struct agi_text *id)
+{
+    if (!limit->channel_is_safe)
+        return watch_name_is_safe(id->at, id->len);
+    return id->len > 0 && id->len <= WATCH_NAME_MAX &&
+           memchr(id->at, '|', id->len) == NULL;
+}
+
 bool limit_step_begin(struct call *call, const struct agi_env *env)
 {
     const struct agi_text *channel = &env->value[AGI_CHANNEL],
@@ -63,7 +74,7 @@ bool limit_step_begin(struct call *call, const struct agi_env *env)
         copy_truncated(limit->thread, sizeof limit->thread, &env->value[AGI_THREADID]);
     limit->channel_len = copy_truncated(limit->channel, sizeof limit->channel, channel);
     limit->channel_is_safe = watch_name_is_safe(channel->at, channel->len);
-    if (watch_name_is_safe(unique_id->at, unique_id->len))
+    if (is_usable_unique_id(limit, unique_id))
         limit->unique_id_len =
             copy_truncated(limit->unique_id, sizeof limit->unique_id, unique_id);
     copy_dialled_host(&env->value[AGI_REQUEST], limit->link.host);
@@ -150,6 +161,7 @@ enum {
     WATCHER_ENABLED = FRAME + FRAMES,
     TAG_OF_CALL,
     TAG_GLOBAL,
+    GROUP,
     FIELDS
 };
 
@@ -169,7 +181,7 @@ static bool build_location_query(struct call *call, struct agi_text *line)
     agi_puts(&c, call->limits->node_mark);
     agi_puts(&c, "}|${" WATCHER_TAG_GLOBAL);
     agi_puts(&c, call->limits->node_mark);
-    agi_puts(&c, "}\"");
+    agi_puts(&c, "}|${TALLY_GROUP}\"");
     return call_command_finish(call, &c, line);
 }
 
@@ -219,6 +231,22 @@ static bool has_tag(const struct limit_step *limit)
     return limit->watcher != NULL && watcher_tag(limit->watcher) != NULL;
 }
 
+/* Names the holder after the caller and the group from tally-outbound. Returns false if a
+ * watcher could not look up that name. */
+static bool name_dialed_channel(struct limit_step *limit, const char *caller, size_t len,
+                                const struct agi_text *group)
+{
+    if (!watch_name_is_safe(caller, len) || !watch_name_is_safe(group->at, group->len) ||
+        memchr(group->at, '@', group->len) == NULL ||
+        len + 1 + group->len > sizeof limit->dialed)
+        return false;
+    memcpy(limit->dialed, caller, len);
+    limit->dialed[len] = WATCH_GROUP_SEPARATOR;
+    memcpy(limit->dialed + len + 1, group->at, group->len);
+    limit->dialed_len = (uint8_t)(len + 1 + group->len);
+    return true;
+}
+
 void limit_step_on_agi_response(struct call *call, const struct agi_response *r)
 {
     struct limit_step *limit = call->limit;
@@ -233,6 +261,11 @@ void limit_step_on_agi_response(struct call *call, const struct agi_response *r)
         return;
     }
     choose_watcher(call, field);
+    limit->group_unusable =
+        field[GROUP].len > 0 &&
+        !name_dialed_channel(limit, limit->channel, limit->channel_len, &field[GROUP]) &&
+        !name_dialed_channel(limit, limit->unique_id, limit->unique_id_len,
+                             &field[GROUP]);
     if (field[MACRO].len > 0 && !text_equals(&field[MACRO], "0"))
         limit->unsupported =
             "limit cannot hold a slot in a Macro() without the watcher: include "
@@ -307,6 +340,8 @@ static bool finish_opening(struct call *call, enum step_next *next)
  * its unique id, but has to scan all channels. */
 static struct msg_text holder_name(const struct limit_step *limit)
 {
+    if (limit->dialed_len > 0)
+        return (struct msg_text){limit->dialed, limit->dialed_len};
     return limit->channel_is_safe
                ? (struct msg_text){limit->channel, limit->channel_len}
                : (struct msg_text){limit->unique_id, limit->unique_id_len};
@@ -331,6 +366,12 @@ static enum step_next finish_limit_request(struct call *call)
     }
     if (request->max <= 0 || limit->joined)
         return next;
+    if (limit->group_unusable)
+        warning_report(
+            WARNING_IGNORED, request->name, request->name_len,
+            "the slot ends with the caller, not with the dialed channel: tally-outbound "
+            "needs func_groupcount, func_rand, and an OUTBOUND_GROUP that is empty or a short "
+            "name without a category");
     if (has_tag(limit) && !limit->no_watcher)
         request->amount = limit->checked ? LIMIT_PLAIN : LIMIT_CAN_CHECK;
     else if (!gosub_fails(call, &next) && !has_tag(limit) && call->script->runs_dialplan)

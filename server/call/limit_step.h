@@ -45,10 +45,16 @@ struct limit_step {
     bool no_watcher; /* that failed */
     bool checked;    /* the current limit's holders have been checked */
 
-    bool channel_is_safe;                           /* see watch_name_is_safe() */
-    uint8_t thread_len, channel_len, unique_id_len; /* the last is 0 if it is unsafe */
+    bool channel_is_safe; /* see watch_name_is_safe() */
+    uint8_t thread_len, channel_len,
+        unique_id_len; /* the last is 0 if a watcher cannot use it */
     char thread[LIMIT_STEP_THREAD_MAX], channel[LIMIT_STEP_CHANNEL_MAX];
     char unique_id[WATCH_NAME_MAX];
+    /* The holder's name if the slot is for the channel that the call dials next. */
+    char dialed[WATCH_NAME_MAX];
+    uint8_t dialed_len;
+    bool
+        group_unusable; /* the dialplan asked for that, but the caller has to hold the slot */
 };
 
 /* Allocates call->limit if the script has limit or free steps. Returns false if out of

@@ -7,10 +7,14 @@
 
 #include "common/base/array.h"
 #include "common/base/minmax.h"
+#include "common/request/warning.h"
 #include "replica/block/mutant.h"
 
 /* The dial string of a watcher. Its channel's name continues with "-". */
 #define WATCHER_CHANNEL "UnicastRTP/127.0.0.1:9"
+/* A watcher that finds no holders on arrival leaves its tag and the node's mark in this
+ * global variable. The call that waits for it can then tell that it reached another node. */
+#define STRAY_GLOBAL    "TALLY_STRAY_WATCHER"
 
 enum {
     /* Holders per command. Asterisk 16 truncates the result at 4,095 bytes, and a unique
@@ -34,12 +38,14 @@ enum stage {
     SAVE_STATUS, /* Originate sets ORIGINATE_STATUS, which the dialplan may be using */
     ORIGINATE,
     RESTORE_STATUS,
+    FIND_STRAY,
     MARK_CALL,
     RESET_RETRIES,
     MARK_WATCHER,
     EXTEND_LIFE,
     LOOK_UP,
     RESTORE_TAG,
+    MARK_STRAY,
     FINISH,
     /* requests to the state process */
     GET_STATE,
@@ -166,22 +172,53 @@ void watcher_begin_watching(struct watcher *w)
 
 /* ---- commands and requests ---- */
 
-/* Looks up the unique id of each holder's channel, by name: a lookup by unique id would
- * scan all channels. The last field shows that the result is complete and that func_logic,
- * which provides both functions, is loaded. */
+static struct watch_name name_of(const struct holder *holder)
+{
+    struct watch_name name;
+
+    watch_split_name((struct msg_text){holder->name, (uint8_t)strlen(holder->name)},
+                     &name);
+    return name;
+}
+
+/* Writes the expression that shows whether a holder exists, like snprintf().
+ *
+ * For a channel, that is its unique id, looked up by name: a lookup by unique id would scan
+ * all channels. For a dialed channel, it is the size of its group. An empty group may only
+ * mean that Dial() has yet to run, so the second look first checks the caller. */
+static size_t format_holder(const struct watcher *w, const struct holder *holder,
+                            char *to, size_t size)
+{
+    const struct watch_name name = name_of(holder);
+    const struct msg_text channel = name.channel, group = name.group;
+
+    if (group.len == 0)
+        return (size_t)snprintf(to, size, "${IMPORT(%s,UNIQUEID)}|", holder->name);
+    if (!w->second_look)
+        return (size_t)snprintf(to, size, "=${GROUP_COUNT(%.*s)}|", group.len,
+                                group.bytes);
+    return (size_t)snprintf(
+        to, size,
+        "${IMPORT(%.*s,TALLY_DIALING)}${IMPORT(%.*s,DIALSTATUS)}=${GROUP_COUNT(%.*s)}|",
+        channel.len, channel.bytes, channel.len, channel.bytes, group.len, group.bytes);
+}
+
+/* The last field shows that the result is complete and that func_logic, which provides
+ * IMPORT() and ISNULL(), is loaded. */
 static int format_lookup(struct watcher *w)
 {
-    enum { TAIL_MAX = 64, ITEM_MAX = sizeof "${IMPORT(,UNIQUEID)}|" };
+    enum { TAIL_MAX = 64 };
     size_t len = (size_t)snprintf(w->buffer, sizeof w->buffer, "GET FULL VARIABLE \"");
 
     for (w->batch = 0; w->next + w->batch < w->count && w->batch < LOOKUPS_MAX;
          w->batch++) {
-        const char *name = w->holders[w->next + w->batch].name;
+        const size_t space = sizeof w->buffer - TAIL_MAX - len,
+                     added = format_holder(w, &w->holders[w->next + w->batch],
+                                           w->buffer + len, space);
 
-        if (len + strlen(name) + ITEM_MAX + TAIL_MAX > sizeof w->buffer)
+        if (added >= space)
             break;
-        len += (size_t)snprintf(w->buffer + len, sizeof w->buffer - len,
-                                "${IMPORT(%s,UNIQUEID)}|", name);
+        len += added;
     }
     return (int)len + snprintf(w->buffer + len, sizeof w->buffer - len,
                                "${ISNULL(${" WATCHER_TAG_GLOBAL "%s})}\"\n",
@@ -224,6 +261,11 @@ static int format_command(struct watcher *w)
         return FORMAT(
             "GET FULL VARIABLE \"${ORIGINATE_STATUS}|${SET(ORIGINATE_STATUS=%s)}\"\n",
             w->originate_status);
+    case FIND_STRAY:
+        return FORMAT("GET FULL VARIABLE \"${" STRAY_GLOBAL "}${SET(GLOBAL(" STRAY_GLOBAL
+                      ")=)}\"\n");
+    case MARK_STRAY:
+        return FORMAT("SET VARIABLE GLOBAL(" STRAY_GLOBAL ") %s|%s\n", w->tag_text, mark);
     case MARK_CALL:
     case MARK_WATCHER:
         return FORMAT("SET VARIABLE " WATCHER_TAG_OF_CALL "%s %s\n", mark, w->tag_text);
@@ -317,8 +359,38 @@ static bool is_text(const struct agi_text *text, const char *word)
     return text->len == strlen(word) && memcmp(text->at, word, text->len) == 0;
 }
 
-/* A holder is missing if its name yields no unique id, or that of another call. A result
- * of any other shape than the expected one proves nothing. */
+/* A dialed channel exists if its group has a member, or if its caller has announced this
+ * group and has no DIALSTATUS yet. */
+static bool group_exists(struct msg_text group, const struct agi_text *result)
+{
+    const char *equals = memrchr(result->at, '=', result->len);
+    const size_t caller_len =
+        equals != NULL ? (size_t)(equals - result->at) : result->len;
+
+    if (caller_len + 1 < result->len && result->at[caller_len + 1] != '0' &&
+        !MUTANT(ignore_group))
+        return true;
+    return (caller_len == group.len ||
+            (caller_len > group.len && MUTANT(ignore_dial_result))) &&
+           memcmp(result->at, group.bytes, group.len) == 0 && !MUTANT(ignore_dialing);
+}
+
+/* Evaluates the result of format_holder(). A channel is missing if its name yields no unique
+ * id, or that of another call. */
+static bool holder_exists(const struct watcher *w, const struct holder *holder,
+                          const struct agi_text *result)
+{
+    const struct watch_name name = name_of(holder);
+    struct id id;
+
+    if (name.group.len > 0)
+        return group_exists(name.group, result);
+    id = watch_id_of_call(w->tag, name.channel, result->at, result->len);
+    return memcmp(id.byte + WATCH_TAG_BYTES, holder->hash, WATCH_HASH_BYTES) == 0 ||
+           (result->len > 0 && MUTANT(trust_name));
+}
+
+/* A result of any other shape than the expected one proves nothing. */
 static enum stage on_lookup(struct watcher *w, const struct agi_response *r)
 {
     struct agi_text field[LOOKUPS_MAX + 1];
@@ -330,11 +402,8 @@ static enum stage on_lookup(struct watcher *w, const struct agi_response *r)
     w->tag_cleared = valid && is_text(last, "1");
     for (size_t i = 0; i < w->batch && (valid || MUTANT(trust_garbled)); i++) {
         const struct holder holder = w->holders[w->next + i];
-        const struct msg_text name = {holder.name, (uint8_t)strlen(holder.name)};
-        const struct id id = watch_id_of_call(w->tag, name, field[i].at, field[i].len);
 
-        if (memcmp(id.byte + WATCH_TAG_BYTES, holder.hash, WATCH_HASH_BYTES) != 0 &&
-            (field[i].len == 0 || !MUTANT(trust_name)))
+        if (!holder_exists(w, &holder, &field[i]))
             w->holders[w->missing++] = holder;
     }
     w->next += w->batch;
@@ -395,6 +464,15 @@ static enum stage stage_after_command(struct watcher *w, const struct agi_respon
         return RESTORE_STATUS;
     case RESTORE_STATUS:
         return is_text(&field[0], "SUCCESS") ? GET_STATE : REPORT_FAILURE;
+    case FIND_STRAY:
+        if (is_text(&field[0], w->tag_text) && !is_text(&field[1], w->node_mark))
+            warning_report(
+                WARNING_CONFLICTING, w->link->host, strlen(w->link->host),
+                "this address led a call to this node and its watcher to another, so limits "
+                "are unreliable: set TALLY to the address of one node, not of a load balancer");
+        return REPORT_FAILURE;
+    case MARK_STRAY:
+        return FINISH;
     case RESET_RETRIES:
         return MARK_WATCHER;
     case MARK_WATCHER:
@@ -429,7 +507,7 @@ static enum stage on_state(struct watcher *w, const struct msg_response *respons
     if (w->stage == GET_STATE && state == WATCH_STATE_OPEN && !w->originated)
         return SAVE_STATUS;
     if (w->stage == GET_STATE && (state == WATCH_STATE_OPEN || state == WATCH_STATE_WAIT))
-        return w->waited_ms < WATCHER_ARRIVAL_MS ? AWAIT_ARRIVAL : REPORT_FAILURE;
+        return w->waited_ms < WATCHER_ARRIVAL_MS ? AWAIT_ARRIVAL : FIND_STRAY;
     w->result = w->stage == REPORT_FAILURE ? WATCHER_FAILED : WATCHER_ABSENT;
     return IDLE;
 }
@@ -437,6 +515,7 @@ static enum stage on_state(struct watcher *w, const struct msg_response *respons
 static enum stage on_page(struct watcher *w, const struct msg_response *response)
 {
     struct reader r = reader_of(response->page.bytes, response->page.len);
+    const enum stage last = w->arrived ? FINISH : MARK_STRAY;
     struct watch_holder read;
 
     w->arrived = true;
@@ -454,7 +533,7 @@ static enum stage on_page(struct watcher *w, const struct msg_response *response
     }
     if (w->count > 0)
         return LOOK_UP;
-    return w->watching && response->page.len == 0 ? FINISH : end_check(w);
+    return w->watching && response->page.len == 0 ? last : end_check(w);
 }
 
 static enum stage stage_after_request(struct watcher *w,
@@ -495,7 +574,8 @@ void watcher_on_wait_over(struct watcher *w)
 
 const struct msg_request *watcher_on_close(struct watcher *w)
 {
-    return w->watching && w->arrived && w->stage != FINISH && w->stage != IDLE
+    return w->watching && w->arrived && w->stage != MARK_STRAY && w->stage != FINISH &&
+                   w->stage != IDLE
                ? build_request(w, WATCH_CLOSED)
                : NULL;
 }

@@ -1,33 +1,20 @@
 """tallyctl doctor checks a real Asterisk through its console."""
 
-import json
 import os
 import select
 import signal
 import socket
 
-from support.asterisk.one_asterisk import DIRECTORY, AsteriskTest
-from support.harness import ROOT, TALLYCTL, free_port, run
+from support.asterisk.one_asterisk import DIRECTORY, AsteriskTest, doctor_findings
+from support.harness import ROOT, free_port
 
 WATCHER_MODULES = ("app_dial app_originate app_stack res_rtp_multicast chan_rtp res_sorcery_config res_pjproject "
                    "res_rtp_asterisk func_cdr func_channel func_global func_logic func_sysinfo func_timeout").split()
 
 
 class Doctor(AsteriskTest):
-    def setUp(self):
-        super().setUp()
-        # This stands in for the installed program, and reaches the rig's Asterisk.
-        program = os.path.join(self.folder, "asterisk")
-        conf = f"/srv/rig-{self.env['AMI_PORT']}/etc/asterisk.conf"
-        with open(program, "w", encoding="utf-8") as file:
-            file.write(f'#!/bin/sh\nexec chroot "{DIRECTORY}" asterisk -C {conf} "$@"\n')
-        os.chmod(program, 0o755)
-
     def findings(self):
-        done = run(TALLYCTL, "--json", "-c", self.node_.conf, "doctor", check=False,
-                   env=dict(os.environ, PATH=f"{self.folder}:{os.environ['PATH']}"))
-        return "\n".join(f"{'ok' if line['ok'] else 'CHANGE'} {line['what']}"
-                         for line in map(json.loads, done.stdout.splitlines()) if line["check"] == "asterisk")
+        return doctor_findings(self.node_, self.folder, DIRECTORY, self.env["AMI_PORT"], "asterisk")
 
     def with_global(self, name, value):
         self.rig("cli", f"dialplan set global {name} {value}")
@@ -46,6 +33,9 @@ class Doctor(AsteriskTest):
 
         self.rig("cli", "module unload func_sysinfo.so")
         self.assertRegex(self.findings(), r"CHANGE .*needs these modules: func_sysinfo.so$")
+        for name in "chan_rtp", "res_rtp_multicast", "func_groupcount":
+            self.rig("cli", f"module unload {name}.so")
+        self.assertRegex(self.findings(), r" res_rtp_multicast.so .*\nCHANGE .*tally-outbound .*: func_groupcount.so$")
         self.assertIn("ok limit uses GOSUB, because TALLY_WATCHER is not yes", self.with_global("TALLY_WATCHER", "no"))
         with socket.create_server(("127.0.0.1", free_port())) as other:
             port = other.getsockname()[1]

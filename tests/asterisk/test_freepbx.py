@@ -1,19 +1,22 @@
 """SIP calls through the hooks and subroutines of extensions_tally_freepbx.conf, used as deploy/docs/freepbx.md says."""
 
 import json
+import os
 import re
 import shlex
 
 import pytest
 
 from support.asterisk.dialplans import code_blocks, recipe_dialplan
-from support.asterisk.pbx import BASE_INCLUDE, PbxTest, read
+from support.asterisk.pbx import BASE_INCLUDE, FREEPBX_INCLUDE, PbxTest, read
 from support.harness import ROOT, avoid_midnight, eventually
 from support.limit_callers import in_use
 from support.page import blocks_of
 
 GUIDE = read(ROOT, "deploy", "docs", "freepbx.md")
 MAXIMA = {"TALLY_MAX_1": 1, "TALLY_MAX_2": 1}
+OLD_BASE, OLD_FREEPBX = (os.path.join(ROOT, "tests", "released", "asterisk-e9fd1fd", name)
+                         for name in (BASE_INCLUDE, FREEPBX_INCLUDE))
 
 
 def from_guide(pattern):
@@ -22,7 +25,7 @@ def from_guide(pattern):
 
 def target(name):
     """Returns the guide's example of a Custom Destination."""
-    return from_guide(rf"`(tally-{name},s,1.*?)`")
+    return from_guide(rf"\| `(tally-{name},s,1.*?)`")
 
 
 class Trunks(PbxTest):
@@ -43,6 +46,18 @@ class Trunks(PbxTest):
         self.call("0301").talks_to("trunk1")
         self.assertEqual(self.call("0302").talks_to("trunk2").statuses(), ["DENIED"])
 
+    def test_named_limit_overrides_the_maximum_and_can_span_trunks(self):
+        name, value = from_guide(r"    (TALLY_LIMIT_1=.*)").replace("30", "2").split("=", 1)
+        self.use(**{name: value}, TALLY_LIMIT_2=f'"{value}"', **MAXIMA)
+        self.call("0301").talks_to("trunk1")
+        second = self.call("0302")
+        second.rings("trunk1").reject()
+        second.talks_to("trunk2")
+        self.assertEqual(self.call("0303").status(), 503)
+        self.expect_slots(carrier=2)
+        # Maximum Channels counts these groups.
+        self.assertEqual([self.ami.get(second.channel, f"GROUP_COUNT(OUT_{trunk})") for trunk in (1, 2)], ["1", "1"])
+
     def test_failover_releases_the_slot_of_the_first_trunk(self):
         for failure, maxima, slots in (("reject", MAXIMA, {"trunk2": 1}), ("hang_up", {"TALLY_MAX_1": 1}, {})):
             self.use(CONTINUE_IF_BUSY="on", **maxima)
@@ -53,8 +68,8 @@ class Trunks(PbxTest):
             call.hang_up()
 
     def test_forwarded_call_keeps_its_inbound_slot_when_it_fails_over_from_that_trunk(self):
-        self.use("[from-pstn-custom]\nexten => 4000,1,Gosub(tally-limit,s,1(trunk1=1))\n"
-                 " same => n,Goto(outbound-allroutes,0301,1)", **MAXIMA)
+        self.use("[from-pstn-custom]\nexten => 4000,1,Gosub(tally-limit,s,1(trunk1=2))\n"
+                 " same => n,Goto(outbound-allroutes,0301,1)", TALLY_MAX_1=2, TALLY_MAX_2=1)
         call = self.call_in("4000")
         call.rings("trunk1").reject()
         call.talks_to("trunk2")
@@ -85,6 +100,7 @@ class Trunks(PbxTest):
         self.use(hook % "", **MAXIMA)
         call = self.call("0301").talks_to("trunk1")
         self.assertEqual((call.reaches("own"), call.statuses()), ("own hook", []))
+        self.assertRegex(self.doctor("trunks"), "^CHANGE no trunk is limited.* never calls tally-trunk$")
         line = from_guide(r"( same => n,Gosub.*\n)")
         self.use(hook % line, **MAXIMA)
         self.call("0302").talks_to("trunk1")
@@ -100,16 +116,41 @@ class Trunks(PbxTest):
         self.call("0301").talks_to("trunk1")
         self.call("0302").talks_to("trunk2")
 
-    def test_transfer_by_the_caller_releases_the_slot_unless_the_custom_trunk_holds_it(self):
-        dial_string = from_guide(r"(Local/\$OUTNUM\$\S+)").replace("$OUTNUM$", "NUMBER")
-        self.use(recipe_dialplan("from-internal-custom").replace("trunk1=30", "trunk1=1"),
-                 TRUNK_3=dial_string, **MAXIMA)
-        self.call("0301").talks_to("trunk1").transfer("201")
+    def test_doctor_follows_the_hook_and_reports_only_limits_that_are_set(self):
+        hook = "[macro-own]\nexten => s,1,Gosub(tally-trunk,s,1)\n[macro-dialout-trunk-predial-hook]\nexten => s,1,%s"
+        too_late = hook % "LEAVE()\n same => n,Gosub(tally-trunk,s,1)"
+        for custom, maximum, expected in (("", 30, "^ok"), (hook % "CALL(own)", 30, "^ok"), (too_late, 30, "^CHANGE"),
+                                          (too_late, 0, "^$")):
+            self.use(custom, TALLY_LIMIT_1=f"carrier={maximum}")
+            self.assertRegex(self.doctor("trunks"), expected, custom)
+        self.use(includes=[BASE_INCLUDE], **MAXIMA)
+        self.assertRegex(self.doctor("trunks"), f"^CHANGE .*{FREEPBX_INCLUDE} is not loaded$")
+
+    def test_trunk_that_another_hook_skips_leaves_neither_its_slot_nor_its_group(self):
+        self.use("[macro-dialout-trunk-predial-hook]\nexten => s,1,Gosub(tally-trunk,s,1)\n"
+                 " same => n,Set(PREDIAL_HOOK_RET=${IF($[${DIAL_TRUNK} = 1]?BYPASS)})\n same => n,LEAVE()",
+                 TALLY_MAX_1=1)
+        self.assertEqual(self.ami.get(self.call("0301").rings("trunk2").channel, "GROUP_LIST()"), "OUT_2")
         self.expect_slots()
-        call = self.call("9301").talks_to("trunk1").transfer("202")
-        self.call("9302").talks_to("trunk2")
-        call.legs[0].hang_up()
-        self.expect_slots(trunk2=1)
+
+    def test_caller_holds_the_slot_of_a_custom_trunk_whose_local_channel_is_removed(self):
+        self.use(OUT_1="AMP:Local/$OUTNUM$@custom", **MAXIMA)
+        call = self.call("0301").talks_to("trunk1")
+        self.assertIn(f"{call.channel}\n", self.node_.ctl("limits").stdout)
+
+    def test_released_include_files_still_limit_alone_or_mixed_with_current_ones(self):
+        for includes in (OLD_BASE, OLD_FREEPBX), (OLD_BASE, FREEPBX_INCLUDE), (BASE_INCLUDE, OLD_FREEPBX):
+            self.use(includes=includes, DESTINATION=target("last-agent"), **MAXIMA)
+            failed_over = self.call("0301")
+            failed_over.rings("trunk1").reject()
+            calls = failed_over.talks_to("trunk2"), self.call("0302").talks_to("trunk1")
+            self.assertEqual(self.call("0303").status(), 503)
+            self.assertRegex(self.doctor("trunks"), "^CHANGE an include file is from an older release")
+            for call in *calls, self.call_in("5551").talks_to("201"):
+                call.hang_up()
+            self.expect_slots()
+            eventually(lambda: "201" in self.node_.ctl("notes", "agent").stdout, 20, "the agent is stored")
+            self.node_.ctl("forget", "agent", "--of", "030123456")
 
 
 class TrunksWithoutMacros(PbxTest):
@@ -142,8 +183,18 @@ class Destinations(PbxTest):
         for line in block.text.splitlines():
             self.node_.ctl(*shlex.split(line)[1:])
 
-    def agent(self, caller_id):
-        return self.node_.ctl("recall", "agent", "--of", caller_id, check=False).stdout
+    def expect_agent(self, caller_id, agent):
+        eventually(lambda: agent in self.node_.ctl("recall", "agent", "--of", caller_id, check=False).stdout, 20,
+                   "the agent is stored")
+
+    def test_limit_plays_the_busy_signal_to_a_caller_who_was_answered(self):
+        self.use("[from-pstn-custom]\nexten => 4000,1,Answer(1)\n same => n,Goto(ext-did,5551,1)",
+                 DESTINATION=target("limit").replace("=10", "=1"))
+        self.call_in("5551").rings("201")
+        call = self.call_in("4000")
+        eventually(lambda: int(self.ami.get(call.channel, "CHANNEL(rtcp,txcount)") or 0) >= 25, 20,
+                   "the caller gets half a second of audio")
+        self.assertEqual((call.statuses(), call.dialled()), (["DENIED"], []))
 
     def test_limit_applies_to_a_phone_a_queue_and_a_ring_group(self):
         self.use(DESTINATION=target("limit").replace("=10", "=1"))
@@ -189,6 +240,17 @@ class Destinations(PbxTest):
         for caller_id in "004930123457", "anonymous":
             self.call_in("5551", caller_id).rings("201")
 
+    def test_doctor_reports_a_blacklist_of_international_numbers_without_country(self):
+        self.node_.ctl("remember", "blacklist=yes", "--of", "030123456")
+        self.assertEqual(self.doctor("blacklist"), "")
+        self.remember_as_the_guide_does()
+        self.assertRegex(self.doctor("blacklist"), "^CHANGE .*country is not set$")
+        self.node_.stop()
+        with open(self.node_.conf, "a", encoding="utf-8") as file:
+            file.write("\n[node]\ncountry = 49\n")
+        self.node_.start()
+        self.assertEqual(self.doctor("blacklist"), "")
+
     def test_night_switch_diverts_calls_only_at_night(self):
         self.use(DESTINATION=target("night").replace("*201", "202"))
         self.remember_as_the_guide_does()
@@ -206,12 +268,38 @@ class Destinations(PbxTest):
         call.rings("202").reject()
         call.talks_to("201").legs[-1].hang_up()
         call.ends()
-        self.assertIn("201", self.agent("030123456"))
+        self.expect_agent("030123456", "201")
         again = self.call_in("5552").talks_to("201").hang_up()
         self.assertEqual(again.events("QueueCallerJoin"), [])
         self.call_in("5553", "030777").talks_to("201").hang_up()
-        self.assertIn("201", self.agent("030777"))
-        self.assertNotIn("ERROR", self.call_in("5551", "anonymous").talks_to("201").hang_up().statuses())
+        self.expect_agent("030777", "201")
+        withheld = self.call_in("5551", "anonymous").talks_to("201").hang_up()
+        self.assertNotIn("ERROR", withheld.statuses())
+        self.assertEqual(withheld.events("Newexten", Extension="detach"), [])
+
+    def test_caller_whom_the_last_agent_transfers_reaches_voicemail(self):
+        self.use(DESTINATION=target("last-agent").replace("15", "600"))
+        self.node_.ctl("remember", "agent=202", "--of", "030123456")
+        call = self.call_in("5552").talks_to("202")
+        eventually(lambda: self.ami.get(call.legs[0].channel, "BRIDGEPEER"), 20, "the agent has a peer")
+        self.ami.action("BlindTransfer", Channel=call.legs[0].channel, Context="from-internal", Exten="201")
+        call.rings("201").reject()
+        self.assertTrue(self.ami.find("UserEvent", call.ends().start, What="voicemail 201"))
+
+    def test_caller_whose_last_agent_has_follow_me_and_is_away_reaches_the_queue(self):
+        self.use(DESTINATION=target("last-agent"))
+        self.node_.ctl("remember", "agent=203", "--of", "030123456")
+        self.call_in("5552").rings("201")
+
+    def test_frozen_node_holds_no_channel_when_the_agent_hangs_up(self):
+        self.use(DESTINATION=target("last-agent"))
+        call = self.call_in("5551").talks_to("201")
+        self.ami.cli("dialplan set global TALLY_TIMEOUT 1")
+        self.freeze_node()
+        call.legs[0].hang_up()
+        call.gets_bye()
+        self.ami.wait(lambda: not self.pbx.channels(), "the request times out")
+        self.assertEqual({record["Channel"] for record in self.pbx.flush_records(call.start)}, {call.channel})
 
     def test_ticket_is_spoken_and_shown_to_the_agent(self):
         avoid_midnight()
@@ -293,10 +381,12 @@ class Recipes(PbxTest):
         self.assertEqual(self.call("5303").status(), 486)
         self.assertEqual(in_use(self.node_, "trunk1"), 1)
         eventually(lambda: self.ami.get(sim.channel, "CDR(billsec)") not in ("0", "1"), 30, "a second is billed")
-        self.assertEqual(sim.hang_up().events("VarSet", Variable="TALLY_TOTAL")[-1]["Value"], "1")
+        sim.hang_up()
+        self.ami.wait(lambda: self.ami.find("VarSet", sim.start, Variable="TALLY_TOTAL", Value="1"), "a minute counts")
 
     def test_last_agent_recipe_rings_the_member_who_answered_before(self):
         first = self.call("31418", "030123456").talks_to("201").hang_up()
+        eventually(lambda: "201" in self.node_.ctl("notes", "member").stdout, 20, "the member is stored")
         second = self.call("31418", "030123456").talks_to("201").hang_up()
         self.assertEqual([len(call.events("QueueCallerJoin")) for call in (first, second)], [1, 0])
 

@@ -25,6 +25,16 @@ exten => 63,1,Answer(1)
  same => n,UserEvent(Seen,What: application)
  same => n,Wait(600)
 """
+OUTBOUND = """[from-internal-custom]
+exten => 65,1,Gosub(tally-outbound,s,1(t=1))
+ same => n,Gosub(tally-outbound,s,1(u=1))
+ same => n,UserEvent(Seen,What: granted)
+ same => n(pause),Wait(0.1)
+ same => n,GotoIf(0${PAUSE}?pause)
+ same => n,Dial(PJSIP/1@trunk1)
+ same => n,Dial(PJSIP/201)
+ same => n,Hangup()
+"""
 
 
 class LimitTest(PbxTest):
@@ -138,6 +148,32 @@ class Slots(LimitTest):
             self.assert_full()
             call.legs[0].hang_up()
             self.expect_slots()
+
+    def test_outbound_slots_last_from_before_the_dial_until_the_dialed_channel_ends(self):
+        self.use(OUTBOUND + TRUNK_HOOK, PAUSE=1)
+        call = self.call("65")
+        call.reaches("granted")
+        self.assert_full()
+        self.ami.cli("dialplan set global PAUSE 0")
+        call.talks_to("trunk1").transfer("201")
+        self.assert_full()
+        self.expect_slots(t=1, u=1)
+        call.legs[0].hang_up()
+        self.expect_slots()
+
+    def test_outbound_slots_do_not_pass_to_the_callers_next_dial(self):
+        self.use(OUTBOUND)
+        call = self.call("65")
+        call.rings("trunk1").reject()
+        call.talks_to("201")
+        self.expect_slots()
+
+    def test_outbound_group_with_a_category_is_kept_and_reported(self):
+        self.use(OUTBOUND + TRUNK_HOOK, OUTBOUND_GROUP="own@category")
+        self.assertEqual(self.ami.get(self.call("65").rings("trunk1").channel, "GROUP_LIST()"), "own@category")
+        self.assert_full()
+        eventually(lambda: "t: ignored: the slot ends with the caller" in self.node_.ctl("status", check=False).stdout,
+                   10, "status warns")
 
     def test_reload_that_clears_the_globals_disturbs_no_call(self):
         self.use(TRUNK_HOOK)

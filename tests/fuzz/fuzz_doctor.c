@@ -7,7 +7,7 @@
 #include <string.h>
 
 #include "common/base/tcp_listener.h"
-#include "replica/ctl/cmd/doctor/doctor.h"
+#include "replica/ctl/cmd/doctor/freepbx.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 
@@ -31,7 +31,9 @@ static void check_table(char *text, sa_family_t family)
 static void check_console(const char *text)
 {
     const struct doctor_dialplan p = doctor_parse_console(text, text, text);
+    const struct doctor_trunks trunks = doctor_parse_trunks(text, text);
 
+    assert(trunks.has_subroutine || !(trunks.is_hooked || trunks.follows_channels));
     assert(p.has_url ? strstr(text, "TALLY=") != NULL : p.url[0] == '\0');
     for (const char *at = p.url; *at != '\0'; at++)
         assert(*at >= ' ' && *at <= '~');

@@ -13,26 +13,34 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 
 static void check_command(const struct agi_text *command)
 {
-    static const char *const known[] = {
-        "${IMPORT(",    "${ISNULL(",           "${SET(",      "${IF(",
-        "${TALLY_PBX_", "${ORIGINATE_STATUS}", "${CHANNELS(^"};
+    static const char *const known[] = {"${IMPORT(",
+                                        "${GROUP_COUNT(",
+                                        "${ISNULL(",
+                                        "${SET(",
+                                        "${IF(",
+                                        "${TALLY_PBX_",
+                                        "${ORIGINATE_STATUS}",
+                                        "${CHANNELS(^",
+                                        "${TALLY_STRAY_WATCHER}"};
     enum { KNOWN = sizeof known / sizeof *known };
 
     assert(command->len > 0 && command->len <= AGI_COMMAND_OLD_MAX);
     assert(strlen(command->at) == command->len &&
            strchr(command->at, '\n') == command->at + command->len - 1);
     for (const char *at = command->at; (at = strchr(at, '$')) != NULL; at++) {
+        const char *rest;
         size_t i = 0;
 
         while (i < KNOWN && strncmp(at, known[i], strlen(known[i])) != 0)
             i++;
         assert(i < KNOWN);
-        if (i == 0) {
-            const char *rest = at + 9 + strcspn(at + 9, ",(){}$|\"\\ ");
-
-            assert(strncmp(rest, ",UNIQUEID)}|", 12) == 0 ||
-                   strncmp(rest, ",TALLY_TAG_0a0b0c0d)}", 21) == 0);
-        }
+        at += strlen(known[i]) - 1;
+        rest = at + 1 + strcspn(at + 1, ",(){}$|\"\\");
+        assert(i != 0 || strncmp(rest, ",UNIQUEID)}|", 12) == 0 ||
+               strncmp(rest, ",TALLY_DIALING)}", 16) == 0 ||
+               strncmp(rest, ",DIALSTATUS)}=", 14) == 0 ||
+               strncmp(rest, ",TALLY_TAG_0a0b0c0d)}", 21) == 0);
+        assert(i != 1 || strncmp(rest, ")}|", 3) == 0);
     }
 }
 

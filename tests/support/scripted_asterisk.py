@@ -32,6 +32,7 @@ class ScriptedAsterisk:
         self.watchers = []  # a thread for each Originate
         self.watcher_channels = {}
         self.originates = True  # if False, Originate succeeds, but its channel never connects
+        self.watcher_node = node  # where watchers arrive, which a load balancer may change
         self.rounds = 0  # lookups by watchers
         self.killed = False
         self.lock = threading.Lock()
@@ -61,8 +62,9 @@ class ScriptedAsterisk:
 
     def agi(self, channel, path, *args):
         """Run AGI() until the node closes the connection or sends GOSUB."""
-        caller = Caller(self.node, path, args, 60, {"agi_channel": channel.name, "agi_uniqueid": channel.unique_id,
-                                                    "agi_type": channel.name.partition("/")[0]})
+        node = self.watcher_node if path.startswith("@watch") else self.node
+        caller = Caller(node, path, args, 60, {"agi_channel": channel.name, "agi_uniqueid": channel.unique_id,
+                                               "agi_type": channel.name.partition("/")[0]})
         self.connections.add(caller)
         try:
             while not self.killed and (command := caller.command()) is not None:

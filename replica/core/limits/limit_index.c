@@ -394,6 +394,7 @@ static bool add_lease(struct limit_index *index, const char *key, uint8_t key_le
                           .owner = owner_of(limit, key),
                           .at = entry->at,
                           .rank = entry->rank,
+                          .max = text.max,
                           .queued_ms = index->awake_ms,
                           .queue = QUEUE_NEW};
     DL_APPEND(index->queue[new->queue], new);

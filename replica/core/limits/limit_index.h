@@ -88,6 +88,7 @@ struct lease {
     struct lease_owner owner;
     struct position at; /* the block that added the lease's entry */
     uint64_t rank;
+    int64_t max;        /* the maximum that its request gave */
     uint64_t queued_ms; /* when it entered its queue, on the awake_ms clock */
     enum lease_queue queue;
     struct lease *below, *above; /* links in limit.leases */

@@ -10,11 +10,13 @@
  * connection or for a watcher (watchers.c). So the death of a worker or of its Asterisk
  * needs no notification (lease_expiry.h). */
 #include <assert.h>
+#include <inttypes.h>
 #include <string.h>
 
 #include "common/base/minmax.h"
 #include "common/request/key.h"
 #include "common/request/refusal.h"
+#include "common/request/warning.h"
 #include "replica/block/mutant.h"
 #include "replica/core/internal.h"
 #include "replica/core/limits/lease_expiry.h"
@@ -200,6 +202,45 @@ static struct lease *find_released(const struct core *core, const struct limit *
     return lease;
 }
 
+/* Returns true if the lease is known to belong to another Asterisk than the request. Calls
+ * that use GOSUB at one node cannot be told apart. */
+static bool is_from_other_asterisk(const struct core *core, const struct lease *lease,
+                                   const struct stream *stream,
+                                   const struct id *request_id)
+{
+    return !core_own_key(core, &stream->key) ||
+           ((watch_id_is_watched(request_id) || watch_id_is_watched(&lease->owner.id)) &&
+            memcmp(request_id->byte, lease->owner.id.byte, WATCH_TAG_BYTES) != 0);
+}
+
+/* Warns if the newest slot of another Asterisk has a different maximum than the request. One
+ * Asterisk may use several maxima on purpose, to reserve slots for some of its calls. */
+static void check_same_maximum(const struct core *core, const struct msg_request *request,
+                               const struct limit *limit)
+{
+    enum { LEASES_CHECKED = 8 }; /* bounds the cost per request */
+    const struct lease *lowest = limit != NULL ? limit->leases : NULL, *lease = lowest;
+
+    for (size_t i = 0; lease != NULL && i < LEASES_CHECKED && (i == 0 || lease != lowest);
+         i++) {
+        const struct stream *stream;
+
+        lease = lease->below; /* The lowest lease links to the highest. */
+        stream = streams_find(core_streams(core), &lease->at.stream);
+        if (stream == NULL || lease_is_released(lease) ||
+            !is_from_other_asterisk(core, lease, stream, &request->id))
+            continue;
+        if (lease->max != request->max)
+            warning_report(
+                WARNING_CONFLICTING, request->name, request->name_len,
+                "an Asterisk at this node gives this limit a maximum of %" PRId64
+                ", and another at node %.*s gives it %" PRId64
+                ": use the same maximum on both, or different names for different trunks",
+                request->max, stream->name_len, stream->name, lease->max);
+        return;
+    }
+}
+
 static enum core_verdict acquire(struct core *core, const struct msg_request *request,
                                  uint64_t completion_id, size_t space,
                                  struct msg_response *response)
@@ -208,6 +249,7 @@ static enum core_verdict acquire(struct core *core, const struct msg_request *re
     const struct limit_index *index = limit_index_of(state_of(core));
     const struct lease_key key = lease_key_of(request, LEASE_SLOT);
     struct lease *lease = limit_index_find_lease(index, &key);
+    const struct limit *limit = limit_index_find_limit(index, &key);
     enum core_verdict verdict = CORE_RESPONDED;
 
     if (lease != NULL && !lease_is_released(lease) && !MUTANT(take_twice))
@@ -216,18 +258,21 @@ static enum core_verdict acquire(struct core *core, const struct msg_request *re
     /* A node with a full disk cannot store its peers' drops, so it denies nobody. */
     if (response->total >= request->max &&
         (entries_fit(core, OPS, space) || MUTANT(deny_while_full))) {
-        if (watchers_grant_check(core, request, limit_index_find_limit(index, &key)))
+        if (watchers_grant_check(core, request, limit)) {
             refusal_set(response, REFUSAL_CHECK_HOLDERS, 0);
-        else
+        } else {
+            check_same_maximum(core, request, limit);
             deny(core, request, response);
+        }
         return CORE_RESPONDED;
     }
     if (entries_cannot_write(core, OPS, space, response, &verdict))
         return verdict;
+    check_same_maximum(core, request, limit);
     /* A released lease is dropped in the same block as the lease that takes its slot, so
      * that no crash leaves both. */
     if (lease == NULL)
-        lease = find_released(core, limit_index_find_limit(index, &key));
+        lease = find_released(core, limit);
     if (lease != NULL && lease->queue != QUEUE_DROPPED)
         lease_drop(core, lease);
     put_lease(core, request, &key);

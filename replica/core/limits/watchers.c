@@ -106,12 +106,13 @@ static bool holder_of_lease(const struct core *core, const struct lease *lease,
     struct entries_cursor c =
         entries_of(core_component_state(core, COMPONENT_LIMITS), key.bytes, key.len);
     struct lease_text text;
+    struct watch_name parts;
     struct entry entry;
 
     if (!entries_next(&c, &entry) || !lease_text_read(entry.text, entry.text_len, &text))
         return false;
     *holder = (struct watch_holder){lease->owner.id.byte + WATCH_TAG_BYTES, text.channel};
-    return watch_name_is_safe(text.channel.bytes, text.channel.len);
+    return watch_split_name(text.channel, &parts);
 }
 
 /* Responds with one page of holders: those of `limit`, or else all, which it renews. */

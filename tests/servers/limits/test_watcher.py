@@ -131,9 +131,35 @@ class Watcher(LimitTest):
         for call in calls:
             asterisk.hang_up(call)
         self.expect(node, {})
-        self.assertIsNotNone(asterisk.call("trunk=9", unique_id="${SHELL(id)}").gosub)
+        self.assertIsNotNone(asterisk.call("trunk=9", name="PJSIP/a,b", unique_id="${SHELL(id)}").gosub)
         self.assertEqual(methods(node), [("127.0.0.1", "gosub", "unsupported")])
         self.assertNotRegex("\n".join(asterisk.commands), "SHELL|a,b|xxx")
+
+    def test_any_systemname_may_begin_the_unique_id(self):
+        node = self.node().start()
+        asterisk = self.asterisk(node)
+        for name, system in ("PJSIP/a-1", "Joe's PBX (2)"), ("PJSIP/a,b-2", "head office"):
+            call = self.expect_watched(asterisk, "trunk=1", name=name, unique_id=f"{system}-1700000000.1")
+            self.assertEqual(asterisk.call("trunk=1").status, "DENIED")
+            asterisk.hang_up(call)
+
+    def test_status_reports_different_maxima_of_two_asterisks_but_not_of_one(self):
+        node = self.node().start()
+        first, second = self.asterisk(node), self.asterisk(node)
+        for asterisk, limit in (first, "trunk=28"), (first, "trunk=30"), (second, "trunk=30"), (second, "other=5"):
+            self.expect_watched(asterisk, limit)
+        self.assertEqual(second.call("trunk=2").status, "DENIED")
+        warning, = eventually(lambda: status_of(node)["warnings"], 10, "status warns")
+        self.assertEqual((warning["name"], warning["count"]), ("trunk", 1))
+        self.assertRegex(warning["advice"], "maximum of 2, .* gives it 30: ")
+
+    def test_status_reports_a_load_balancer_that_sends_the_watcher_to_another_node(self):
+        node = self.node().start()
+        asterisk = self.asterisk(node)
+        asterisk.watcher_node = self.node("other").start()
+        self.assertIsNotNone(asterisk.call("trunk=1").gosub)
+        warning, = eventually(lambda: status_of(node)["warnings"], 10, "status warns")
+        self.assertIn("not of a load balancer", warning["advice"])
 
     def test_only_a_watcher_with_the_right_tag_gets_the_holders(self):
         node = self.node().start()
@@ -160,6 +186,7 @@ class Watcher(LimitTest):
         self.assertEqual(methods(node), [("127.0.0.1", "gosub", "no-watcher")])
         self.assertIn("its watcher did not arrive", node.ctl("status", check=False).stdout)
         node.wait_log("the watcher did not arrive")
+        self.assertEqual(status_of(node)["warnings"], [])
         asterisk.hang_up(first)
         self.expect(node, {})
 

@@ -55,7 +55,9 @@ struct call {
     struct id id;
     enum { REQUESTING, CHECKING, OPENING, HOLDING, ENDED } state;
     unsigned channel;
-    char name[24];
+    char name[48];
+    /* The holder is a dialed channel. Its group is "g@" and the call's index. */
+    bool is_dialed;
     uint64_t requested_ms, answered_ms, ends_ms, ended_ms;
     struct epoch epoch; /* at requested_ms */
     bool granted, final, masqueraded;
@@ -211,18 +213,45 @@ static size_t look_up(struct sim_watchers *s, const struct pbx *pbx,
     return 0;
 }
 
+/* Answers the lookup of a dialed channel. Dial() creates it a while after the slot is
+ * granted. Every other caller then transfers it away, and the rest outlive it. */
+static size_t look_up_group(const struct sim_watchers *s, unsigned long index,
+                            bool with_caller, char *to)
+{
+    enum { DIAL_DELAY_MS = 1500 };
+    const struct call *call = &s->call[index];
+    const bool exists = call->state == HOLDING &&
+                        s->cluster->now_ms > call->answered_ms + DIAL_DELAY_MS,
+               is_pending = !exists && call->state != ENDED;
+
+    if (!with_caller || (!is_pending && index % 2 == 0))
+        return (size_t)sprintf(to, "=%d", exists);
+    return (size_t)sprintf(to, "g@%lu%s=%d", index, is_pending ? "" : "ANSWER", exists);
+}
+
+/* Answers the lookup of one holder, which is in item[0..len). */
+static size_t look_up_holder(struct sim_watchers *s, const struct pbx *pbx,
+                             const char *item, size_t len, char *to)
+{
+    const char *group = memchr(item, '@', len), *channel = memchr(item, '/', len);
+
+    if (group != NULL)
+        return look_up_group(s, strtoul(group + 1, NULL, 10), channel != NULL, to);
+    return channel != NULL ? look_up(s, pbx, strtoul(channel + 1, NULL, 10), to) : 0;
+}
+
 static void run_command(struct sim_watchers *s, struct conn *conn, const char *command)
 {
-    static const char import[] = "${IMPORT(DAHDI/";
     const uint64_t now_ms = s->cluster->now_ms;
     struct pbx *pbx = conn->pbx;
     const bool garbled = now_ms < pbx->garbled_until_ms;
     char value[AGI_COMMAND_OLD_MAX];
     size_t len = 0;
 
-    for (const char *at = command; (at = strstr(at, import)) != NULL; at++) {
+    for (const char *at = command, *end; (end = strstr(at, ")}|")) != NULL;
+         at = end + 1) {
         if (!garbled)
-            len += look_up(s, pbx, strtoul(at + strlen(import), NULL, 10), value + len);
+            len += look_up_holder(s, pbx, at, (size_t)(end - at), value + len);
         value[len++] = '|';
     }
     if (len > 0 && garbled)
@@ -326,10 +355,13 @@ static void run_conn(struct sim_watchers *s, struct conn *conn)
 
 /* ---- calls ---- */
 
-static struct msg_text name_of(struct call *call)
+static struct msg_text name_of(const struct sim_watchers *s, struct call *call)
 {
-    return (struct msg_text){call->name,
-                             (uint8_t)sprintf(call->name, "DAHDI/%u", call->channel)};
+    int len = sprintf(call->name, "DAHDI/%u", call->channel);
+
+    if (call->is_dialed)
+        len += sprintf(call->name + len, ">g@%td", call - s->call);
+    return (struct msg_text){call->name, (uint8_t)len};
 }
 
 static void request_slot(struct sim_watchers *s, struct call *call, enum limit_mode mode)
@@ -338,7 +370,7 @@ static void request_slot(struct sim_watchers *s, struct call *call, enum limit_m
     struct msg_request request = request_of(s, call);
 
     request.amount = (int32_t)mode;
-    request.text = name_of(call);
+    request.text = name_of(s, call);
     call->state = REQUESTING;
     call->requested_ms = s->cluster->now_ms;
     call->epoch = epoch_of(m);
@@ -370,7 +402,8 @@ static void start_call(struct sim_watchers *s, struct pbx *pbx)
                                                         : rng_wide(&s->rng, 100, 8000));
     while (used[new->channel])
         new->channel++;
-    new->id = watch_id_of_call(pbx->tag, name_of(new), unique_id,
+    new->is_dialed = s->cluster->options->seed % 7 == 4 && s->calls % 3 != 0;
+    new->id = watch_id_of_call(pbx->tag, name_of(s, new), unique_id,
                                (size_t)sprintf(unique_id, "%zu", s->calls++));
     conn_open(s, &new->conn, pbx);
     request_slot(s, new, LIMIT_CAN_CHECK);

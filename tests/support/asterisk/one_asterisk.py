@@ -2,15 +2,29 @@
 Requires root. ASTERISK_DIR is the directory into which rig.sh installed Asterisk."""
 
 import atexit
+import json
 import os
 import re
 import shutil
 import subprocess
 
-from support.harness import BIN, ROOT, ServerTest, free_port
+from support.harness import BIN, ROOT, TALLYCTL, ServerTest, free_port, run
 
 RIG = os.path.join(ROOT, "tests", "asterisk", "rig.sh")
 DIRECTORY = os.environ.get("ASTERISK_DIR", "")
+
+
+def doctor_findings(node, folder, chroot, ami_port, check):
+    """Returns the lines of one check of `tallyctl doctor`. A script in `folder` stands in for the installed program
+    asterisk, and reaches the rig's Asterisk."""
+    program = os.path.join(folder, "asterisk")
+    with open(program, "w", encoding="utf-8") as file:
+        file.write(f'#!/bin/sh\nexec chroot "{chroot}" asterisk -C /srv/rig-{ami_port}/etc/asterisk.conf "$@"\n')
+    os.chmod(program, 0o755)
+    done = run(TALLYCTL, "--json", "-c", node.conf, "doctor", check=False,
+               env=dict(os.environ, PATH=f"{folder}:{os.environ['PATH']}"))
+    return "\n".join(f"{'ok' if line['ok'] else 'CHANGE'} {line['what']}"
+                     for line in map(json.loads, done.stdout.splitlines()) if line["check"] == check)
 
 
 class AsteriskTest(ServerTest):

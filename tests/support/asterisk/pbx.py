@@ -19,12 +19,13 @@ import threading
 import time
 
 from support.asterisk import sip
-from support.asterisk.one_asterisk import RIG
+from support.asterisk.one_asterisk import RIG, doctor_findings
 from support.harness import ROOT, TMP, ServerTest, alive, eventually, free_port, run, seconds
 from support.limit_callers import in_use
 
 CONFIGS = os.path.join(ROOT, "tests", "asterisk")
 BASE_INCLUDE, FREEPBX_INCLUDE = "extensions_tally.conf", "extensions_tally_freepbx.conf"
+_rtp_sequence = itertools.count()
 
 
 def read(*path):
@@ -36,6 +37,19 @@ def write(folder, **files):
     for name, text in files.items():
         with open(os.path.join(folder, f"{name}.conf"), "w", encoding="utf-8") as file:
             file.write(text)
+
+
+def send_silence(ami, channel, condition, what):
+    """Sends RTP packets to the channel until the condition holds."""
+    port = int(ami.get(channel, "CHANNEL(rtp,src)").split(":")[1])
+    with socket.socket(type=socket.SOCK_DGRAM) as media:
+        media.bind(("127.0.0.1", 0))
+
+        def send_and_check():
+            number = next(_rtp_sequence) % 65536
+            media.sendto(struct.pack(">BBHII", 0x80, 0, number, 160 * number, 1) + b"\xff" * 160, ("127.0.0.1", port))
+            return condition()
+        eventually(send_and_check, 30, what)
 
 
 class Manager:
@@ -164,6 +178,16 @@ class Pbx:
         leave = "MacroExit()" if self.release == 16 else "Return()"
         return re.sub(r"(?m)\bCALL\(([\w-]+),?(.*)\)$", call, dialplan).replace("LEAVE()", leave)
 
+    def use(self, node, custom, includes=(BASE_INCLUDE, FREEPBX_INCLUDE), **variables):
+        """Writes extensions_custom.conf and globals_custom.conf, and reloads the dialplan. An include file is the name
+        of a shipped one, or an absolute path."""
+        shipped = "".join(read(ROOT, "deploy", "asterisk", name) for name in includes)
+        variables = {"OWN_AGI_PORT": self.own_agi.server_address[1], "TALLY_TIMEOUT": 600} | variables
+        write(os.path.join(self.root, "etc"),
+              extensions_custom=f"{self.expand(custom)}\n{shipped.replace(':4573', f':{node.port}')}",
+              globals_custom="".join(f"{name}={value}\n" for name, value in variables.items()))
+        self.ami.cli("dialplan reload")
+
     def channels(self):
         """Returns the names of the channels that exist, according to the events so far."""
         ended = {event["Uniqueid"] for event in self.ami.find("Hangup")}
@@ -258,18 +282,12 @@ class Call:
     def press(self, keys):
         """Also sends silence, because Asterisk processes a queued key only when the next frame arrives."""
         assert self.status() == 200
-        port, sequence = int(self.ami.get(self.channel, "CHANNEL(rtp,src)").split(":")[1]), itertools.count()
-        with socket.socket(type=socket.SOCK_DGRAM) as media:
-            media.bind(("127.0.0.1", 0))
 
-            def arrived(count):
-                number = next(sequence)
-                header = struct.pack(">BBHII", 0x80, 0, number, 160 * number, 1)
-                media.sendto(header + b"\xff" * 160, ("127.0.0.1", port))
-                return self.sipp.logged(self.id).count("key") >= count and len(self.events("DTMFEnd")) >= count
-            for count, key in enumerate(keys, 1):
-                self.sipp.command(self.id, sip.PRESS_KEY, key)
-                eventually(lambda: arrived(count), 30, f"key {key} arrives")
+        def arrived():
+            return self.sipp.logged(self.id).count("key") >= count and len(self.events("DTMFEnd")) >= count
+        for count, key in enumerate(keys, 1):
+            self.sipp.command(self.id, sip.PRESS_KEY, key)
+            send_silence(self.ami, self.channel, arrived, f"key {key} arrives")
 
     def transfer(self, number, replaces=None):
         """A blind transfer, or an attended one if `replaces` is a second call of this phone."""
@@ -290,6 +308,12 @@ class Call:
     def ends(self):
         self.ami.wait(lambda: self.events("Hangup"), "the caller's channel ends")
         return self
+
+    def end_dialog(self):
+        """Stops the phone after a BYE from either side. Without one, Asterisk would keep its RTP port for a minute."""
+        eventually(lambda: {"bye", "hung up"} & set(self.sipp.logged(self.id)) or
+                   self.sipp.command(self.id, sip.HANG_UP), 30, "the dialog ends")
+        self.sipp.close()
 
     def gets_bye(self):
         self.sipp.wait_logged(self.id, "bye")
@@ -327,13 +351,7 @@ class PbxTest(ServerTest):
         return f"{super().node_logs()}--- Asterisk\n{self.pbx.log()[self.log_start:][-12000:]}"
 
     def use(self, custom="", includes=(BASE_INCLUDE, FREEPBX_INCLUDE), **variables):
-        """Writes extensions_custom.conf and globals_custom.conf, and reloads the dialplan."""
-        shipped = "".join(read(ROOT, "deploy", "asterisk", name) for name in includes)
-        variables = {"OWN_AGI_PORT": self.pbx.own_agi.server_address[1], "TALLY_TIMEOUT": 600} | variables
-        write(os.path.join(self.pbx.root, "etc"),
-              extensions_custom=f"{self.pbx.expand(custom)}\n{shipped.replace(':4573', f':{self.node_.port}')}",
-              globals_custom="".join(f"{name}={value}\n" for name, value in variables.items()))
-        self.ami.cli("dialplan reload")
+        self.pbx.use(self.node_, custom, includes, **variables)
 
     def call(self, number, caller_id="200", endpoint="phone"):
         call = Call(self.pbx, self.folder, endpoint, caller_id, number)
@@ -342,6 +360,9 @@ class PbxTest(ServerTest):
 
     def call_in(self, number, caller_id="030123456"):
         return self.call(number, caller_id, "carrier")
+
+    def doctor(self, check):
+        return doctor_findings(self.node_, self.folder, self.pbx.chroot, self.pbx.ami_port, check)
 
     def freeze_node(self):
         os.killpg(self.node_.master.pid, signal.SIGSTOP)

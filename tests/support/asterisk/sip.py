@@ -28,10 +28,10 @@ def jump(target):
     return f' next="{target}"' if target else ""
 
 
-def receive(what, then=None, keep=(), optional=True):
+def receive(what, then=None, keep=(), optional=True, actions=""):
     """Waits for a request or a status code. `keep` maps variables to the headers that they are set from."""
     actions = "".join(f'<ereg regexp="[^ ].*" search_in="hdr" header="{header}:" assign_to="{name}"/>'
-                      for name, header in dict(keep).items())
+                      for name, header in dict(keep).items()) + actions
     return (f'<recv {"response" if isinstance(what, int) else "request"}="{what}" optional="{str(optional).lower()}"'
             f'{jump(then)}>{actions and f"<action>{actions}</action>"}</recv>\n')
 
@@ -62,7 +62,7 @@ def caller_scenario(endpoint, caller_id, number):
         receive(200, keep={"to": "To"}, optional=False), request("ACK", cseq=1), log("status 200"),
         label("talk"), receive("BYE", "bye"), receive("NOTIFY", "notify"), receive(200, "talk"), receive(202, "talk"),
         receive(PRESS_KEY, "key", {"key": "Subject"}), receive(TRANSFER, "refer", {"target": "Subject"}),
-        receive(HANG_UP, optional=False), request("BYE", then="talk"),
+        receive(HANG_UP, optional=False), request("BYE"), log("hung up", "talk"),
         label("key"), request("INFO", DTMF), log("key", "talk"),
         label("refer"), request("REFER", f"Refer-To: [$target]\n{EMPTY}", "talk"),
         label("notify"), reply_ok("talk"),

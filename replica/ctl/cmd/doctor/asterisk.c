@@ -9,7 +9,7 @@
 
 #include "common/base/tcp_listener.h"
 #include "common/conf/value.h"
-#include "replica/ctl/cmd/doctor/doctor.h"
+#include "replica/ctl/cmd/doctor/freepbx.h"
 
 #define INCLUDE_FILE    "/etc/tally/extensions_tally.conf"
 #define WATCHER_CONTEXT "tally-watch"
@@ -19,9 +19,16 @@
 enum { EXIT_TIMED_OUT = 124, EXIT_NOT_FOUND = 127, EXIT_KILLED = 137 };
 
 static const char *const watcher_modules[] = {
-    "app_dial",         "app_originate", "app_stack",    "chan_rtp",
-    "res_rtp_asterisk", "func_cdr",      "func_channel", "func_global",
-    "func_logic",       "func_sysinfo",  "func_timeout", NULL};
+    "app_dial",   "app_originate",    "app_stack",
+    "chan_rtp",   "res_rtp_asterisk", "res_rtp_multicast",
+    "func_cdr",   "func_channel",     "func_global",
+    "func_logic", "func_sysinfo",     "func_timeout",
+    NULL};
+
+/* Further modules for tally-request and tally-outbound. */
+static const char *const subroutine_modules[] = {
+    "app_exec",  "func_callerid", "func_cut", "func_groupcount",
+    "func_rand", "func_strings",  NULL};
 
 /* Runs a console command. Returns the exit code of asterisk, or -1. If that is 0, *output
  * is its output, which the caller frees; otherwise it is NULL. */
@@ -173,23 +180,29 @@ static bool is_running(const char *modules, const char *name)
     return row != NULL && memmem(row, strcspn(row, "\n"), "Not Running", 11) == NULL;
 }
 
+/* Appends " NAME.so" to `missing` for each of `names` that is not running. */
+static void list_missing(const char *modules, const char *const *names, char *missing,
+                         size_t size)
+{
+    for (; *names != NULL; names++)
+        if (!is_running(modules, *names))
+            snprintf(missing + strlen(missing), size - strlen(missing), " %s.so", *names);
+}
+
 struct doctor_dialplan doctor_parse_console(const char *modules, const char *globals,
-                                            const char *context)
+                                            const char *dialplan)
 {
     const char *url = after_prefix(globals, "TALLY=");
     struct doctor_dialplan p = {
         .has_agi = is_running(modules, "res_agi"),
         .has_url = url != NULL,
-        .has_context = after_prefix(context, "[ Context '" WATCHER_CONTEXT "'") != NULL,
+        .has_context = after_prefix(dialplan, "[ Context '" WATCHER_CONTEXT "'") != NULL,
         .watcher_enabled = after_prefix(globals, "TALLY_WATCHER=yes\n") != NULL};
 
     for (size_t i = 0;
          p.has_url && i < sizeof p.url - 1 && strchr("\r\n", url[i]) == NULL; i++)
         p.url[i] = (char)(url[i] >= ' ' && url[i] <= '~' ? url[i] : '?');
-    for (const char *const *name = watcher_modules; *name != NULL; name++)
-        if (!is_running(modules, *name))
-            snprintf(p.missing + strlen(p.missing), sizeof p.missing - strlen(p.missing),
-                     " %s.so", *name);
+    list_missing(modules, watcher_modules, p.missing, sizeof p.missing);
     return p;
 }
 
@@ -209,10 +222,21 @@ static void check_limits(struct doctor *d, const struct doctor_dialplan *p)
         doctor_say(d, "asterisk", NULL, "limit uses the watcher");
 }
 
-static void check_dialplan(struct doctor *d, const char *modules, const char *globals,
-                           const char *context)
+static void check_subroutines(struct doctor *d, const char *modules, const char *dialplan)
 {
-    const struct doctor_dialplan p = doctor_parse_console(modules, globals, context);
+    char missing[128] = "";
+
+    list_missing(modules, subroutine_modules, missing, sizeof missing);
+    if (missing[0] != '\0' &&
+        after_prefix(dialplan, "[ Context 'tally-outbound'") != NULL)
+        doctor_say(d, "asterisk", "load them, and add them to modules.conf",
+                   "tally-request and tally-outbound need these modules:%s", missing);
+}
+
+static void check_dialplan(struct doctor *d, const char *modules, const char *globals,
+                           const char *dialplan)
+{
+    const struct doctor_dialplan p = doctor_parse_console(modules, globals, dialplan);
 
     if (!p.has_agi)
         doctor_say(d, "asterisk", "load it, and add it to modules.conf",
@@ -225,6 +249,8 @@ static void check_dialplan(struct doctor *d, const char *modules, const char *gl
     }
     check_url(d, p.url);
     check_limits(d, &p);
+    check_subroutines(d, modules, dialplan);
+    doctor_trunks(d, globals, dialplan);
 }
 
 /* Reports how the last limit call of each Asterisk, local or remote, held its slot. */
@@ -240,7 +266,8 @@ static void check_last_limits(struct doctor *d)
         doctor_say(
             d, "limits",
             strcmp(reason, "no-watcher") == 0
-                ? "the watcher did not connect: check Asterisk's log and modules"
+                ? "the watcher did not connect: check Asterisk's log and modules, "
+                  "and that TALLY is the address of one node, not of a load balancer"
                 : NULL,
             "the last limit from %s used %s", json_get_text(asterisk, "address", "?"),
             strcmp(json_get_text(asterisk, "method", ""), "watcher") == 0 ? "the watcher"
@@ -250,19 +277,20 @@ static void check_last_limits(struct doctor *d)
 
 void doctor_asterisk(struct doctor *d)
 {
-    char *modules = NULL, *globals = NULL, *context = NULL;
+    char *modules = NULL, *globals = NULL, *dialplan = NULL;
     int code;
 
     check_last_limits(d);
+    doctor_blacklist(d);
     if (d->conf == NULL || d->conf->workers == 0)
         return;
     code = run_console("module show", &modules);
     if (code == 0)
         code = run_console("dialplan show globals", &globals);
     if (code == 0)
-        code = run_console("dialplan show " WATCHER_CONTEXT, &context);
+        code = run_console("dialplan show", &dialplan);
     if (code == 0)
-        check_dialplan(d, modules, globals, context);
+        check_dialplan(d, modules, globals, dialplan);
     else if (code == EXIT_TIMED_OUT || code == EXIT_KILLED)
         doctor_say(d, "asterisk", "check Asterisk's log",
                    "its console has not responded within 10 s");
@@ -272,5 +300,5 @@ void doctor_asterisk(struct doctor *d)
             "not checked: it is not running, or this user may not use asterisk -r");
     free(modules);
     free(globals);
-    free(context);
+    free(dialplan);
 }

@@ -60,9 +60,9 @@ struct doctor_dialplan {
         [256]; /* " NAME.so" for each of the watcher's modules that is not running */
 };
 /* Parses the output of the console commands "module show", "dialplan show globals" and
- * "dialplan show tally-watch". */
+ * "dialplan show". */
 struct doctor_dialplan doctor_parse_console(const char *modules, const char *globals,
-                                            const char *context);
+                                            const char *dialplan);
 /* replica/ctl/cmd/doctor/sounds.c: the sounds that scripts play, if Asterisk is on this
  * machine. */
 void doctor_sounds(struct doctor *d);
