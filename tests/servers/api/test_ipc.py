@@ -235,13 +235,12 @@ class FirstRelease(ServerTest):
             done = []
             client = threading.Thread(target=lambda: done.append(node.ctl("get", "x", check=False)))
             client.start()
-            handshake_conn, _ = listener.accept()
-            self.assertGreater(struct.unpack("<I", recv_exactly(handshake_conn, 4))[0], 65536)
-            handshake_conn.close()
-            request_conn, _ = listener.accept()
-            with request_conn:
-                request_conn.settimeout(seconds(10))
-                self.assertEqual(json.loads(recv_old_frame(request_conn)), {"do": "get", "name": "x"})
-                request_conn.sendall(old_frame('{"name":"x","total":5}'))
-                client.join()
+            with listener.accept()[0] as handshake_conn:
+                self.assertGreater(struct.unpack("<I", recv_exactly(handshake_conn, 4))[0], 65536)
+            for request, response in (("kinds", '{"error":"unknown request"}'), ("get", '{"name":"x","total":5}')):
+                with listener.accept()[0] as request_conn:
+                    request_conn.settimeout(seconds(10))
+                    self.assertEqual(json.loads(recv_old_frame(request_conn)), {"do": request, "name": "x"})
+                    request_conn.sendall(old_frame(response))
+            client.join()
         self.assertEqual((done[0].returncode, done[0].stdout), (0, "5\n"), done[0].stderr)

@@ -255,7 +255,7 @@ OTHER_COMMAND_OPTIONS = {
     "notes": "format import key-column value-column expiry-column prefixes replace yes",
     "peers": "", "restore": "key new-key skip counter", "retire": "undo reason", "set": "reason", "status": "",
     "token": "", "top": "", "verify": "", "version": "", "watch": "from limit events run"}
-OTHER_ROUTES = {"GET /v1/status", "GET /v1/token", "GET /v1/openapi.json"}
+OTHER_ROUTES = {"POST /v1/keys", "GET /v1/status", "GET /v1/token", "GET /v1/openapi.json"}
 
 
 # ---- Checks. Each returns what is wrong with a cell, or None. ----
