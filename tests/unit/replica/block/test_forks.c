@@ -329,6 +329,9 @@ static enum err adopt(const struct history *h, size_t n)
     r = reader_of(bytes, w.len);
     cr_assert_eq(core_adopt(made, core, &r, SIZE_MAX), ERR_OK);
     err = core_adopt_own(made, core);
+    if (err == ERR_OK)
+        cr_expect_eq(stream(made)->frozen, stream(core)->frozen,
+                     "a forked stream stays frozen");
     free(bytes);
     core_free(made);
     core_free(peer);

@@ -11,6 +11,7 @@
 #include "replica/core/checkpoint.h"
 #include "replica/core/peer_rules.h"
 #include "replica/node/node.h"
+#include "replica/node/verify.h"
 #include "tests/lib/history.h"
 #include "tests/lib/memory_disk.h"
 
@@ -568,4 +569,40 @@ Test(adoption, a_file_that_cannot_be_made_is_made_later_of_what_was_counted_unti
     start();
     settle();
     expect_all();
+}
+
+/* ---- verification ---- */
+
+Test(adoption, verify_accepts_a_log_that_continues_from_an_installed_snapshot)
+{
+    struct verify_report report;
+
+    node_want_checkpoint(node);
+    settle();
+    cr_assert_eq(offer(), ERR_OK);
+    settle();
+    cr_assert(has_theirs());
+    count_here();
+    cr_expect_eq(verify_log(disk, &crypto_real, NULL, UINT64_MAX, &report), ERR_OK, "%s",
+                 report.reason);
+}
+
+Test(adoption, verify_rejects_an_installed_snapshot_that_lacks_a_logged_block)
+{
+    const uint8_t record[BLOCK_ADOPTED_BYTES] = {BLOCK_ADOPTED};
+    struct wal *wal = (struct wal *)node_wal(node);
+    struct verify_report report;
+
+    node_want_checkpoint(node);
+    settle();
+    /* The block bypasses the core, so the next checkpoint lacks it. */
+    write_thirds(1);
+    cr_assert_eq(wal_append(wal, thirds.blocks[0].bytes, thirds.blocks[0].len), ERR_OK);
+    cr_assert_eq(wal_append(wal, record, sizeof record), ERR_OK);
+    cr_assert_eq(wal_sync(wal), ERR_OK);
+    count_here();
+    node_want_checkpoint(node);
+    settle();
+    cr_expect_eq(verify_log(disk, &crypto_real, NULL, UINT64_MAX, &report), ERR_CORRUPT);
+    cr_expect_str_eq(report.reason, "the checkpoint lacks blocks from the log before it");
 }

@@ -163,6 +163,47 @@ Test(dedupe, a_retry_gets_UNKNOWN_once_etcd_has_compacted_the_original_revision)
     cr_expect_eq(total(&b, "hits"), 12, "but the caller is counted once");
 }
 
+/* Counts three callers on node a, each in an etcd revision of its own, and retries them
+ * together on node b. Returns the number of etcd requests that b needs. */
+static unsigned retry_three(uint64_t first, bool compact_first)
+{
+    unsigned requests = 0;
+
+    for (uint64_t caller = first; caller < first + 3; caller++) {
+        call_shared(&a, caller, "hits", 1);
+        drain_etcd_requests(&a);
+        if (compact_first && caller == first + 1)
+            cr_assert(store_compact(store, store_revision(store)));
+        responses[caller].status = 0;
+        call_shared(&b, caller, "hits", 1);
+    }
+    while (send_etcd_request(&b))
+        requests++;
+    return requests;
+}
+
+Test(dedupe, a_compacted_revision_affects_neither_other_retries_nor_later_batches)
+{
+    unsigned batched;
+
+    retry_three(3, false); /* Node b also acquires its etcd lease here. */
+    batched = retry_three(6, false);
+    cr_expect_eq(retry_three(9, true), batched + 3, "each revision is read separately");
+    expect_response(9, STATUS_UNKNOWN, 0);
+    expect_response(10, STATUS_FINAL, 18);
+    expect_response(11, STATUS_FINAL, 19);
+    cr_expect_eq(retry_three(12, false), batched);
+}
+
+Test(dedupe, only_a_node_with_peers_has_to_learn_their_read_level)
+{
+    cr_expect(core_knows_members(a.core));
+    core_set_members(a.core, 1, 0);
+    cr_expect_not(core_knows_members(a.core));
+    cr_assert_eq(core_trust(a.core, NULL, 0), ERR_OK);
+    cr_expect(core_knows_members(a.core));
+}
+
 Test(dedupe, a_retry_whose_number_is_lost_does_not_wait_for_replication)
 {
     retry_after_compaction();

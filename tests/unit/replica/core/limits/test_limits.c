@@ -199,6 +199,19 @@ Test(limits, a_grant_does_not_wait_for_a_node_that_is_known_to_be_down)
     cr_expect_eq(response.status, STATUS_PROVISIONAL);
 }
 
+Test(limits, a_state_with_leases_can_be_freed_a_few_items_at_a_time)
+{
+    unsigned steps = 0;
+
+    start_cluster(NODES, 1);
+    for (uint64_t call = 1; call <= 5; call++)
+        cr_assert_eq(acquire_slot(0, call, 5), STATUS_FINAL);
+    while (!core_clear(core_at(0), 4))
+        cr_assert_lt(++steps, 100);
+    cr_expect_gt(steps, 0);
+    cr_expect(core_clear(core_at(1), 100), "one large step frees everything");
+}
+
 Test(limits, a_node_started_while_a_peer_is_down_grants_slots_once_limits_have_been_used)
 {
     start_cluster(NODES, 1);

@@ -506,6 +506,21 @@ Test(notes, capacity_counts_pending_writes_but_not_forgotten_or_expired_notes)
     expect_completed(FIRST, STATUS_FINAL, "red");
 }
 
+Test(notes, a_note_that_won_a_conflict_frees_its_capacity_when_it_expires)
+{
+    struct msg_request winner = make_request(VERB_REMEMBER, "red");
+
+    remember(&b, "blue");
+    now_ms += 5;
+    winner.for_ms = 1000;
+    submit(&a, winner);
+    replicate(&b, &a);
+    advance_and_collect(&a, 999);
+    cr_expect_eq(capacity_of(a.core, CAPACITY_NOTES).keys, 1);
+    advance_and_collect(&a, 1);
+    cr_expect_eq(capacity_of(a.core, CAPACITY_NOTES).keys, 0);
+}
+
 Test(notes, an_idle_node_collects_forgotten_and_expired_notes_in_few_blocks)
 {
     const uint64_t start_ms = now_ms;
