@@ -88,8 +88,10 @@ class Loopback(Cluster):
             for _ in range(5):
                 node.kill()
                 time.sleep(0.3)
-                node.start()
+                offset = len(node.log())
+                node.launch().wait_log("recovered", 20, start=offset)
                 begun = time.monotonic()
+                node.wait_serving()  # This read may wait for the peers too.
                 self.assertEqual(call(node, "count", ["hits", "id=me"]).variables["TALLY_STATUS"], "PROVISIONAL")
                 waits.append(time.monotonic() - begun)
             # A node that waits for its peers until its timeout of one second delays every one of these calls.
