@@ -138,14 +138,14 @@ enum err argument_value(const struct agi_env *env, const char *name,
                         struct agi_text *value)
 {
     const struct agi_text wanted = {name, strlen(name)};
-    size_t count = 0;
+    size_t count;
 
     *value = (struct agi_text){0};
+    count = count_matches(env, name, false, value);
     /* A script's own arguments may differ only in case, so prefer an exact match. */
-    if (!is_count_option(&wanted))
-        count = count_matches(env, name, true, value);
-    if (count == 0)
-        count = count_matches(env, name, false, value);
+    if (count > 1 && !is_count_option(&wanted) &&
+        count_matches(env, name, true, value) == 1)
+        count = 1;
     if (count > 1)
         return ERR_EXISTS;
     return count == 1 ? argument_expand_variable(env, name, value) : ERR_OK;
