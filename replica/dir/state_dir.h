@@ -4,7 +4,7 @@
  *     lock        locked by the master; contains its process id
  *     node.key    the node's key pair (key.h)
  *     restored    STATE_RESTORED: present after a restore
- *     member-levels   the formats that the peers can read (state/member_levels_file.h)
+ *     member-levels   the formats that the peers can read (dir/member_levels_file.h)
  *     nodes, admissions, invitations, etcd/   created by tallyctl cluster (cluster/cluster_state_files.h)
  *     log/        segments and checkpoints (FORMAT.md)
  *     ipc/        sockets (common/ipc/ipc.h)

@@ -1,4 +1,4 @@
-#include "replica/state/member_levels_file.h"
+#include "replica/dir/member_levels_file.h"
 
 #include <string.h>
 #include <unistd.h>

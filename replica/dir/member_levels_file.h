@@ -1,9 +1,9 @@
-/* replica/state/member_levels_file.h: Keeps the members' read levels (core/peer_rules.h)
+/* replica/dir/member_levels_file.h: Keeps the members' read levels (core/peer_rules.h)
  * across restarts, in a file in the state directory, which must be the working
  * directory. The file is only a cache: without it, the node waits for its members to
  * report. */
-#ifndef REPLICA_STATE_MEMBER_LEVELS_FILE_H
-#define REPLICA_STATE_MEMBER_LEVELS_FILE_H
+#ifndef REPLICA_DIR_MEMBER_LEVELS_FILE_H
+#define REPLICA_DIR_MEMBER_LEVELS_FILE_H
 #include "replica/core/peer_rules.h"
 
 /* The file's contents. It consists of bytes only, and any values are valid. */
