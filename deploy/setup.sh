@@ -33,10 +33,12 @@ quick_packages="libcriterion-dev libnanomsg-dev python3 python3-pytest python3-p
 redis_libraries="libatomic1 libjemalloc2 liblzf1"
 php_libraries="libargon2-1 libedit2 libxml2 tzdata"
 sipp_libraries="libgsl27 libpcap0.8 libsctp1"
+# Tests of upgrades build earlier releases, which need libraries that this one does not.
+release_libraries="libinih-dev"
 # Line by line: sanitizers and fuzzers; linters; clients and tools that tests drive; network namespaces and file systems;
 # the browser; chroots and booted machines; the package. Without dbus-x11, Chromium would pull in the system bus and
 # systemd, which add users.
-test_packages="$quick_packages git $redis_libraries $php_libraries $sipp_libraries
+test_packages="$quick_packages git $release_libraries $redis_libraries $php_libraries $sipp_libraries
     clang libclang-rt-dev lld llvm
     clang-format clang-tidy shellcheck python3-flake8 eslint
     python3-hypothesis python3-phonenumbers tmux nng-utils etcd-client openssl curl libjson-validator-perl
