@@ -126,6 +126,23 @@ class Trunks(PbxTest):
         self.use(includes=[BASE_INCLUDE], **MAXIMA)
         self.assertRegex(self.doctor("trunks"), f"^CHANGE .*{FREEPBX_INCLUDE} is not loaded$")
 
+    def test_doctor_does_not_list_the_whole_dialplan_which_would_stall_all_calls(self):
+        self.use("[own]\nexten => s,1,Gosub(tally-trunk,s,1)\n[macro-dialout-trunk-predial-hook]\n"
+                 "exten => s,1,NoOp(${CALLERID(num)})\n same => n,GosubIf(1?own,s,1)", **MAXIMA)
+        self.assertRegex(self.doctor("trunks"), "^ok")
+        self.assertEqual(set(re.findall(r"(?m)^dialplan show ?(.*)", read(self.folder, "asterisk.commands"))),
+                         {"globals", "tally-watch", "tally-trunk", "tally-outbound", "macro-dialout-trunk-predial-hook",
+                          "own"})
+
+    def test_doctor_reports_each_setting_that_limits_nothing(self):
+        invalid = {"TALLY_LIMIT_1": 30, "TALLY_LIMIT_2": "carrier", "TALLY_LIMIT_3": "köln=30", "TALLY_LIMIT_4": "a=x",
+                   "TALLY_LIMIT_OUT_5": "carrier=30", "TALLY_MAX_6": "carrier=30", "TALLY_LIMIT_7": 0}
+        self.use(**invalid, TALLY_LIMIT_8='"a.b_c-1 = 30"', TALLY_LIMIT_9="a:3,of=agi_callerid", TALLY_LIMIT_10="",
+                 TALLY_MAX_11='"30"', TALLY_MAX_12=0)
+        self.assertCountEqual(re.findall(r"(?m)^CHANGE (\w+)", self.doctor("trunks")), invalid)
+        self.use(TALLY_LIMIT_1=30)
+        self.assertEqual(self.doctor("trunks"), "CHANGE TALLY_LIMIT_1=30 is invalid, so it limits nothing")
+
     def test_trunk_that_another_hook_skips_leaves_neither_its_slot_nor_its_group(self):
         self.use("[macro-dialout-trunk-predial-hook]\nexten => s,1,Gosub(tally-trunk,s,1)\n"
                  " same => n,Set(PREDIAL_HOOK_RET=${IF($[${DIAL_TRUNK} = 1]?BYPASS)})\n same => n,LEAVE()",
@@ -300,6 +317,15 @@ class Destinations(PbxTest):
         call.gets_bye()
         self.ami.wait(lambda: not self.pbx.channels(), "the request times out")
         self.assertEqual({record["Channel"] for record in self.pbx.flush_records(call.start)}, {call.channel})
+
+    @pytest.mark.long
+    def test_calls_continue_while_tally_is_frozen(self):
+        self.freeze_node()
+        for name in "limit", "blacklist", "night", "last-agent", "ticket":
+            self.use(DESTINATION=target(name), TALLY_TIMEOUT=1)
+            call = self.call_in("5551").talks_to("201")
+            call.legs[0].hang_up()
+            call.gets_bye()
 
     def test_ticket_is_spoken_and_shown_to_the_agent(self):
         avoid_midnight()

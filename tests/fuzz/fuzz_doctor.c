@@ -28,11 +28,28 @@ static void check_table(char *text, sa_family_t family)
     fclose(table);
 }
 
+static const char *dialplan;
+
+static char *show_context(const char *context)
+{
+    const char *found = strstr(dialplan, context);
+
+    /* The name becomes part of a console command. */
+    assert(context[0] != '\0' && context[strcspn(context, " @\"\r\n")] == '\0');
+    while (found != NULL && found > dialplan && found[-1] != '\n')
+        found--;
+    return strdup(found != NULL ? found : "");
+}
+
 static void check_console(const char *text)
 {
     const struct doctor_dialplan p = doctor_parse_console(text, text, text);
-    const struct doctor_trunks trunks = doctor_parse_trunks(text, text);
+    struct doctor_trunks trunks;
 
+    dialplan = text;
+    trunks = doctor_read_trunks(show_context);
+    assert(doctor_parse_setting(text + strspn(text, " ")) == DOCTOR_SETTING_NONE ||
+           strchr(text, '=') != NULL);
     assert(trunks.has_subroutine || !(trunks.is_hooked || trunks.follows_channels));
     assert(p.has_url ? strstr(text, "TALLY=") != NULL : p.url[0] == '\0');
     for (const char *at = p.url; *at != '\0'; at++)

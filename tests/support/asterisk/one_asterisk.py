@@ -16,10 +16,11 @@ DIRECTORY = os.environ.get("ASTERISK_DIR", "")
 
 def doctor_findings(node, folder, chroot, ami_port, check):
     """Returns the lines of one check of `tallyctl doctor`. A script in `folder` stands in for the installed program
-    asterisk, and reaches the rig's Asterisk."""
+    asterisk, reaches the rig's Asterisk, and appends each console command to the file asterisk.commands."""
     program = os.path.join(folder, "asterisk")
     with open(program, "w", encoding="utf-8") as file:
-        file.write(f'#!/bin/sh\nexec chroot "{chroot}" asterisk -C /srv/rig-{ami_port}/etc/asterisk.conf "$@"\n')
+        file.write(f'#!/bin/sh\necho "$2" >>"$0.commands"\n'
+                   f'exec chroot "{chroot}" asterisk -C /srv/rig-{ami_port}/etc/asterisk.conf "$@"\n')
     os.chmod(program, 0o755)
     done = run(TALLYCTL, "--json", "-c", node.conf, "doctor", check=False,
                env=dict(os.environ, PATH=f"{folder}:{os.environ['PATH']}"))
@@ -75,8 +76,8 @@ class AsteriskTest(ServerTest):
 
     def use(self, dialplan):
         """Restart Asterisk with this dialplan instead of the default, adding the node's port to its AGI URLs.
-        A dialplan that uses ${TALLY} without defining it gets the include file."""
-        if "${TALLY}" in dialplan and "\nTALLY=" not in dialplan:
+        A dialplan that uses ${TALLY} or tally-request without defining TALLY gets the include file."""
+        if ("${TALLY}" in dialplan or "tally-request" in dialplan) and "\nTALLY=" not in dialplan:
             with open(os.path.join(ROOT, "deploy", "asterisk", "extensions_tally.conf"), encoding="utf-8") as file:
                 dialplan += "\n" + file.read().replace(":4573", f":{self.node_.port}")
         self.env["RIG_DIALPLAN"] = os.path.join(self.folder, "extensions.conf")

@@ -43,6 +43,15 @@ static int run_console(const char *command, char **output)
     return doctor_capture(script, command, output);
 }
 
+static char *show_context(const char *context)
+{
+    char command[128], *output;
+
+    snprintf(command, sizeof command, "dialplan show %s", context);
+    run_console(command, &output);
+    return output;
+}
+
 /* Returns the rest of the first line that begins with `prefix`, ignoring indentation, or
  * NULL. */
 static const char *after_prefix(const char *text, const char *prefix)
@@ -190,18 +199,17 @@ static void list_missing(const char *modules, const char *const *names, char *mi
 }
 
 struct doctor_dialplan doctor_parse_console(const char *modules, const char *globals,
-                                            const char *dialplan)
+                                            const char *context)
 {
     const char *url = after_prefix(globals, "TALLY=");
     struct doctor_dialplan p = {
         .has_agi = is_running(modules, "res_agi"),
         .has_url = url != NULL,
-        .has_context = after_prefix(dialplan, "[ Context '" WATCHER_CONTEXT "'") != NULL,
+        .has_context = after_prefix(context, "[ Context '" WATCHER_CONTEXT "'") != NULL,
         .watcher_enabled = after_prefix(globals, "TALLY_WATCHER=yes\n") != NULL};
 
-    for (size_t i = 0;
-         p.has_url && i < sizeof p.url - 1 && strchr("\r\n", url[i]) == NULL; i++)
-        p.url[i] = (char)(url[i] >= ' ' && url[i] <= '~' ? url[i] : '?');
+    if (p.has_url)
+        doctor_copy_line(p.url, sizeof p.url, url);
     list_missing(modules, watcher_modules, p.missing, sizeof p.missing);
     return p;
 }
@@ -222,21 +230,22 @@ static void check_limits(struct doctor *d, const struct doctor_dialplan *p)
         doctor_say(d, "asterisk", NULL, "limit uses the watcher");
 }
 
-static void check_subroutines(struct doctor *d, const char *modules, const char *dialplan)
+static void check_subroutines(struct doctor *d, const char *modules)
 {
-    char missing[128] = "";
+    char missing[128] = "", *context;
 
     list_missing(modules, subroutine_modules, missing, sizeof missing);
-    if (missing[0] != '\0' &&
-        after_prefix(dialplan, "[ Context 'tally-outbound'") != NULL)
+    context = missing[0] != '\0' ? show_context("tally-outbound") : NULL;
+    if (context != NULL && after_prefix(context, "[ Context '") != NULL)
         doctor_say(d, "asterisk", "load them, and add them to modules.conf",
                    "tally-request and tally-outbound need these modules:%s", missing);
+    free(context);
 }
 
 static void check_dialplan(struct doctor *d, const char *modules, const char *globals,
-                           const char *dialplan)
+                           const char *context)
 {
-    const struct doctor_dialplan p = doctor_parse_console(modules, globals, dialplan);
+    const struct doctor_dialplan p = doctor_parse_console(modules, globals, context);
 
     if (!p.has_agi)
         doctor_say(d, "asterisk", "load it, and add it to modules.conf",
@@ -249,8 +258,8 @@ static void check_dialplan(struct doctor *d, const char *modules, const char *gl
     }
     check_url(d, p.url);
     check_limits(d, &p);
-    check_subroutines(d, modules, dialplan);
-    doctor_trunks(d, globals, dialplan);
+    check_subroutines(d, modules);
+    doctor_trunks(d, globals, show_context);
 }
 
 /* Reports how the last limit call of each Asterisk, local or remote, held its slot. */
@@ -277,7 +286,7 @@ static void check_last_limits(struct doctor *d)
 
 void doctor_asterisk(struct doctor *d)
 {
-    char *modules = NULL, *globals = NULL, *dialplan = NULL;
+    char *modules = NULL, *globals = NULL, *context = NULL;
     int code;
 
     check_last_limits(d);
@@ -288,9 +297,9 @@ void doctor_asterisk(struct doctor *d)
     if (code == 0)
         code = run_console("dialplan show globals", &globals);
     if (code == 0)
-        code = run_console("dialplan show", &dialplan);
+        code = run_console("dialplan show " WATCHER_CONTEXT, &context);
     if (code == 0)
-        check_dialplan(d, modules, globals, dialplan);
+        check_dialplan(d, modules, globals, context);
     else if (code == EXIT_TIMED_OUT || code == EXIT_KILLED)
         doctor_say(d, "asterisk", "check Asterisk's log",
                    "its console has not responded within 10 s");
@@ -300,5 +309,5 @@ void doctor_asterisk(struct doctor *d)
             "not checked: it is not running, or this user may not use asterisk -r");
     free(modules);
     free(globals);
-    free(dialplan);
+    free(context);
 }

@@ -2,6 +2,7 @@
 #include <spawn.h>
 #include <stdio.h>
 #include <stdlib.h>
+#include <string.h>
 #include <sys/wait.h>
 #include <unistd.h>
 
@@ -33,4 +34,13 @@ int doctor_capture(const char *script, const char *arg, char **output)
     }
     fclose(file);
     return code;
+}
+
+void doctor_copy_line(char *to, size_t size, const char *line)
+{
+    size_t len = 0;
+
+    for (; len < size - 1 && strchr("\r\n", line[len]) == NULL; len++)
+        to[len] = (char)(line[len] >= ' ' && line[len] <= '~' ? line[len] : '?');
+    to[len] = '\0';
 }

@@ -35,6 +35,8 @@ void doctor_say_problems(struct doctor *d, const char *check, json_t *problems);
 /* Runs a shell script with `arg` as $0. Returns its exit status, or -1. If that is 0,
  * *output is its standard output, which the caller frees; otherwise it is NULL. */
 int doctor_capture(const char *script, const char *arg, char **output);
+/* Copies one line of such output, with "?" for bytes that are not printable. */
+void doctor_copy_line(char *to, size_t size, const char *line);
 
 /* replica/ctl/cmd/doctor/disk.c: the state directory and its disk. */
 void doctor_directory(struct doctor *d);
@@ -60,9 +62,9 @@ struct doctor_dialplan {
         [256]; /* " NAME.so" for each of the watcher's modules that is not running */
 };
 /* Parses the output of the console commands "module show", "dialplan show globals" and
- * "dialplan show". */
+ * "dialplan show tally-watch". */
 struct doctor_dialplan doctor_parse_console(const char *modules, const char *globals,
-                                            const char *dialplan);
+                                            const char *context);
 /* replica/ctl/cmd/doctor/sounds.c: the sounds that scripts play, if Asterisk is on this
  * machine. */
 void doctor_sounds(struct doctor *d);

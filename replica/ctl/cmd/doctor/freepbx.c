@@ -1,15 +1,18 @@
 #include "replica/ctl/cmd/doctor/freepbx.h"
 
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 
+#include "common/text/decimal.h"
+#include "common/text/name.h"
 #include "common/text/phone.h"
 #include "replica/ctl/lib/client/paged_entry_listing.h"
 
 #define HOOK         "macro-dialout-trunk-predial-hook"
 #define FREEPBX_FILE "extensions_tally_freepbx.conf"
 
-enum { CONTEXTS_MAX = 64, CONTEXT_NAME_MAX = 80 };
+enum { CONTEXTS_MAX = 64, CONTEXT_NAME_SIZE = sizeof "macro-" + NAME_MAX_BYTES };
 
 /* ---- the dialplan ---- */
 
@@ -24,49 +27,46 @@ static bool begins_with(const char *text, const char *prefix)
     return strncasecmp(text, prefix, strlen(prefix)) == 0;
 }
 
-/* Returns the first line after the heading of the context `prefix` + name[0..len), or NULL. */
-static const char *find_prefixed(const char *dialplan, const char *prefix,
-                                 const char *name, size_t len)
-{
-    char heading[2 * CONTEXT_NAME_MAX];
-    const char *found;
-
-    if (len == 0 || len > CONTEXT_NAME_MAX)
-        return NULL;
-    snprintf(heading, sizeof heading, "[ Context '%s%.*s'", prefix, (int)len, name);
-    found = strstr(dialplan, heading);
-    return found != NULL ? next_line(found) : NULL;
-}
-
-static const char *find_context(const char *dialplan, const char *name)
-{
-    return find_prefixed(dialplan, "", name, strlen(name));
-}
-
 /* A breadth-first search for the contexts that one context leads to. */
 struct search {
-    const char *dialplan, *context[CONTEXTS_MAX];
+    const char *goal;
+    bool found;
+    char context[CONTEXTS_MAX][CONTEXT_NAME_SIZE];
     size_t count;
 };
 
-static void add_context(struct search *s, const char *context)
+/* Queues the context `prefix` + name[0..len), unless it has been queued before. */
+static void add_context(struct search *s, const char *prefix, const char *name,
+                        size_t len)
 {
+    char context[CONTEXT_NAME_SIZE];
+
+    if (!name_valid(name, len))
+        return;
+    snprintf(context, sizeof context, "%s%.*s", prefix, (int)len, name);
+    s->found = s->found || strcmp(context, s->goal) == 0;
     for (size_t i = 0; i < s->count; i++)
-        if (s->context[i] == context)
+        if (strcmp(s->context[i], context) == 0)
             return;
-    if (context != NULL && s->count < CONTEXTS_MAX)
-        s->context[s->count++] = context;
+    if (s->count < CONTEXTS_MAX)
+        memcpy(s->context[s->count++], context, strlen(context) + 1);
 }
 
-/* Adds the contexts that a line names, as in Gosub(x,s,1), GotoIf(1?x,s,1), Macro(x) or
- * Include => 'x'. */
-static void add_targets(struct search *s, const char *line)
+/* Adds the contexts that an application names, as in Gosub(x,s,1), GotoIf(1?x,s,1), Macro(x)
+ * or MacroIf(1?x). */
+static void add_targets(struct search *s, const char *application)
 {
-    for (const char *at = line; *(at += strcspn(at, "(?:'\n")) != '\0' && *at != '\n';) {
-        const size_t len = strcspn(++at, ",()?:' \n");
+    const bool is_macro =
+        memmem(application, strcspn(application, "\n"), "Macro", strlen("Macro")) != NULL;
 
-        add_context(s, find_prefixed(s->dialplan, "", at, len));
-        add_context(s, find_prefixed(s->dialplan, "macro-", at, len));
+    for (const char *at = application;
+         *(at += strcspn(at, "(?:\n")) != '\0' && *at != '\n';) {
+        const size_t len = strcspn(++at, ",()?: \n");
+
+        if (is_macro)
+            add_context(s, "macro-", at, len);
+        if (at[len] == ',')
+            add_context(s, "", at, len);
     }
 }
 
@@ -80,57 +80,134 @@ static void search_context(struct search *s, const char *line)
 
     for (; *line != '\0' && *line != '\n'; line = next_line(line)) {
         const char *dot = memmem(line, strcspn(line, "\n"), ". ", 2),
-                   *application = dot != NULL ? dot + 2 : "";
+                   *application = dot != NULL ? dot + 2 : "",
+                   *quote = line + strcspn(line, "'\n");
 
+        if (begins_with(line + strspn(line, " "), "Include =>") && *quote == '\'')
+            add_context(s, "", quote + 1, strcspn(quote + 1, "',\n"));
         if (returned && !jumps && line + strspn(line, " 0123456789") == dot)
             continue;
-        add_targets(s, line);
+        add_targets(s, application);
         jumps = jumps || begins_with(application, "Goto");
         returned =
             begins_with(application, "Return(") || begins_with(application, "MacroExit(");
     }
 }
 
-static bool leads_to(const char *dialplan, const char *from, const char *to)
+/* Returns false if the context does not exist. Otherwise searches it, unless `s` is NULL. */
+static bool read_context(doctor_show_context *show, struct doctor_trunks *t,
+                         const char *name, struct search *s)
 {
-    const char *target = find_context(dialplan, to);
-    struct search s = {.dialplan = dialplan};
+    char *output = t->console_failed ? NULL : show(name);
+    const char *heading = output != NULL ? strstr(output, "[ Context '") : NULL;
+    const bool exists = heading != NULL;
 
-    add_context(&s, find_context(dialplan, from));
-    for (size_t i = 0; i < s.count; i++) {
-        if (s.context[i] == target)
-            return true;
-        search_context(&s, s.context[i]);
-    }
-    return false;
+    t->console_failed = output == NULL;
+    if (exists && s != NULL)
+        search_context(s, next_line(heading));
+    free(output);
+    return exists;
 }
 
-static bool has_limit(const char *globals)
+static bool leads_to(doctor_show_context *show, struct doctor_trunks *t, const char *from,
+                     const char *to)
 {
+    struct search s = {.goal = to};
+
+    add_context(&s, "", from, strlen(from));
+    for (size_t i = 0; i < s.count && !s.found; i++)
+        read_context(show, t, s.context[i], &s);
+    return s.found;
+}
+
+struct doctor_trunks doctor_read_trunks(doctor_show_context *show)
+{
+    struct doctor_trunks t = {0};
+
+    t.has_subroutine = read_context(show, &t, "tally-trunk", NULL);
+    if (t.has_subroutine) {
+        t.is_hooked = leads_to(show, &t, HOOK, "tally-trunk");
+        t.follows_channels = leads_to(show, &t, "tally-trunk", "tally-outbound") &&
+                             read_context(show, &t, "tally-outbound", NULL);
+    }
+    return t;
+}
+
+/* ---- the settings ---- */
+
+/* Parses "MAX", or with `named` "NAME=MAX". Options may follow a comma. Like tally-trunk, it
+ * ignores quotes and spaces. */
+static enum doctor_setting parse_value(const char *value, bool named)
+{
+    char text[2 * NAME_MAX_BYTES] = "";
+    const char *max = text;
+    uint64_t slots;
+
+    for (size_t len = 0; strchr(",\r\n", *value) == NULL && len < sizeof text - 1;
+         value++)
+        if (*value != '"' && *value != ' ')
+            text[len++] = *value;
+    if (named) {
+        max += strcspn(text, "=:");
+        if (*max == '\0' || !name_valid(text, (size_t)(max - text)))
+            return DOCTOR_SETTING_INVALID;
+        max++;
+    }
+    if (!decimal_parse(max, strlen(max), INT32_MAX, &slots))
+        return DOCTOR_SETTING_INVALID;
+    return slots > 0 ? DOCTOR_SETTING_LIMIT : DOCTOR_SETTING_NONE;
+}
+
+enum doctor_setting doctor_parse_setting(const char *line)
+{
+    const bool named = begins_with(line, "TALLY_LIMIT_");
+    const char *id, *equals = line + strcspn(line, "=\n");
+    uint64_t trunk;
+
+    if ((!named && !begins_with(line, "TALLY_MAX_")) || *equals != '=' ||
+        strchr("\r\n", equals[1]) != NULL)
+        return DOCTOR_SETTING_NONE;
+    id = line + strlen(named ? "TALLY_LIMIT_" : "TALLY_MAX_");
+    if (!decimal_parse(id, (size_t)(equals - id), INT32_MAX, &trunk))
+        return DOCTOR_SETTING_INVALID;
+    return parse_value(equals + 1, named);
+}
+
+/* Reports each invalid setting. Returns true if a valid one sets a limit. */
+static bool check_settings(struct doctor *d, const char *globals)
+{
+    bool has_limit = false;
+
     for (const char *line = globals; *line != '\0'; line = next_line(line)) {
-        const char *name = line + strspn(line, " "),
-                   *max = memrchr(line, '=', strcspn(line, "\n"));
+        char printable[2 * NAME_MAX_BYTES];
+        enum doctor_setting setting;
 
-        if ((begins_with(name, "TALLY_LIMIT_") || begins_with(name, "TALLY_MAX_")) &&
-            max != NULL && strspn(max, "=\"0 ") < strcspn(max, "\n"))
-            return true;
+        line += strspn(line, " ");
+        setting = doctor_parse_setting(line);
+        has_limit = has_limit || setting == DOCTOR_SETTING_LIMIT;
+        if (setting != DOCTOR_SETTING_INVALID)
+            continue;
+        doctor_copy_line(printable, sizeof printable, line);
+        doctor_say(
+            d, "trunks",
+            "write TALLY_LIMIT_ID=NAME=MAX, as in TALLY_LIMIT_1=carrier=30, and reload the "
+            "dialplan. NAME has letters, digits and ._-. Asterisk keeps a deleted variable "
+            "until it restarts, so give it an empty value instead",
+            "%s is invalid, so it limits nothing", printable);
     }
-    return false;
+    return has_limit;
 }
 
-struct doctor_trunks doctor_parse_trunks(const char *globals, const char *dialplan)
+void doctor_trunks(struct doctor *d, const char *globals, doctor_show_context *show)
 {
-    return (struct doctor_trunks){
-        .has_limit = has_limit(globals),
-        .has_subroutine = find_context(dialplan, "tally-trunk") != NULL,
-        .is_hooked = leads_to(dialplan, HOOK, "tally-trunk"),
-        .follows_channels = leads_to(dialplan, "tally-trunk", "tally-outbound")};
-}
+    const bool has_limit = check_settings(d, globals);
+    const struct doctor_trunks t = doctor_read_trunks(show);
 
-void doctor_trunks(struct doctor *d, const char *globals, const char *dialplan)
-{
-    const struct doctor_trunks t = doctor_parse_trunks(globals, dialplan);
-
+    if (t.console_failed) {
+        doctor_say(d, "trunks", "check Asterisk's log",
+                   "not checked: Asterisk's console has stopped responding");
+        return;
+    }
     if (t.has_subroutine && !t.follows_channels)
         doctor_say(
             d, "trunks",
@@ -138,7 +215,7 @@ void doctor_trunks(struct doctor *d, const char *globals, const char *dialplan)
             " with the current versions, keep "
             "your TALLY= line, and reload the dialplan",
             "an include file is from an older release: a transfer can release the slot of a busy trunk");
-    if (!t.has_limit)
+    if (!has_limit)
         return;
     if (!t.has_subroutine)
         doctor_say(

@@ -4,18 +4,29 @@
 #define REPLICA_CTL_CMD_DOCTOR_FREEPBX_H
 #include "replica/ctl/cmd/doctor/doctor.h"
 
-/* `globals` and `dialplan` are the output of the console commands "dialplan show globals"
- * and "dialplan show". */
-void doctor_trunks(struct doctor *d, const char *globals, const char *dialplan);
+/* Returns the output of the console command "dialplan show CONTEXT", which the caller frees,
+ * or NULL if the console fails. Contexts are read one by one, because no call can advance
+ * while Asterisk lists its dialplan, which on FreePBX has tens of thousands of lines. */
+typedef char *doctor_show_context(const char *context);
+
+/* `globals` is the output of "dialplan show globals". */
+void doctor_trunks(struct doctor *d, const char *globals, doctor_show_context *show);
 void doctor_blacklist(struct doctor *d);
 
 struct doctor_trunks {
-    bool
-        has_limit; /* a TALLY_LIMIT_n or TALLY_MAX_n is set, with a maximum other than 0 */
+    bool console_failed;   /* the other members are then unreliable */
     bool has_subroutine;   /* the context tally-trunk exists */
     bool is_hooked;        /* FreePBX's trunk hook leads to that context */
     bool follows_channels; /* that context leads to tally-outbound, which exists */
 };
-struct doctor_trunks doctor_parse_trunks(const char *globals, const char *dialplan);
+struct doctor_trunks doctor_read_trunks(doctor_show_context *show);
+
+enum doctor_setting {
+    DOCTOR_SETTING_NONE, /* another variable, an empty value, or a maximum of 0 */
+    DOCTOR_SETTING_LIMIT,
+    DOCTOR_SETTING_INVALID,
+};
+/* Checks whether a line VARIABLE=VALUE is a valid TALLY_LIMIT_n or TALLY_MAX_n. */
+enum doctor_setting doctor_parse_setting(const char *line);
 
 #endif
