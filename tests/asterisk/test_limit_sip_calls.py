@@ -8,6 +8,8 @@ import pytest
 
 from support.asterisk.pbx import BASE_INCLUDE, Manager, PbxTest
 from support.harness import alive, eventually
+from support.page import blocks_of
+from support.relay import Relay
 
 LIMIT = "AGI(${TALLY}/limit,t=1)"
 REFUSE = ' same => n,ExecIf($["${TALLY_STATUS}" = "DENIED"]?Hangup(34))\n'
@@ -168,12 +170,41 @@ class Slots(LimitTest):
         call.talks_to("201")
         self.expect_slots()
 
+    def test_trunk_limit_of_the_readme_survives_a_transfer(self):
+        block, = (block.text for block in blocks_of("README.md") if "trunk1=30" in block.text)
+        self.use("[from-internal-custom]\n" + block.replace("=30", "=1"))
+        self.call("0301").talks_to("trunk1").transfer("201")
+        denied = self.call("0302")
+        self.ami.wait(denied.statuses, "Tally responds")
+        self.assertEqual(denied.statuses(), ["DENIED"])
+
+    def test_failover_example_moves_the_slot_to_the_second_trunk(self):
+        block, = (block.text for block in blocks_of("deploy/docs/call-limits.md") if "trunk2=" in block.text)
+        self.use("[from-internal-custom]\n" + re.sub(r"(trunk\d)=\d+", r"\1=1", block))
+        failed_over = self.call("0301")
+        failed_over.rings("trunk1").reject()
+        failed_over.talks_to("trunk2")
+        self.call("0302").talks_to("trunk1")
+        self.assertEqual(self.call("0303").status(), 503)
+        failed_over.hang_up()
+        self.call("0304").talks_to("trunk2")
+        self.expect_slots(trunk1=1, trunk2=1)
+
     def test_outbound_group_with_a_category_is_kept_and_reported(self):
         self.use(OUTBOUND + TRUNK_HOOK, OUTBOUND_GROUP="own@category")
         self.assertEqual(self.ami.get(self.call("65").rings("trunk1").channel, "GROUP_LIST()"), "own@category")
         self.assert_full()
         eventually(lambda: "t: ignored: the slot ends with the caller" in self.node_.ctl("status", check=False).stdout,
                    10, "status warns")
+
+    def test_status_reports_a_load_balancer_that_sends_the_watcher_to_another_node(self):
+        balancer = Relay(self.node_.port, self.node("other", workers=1).start().port)
+        self.addCleanup(balancer.close)
+        self.use(INBOUND)
+        self.ami.cli(f"dialplan set global TALLY agi://127.0.0.1:{balancer.port}")
+        self.call_in("5551").rings("201")
+        eventually(lambda: "not of a load balancer" in self.node_.ctl("status", check=False).stdout, 10, "status warns")
+        self.assertRegex(self.doctor("limits"), "^CHANGE .* used GOSUB$")
 
     def test_reload_that_clears_the_globals_disturbs_no_call(self):
         self.use(TRUNK_HOOK)
@@ -225,6 +256,12 @@ class Failures(LimitTest):
         self.freeze_node()
         call.legs[0].hang_up()
         call.gets_bye()
+
+    def test_monthly_quota_example_dials_while_the_node_is_frozen(self):
+        block, = (block.text for block in blocks_of("deploy/docs/call-limits.md") if "[monthly-out]" in block.text)
+        self.use("[from-internal-custom]\nexten => 0301,1,Goto(monthly-out,${EXTEN},1)\n" + block, TALLY_TIMEOUT=0.5)
+        self.freeze_node()
+        self.call("0301").rings("trunk1")
 
     def test_slot_survives_a_killed_node(self):
         self.use(TRUNK_HOOK)

@@ -1,16 +1,17 @@
 """A TCP relay between two nodes."""
 
 import contextlib
+import itertools
 import socket
 import threading
 import time
 
 
 class Relay:
-    """A TCP relay that keeps what passes, and can be slowed or shut."""
+    """A TCP relay that keeps what passes, and can be slowed or shut. Given several ports, it uses them in turn."""
 
-    def __init__(self, to_port):
-        self.to_port, self.heard = to_port, bytearray()
+    def __init__(self, *to_ports):
+        self._to_ports, self.heard = itertools.cycle(to_ports), bytearray()
         self.listener = socket.create_server(("127.0.0.1", 0))
         self.port = self.listener.getsockname()[1]
         self.pairs = []
@@ -26,7 +27,7 @@ class Relay:
             except OSError:
                 return
             try:
-                server = socket.create_connection(("127.0.0.1", self.to_port), timeout=5)
+                server = socket.create_connection(("127.0.0.1", next(self._to_ports)), timeout=5)
             except OSError:
                 client.close()
                 continue
