@@ -11,18 +11,21 @@ import pytest
 from support.asterisk.carrier import Carrier
 from support.asterisk.office import CHANNELS, Office
 from support.asterisk.pbx import Pbx, PbxTest
+from support.cluster import Cluster
 from support.harness import eventually
+from support.limit_callers import wait_limits
 
 
-class SharedTrunk(PbxTest):
+class TrunkTest(PbxTest):
     def setUp(self):
         super().setUp()
+        self.second_node = self.node_
         self.carrier, self.others = (Carrier(os.path.join(self.folder, name)) for name in ("carrier", "others"))
         self.addCleanup(self.carrier.close)
         self.addCleanup(self.others.close)
 
-    def office(self, pbx, trunk, limit):
-        office = Office(pbx, self.node_, self.folder, self.carrier, self.others, trunk, limit)
+    def office(self, pbx, trunk, limit, node=None):
+        office = Office(pbx, node or self.node_, self.folder, self.carrier, self.others, trunk, limit)
         self.addCleanup(office.close)
         return office
 
@@ -30,27 +33,11 @@ class SharedTrunk(PbxTest):
         other = Pbx(self.release, "systemname = branch office\n")
         self.addCleanup(other.close)
         other.start()
-        return self.office(self.pbx, *first), self.office(other, *second)
+        return self.office(self.pbx, *first), self.office(other, *second, self.second_node)
 
     def expect_idle(self):
         eventually(lambda: self.carrier.counts()[-1] == 0, 30, "the carrier has no dialogs")
         self.expect_slots()
-
-    def test_each_action_holds_one_slot_for_each_of_the_carriers_channels(self):
-        for action, channels in CHANNELS.items():
-            office = self.office(self.pbx, 1, f"carrier={channels}")
-            number = getattr(office, action)()
-            # The node checks all holders before it denies this call.
-            overflow = office.plain_call()
-            self.assertEqual((self.carrier.counts()[-1], self.carrier.find("up", overflow)), (channels, None), action)
-            office.hang_up(overflow)
-            office.hang_up(number)
-            self.expect_idle()
-
-    def test_unrelated_trunks_with_one_id_have_separate_limits(self):
-        for office in self.two_offices((1, "head=1"), (1, "branch=1")):
-            self.assertTrue(self.carrier.find("up", office.plain_call()))
-        self.expect_slots(head=1, branch=1)
 
     def run_random_calls(self, calls, limit):
         def work(office, seed):
@@ -73,10 +60,29 @@ class SharedTrunk(PbxTest):
             done = sum(pool.map(work, offices, (f"{os.environ['TALLY_SEED']}-{side}" for side in "ab")), [])
         self.expect_idle()
         counts = self.carrier.counts()
-        print(f"{len(done)} calls, {len(counts) // 2} dialogs at the carrier, at most {max(counts)} at once "
-              f"({counts.count(max(counts))} times): {dict(collections.Counter(done))}")
+        print(f"seed {os.environ['TALLY_SEED']}, limit {limit}: {len(done)} calls, {len(counts) // 2} dialogs at the "
+              f"carrier, at most {max(counts)} at once ({counts.count(max(counts))} times): "
+              f"{dict(collections.Counter(done))}")
         self.assertEqual(max(counts), limit)
         self.assertNotRegex(self.node_.ctl("status", check=False).stdout, "GOSUB|conflicting|ignored")
+
+
+class SharedTrunk(TrunkTest):
+    def test_each_action_holds_one_slot_for_each_of_the_carriers_channels(self):
+        for action, channels in CHANNELS.items():
+            office = self.office(self.pbx, 1, f"carrier={channels}")
+            number = getattr(office, action)()
+            # The node checks all holders before it denies this call.
+            overflow = office.plain_call()
+            self.assertEqual((self.carrier.counts()[-1], self.carrier.find("up", overflow)), (channels, None), action)
+            office.hang_up(overflow)
+            office.hang_up(number)
+            self.expect_idle()
+
+    def test_unrelated_trunks_with_one_id_have_separate_limits(self):
+        for office in self.two_offices((1, "head=1"), (1, "branch=1")):
+            self.assertTrue(self.carrier.find("up", office.plain_call()))
+        self.expect_slots(head=1, branch=1)
 
     def test_30_random_calls_of_two_asterisks_reach_the_limit_and_never_exceed_it(self):
         self.run_random_calls(30, 4)
@@ -89,3 +95,22 @@ class SharedTrunk(PbxTest):
 @pytest.mark.long
 class SharedTrunkOn16(SharedTrunk):
     release = 16
+
+
+@pytest.mark.long
+class SharedTrunkInCluster(TrunkTest, Cluster):
+    """Each Asterisk uses its own node."""
+
+    def setUp(self):
+        super().setUp()
+        self.node_, self.second_node = members = self.cluster(2)
+        wait_limits(members)
+
+    def test_100_random_calls_reach_the_limit_and_never_exceed_it(self):
+        self.run_random_calls(100, 4)
+
+    def test_status_reports_different_maxima(self):
+        for office in self.two_offices((1, "carrier=30"), (3, "carrier=20")):
+            office.plain_call()
+        eventually(lambda: "maximum of 20, and another at node n1 gives it 30" in
+                   self.second_node.ctl("status", check=False).stdout, 10, "status warns")
