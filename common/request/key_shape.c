@@ -153,6 +153,20 @@ bool key_shape_is_mangled_key(struct slice text)
     return (digits >= 1 && digits <= 3 && groups >= 3) || key_shape_is_mangled(text);
 }
 
+bool key_shape_is_error_value(struct slice text)
+{
+    static const char *const values[] = {
+        "#DIV/0!", "#ERROR!", "#N/A",   "#NAME?", "#NULL!", "#NUM!", "#REF!",   "#VALUE!",
+        "#BEZUG!", "#NV",     "#WERT!", "#ZAHL!", "#N/D",   "#NOM?", "#VALEUR!"};
+
+    if (text.len == 0 || text.at[0] != '#')
+        return false;
+    for (size_t i = 0; i < sizeof values / sizeof *values; i++)
+        if (slice_equals(text, values[i]))
+            return true;
+    return false;
+}
+
 /* Recognizes the patterns of Asterisk (_0900X.), SQL (0900%), shells (0900??) and regular
  * expressions (^0900). A single star at the end is a prefix, and not a pattern. */
 static bool is_pattern(struct slice text)
@@ -244,6 +258,9 @@ const char *key_shape_check(struct slice text)
     if (is_digits(text))
         return NULL;
     text = visible(text, buffer);
+    if (key_shape_is_error_value(text))
+        return "is a spreadsheet's error value: format its column as text, and enter the "
+               "key again";
     if (is_pattern(text))
         return "is a pattern, which cannot be stored: write a prefix, such as 0900*";
     if (is_range(text))
@@ -306,6 +323,17 @@ static bool is_incomplete(struct slice text, const char *number, unsigned countr
            !slice_has_any(text, "+") && !phone_national(number, country, national);
 }
 
+/* `number` is the canonical form of `text`. */
+static enum key_shape shape_of_number(struct slice text, const char *number,
+                                      unsigned country)
+{
+    /* Without + or 00, the first digits need not be a country code. */
+    if ((slice_starts_with(text, "+") || slice_starts_with(text, "00")) &&
+        phone_has_trunk_zero(number))
+        return KEY_SHAPE_TRUNK_PREFIX;
+    return is_incomplete(text, number, country) ? KEY_SHAPE_INCOMPLETE : KEY_SHAPE_NUMBER;
+}
+
 enum key_shape key_shape_of(struct slice text, unsigned country)
 {
     const size_t digits = count_digits(text);
@@ -319,8 +347,7 @@ enum key_shape key_shape_of(struct slice text, unsigned country)
     if (!is_digits(text) && has_two_fields(text))
         return KEY_SHAPE_JOINED;
     if (voter_parse_number(text.at, text.len, country, number) == VOTER_NUMBER_PLAIN)
-        return is_incomplete(text, number, country) ? KEY_SHAPE_INCOMPLETE
-                                                    : KEY_SHAPE_NUMBER;
+        return shape_of_number(text, number, country);
     if (digits < PHONE_DIGITS_MIN && slice_has_any(text, "123456789") &&
         (text.at[0] == '+' || (text.at[0] == '0' && digits >= 3)) &&
         consists_of(text, SLICE_DIGITS PUNCTUATION))
@@ -338,6 +365,8 @@ const char *key_shape_name(enum key_shape shape)
                                                   [KEY_SHAPE_CODE] = "code",
                                                   [KEY_SHAPE_FRAGMENT] = "fragment",
                                                   [KEY_SHAPE_INCOMPLETE] = "incomplete",
+                                                  [KEY_SHAPE_TRUNK_PREFIX] =
+                                                      "trunk_prefix",
                                                   [KEY_SHAPE_JOINED] = "joined",
                                                   [KEY_SHAPE_TEXT] = "text",
                                                   [KEY_SHAPE_WORD] = "word"};

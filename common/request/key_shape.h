@@ -10,13 +10,14 @@ enum { KEY_SHAPE_SIZE = VOTER_KEY_MAX + 1 };
 
 enum key_shape {
     KEY_SHAPE_NUMBER,
-    KEY_SHAPE_PREFIX,     /* 0900* */
-    KEY_SHAPE_CODE,       /* other keys that can be dialed: 201, *98 */
-    KEY_SHAPE_FRAGMENT,   /* the start of a number, without a star: +53, 0900 */
-    KEY_SHAPE_INCOMPLETE, /* a number without its area code or leading 0 */
-    KEY_SHAPE_JOINED,     /* two fields: "0305550101 201" */
-    KEY_SHAPE_TEXT,       /* other text with digits: 555-0100, SIP/201 */
-    KEY_SHAPE_WORD,       /* text without digits */
+    KEY_SHAPE_PREFIX,       /* 0900* */
+    KEY_SHAPE_CODE,         /* other keys that can be dialed: 201, *98 */
+    KEY_SHAPE_FRAGMENT,     /* the start of a number, without a star: +53, 0900 */
+    KEY_SHAPE_INCOMPLETE,   /* a number without its area code or leading 0 */
+    KEY_SHAPE_TRUNK_PREFIX, /* a 0 after a foreign country code: +44 020 7946 0104 */
+    KEY_SHAPE_JOINED,       /* two fields: "0305550101 201" */
+    KEY_SHAPE_TEXT,         /* other text with digits: 555-0100, SIP/201 */
+    KEY_SHAPE_WORD,         /* text without digits */
     KEY_SHAPES
 };
 
@@ -45,9 +46,11 @@ bool key_shape_is_mangled(struct slice text);
  * 301234567.00 and 2,125,550,100. */
 bool key_shape_is_mangled_key(struct slice text);
 extern const char key_shape_mangled_error[];
+/* Returns true for what a spreadsheet saves in place of a failed formula, such as #N/A. */
+bool key_shape_is_error_value(struct slice text);
 
-/* If the text is a pattern, a range or more than one number, returns a static phrase that
- * follows it in an error message. Otherwise returns NULL. */
+/* If the text is a pattern, a range, an error value or more than one number, returns a
+ * static phrase that follows it in an error message. Otherwise returns NULL. */
 const char *key_shape_check(struct slice text);
 /* Names a character in UTF-8 text that looks like a more common one, such as "a no-break
  * space". Returns NULL if there is none. */

@@ -373,6 +373,15 @@ bool phone_national(const char *number, unsigned country,
     return *national != '\0';
 }
 
+bool phone_has_trunk_zero(const char *number)
+{
+    size_t code_len;
+    const struct country *country = country_of(number, &code_len);
+
+    return country != NULL && number[code_len] == '0' &&
+           strcmp(country->trunk_prefix, "0") == 0;
+}
+
 /* Returns true if the digits are a country code and a number whose length is within
  * `tolerance` of that country's. */
 static bool has_country_code(const char *digits, size_t tolerance)

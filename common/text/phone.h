@@ -55,6 +55,9 @@ bool phone_is_plain(const char *text, size_t len, unsigned country);
  * not belong to `country`, or if that form is empty. */
 bool phone_national(const char *number, unsigned country,
                     char national[PHONE_SPELLING_SIZE]);
+/* Returns true if the canonical `number` has its country's trunk prefix 0 after the country
+ * code, as in "+44 020 7946 0104". phone_parse() removes it only for the node's country. */
+bool phone_has_trunk_zero(const char *number);
 /* Returns true if the digits are a country code and a number of that country's length. */
 bool phone_may_be_international(const char *digits);
 /* Returns true if the national numbers of `country` need no leading 0, so that they

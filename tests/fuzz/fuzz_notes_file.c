@@ -45,7 +45,7 @@ static void read_all(const char *name, const char *key, const char *value,
 
 static void plan_all(struct columns_options options, const char *text, size_t size)
 {
-    struct import_source source = {.options = options, .country = size % 2 == 0 ? 1 : 49};
+    struct import_source source = {.options = options};
     char message[LIST_CHECK_MESSAGE_SIZE];
     struct list_check check = {.lines = 0};
     struct plan plan = {.count = 0};
@@ -54,6 +54,7 @@ static void plan_all(struct columns_options options, const char *text, size_t si
 
     if (notes_file_init(&source.rows, "cf", &options, text, size) != NULL)
         return;
+    source.rows.country = size % 2 == 0 ? 1 : 49;
     while (import_line_next(&source, &line))
         if (line.accepted && plan_add_line(&plan, &line, &overridden))
             list_check_add(&check, &source, &line, overridden);

@@ -5,7 +5,8 @@ import {byteLength, nodeTimeMs} from "./api.js";
 import {describeKeys} from "./keys.js";
 
 /**
- * @typedef {{line: number, cells: string[], escaped?: boolean}} Row `escaped`: it has escapes of Tally's export.
+ * @typedef {{line: number, cells: string[], escaped?: boolean, hashed: boolean}} Row `escaped`: it has escapes of
+ *     Tally's export. `hashed`: it starts with # or //.
  * @typedef {{line: number, of?: string, key: string, value: string, endsMs?: number}} ListedNote `key` is as stored.
  * @typedef {import("./keys.js").KeyInfo} KeyInfo
  * @typedef {"encoding" | "separator" | "header" | "key" | "value" | "match" | "list"} Setting
@@ -33,11 +34,13 @@ const DESCRIPTION_TITLE = /^(description|reason|comments?|remarks?|name|beschrei
 const PREFIX_TITLE = /pr[eéä]fi(x|jo|sso)|vorwahl/i;
 const EXPORT_TITLES = ["note", "of", "value", "until"];
 const SAMPLE_ROWS = 20, COLUMNS_MAX = 200;
-const PHONE_KINDS = ["number", "prefix", "incomplete"], NUMERIC_KINDS = [...PHONE_KINDS, "code", "fragment"];
+const PHONE_KINDS = ["number", "prefix", "incomplete", "trunk_prefix"];
+const NUMERIC_KINDS = [...PHONE_KINDS, "code", "fragment"];
 /** @type {Record<string, string>} Why a key of each kind would match no caller. */
 const DOUBTS = {
     fragment: "is only the start of a phone number. End a prefix with *",
     incomplete: "seems to lack its area code or leading 0",
+    trunk_prefix: "has a 0 after its country code, and would match no caller. Remove the 0",
     joined: "is not a phone number, but seems to be two fields",
     text: "is not a phone number or a prefix such as 0900*. Write numbers with + and the country code",
     word: "is not a phone number or a prefix such as 0900*",
@@ -102,7 +105,7 @@ function splitRows(text, separator) {
             continue;
         }
         /** @type {Row} */
-        const row = {line, cells: []};
+        const row = {line, cells: [], hashed: /^(#|\/\/)/.test(text.slice(at, at + 2))};
         do {
             cell.lastIndex = at;
             const [raw, quoted] = cell.exec(text) || [""];
@@ -225,14 +228,16 @@ async function readList(rows, context) {
         (titles.length === 0 && isMostly(key, PHONE_KINDS) && isMostly(column, ["word"]));
 
     result.fallback = column < 0 || isDescription ? "1" : "";
-    const notes = rows.map(({line, cells}) => ({
-        line, cells, of: match === "prefix" ? (cells[key] || "").replace(/[^*]$/, "$&*") : cells[key] || "",
+    const notes = rows.map(({line, cells, hashed}) => ({
+        line, cells, mayBeComment: hashed && key > 0 && cells[0].includes(" "),
+        of: match === "prefix" ? (cells[key] || "").replace(/[^*]$/, "$&*") : cells[key] || "",
         value: cells[column] || choices.fallback || result.fallback}));
     const {info, check} = await describeNotes(notes, context);
 
-    for (const {line, cells, of, value} of notes) {
+    for (const {line, cells, mayBeComment, of, value} of notes) {
         const doubt = match === "exact" && info(of).kind === "fragment" ? "" : DOUBTS[info(of).kind];
         const problem = cells.length > width ? "there are more cells than column titles"
+            : mayBeComment ? "it may be a comment. To import it, put its first cell in quotes"
             : of === "" ? "the key is empty"
             : checkText(of, value) || check(of, value) || (doubt && !choices.textKeys ? `“${of}” ${doubt}` : "");
 

@@ -114,6 +114,7 @@ class NotesImport(Cluster):
             (b"target,extension\n2125550100,201\n", "--key-column", ["--key-column=2"], {"201": "2125550100"}),
             (b"2125550100\n555-0101\n", "line 2.*text", ["--key-column=1"], {"12125550100": "1", "555-0101": "1"}),
             (b"2125550100 201\n", "line 1.*two fields", ["--key-column=1"], {"2125550100201": "1"}),
+            (b"+44 020 7946 0104\n", "line 1.*0 after its country code", ["--key-column=1"], {"4402079460104": "1"}),
             (b"Phone\n5550100\n", "line 2.*area code", ["--key-column=1"], {"5550100": "1"}),
             (b"number,name,visit\n201,a,2001-01-01\n202,b,2099-01-01\n", "line 3.*--expiry-column",
              ["--value-column=name"], {"201": "a", "202": "b"}),
@@ -125,6 +126,53 @@ class NotesImport(Cluster):
                 self.assertRegex(done.stderr.decode(), cause)
                 done = self.load(node, data, "--replace", "--yes", *options)
                 self.assertEqual((done.returncode, self.notes(node)), (0, notes), done.stderr)
+
+    def test_titles_confirm_short_targets_and_the_prefix_of_all_numbers(self):
+        node = self.node(scripts="", node="country = 1").start()
+        for data, notes in ((b"extension,forward\n201,555-0100\n", {"201": "555-0100"}),
+                            (b"prefix,trunk\n+53*,a\n*,b\n", {"+53*": "a", "*": "b"})):
+            with self.subTest(data):
+                done = self.load(node, data, "--replace", "--yes")
+                self.assertEqual((done.returncode, done.stderr, self.notes(node)), (0, b"", notes))
+
+    def test_joined_columns_give_the_number_of_a_caller_or_are_refused(self):
+        node = self.node(scripts="", node="country = 1").start()
+        done = self.load(node, b"212,555-0100\n213,555.0101\n(214),555-0102\n+44,20-7946-0104\n2026-11,201\n"
+                               b"2155550103,2165550104\n", "--key-column", "1,2", "--yes")
+        self.assertEqual(set(self.notes(node)),
+                         {"12125550100", "12135550101", "12145550102", "442079460104", "2026-11201"})
+        self.assertRegex(done.stdout, rb"line 6 is refused: .*two whole numbers")
+        done = self.load(node, b"a,Phone\n21,5550100\n", "--key-column=1,2")
+        self.assertIn(b"seems to lack its area code", done.stderr)
+
+    def test_a_row_that_starts_with_a_hash_is_not_dropped_silently(self):
+        node = self.node(scripts="").start()
+        self.load(node, numbers(3), "--yes")
+        for cell in (b"#ERROR!", b"#N/A", b"#NAME?", b"#DIV/0!"):
+            for data in (cell + b"\n" + numbers(1, 3), b"Phone,Name\n" + cell + b",a\n" + numbers(1, 3)):
+                done = self.load(node, data, "--replace", "--yes")
+                self.assertEqual((done.returncode, len(self.notes(node))), (1, 3), data)
+                self.assertIn(cell + b" is a spreadsheet's error value", done.stdout)
+        done = self.load(node, b'Name,Phone\n#1 Pizza,0305550101\n"#2 Taxi",0305550102\n#to do, later\nLi,0305550103')
+        self.assertEqual(re.findall(rb"line (\d) is skipped", done.stdout), [b"2"])
+        self.assertIn(b"2 to write", done.stdout)
+
+    def test_replace_does_not_exchange_a_list_of_phone_numbers_for_other_keys(self):
+        node = self.node(scripts="", node="country = 49").start()
+        self.load(node, numbers(20), "--yes")
+        before = self.notes(node)
+        with_row_numbers = b"".join(b"%d,%s" % (i + 1, numbers(i, i + 1)) for i in range(20))
+        without_zeros = numbers(1) + numbers(1, 20).replace(b"+49", b"")
+        for data, options in ((with_row_numbers, []), (without_zeros, []), (without_zeros, ["--key-column=1"])):
+            done = self.load(node, data, "--replace", "--yes", *options)
+            self.assertEqual((done.returncode, self.notes(node)), (1, before))
+            self.assertRegex(done.stderr, rb"line [12]: .* would delete (19|20) of them.*forget list --all")
+        for data in (numbers(20, 40), numbers(20, 40) + with_row_numbers, b"+53*\n"):
+            self.assertEqual(self.load(node, data, "--replace", "--yes").returncode, 0, data)
+
+    def test_replace_names_the_cause_if_an_export_has_only_other_names(self):
+        node = self.node(scripts="").start()
+        self.assertIn(b"no note named list", self.load(node, b"note,of,value\nother,201,a\n", "--replace").stderr)
 
     def test_capacity_is_checked_first_and_the_suggested_setting_is_the_lowest_that_fits(self):
         node = self.node(scripts="", log="counters = 100").start()

@@ -131,6 +131,7 @@ bool columns_is_comment(const struct columns *columns, const struct csv_row *row
     if (line.at[0] == ';')
         return columns->separator != ';';
     if (row->line == columns->header_line || first.len < 2 ||
+        key_shape_is_error_value(first) ||
         (line.at[0] != '#' && !slice_starts_with(line, "//")))
         return false;
     /* A short number is a feature code; a long one has been commented out. */
@@ -351,7 +352,8 @@ static void find_titled_header(struct survey *s)
     for (size_t i = 0; i <= HEADINGS_MAX && next_row(s, &lines, &row); i++) {
         const struct slice label = first_text(&row);
 
-        if (has_number(&row) && label.at[label.len - 1] != ':')
+        if ((has_number(&row) && label.at[label.len - 1] != ':') ||
+            key_shape_is_error_value(label))
             return;
         if (has_titles(s, &row, cells_above)) {
             set_header(s, before);
@@ -383,6 +385,8 @@ static void find_untitled_header(struct survey *s)
     struct csv_row row;
 
     for (size_t i = 0; i <= HEADINGS_MAX && next_row(s, &lines, &row); i++) {
+        if (key_shape_is_error_value(first_text(&row)))
+            return;
         if (!slice_has_any(row.raw, SLICE_DIGITS) && keys->with_digit > 0 &&
             keys->last_digitless <= row.line && lines.at < lines.end &&
             (s->header.filled == 0 || row.filled > 1)) {
@@ -673,8 +677,11 @@ static void describe_columns(const struct survey *s)
     out->number_title = keys->title == TITLE_NUMBER && keys->numbers > 0;
     out->numbers = out->number_title || 2 * keys->numbers > keys->filled;
     out->phone_title = column_titles_is_phone(csv_cell(&s->header, out->key));
+    for (size_t i = 0; i < out->joined_count; i++)
+        out->phone_title |= column_titles_is_phone(csv_cell(&s->header, out->joined[i]));
     out->prefix_title =
         out->joined_count == 0 && column_titles_is_prefix(csv_cell(&s->header, out->key));
+    out->value_title = values->title == TITLE_VALUE;
     out->value_names = values->title == TITLE_NAME && out->numbers;
     out->value_optional =
         is_description(values) || out->value_names ||

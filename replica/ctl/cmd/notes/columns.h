@@ -35,8 +35,9 @@ struct columns {
     bool numbers;                   /* most keys are numbers */
     bool number_title;              /* and the header says that they all are */
     bool paths;                     /* most keys look like AstDB's "/family/key" */
-    bool value_paths;               /* most values start with a slash */
-    bool value_names;               /* values are the names that belong to numbers */
+    bool value_title;    /* the header calls the value column a value or a target */
+    bool value_paths;    /* most values start with a slash */
+    bool value_names;    /* values are the names that belong to numbers */
     bool value_optional; /* values are descriptions, so an empty one stands for 1 */
 };
 

@@ -16,6 +16,8 @@
 
 /* Looking up the key of one line is taken to cost as much as listing this many notes. */
 enum { LOOKUP_COST = 100 };
+/* Fewer phone numbers than this say nothing about the kind of keys that a list should have. */
+enum { PHONE_LIST_MIN = 10 };
 
 /* `max` is 0 if the node does not report it. */
 struct key_usage {
@@ -51,7 +53,7 @@ static enum ctl_exit fetch_status(struct import *import)
 
     if (code != CTL_OK)
         return code;
-    import->source.country =
+    import->source.rows.country =
         (unsigned)json_get_number(json_object_get(status, "settings"), "country");
     import->retained = usage_of(json_object_get(status, "retained"));
     json_array_foreach(json_object_get(status, "capacity"), i, capacity)
@@ -142,7 +144,9 @@ static bool check_content(const struct import *import)
     const bool is_empty = import->plan.line_count == 0;
     const char *name = import->name;
 
-    if (is_empty ? import->deletion != IMPORT_KEEP
+    /* An export of other notes has rows, but none with this name. */
+    if (is_empty ? import->deletion != IMPORT_KEEP &&
+                       (rows->columns.rows == 0 || import->report.refused > 0)
                  : import->report.replaces && is_unrelated(&import->plan)) {
         ctl_complain(
             "nothing was changed: the file has %s, so --replace would delete the whole "
@@ -173,6 +177,35 @@ static bool check_keys(const struct import *import)
             "nothing was changed: %s. If the keys are right as they are, confirm them with --key-column %zu",
             message, import->source.rows.columns.key + 1);
     return verdict != LIST_REFUSED;
+}
+
+/* Refuses to replace a list of phone numbers with keys of another kind. That happens when a
+ * feed gains a column or loses its leading zeros, which --key-column does not confirm. */
+static bool check_kind_of_keys(const struct import *import)
+{
+    const struct list_finding *others = &import->check.non_phone;
+    const struct plan *plan = &import->plan;
+    size_t stored = 0, lost = 0;
+
+    if (import->deletion == IMPORT_KEEP || 2 * others->count <= import->check.lines)
+        return true;
+    for (size_t i = 0; i < plan->count; i++) {
+        const struct plan_note *note = &plan->notes[i];
+
+        stored += note->value_len > 0;
+        lost += plan_is_obsolete(note) && note->lossy_of == 0 &&
+                list_check_is_phone(
+                    key_shape_of(plan_key(plan, note), import->source.rows.country));
+    }
+    if (lost < PHONE_LIST_MIN || 2 * lost <= stored)
+        return true;
+    ctl_complain(
+        "nothing was changed: line %u: the key %s, like most in the file, is not a "
+        "complete phone number. The stored keys are, and --replace would delete %zu of them. "
+        "Correct the file, or choose its column with --key-column. If this is intended, "
+        "first run tallyctl forget %s --all",
+        others->line, others->key, lost, import->name);
+    return false;
 }
 
 /* Deletion normally comes last, so that a caller is covered while a number gives way to
@@ -224,7 +257,8 @@ static enum ctl_exit import_text(struct import *import, const char *text, size_t
         return code;
     if (report->replaces && report->refused == import->expired)
         import->deletion = IMPORT_DELETE_LAST;
-    if (!check_content(import) || !check_keys(import) || !check_capacity(import))
+    if (!check_content(import) || !check_keys(import) || !check_kind_of_keys(import) ||
+        !check_capacity(import))
         return CTL_FAILED;
     code = import_apply_notes(import->ctl, report, import->deletion);
     if (code != CTL_OK && report->dry_run)

@@ -10,7 +10,7 @@ static struct voter_text text_of(const struct import_source *source, struct slic
     return (struct voter_text){.at = text.len > 0 ? text.at : NULL,
                                .len = text.len,
                                .from = VOTER_FROM_USER,
-                               .country = source->country};
+                               .country = source->rows.country};
 }
 
 static bool parse_expiry(const struct import_source *source, struct import_line *l)

@@ -9,7 +9,6 @@
 struct import_source {
     struct notes_file rows;
     struct columns_options options;
-    unsigned country; /* the node's country calling code; 0 if unknown */
 };
 
 struct import_line {

@@ -68,7 +68,7 @@ static void print_key(const struct plan *plan, const struct plan_note *note)
 static void print_remark(const struct import_source *source,
                          const struct notes_file_row *row)
 {
-    const enum key_shape shape = key_shape_of(row->of, source->country);
+    const enum key_shape shape = key_shape_of(row->of, source->rows.country);
 
     if (shape == KEY_SHAPE_PREFIX)
         printf("  (line %u is a prefix: recall needs match=prefix)", row->line);

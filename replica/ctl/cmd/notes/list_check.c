@@ -20,16 +20,18 @@ static bool record(struct list_finding *finding, const struct notes_file_row *ro
 static void find_split(struct list_check *check, const struct import_source *source,
                        const struct notes_file_row *row)
 {
-    const size_t key = source->rows.columns.key;
+    const struct columns *columns = &source->rows.columns;
+    const size_t key = columns->key;
 
     for (size_t i = 0; i < row->cells.used; i++) {
         bool key_is_head;
 
-        if (columns_is_key(&source->rows.columns, i))
+        if (columns_is_key(columns, i) || (i == columns->value && columns->value_title))
             continue;
-        key_is_head = key_shape_is_split(row->of, row->cells.cell[i], source->country);
+        key_is_head =
+            key_shape_is_split(row->of, row->cells.cell[i], source->rows.country);
         if (!key_is_head &&
-            !key_shape_is_split(row->cells.cell[i], row->of, source->country))
+            !key_shape_is_split(row->cells.cell[i], row->of, source->rows.country))
             continue;
         if (record(&check->split, row)) {
             check->head = key_is_head ? key : i;
@@ -39,10 +41,16 @@ static void find_split(struct list_check *check, const struct import_source *sou
     }
 }
 
+bool list_check_is_phone(enum key_shape shape)
+{
+    return shape == KEY_SHAPE_NUMBER || shape == KEY_SHAPE_PREFIX;
+}
+
 void list_check_add(struct list_check *check, const struct import_source *source,
                     const struct import_line *line, unsigned overridden)
 {
     const struct notes_file_row *row = &line->row;
+    enum key_shape shape;
 
     check->lines++;
     if (overridden != 0 && record(&check->overriding, row))
@@ -50,7 +58,10 @@ void list_check_add(struct list_check *check, const struct import_source *source
     /* The other formats say which field is the key. */
     if (source->rows.format != NOTES_FILE_LIST || row->of.len == 0)
         return;
-    record(&check->shape[key_shape_of(row->of, source->country)], row);
+    shape = key_shape_of(row->of, source->rows.country);
+    record(&check->shape[shape], row);
+    if (!list_check_is_phone(shape))
+        record(&check->non_phone, row);
     if (row->of.at[row->of.len - 1] != '*')
         record(&check->starless, row);
     find_split(check, source, row);
@@ -105,6 +116,10 @@ static bool find_misreading(const struct list_check *check,
     if (shape[KEY_SHAPE_JOINED].count > 0)
         return explain(message, &shape[KEY_SHAPE_JOINED],
                        "seems to be two fields: separate them with a comma");
+    if (shape[KEY_SHAPE_TRUNK_PREFIX].count > 0)
+        return explain(message, &shape[KEY_SHAPE_TRUNK_PREFIX],
+                       "has a 0 after its country code, and would match no caller: "
+                       "remove the 0");
     if (columns->prefix_title && is_majority(check, &check->starless))
         return explain_prefix(message, &check->starless);
     if (fragment->count > 0 && (has_phones || fragment->key[0] == '+'))

@@ -4,6 +4,7 @@
 #include <string.h>
 #include <strings.h>
 
+#include "common/request/key.h"
 #include "common/request/key_shape.h"
 #include "common/text/name.h"
 #include "common/text/utf8.h"
@@ -207,7 +208,8 @@ static void check_among_numbers(const struct notes_file *r, struct notes_file_ro
     const struct slice key = row->of;
 
     if (!r->columns.numbers || r->any_key || key_shape_is_number(key) ||
-        key.at[key.len - 1] == '>' || key_shape_check(key) != NULL)
+        slice_equals(key, "*") || key.at[key.len - 1] == '>' ||
+        key_shape_check(key) != NULL)
         return;
     if (r->columns.number_title &&
         (slice_equals(key, "dest") || slice_equals(key, "blocked")))
@@ -228,14 +230,40 @@ static void append_to_key(struct notes_file_row *row, struct slice text)
     row->key[row->of.len] = '\0';
 }
 
-static void join_key(const struct columns *columns, struct notes_file_row *row)
+/* Sets the key to its cells, with `glue` between them. The result fits, because the row
+ * has a separator between any two cells. */
+static void join_cells(const struct columns *columns, struct notes_file_row *row,
+                       struct slice glue)
 {
+    row->of = key_shape_clean(csv_cell(&row->cells, columns->key), row->key);
+    for (size_t i = 0; i < columns->joined_count; i++) {
+        append_to_key(row, glue);
+        append_to_key(row, csv_cell(&row->cells, columns->joined[i]));
+    }
+}
+
+static void join_key(const struct notes_file *r, struct notes_file_row *row)
+{
+    const struct columns *columns = &r->columns;
+    size_t phones = key_shape_is_phone(row->of);
+    bool complete = row->of.len > 0;
+
     for (size_t i = 0; i < columns->joined_count; i++) {
         const struct slice part = csv_cell(&row->cells, columns->joined[i]);
 
-        if (part.len == 0 || row->of.len == 0)
-            row->error = "a part of the key is missing";
-        append_to_key(row, part);
+        complete = complete && part.len > 0;
+        phones += key_shape_is_phone(part);
+    }
+    join_cells(columns, row, empty);
+    if (!complete) {
+        row->error = "a part of the key is missing";
+    } else if (phones > 1) {
+        row->error = "the key would join two whole numbers: import one column at a time";
+    } else if (!key_is_phone(row->of.at, row->of.len, r->country)) {
+        /* To the node, 212-555-0100 is a phone number, but 212555-0100 is text. */
+        join_cells(columns, row, (struct slice){"-", 1});
+        if (!key_is_phone(row->of.at, row->of.len, r->country))
+            join_cells(columns, row, empty);
     }
 }
 
@@ -245,10 +273,11 @@ static void parse_list_row(const struct notes_file *r, struct notes_file_row *ro
     if (row->value.len == 0 && (r->columns.value == COLUMNS_NONE ||
                                 r->columns.value_optional || row->cells.count == 1))
         row->value = one;
-    if (r->columns.key == 0 && !row->cells.quoted[0])
+    if (r->columns.key == 0 && r->columns.joined_count == 0 && !row->cells.quoted[0])
         strip_comment(row);
     row->of = key_shape_clean(row->of, row->key);
-    join_key(&r->columns, row);
+    if (r->columns.joined_count > 0)
+        join_key(r, row);
     if (row->of.len == 0)
         row->error = "there is no key";
     else if (row->error == NULL)
@@ -346,6 +375,13 @@ static void validate_row(const struct notes_file *r, struct notes_file_row *row)
         row->warning = find_warning(r, row);
 }
 
+/* Returns true for a comment that is also a valid row, such as "#1 Pizza,0305550101". */
+static bool may_be_data(const struct columns *columns, const struct csv_row *cells)
+{
+    return columns->key != 0 && cells->line >= columns->data_line &&
+           key_shape_is_number(csv_cell(cells, columns->key));
+}
+
 static bool read_row(struct notes_file *r, struct notes_file_row *row)
 {
     struct csv_row *cells = &row->cells;
@@ -362,10 +398,15 @@ static bool read_row(struct notes_file *r, struct notes_file_row *row)
     do {
         if (!csv_next(&r->lines, r->columns.separator, cells))
             return false;
-    } while (cells->line == r->columns.header_line ||
-             columns_is_comment(&r->columns, cells));
+    } while (
+        cells->line == r->columns.header_line ||
+        (columns_is_comment(&r->columns, cells) && !may_be_data(&r->columns, cells)));
     row->line = cells->line;
-    parse_table_row(r, row);
+    if (columns_is_comment(&r->columns, cells))
+        row->skipped =
+            "it looks like a comment: to import it, put its first cell in quotes";
+    else
+        parse_table_row(r, row);
     return true;
 }
 

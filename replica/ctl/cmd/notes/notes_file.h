@@ -29,6 +29,7 @@ struct notes_file {
     struct columns columns; /* all zero for "database show" */
     bool any_key;           /* --key-column was given, so keys need not look alike */
     bool prefixes;          /* --prefixes was given, so each key gets a star */
+    unsigned country;       /* the node's; the caller sets it after notes_file_init() */
     /* "database show": one more than lines.footers at the last entry; 0 before the first */
     unsigned listing;
     char error[COLUMNS_ERROR_SIZE];

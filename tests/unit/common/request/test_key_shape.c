@@ -23,6 +23,17 @@ Test(key_shape, only_the_parts_of_one_number_are_taken_for_a_split)
     cr_expect_not(key_shape_is_split(text("2001"), text("123456"), 1));
 }
 
+Test(key_shape, a_trunk_prefix_after_a_foreign_country_code_is_recognized)
+{
+    cr_expect_eq(key_shape_of(text("+44 020 7946 0104"), 49), KEY_SHAPE_TRUNK_PREFIX);
+    cr_expect_eq(key_shape_of(text("0044 020 7946 0104"), 0), KEY_SHAPE_TRUNK_PREFIX);
+    cr_expect_eq(key_shape_of(text("+44 020 7946 0104"), 44), KEY_SHAPE_NUMBER);
+    cr_expect_eq(key_shape_of(text("+44 (0)20 7946 0104"), 49), KEY_SHAPE_NUMBER);
+    cr_expect_eq(key_shape_of(text("+39 06 5550 0101"), 49), KEY_SHAPE_NUMBER);
+    /* Without a country, this may be a national number of North America. */
+    cr_expect_eq(key_shape_of(text("4405550100"), 0), KEY_SHAPE_NUMBER);
+}
+
 Test(key_shape, spaces_within_a_number_are_not_taken_for_separators)
 {
     cr_expect_eq(key_shape_of(text("1 2125550100"), 1), KEY_SHAPE_NUMBER);
