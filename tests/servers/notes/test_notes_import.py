@@ -4,6 +4,7 @@ import json
 import os
 import pty
 import re
+import select
 import signal
 import subprocess
 import time
@@ -173,6 +174,33 @@ class NotesImport(Cluster):
     def test_replace_names_the_cause_if_an_export_has_only_other_names(self):
         node = self.node(scripts="").start()
         self.assertIn(b"no note named list", self.load(node, b"note,of,value\nother,201,a\n", "--replace").stderr)
+
+    def test_an_interrupted_deletion_shows_progress_and_says_how_to_complete_it(self):
+        node = self.node(scripts="").start()
+        self.load(node, numbers(50000), "--yes")
+        end = self.log_end(node)
+        terminal, stderr = pty.openpty()
+        self.addCleanup(os.close, terminal)
+        with subprocess.Popen([os.path.join(node.programs, "tallyctl"), "-d", node.state, "forget", "list", "--all",
+                               "--yes"], stdout=subprocess.PIPE, stderr=stderr) as process:
+            os.close(stderr)
+
+            def step_until(condition):
+                """Runs the command in short steps, so that it does not finish, and leaves it stopped."""
+                process.send_signal(signal.SIGSTOP)
+                while not condition():
+                    process.send_signal(signal.SIGCONT)
+                    time.sleep(0.002)
+                    process.send_signal(signal.SIGSTOP)
+            step_until(lambda: self.log_end(node) > end or process.poll() is not None)
+            time.sleep(1.1)  # Progress is shown after a second.
+            step_until(lambda: select.select([terminal], [], [], 0.02)[0])
+            process.send_signal(signal.SIGINT)
+            process.send_signal(signal.SIGCONT)
+            deleted = int(process.stdout.read().split()[0])
+        self.assertEqual(process.returncode, 1)
+        self.assertRegex(os.read(terminal, 4096), rb"delete: \d+ notes.*run the same command again")
+        self.assertEqual(node.ctl("forget", "list", "--all", "--yes").stdout, f"{50000 - deleted} notes forgotten.\n")
 
     def test_capacity_is_checked_first_and_the_suggested_setting_is_the_lowest_that_fits(self):
         node = self.node(scripts="", log="counters = 100").start()

@@ -9,6 +9,7 @@
 #include "common/request/refusal.h"
 #include "replica/ctl/lib/client/batch.h"
 #include "replica/ctl/lib/client/paged_entry_listing.h"
+#include "replica/ctl/lib/history/progress.h"
 #include "replica/ctl/lib/interrupt.h"
 
 enum { BATCH_SIZE = MSG_ITEMS_MAX };
@@ -22,6 +23,7 @@ struct forget_state {
     char (*of)[OF_MAX_BYTES];
     /* `total` is the number of notes deleted so far, or found in a dry run */
     size_t count, total;
+    struct progress progress;
     enum ctl_exit code;
 };
 
@@ -39,6 +41,7 @@ static void flush_batch(struct forget_state *f)
             const struct ctl_batch_item *item = &f->items[i];
             char cause[REFUSAL_TEXT_SIZE];
 
+            progress_end(&f->progress);
             ctl_complain(
                 "not all %s: %s",
                 f->is_quota ? "keys were reset" : "notes were forgotten",
@@ -63,6 +66,7 @@ static bool add_note(void *arg, const json_t *note)
             return true;
         snprintf(f->last_of, sizeof f->last_of, ":%s", of);
     }
+    progress_advance(&f->progress, 1);
     if (f->dry_run) {
         f->total++;
         return !interrupt_seen();
@@ -84,10 +88,15 @@ static enum ctl_exit forget_notes(struct ctl *ctl, struct forget_state *f)
     enum ctl_exit code;
 
     interrupt_catch();
+    f->progress = progress_begin(f->dry_run ? "preview" : "delete", 0);
+    f->progress.unit = f->is_quota ? "quota keys" : "notes";
     code = listing_each(ctl, f->is_quota ? "limits" : "notes", f->name, add_note, f);
     flush_batch(f);
+    progress_end(&f->progress);
     if (code == CTL_OK)
         code = f->code;
+    if (code == CTL_OK && interrupt_seen())
+        code = CTL_FAILED;
     if (code == CTL_OK && f->total == 0) {
         ctl_complain("nothing is stored as %s", f->name);
         return CTL_FAILED;
@@ -101,7 +110,12 @@ static enum ctl_exit forget_notes(struct ctl *ctl, struct forget_state *f)
         printf("%zu notes %s.\n", f->total, f->dry_run ? "to forget" : "forgotten");
     if (f->dry_run && !ctl->json)
         puts("Nothing was changed yet: run the same command with --yes.");
-    return code == CTL_OK && interrupt_seen() ? CTL_FAILED : code;
+    if (code != CTL_OK)
+        ctl_complain("%s",
+                     f->dry_run
+                         ? "the preview is incomplete"
+                         : "stopped early: run the same command again to complete it");
+    return code;
 }
 
 static enum ctl_exit forget_all(struct ctl *ctl, const char *name, bool is_quota)
