@@ -88,6 +88,18 @@ static void check_disk(struct verdict *v, const json_t *status,
                 free_text);
 }
 
+static void check_reload(struct verdict *v, const json_t *status)
+{
+    if (json_get_true(json_object_get(status, "settings"), "refused"))
+        add_problem(
+            v, VERDICT_ATTENTION,
+            "the last reload changed nothing: tallyd could not apply the current "
+            "tally.conf\n"
+            "run tallyctl config check, which reports errors and addresses that "
+            "this machine does not have. If it finds none, check tallyd's log for "
+            "the cause. Then run: systemctl reload tally");
+}
+
 static void check_settings(struct verdict *v, const json_t *status)
 {
     const json_t *settings = json_object_get(status, "settings");
@@ -102,14 +114,7 @@ static void check_settings(struct verdict *v, const json_t *status)
                     "raise counters in section [log] of tally.conf, and run: systemctl "
                     "reload tally",
                     counters, max);
-    if (json_get_true(settings, "refused"))
-        add_problem(
-            v, VERDICT_ATTENTION,
-            "the last reload changed nothing: tallyd could not apply the current "
-            "tally.conf\n"
-            "run tallyctl config check, which reports errors and addresses that "
-            "this machine does not have. If it finds none, check tallyd's log for "
-            "the cause. Then run: systemctl reload tally");
+    check_reload(v, status);
 }
 
 /* Warns if new notes or quota keys are refused for lack of capacity. */
@@ -785,6 +790,14 @@ json_t *verdict_of_listeners(const json_t *status, uint64_t now_ms)
 
     check_programs_socket(&v, status);
     check_listeners(&v, status, now_ms);
+    return v.attention;
+}
+
+json_t *verdict_of_reload(const json_t *status)
+{
+    struct verdict v = {.attention = json_array()};
+
+    check_reload(&v, status);
     return v.attention;
 }
 

@@ -31,6 +31,8 @@ enum verdict_word verdict_of(const json_t *status, const json_t *peers,
 json_t *verdict_of_keys(const json_t *status, const json_t *peers);
 /* Returns only the problems of optional listeners and certificates, like verdict_of_keys(). */
 json_t *verdict_of_listeners(const json_t *status, uint64_t now_ms);
+/* Returns only the problem of a reload that has failed, like verdict_of_keys(). */
+json_t *verdict_of_reload(const json_t *status);
 /* Are blocks of this peer's refused, as an answer to peers says? It sends them again every few seconds for as long as it is
  * so: what was long ago is over. */
 bool verdict_refuses(const json_t *peer);

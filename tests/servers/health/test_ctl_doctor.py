@@ -7,7 +7,7 @@ import subprocess
 import unittest
 
 from support.cluster import Cluster
-from support.harness import TALLYCTL, eventually, run
+from support.harness import TALLYCTL, TALLYD, eventually, run
 from support.state_files import snapshot
 
 
@@ -71,6 +71,23 @@ class Doctor(Cluster):
         self.assertEqual(os.listdir(node.state), [])
         os.mkdir(os.path.join(node.state, "other"))
         self.assertIn("not a state directory", run(TALLYCTL, "-c", node.conf, "doctor", check=False).stderr)
+
+    def test_a_busy_port_of_an_optional_listener_is_reported_before_the_first_start(self):
+        with socket.create_server(("127.0.0.1", 0)) as other:
+            node = self.node(scripts="")
+            for section in ("web", "metrics", "api"):
+                node.write_conf(scripts=f"[{section}]\nlisten = 127.0.0.1:{other.getsockname()[1]}\n")
+                self.assertChange(self.lines(node)["port"], rf"^\[{section}\]: .* in use by", f"[{section}]")
+
+    def test_a_failed_reload_is_reported_until_one_succeeds(self):
+        node = self.node(scripts="").start()
+        with socket.create_server(("127.0.0.1", 0)) as other:
+            node.write_conf(scripts=f"[web]\nlisten = 127.0.0.1:{other.getsockname()[1]}\n")
+            self.assertEqual(run(TALLYD, "-c", node.conf, "-r", check=False).returncode, 1)
+            lines = eventually(lambda: self.lines(node).get("reload"), what="doctor reports the reload")
+        self.assertChange(lines, "the last reload changed nothing", "systemctl reload tally")
+        run(TALLYD, "-c", node.conf, "-r")
+        eventually(lambda: "reload" not in self.lines(node), what="the report is gone")
 
     def test_a_configuration_is_found_from_where_the_admin_stands(self):
         node = self.node(scripts="")

@@ -141,13 +141,20 @@ static void check_keys(struct doctor *d)
     json_decref(peers);
 }
 
+/* Reports a failed reload, after which revoked tokens still work. */
+static void check_reload(struct doctor *d)
+{
+    if (d->status != NULL)
+        doctor_say_problems(d, "reload", verdict_of_reload(d->status));
+}
+
 static void examine(struct doctor *d)
 {
     static void (*const checks[])(struct doctor * d) = {
         check_serving,      doctor_directory,    doctor_key,         doctor_room,
         doctor_sync,        doctor_clock,        doctor_descriptors, doctor_ports,
         doctor_protections, check_counter_limit, check_keys,         doctor_etcd,
-        doctor_asterisk,    doctor_sounds,       doctor_listeners};
+        doctor_asterisk,    doctor_sounds,       doctor_listeners,   check_reload};
 
     if (d->state == DOCTOR_STATE_EXISTS)
         processes_look(&d->processes);

@@ -111,8 +111,9 @@ static void see_port(struct doctor *d, const char *what, const char *text,
                    text);
 }
 
-/* Of a node that does not: could it? */
-static void try_port(struct doctor *d, const struct conf_listen *place)
+/* Checks that a stopped node could listen at `place`. `what` names the listener. */
+static void try_port(struct doctor *d, const char *what, const struct conf_listen *place,
+                     const char *busy_remedy)
 {
     char program[TCP_PROGRAM_SIZE];
     int on = 1;
@@ -123,17 +124,28 @@ static void try_port(struct doctor *d, const struct conf_listen *place)
     setsockopt(fd, SOL_SOCKET, SO_REUSEADDR, &on, sizeof on);
     if (bind(fd, (const struct sockaddr *)&place->addr, place->len) == 0 &&
         listen(fd, 1) == 0)
-        doctor_say(d, "port", NULL, "FastAGI: %s is free", place->text);
+        doctor_say(d, "port", NULL, "%s: %s is free", what, place->text);
     else if (errno == EADDRINUSE)
         doctor_say(
-            d, "port", port_remedy,
-            "FastAGI: %s is in use by %s, and this node is not running", place->text,
+            d, "port", busy_remedy,
+            "%s: %s is in use by %s, and this node is not running", what, place->text,
             tcp_listener_program(&place->addr, program) ? program : "another program");
     else
         doctor_say(d, "port",
-                   "correct listen in [fastagi], or assign the address to this machine",
-                   "FastAGI: cannot listen on %s: %s", place->text, strerror(errno));
+                   "correct listen in tally.conf, or assign the address to this machine",
+                   "%s: cannot listen on %s: %s", what, place->text, strerror(errno));
     close(fd);
+}
+
+/* A running node reports these listeners itself: see doctor_listeners(). */
+static void try_optional_port(struct doctor *d, const char *section,
+                              const struct conf_listen *place)
+{
+    char remedy[64];
+
+    snprintf(remedy, sizeof remedy, "give Tally another port with listen in %s", section);
+    if (place->len > 0)
+        try_port(d, section, place, remedy);
 }
 
 /* peer-listen may name a host, so any address with its port counts. */
@@ -174,7 +186,12 @@ void doctor_ports(struct doctor *d)
             see_port(d, "FastAGI", conf->listen[i].text, &conf->listen[i].addr);
         else if (!running &&
                  (conf->listen[i].line > 0 || i == 0)) /* ::1 may not be here */
-            try_port(d, &conf->listen[i]);
+            try_port(d, "FastAGI", &conf->listen[i], port_remedy);
+    if (!running) {
+        try_optional_port(d, "[web]", &conf->web.listen);
+        try_optional_port(d, "[metrics]", &conf->metrics.listen);
+        try_optional_port(d, "[api]", &conf->api.listen);
+    }
     if (running && conf->peer_listen[0] != '\0')
         see_peer_port(d, conf->peer_listen);
 }
