@@ -42,6 +42,29 @@ static void warn_if_unknown(struct ctl_node *node, const char *name, bool voters
                      lookup.suggestion, has_suggestion ? "?" : "");
 }
 
+/* The script vote counts NAME-1, NAME-2 and so on, and closing NAME does not stop those.
+ * Returns true, after a warning, if there is such a counter. */
+static bool warn_if_prefix(struct ctl_node *node, const char *name)
+{
+    const char *first;
+    json_t *response;
+
+    if (ctl_node_try_request(
+            node, json_pack("{s:s, s:s+}", "do", "counters", "prefix", name, "-"),
+            CTL_TIMEOUT_MS, &response) != ERR_OK)
+        return false;
+    first = json_get_text(json_array_get(json_object_get(response, "counters"), 0),
+                          "name", NULL);
+    if (first != NULL)
+        ctl_complain(
+            "this node has no votes and no counter named %s. Counters such as %s "
+            "continue, unless their calls have vote=%s: give the name in vote=, "
+            "or run tallyctl close --all with the name of each counter",
+            name, first, name);
+    json_decref(response);
+    return first != NULL;
+}
+
 static enum ctl_exit close_vote(struct ctl *ctl, const char *name)
 {
     const bool all = ctl->cmdline->option[CTL_OPT_ALL] != NULL;
@@ -70,7 +93,8 @@ static enum ctl_exit close_vote(struct ctl *ctl, const char *name)
     else if (kinds > 0)
         name_kind_warn(name, strlen(name), "close", NAME_VOTE | NAME_COUNTER,
                        (unsigned)kinds);
-    else if (json_get_true(response, "changed"))
+    else if ((kinds < 0 || !warn_if_prefix(&ctl->node, name)) &&
+             json_get_true(response, "changed"))
         warn_if_unknown(&ctl->node, name,
                         json_object_get(response, "has_voters") != NULL);
     json_decref(response);

@@ -162,6 +162,12 @@ class Close(ServerTest):
         self.assertEqual(self.vote(node, 3), "DENIED")
         self.assertEqual(node.ctl("close", "election").stderr, "", "it is known by now")
 
+    def test_the_common_prefix_of_candidates_is_reported_every_time_with_the_way_to_stop_them(self):
+        node = self.node(scripts="").start()
+        node.ctl("count", "tv-1")
+        for options in ((), (), ("--all",)):
+            self.assertRegex(node.ctl("close", "tv", *options).stderr, "such as tv-1.*tallyctl close --all")
+
     def test_an_unknown_name_is_also_reported_if_the_node_is_an_older_release(self):
         node = self.node(scripts="")
         node.programs = programs_of(WITH_VOTES)
