@@ -1,5 +1,7 @@
 #include "common/request/name_kind.h"
 
+#include <assert.h>
+
 #include "common/request/warning.h"
 
 static const struct {
@@ -33,4 +35,29 @@ void name_kind_warn(const char *name, size_t len, const char *operation, unsigne
                        kinds[i].noun, operation, kinds[i].advice);
         return;
     }
+}
+
+/* Returns the dialplan's spelling of the first period in a nonempty set. */
+static const char *period_text(unsigned periods)
+{
+    static const char *const texts[] = {"no period", "per=hour",  "per=day",
+                                        "per=week",  "per=month", "for="};
+    size_t i = 0;
+
+    static_assert((1U << sizeof texts / sizeof *texts) - 1 == NAME_PERIOD_ANY,
+                  "one text for each flag");
+    while ((periods & 1U << i) == 0)
+        i++;
+    return texts[i];
+}
+
+void name_period_warn(const char *name, size_t len, const char *operation,
+                      unsigned wanted, unsigned found)
+{
+    if (wanted == 0 || (found & NAME_PERIOD_ANY) == 0 || (found & wanted) != 0)
+        return;
+    warning_report(
+        WARNING_CONFLICTING, name, len,
+        "the quota is counted with %s, but not with %s as in this '%s': each period has its own total, so give the period of the counts",
+        period_text(found), period_text(wanted), operation);
 }

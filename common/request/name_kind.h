@@ -4,6 +4,8 @@
 #define COMMON_REQUEST_NAME_KIND_H
 #include <stddef.h>
 
+#include "common/base/calendar.h"
+
 /* Bit flags, which are part of the control protocol. "Keyed" means with of=KEY. */
 enum name_kind {
     NAME_COUNTER = 1,
@@ -26,5 +28,19 @@ enum name_kind {
  * the kinds `wanted`, to which `operation` applies. */
 void name_kind_warn(const char *name, size_t len, const char *operation, unsigned wanted,
                     unsigned found);
+
+/* The kinds of period of a quota, as bit flags that are part of the control protocol.
+ * All durations are one kind, because a countdown gives another one every time. */
+enum name_period {
+    NAME_PERIOD_NONE = 1,     /* neither for= nor per= */
+    NAME_PERIOD_CALENDAR = 2, /* per=: shifted left by an enum calendar_unit */
+    NAME_PERIOD_DURATION = NAME_PERIOD_CALENDAR << CALENDAR_UNITS,
+    NAME_PERIOD_ANY = 2 * NAME_PERIOD_DURATION - 1,
+};
+
+/* Raises a warning if a quota is counted in the periods `found`, but not in the period
+ * `wanted` that `operation` gives. Does nothing if either is 0. */
+void name_period_warn(const char *name, size_t len, const char *operation,
+                      unsigned wanted, unsigned found);
 
 #endif

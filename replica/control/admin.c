@@ -63,8 +63,10 @@ static json_t *do_kinds(const struct control_view *view, const json_t *json)
 
     if (name == NULL || !name_valid(name, strlen(name)))
         return control_error("expected a name: 1 to 64 letters, digits and ._-");
-    return json_pack("{s:i}", "kinds",
-                     (int)core_name_kinds(view->core, name, (uint8_t)strlen(name)));
+    return json_pack("{s:i, s:i}", "kinds",
+                     (int)core_name_kinds(view->core, name, (uint8_t)strlen(name)),
+                     "periods",
+                     (int)core_name_periods(view->core, name, (uint8_t)strlen(name)));
 }
 
 static json_t *do_checkpoint(const struct control_view *view, const json_t *json)

@@ -9,8 +9,12 @@
  * does not scan the state, so it may miss a small vote among large ones. */
 unsigned core_name_kinds(const struct core *core, const char *name, uint8_t len);
 
+/* Returns the set of periods (enum name_period) in which the quota `name` is counted. */
+unsigned core_name_periods(const struct core *core, const char *name, uint8_t len);
+
 /* Raises a warning if the request reads or removes one kind, and its name is in use only
- * as others. Call it before the request is served. */
+ * as others, or if it reads a period in which the quota is not counted. Call it before the
+ * request is served. */
 void core_check_name_kind(const struct core *core, const struct msg_request *request);
 
 #endif

@@ -68,6 +68,21 @@ unsigned core_name_kinds(const struct core *core, const char *name, uint8_t len)
     return kinds;
 }
 
+unsigned core_name_periods(const struct core *core, const char *name, uint8_t len)
+{
+    const struct quota_name *quota = quota_index_find_name(quotas_index(core), name, len);
+
+    return quota != NULL ? quota->periods : 0;
+}
+
+/* Returns the enum name_period that the request gives with for= or per=, or 0. */
+static unsigned wanted_period(const struct msg_request *request)
+{
+    if (request->per >= PER_HOUR && request->per <= PER_MONTH)
+        return (unsigned)NAME_PERIOD_CALENDAR << (request->per - PER_HOUR);
+    return request->for_ms > 0 ? NAME_PERIOD_DURATION : 0;
+}
+
 /* Returns true if the request's own key has slots. A limit may be used both with and
  * without keys, but the index records only the form of its latest request. */
 static bool has_slots(const struct core *core, const struct msg_request *request)
@@ -107,4 +122,7 @@ void core_check_name_kind(const struct core *core, const struct msg_request *req
     if (wanted != 0)
         name_kind_warn(request->name, request->name_len, verb_specs[request->verb].name,
                        wanted, core_name_kinds(core, request->name, request->name_len));
+    if (request->verb == VERB_GET)
+        name_period_warn(request->name, request->name_len, "get", wanted_period(request),
+                         core_name_periods(core, request->name, request->name_len));
 }

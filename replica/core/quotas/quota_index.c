@@ -6,6 +6,7 @@
 #include <utlist.h>
 
 #include "common/base/minmax.h"
+#include "common/request/name_kind.h"
 #include "replica/block/mutant.h"
 
 /* Most names that are kept, for their statistics, while they have no records. */
@@ -177,6 +178,18 @@ static void recompute_latest(const struct quota *quota, struct quota_window *win
             update_latest(window, r);
 }
 
+/* Returns the enum name_period of a period. A legacy count adds to every period. */
+static unsigned period_kind(uint64_t period)
+{
+    if (period >= QUOTA_DURATION)
+        return NAME_PERIOD_DURATION;
+    if (period == QUOTA_LEGACY)
+        return NAME_PERIOD_ANY;
+    return period - QUOTA_CALENDAR < CALENDAR_UNITS
+               ? (unsigned)NAME_PERIOD_CALENDAR << (period - QUOTA_CALENDAR)
+               : NAME_PERIOD_NONE;
+}
+
 static bool add_to_window(struct quota_index *index, struct quota_record *record)
 {
     struct quota *quota = record->quota;
@@ -209,6 +222,7 @@ static bool add_to_window(struct quota_index *index, struct quota_record *record
         quota->name->period = window->period;
         quota->name->rank = rank;
     }
+    quota->name->periods |= period_kind(window->period);
     quota->name->keyed = quota->prefix_len > strlen(quota->prefix) + 3;
     quota_index_set_uses_space(index, quota, true);
     return true;

@@ -59,6 +59,9 @@ struct quota_name {
     uint64_t rank;   /* of that count */
     int64_t max;     /* given by the latest count or denied request */
     bool keyed;      /* that request had of=KEY */
+    /* The kinds of period (enum name_period) of all counts that were indexed. They only
+     * select warnings, so they may differ after a restart. */
+    unsigned periods;
     /* Number of requests that this node has denied, and the wall-clock time of the last
      * one. */
     uint64_t refused, refused_ms;

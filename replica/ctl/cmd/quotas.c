@@ -120,6 +120,19 @@ bool quotas_forget_applies(struct ctl *ctl, const char *name)
                                   !is_listed(ctl, "notes", name, "name")));
 }
 
+/* Warns if there is nothing to reset, as with a mistyped key. A key with several running
+ * periods refuses the read, and needs no warning. */
+static void warn_if_unused(const char *name, struct msg_request get)
+{
+    struct msg_response response;
+
+    randombytes_buf(&get.correlation_id, sizeof get.correlation_id);
+    if (correction_submit(&get, &response) == CTL_OK &&
+        status_has_number(response.status) && response.total == 0)
+        ctl_complain("the quota %s was already at 0%s: see tallyctl quotas %s", name,
+                     get.of.len > 0 ? " for this key" : "", name);
+}
+
 enum ctl_exit quotas_forget(struct ctl *ctl, const char *name)
 {
     const char *of = ctl->cmdline->option[CTL_OPT_OF];
@@ -131,6 +144,7 @@ enum ctl_exit quotas_forget(struct ctl *ctl, const char *name)
         return code;
     if (of == NULL && is_listed(ctl, "limits", name, "of"))
         return ctl_usage_error("the quota %s has keys: give --of KEY or --all", name);
+    warn_if_unused(name, target.get);
     target.get.verb = VERB_FORGET;
     code = submit(&target.get, &response);
     if (code == CTL_OK && ctl->json)

@@ -58,6 +58,30 @@ class Warnings(ServerTest):
             call(node, path, args)
             self.assertRegex("\n".join(warnings(node)), expected)
 
+    def test_a_period_in_which_a_quota_is_not_counted_is_reported(self):
+        node = self.node(scripts="").start()
+        count(node, "minutes", "of=201", "per=day")
+        count(node, "minutes", "of=202", "per=week")
+        for restart in (False, True):
+            if restart:
+                node.ctl("checkpoint")
+                node.stop()
+                node.start()
+            call(node, "get", ["minutes", "of=201", "per=week"])
+            self.assertEqual(node.ctl("get", "minutes", "--of", "203", "--per", "day").stderr, "")
+            self.assertEqual(warnings(node), [])
+            call(node, "get", ["minutes", "of=201", "for=1d"])
+            self.assertRegex("\n".join(warnings(node)), "minutes: .*counted with per=day, but not with for=")
+        for words in (("get", "minutes"), ("set", "minutes", "0"), ("add", "minutes", "-1", "--reason", "refund")):
+            self.assertIn("counted with per=day, but not with per=month",
+                          node.ctl(*words, "--of", "201", "--per", "month").stderr)
+
+    def test_resetting_a_key_that_has_no_total_is_reported(self):
+        node = self.node(scripts="").start()
+        count(node, "minutes", "of=201", "per=day")
+        self.assertIn("already at 0", node.ctl("forget", "minutes", "--of", "210").stderr)
+        self.assertEqual(node.ctl("forget", "minutes", "--of", "201").stderr, "")
+
     def test_correct_requests_and_caller_data_raise_no_warning(self):
         node = self.node(scripts="").start()
         for line in ("count,seats-%Y,order-1,id=agi_arg_2,", "count/seats,tag=agi_calleridname", "get,unused",

@@ -1,6 +1,7 @@
 #include "replica/ctl/lib/client/command_warnings.h"
 
 #include <string.h>
+#include <strings.h>
 
 #include "common/request/name_kind.h"
 #include "common/request/option_warnings.h"
@@ -37,7 +38,8 @@ static void print_warning(const struct warning *warning)
     ctl_complain("%s: %s", warning->name, warning->advice);
 }
 
-int command_name_kinds(struct ctl *ctl, const char *name)
+/* Like command_name_kinds(). On success, also sets *periods (enum name_period). */
+static int request_kinds(struct ctl *ctl, const char *name, unsigned *periods)
 {
     json_t *response;
     int kinds;
@@ -48,14 +50,34 @@ int command_name_kinds(struct ctl *ctl, const char *name)
                              TIMEOUT_MS, &response) != ERR_OK)
         return -1;
     kinds = (int)json_get_number(response, "kinds");
+    *periods = (unsigned)json_get_number(response, "periods");
     json_decref(response);
     return kinds;
+}
+
+int command_name_kinds(struct ctl *ctl, const char *name)
+{
+    unsigned periods;
+
+    return request_kinds(ctl, name, &periods);
+}
+
+/* Returns the enum name_period that --for or --per gives, or 0. */
+static unsigned wanted_period(const struct ctl_cmdline *cmdline)
+{
+    const char *per = cmdline->option[CTL_OPT_PER];
+
+    for (unsigned unit = 0; per != NULL && unit < CALENDAR_UNITS; unit++)
+        if (strcasecmp(per, verb_calendar_units[unit]) == 0)
+            return (unsigned)NAME_PERIOD_CALENDAR << unit;
+    return cmdline->option[CTL_OPT_FOR] != NULL ? NAME_PERIOD_DURATION : 0;
 }
 
 /* Checks a name or pattern, which may be NULL. Returns false if the node cannot say. */
 static bool check_name(struct ctl *ctl, const char *name, unsigned wanted)
 {
     const char *command = ctl->cmdline->command;
+    unsigned periods = 0;
     int found;
 
     if (name == NULL)
@@ -63,11 +85,14 @@ static bool check_name(struct ctl *ctl, const char *name, unsigned wanted)
     option_warn_unexpanded(command, "name", name, strlen(name));
     if (!name_valid(name, strlen(name)))
         return true;
-    found = command_name_kinds(ctl, name);
+    found = request_kinds(ctl, name, &periods);
     if (found > 0)
         name_kind_warn(name, strlen(name), command, wanted, (unsigned)found);
     else if (found == 0 && ctl->cmdline->option[CTL_OPT_QUOTA] != NULL)
         ctl_complain("this node has no quota named %s: see tallyctl quotas", name);
+    if ((wanted & NAME_ANY_QUOTA) != 0)
+        name_period_warn(name, strlen(name), command, wanted_period(ctl->cmdline),
+                         periods);
     return found >= 0;
 }
 
