@@ -45,7 +45,8 @@ static unsigned reject(struct api_request *request, unsigned code, const char *e
 
 /* Browsers attach cached Basic credentials to requests that other sites make. Sec-Fetch-Site
  * takes precedence over Origin, because a proxy may have rewritten Host. Browsers omit it
- * over plain HTTP. They never attach a Bearer token by themselves, so that needs no check. */
+ * over plain HTTP. Such a page may use a Bearer token, which browsers never attach by
+ * themselves. */
 static bool is_cross_origin(const struct api_http *http)
 {
     const char *origin_host = http->origin != NULL ? strstr(http->origin, "://") : NULL;
@@ -53,7 +54,8 @@ static bool is_cross_origin(const struct api_http *http)
     if (http->fetch_site != NULL)
         return strcmp(http->fetch_site, "same-origin") != 0 &&
                strcmp(http->fetch_site, "none") != 0;
-    if (http->authorization != NULL &&
+    if (http->origin != NULL && strncasecmp(http->origin, "http://", 7) == 0 &&
+        http->authorization != NULL &&
         strncasecmp(http->authorization, "Bearer ", 7) == 0)
         return false;
     return http->origin != NULL && (origin_host == NULL || http->host == NULL ||

@@ -315,6 +315,11 @@ class Access(ApiTest):
             response = self.ask(code, "PUT", "/v1/notes/n", "value=1", secret=None, headers=basic | headers)
             self.assertNotIn("Access-Control-Allow-Origin", response.headers)
 
+    def test_a_bearer_token_excuses_another_origin_only_for_a_page_without_tls(self):
+        self.start()
+        for code, origin in ((200, "http://proxy.example.org"), (403, "https://example.org"), (403, "null")):
+            self.ask(code, "PUT", "/v1/notes/n", "value=1", headers={"Origin": origin})
+
     def test_failed_logins_are_limited_without_locking_out_valid_tokens(self):
         node = self.start()
         codes = [request(self.port, "GET", "/v1/status", secret=f"guess-{i}").code for i in range(22)]
