@@ -56,7 +56,8 @@ class NotesImport(Cluster):
         for data, cause in ((b"", b"no notes"), (b"# nothing today\n", b"no notes"), (b"number\n", b"only a header"),
                             (b"note,of,value,until\n", b"forget list --all"), (b"Oops\n", b"forget list --all"),
                             (b"<html>502</html>", b"error page"), (b"404: Not Found", b"message"),
-                            (b"PK\x03\x04\x14\x00", b"workbook"), (b"201\n_20X\n", b"nothing is deleted")):
+                            (b"PK\x03\x04\x14\x00", b"workbook"), (b"201\n_20X\n", b"nothing is deleted"),
+                            (b"key,value,expires\n201,1,\n202,1,30d\n", b"nothing is deleted")):
             done = self.load(node, data, "--replace", "--yes")
             self.assertEqual((done.returncode, self.notes(node)), (1, {"201": "1", "202": "1"}), data)
             self.assertIn(cause, done.stderr)

@@ -16,8 +16,8 @@ static struct voter_text text_of(const struct import_source *source, struct slic
 static bool parse_expiry(const struct import_source *source, struct import_line *l)
 {
     const uint64_t now_ms = source->options.now_ms;
-    const char *error =
-        datetime_parse(l->row.until.at, source->options.utc, now_ms, &l->ends_ms);
+    const char *error = datetime_parse_absolute(l->row.until.at, source->options.utc,
+                                                now_ms, &l->ends_ms);
 
     l->expired = error == NULL && l->ends_ms <= now_ms;
     if (error != NULL)

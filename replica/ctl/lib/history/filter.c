@@ -18,7 +18,8 @@ static bool parse_time_option(const struct ctl *ctl, enum ctl_option option, boo
     error = datetime_parse(text, ctl->cmdline->option[CTL_OPT_UTC] != NULL,
                            clock_wall_ms(), ms);
     if (error != NULL)
-        ctl_usage_error("--%s %.64s: %s", ctl_option_rows[option].name, text, error);
+        ctl_usage_error("--%s %.64s: %s, or 10m for ten minutes ago",
+                        ctl_option_rows[option].name, text, error);
     return error == NULL;
 }
 

@@ -9,9 +9,8 @@
 
 enum { DAY_S = 24 * 3600, TEXT_SIZE = 64 };
 
-#define EXPECTED                                                                           \
-    "expected a time such as 2026-11-23T15:04:05Z, '2026-11-23 15:04', 15:04, or 10m for " \
-    "ten minutes ago"
+#define EXPECTED \
+    "expected a time such as 2026-11-23T15:04:05Z, '2026-11-23 15:04' or 15:04"
 static const char syntax_error[] = EXPECTED;
 
 /* The fields of a date and time as the user typed them. */
@@ -312,23 +311,33 @@ static bool parse_unix_time(const char *text, uint64_t *ms)
     return true;
 }
 
-const char *datetime_parse(const char *text, bool utc, uint64_t now_ms, uint64_t *ms)
+/* Copies `text` without the spaces around it. Returns false if it is too long. */
+static bool trim(const char *text, char copy[TEXT_SIZE])
 {
-    struct fields fields = {.has_date = false};
-    char copy[TEXT_SIZE];
-    const char *error;
-    time_t instant;
     size_t len;
 
     skip_spaces(&text);
     len = strlen(text);
     while (len > 0 && strchr(" \t", text[len - 1]) != NULL)
         len--;
-    if (len >= sizeof copy)
-        return syntax_error;
+    if (len >= TEXT_SIZE)
+        return false;
     memcpy(copy, text, len);
     copy[len] = '\0';
-    if (parse_ago(copy, now_ms, ms) || parse_unix_time(copy, ms))
+    return true;
+}
+
+const char *datetime_parse_absolute(const char *text, bool utc, uint64_t now_ms,
+                                    uint64_t *ms)
+{
+    struct fields fields = {.has_date = false};
+    char copy[TEXT_SIZE];
+    const char *error;
+    time_t instant;
+
+    if (!trim(text, copy))
+        return syntax_error;
+    if (parse_unix_time(copy, ms))
         return NULL;
     error = parse_fields(copy, &fields);
     if (error != NULL)
@@ -336,4 +345,13 @@ const char *datetime_parse(const char *text, bool utc, uint64_t now_ms, uint64_t
     instant = fields_to_time(&fields, utc, (time_t)(now_ms / 1000));
     *ms = instant > 0 ? (uint64_t)instant * 1000 + fields.ms : 0;
     return NULL;
+}
+
+const char *datetime_parse(const char *text, bool utc, uint64_t now_ms, uint64_t *ms)
+{
+    char copy[TEXT_SIZE];
+
+    return trim(text, copy) && parse_ago(copy, now_ms, ms)
+               ? NULL
+               : datetime_parse_absolute(text, utc, now_ms, ms);
 }

@@ -20,5 +20,9 @@
  * now_ms and *ms are milliseconds since 1970. Returns NULL on success. Otherwise returns
  * an error phrase and leaves *ms unchanged. */
 const char *datetime_parse(const char *text, bool utc, uint64_t now_ms, uint64_t *ms);
+/* Like datetime_parse(), but rejects durations. Use it for a time in the future, where
+ * "30d" would not mean 30 days ago. */
+const char *datetime_parse_absolute(const char *text, bool utc, uint64_t now_ms,
+                                    uint64_t *ms);
 
 #endif
