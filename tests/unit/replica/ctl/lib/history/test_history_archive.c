@@ -2,7 +2,9 @@
  * log together with its archived segments, and reports any that are missing. */
 #include <criterion/criterion.h>
 #include <errno.h>
+#include <fcntl.h>
 #include <sched.h>
+#include <signal.h>
 #include <sys/mount.h>
 #include <sys/stat.h>
 #include <unistd.h>
@@ -287,6 +289,25 @@ Test(history_archive, opening_a_hung_archive_times_out)
     cr_expect_eq(with_archive_add(disk, "archive", 1), ETIMEDOUT);
     with_archive_close(disk);
     close(fuse_fd);
+}
+
+/* A lease blocks open() until its holder closes the file. */
+Test(history_archive, an_archive_that_hangs_after_its_listing_times_out)
+{
+    char path[128];
+    struct disk *disk;
+    int fd;
+
+    move_segment(1, "log", "archive");
+    segment_path(1, "archive", path);
+    signal(SIGIO, SIG_IGN);
+    fd = open(path, O_RDWR | O_CLOEXEC);
+    if (fcntl(fd, F_SETLEASE, F_WRLCK) != 0)
+        cr_skip_test("the file system has no leases: %s", strerror(errno));
+    cr_assert_eq(with_archive_open("log", &disk), ERR_OK);
+    cr_expect_eq(with_archive_add(disk, "archive", 1), ETIMEDOUT);
+    with_archive_close(disk);
+    close(fd);
 }
 
 Test(history_archive, requesting_a_period_that_is_no_longer_kept_exits_as_incomplete)
