@@ -151,7 +151,7 @@ bool peers_heard(const struct peers *p, size_t *peer);
 void peers_set_roster(struct peers *p, bool removed);
 /* Returns true if a connected peer is waiting for LINK_NODES. */
 bool peers_await_roster(const struct peers *p);
-/* Returns true while a connected peer has writes that this node missed in an outage. */
+/* Returns true while this node awaits writes that it missed in an outage (resync.h). */
 bool peers_await_backlog(const struct peers *p);
 /* Sends LINK_NODES or LINK_MEMBERSHIP to the peer with this key, if it is connected and
  * can read that type. */

@@ -80,7 +80,7 @@ static void update_states(const struct peers *p, uint64_t now_ms)
         if (peer->resync.state == RESYNC_PENDING &&
             (rejects_backlog(p, peer) || !lacks_backlog(node_core(p->config.node), peer)))
             peer->resync.state = RESYNC_DONE;
-        if (in_sync && !peer->here)
+        if (peer->resync.state == RESYNC_UNKNOWN && in_sync && !peer->here)
             peer->resync.state = RESYNC_DONE;
         if (isolated && !is_source(p, peer))
             peer->resync.state = RESYNC_UNKNOWN;

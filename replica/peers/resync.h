@@ -5,14 +5,16 @@
  * HAVE then defines a backlog: the blocks that it lists and this node lacks. Later HAVEs do
  * not extend the backlog, so ordinary replication lag never stops reads.
  *
- * Invariant: losing a connection never makes a node serve data that it was not serving
- * before. A node that learns of a backlog as it starts refuses reads until it has caught up.
- * A node that was already serving alone, like the survivor of a pair, resumes if the source
- * fails.
+ * Invariant: a known backlog ends only when its blocks have arrived, from whichever peer.
+ * Being in sync with another peer proves nothing, because that peer may be equally stale.
  *
- * A node has caught up when it is in sync with a member, and the other peers have delivered
- * their backlogs or are absent. They get PEERS_SILENT_MS to connect, because two nodes that
- * return together may be equally stale. */
+ * Reads are refused while a backlog's source is connected. Losing the source never makes a
+ * node serve data that it was not serving before: a node that learned of the backlog as it
+ * started keeps refusing. One that was already serving alone, like the survivor of a pair,
+ * resumes until the source returns.
+ *
+ * The outage ends when the node has been in sync with a member, and the other peers have had
+ * PEERS_SILENT_MS to connect. A peer that returns later defines no backlog. */
 #ifndef REPLICA_PEERS_RESYNC_H
 #define REPLICA_PEERS_RESYNC_H
 #include <stdbool.h>

@@ -36,9 +36,7 @@ void outage_backlog_check(struct member *m, uint64_t now_ms)
         m->started_ms = now_ms;
     for (size_t i = 0; i < m->peer_count; i++) {
         const unsigned from = m->peer[i];
-        /* With more peers, the node may catch up with another one instead. */
-        const bool is_required =
-            m->peer_count == 1 && m->backlog_ms[from] < m->started_ms + PEERS_SILENT_MS;
+        const bool is_required = m->backlog_ms[from] < m->started_ms + PEERS_SILENT_MS;
         struct msg_response response;
         struct peer_figures peer;
 

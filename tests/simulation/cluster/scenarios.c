@@ -156,6 +156,12 @@ static const struct step broken_transfer[] = {
     {8000, CALLS, A, 2}, {2000, KILL, A}, {100, CALLS, B, 3000}, {7000, THIN, A},
     {100, START, A}, {3000, ISOLATE, A}, {10000, HEAL}, {5000, END}};
 
+/* Two nodes restart together, and lose the third while they catch up. */
+static const struct step equally_stale_nodes[] = {
+    {8000, CALLS, A, 2}, {2000, KILL, A}, {100, KILL, B}, {100, CALLS, C, 3000},
+    {7000, THIN, A}, {100, THIN, B}, {100, START, A}, {100, START, B}, {3000, ISOLATE, C}, {15000, HEAL},
+    {5000, END}};
+
 /* Tombstones accumulate while a node is down. */
 static const struct step many_tombstones[] = {
     {8000, KILL, A}, {7000, FORGET_UNUSED, B, 60}, {2000, FORGET_UNUSED, B, 60},
@@ -246,6 +252,7 @@ static const struct scenario {
     {&kind_cluster, 56, checkpoint_under_load, 3, 40},
     {&kind_cluster, 68, forked_stream, 3, NEVER_MS},
     {&kind_cluster, 80, broken_transfer, 2, NEVER_MS},
+    {&kind_cluster, 92, equally_stale_nodes, 3, NEVER_MS},
     {&kind_notes, 86, many_tombstones, 2, 2000, .items_max = 40},
     {&kind_notes, 32, unsettled_claims, 3, 2000},
     {&kind_notes, 8, absent_loser, 3, 2000},

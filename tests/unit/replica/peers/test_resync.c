@@ -147,17 +147,53 @@ Test(resync,
     expect_reads_when_source_returns(c);
 }
 
-Test(resync, blocks_that_only_a_failed_peer_holds_are_not_awaited_if_a_member_survives)
+Test(resync, a_restarted_node_serves_reads_once_another_peer_has_delivered_its_backlog)
 {
     struct cluster *c = slow_cluster(3);
 
-    cut(c, SOURCE, THIRD, true);
+    cluster_delay(c, SOURCE, THIRD, 1);
+    cluster_delay(c, THIRD, LATE, 900);
     restart_with_backlog(c);
     cr_assert_not(serves_reads(c, LATE));
     cluster_crash(c, SOURCE);
     cluster_run(c, LONG_MS);
     cr_assert(serves_reads(c, LATE));
-    cluster_free(c);
+    finish_transfer(c);
+}
+
+Test(resync, a_peer_that_is_equally_stale_does_not_end_the_wait_for_a_backlog)
+{
+    struct cluster *c = slow_cluster(3);
+
+    cluster_crash(c, THIRD);
+    restart_with_backlog(c);
+    cluster_start(c, THIRD);
+    cut(c, SOURCE, LATE, true);
+    cut(c, SOURCE, THIRD, true);
+    cluster_run(c, LONG_MS);
+    cr_assert_not(serves_reads(c, LATE));
+    cut(c, SOURCE, LATE, false);
+    finish_transfer(c);
+}
+
+Test(resync, a_node_that_resumed_serving_refuses_again_when_its_transfer_continues)
+{
+    struct cluster *c = slow_cluster(3);
+
+    isolate_source_with_writes(c);
+    cut(c, LATE, THIRD, true);
+    cluster_run(c, LONG_MS);
+    cut(c, LATE, THIRD, false);
+    cut(c, SOURCE, LATE, false);
+    run_into_transfer(c);
+    cut(c, SOURCE, LATE, true);
+    cluster_run(c, LONG_MS);
+    cr_assert(serves_reads(c, LATE));
+    cut(c, SOURCE, LATE, false);
+    cluster_run(c, 2 * RESYNC_GRACE_MS);
+    cr_assert_lt(cluster_total(c, LATE, "hits"), (int64_t)BLOCKS * CLUSTER_BLOCK);
+    cr_assert_not(serves_reads(c, LATE));
+    finish_transfer(c);
 }
 
 Test(resync, the_backlog_of_a_returning_peer_does_not_stop_nodes_that_stayed_connected)
