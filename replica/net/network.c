@@ -415,16 +415,27 @@ enum err network_open(const struct network_config *config, uint64_t now_ms,
 
 /* ---- looking ---- */
 
-bool network_awaits_peers(const struct network *n)
+static bool awaits_peer(const struct network *n, bool needs_connection)
 {
     for (size_t i = 0; i < n->count; i++) {
         struct peer_figures figures;
 
         peers_figures(n->peers, i, &figures);
-        if (!figures.known && !route_is_unreachable(n->way[i]))
+        if (!figures.known && (needs_connection ? route_is_open(n->way[i])
+                                                : !route_is_unreachable(n->way[i])))
             return true;
     }
     return false;
+}
+
+bool network_awaits_peers(const struct network *n)
+{
+    return awaits_peer(n, false);
+}
+
+bool network_awaits_handshake(const struct network *n)
+{
+    return awaits_peer(n, true);
 }
 
 bool network_awaits_backlog(const struct network *n)

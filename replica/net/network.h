@@ -65,6 +65,8 @@ void network_turn(struct network *n, uint64_t now_ms, uint64_t *next_ms);
 struct peers *network_peers(const struct network *n);
 /* True if a peer may yet say what it holds, and which version it is: it has not since the start, and it is not away. */
 bool network_awaits_peers(const struct network *n);
+/* Returns true if a peer has accepted a connection, but not yet reported what it holds. */
+bool network_awaits_handshake(const struct network *n);
 /* See peers_await_backlog(). */
 bool network_awaits_backlog(const struct network *n);
 /* Call after each turn. While paused, the caller skips network_take(); afterwards `readable` is called for what has waited. */

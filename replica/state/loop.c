@@ -59,15 +59,29 @@ static bool is_ready(const void *arg, uint64_t now_ms)
            !awaits_peers(s, now_ms) && !awaits_etcd(s, now_ms);
 }
 
-/* The write_queue.awaits_backlog callback. After a start, the peers get MEMBERS_MS to
- * report a backlog. The wait for that backlog ends when the node begins to refuse reads. */
+/* Returns the time until which peers may report a backlog after a start. They get MEMBERS_MS
+ * to accept a connection. The handshake gets longer, because it takes several round trips. */
+static uint64_t backlog_report_due(const struct state *s)
+{
+    if (s->network == NULL || !network_awaits_peers(s->network))
+        return 0;
+    return network_awaits_handshake(s->network) ? s->handshakes_due_ms
+                                                : s->members_due_ms;
+}
+
+static bool awaits_backlog_report(const struct state *s, uint64_t now_ms)
+{
+    return now_ms < s->handshakes_due_ms && now_ms < backlog_report_due(s);
+}
+
+/* The write_queue.awaits_backlog callback. The wait for a reported backlog ends when the
+ * node begins to refuse reads. */
 static bool awaits_backlog(const void *arg, uint64_t now_ms)
 {
     const struct state *s = arg;
 
     return s->network != NULL && core_serves_reads(node_core(s->node)) &&
-           (network_awaits_backlog(s->network) ||
-            (now_ms < s->members_due_ms && network_awaits_peers(s->network)));
+           (network_awaits_backlog(s->network) || awaits_backlog_report(s, now_ms));
 }
 
 /* Callers wait for their answers as long as answer-time, peers send again, and a segment is made in much
@@ -111,8 +125,8 @@ static uint64_t asked_due(struct state *s, uint64_t now_ms)
     due_ms = min_u64(due_ms, write_queue_expire(&s->writes, now_ms));
     if (write_queue_can_resume(&s->writes, now_ms))
         return now_ms;
-    if (now_ms < s->members_due_ms && awaits_backlog(s, now_ms))
-        due_ms = min_u64(due_ms, s->members_due_ms);
+    if (awaits_backlog_report(s, now_ms))
+        due_ms = min_u64(due_ms, backlog_report_due(s));
     return !write_queue_is_empty(&s->writes) && !s->waiting ? now_ms : due_ms;
 }
 

@@ -198,6 +198,7 @@ static enum err open_node(struct state *s)
     }
     s->peers_due_ms = clock_mono_ms() + s->conf->copies_wait_ms;
     s->members_due_ms = clock_mono_ms() + MEMBERS_MS;
+    s->handshakes_due_ms = clock_mono_ms() + PEERS_SILENT_MS;
     s->etcd_due_ms = clock_mono_ms() + min_u64(s->conf->etcd.wait_ms, ETCD_MS);
     if (err == ERR_OK && !cluster_join_is_staged())
         err = state_set_peers(s);

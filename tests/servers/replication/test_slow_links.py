@@ -97,6 +97,16 @@ class SlowLinks(Cluster):
         self.assertEqual(self.late.count("hits")["TALLY_STATUS"], "PROVISIONAL")
         self.finish_transfer()
 
+    def test_a_restarted_node_waits_for_a_distant_peer_before_it_answers_reads(self):
+        self.late.stop()
+        self.source.ctl("remember", "dnc=1", "--of", NUMBERS[-1])
+        self.shape(latency_s=0.4)
+        self.late.launch()
+        self.late.wait_serving()
+        answer = eventually(lambda: (got := self.ask("recall", "dnc"))["TALLY_STATUS"] != "UNAVAILABLE" and got,
+                            60, "the node answers reads")
+        self.assertEqual(answer["dnc"], "1")
+
     def test_status_says_that_a_slow_peer_stops_vouchers(self):
         def problems():
             self.late.count("hits")
