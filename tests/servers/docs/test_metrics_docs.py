@@ -84,5 +84,6 @@ class MetricsPage(JoinTest):
             entry = re.search(rf"\{{{label}\}}`: (.*)", read("deploy", "docs", "metrics.md"))[1]
             self.assertEqual(set(re.findall(r"`(\w+)`", entry)), values(label))
         monitoring = read("deploy", "docs", "monitoring.md")
-        self.assertEqual(set(re.findall(r"(?m)^\| `([\w-]+)` \|", monitoring)), values("reason"))
+        health_checks = monitoring.split("\n## Health checks\n")[1].split("\n## ")[0]
+        self.assertEqual(set(re.findall(r"(?m)^\| `([\w-]+)` \|", health_checks)), values("reason"))
         self.assertLessEqual(set(re.findall(r"\btally_\w+", monitoring)), set(documented()))
