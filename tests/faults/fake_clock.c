@@ -2,7 +2,8 @@
  * an environment variable:
  *   FAKE_CLOCK_OFFSET  advances the clock by this many seconds
  *   FAKE_CLOCK_FILE    stops the clock at the time in this file, which a test may change:
- *                      seconds since 1970, as a native int64_t */
+ *                      seconds since 1970, as a native int64_t. A second int64_t holds
+ *                      seconds to add to the monotonic clock */
 #include <dlfcn.h>
 #include <fcntl.h>
 #include <stdbool.h>
@@ -26,7 +27,7 @@ __attribute__((constructor)) static void map_clock_file(void)
     fd = open(path, O_RDONLY | O_CLOEXEC);
     if (fd < 0)
         abort();
-    stopped_at_s = mmap(NULL, sizeof *stopped_at_s, PROT_READ, MAP_SHARED, fd, 0);
+    stopped_at_s = mmap(NULL, 2 * sizeof *stopped_at_s, PROT_READ, MAP_SHARED, fd, 0);
     if (stopped_at_s == MAP_FAILED)
         abort();
     close(fd);
@@ -55,5 +56,7 @@ int clock_gettime(clockid_t clock_id, struct timespec *tp)
     result = real(clock_id, tp);
     if (result == 0 && offset != NULL)
         tp->tv_sec += strtol(offset, NULL, 10);
+    if (result == 0 && clock_id == CLOCK_MONOTONIC && stopped_at_s != NULL)
+        tp->tv_sec += stopped_at_s[1];
     return result;
 }

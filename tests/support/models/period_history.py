@@ -13,6 +13,7 @@ START = 24500 * DAY
 STEPS = (7, MINUTE, 611, HOUR, HOUR, 2 * HOUR + 13, 5 * HOUR, 23 * HOUR)
 FIXED_PAIRS = ((HOUR, DAY), (7 * DAY, DAY), (2 * HOUR, HOUR), (150, HOUR), (36 * HOUR, 5 * HOUR), (2 * DAY, DAY))
 DAILY_MAX = 2
+ID_LIFETIME = 10 * MINUTE
 
 
 class History:
@@ -28,11 +29,21 @@ class History:
         self.node.start().read("counters")
         self.program = Program(os.path.join(self.node.state, "ipc", "control"))
 
+    def compact(self):
+        """Lets the request ids expire, after which the node drops or merges their records. It counts at most two
+        seconds of uptime each time that it wakes up."""
+        for offset in range(2, ID_LIFETIME + MINUTE, 2):
+            self.clock.set_uptime_offset(offset)
+            self.program.ask({"do": "count", "counter": "wake", "id": str(uuid.uuid4())})
+
     def restart(self):
         if self.random.random() < 0.7:
             self.node.ctl("checkpoint")
+        if self.random.random() < 0.7:
+            self.compact()
         self.program.close()
         self.random.choice([self.node.stop, self.node.kill])()
+        self.clock.set_uptime_offset(0)
         self.start()
 
     def new_warnings(self):
