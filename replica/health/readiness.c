@@ -120,7 +120,8 @@ static const struct {
 static void explain_joining(const struct readiness_facts *f, struct readiness *s)
 {
     snprintf(s->what, sizeof s->what,
-             "no numbers are issued yet: this node must first catch up with a peer");
+             "no numbers are issued yet: this node must first catch up with a peer, "
+             "and refuses reads until then");
     snprintf(s->remedy, sizeof s->remedy, "%s",
              f->alone
                  ? "no peer is connected: start one, or remove those that are "
