@@ -136,7 +136,8 @@ class Trunks(PbxTest):
 
     def test_doctor_reports_each_setting_that_limits_nothing(self):
         invalid = {"TALLY_LIMIT_1": 30, "TALLY_LIMIT_2": "carrier", "TALLY_LIMIT_3": "köln=30", "TALLY_LIMIT_4": "a=x",
-                   "TALLY_LIMIT_OUT_5": "carrier=30", "TALLY_MAX_6": "carrier=30", "TALLY_LIMIT_7": 0}
+                   "TALLY_LIMIT_OUT_5": "carrier=30", "TALLY_MAX_6": "carrier=30", "TALLY_LIMIT_7": 0,
+                   "TALLY_LIMIT_013": "carrier=30", "tally_limit_14": "carrier=30"}
         self.use(**invalid, TALLY_LIMIT_8='"a.b_c-1 = 30"', TALLY_LIMIT_9="a:3,of=agi_callerid", TALLY_LIMIT_10="",
                  TALLY_MAX_11='"30"', TALLY_MAX_12=0)
         self.assertCountEqual(re.findall(r"(?m)^CHANGE (\w+)", self.doctor("trunks")), invalid)

@@ -161,14 +161,16 @@ static enum doctor_setting parse_value(const char *value, bool named)
 enum doctor_setting doctor_parse_setting(const char *line)
 {
     const bool named = begins_with(line, "TALLY_LIMIT_");
+    const char *prefix = named ? "TALLY_LIMIT_" : "TALLY_MAX_";
     const char *id, *equals = line + strcspn(line, "=\n");
     uint64_t trunk;
 
-    if ((!named && !begins_with(line, "TALLY_MAX_")) || *equals != '=' ||
-        strchr("\r\n", equals[1]) != NULL)
+    if (!begins_with(line, prefix) || *equals != '=' || strchr("\r\n", equals[1]) != NULL)
         return DOCTOR_SETTING_NONE;
-    id = line + strlen(named ? "TALLY_LIMIT_" : "TALLY_MAX_");
-    if (!decimal_parse(id, (size_t)(equals - id), INT32_MAX, &trunk))
+    id = line + strlen(prefix);
+    /* The dialplan looks up the exact name: in upper case, and without padding. */
+    if (strncmp(line, prefix, strlen(prefix)) != 0 || (id[0] == '0' && id[1] != '=') ||
+        !decimal_parse(id, (size_t)(equals - id), INT32_MAX, &trunk))
         return DOCTOR_SETTING_INVALID;
     return parse_value(equals + 1, named);
 }
