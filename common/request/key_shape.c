@@ -334,14 +334,26 @@ static enum key_shape shape_of_number(struct slice text, const char *number,
     return is_incomplete(text, number, country) ? KEY_SHAPE_INCOMPLETE : KEY_SHAPE_NUMBER;
 }
 
+/* `text` lacks the star. */
+static enum key_shape shape_of_prefix(struct slice text, unsigned country)
+{
+    char prefix[PHONE_SPELLING_SIZE];
+
+    return phone_parse_prefix(text.at, text.len, country, prefix) && prefix[0] == '+' &&
+                   phone_has_trunk_zero(prefix + 1)
+               ? KEY_SHAPE_TRUNK_PREFIX
+               : KEY_SHAPE_PREFIX;
+}
+
 enum key_shape key_shape_of(struct slice text, unsigned country)
 {
     const size_t digits = count_digits(text);
     char number[PHONE_SIZE];
 
     if (text.len > 0 && text.at[text.len - 1] == '*' &&
-        (text.len == 1 || key_is_phone(text.at, text.len, country)))
-        return KEY_SHAPE_PREFIX;
+        (text.len == 1 || slice_equals(text, "+*") ||
+         key_is_phone(text.at, text.len, country)))
+        return shape_of_prefix((struct slice){text.at, text.len - 1}, country);
     if (digits == 0)
         return KEY_SHAPE_WORD;
     if (!is_digits(text) && has_two_fields(text))

@@ -117,6 +117,7 @@ class NotesImport(Cluster):
             (b"2125550100\n555-0101\n", "line 2.*text", ["--key-column=1"], {"12125550100": "1", "555-0101": "1"}),
             (b"2125550100 201\n", "line 1.*two fields", ["--key-column=1"], {"2125550100201": "1"}),
             (b"+44 020 7946 0104\n", "line 1.*0 after its country code", ["--key-column=1"], {"4402079460104": "1"}),
+            (b"+44 070*\n", "line 1.*0 after its country code", ["--key-column=1"], {"+44070*": "1"}),
             (b"Phone\n5550100\n", "line 2.*area code", ["--key-column=1"], {"5550100": "1"}),
             (b"number,name,visit\n201,a,2001-01-01\n202,b,2099-01-01\n", "line 3.*--expiry-column",
              ["--value-column=name"], {"201": "a", "202": "b"}),
@@ -132,6 +133,9 @@ class NotesImport(Cluster):
     def test_titles_confirm_short_targets_and_the_prefix_of_all_numbers(self):
         node = self.node(scripts="", node="country = 1").start()
         for data, notes in ((b"extension,forward\n201,555-0100\n", {"201": "555-0100"}),
+                            (b"*,b\n+53*,a\n", {"+53*": "a", "*": "b"}),
+                            (b"+*\n1900*\n", {"+*": "1", "1900*": "1"}),
+                            (b"*\n1900*\n", {"1900*": "1"}),
                             (b"prefix,trunk\n+53*,a\n*,b\n", {"+53*": "a", "*": "b"})):
             with self.subTest(data):
                 done = self.load(node, data, "--replace", "--yes")
@@ -146,6 +150,22 @@ class NotesImport(Cluster):
         self.assertRegex(done.stdout, rb"line 6 is refused: .*two whole numbers")
         done = self.load(node, b"a,Phone\n21,5550100\n", "--key-column=1,2")
         self.assertIn(b"seems to lack its area code", done.stderr)
+
+    def test_a_country_code_is_not_joined_to_a_trunk_prefix(self):
+        node = self.node(scripts="", node="country = 49").start()
+        done = self.load(node, b"49,0305550101\n+44,020 7946 0104\n+49,0305550102\n39,0655500101\n44,2079460105\n",
+                         "--key-column=1,2", "--yes")
+        self.assertEqual((done.returncode, set(self.notes(node))), (1, {"49305550102", "390655500101", "442079460105"}))
+        self.assertEqual(re.findall(rb"line (\d) is refused: .*0 after its country code", done.stdout), [b"1", b"2"])
+
+    def test_keys_that_are_declared_prefixes_must_match_callers(self):
+        node = self.node(scripts="", node="country = 33").start()
+        for data in (b"Country,Code\nCuba,53\nSomalia,252\n", b"01.62\n09-48\n"):
+            done = self.load(node, data, "--prefixes", "--yes")
+            self.assertEqual((done.returncode, self.notes(node)), (1, {}), data)
+            self.assertRegex(done.stderr, rb"line [12]: .* is not the start of a phone number")
+        self.assertEqual(self.load(node, b"0162\n+53\n20\n1\n*\n", "--prefixes", "--yes").returncode, 0)
+        self.assertEqual(self.load(node, b"sales-\n", "--prefixes", "--key-column=1", "--yes").returncode, 0)
 
     def test_a_row_that_starts_with_a_hash_is_not_dropped_silently(self):
         node = self.node(scripts="").start()
@@ -171,6 +191,17 @@ class NotesImport(Cluster):
             self.assertRegex(done.stderr, rb"line [12]: .* would delete (19|20) of them.*forget list --all")
         for data in (numbers(20, 40), numbers(20, 40) + with_row_numbers, b"+53*\n"):
             self.assertEqual(self.load(node, data, "--replace", "--yes").returncode, 0, data)
+
+    def test_replace_does_not_exchange_numbers_for_the_same_without_their_leading_0(self):
+        """Without its 0, a German mobile number is a valid number of North America."""
+        node = self.node(scripts="", node="country = 49").start()
+        mobiles = b"".join(b"0151234567%02d\n" % i for i in range(12))
+        self.load(node, numbers(20) + mobiles, "--yes")
+        before = self.notes(node)
+        done = self.load(node, numbers(20) + mobiles.replace(b"0151", b"151"), "--replace", "--yes")
+        self.assertEqual((done.returncode, self.notes(node)), (1, before))
+        self.assertRegex(done.stderr, rb"line 21: the key 15123456700 .*leading 0.* 12 ")
+        self.assertEqual(self.load(node, mobiles.replace(b"0151", b"152"), "--replace", "--yes").returncode, 0)
 
     def test_replace_names_the_cause_if_an_export_has_only_other_names(self):
         node = self.node(scripts="").start()

@@ -385,7 +385,10 @@ static void find_untitled_header(struct survey *s)
     struct csv_row row;
 
     for (size_t i = 0; i <= HEADINGS_MAX && next_row(s, &lines, &row); i++) {
-        if (key_shape_is_error_value(first_text(&row)))
+        /* The prefixes * and +* have no digit. A line of just one star may be decoration. */
+        if (key_shape_is_error_value(first_text(&row)) ||
+            (key_shape_of(first_text(&row), 0) == KEY_SHAPE_PREFIX &&
+             slice_trim(row.raw).len > 1))
             return;
         if (!slice_has_any(row.raw, SLICE_DIGITS) && keys->with_digit > 0 &&
             keys->last_digitless <= row.line && lines.at < lines.end &&

@@ -8,6 +8,7 @@
 
 #include "common/base/clock.h"
 #include "common/base/minmax.h"
+#include "common/text/phone.h"
 #include "replica/ctl/cmd/notes/import_apply.h"
 #include "replica/ctl/cmd/notes/list_check.h"
 #include "replica/ctl/cmd/notes/stored_notes.h"
@@ -208,6 +209,52 @@ static bool check_kind_of_keys(const struct import *import)
     return false;
 }
 
+/* Returns the note that the file adds for the same number without its leading 0, or NULL. */
+static const struct plan_note *find_without_zero(const struct import *import,
+                                                 const struct plan_note *note)
+{
+    const struct slice key = plan_key(&import->plan, note);
+    char number[PHONE_SIZE] = "", national[PHONE_SPELLING_SIZE];
+    const struct plan_note *found;
+
+    if (key.len >= sizeof number || slice_span(key, SLICE_DIGITS) < key.len)
+        return NULL;
+    memcpy(number, key.at, key.len);
+    if (!phone_national(number, import->source.rows.country, national) ||
+        national[0] != '0')
+        return NULL;
+    found = plan_find(&import->plan, note->name,
+                      (struct slice){national + 1, strlen(national + 1)});
+    return found != NULL && found->value_len == 0 ? found : NULL;
+}
+
+/* Refuses to replace numbers with their own digits after the leading 0. The keys alone do
+ * not show this: without its 0, the German 0151 2345 6700 is valid in North America. */
+static bool check_leading_zeros(const struct import *import)
+{
+    const struct plan *plan = &import->plan;
+    const struct plan_note *first = NULL;
+    size_t lost = 0;
+
+    for (size_t i = 0; i < plan->count && import->deletion != IMPORT_KEEP; i++) {
+        const struct plan_note *added = plan_is_obsolete(&plan->notes[i])
+                                            ? find_without_zero(import, &plan->notes[i])
+                                            : NULL;
+
+        lost += added != NULL;
+        if (added != NULL && (first == NULL || added->line < first->line))
+            first = added;
+    }
+    if (first == NULL || lost < PHONE_LIST_MIN)
+        return true;
+    ctl_complain(
+        "nothing was changed: line %u: the key %.*s is a stored number without its "
+        "leading 0, and --replace would delete %zu such numbers. Restore the zeros, or "
+        "write the numbers with + and the country code",
+        (unsigned)first->line, (int)first->key_len, plan_key(plan, first).at, lost);
+    return false;
+}
+
 /* Deletion normally comes last, so that a caller is covered while a number gives way to
  * its prefix. It comes first if the new keys need the space. */
 static bool check_capacity(struct import *import)
@@ -258,7 +305,7 @@ static enum ctl_exit import_text(struct import *import, const char *text, size_t
     if (report->replaces && report->refused == import->expired)
         import->deletion = IMPORT_DELETE_LAST;
     if (!check_content(import) || !check_keys(import) || !check_kind_of_keys(import) ||
-        !check_capacity(import))
+        !check_leading_zeros(import) || !check_capacity(import))
         return CTL_FAILED;
     code = import_apply_notes(import->ctl, report, import->deletion);
     if (code != CTL_OK && report->dry_run)

@@ -120,6 +120,10 @@ static bool find_misreading(const struct list_check *check,
         return explain(message, &shape[KEY_SHAPE_TRUNK_PREFIX],
                        "has a 0 after its country code, and would match no caller: "
                        "remove the 0");
+    if (source->rows.prefixes && check->non_phone.count > 0)
+        return explain(message, &check->non_phone,
+                       "is not the start of a phone number, and would match no caller: "
+                       "choose another column, or write it with + and the country code");
     if (columns->prefix_title && is_majority(check, &check->starless))
         return explain_prefix(message, &check->starless);
     if (fragment->count > 0 && (has_phones || fragment->key[0] == '+'))

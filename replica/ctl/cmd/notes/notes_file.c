@@ -7,6 +7,7 @@
 #include "common/request/key.h"
 #include "common/request/key_shape.h"
 #include "common/text/name.h"
+#include "common/text/phone.h"
 #include "common/text/utf8.h"
 #include "replica/ctl/lib/input/column_titles.h"
 
@@ -242,6 +243,18 @@ static void join_cells(const struct columns *columns, struct notes_file_row *row
     }
 }
 
+/* Returns true if the key was joined from a country code and a number with its leading 0. */
+static bool joins_trunk_prefix(const struct notes_file *r,
+                               const struct notes_file_row *row)
+{
+    char number[PHONE_SIZE];
+
+    return slice_starts_with(csv_cell(&row->cells, r->columns.joined[0]), "0") &&
+           voter_parse_number(row->of.at, row->of.len, r->country, number) ==
+               VOTER_NUMBER_PLAIN &&
+           phone_has_trunk_zero(number);
+}
+
 static void join_key(const struct notes_file *r, struct notes_file_row *row)
 {
     const struct columns *columns = &r->columns;
@@ -265,6 +278,10 @@ static void join_key(const struct notes_file *r, struct notes_file_row *row)
         if (!key_is_phone(row->of.at, row->of.len, r->country))
             join_cells(columns, row, empty);
     }
+    if (row->error == NULL && joins_trunk_prefix(r, row))
+        reject_key(
+            row,
+            "has a 0 after its country code, and would match no caller: remove the 0");
 }
 
 static void parse_list_row(const struct notes_file *r, struct notes_file_row *row)

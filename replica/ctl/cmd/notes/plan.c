@@ -56,6 +56,14 @@ static struct plan_slot *find_slot(const struct plan *plan, uint32_t name,
     }
 }
 
+const struct plan_note *plan_find(const struct plan *plan, uint32_t name,
+                                  struct slice key)
+{
+    const uint32_t note = find_slot(plan, name, key, hash_of(plan, name, key))->note;
+
+    return note != 0 ? &plan->notes[note - 1] : NULL;
+}
+
 static bool grow_slots(struct plan *plan)
 {
     const size_t count = max_u64(2 * plan->slot_count, 64);

@@ -63,6 +63,9 @@ bool plan_add_line(struct plan *plan, const struct import_line *line,
                    unsigned *overridden);
 void plan_free(struct plan *plan);
 
+/* Returns the note with exactly this key, or NULL. The plan must have a note. */
+const struct plan_note *plan_find(const struct plan *plan, uint32_t name,
+                                  struct slice key);
 /* The key as it is or will be stored, and the value before the import. */
 struct slice plan_key(const struct plan *plan, const struct plan_note *note);
 struct slice plan_old_value(const struct plan *plan, const struct plan_note *note);

@@ -30,6 +30,10 @@ Test(key_shape, a_trunk_prefix_after_a_foreign_country_code_is_recognized)
     cr_expect_eq(key_shape_of(text("+44 020 7946 0104"), 44), KEY_SHAPE_NUMBER);
     cr_expect_eq(key_shape_of(text("+44 (0)20 7946 0104"), 49), KEY_SHAPE_NUMBER);
     cr_expect_eq(key_shape_of(text("+39 06 5550 0101"), 49), KEY_SHAPE_NUMBER);
+    cr_expect_eq(key_shape_of(text("+44 070*"), 49), KEY_SHAPE_TRUNK_PREFIX);
+    cr_expect_eq(key_shape_of(text("+44 070*"), 44), KEY_SHAPE_PREFIX);
+    cr_expect_eq(key_shape_of(text("+39 06*"), 49), KEY_SHAPE_PREFIX);
+    cr_expect_eq(key_shape_of(text("+*"), 49), KEY_SHAPE_PREFIX);
     /* Without a country, this may be a national number of North America. */
     cr_expect_eq(key_shape_of(text("4405550100"), 0), KEY_SHAPE_NUMBER);
 }
