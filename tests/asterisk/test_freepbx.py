@@ -185,6 +185,14 @@ class TrunksWithoutMacros(PbxTest):
             self.assertEqual(len(call.events("Newexten", Extension="T", Priority="1")), 1)
             self.assertEqual(self.ami.get(call.channel, "TIMEOUT(absolute)"), "0")
 
+    def test_timeout_works_with_released_include_files_too(self):
+        self.freeze_node()
+        for includes in (OLD_BASE, FREEPBX_INCLUDE), (BASE_INCLUDE, OLD_FREEPBX):
+            self.use(includes=includes, TALLY_TIMEOUT="1", **MAXIMA)
+            call = self.call("0301").talks_to("trunk1")
+            self.assertEqual(len(call.events("Newexten", Extension="T", Priority="1")), 1)
+            call.hang_up()
+
     def test_hook_also_limits_without_the_watcher(self):
         self.use(**MAXIMA)
         self.ami.cli("dialplan set global TALLY_WATCHER no")
