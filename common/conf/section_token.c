@@ -77,6 +77,19 @@ static enum err parse_grants(struct conf_parse *p, struct conf_token *token,
     return ERR_OK;
 }
 
+static enum err parse_nodes(struct conf_parse *p, struct conf_token *token,
+                            const char *text)
+{
+    if (token->nodes_line != 0)
+        return conf_refuse_duplicate(p, "nodes", token->nodes_line);
+    token->nodes_line = p->line;
+    token->reads_nodes = strcmp(text, "read") == 0;
+    if (!token->reads_nodes && strcmp(text, "no") != 0)
+        return conf_refuse(p, p->line, ERR_MALFORMED, "nodes = %s: expected no or read",
+                           text);
+    return ERR_OK;
+}
+
 static enum err parse_line(struct conf_parse *p, const char *name, const char *text)
 {
     struct conf_token *token = &p->conf->tokens.token[p->conf->tokens.count - 1];
@@ -85,13 +98,15 @@ static enum err parse_line(struct conf_parse *p, const char *name, const char *t
     lenient_value(text, value);
     if (strcmp(name, "hash") == 0)
         return parse_hash(p, token, value);
+    if (strcmp(name, "nodes") == 0)
+        return parse_nodes(p, token, value);
     for (enum conf_right right = 0; right < CONF_RIGHTS; right++)
         if (strcmp(name, conf_right_names[right]) == 0)
             return parse_grants(p, token, right, value);
     return conf_refuse(
         p, p->line, ERR_MALFORMED,
-        "[%s] has no setting named '%s': expected hash, count, read or write", p->section,
-        name);
+        "[%s] has no setting named '%s': expected hash, count, read, write or nodes",
+        p->section, name);
 }
 
 static void each_token(const struct conf *conf, conf_found *found, void *user)
@@ -104,6 +119,10 @@ static void each_token(const struct conf *conf, conf_found *found, void *user)
         snprintf(section, sizeof section, "token %s", token->name);
         sodium_bin2hex(text, sizeof text, token->hash, sizeof token->hash);
         found(user, &(struct conf_value){section, "hash", text, token->hash_line});
+        if (token->nodes_line != 0)
+            found(user, &(struct conf_value){section, "nodes",
+                                             token->reads_nodes ? "read" : "no",
+                                             token->nodes_line});
         for (size_t g = token->first; g < token->end; g++) {
             const struct conf_grant *grant = &conf->tokens.grant[g];
 
@@ -126,7 +145,7 @@ enum err conf_check_tokens(struct conf_parse *p)
             return conf_refuse(p, token->line, ERR_MALFORMED,
                                "[token %s] has no hash: tallyctl token %s prints one",
                                token->name, token->name);
-        if (token->first == token->end)
+        if (token->first == token->end && !token->reads_nodes)
             conf_warn(p, token->line,
                       "[token %s] has no rights: list names after count, read or write",
                       token->name);

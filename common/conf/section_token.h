@@ -30,7 +30,8 @@ struct conf_grant {
 struct conf_token {
     char name[CONF_TOKEN_NAME_MAX + 1];
     uint8_t hash[CONF_TOKEN_HASH_BYTES];
-    unsigned line, hash_line;
+    bool reads_nodes; /* nodes = read: it may see the details of the nodes */
+    unsigned line, hash_line, nodes_line;
     size_t first, end; /* its range in conf_tokens.grant */
 };
 

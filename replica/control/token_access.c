@@ -73,7 +73,8 @@ static json_t *do_token(const struct control_view *view, const json_t *json)
     (void)json;
     if (view->token == NULL)
         return control_error("only clients of the HTTP API have a token");
-    response = json_pack("{s:s}", "name", view->token->name);
+    response = json_pack("{s:s, s:s}", "name", view->token->name, "nodes",
+                         view->token->reads_nodes ? "read" : "no");
     for (enum conf_right right = 0; right < CONF_RIGHTS; right++)
         json_object_set_new(response, conf_right_names[right], json_array());
     for (size_t i = view->token->first; i < view->token->end; i++) {

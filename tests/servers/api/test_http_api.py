@@ -266,8 +266,20 @@ class Access(ApiTest):
         self.ask(403, "POST", "/v1/counters/mine", {"once": "anna", "vote": "theirs"}, secret="secret-of-count",
                  key="2")
         self.assertEqual(self.ask(200, "GET", "/v1/token", secret="secret-of-read").json,
-                         {"name": "read", "count": [], "read": ["mi*"], "write": []})
+                         {"name": "read", "count": [], "read": ["mi*"], "write": [], "nodes": "no"})
         self.assertNotIn("secret-of", node.log())
+        self.assert_described()
+
+    def test_the_right_on_nodes_is_no_or_read(self):
+        node = self.start(token("monitor", nodes="read"))
+        self.assertEqual(self.ask(200, "GET", "/v1/token", secret="secret-of-monitor").json["nodes"], "read")
+        self.assertNotIn("has no rights", node.log())
+        for value, error in (("*", "expected no or read"), ("write", "expected no or read"),
+                             ("no\nnodes = read", "nodes")):
+            node.write_conf(scripts=token("monitor", nodes=value))
+            done = subprocess.run([TALLYD, "-n", "-c", node.conf], capture_output=True, text=True, check=False)
+            self.assertNotEqual(done.returncode, 0)
+            self.assertIn(error, done.stderr)
         self.assert_described()
 
     def test_listings_and_their_cursors_reveal_only_readable_names(self):
