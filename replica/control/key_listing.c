@@ -1,6 +1,7 @@
 #include "replica/control/key_listing.h"
 
 #include <sodium.h>
+#include <stdlib.h>
 #include <string.h>
 
 #include "common/base/minmax.h"
@@ -159,15 +160,73 @@ static bool is_selected(const struct listed_key *item, const struct filter *filt
             contains(item->value.bytes, item->value.len, filter->search));
 }
 
+/* The readable limits that have slots in use, sorted by name. Limits share their map with
+ * quotas, and a listing of slots uses this to skip the keys of quotas. */
+struct limits_in_use {
+    struct core_limit *limit; /* NULL if the listing skips nothing */
+    size_t count, next;
+};
+
+static int compare_limits(const void *a, const void *b)
+{
+    return strcmp(((const struct core_limit *)a)->name,
+                  ((const struct core_limit *)b)->name);
+}
+
+/* Returns false if out of memory. Otherwise the caller frees found->limit. */
+static bool find_limits_in_use(const struct control_view *view,
+                               struct limits_in_use *found)
+{
+    bool complete = false;
+
+    for (size_t size = 64; !complete; size *= 4) {
+        const char *next;
+        size_t count;
+
+        free(found->limit);
+        *found = (struct limits_in_use){.limit = calloc(size, sizeof *found->limit)};
+        if (found->limit == NULL)
+            return false;
+        count = core_limits(view->core, found->limit, size);
+        complete = count < size;
+        for (const struct core_limit *l = found->limit; l < found->limit + count; l++) {
+            complete |= l->is_quota; /* All limits in use precede the quotas. */
+            if (l->slots_used > 0 &&
+                token_may_list(view, l->name, strlen(l->name), &next))
+                found->limit[found->count++] = *l;
+        }
+    }
+    qsort(found->limit, found->count, sizeof *found->limit, compare_limits);
+    return true;
+}
+
+/* Returns true if the item's name has slots in use. Otherwise *next is the next name that
+ * has some, or NULL. Items must be passed in order. */
+static bool has_slots(struct limits_in_use *limits, const struct listed_key *item,
+                      const char **next)
+{
+    const size_t len = name_len(item);
+
+    for (; limits->next < limits->count; limits->next++) {
+        *next = limits->limit[limits->next].name;
+        if (strncmp(*next, item->key, len) >= 0)
+            return matches_name(item, *next);
+    }
+    *next = NULL;
+    return false;
+}
+
 /* Finds the next key that the client may read. Returns false if there is none. */
 static bool next_readable(const struct control_view *view,
-                          const struct component *component, struct key *cursor,
-                          struct listed_key *item)
+                          const struct component *component, struct limits_in_use *limits,
+                          struct key *cursor, struct listed_key *item)
 {
     const char *from;
 
     while (component->next(view->core, cursor->bytes, cursor->len, item)) {
-        if (token_may_list(view, item->key, name_len(item), &from))
+        if (limits->limit != NULL
+                ? has_slots(limits, item, &from)
+                : token_may_list(view, item->key, name_len(item), &from))
             return true;
         if (from == NULL)
             break;
@@ -181,6 +240,7 @@ json_t *control_list_keys(const struct control_view *view,
 {
     /* Keys scanned per request, at most: calls are blocked during the scan. */
     enum { SCAN_MAX = 16 * CONTROL_PAGE_MAX };
+    struct limits_in_use limits = {.limit = NULL};
     json_t *list, *json_response;
     struct listed_key item;
     size_t scanned = 0;
@@ -203,8 +263,11 @@ json_t *control_list_keys(const struct control_view *view,
                         : control_begin_read(view);
     if (json_response != NULL)
         return json_response;
+    if (strcmp(filter.only, "slots") == 0 && !find_limits_in_use(view, &limits))
+        return NULL;
     list = json_array();
-    while (next_readable(view, component, &cursor, &item) && matches_name(&item, name)) {
+    while (list != NULL && next_readable(view, component, &limits, &cursor, &item) &&
+           matches_name(&item, name)) {
         more = json_array_size(list) == (size_t)filter.limit || scanned++ == SCAN_MAX;
         if (more)
             break;
@@ -214,13 +277,14 @@ json_t *control_list_keys(const struct control_view *view,
             continue;
         if (json_array_append_new(list, json_listed(&item)) != 0) {
             json_decref(list);
-            return NULL;
+            list = NULL;
         }
         if (filter.distinct) {
             cursor.bytes[name_len(&item)] = '\0';
             seek_past(&cursor, name_len(&item) + 1);
         }
     }
+    free(limits.limit);
     json_response =
         json_pack("{s:o, s:b}", *filter.only != '\0' ? filter.only : component->name,
                   list, "more", more);

@@ -4,20 +4,27 @@
 #include <sodium.h>
 #include <stdio.h>
 #include <string.h>
+#include <sys/statvfs.h>
 #include <unistd.h>
 
+#include "common/base/clock.h"
 #include "common/base/log.h"
 #include "common/conf/value.h"
 #include "replica/control/request_handler.h"
 #include "replica/control/settings_shm.h"
 #include "replica/control/status_nodes.h"
+#include "replica/control/token_access.h"
 #include "replica/control/warning_table.h"
 #include "replica/core/capacity.h"
 #include "replica/core/final_numbers.h"
 #include "replica/core/peer_rules.h"
 #include "replica/dir/key.h"
 #include "replica/disk/archiver.h"
+#include "replica/health/health_report.h"
 #include "replica/health/status_listeners.h"
+#include "replica/output/json_get.h"
+
+extern const struct control_request control_peers_request;
 
 static json_t *json_id(const struct id *id)
 {
@@ -354,15 +361,71 @@ static json_t *do_status(const struct control_view *view, const json_t *json)
     return status;
 }
 
+/* Replaces the names in `status` that a problem would quote and the token may not read. A
+ * dialplan line and its error may contain any name. Returns false if out of memory. */
+static bool redact_names(const struct control_view *view, json_t *status)
+{
+    const json_t *calls = json_object_get(status, "calls");
+    const char *next;
+    int failed = 0;
+    json_t *each;
+    size_t i;
+
+    json_array_foreach(json_object_get(status, "capacity"), i, each)
+    {
+        const char *name = json_get_text(each, "full_name", NULL);
+
+        if (name != NULL && !token_may_list(view, name, strlen(name), &next))
+            failed |= json_object_set_new(each, "full_name", json_string("(hidden)"));
+    }
+    /* Only the pattern * matches the empty name. */
+    if (token_may_list(view, "", 0, &next))
+        return failed == 0;
+    json_array_foreach(json_object_get(calls, "failing_lines"), i, each)
+    {
+        failed |= json_object_set_new(each, "line", json_string("(hidden)")) |
+                  json_object_set_new(each, "error", json_string("(hidden)"));
+    }
+    return failed == 0;
+}
+
+/* Adds the node's health as tallyctl status judges it. Returns false if out of memory. */
+static bool add_health(const struct control_view *view, json_t *response)
+{
+    struct verdict_around host = {.now_ms = clock_wall_ms()};
+    json_t *status = do_status(view, NULL), *health = NULL;
+    json_t *peers = control_peers_request.handler(view, NULL);
+    struct statvfs fs;
+    int failed;
+
+    if (statvfs(".", &fs) == 0) {
+        host.free = (uint64_t)fs.f_bavail * fs.f_frsize;
+        host.size = (uint64_t)fs.f_blocks * fs.f_frsize;
+    }
+    if (status != NULL && peers != NULL && redact_names(view, status))
+        health = health_report(status, peers, &host, view->token->reads_nodes);
+    failed = json_object_update(response, health) |
+             json_object_set_new(response, "time_ms", control_json_u64(host.now_ms));
+    json_decref(health);
+    json_decref(peers);
+    json_decref(status);
+    return failed == 0;
+}
+
 /* The reduced status for API clients ([programs]), which are not entitled to details of
- * the peers and the disk. */
+ * the peers and the disk. A client with a token also gets the node's health. */
 static json_t *do_short_status(const struct control_view *view, const json_t *json)
 {
+    json_t *status = json_pack("{s:s, s:s, s:s, s:b, s:b}", "version", TALLY_VERSION,
+                               "node", view->about.node_name, "numbers",
+                               status_name(core_number_status(view->core)), "joining",
+                               !core_is_open(view->core), "full", view->figures.full);
+
     (void)json;
-    return json_pack("{s:s, s:s, s:s, s:b, s:b}", "version", TALLY_VERSION, "node",
-                     view->about.node_name, "numbers",
-                     status_name(core_number_status(view->core)), "joining",
-                     !core_is_open(view->core), "full", view->figures.full);
+    if (view->token == NULL || add_health(view, status))
+        return status;
+    json_decref(status);
+    return NULL;
 }
 
 const struct control_request control_status_request = {

@@ -40,10 +40,10 @@ export const sentence = text => text.replace(/^"(\w+)":/, (_, option) => option 
 
 /**
  * Sends a request and returns the body of the response.
- * @param {string} method @param {string} path @param {Query} query @param {object} [body]
+ * @param {string} method @param {string} path @param {Query} query @param {object} [body] @param {number} timeoutMs
  * @returns {Promise<any>}
  */
-export async function request(method, path, query = {}, body = undefined) {
+export async function request(method, path, query = {}, body = undefined, timeoutMs = TIMEOUT_MS) {
     // URLSearchParams would encode a leading space as +, which the API reads as a plus sign before a phone number.
     const fields = Object.entries(query).filter(([, value]) => value)
         .map(([name, value]) => `${name}=${encodeURIComponent(String(value))}`);
@@ -57,7 +57,7 @@ export async function request(method, path, query = {}, body = undefined) {
         headers.set("Idempotency-Key", crypto.getRandomValues(new Uint32Array(4)).join("-"));
     try {
         response = await fetch(`v1/${path}?${fields.join("&")}`,
-                               {method, headers, body: JSON.stringify(body), signal: AbortSignal.timeout(TIMEOUT_MS)});
+                               {method, headers, body: JSON.stringify(body), signal: AbortSignal.timeout(timeoutMs)});
     } catch (error) {
         throw new ApiError(`Tally does not respond. Check your connection.${uncertain}`);
     }

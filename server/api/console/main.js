@@ -2,10 +2,12 @@
 import {request, session} from "./api.js";
 import {$, onSubmit, showError} from "./dom.js";
 import {loadNotes, loadSwitches} from "./notes.js";
+import {loadOverview, showStatus} from "./overview.js";
+import {POLL_MS, watchStatus} from "./status.js";
 import {loadLimits, loadQuotas} from "./usage.js";
 
-const POLL_MS = 2000;
-const VIEWS = [{name: "notes", load: loadNotes, polls: false}, {name: "switches", load: loadSwitches, polls: true},
+const VIEWS = [{name: "overview", load: loadOverview, polls: true},
+               {name: "notes", load: loadNotes, polls: false}, {name: "switches", load: loadSwitches, polls: true},
                {name: "limits", load: loadLimits, polls: true}, {name: "quotas", load: loadQuotas, polls: false}];
 
 let loading = new AbortController();
@@ -22,6 +24,9 @@ async function showView() {
     const {signal} = loading = new AbortController();
     for (const each of VIEWS) {
         $(`#${each.name}-view`).hidden = each !== view;
+        // A view keeps its old numbers until it has been loaded again.
+        if (each !== view)
+            $(`#${each.name}-view`).classList.add("stale");
         $(`nav [href="#${each.name}"]`).ariaCurrent = each === view ? "page" : null;
     }
     try {
@@ -32,6 +37,8 @@ async function showView() {
         if (!signal.aborted && error instanceof Error)
             showError(section, `${error.message} What you see may be out of date. Retrying…`);
     }
+    if (!signal.aborted)
+        section.classList.toggle("stale", failed);
     if (view.polls || failed)
         setTimeout(() => signal.aborted || showView(), POLL_MS);
 }
@@ -51,6 +58,7 @@ async function signIn(secret) {
     $("#sign-in").hidden = true;
     $("#console").hidden = false;
     session.onRejected = signOut;
+    watchStatus(showStatus);
     showView();
     $("section:not([hidden]) h2").focus();
 }
@@ -69,6 +77,23 @@ function showSignIn(error) {
     $("#secret").focus();
 }
 
+/**
+ * Moves the secret of a link such as /#token=SECRET into the tab's storage, and replaces the link's history entry.
+ * Returns false if the URL has no token.
+ */
+function takeTokenFromUrl() {
+    const secret = new URLSearchParams(location.hash.slice(1).replace(/\+/g, "%2B")).get("token");
+
+    if (secret === null)
+        return false;
+    history.replaceState(null, "", location.pathname + location.search);
+    sessionStorage.setItem("token", secret);
+    return true;
+}
+
+takeTokenFromUrl();
+// Opening such a link in a tab that shows the console changes only the fragment.
+addEventListener("hashchange", () => takeTokenFromUrl() && location.reload());
 for (const type of ["hashchange", "refresh", "visibilitychange"])
     addEventListener(type, showView);
 addEventListener("hashchange", () => showError($("#switch-failure"), ""));

@@ -24,8 +24,11 @@ function usageRow({name, of, amount, max}, details) {
         element("small", {}, details.filter(Boolean).join("\n"))));
 }
 
-/** @param {AbortSignal} signal */
-export async function loadLimits(signal) {
+/** @param {Usage} limit */
+export const limitRow = limit => usageRow(limit, [limit.of ? limit.name : ""]);
+
+/** Returns the limits in use, sorted by name and key. @param {AbortSignal} signal */
+export async function fetchLimits(signal) {
     const slots = await listAll("limits", {}, signal);
     /** @type {Map<string, Usage>} */
     const limits = new Map();
@@ -35,10 +38,16 @@ export async function loadLimits(signal) {
         const id = `${name} ${of || ""}`, {amount} = limits.get(id) || {amount: 0};
         limits.set(id, {name, of, max, amount: amount + 1});
     }
-    renderRows($("#limits-view"), [...limits].sort(([a], [b]) => a < b ? -1 : 1).map(([, limit]) => limit),
-               limit => usageRow(limit, [limit.of ? limit.name : ""]));
+    return [...limits].sort(([a], [b]) => a < b ? -1 : 1).map(([, limit]) => limit);
+}
+
+/** @param {AbortSignal} signal */
+export async function loadLimits(signal) {
+    const limits = await fetchLimits(signal);
+
+    renderRows($("#limits-view"), limits, limitRow);
     setText($("#limits-view .summary"),
-            limits.size > 0 ? "Calls in progress, updated automatically" : "No calls in the limits that you may see.");
+            limits.length > 0 ? "Calls in progress, updated automatically" : "No calls in the limits that you may see.");
 }
 
 /** Puts a period such as per=day, for=90m or none into words. @param {string} period */

@@ -1,0 +1,48 @@
+"""The HTTP API's reports for the console: health, and listings that search, sort and count."""
+
+import json
+
+import pytest
+
+from support.harness import call, eventually
+from support.http_api import ApiTest, token
+from support.limit_callers import LimitCall
+
+pytestmark = pytest.mark.sanitized
+
+
+class Health(ApiTest):
+    def test_problems_are_those_of_tallyctl_and_hide_unreadable_names(self):
+        node = self.start(token("all", read="*", nodes="read") + token("some", read="a*", nodes="read") +
+                          "[log]\ncounters = 10")
+        self.assertEqual(self.ask(200, "GET", "/v1/status").json["verdict"], "ok")
+        self.ask(409, "POST", "/v1/notes/private", {"notes": [{"of": f"k{i}", "value": "1"} for i in range(30)]})
+
+        def problems(name):
+            return self.ask(200, "GET", "/v1/status", secret=f"secret-of-{name}").json["problems"]
+        eventually(lambda: call(node, "count", ["hits", "by=private"]) and len(problems("all")) == 2, 20,
+                   "the failing line is reported")
+        self.assertEqual(problems("all"), json.loads(node.ctl("--json", "status", check=False).stdout)["problems"])
+        self.assertEqual(["private" in each["what"] for each in problems("all")], [True, True])
+        self.assertEqual(["(hidden)" in each["what"] for each in problems("some")], [True, True])
+        self.assertNotIn("private", str(problems("some")))
+        brief = self.ask(200, "GET", "/v1/status").json
+        self.assertEqual((brief["verdict"], brief.keys() & {"problems", "nodes", "calls"}), ("attention", set()))
+        self.assert_described()
+
+
+class Listings(ApiTest):
+    def test_slots_are_found_among_the_keys_of_quotas(self):
+        node = self.start()
+        names = sorted(f"n{i}" for i in range(70))
+        for name in ("a", "n1", "n1-", "n10x", "z"):
+            self.ask(200, "POST", f"/v1/counters/{name}", {"of": "key"}, key="1")
+        for name in names:
+            self.addCleanup(LimitCall(node, f"{name}=1").end)
+        first = self.ask(200, "GET", "/v1/limits?limit=2").json
+        rest = self.ask(200, "GET", f"/v1/limits?after={first['last']}").json
+        self.assertEqual([slot["name"] for slot in first["slots"] + rest["slots"]], names)
+        for name, count in (("n1", 1), ("n1-", 0), ("a", 0), ("z", 0)):
+            self.assertEqual(len(self.ask(200, "GET", f"/v1/limits?name={name}").json["slots"]), count, name)
+        # The listing does not visit the quota that follows the last slot, so it knows that it is complete.
+        self.assertFalse(self.ask(200, "GET", "/v1/limits?limit=70").json["more"])

@@ -1,0 +1,89 @@
+"""A base class for tests of the console in a real browser. Set TALLY_SCREENSHOTS to a directory to keep screenshots."""
+
+import contextlib
+import os
+import unittest
+
+from support import browser
+from support.harness import eventually
+from support.http_api import ADMIN, ApiTest
+
+TAB, ENTER, ESCAPE = "\ue004", "\ue007", "\ue00c"
+
+
+class ConsoleTest(ApiTest):
+    @classmethod
+    def setUpClass(cls):
+        if why := browser.lacking():
+            raise unittest.SkipTest(why)
+        cls.window = browser.Browser()
+        cls.addClassCleanup(cls.window.close)
+
+    def open(self, size, dark=False, fragment="notes"):
+        self.window.resize(*size, dark)
+        self.window.console_messages()
+        self.window.open(f"http://127.0.0.1:{self.port}/#{fragment}")
+        self.addCleanup(self.leave)
+
+    def leave(self):
+        """Checks that no script failed or violated the Content-Security-Policy."""
+        self.window.open("about:blank")
+        self.assertNotRegex("\n".join(self.window.console_messages()), "Uncaught|Content.Security|Trusted")
+
+    def sign_in(self, secret=ADMIN):
+        self.wait_text("#sign-in", "Sign in")
+        self.fill("#secret", secret + ENTER)
+        self.wait_text("#identity", " at test")
+
+    def texts(self, selector):
+        return self.window.run("return [...document.querySelectorAll(arguments[0])]"
+                               ".filter(each => each.checkVisibility()).map(each => each.innerText)", selector)
+
+    def wait(self, selector, condition, limit=20):
+        def holds():
+            with contextlib.suppress(AssertionError):  # A script fails while the page reloads.
+                if condition(self.texts(selector)):
+                    return True
+                # Wait for the page to change, because polling a browser is expensive.
+                self.window.run("return new Promise(resolve => { setTimeout(resolve, 250); new MutationObserver("
+                                "resolve).observe(document, {subtree: true, childList: true, attributes: true}) })")
+            return False
+        try:
+            eventually(holds, limit)
+        except AssertionError:
+            self.fail(f"{selector} shows {self.texts(selector)[:9]}; the errors are {self.texts('.error')}")
+
+    def wait_text(self, selector, text, limit=20):
+        self.wait(selector, lambda texts: any(text in each for each in texts), limit)
+
+    def wait_keys(self, *keys):
+        self.wait("li .key", lambda texts: texts == list(keys))
+
+    def wait_closed(self, limit=20):
+        self.wait("dialog", lambda texts: not texts, limit)
+
+    def click(self, selector):
+        self.wait(selector, bool)
+        self.window.run("document.querySelector(arguments[0]).scrollIntoView({block: 'center'})", selector)
+        self.window.act(selector, "click")
+
+    def fill(self, selector, text):
+        self.window.act(selector, "clear")
+        self.window.act(selector, "value", text=text)
+
+    def check_layout(self, name):
+        """Checks that nothing scrolls sideways."""
+        if folder := os.environ.get("TALLY_SCREENSHOTS"):
+            with open(os.path.join(folder, f"console-{self.window.size[0]}-{name}.png"), "wb") as file:
+                file.write(self.window.picture(self.window.size[0]))
+        self.assertEqual(self.window.run("return [...document.querySelectorAll('html, dialog[open]')]"
+                                         ".filter(each => each.scrollWidth > each.clientWidth).length"), 0)
+
+    def put(self, path, value, **options):
+        self.ask(200, "PUT", f"/v1/notes/{path}", {"value": value, **options})
+
+    def notes(self, name):
+        return {note.get("of"): note for note in self.ask(200, "GET", f"/v1/notes?name={name}").json["notes"]}
+
+    def values(self, name):
+        return {key: note["value"] for key, note in self.notes(name).items()}
