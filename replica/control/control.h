@@ -69,7 +69,8 @@
  *       "name", "total"; an error where nothing was ever counted under it
  *   {"do": "counters", "prefix": TEXT, "after": NAME, "limit": N}
  *       "counters": [{"name", "total"}], in the order of their names' bytes; "more": there are some
- *       behind the last one. All three members may be left out.
+ *       behind the last one. All three members may be left out. "search" selects names that contain a text. With "sort": "total",
+ *       a page has only the highest totals among the counters up to "last".
  *   {"do": "counters", "names": [NAME]}
  *       the same of these, at most CONTROL_NAMES_MAX, in their order; those that do not exist are left out
  *       A counter that is retired has "retired": true, and is listed only where the request has "all": true. Where

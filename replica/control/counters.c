@@ -134,8 +134,10 @@ static bool read_name_member(const json_t *json, const char *member, const char 
 
 struct page_query {
     const char *prefix;
+    const char *search; /* a substring of the name, ignoring ASCII case */
     size_t limit;
-    bool all; /* include retired counters */
+    bool all;      /* include retired counters */
+    bool by_total; /* keep only the highest totals among the scanned counters */
 };
 
 /* Returns `item` or the first counter after it that the client may read, or NULL. */
@@ -149,6 +151,37 @@ static const struct item *skip_unreadable(const struct control_view *view,
     return item;
 }
 
+struct page {
+    const struct item *item[CONTROL_PAGE_MAX + 1]; /* The last is for a displaced item. */
+    size_t count;
+};
+
+/* Appends the item, or inserts it by its total. Equal totals keep the order of their names. */
+static void page_add(struct page *page, const struct page_query *p,
+                     const struct item *item)
+{
+    size_t low = p->by_total ? 0 : page->count, high = page->count;
+
+    while (low < high) {
+        const size_t middle = low + (high - low) / 2;
+
+        if (page->item[middle]->total >= item->total)
+            low = middle + 1;
+        else
+            high = middle;
+    }
+    memmove(&page->item[low + 1], &page->item[low],
+            (page->count - low) * sizeof(const struct item *));
+    page->item[low] = item;
+    page->count += page->count < p->limit;
+}
+
+static bool is_selected(const struct item *item, const struct page_query *p)
+{
+    return item->applied && (p->all || !item_is_hidden(item)) &&
+           (*p->search == '\0' || control_contains(item->key, item->key_len, p->search));
+}
+
 static json_t *list_page(const struct control_view *view, const struct item *item,
                          const struct page_query *p)
 {
@@ -157,22 +190,24 @@ static json_t *list_page(const struct control_view *view, const struct item *ite
     json_t *list = json_array(), *response;
     size_t len = strlen(p->prefix), scanned = 0;
     const struct item *last = NULL;
+    struct page page = {.count = 0};
     bool more = false;
 
     for (; (item = skip_unreadable(view, item)) != NULL; item = next(item)) {
         if (item->key_len < len || memcmp(item->key, p->prefix, len) != 0)
             break;
-        more = json_array_size(list) == p->limit || scanned++ == SCAN_MAX;
+        more = (page.count == p->limit && !p->by_total) || scanned++ == SCAN_MAX;
         if (more)
             break;
         last = item;
-        if (!item->applied || (item_is_hidden(item) && !p->all))
-            continue;
-        if (json_array_append_new(list, json_counter(item)) != 0) {
+        if (is_selected(item, p))
+            page_add(&page, p, item);
+    }
+    for (size_t i = 0; i < page.count; i++)
+        if (json_array_append_new(list, json_counter(page.item[i])) != 0) {
             json_decref(list);
             return NULL;
         }
-    }
     response = json_pack("{s:o, s:b}", "counters", list, "more", more);
     if (response != NULL && more && last != NULL)
         json_object_set_new(response, "last", json_stringn(last->key, last->key_len));
@@ -205,7 +240,7 @@ static json_t *do_counters(const struct control_view *view, const json_t *json)
     json_int_t limit =
         limit_json == NULL ? CONTROL_PAGE_MAX : json_integer_value(limit_json);
     struct page_query p = {.all = json_is_true(json_object_get(json, "all"))};
-    const char *after;
+    const char *after, *sort;
     json_t *unavailable;
     bool exclusive;
 
@@ -213,8 +248,11 @@ static json_t *do_counters(const struct control_view *view, const json_t *json)
     if (unavailable != NULL)
         return unavailable;
     if (names != NULL && (limit_json != NULL || json_object_get(json, "prefix") != NULL ||
-                          json_object_get(json, "after") != NULL))
-        return control_error("names cannot be combined with prefix, after or limit");
+                          json_object_get(json, "after") != NULL ||
+                          json_object_get(json, "search") != NULL ||
+                          json_object_get(json, "sort") != NULL))
+        return control_error(
+            "names cannot be combined with prefix, after, limit, search or sort");
     if (names != NULL)
         return counters_named(view, names);
     if (limit < 1 || limit > CONTROL_PAGE_MAX)
@@ -222,6 +260,12 @@ static json_t *do_counters(const struct control_view *view, const json_t *json)
     if (!read_name_member(json, "prefix", &p.prefix) ||
         !read_name_member(json, "after", &after))
         return control_error("expected strings of at most 64 bytes as prefix and after");
+    if (!read_name_member(json, "search", &p.search))
+        return control_error("\"search\": expected a string of at most 64 bytes");
+    p.by_total = read_name_member(json, "sort", &sort) && strcmp(sort, "total") == 0;
+    if (!p.by_total && json_object_get(json, "sort") != NULL &&
+        (sort == NULL || strcmp(sort, "name") != 0))
+        return control_error("\"sort\": expected name or total");
     p.limit = (size_t)limit;
     exclusive = strcmp(after, p.prefix) >= 0 && *after != '\0';
     return list_page(view, first_from(view, exclusive ? after : p.prefix, exclusive), &p);
@@ -270,6 +314,6 @@ const struct control_request control_counters_request = {
     .name = "counters",
     .handler = do_counters,
     .group_handler = do_counters,
-    .members = {"prefix", "after", "limit", "names", "all"}};
+    .members = {"prefix", "after", "limit", "names", "all", "search", "sort"}};
 const struct control_request control_retire_request = {
     .name = "retire", .handler = do_retire, .members = {"name", "undo", "reason"}};

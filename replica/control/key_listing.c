@@ -139,15 +139,6 @@ static bool read_filter(const json_t *json, struct filter *f)
            f->limit >= 1 && f->limit <= CONTROL_LISTED_MAX;
 }
 
-static bool contains(const char *bytes, size_t len, const char *search)
-{
-    char text[UINT8_MAX + 1] = "";
-
-    if (len > 0)
-        memcpy(text, bytes, len);
-    return strcasestr(text, search) != NULL;
-}
-
 static bool is_selected(const struct listed_key *item, const struct filter *filter)
 {
     const size_t of = min_u64(name_len(item) + 1, item->key_len);
@@ -156,8 +147,9 @@ static bool is_selected(const struct listed_key *item, const struct filter *filt
            (*filter->only == '\0' ||
             strcmp(filter->only, item->period.len > 0 ? "quotas" : "slots") == 0) &&
            (*filter->search == '\0' ||
-            contains(item->key + of, item->key_len - of, filter->search) ||
-            contains(item->value.bytes, item->value.len, filter->search));
+            control_contains(item->key + of, (uint8_t)(item->key_len - of),
+                             filter->search) ||
+            control_contains(item->value.bytes, item->value.len, filter->search));
 }
 
 /* The readable limits that have slots in use, sorted by name. Limits share their map with

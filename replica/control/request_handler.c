@@ -1,5 +1,7 @@
 #include "replica/control/request_handler.h"
 
+#include <string.h>
+
 #include "common/base/clock.h"
 #include "common/conf/conf.h"
 #include "common/request/refusal.h"
@@ -13,6 +15,16 @@ json_t *control_error(const char *text)
 json_t *control_invalid(const char *text)
 {
     return json_pack("{s:s, s:s}", "status", status_name(STATUS_ERROR), "error", text);
+}
+
+bool control_contains(const char *bytes, uint8_t len, const char *search)
+{
+    char text[UINT8_MAX + 1];
+
+    if (len > 0)
+        memcpy(text, bytes, len);
+    text[len] = '\0';
+    return strcasestr(text, search) != NULL;
 }
 
 json_t *control_json_u64(uint64_t v)

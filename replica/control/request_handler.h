@@ -13,7 +13,7 @@
  * sent later, once a write has completed. */
 typedef json_t *control_handler_fn(const struct control_view *view, const json_t *json);
 
-enum { CONTROL_MEMBERS_MAX = 6 };
+enum { CONTROL_MEMBERS_MAX = 8 };
 
 struct control_request {
     const char *name; /* the value of the request's "do" member */
@@ -44,6 +44,8 @@ json_t *control_begin_note_read(const struct control_view *view,
 /* Returns the error response for a change that the node refused, or whose outcome is
  * unknown. */
 json_t *control_refused(const struct control_view *view, enum status status);
+/* Returns true if the `len` bytes contain the text `search`, ignoring ASCII case. */
+bool control_contains(const char *bytes, uint8_t len, const char *search);
 json_t *control_json_u64(uint64_t v);
 
 #endif

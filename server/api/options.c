@@ -28,6 +28,24 @@ static json_t *parse_flag(const char *text)
     return strcasecmp(text, "false") == 0 || strcmp(text, "0") == 0 ? json_false() : NULL;
 }
 
+/* Splits names at their commas, because a query cannot express an array. */
+static json_t *split_names(const char *text)
+{
+    json_t *names = json_array();
+
+    for (;; text++) {
+        const size_t len = strcspn(text, ",");
+
+        if (json_array_append_new(names, json_stringn(text, len)) != 0) {
+            json_decref(names);
+            return NULL;
+        }
+        text += len;
+        if (*text == '\0')
+            return names;
+    }
+}
+
 /* Does not take over `value`. A malformed number stays a string, which the state process
  * rejects. */
 static const char *add_typed(json_t *call, const char *name, json_t *value)
@@ -46,6 +64,8 @@ static const char *add_typed(json_t *call, const char *name, json_t *value)
         typed = parse_flag(text);
         if (typed == NULL)
             return "\"all\" and \"distinct\": expected true or false";
+    } else if (strcmp(name, "names") == 0 && json_is_string(value)) {
+        typed = split_names(text);
     } else if (is_number_option(name)) {
         typed = json_loads(text, JSON_DECODE_ANY, NULL);
     }

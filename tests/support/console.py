@@ -2,7 +2,9 @@
 
 import contextlib
 import os
+import tempfile
 import unittest
+from pathlib import Path
 
 from support import browser
 from support.harness import eventually
@@ -78,6 +80,14 @@ class ConsoleTest(ApiTest):
                 file.write(self.window.picture(self.window.size[0]))
         self.assertEqual(self.window.run("return [...document.querySelectorAll('html, dialog[open]')]"
                                          ".filter(each => each.scrollWidth > each.clientWidth).length"), 0)
+
+    def download(self, selector):
+        """Clicks a button, and returns the content of the file that the browser saves."""
+        folder = Path(tempfile.mkdtemp(dir=self.folder))
+        self.window.devtools("Browser.setDownloadBehavior", behavior="allow", downloadPath=str(folder))
+        self.click(selector)
+        return eventually(lambda: [path.read_bytes() for path in folder.glob("*.csv") if path.stat().st_size], 300,
+                          "the file is saved")[0]
 
     def put(self, path, value, **options):
         self.ask(200, "PUT", f"/v1/notes/{path}", {"value": value, **options})

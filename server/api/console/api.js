@@ -38,6 +38,9 @@ export const may = (right, name) =>
 export const sentence = text => text.replace(/^"(\w+)":/, (_, option) => option === "of" ? "key:" : `${option}:`)
     .replace(/^./, first => first.toUpperCase()).replace(/\.?$/, ".");
 
+/** Parses a response. A total that may be too large for a number becomes a string. @param {string} text */
+const parseJson = text => JSON.parse(text.replace(/,"total":(-?\d{16,})/g, ',"total":"$1"'));
+
 /**
  * Sends a request and returns the body of the response.
  * @param {string} method @param {string} path @param {Query} query @param {object} [body] @param {number} timeoutMs
@@ -61,7 +64,7 @@ export async function request(method, path, query = {}, body = undefined, timeou
     } catch (error) {
         throw new ApiError(`Tally does not respond. Check your connection.${uncertain}`);
     }
-    const result = await response.json().catch(() => null);
+    const result = await response.text().then(parseJson).catch(() => null);
     clockOffsetMs = Date.parse(response.headers.get("Date") || "") - Date.now() || 0;
     if (result && response.ok)
         return result;
@@ -78,12 +81,13 @@ export async function request(method, path, query = {}, body = undefined, timeou
 
 /**
  * Yields the items of a listing, fetching pages as needed, until `signal` is aborted.
- * @param {string} route @param {Query} query @param {AbortSignal} signal
+ * @param {string} route @param {Query} query @param {AbortSignal} signal @param {() => void} onPage
  * @returns {AsyncGenerator<any>}
  */
-export async function* list(route, query, signal) {
+export async function* list(route, query, signal, onPage = () => {}) {
     for (let page = {more: true, last: ""}; page.more;) {
         const response = await request("GET", route, {...query, after: page.last});
+        onPage();
         for (const item of response[route === "limits" ? "slots" : route]) {
             signal.throwIfAborted();
             yield item;

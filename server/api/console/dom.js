@@ -79,6 +79,16 @@ export function onSubmit(form, action, onSuccess = () => {}) {
     form.onsubmit = submit;
 }
 
+/** Runs `action` on a click, one at a time, and reports its error. @param {HTMLElement} button @param {() => Promise<void>} action */
+export function onClick(button, action) {
+    button.onclick = () => {
+        if (button.hasAttribute("aria-busy"))
+            return;
+        button.setAttribute("aria-busy", "true");
+        action().catch(error => notify(error.message)).finally(() => button.removeAttribute("aria-busy"));
+    };
+}
+
 /**
  * Opens a dialog, which closes when its action succeeds. The view is refreshed after any outcome.
  * @param {HTMLDialogElement} dialog @param {() => Promise<void>} action

@@ -1,12 +1,13 @@
 // The console's entry point: signing in and out, and keeping the current view up to date.
 import {request, session} from "./api.js";
+import {loadCounters} from "./counters.js";
 import {$, onSubmit, showError} from "./dom.js";
 import {loadNotes, loadSwitches} from "./notes.js";
 import {loadOverview, showStatus} from "./overview.js";
 import {POLL_MS, watchStatus} from "./status.js";
 import {loadLimits, loadQuotas} from "./usage.js";
 
-const VIEWS = [{name: "overview", load: loadOverview, polls: true},
+const VIEWS = [{name: "overview", load: loadOverview, polls: true}, {name: "counters", load: loadCounters, polls: true},
                {name: "notes", load: loadNotes, polls: false}, {name: "switches", load: loadSwitches, polls: true},
                {name: "limits", load: loadLimits, polls: true}, {name: "quotas", load: loadQuotas, polls: false}];
 

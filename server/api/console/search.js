@@ -1,4 +1,4 @@
-// A listing with a name filter, a search field and paging, as the views of notes and quotas have.
+// Listings with a filter, a search field and paging, as the views of counters, notes and quotas have.
 import {list, listAll, session} from "./api.js";
 import {$, focusRow, plural, refresh, renderRows, setOptions, setText} from "./dom.js";
 
@@ -22,39 +22,48 @@ function searchTerms(text) {
         ? [text, lower, text.toUpperCase(), lower.replace(/(^|[ -])./g, start => start.toUpperCase())] : [text]);
 }
 
-export class SearchView {
-    /** @param {"notes" | "quotas"} route @param {(item: any) => HTMLElement} createRow */
-    constructor(route, createRow) {
-        let timer = 0;
-        const restart = () => {
-            clearTimeout(timer);
-            this.wanted = PAGE_ROWS;
-            refresh();
-        };
-
-        this.route = route;
-        this.createRow = createRow;
-        this.section = $(`#${route}-view`);
-        this.select = $("select", this.section);
-        this.input = $("input", this.section);
-        this.more = $(".more", this.section);
+/** The controls of a listing: a choice, a search field and the button Show more. Each reloads the view. */
+export class SearchForm {
+    /** @param {HTMLElement} section */
+    constructor(section) {
+        this.section = section;
+        this.select = $("select", section);
+        this.input = $("input[type=search]", section);
+        this.more = $(".more", section);
         this.wanted = PAGE_ROWS;
-        /** @type {import("./api.js").Item[]} The first item of each name. */
-        this.firsts = [];
-        this.select.onchange = restart;
+        this.timer = 0;
+        this.select.onchange = () => this.restart();
         this.input.oninput = () => {
-            clearTimeout(timer);
-            timer = setTimeout(restart, TYPING_MS);
+            clearTimeout(this.timer);
+            this.timer = setTimeout(() => this.restart(), TYPING_MS);
         };
-        $("form", this.section).onsubmit = (/** @type {Event} */ event) => {
+        $("form", section).onsubmit = (/** @type {Event} */ event) => {
             event.preventDefault();
-            restart();
+            this.restart();
         };
         this.more.onclick = () => {
-            focusRow(this.section, this.wanted - 1);
+            focusRow(section, this.wanted - 1);
             this.wanted += PAGE_ROWS;
             refresh();
         };
+    }
+
+    restart() {
+        clearTimeout(this.timer);
+        this.wanted = PAGE_ROWS;
+        refresh();
+    }
+}
+
+/** A listing of notes or quotas, whose choice is the name. */
+export class SearchView extends SearchForm {
+    /** @param {"notes" | "quotas"} route @param {(item: any) => HTMLElement} createRow */
+    constructor(route, createRow) {
+        super($(`#${route}-view`));
+        this.route = route;
+        this.createRow = createRow;
+        /** @type {import("./api.js").Item[]} The first item of each name. */
+        this.firsts = [];
     }
 
     /** Fills the name filter, and returns the names that have items. @param {AbortSignal} signal */

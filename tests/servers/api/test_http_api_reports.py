@@ -32,6 +32,21 @@ class Health(ApiTest):
 
 
 class Listings(ApiTest):
+    def test_counters_are_searched_and_sorted(self):
+        self.start(token("some", read="song-* top"))
+        for name, total in (("Song", 4), ("song-1", 2), ("song-2", 7), ("song-3", 2), ("song-4", 1), ("top", 9)):
+            self.ask(200, "POST", f"/v1/counters/{name}", {"by": total}, key="1")
+        for query, names in (("sort=total", "top song-2 Song song-1 song-3 song-4"), ("sort=total&limit=1", "top"),
+                             ("sort=total&limit=3&prefix=song-", "song-2 song-1 song-3"),
+                             ("search=NG&sort=name&limit=2", "Song song-1"), ("names=top,none,Song", "top Song")):
+            self.assertEqual([each["name"] for each in self.ask(200, "GET", f"/v1/counters?{query}").json["counters"]],
+                             names.split(), query)
+        for query in ("sort=total", "search=o", "names=Song,top"):
+            self.assertNotIn("Song", self.ask(200, "GET", f"/v1/counters?{query}", secret="secret-of-some").text)
+        for query in ("sort=size", "sort=", "names=top&sort=total", "search=" + "x" * 65):
+            self.ask(400, "GET", f"/v1/counters?{query}")
+        self.assert_described()
+
     def test_slots_are_found_among_the_keys_of_quotas(self):
         node = self.start()
         names = sorted(f"n{i}" for i in range(70))

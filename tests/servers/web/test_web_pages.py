@@ -243,9 +243,10 @@ class InBrowser(PageTest):
             (DESKTOP, 40, {"counters": counters(*range(0, 80000, 10000))}),
             (DESKTOP, 100, {"kind": "number", "counters": counters(41, 117, 8, 23, name="Room {}")}))
         self.assertEqual(self.window.console_messages(), [])
-        with open(os.path.join(ROOT, "server", "web", "assets", "screen.js"), encoding="utf-8") as file:
-            code = re.sub(r"^\s*//.*|/\*.*?\*/|; //.*", "", file.read(), flags=re.MULTILINE)
-        self.assertEqual(re.findall(f".*(?:{NEWER_SYNTAX}).*", code, re.MULTILINE), [])
+        for name in ("screen.js", "shares.js"):
+            with open(os.path.join(ROOT, "server", "web", "assets", name), encoding="utf-8") as file:
+                code = re.sub(r"^\s*//.*|/\*.*?\*/|; //.*", "", file.read(), flags=re.MULTILINE)
+            self.assertEqual(re.findall(f".*(?:{NEWER_SYNTAX}).*", code, re.MULTILINE), [])
 
     def test_a_browser_that_is_too_old_shows_the_page_requirements(self):
         added = self.window.devtools("Page.addScriptToEvaluateOnNewDocument", source="delete window.matchMedia")

@@ -1,0 +1,125 @@
+// The view of counters. A search such as song-* compares the counters with that prefix as the candidates of a vote.
+/* global shares */
+import {list, listAll, request, session} from "./api.js";
+import {download, textCell} from "./csv.js";
+import {$, element, notify, onClick, plural, renderRows, setText} from "./dom.js";
+import {SearchForm} from "./search.js";
+import {POLL_MS} from "./status.js";
+
+/** @typedef {{name: string, total: number | string}} Counter A total that a number cannot hold is a string. */
+
+const PAGE_MAX = 1000;
+const NAMES_PER_REQUEST = 100; // This keeps the URL below the 8 KiB that proxies accept.
+
+const section = $("#counters-view");
+const form = new SearchForm(section);
+/** The result of the latest search, and the time at which it is repeated. */
+let found = {id: "", counters: /** @type {Counter[]} */ ([]), dueMs: 0};
+
+/** @param {Counter} a @param {Counter} b */
+const byTotal = (a, b) => Number(BigInt(b.total) - BigInt(a.total)) || (a.name < b.name ? -1 : 1);
+const sortsByTotal = () => form.select.value === "total";
+
+/** @returns {{prefix?: string, search?: string}} */
+function filter() {
+    const text = form.input.value.trim();
+    return text.endsWith("*") ? {prefix: text.slice(0, -1)} : {search: text};
+}
+
+/** Returns more counters than are wanted, if there are more. @param {AbortSignal} signal @param {() => void} onPage */
+async function search(signal, onPage) {
+    const query = {...filter(), sort: form.select.value, limit: Math.min(form.wanted + 1, PAGE_MAX)};
+    const counters = [];
+
+    // A sorted page has only the highest totals among the counters that it covers, so all pages are needed.
+    if (query.sort === "total" && form.wanted >= PAGE_MAX)
+        query.sort = "name";
+    for await (const counter of list("counters", query, signal, onPage))
+        if (counters.push(counter) > form.wanted && !sortsByTotal())
+            break;
+    return (sortsByTotal() ? counters.sort(byTotal) : counters).slice(0, form.wanted + 1);
+}
+
+/** @param {Counter[]} counters @returns {Promise<Counter[]>} */
+async function updateTotals(counters) {
+    const updated = [];
+
+    for (let i = 0; i < counters.length; i += NAMES_PER_REQUEST) {
+        const names = counters.slice(i, i + NAMES_PER_REQUEST).map(counter => counter.name).join();
+        updated.push(...(await request("GET", "counters", {names})).counters);
+    }
+    return sortsByTotal() ? updated.sort(byTotal) : updated;
+}
+
+/**
+ * Returns the counters with their current totals. A search that takes several pages is repeated that much less often,
+ * so that its cost does not grow with the number of counters.
+ * @param {AbortSignal} signal
+ */
+async function currentCounters(signal) {
+    const id = JSON.stringify([filter(), form.select.value, form.wanted]);
+    let pages = 0;
+
+    if (id === found.id && performance.now() < found.dueMs)
+        return updateTotals(found.counters);
+    const counters = await search(signal, () => pages++);
+    found = {id, counters, dueMs: performance.now() + (pages - 1) * POLL_MS};
+    return counters;
+}
+
+/** @param {{name: string, isVote: boolean}} item */
+function counterRow({name, isVote}) {
+    const [prefix] = /^.+[-._](?=.)/.exec(name) || [""];
+    const compare = () => {
+        form.input.value = `${prefix}*`;
+        $("h2", section).focus();
+        form.restart();
+    };
+
+    return element("li", {}, element(
+        "div", {},
+        element("p", {className: "usage"}, element("bdi", {className: "key"}, name),
+                element("span", {className: "total"}), isVote ? element("span", {className: "share"}) : ""),
+        isVote ? element("progress", {ariaHidden: "true"}) : ""),
+        isVote ? "" : element("span", {className: "actions"}, prefix &&
+                              element("button", {onclick: compare, ariaLabel: `Compare ${prefix}*`}, "Compare")));
+}
+
+/** @param {AbortSignal} signal */
+export async function loadCounters(signal) {
+    const text = form.input.value.trim(), isVote = text.endsWith("*");
+    const all = await currentCounters(signal), counters = all.slice(0, form.wanted);
+    const isComplete = all.length === counters.length;
+    // Like a display, a vote gives a negative total no share. Shares are only known if no candidate is left out.
+    const totals = counters.map(counter => Math.max(0, Number(counter.total)));
+    const fractions = isVote && isComplete ? shares(totals, 1) : [], highest = Math.max(1, ...totals);
+
+    signal.throwIfAborted();
+    // Totals are updated in place, so that they do not disturb a click or the focus.
+    renderRows(section, counters.map(({name}) => ({name, isVote})), counterRow);
+    section.classList.toggle("vote", isVote);
+    section.querySelectorAll("li").forEach((/** @type {HTMLElement} */ row, /** @type {number} */ i) => {
+        setText($(".total", row), BigInt(counters[i].total).toLocaleString());
+        if (isVote) {
+            $("progress", row).value = totals[i] / highest;
+            setText($(".share", row), i in fractions
+                ? fractions[i].toLocaleString([], {style: "percent", minimumFractionDigits: 1}) : "");
+        }
+    });
+    form.more.hidden = isComplete;
+    $("#download").disabled = counters.length === 0;
+    const sum = counters.reduce((total, counter) => total + BigInt(counter.total), BigInt(0));
+    setText($(".summary", section), session.token.read.length === 0 ? "Your token may not read counters."
+        : counters.length === 0 ? (text ? `Nothing matches “${text}”.` : "There are no counters yet.")
+        : `${isComplete ? "" : "The first "}${plural(counters.length, "counter")}` +
+          (isVote && isComplete ? `, ${sum.toLocaleString()} in total` : ""));
+}
+
+onClick($("#download"), async () => {
+    const isSorted = sortsByTotal(), counters = await listAll("counters", filter(), new AbortController().signal);
+
+    if (isSorted)
+        counters.sort(byTotal);
+    download("counters", ["name,total", ...counters.map(({name, total}) => `${textCell(name)},${total}`)]);
+    notify(`Downloaded ${plural(counters.length, "counter")}.`);
+});
