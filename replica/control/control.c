@@ -18,6 +18,7 @@
     X(reset)        \
     X(token)        \
     X(keys)         \
+    X(lists)        \
     X(counters)     \
     X(retire)       \
     X(close)        \

@@ -97,6 +97,9 @@
  *       "search" selects keys and values that contain the text, and "distinct" only the first note of each name.
  *       "notes": [{"name", "of", "value", "ends_ms": wall clock}], in the order of the names' bytes, then of the keys'. "of" and "ends_ms"
  *       may not be there. If "more" is true, "last" is the "after" of the next page.
+ *       With "of": KEY, it lists for each name the note that a recall of that key with match=prefix would find.
+ *   {"do": "lists", "name": NAME, "after": TEXT}
+ *       "lists": [{"name", "notes": how many of its notes this page has counted}], with "more" and "last" as above.
  *   {"do": "checkpoint"}
  *       "last": number of the last one now. A new one is made as soon as may be: once status has
  *       a greater number it is on disk; where nothing has changed since the last, status is soon

@@ -7,7 +7,13 @@
 #include "common/base/minmax.h"
 #include "common/request/key.h"
 #include "replica/control/token_access.h"
+#include "replica/control/verb_options.h"
+#include "replica/core/request_key.h"
+#include "replica/output/json_get.h"
 #include "replica/output/json_text.h"
+
+/* Keys scanned per request, at most: calls are blocked during the scan. */
+enum { SCAN_MAX = 16 * CONTROL_PAGE_MAX };
 
 struct key {
     char bytes[UINT8_MAX];
@@ -128,14 +134,15 @@ struct filter {
     const char *search; /* a substring of the key or value, ignoring ASCII case */
     const char *only;   /* "slots", "quotas", or "" for both */
     int distinct;       /* list only the first key of each name */
+    int exhausted;      /* list only quotas that have reached their maximum */
 };
 
 static bool read_filter(const json_t *json, struct filter *f)
 {
     *f = (struct filter){.limit = CONTROL_LISTED_MAX, .search = "", .only = ""};
-    return json_unpack((json_t *)json, "{s?I, s?s, s?s, s?b}", "limit", &f->limit,
-                       "search", &f->search, "only", &f->only, "distinct",
-                       &f->distinct) == 0 &&
+    return json_unpack((json_t *)json, "{s?I, s?s, s?s, s?b, s?b}", "limit", &f->limit,
+                       "search", &f->search, "only", &f->only, "distinct", &f->distinct,
+                       "exhausted", &f->exhausted) == 0 &&
            f->limit >= 1 && f->limit <= CONTROL_LISTED_MAX;
 }
 
@@ -144,6 +151,7 @@ static bool is_selected(const struct listed_key *item, const struct filter *filt
     const size_t of = min_u64(name_len(item) + 1, item->key_len);
 
     return !item->hidden &&
+           (!filter->exhausted || (item->max > 0 && item->amount >= item->max)) &&
            (*filter->only == '\0' ||
             strcmp(filter->only, item->period.len > 0 ? "quotas" : "slots") == 0) &&
            (*filter->search == '\0' ||
@@ -227,63 +235,178 @@ static bool next_readable(const struct control_view *view,
     return false;
 }
 
-json_t *control_list_keys(const struct control_view *view,
-                          const struct component *component, const json_t *json)
+/* ---- pages ---- */
+
+/* A request for a page, and how far it has got. */
+struct listing {
+    const struct control_view *view;
+    const struct component *component;
+    const char *name; /* the only name to list, or NULL */
+    struct filter filter;
+    struct key cursor;
+    struct limits_in_use limits;
+    struct msg_request recall; /* for the option "of"; list_match() replaces its name */
+    json_t *items;
+};
+
+/* Handles the key at the cursor, and may move the cursor on. Returns false if out of memory. */
+typedef bool visit_fn(struct listing *listing, const struct listed_key *item);
+
+static void skip_name(struct key *cursor, size_t len)
 {
-    /* Keys scanned per request, at most: calls are blocked during the scan. */
-    enum { SCAN_MAX = 16 * CONTROL_PAGE_MAX };
-    struct limits_in_use limits = {.limit = NULL};
-    json_t *list, *json_response;
+    cursor->bytes[len] = '\0';
+    seek_past(cursor, len + 1);
+}
+
+static bool list_key(struct listing *l, const struct listed_key *item)
+{
+    if (!is_selected(item, &l->filter))
+        return true;
+    if (l->filter.distinct)
+        skip_name(&l->cursor, name_len(item));
+    return json_array_append_new(l->items, json_listed(item)) == 0;
+}
+
+/* Lists the note of the item's name that a recall with match=prefix would find, if any. */
+static bool list_match(struct listing *l, const struct listed_key *item)
+{
+    const size_t len = name_len(item);
+    struct msg_request recall = l->recall;
+    struct request_key storage;
+    struct listed_key note;
+    struct msg_text of;
+    struct key key, before;
+
+    skip_name(&l->cursor, len);
+    if (!name_valid(item->key, len))
+        return true;
+    recall.name_len = (uint8_t)len;
+    memcpy(recall.name, item->key, len);
+    of = request_key_resolve(l->view->core, l->component, &recall, &storage)->of;
+    memcpy(key.bytes, item->key, len);
+    key.bytes[len] = '\0';
+    memcpy(key.bytes + len + 1, of.bytes, of.len);
+    key.len = (uint8_t)(len + 1 + of.len);
+    before = key;
+    before.bytes[key.len - 1]--;
+    seek_past(&before, key.len);
+    if (!l->component->next(l->view->core, before.bytes, before.len, &note) ||
+        note.key_len != key.len || memcmp(note.key, key.bytes, key.len) != 0 ||
+        !is_selected(&note, &l->filter))
+        return true;
+    return json_array_append_new(l->items, json_listed(&note)) == 0;
+}
+
+/* Adds the note to the number of notes of its name. */
+static bool count_note(struct listing *l, const struct listed_key *item)
+{
+    const json_t *last = json_array_get(l->items, json_array_size(l->items) - 1);
+    json_t *count = json_object_get(last, "notes");
+
+    if (item->hidden)
+        return true;
+    if (last != NULL && matches_name(item, json_get_text(last, "name", "")))
+        return json_integer_set(count, json_integer_value(count) + 1) == 0;
+    return json_array_append_new(l->items, json_pack("{s:s%, s:i}", "name", item->key,
+                                                     name_len(item), "notes", 1)) == 0;
+}
+
+/* Returns a page whose items are in `member`, or NULL if out of memory. */
+static json_t *scan_page(struct listing *l, visit_fn *visit, const char *member)
+{
+    char last[2 * sizeof l->cursor.bytes + 1];
     struct listed_key item;
     size_t scanned = 0;
     bool more = false;
-    struct filter filter;
-    struct key cursor;
-    const char *name;
-    char last[2 * sizeof cursor.bytes + 1];
 
-    if (!read_after(json, &cursor))
-        return control_error("\"after\": expected the previous page's \"last\"");
-    if (!read_name(json, &name, &cursor))
-        return control_error("\"name\": expected a valid name");
-    if (!read_filter(json, &filter))
-        return control_error(
-            "expected a \"limit\" from 1 to 500, a string as \"search\", "
-            "and true or false as \"distinct\"");
-    json_response = component == components[COMPONENT_NOTES]
-                        ? control_begin_note_read(view, NULL)
-                        : control_begin_read(view);
-    if (json_response != NULL)
-        return json_response;
-    if (strcmp(filter.only, "slots") == 0 && !find_limits_in_use(view, &limits))
-        return NULL;
-    list = json_array();
-    while (list != NULL && next_readable(view, component, &limits, &cursor, &item) &&
-           matches_name(&item, name)) {
-        more = json_array_size(list) == (size_t)filter.limit || scanned++ == SCAN_MAX;
+    l->items = json_array();
+    while (next_readable(l->view, l->component, &l->limits, &l->cursor, &item) &&
+           matches_name(&item, l->name)) {
+        more =
+            json_array_size(l->items) == (size_t)l->filter.limit || scanned++ == SCAN_MAX;
         if (more)
             break;
-        memcpy(cursor.bytes, item.key, item.key_len);
-        cursor.len = item.key_len;
-        if (!is_selected(&item, &filter))
-            continue;
-        if (json_array_append_new(list, json_listed(&item)) != 0) {
-            json_decref(list);
-            list = NULL;
-        }
-        if (filter.distinct) {
-            cursor.bytes[name_len(&item)] = '\0';
-            seek_past(&cursor, name_len(&item) + 1);
+        memcpy(l->cursor.bytes, item.key, item.key_len);
+        l->cursor.len = item.key_len;
+        if (!visit(l, &item)) {
+            json_decref(l->items);
+            return NULL;
         }
     }
-    free(limits.limit);
-    json_response =
-        json_pack("{s:o, s:b}", *filter.only != '\0' ? filter.only : component->name,
-                  list, "more", more);
-    if (json_response != NULL && more) {
-        sodium_bin2hex(last, sizeof last, (const unsigned char *)cursor.bytes,
-                       cursor.len);
-        json_object_set_new(json_response, "last", json_string(last));
-    }
-    return json_response;
+    sodium_bin2hex(last, sizeof last, (const unsigned char *)l->cursor.bytes,
+                   l->cursor.len);
+    return json_pack("{s:o, s:b, s:s*}", member, l->items, "more", more, "last",
+                     more ? last : NULL);
 }
+
+/* Reads the options that all listings share. Returns NULL, or the error response. */
+static json_t *read_listing(const json_t *json, struct listing *l)
+{
+    if (!read_after(json, &l->cursor))
+        return control_error("\"after\": expected the previous page's \"last\"");
+    if (!read_name(json, &l->name, &l->cursor))
+        return control_error("\"name\": expected a valid name");
+    if (!read_filter(json, &l->filter))
+        return control_error(
+            "expected a \"limit\" from 1 to 500, a string as \"search\", "
+            "and true or false as \"distinct\" and \"exhausted\"");
+    if (l->filter.exhausted && strcmp(l->filter.only, "quotas") != 0)
+        return control_error("\"exhausted\": only a listing of quotas takes this option");
+    if (l->component == &notes_component)
+        return control_begin_note_read(l->view, NULL);
+    if (json_object_get(json, "of") != NULL)
+        return control_error("\"of\": only a listing of notes takes this option");
+    return control_begin_read(l->view);
+}
+
+/* Lists what a recall of the key `of` would find under each name. */
+static json_t *list_matches(struct listing *l, json_t *of)
+{
+    json_t *recall =
+        json_pack("{s:s, s:O, s:s}", "name", "any", "of", of, "match", "prefix");
+    struct control_options options;
+    char error[VERB_ERROR_SIZE];
+    json_t *response;
+
+    if (recall == NULL)
+        return NULL;
+    response = control_options_parse(recall, &verb_specs[VERB_RECALL], &options,
+                                     &l->recall, error)
+                   ? scan_page(l, list_match, "notes")
+                   : control_error(error);
+    json_decref(recall);
+    return response;
+}
+
+json_t *control_list_keys(const struct control_view *view,
+                          const struct component *component, const json_t *json)
+{
+    struct listing l = {.view = view, .component = component};
+    json_t *response = read_listing(json, &l), *of = json_object_get(json, "of");
+
+    if (response != NULL)
+        return response;
+    if (json_is_string(of) && json_string_length(of) > 0)
+        return list_matches(&l, of);
+    if (of != NULL)
+        return control_error("\"of\": expected a key, such as a caller's number");
+    if (strcmp(l.filter.only, "slots") == 0 && !find_limits_in_use(view, &l.limits))
+        return NULL;
+    response =
+        scan_page(&l, list_key, *l.filter.only != '\0' ? l.filter.only : component->name);
+    free(l.limits.limit);
+    return response;
+}
+
+static json_t *do_lists(const struct control_view *view, const json_t *json)
+{
+    struct listing l = {.view = view, .component = &notes_component};
+    json_t *error = read_listing(json, &l);
+
+    return error != NULL ? error : scan_page(&l, count_note, "lists");
+}
+
+const struct control_request control_lists_request = {.name = "lists",
+                                                      .handler = do_lists,
+                                                      .for_tokens = true,
+                                                      .members = {"after", "name"}};

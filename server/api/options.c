@@ -60,10 +60,11 @@ static const char *add_typed(json_t *call, const char *name, json_t *value)
             return "format: expected text; the default is JSON";
     } else if (json_object_get(call, name) != NULL) {
         return "an option is given twice, or repeats a part of the path or a header";
-    } else if (strcmp(name, "all") == 0 || strcmp(name, "distinct") == 0) {
+    } else if (strcmp(name, "all") == 0 || strcmp(name, "distinct") == 0 ||
+               strcmp(name, "exhausted") == 0) {
         typed = parse_flag(text);
         if (typed == NULL)
-            return "\"all\" and \"distinct\": expected true or false";
+            return "\"all\", \"distinct\" and \"exhausted\": expected true or false";
     } else if (strcmp(name, "names") == 0 && json_is_string(value)) {
         typed = split_names(text);
     } else if (is_number_option(name)) {

@@ -29,6 +29,7 @@ static const struct route {
     {"PUT", "/v1/notes", NAME_AND_KEY, API_WRITE, "remember", VERB_REMEMBER, NULL},
     {"DELETE", "/v1/notes", NAME_AND_KEY, API_WRITE, "forget", VERB_FORGET, NULL},
     {"POST", "/v1/notes", NAME, API_BATCH, "remember", VERB_REMEMBER, NULL},
+    {"GET", "/v1/lists", NONE, API_LISTING, "lists", VERBS, NULL},
     {"POST", "/v1/keys", NONE, API_READ, "keys", VERBS, NULL},
     {"GET", "/v1/limits", NONE, API_LISTING, "limits", VERBS, "slots"},
     {"GET", "/v1/quotas", NONE, API_LISTING, "limits", VERBS, "quotas"},

@@ -18,6 +18,8 @@ export const session = {
     secret: "",
     /** @type {Token} */
     token: {name: "", read: [], write: []},
+    /** @type {Set<string>} The lists that this page may have changed since it last counted their notes. */
+    changed: new Set(),
     /** @type {(message: string) => void} Called when the node rejects the token. */
     onRejected: () => {},
 };
@@ -63,6 +65,9 @@ export async function request(method, path, query = {}, body = undefined, timeou
                                {method, headers, body: JSON.stringify(body), signal: AbortSignal.timeout(timeoutMs)});
     } catch (error) {
         throw new ApiError(`Tally does not respond. Check your connection.${uncertain}`);
+    } finally {
+        if (method !== "GET" && path.startsWith("notes/"))
+            session.changed.add(path.slice("notes/".length));
     }
     const result = await response.text().then(parseJson).catch(() => null);
     clockOffsetMs = Date.parse(response.headers.get("Date") || "") - Date.now() || 0;

@@ -1,7 +1,7 @@
 // The view of counters. A search such as song-* compares the counters with that prefix as the candidates of a vote.
 /* global shares */
 import {list, listAll, request, session} from "./api.js";
-import {download, textCell} from "./csv.js";
+import {download, escapeCell} from "./csv.js";
 import {$, element, notify, onClick, plural, renderRows, setText} from "./dom.js";
 import {SearchForm} from "./search.js";
 import {POLL_MS} from "./status.js";
@@ -120,6 +120,6 @@ onClick($("#download"), async () => {
 
     if (isSorted)
         counters.sort(byTotal);
-    download("counters", ["name,total", ...counters.map(({name, total}) => `${textCell(name)},${total}`)]);
+    download("counters", ["name,total", ...counters.map(({name, total}) => `${escapeCell(name)},${total}`)]);
     notify(`Downloaded ${plural(counters.length, "counter")}.`);
 });

@@ -11,24 +11,62 @@ const isControl = code => code < 0x20 || code === 0x7f;
 /** @param {number} byte */
 const escapeByte = byte => `\\x${byte.toString(16).padStart(2, "0")}`;
 /** @param {string} cell */
-const quote = cell => /[",;]|^\s|\s$/.test(cell) ? `"${cell.replace(/"/g, '""')}"` : cell;
+const quote = cell => `"${cell.replace(/"/g, '""')}"`;
 
-/** @param {string} text */
-export function textCell(text) {
+/** Marks a text with an apostrophe if it is unsafe in a cell. The result is not quoted. @param {string} text */
+export function escapeCell(text) {
     const start = text.replace(INVISIBLE, ""), characters = [...text];
 
     if (!text.startsWith("'") && !(FORMULA.test(start) && !NUMBER.test(start)) &&
         !characters.some(each => isControl(each.charCodeAt(0))))
-        return quote(text);
-    return quote("'" + characters.map(each => each === "\\" ? "\\\\"
-        : isControl(each.charCodeAt(0)) ? escapeByte(each.charCodeAt(0)) : each).join(""));
+        return text;
+    return "'" + characters.map(each => each === "\\" ? "\\\\"
+        : isControl(each.charCodeAt(0)) ? escapeByte(each.charCodeAt(0)) : each).join("");
 }
 
-/** @param {string} name @param {string[]} lines */
-export function download(name, lines) {
-    // Without the byte order mark, Excel reads UTF-8 as a legacy code page.
-    const url = URL.createObjectURL(new Blob(["\ufeff", lines.join("\r\n"), "\r\n"], {type: "text/csv"}));
+/** Also marks what a spreadsheet would reformat as a number or date, such as 030123. @param {string} text */
+export function spreadsheetCell(text) {
+    const cell = escapeCell(text);
+    const isReformatted = /^[\d+\-.,:/ eE%]+$/.test(cell) && /\d/.test(cell) && !/^(0|[1-9]\d{0,14})$/.test(cell);
+
+    return quote(isReformatted ? `'${cell}` : cell);
+}
+
+/** Returns the cell for stored bytes that are not UTF-8. Valid characters among them are kept. @param {string} hex */
+export function spreadsheetCellOfBytes(hex) {
+    const characters = hex.match(/[cd].[89ab].|e.([89ab].){2}|f.([89ab].){3}|../g) || [];
+
+    return quote("'" + characters.map(digits => {
+        const escaped = digits.replace(/../g, "\\x$&");
+        try {
+            return digits === "5c" ? "\\\\" : isControl(parseInt(digits, 16)) ? escaped
+                : decodeURIComponent(digits.replace(/../g, "%$&"));
+        } catch (error) {
+            return escaped;
+        }
+    }).join(""));
+}
+
+/** @param {string} name @param {BlobPart[]} parts */
+function save(name, parts) {
+    const url = URL.createObjectURL(new Blob(parts, {type: "text/csv"}));
 
     element("a", {href: url, download: `${name}.csv`}).click();
     setTimeout(() => URL.revokeObjectURL(url), REVOKE_MS);
+}
+
+/** Saves comma-separated lines, whose cells must be ASCII without separators. @param {string} name @param {string[]} lines */
+export const download = (name, lines) => save(name, [lines.join("\r\n"), "\r\n"]);
+
+/**
+ * Saves tab-separated lines as UTF-16, like --format excel. With commas, a spreadsheet that expects semicolons would
+ * split a value at one, and evaluate the rest.
+ * @param {string} name @param {string[]} lines
+ */
+export function downloadForSpreadsheet(name, lines) {
+    const text = `\ufeff${lines.join("\r\n")}\r\n`, units = new DataView(new ArrayBuffer(2 * text.length));
+
+    for (let i = 0; i < text.length; i++)
+        units.setUint16(2 * i, text.charCodeAt(i), true);
+    save(name, [units]);
 }

@@ -116,7 +116,7 @@ export const refresh = () => void dispatchEvent(new Event("refresh"));
 export function confirmAction(verb, noun, text, action) {
     $("#confirm-title").textContent = `${verb} ${noun}?`;
     $("#confirm-text").textContent = text;
-    $("#confirm-submit").textContent = verb;
+    Object.assign($("#confirm-submit"), {textContent: verb, disabled: false});
     openDialog($("#confirm"), action);
 }
 
@@ -127,8 +127,10 @@ export const rowButton = (verb, item, onclick) =>
 
 /** @param {HTMLSelectElement} select @param {string[][]} options Pairs of value and label. @param {string} value */
 export function setOptions(select, options, value) {
-    if (JSON.stringify([...select.options].map(each => [each.value, each.textContent])) !== JSON.stringify(options))
-        select.replaceChildren(...options.map(([each, label]) => new Option(label, each)));
+    // Replacing the options would disturb a user who is choosing one.
+    if (JSON.stringify([...select.options].map(each => each.value)) !== JSON.stringify(options.map(([each]) => each)))
+        select.replaceChildren(...options.map(([each]) => new Option("", each)));
+    [...select.options].forEach((option, i) => setText(option, options[i][1]));
     select.value = value;
 }
 

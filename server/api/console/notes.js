@@ -1,14 +1,21 @@
 // The views of notes and switches. A switch is a note that has no key and the value on or off.
 import {ApiError, listAll, may, nodeTimeMs, putNote, request, session, writePath} from "./api.js";
-import {$, EXPIRIES, confirmAction, describe, element, formatTime, notifyWritten, openDialog, refresh, renderRows,
-        rowButton, setOptions, setText, showError} from "./dom.js";
+import {$, EXPIRIES, confirmAction, describe, element, formatTime, notifyWritten, onClick, openDialog, plural, refresh,
+        renderRows, rowButton, setOptions, setText, showError} from "./dom.js";
 import {openImporter} from "./importer.js";
 import {describeKeys} from "./keys.js";
-import {SearchView} from "./search.js";
+import {confirmDeleteList, confirmDeleteSelection, countNotes, exportNotes} from "./lists.js";
+import {SearchView, callerOf} from "./search.js";
+import {createCheckbox, selectedNotes, showSelection} from "./selection.js";
 
 /** @typedef {import("./api.js").Note} Note */
 
-const view = new SearchView("notes", noteRow);
+const SIZES_MS = 30000; // how long the sizes of lists are reused, unless this page changes a list
+
+const view = new SearchView("notes", noteRow, text => callerOf(text) ? [{of: callerOf(text)}] : []);
+/** @type {Map<string, number>} The number of notes in each list, as far as it is known. */
+let sizes = new Map();
+let sizesDueMs = 0;
 
 /** @param {Note} note */
 const expiryText = note => note.ends_ms ? `Expires ${formatTime(note.ends_ms)}` : "";
@@ -89,23 +96,65 @@ function openEditor(note) {
     (note ? value : name.value ? key : name).focus();
 }
 
-/** @param {Note} note */
+/** @param {Note & {caller?: string}} note */
 function noteRow(note) {
-    const details = [note.of && note.name, expiryText(note)];
-    const row = element("li", {}, element("div", {className: "note"},
-                                          element("bdi", {className: "key"}, note.of || note.name),
-                                          element("bdi", {}, note.value),
-                                          element("small", {}, details.filter(Boolean).join("\n"))));
-    if (may("write", note.name))
-        row.append(rowButton("Edit", note, () => openEditor(note)),
-                   rowButton("Delete", note, () => confirmDelete(note)));
-    return row;
+    const isWritable = may("write", note.name), key = note.of || note.name;
+    const match = note.caller && `A call from ${note.caller} finds this note` +
+        (key.endsWith("*") ? ", if the dialplan uses match=prefix." : ".");
+
+    return element(
+        "li", {}, element("label", {className: "select"}, isWritable ? createCheckbox(note) : ""),
+        element("div", {className: "note"}, element("bdi", {className: "key"}, key), element("bdi", {}, note.value),
+                element("small", {}, note.of ? note.name : ""),
+                element("small", {className: "expiry"}, note.ends_ms ? formatTime(note.ends_ms) : ""),
+                match ? element("p", {className: "match"}, match) : ""),
+        element("span", {className: "actions"}, ...isWritable ? [rowButton("Edit", note, () => openEditor(note)),
+                                                                 rowButton("Delete", note, () => confirmDelete(note))] : []));
+}
+
+/** Shows the lists with their sizes, and the actions that apply to the chosen one. */
+function showLists() {
+    const chosen = view.select.value, names = view.firsts.map(note => note.name);
+    const sizeOf = (/** @type {string} */ name) => names.includes(name) ? sizes.get(name) : 0;
+    const size = chosen ? sizeOf(chosen) : names.reduce((sum, name) => sum + Number(sizeOf(name)), 0);
+    const exists = chosen ? names.includes(chosen) : names.length > 0;
+
+    view.showNames(name => !name ? "All lists"
+        : sizeOf(name) === undefined ? name : `${name} (${Number(sizeOf(name)).toLocaleString()})`);
+    $("#list-actions").hidden = !exists;
+    setText($("#list-size"), size === undefined || isNaN(size) ? "Counting…"
+        : `${plural(size, "note")} in ${chosen || plural(names.length, "list")}`);
+    $("#delete-list").hidden = !chosen || !may("write", chosen);
+}
+
+/** Counts the lists whose sizes are unknown or old. A million notes take seconds. @param {AbortSignal} signal */
+async function updateSizes(signal) {
+    const unknown = view.firsts.map(note => note.name).filter(name => !sizes.has(name));
+
+    if (performance.now() >= sizesDueMs || unknown.length > 1) {
+        sizes = await countNotes("", signal);
+        sizesDueMs = performance.now() + SIZES_MS;
+    } else if (unknown.length === 1) {
+        sizes.set(unknown[0], (await countNotes(unknown[0], signal)).get(unknown[0]) || 0);
+    }
 }
 
 /** @param {AbortSignal} signal */
 export async function loadNotes(signal) {
+    const text = view.input.value.trim(), summary = $("#notes-view .summary");
+
+    session.changed.forEach(name => sizes.delete(name));
+    session.changed.clear();
     suggestNames(await view.loadNames(signal));
-    await view.load(signal);
+    showLists();
+    const notes = await view.load(signal);
+    showSelection();
+    $("#notes-view").classList.remove("stale");
+    if (callerOf(text) && session.token.read.length > 0 && !notes.some(note => note.caller))
+        setText(summary, `${summary.textContent.replace(/\.?$/, ".")} A call from this number finds no note in ` +
+                         `${view.select.value || "the lists that you may see"}.`);
+    await updateSizes(signal);
+    showLists();
 }
 
 /** @param {Note} note */
@@ -114,6 +163,8 @@ function switchRow(note) {
     const button = element("button", {disabled: !may("write", note.name), ariaLabel: note.name}, isOn ? "On" : "Off");
     const row = element("li", {}, element("div", {}, element("bdi", {className: "key"}, note.name),
                                           element("small", {}, expiryText(note))), button);
+    const flip = async () => putNote({name: note.name, value, for: note.ends_ms ? remaining(note.ends_ms) : undefined},
+                                     note.value);
 
     button.setAttribute("role", "switch");
     button.setAttribute("aria-checked", String(isOn));
@@ -122,7 +173,7 @@ function switchRow(note) {
             return;
         button.setAttribute("aria-busy", "true");
         showError($("#switch-failure"), "");
-        putNote({name: note.name, value}, note.value)
+        flip()
             .then(result => notifyWritten(`${note.name} is now ${value}.`, result),
                   error => showError($("#switch-failure"), error))
             .finally(() => {
@@ -148,6 +199,9 @@ export async function loadSwitches(signal) {
 
 $("#add").onclick = () => openEditor();
 $("#import").onclick = () => openImporter(defaultName());
+onClick($("#export"), () => exportNotes(view.select.value));
+$("#delete-list").onclick = () => confirmDeleteList(view.select.value);
+$("#delete-selected").onclick = () => confirmDeleteSelection(selectedNotes());
 $("#add-switch").onclick = () => {
     $("#switch-name").value = "";
     openDialog($("#new-switch"), async () => {

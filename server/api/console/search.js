@@ -3,20 +3,30 @@ import {list, listAll, session} from "./api.js";
 import {$, focusRow, plural, refresh, renderRows, setOptions, setText} from "./dom.js";
 
 const PAGE_ROWS = 50;
+const CALLER_MAX = 40; // characters
 const TYPING_MS = 200; // pause in typing that starts a search
 
 /** Removes the direction marks and zero-width spaces that come with a copied phone number. @param {string} text */
 const visible = text => text.replace(/[\u200b\u200e\u200f\u202a-\u202e\u2066-\u2069\ufeff]/g, "");
+
+/** @param {string} text */
+const digitsOf = text => text.replace(/\(0\)|\D/g, "").replace(/^0+/, "");
+/** @param {string} text */
+const isNumberOrPrefix = text => /^[\d\s+()./\u2010-\u2013-]+\*?$/.test(visible(text)) && digitsOf(text).length >= 3;
+
+/** Returns the search text as a caller's number, or "" if it is none. @param {string} text */
+export const callerOf = text => isNumberOrPrefix(text) && !text.includes("*") && text.length <= CALLER_MAX
+    ? visible(text).replace(/[\u2010-\u2013]/g, "-").replace(/\s/g, " ").trim() : "";
 
 /**
  * Returns the texts to search for. Phone numbers are stored without separators and often with a country code,
  * so 030 1234 is also searched as 301234. The API ignores the case of ASCII letters only.
  * @param {string} text
  */
-function searchTerms(text) {
-    const digits = text.replace(/\(0\)|\D/g, "").replace(/^0+/, ""), lower = text.toLowerCase();
+export function searchTerms(text) {
+    const digits = digitsOf(text), lower = text.toLowerCase();
 
-    if (/^[\d\s+()./\u2010-\u2013-]+\*?$/.test(visible(text)) && digits.length >= 3)
+    if (isNumberOrPrefix(text))
         return new Set([text, text.endsWith("*") ? `${digits}*` : digits]);
     return new Set(/[^ -~]/.test(text)
         ? [text, lower, text.toUpperCase(), lower.replace(/(^|[ -])./g, start => start.toUpperCase())] : [text]);
@@ -57,42 +67,61 @@ export class SearchForm {
 
 /** A listing of notes or quotas, whose choice is the name. */
 export class SearchView extends SearchForm {
-    /** @param {"notes" | "quotas"} route @param {(item: any) => HTMLElement} createRow */
-    constructor(route, createRow) {
+    /**
+     * @param {"notes" | "quotas"} route @param {(item: any) => HTMLElement} createRow
+     * @param {(text: string) => import("./api.js").Query[]} leadingQueries Returns the queries whose items come first.
+     */
+    constructor(route, createRow, leadingQueries) {
         super($(`#${route}-view`));
         this.route = route;
         this.createRow = createRow;
+        this.leadingQueries = leadingQueries;
         /** @type {import("./api.js").Item[]} The first item of each name. */
         this.firsts = [];
     }
 
-    /** Fills the name filter, and returns the names that have items. @param {AbortSignal} signal */
+    /** Returns the names that have items. @param {AbortSignal} signal */
     async loadNames(signal) {
         this.firsts = await listAll(this.route, {distinct: true}, signal);
-        const stored = this.firsts.map(item => item.name);
-        const names = [...new Set([...stored, this.select.value])].filter(Boolean).sort();
-        setOptions(this.select, [["", this.route === "notes" ? "All lists" : "All quotas"],
-                                 ...names.map(name => [name, name])], this.select.value);
-        return stored;
+        return this.firsts.map(item => item.name);
     }
 
-    /** Returns more items than are wanted, if there are more. @param {string} text @param {AbortSignal} signal */
+    /** Fills the name filter. @param {(name: string) => string} labelOf It gets "" for the choice of all names. */
+    showNames(labelOf) {
+        const names = [...new Set(["", ...this.firsts.map(item => item.name), this.select.value])].sort();
+        setOptions(this.select, names.map(name => [name, labelOf(name)]), this.select.value);
+    }
+
+    /**
+     * Returns more items than are wanted, if there are more. An item that a query with `of` has found has it as `caller`.
+     * @param {string} text @param {AbortSignal} signal
+     */
     async find(text, signal) {
         const id = (/** @type {any} */ item) => JSON.stringify([item.name, item.of, item.period]);
-        // An item without a key is shown under its name, which the API does not search.
-        const named = this.firsts.filter(({name, of}) => text && !of && ["", name].includes(this.select.value) &&
-                                                         name.toLowerCase().includes(text.toLowerCase()));
-        const found = new Map(named.map(item => [id(item), item]));
-
-        for (const search of searchTerms(text))
-            for await (const item of list(this.route, {name: this.select.value, search,
+        const found = new Map();
+        /** @param {import("./api.js").Query} query */
+        const collect = async query => {
+            if (found.size > this.wanted)
+                return;
+            for await (const item of list(this.route, {...query, name: this.select.value,
                                                        limit: Math.min(this.wanted + 1, 500)}, signal))
-                if (found.set(id(item), item).size > this.wanted)
-                    return [...found.values()];
+                if (!found.has(id(item)) && found.set(id(item), {...item, caller: query.of}).size > this.wanted)
+                    return;
+        };
+
+        for (const query of this.leadingQueries(text))
+            await collect(query);
+        // An item without a key is shown under its name, which the API does not search.
+        for (const item of this.firsts)
+            if (text && !item.of && ["", item.name].includes(this.select.value) &&
+                item.name.toLowerCase().includes(text.toLowerCase()))
+                found.set(id(item), item);
+        for (const search of searchTerms(text))
+            await collect({search});
         return [...found.values()];
     }
 
-    /** @param {AbortSignal} signal */
+    /** Shows the items, and returns them. @param {AbortSignal} signal */
     async load(signal) {
         const text = this.input.value.trim(), summary = $(".summary", this.section);
         const readable = session.token.read.length > 0;
@@ -105,5 +134,6 @@ export class SearchView extends SearchForm {
         setText(summary, !readable ? `Your token may not read ${this.route}.`
             : count === 0 ? (text ? `Nothing matches “${text}”.` : `There are no ${this.route}.`)
             : (this.more.hidden ? "" : "The first ") + plural(count, this.route.slice(0, -1)));
+        return items;
     }
 }

@@ -1,6 +1,6 @@
 // Polls the node's status for as long as the console is visible, and shows in the header whether the page is live.
 import {request} from "./api.js";
-import {$, setText} from "./dom.js";
+import {$, refresh, setText} from "./dom.js";
 
 /**
  * @typedef {{name: string, self: boolean, state: string, address?: string, behind?: number | null,
@@ -50,6 +50,8 @@ export function watchStatus(onStatus) {
         } else {
             heard = new Date();
             showBadge(status.verdict, VERDICTS[status.verdict]);
+            if ($("#offline").textContent !== "")
+                refresh(); // Not every view polls.
             setText($("#offline"), "");
             onStatus(status);
         }

@@ -2,14 +2,15 @@
 import {listAll, may, request, writePath} from "./api.js";
 import {$, confirmAction, describe, element, formatTime, notifyWritten, plural, renderRows, rowButton,
         setText} from "./dom.js";
-import {SearchView} from "./search.js";
+import {SearchView, searchTerms} from "./search.js";
 
 /**
  * @typedef {import("./api.js").Item & {amount: number, max?: number}} Usage
  * @typedef {Usage & {period: string, ends_ms?: number}} Quota
  */
 
-const quotas = new SearchView("quotas", quotaRow);
+const quotas = new SearchView("quotas", quotaRow,
+                              text => [...searchTerms(text)].map(search => ({search, exhausted: true})));
 
 /** @param {Usage} usage @param {string[]} details */
 function usageRow({name, of, amount, max}, details) {
@@ -68,14 +69,15 @@ function quotaRow(quota) {
     const reset = async () => notifyWritten(`Reset ${describe(quota)}.`,
                                             await request("DELETE", writePath("quotas", quota.name), {of: quota.of}));
 
-    if (may("write", quota.name))
-        row.append(rowButton("Reset", quota, () => confirmAction(
-            "Reset", "quota", `The total of ${describe(quota)} will be 0 in all its periods.`, reset)));
+    row.append(element("span", {className: "actions"}, !may("write", quota.name) ? "" : rowButton(
+        "Reset", quota, () => confirmAction("Reset", "quota",
+                                            `The total of ${describe(quota)} will be 0 in all its periods.`, reset))));
     return row;
 }
 
 /** @param {AbortSignal} signal */
 export async function loadQuotas(signal) {
     await quotas.loadNames(signal);
+    quotas.showNames(name => name || "All quotas");
     await quotas.load(signal);
 }

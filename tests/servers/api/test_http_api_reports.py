@@ -1,6 +1,8 @@
 """The HTTP API's reports for the console: health, and listings that search, sort and count."""
 
 import json
+from collections import Counter
+from pathlib import Path
 
 import pytest
 
@@ -61,3 +63,37 @@ class Listings(ApiTest):
             self.assertEqual(len(self.ask(200, "GET", f"/v1/limits?name={name}").json["slots"]), count, name)
         # The listing does not visit the quota that follows the last slot, so it knows that it is complete.
         self.assertFalse(self.ask(200, "GET", "/v1/limits?limit=70").json["more"])
+
+    def test_a_caller_finds_in_a_listing_what_its_call_finds(self):
+        node = self.start(token("some", read="agent"), node="country = 49")
+        for name, keys in (("agent", ["+49 221 5550102", "0221*"]), ("blocked", ["0221555*", "0221*", "02215550102*1"]),
+                           ("other", ["022155501", "030*"]), ("rest", ["*"]), ("night", [None])):
+            for key in keys:
+                self.ask(200, "PUT", f"/v1/notes/{name}", {"value": key or "on"} | ({"of": key} if key else {}))
+        for caller, count in (("02215550102", 3), ("+492215550102", 3), ("0221777777", 3), ("0301234567", 2), ("x", 1)):
+            heard = {name: call(node, "recall", [name, "of=agi_callerid", "match=prefix"],
+                                env={"agi_callerid": caller}).variables.get(name)
+                     for name in ("agent", "blocked", "other", "rest", "night")}
+            listed = {note["name"]: note["value"] for note in self.ask(200, "GET", f"/v1/notes?of={caller}").json["notes"]}
+            self.assertEqual((listed, len(listed)), ({name: value for name, value in heard.items() if value}, count))
+        for path, member in (("notes?of=02215550102", "notes"), ("lists", "lists")):
+            items = self.ask(200, "GET", f"/v1/{path}", secret="secret-of-some").json[member]
+            self.assertEqual([item["name"] for item in items], ["agent"])
+        for path in ("notes?of=", "notes?of=" + "1" * 129, "quotas?of=1", "notes?exhausted=1", "quotas?exhausted=x"):
+            self.ask(400, "GET", f"/v1/{path}")
+        self.assert_described()
+
+    def test_notes_are_counted_across_pages_without_the_deleted_ones(self):
+        self.start()
+        self.ask(200, "POST", "/v1/notes/a", {"notes": [{"of": f"k{i}", "value": "1"} for i in range(3)]})
+        self.ask(200, "DELETE", "/v1/notes/a/k1")
+        # A page ends within the last name that it has space for.
+        path = Path(self.folder, "notes.csv")
+        path.write_text("note,of,value,until\n" + "".join(f"n{i},{key},1,\n" for i in range(500) for key in ("", "k")))
+        self.server.ctl("notes", "--import", str(path), "--yes")
+        first = self.ask(200, "GET", "/v1/lists").json
+        sizes = Counter()
+        for part in first["lists"] + self.ask(200, "GET", f"/v1/lists?after={first['last']}").json["lists"]:
+            sizes[part["name"]] += part["notes"]
+        self.assertEqual((len(sizes), set(sizes.values())), (501, {2}))
+        self.assert_described()

@@ -134,7 +134,7 @@ class Console(ConsoleTest):
         self.window.press(ESCAPE + TAB + TAB + "030 1234")
         self.wait_keys("4930123456")
 
-        self.window.press(TAB + ENTER)
+        self.window.press(4 * TAB + ENTER)  # The button Export and two checkboxes precede the button Edit.
         self.fill("#note-value", "<script>" + ENTER)
         self.wait_text("li", "<script>")
         self.assertAlmostEqual(self.notes("agent")["4930123456"]["ends_ms"], expiry, delta=600_000)
@@ -245,7 +245,8 @@ class Console(ConsoleTest):
 
     def test_switches_limits_and_quotas_on_a_phone(self):
         node = self.start()
-        self.put("night", "off")
+        self.put("night", "off", **{"for": "8h"})
+        expiry = self.notes("night")[None]["ends_ms"]
         self.put("greeting", "W" * 255, of="k" * 128)
         self.put("blacklist/0900*", "Premium rate", **{"for": "30d"})
         for key, amount in (("anna", 3), ("<script>", 1)):
@@ -259,6 +260,7 @@ class Console(ConsoleTest):
         self.click('[role="switch"][aria-checked="false"]')
         self.wait_text('[aria-checked="true"]', "On")
         self.assertEqual(self.values("night"), {None: "on"})
+        self.assertAlmostEqual(self.notes("night")[None]["ends_ms"], expiry, delta=600_000)
         self.click("#add-switch")
         self.window.press("holiday" + ENTER)
         self.wait_keys("holiday", "night")
@@ -274,7 +276,7 @@ class Console(ConsoleTest):
         self.wait_keys("trunk")
 
         self.click('[href="#quotas"]')
-        self.wait_keys("<script>", "anna")
+        self.wait_keys("anna", "<script>")  # The exhausted quota comes first.
         self.wait_text("li small", "faxes in 1 day")
         self.check_layout("quotas")
         self.click('[aria-label="Reset anna in faxes"]')
@@ -306,7 +308,7 @@ class Console(ConsoleTest):
         self.click('[href="#switches"]')
         self.wait_text('[role="switch"]:disabled', "On")
         node.stop()
-        self.wait_text(".error", "may be out of date")
+        self.wait_text("#offline", "may be out of date")
         node.start()
         wait_serving(self.port)
         self.wait(".error", lambda texts: not texts)

@@ -28,7 +28,7 @@ class Counters(ConsoleTest):
         self.wait_keys("W" * 64, "song-2", "song-3", "-1-A1", "song-1")
         self.assertEqual(self.texts(".total")[0], f"{huge:,}")
         self.check_layout("counters")
-        self.assertEqual(self.download("#download").decode("utf-8-sig").splitlines(),
+        self.assertEqual(self.download("#download").decode("ascii").splitlines(),
                          ["name,total", f"{'W' * 64},{huge}", "song-2,3", "song-3,2", "'-1-A1,1", "song-1,1"])
         self.window.resize(*PHONE, True)
         self.check_layout("counters")
