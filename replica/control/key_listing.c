@@ -339,24 +339,25 @@ static json_t *scan_page(struct listing *l, visit_fn *visit, const char *member)
                      more ? last : NULL);
 }
 
-/* Reads the options that all listings share. Returns NULL, or the error response. */
-static json_t *read_listing(const json_t *json, struct listing *l)
+/* Reads the options that all listings share. Returns NULL, or what is wrong with them. */
+static const char *read_listing(const json_t *json, struct listing *l)
 {
+    const json_t *of = json_object_get(json, "of");
+
     if (!read_after(json, &l->cursor))
-        return control_error("\"after\": expected the previous page's \"last\"");
+        return "\"after\": expected the previous page's \"last\"";
     if (!read_name(json, &l->name, &l->cursor))
-        return control_error("\"name\": expected a valid name");
+        return "\"name\": expected a valid name";
     if (!read_filter(json, &l->filter))
-        return control_error(
-            "expected a \"limit\" from 1 to 500, a string as \"search\", "
-            "and true or false as \"distinct\" and \"exhausted\"");
+        return "expected a \"limit\" from 1 to 500, a string as \"search\", "
+               "and true or false as \"distinct\" and \"exhausted\"";
     if (l->filter.exhausted && strcmp(l->filter.only, "quotas") != 0)
-        return control_error("\"exhausted\": only a listing of quotas takes this option");
-    if (l->component == &notes_component)
-        return control_begin_note_read(l->view, NULL);
-    if (json_object_get(json, "of") != NULL)
-        return control_error("\"of\": only a listing of notes takes this option");
-    return control_begin_read(l->view);
+        return "\"exhausted\": only a listing of quotas takes this option";
+    if (of != NULL && l->component != &notes_component)
+        return "\"of\": only a listing of notes takes this option";
+    if (of != NULL && json_string_length(of) == 0)
+        return "\"of\": expected a key, such as a caller's number";
+    return NULL;
 }
 
 /* Lists what a recall of the key `of` would find under each name. */
@@ -382,14 +383,17 @@ json_t *control_list_keys(const struct control_view *view,
                           const struct component *component, const json_t *json)
 {
     struct listing l = {.view = view, .component = component};
-    json_t *response = read_listing(json, &l), *of = json_object_get(json, "of");
+    const char *error = read_listing(json, &l);
+    json_t *response, *of = json_object_get(json, "of");
 
+    if (error != NULL)
+        return control_error(error);
+    response = component == &notes_component ? control_begin_note_read(view, NULL)
+                                             : control_begin_read(view);
     if (response != NULL)
         return response;
-    if (json_is_string(of) && json_string_length(of) > 0)
-        return list_matches(&l, of);
     if (of != NULL)
-        return control_error("\"of\": expected a key, such as a caller's number");
+        return list_matches(&l, of);
     if (strcmp(l.filter.only, "slots") == 0 && !find_limits_in_use(view, &l.limits))
         return NULL;
     response =
@@ -401,9 +405,13 @@ json_t *control_list_keys(const struct control_view *view,
 static json_t *do_lists(const struct control_view *view, const json_t *json)
 {
     struct listing l = {.view = view, .component = &notes_component};
-    json_t *error = read_listing(json, &l);
+    const char *error = read_listing(json, &l);
+    json_t *unavailable;
 
-    return error != NULL ? error : scan_page(&l, count_note, "lists");
+    if (error != NULL)
+        return control_error(error);
+    unavailable = control_begin_note_read(view, NULL);
+    return unavailable != NULL ? unavailable : scan_page(&l, count_note, "lists");
 }
 
 const struct control_request control_lists_request = {.name = "lists",

@@ -32,11 +32,12 @@ export function addCallSample(timeMs, accepted) {
 
     const peak = Math.max(0, ...intervals.map(each => each.rate)), top = scaleFor(peak);
     const x = (/** @type {number} */ ms) => WIDTH * (1 - (timeMs - ms) / SPAN_MS);
-
     // An interval without calls gets a very short bar, which tells it apart from a gap.
-    $("#chart path").setAttribute("d", intervals.map(
-        each => `M${x(each.fromMs) + 1} ${HEIGHT}v${-1 - (HEIGHT - 1) * each.rate / top}H${x(each.toMs)}V${HEIGHT}`).join(""));
-    $("#chart svg").setAttribute("aria-label", `The peak of the last two minutes is ${formatRate(peak)} calls per second`);
+    const bars = intervals.map(
+        each => `M${x(each.fromMs) + 1} ${HEIGHT}v${-1 - (HEIGHT - 1) * each.rate / top}H${x(each.toMs)}V${HEIGHT}`);
+
+    $("#chart path").setAttribute("d", bars.join(""));
+    $("#chart svg").ariaLabel = `The peak of the last two minutes is ${formatRate(peak)} calls per second`;
     setText($("#chart-top"), top.toLocaleString());
     setText($("#rate"), isKnown ? formatRate(rate) : "–");
 }

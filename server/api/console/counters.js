@@ -14,7 +14,7 @@ const NAMES_PER_REQUEST = 100; // This keeps the URL below the 8 KiB that proxie
 const section = $("#counters-view");
 const form = new SearchForm(section);
 /** The result of the latest search, and the time at which it is repeated. */
-let found = {id: "", counters: /** @type {Counter[]} */ ([]), dueMs: 0};
+const found = {id: "", counters: /** @type {Counter[]} */ ([]), dueMs: 0};
 
 /** @param {Counter} a @param {Counter} b */
 const byTotal = (a, b) => Number(BigInt(b.total) - BigInt(a.total)) || (a.name < b.name ? -1 : 1);
@@ -63,7 +63,7 @@ async function currentCounters(signal) {
     if (id === found.id && performance.now() < found.dueMs)
         return updateTotals(found.counters);
     const counters = await search(signal, () => pages++);
-    found = {id, counters, dueMs: performance.now() + (pages - 1) * POLL_MS};
+    Object.assign(found, {id, counters, dueMs: performance.now() + (pages - 1) * POLL_MS});
     return counters;
 }
 
@@ -85,16 +85,14 @@ function counterRow({name, isVote}) {
                               element("button", {onclick: compare, ariaLabel: `Compare ${prefix}*`}, "Compare")));
 }
 
-/** @param {AbortSignal} signal */
-export async function loadCounters(signal) {
-    const text = form.input.value.trim(), isVote = text.endsWith("*");
-    const all = await currentCounters(signal), counters = all.slice(0, form.wanted);
+/** @param {Counter[]} all One more than are wanted, if there are more. @param {string} text The search. */
+function showCounters(all, text) {
+    const isVote = text.endsWith("*"), counters = all.slice(0, form.wanted);
     const isComplete = all.length === counters.length;
     // Like a display, a vote gives a negative total no share. Shares are only known if no candidate is left out.
     const totals = counters.map(counter => Math.max(0, Number(counter.total)));
     const fractions = isVote && isComplete ? shares(totals, 1) : [], highest = Math.max(1, ...totals);
 
-    signal.throwIfAborted();
     // Totals are updated in place, so that they do not disturb a click or the focus.
     renderRows(section, counters.map(({name}) => ({name, isVote})), counterRow);
     section.classList.toggle("vote", isVote);
@@ -113,6 +111,14 @@ export async function loadCounters(signal) {
         : counters.length === 0 ? (text ? `Nothing matches “${text}”.` : "There are no counters yet.")
         : `${isComplete ? "" : "The first "}${plural(counters.length, "counter")}` +
           (isVote && isComplete ? `, ${sum.toLocaleString()} in total` : ""));
+}
+
+/** @param {AbortSignal} signal */
+export async function loadCounters(signal) {
+    const text = form.input.value.trim(), counters = await currentCounters(signal);
+
+    signal.throwIfAborted();
+    showCounters(counters, text);
 }
 
 onClick($("#download"), async () => {

@@ -55,7 +55,10 @@ function save(name, parts) {
     setTimeout(() => URL.revokeObjectURL(url), REVOKE_MS);
 }
 
-/** Saves comma-separated lines, whose cells must be ASCII without separators. @param {string} name @param {string[]} lines */
+/**
+ * Saves comma-separated lines, whose cells must be ASCII without separators.
+ * @param {string} name @param {string[]} lines
+ */
 export const download = (name, lines) => save(name, [lines.join("\r\n"), "\r\n"]);
 
 /**

@@ -79,7 +79,10 @@ export function onSubmit(form, action, onSuccess = () => {}) {
     form.onsubmit = submit;
 }
 
-/** Runs `action` on a click, one at a time, and reports its error. @param {HTMLElement} button @param {() => Promise<void>} action */
+/**
+ * Runs `action` on a click, one at a time, and reports its error.
+ * @param {HTMLElement} button @param {() => Promise<void>} action
+ */
 export function onClick(button, action) {
     button.onclick = () => {
         if (button.hasAttribute("aria-busy"))

@@ -60,7 +60,7 @@ async function deleteNotes(notes, total, signal) {
             throw new Error(`Deleted at least ${(total - notes.length + written).toLocaleString()} of ` +
                             `${plural(total, "note")}. ${/** @type {Error} */ (error).message}`);
         }
-        notes.length -= batch.length;
+        notes.splice(-batch.length);
         if (!signal.aborted)
             setText($("#confirm-text"), progress());
     }

@@ -108,8 +108,8 @@ function noteRow(note) {
                 element("small", {}, note.of ? note.name : ""),
                 element("small", {className: "expiry"}, note.ends_ms ? formatTime(note.ends_ms) : ""),
                 match ? element("p", {className: "match"}, match) : ""),
-        element("span", {className: "actions"}, ...isWritable ? [rowButton("Edit", note, () => openEditor(note)),
-                                                                 rowButton("Delete", note, () => confirmDelete(note))] : []));
+        element("span", {className: "actions"}, isWritable ? rowButton("Edit", note, () => openEditor(note)) : "",
+                isWritable ? rowButton("Delete", note, () => confirmDelete(note)) : ""));
 }
 
 /** Shows the lists with their sizes, and the actions that apply to the chosen one. */
@@ -127,13 +127,18 @@ function showLists() {
     $("#delete-list").hidden = !chosen || !may("write", chosen);
 }
 
+/** @param {Map<string, number>} counted The sizes of all lists. */
+function setSizes(counted) {
+    sizes = counted;
+    sizesDueMs = performance.now() + SIZES_MS;
+}
+
 /** Counts the lists whose sizes are unknown or old. A million notes take seconds. @param {AbortSignal} signal */
 async function updateSizes(signal) {
     const unknown = view.firsts.map(note => note.name).filter(name => !sizes.has(name));
 
     if (performance.now() >= sizesDueMs || unknown.length > 1) {
-        sizes = await countNotes("", signal);
-        sizesDueMs = performance.now() + SIZES_MS;
+        setSizes(await countNotes("", signal));
     } else if (unknown.length === 1) {
         sizes.set(unknown[0], (await countNotes(unknown[0], signal)).get(unknown[0]) || 0);
     }

@@ -45,8 +45,9 @@ function nodeRow(node) {
 }
 
 /** @param {{severity: string, what: string, do: string}} problem */
-const problemRow = problem => element("li", {className: problem.severity === "not ok" ? "danger" : ""},
-                                      element("div", {}, element("p", {}, problem.what), element("small", {}, problem.do)));
+const problemRow = problem => element(
+    "li", {className: problem.severity === "not ok" ? "danger" : ""},
+    element("div", {}, element("p", {}, problem.what), element("small", {}, problem.do)));
 
 /** @param {Status} status */
 export function showStatus({node, version, numbers, verdict, peers, problems, nodes, calls, time_ms: timeMs}) {
@@ -58,7 +59,7 @@ export function showStatus({node, version, numbers, verdict, peers, problems, no
     setText($("#verdict h3"), `${VERDICTS[verdict]}: ${[summary, connected].filter(Boolean).join(", ")}`);
     renderRows($("#verdict"), problems || [], problemRow);
     setText($("#numbers"), numbers);
-    setText($("#numbers-hint"), numbers === "FINAL" ? "Each number is unique" : "Another node may issue the same number");
+    setText($("#numbers-hint"), numbers === "FINAL" ? "Each number is unique" : "Duplicates are possible");
     setText($("#version"), `Tally ${version}`);
     for (const each of document.querySelectorAll(".needs-nodes"))
         each.toggleAttribute("hidden", !nodes);

@@ -93,7 +93,7 @@ export class SearchView extends SearchForm {
     }
 
     /**
-     * Returns more items than are wanted, if there are more. An item that a query with `of` has found has it as `caller`.
+     * Returns more items than are wanted, if there are more. `caller` is the option `of` that found an item.
      * @param {string} text @param {AbortSignal} signal
      */
     async find(text, signal) {

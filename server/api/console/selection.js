@@ -22,7 +22,8 @@ export function showSelection() {
 
 /** @param {Item} note */
 export function createCheckbox({name, of}) {
-    const box = element("input", {type: "checkbox", ariaLabel: `Select ${describe({name, of})}`, onchange: showSelection});
+    const ariaLabel = `Select ${describe({name, of})}`;
+    const box = element("input", {type: "checkbox", ariaLabel, onchange: showSelection});
 
     items.set(box, {name, of});
     return box;

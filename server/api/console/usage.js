@@ -48,7 +48,8 @@ export async function loadLimits(signal) {
 
     renderRows($("#limits-view"), limits, limitRow);
     setText($("#limits-view .summary"),
-            limits.length > 0 ? "Calls in progress, updated automatically" : "No calls in the limits that you may see.");
+            limits.length > 0 ? "Calls in progress, updated automatically"
+                              : "No calls in the limits that you may see.");
 }
 
 /** Puts a period such as per=day, for=90m or none into words. @param {string} period */

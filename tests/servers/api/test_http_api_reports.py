@@ -74,7 +74,8 @@ class Listings(ApiTest):
             heard = {name: call(node, "recall", [name, "of=agi_callerid", "match=prefix"],
                                 env={"agi_callerid": caller}).variables.get(name)
                      for name in ("agent", "blocked", "other", "rest", "night")}
-            listed = {note["name"]: note["value"] for note in self.ask(200, "GET", f"/v1/notes?of={caller}").json["notes"]}
+            notes = self.ask(200, "GET", f"/v1/notes?of={caller}").json["notes"]
+            listed = {note["name"]: note["value"] for note in notes}
             self.assertEqual((listed, len(listed)), ({name: value for name, value in heard.items() if value}, count))
         for path, member in (("notes?of=02215550102", "notes"), ("lists", "lists")):
             items = self.ask(200, "GET", f"/v1/{path}", secret="secret-of-some").json[member]

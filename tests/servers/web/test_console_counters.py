@@ -45,8 +45,9 @@ class Counters(ConsoleTest):
         self.wait_keys("-1-A1", "song-1")
 
         # It would take millions of counts to reach a total that a double cannot hold.
-        self.window.run("const send = fetch; window.fetch = (...args) => send(...args).then(response => "
-                        "response.text()).then(text => new Response(text.replace('\"total\":6', '\"total\":9007199254740993')))")
+        self.window.run("""const send = fetch;
+            window.fetch = (...args) => send(...args).then(response => response.text())
+                .then(text => new Response(text.replace('"total":6', '"total":9007199254740993')));""")
         self.wait_text(".total", "9,007,199,254,740,993")
 
     def check_many(self, count):

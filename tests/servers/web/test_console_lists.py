@@ -30,7 +30,8 @@ class Lists(ConsoleTest):
         self.open(DESKTOP)
         self.sign_in("secret-of-desk")
         self.wait_text("#list-size", "601 notes in 2 lists")
-        self.assertEqual(self.texts("#notes-view select")[0].splitlines(), ["All lists", "agent (1)", "blacklist (600)"])
+        self.assertEqual(self.texts("#notes-view select")[0].splitlines(),
+                         ["All lists", "agent (1)", "blacklist (600)"])
         self.fill("#notes-view input", "0221 555-0102" + ENTER)
         self.wait_keys("492215550102", "0221555*")
         self.assertEqual(self.texts(".match"), ["A call from 0221 555-0102 finds this note.",
@@ -65,9 +66,11 @@ class Lists(ConsoleTest):
 
     def test_an_export_has_no_formulas_and_restores_the_list(self):
         node = self.start()
-        self.ask(200, "POST", "/v1/notes/-1-A1", {"notes": [{"of": f"={i}", "value": value}
-                                                           for i, value in enumerate(VALUES)]})
+        self.ask(200, "POST", "/v1/notes/-1-A1",
+                 {"notes": [{"of": f"={i}", "value": value} for i, value in enumerate(VALUES)]})
         self.put("-1-A1/0900*", "1", **{"for": "30d"})
+        self.ask(200, "POST", "/v1/notes/-1-A1", {"notes": [
+            {"of": key, "value": "1"} for key in ("M\\xfcller", "a\\b", "..", "030 1234567", "+49 40 7654321")]})
         Path(self.folder, "bytes.csv").write_text("note,of,value,until\n-1-A1,k,'=M\\xfc\\\\ü\\xe2\\x82,\n", "utf-8")
         node.ctl("notes", "--import", os.path.join(self.folder, "bytes.csv"), "--yes")
         stored = self.notes("-1-A1")
@@ -80,7 +83,8 @@ class Lists(ConsoleTest):
             return [line.split("\t")[:3] for line in data.decode("utf-16").splitlines()]
         self.assertEqual(cells(export),
                          cells(subprocess.check_output([TALLYCTL, "-c", node.conf, "notes", "--format", "excel"])))
-        self.assertEqual([cell for row in cells(export) for cell in row if cell.strip('" \u200b')[0] in "=+-@\uff1d"], [])
+        starts = {cell.strip('" \u200b')[0] for row in cells(export) for cell in row}
+        self.assertEqual(starts & set("=+-@\uff1d"), set())
         self.choose("-1-A1")
         self.click("#delete-list")
         self.click("#confirm-submit:enabled")
