@@ -11,6 +11,7 @@ import traceback
 
 import pictures
 from calls import arrivals, closed_loop, memory
+from consoles import consoles
 from contention import contention
 from counters import counters
 from counts import durable
@@ -33,7 +34,8 @@ from page_viewers import viewers
 PARTS = {"calls": closed_loop, "arrivals": arrivals, "memory": memory, "counts": durable, "counters": counters,
          "recovery": recovery, "growth": growth, "past": past, "cluster": replication, "finals": finals,
          "notes": notes, "limits": limits, "quotas": quotas, "pages": viewers, "http": http_counts,
-         "contention": contention, "replace": replace, "lists": lists, "sizes": sizes, "soak": soak}
+         "consoles": consoles, "contention": contention, "replace": replace, "lists": lists, "sizes": sizes,
+         "soak": soak}
 
 
 class Settings:

@@ -28,6 +28,7 @@
 #                      quotas     one hot key against many: CPU time and memory
 #                      pages      1,000 screens with a page of results while calls are counted: how late both are
 #                      http       durable counts over HTTP against the UNIX socket; calls beside 1,000 slow HTTP clients
+#                      consoles   ten open consoles on 100,000 counters and 100,000 quota keys: the node's CPU
 #                      contention eight clients of three nodes increment one note by compare-and-set
 #                      replace    --replace of a million lines of which 1 % have changed: CPU time and log
 #                      lists      import, replace, export and delete ten million numbers against one million, during

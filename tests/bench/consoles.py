@@ -1,0 +1,103 @@
+"""Benchmark: the node's CPU usage while ten consoles are open on 100,000 counters and 100,000 quota keys."""
+
+import contextlib
+import math
+import os
+import time
+from urllib.parse import urlencode
+
+from counters import fill
+from figures import Series
+from processes import Failed
+from rivals import Tally
+from support.api_client import Program
+from support.harness import free_port
+from support.http_api import api_settings, connect, receive, send, token, wait_serving
+from support.limit_callers import LimitCall
+
+CONSOLES, SLOTS = 10, 30
+POLL_S, ROWS = 2, 50  # as in server/api/console
+SCAN_MAX = 16000  # counters that one page covers
+
+
+class Console:
+    """Makes the requests of one console (status.js, usage.js and counters.js)."""
+
+    def __init__(self, port: int) -> None:
+        self.connection = connect(port)
+        self.names: list[str] = []
+        self.polls_until_search = 0
+
+    def get(self, route: str, **query: object) -> dict:
+        send(self.connection, "GET", f"/v1/{route}?{urlencode(query)}", secret="secret-of-console")
+        response = receive(self.connection)
+        if response.code != 200:
+            raise Failed(f"GET /v1/{route}: {response.text}")
+        return response.json
+
+    def pages(self, route: str, **query: object) -> list[dict]:
+        pages = [self.get(route, **query)]
+        while pages[-1]["more"]:
+            pages.append(self.get(route, **query, after=pages[-1]["last"]))
+        return pages
+
+    def overview(self) -> None:
+        self.get("status")
+        if sum(len(page["slots"]) for page in self.pages("limits")) != SLOTS:
+            raise Failed(f"the limits do not list {SLOTS} slots")
+
+    def counters(self) -> None:
+        self.get("status")
+        if self.polls_until_search > 0:
+            self.polls_until_search -= 1
+            self.get("counters", names=",".join(self.names))
+            return
+        pages = self.pages("counters", sort="total", limit=ROWS + 1)
+        self.names = [counter["name"] for counter in pages[0]["counters"]]
+        self.polls_until_search = len(pages) - 1
+
+
+def fill_quotas(node: Tally, keys: int) -> None:
+    with Program(os.path.join(node.state, "ipc", "control")) as program:
+        for first in range(0, keys, 200):
+            for number in range(first, first + 200):
+                program.begin({"do": "count", "counter": "calls", "of": f"key-{number}", "id": f"count-{number}",
+                               "max": 5, "per": "month"})
+            for _ in range(200):
+                if (response := program.answer()[1])["status"] != "FINAL":
+                    raise Failed(f"a quota was not counted: {response}")
+
+
+def cpu_percent(node: Tally, port: int, view: str, polls: int, interval_s: float) -> float:
+    """Returns the CPU usage of all the node's processes while the consoles show a view, or none if it is ""."""
+    clients = [Console(port) for _ in range(CONSOLES)]
+    before, started = node.cpu(), time.monotonic()
+    for turn, client in enumerate(clients * polls, 1):
+        if view:
+            getattr(client, view)()
+        time.sleep(max(0, started + turn * interval_s / CONSOLES - time.monotonic()))
+    used = node.cpu() - before
+    for client in clients:
+        client.connection.close()
+    return 100 * used / (polls * POLL_S)  # A late poll must not lower the result.
+
+
+def consoles(report, settings) -> None:
+    keys = 100000 if settings.full else 2000
+    usage = {view: Series() for view in ("", "overview", "counters")}
+    port, node = free_port(), Tally()
+    node.write_conf(log="counters = 2000000", scripts=api_settings(port, token("console", read="*", nodes="read")))
+    with node, contextlib.ExitStack() as calls:
+        wait_serving(port)
+        fill(node, keys)
+        fill_quotas(node, keys)
+        for _ in range(SLOTS):
+            calls.callback(LimitCall(node, f"trunk={SLOTS}").end)
+        for number in range(settings.few_rounds):
+            report.say(f"{CONSOLES} consoles, round {number + 1} of {settings.few_rounds}")
+            for view, series in usage.items():
+                # A round includes one search of all counters by each console.
+                series.add(cpu_percent(node, port, view, math.ceil(keys / SCAN_MAX), POLL_S if settings.full else 0.1))
+    for view in ("overview", "counters"):
+        report.row("consoles", f"{CONSOLES} consoles showing the {view}, {keys:,} counters and quota keys each: CPU",
+                   usage[view], usage[""], "none", "below 5 %", "%")
