@@ -1,0 +1,104 @@
+"""Follows the three setups of deploy/docs/console.md: on loopback, behind nginx, and with certbot's files."""
+
+import grp
+import os
+import re
+import ssl
+from pathlib import Path
+
+from support.browser import DESKTOP
+from support.console import ENTER, TAB, ConsoleTest
+from support.harness import BIN, TALLYD, call, eventually, free_port, run
+from support.http_api import make_certificate, request
+from support.nginx import Nginx
+from support.page import blocks_of
+
+
+def blocks(heading):
+    return [block.text for block in blocks_of("deploy/docs/console.md") if block.place[0] == heading]
+
+
+class Setups(ConsoleTest):
+    def setUp(self):
+        """Follows the setup on loopback, on which the others build."""
+        super().setUp()
+        command, settings = blocks("On loopback")
+        self.port, self.server = free_port(), self.node(workers=1).start()
+        systemctl = Path(self.folder, "systemctl")
+        systemctl.write_text(f'#!/bin/sh\n[ "$*" = "reload tally" ] && {TALLYD} -n -c {self.server.conf} && '
+                             f"{TALLYD} -r -c {self.server.conf}\n", "utf-8")
+        systemctl.chmod(0o755)
+        printed = self.shell(command)
+        self.secret = re.search(r"tally_\w+", printed.stderr)[0]
+        self.settings = self.localize(settings).replace("hash = ...", re.search(r"hash = \w+", printed.stdout)[0])
+        self.configure(self.settings)
+
+    def shell(self, script, **variables):
+        path = f"{self.folder}:{BIN}:{os.environ['PATH']}"
+        return run("sh", "-c", script, env={**os.environ, "PATH": path, **variables})
+
+    def localize(self, text):
+        text = re.sub(r"127\.0\.0\.1:8081|0\.0\.0\.0:8443", f"127.0.0.1:{self.port}", text)
+        return text.replace("/etc/tally", self.folder).replace("-g tally", f"-g {grp.getgrgid(os.getgid()).gr_name}")
+
+    def configure(self, settings, tls=None):
+        self.server.write_conf(workers=1, scripts=settings)
+        self.shell("systemctl reload tally")
+        self.wait_accepted(tls)
+
+    def wait_accepted(self, tls):
+        def accepts():
+            try:
+                return request(self.port, "GET", "/v1/status", secret=self.secret, tls=tls).code == 200
+            except OSError:
+                return False
+        eventually(accepts, 30, "the API accepts the token")
+
+    def visit(self, url):
+        self.window.resize(*DESKTOP)
+        self.window.open(url)
+        self.addCleanup(self.leave)
+        self.sign_in(self.secret)
+        self.wait_text("#nodes", "Serving")
+
+    def block_a_number(self):
+        self.click('[href="#notes"]')
+        self.click("#add")
+        self.window.press("blacklist" + TAB + "0301234567" + TAB + "spam" + ENTER)
+        self.wait_text("li", "spam")
+        self.assertEqual(call(self.server, "recall", ["blacklist", "of=0301234567"]).variables["blacklist"], "spam")
+
+    def test_on_loopback(self):
+        self.visit(f"http://127.0.0.1:{self.port}/")
+        self.block_a_number()
+
+    def test_behind_nginx(self):
+        location, = blocks("Behind nginx")
+        nginx = Nginx(os.path.join(self.folder, "nginx"), self.localize(location))
+        self.addCleanup(nginx.close)
+        self.visit(f"http://127.0.0.1:{nginx.port}/tally")
+        self.block_a_number()
+        self.server.stop()  # nginx now responds with its own error page.
+        self.wait_text("#offline", "HTTP status 502")
+
+    def issue_certificate(self, number):
+        """Does what certbot does: archives the files, points the links at them, and runs the hook. Returns a TLS
+        context that trusts only the new certificate."""
+        archive, live = Path(self.folder, "archive"), Path(self.folder, "live")
+        for folder in (archive, live):
+            folder.mkdir(0o700, exist_ok=True)
+        files = make_certificate(str(archive), f"issue{number}")
+        for name, path in zip(("fullchain.pem", "privkey.pem"), files):
+            (live / name).unlink(missing_ok=True)
+            (live / name).symlink_to(os.path.relpath(path, live))
+        self.shell(self.localize(blocks("With a certificate from certbot")[0]), RENEWED_LINEAGE=str(live))
+        return ssl.create_default_context(cafile=files[0])
+
+    def test_with_a_certificate_that_is_renewed(self):
+        first = self.issue_certificate(1)
+        listener = self.localize(blocks("With a certificate from certbot")[1])
+        self.configure(listener + self.settings[self.settings.index("[token"):], first)
+        self.window.devtools("Security.setIgnoreCertificateErrors", ignore=True)
+        self.visit(f"https://127.0.0.1:{self.port}/")
+        self.wait_accepted(self.issue_certificate(2))
+        self.block_a_number()
