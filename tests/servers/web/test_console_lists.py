@@ -59,6 +59,22 @@ class Lists(ConsoleTest):
         self.click("#delete-list")
         self.wait_text("#confirm-title", "Delete 591 notes?")
         self.check_layout("delete-list")
+        # The dialog is closed while the first batch is being deleted.
+        self.window.run("""const send = fetch;
+            window.fetch = (url, options) => {
+                if (options.method === "POST") {
+                    window.fetch = send;
+                    document.querySelector("#confirm").close();
+                    return new Promise(resolve => document.querySelector("#confirm")
+                        .addEventListener("close", () => resolve(send(url, options)), {once: true}));
+                }
+                return send(url, options);
+            };""")
+        self.click("#confirm-submit")
+        self.wait_text("#notice", "Stopped. Deleted 500 of 591 notes.")
+        self.wait_text("#list-size", "91 notes in blacklist")
+        self.click("#delete-list")
+        self.wait_text("#confirm-title", "Delete 91 notes?")
         self.put("blacklist/late", "The confirmation has not counted this note.")
         self.click("#confirm-submit")
         self.wait_closed()
