@@ -42,6 +42,7 @@ def pytest_configure(config):
 
 def prepare_environment(config):
     """Sets the variables that harness.py reads. Workers inherit them."""
+    os.environ.pop("TALLY_CONF", None)  # It may name a node that the developer uses.
     os.environ.setdefault("TALLY_SEED", str(random.randrange(10**6) if LONG else 1))
     if LONG or os.environ.get("TALLY_MINUTES"):
         os.environ.setdefault("PYTEST_TIMEOUT", str(7200 + 120 * float(os.environ.get("TALLY_MINUTES", 0))))

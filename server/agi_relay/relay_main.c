@@ -16,6 +16,7 @@
 #include <unistd.h>
 
 #include "common/base/std_fds.h"
+#include "common/conf/conf_path.h"
 #include "server/agi_relay/connect_to_node.h"
 #include "server/agi_relay/greeting_from_agi_env.h"
 
@@ -29,7 +30,7 @@ enum {
 static const char usage[] =
     "usage, in the dialplan: AGI(tally-agi,[-c,FILE,]SCRIPT[,ARGUMENT...])\n"
     "Relays the call to a Tally node, as AGI(agi://NODE/SCRIPT,ARGUMENT...) does.\n"
-    "FILE (default /etc/tally/tally.conf) lists the nodes to try, in order:\n"
+    "FILE ($TALLY_CONF, or /etc/tally/tally.conf) lists the nodes to try, in order:\n"
     "  [tally-agi]\n"
     "  node = /run/tally/agi\n"
     "  node = 192.0.2.7\n"
@@ -248,7 +249,7 @@ static bool read_conf(const char *path, bool explicit_path, struct conf **conf)
 int main(int argc, char **argv)
 {
     struct greeting_args args = {argv + 1, argc > 1 ? (size_t)argc - 1 : 0};
-    const char *path = CONF_DEFAULT_PATH;
+    const char *path = NULL;
     bool explicit_path = args.count > 1 && strcmp(args.words[0], "-c") == 0;
     bool help = args.count > 0 && strcmp(args.words[0], "--help") == 0;
     struct relay r = {0};
@@ -267,7 +268,8 @@ int main(int argc, char **argv)
         args.words += 2;
         args.count -= 2;
     }
-    if (r.signals < 0 || !read_conf(path, explicit_path, &conf))
+    if (r.signals < 0 ||
+        !read_conf(conf_path_or_default(path), conf_path_chosen(path) != NULL, &conf))
         return EXIT_NO_NODE;
     greeting = make_greeting(&args);
     found = greeting.text != NULL && find_node(&r, conf, &greeting);

@@ -14,6 +14,7 @@
 #include "common/base/std_fds.h"
 #include "common/base/tcp_listener.h"
 #include "common/conf/conf.h"
+#include "common/conf/conf_path.h"
 #include "server/agicall/dialogue.h"
 #include "server/agicall/load.h"
 #include "server/agicall/options.h"
@@ -193,8 +194,7 @@ static void make_plan(struct options *o, struct names *n, struct caller_plan *pl
     bool own_id, own_channel;
 
     if (o->url[0] == '/')
-        o->url =
-            local_url(o->conf_path != NULL ? o->conf_path : CONF_DEFAULT_PATH, o->url);
+        o->url = local_url(conf_path_or_default(o->conf_path), o->url);
     if (fake_url_parse(o->url, &url, &reason) != ERR_OK) {
         fprintf(stderr, "agicall: '%s': %s\nTry 'agicall --help'.\n", o->url, reason);
         exit(EXIT_USAGE);
@@ -237,8 +237,11 @@ static bool use_colour(const struct options *o)
 static enum err run_dialogue(const struct options *o, struct caller_plan *plan,
                              struct stats *stats)
 {
-    struct dialogue_plan dialogue = {
-        .url = o->url, .json = o->json, .verbose = o->verbose, .colour = use_colour(o)};
+    struct dialogue_plan dialogue = {.url = o->url,
+                                     .json = o->json,
+                                     .quiet = o->quiet,
+                                     .verbose = o->verbose,
+                                     .colour = use_colour(o)};
 
     dialogue.choice.due_ns = uv_hrtime();
     if (o->hangup_at > 0) {
@@ -255,7 +258,7 @@ static enum err run_load(struct options *o, struct caller_plan *plan, struct sta
 
     raise_descriptors(o->load_plan.rate > 0 ? 0 : o->load_plan.concurrency);
     o->load_plan.first_serial = random_serial();
-    o->load_plan.progress = isatty(STDERR_FILENO);
+    o->load_plan.progress = !o->quiet && isatty(STDERR_FILENO);
     err = load_run(&o->load_plan, plan, stats);
     if (err != ERR_OK || !o->json) {
         stats_print(stats, stdout);

@@ -114,7 +114,7 @@ static void on_sent(void *context, const char *bytes, size_t len)
     bool first = !d->greeted;
 
     d->greeted = true;
-    if (d->plan->json)
+    if (d->plan->json || d->plan->quiet)
         return;
     if (first)
         show_environment(d, bytes, len);
@@ -139,7 +139,7 @@ static void on_command(void *context, const char *line, size_t len, uint64_t us,
         json_t *text = json_stringn(line, len);
 
         json_array_append_new(d->commands, text != NULL ? text : json_null());
-    } else {
+    } else if (!d->plan->quiet) {
         put_line(d, CYAN, '<', line, len);
         fflush(stdout);
     }
@@ -176,7 +176,7 @@ static void show_end(const struct dialogue *d, const struct caller_outcome *outc
     const char *status = outcome->fake != NULL ? outcome->result.tally_status : NULL;
     const char *name, *value;
 
-    colour(d, DIM);
+    colour(d, d->plan->quiet ? NORMAL : DIM);
     printf("AGISTATUS=%s", d->agistatus);
     for (size_t i = 0;
          outcome->fake != NULL && fake_variable(outcome->fake, i, &name, &value); i++) {

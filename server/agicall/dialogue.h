@@ -11,6 +11,7 @@ struct dialogue_plan {
     const char *url;
     struct caller_choice choice;
     bool json;    /* nothing but one JSON object */
+    bool quiet;   /* only the last line, with the channel variables */
     bool verbose; /* the whole environment */
     bool colour;
 };

@@ -35,7 +35,8 @@ static const char help[] =
     "  agicall --load --concurrency 64 --duration 10s /hits\n"
     "\n"
     "The call (D is a duration: 500ms, 3s, 10m, 2h)\n"
-    "  -c, --conf FILE        the node for /PATH (" CONF_DEFAULT_PATH ")\n"
+    "  -c, --conf FILE        the node for /PATH ($TALLY_CONF, or else\n"
+    "                         " CONF_DEFAULT_PATH ")\n"
     "  --callerid NUM, --calleridname NAME, --uniqueid ID, --channel NAME,\n"
     "  --extension EXT, --language L\n"
     "                         values in the AGI environment\n"
@@ -57,6 +58,7 @@ static const char help[] =
     "  --numbers FILE         append each call's number, before sending the reply\n"
     "  --json                 one JSON object instead of text\n"
     "  --color WHEN           auto, always or never\n"
+    "  -q, --quiet            show only the result: the channel variables\n"
     "  -v, --verbose          show the whole environment\n"
     "\n"
     "Load test: --load\n"
@@ -130,6 +132,7 @@ static const struct option long_options[] = {
     {"json", no_argument, NULL, OPT_JSON},
     {"color", required_argument, NULL, OPT_COLOR},
     {"conf", required_argument, NULL, 'c'},
+    {"quiet", no_argument, NULL, 'q'},
     {"verbose", no_argument, NULL, 'v'},
     {"load", no_argument, NULL, OPT_LOAD},
     {"calls", required_argument, NULL, OPT_CALLS},
@@ -362,6 +365,9 @@ static void take_call_option(int option, struct options *o)
     case 'c':
         o->conf_path = optarg;
         break;
+    case 'q':
+        o->quiet = true;
+        break;
     case 'v':
         o->verbose = true;
         break;
@@ -427,7 +433,7 @@ void options_parse(int argc, char **argv, struct options *o)
 
     *o = (struct options){.timeout_ms = DEFAULT_TIMEOUT_MS, .number_expected = -1};
     o->fake.keys = "";
-    while ((option = getopt_long(argc, argv, "c:hVv", long_options, NULL)) != -1) {
+    while ((option = getopt_long(argc, argv, "c:hqVv", long_options, NULL)) != -1) {
         if (option == 'h') {
             fputs(help, stdout);
             exit(EXIT_OK);
@@ -448,6 +454,8 @@ void options_parse(int argc, char **argv, struct options *o)
             take_call_option(option, o);
         }
     }
+    if (o->quiet && o->verbose)
+        refuse("--quiet and --verbose are mutually exclusive");
     if (no_sighup)
         o->variables[o->variable_count++] = "AGISIGHUP=no";
     finish_load(load_option, o);

@@ -29,7 +29,7 @@ struct options {
     size_t missing_count;
 
     unsigned hangup_at, hangup_after_ms, timeout_ms, retry_ms;
-    bool load, json, verbose;
+    bool load, json, quiet, verbose;
     enum options_colour colour;
     int number_expected; /* --expect: 1 number, 0 close, -1 not given */
     const char *numbers_path;

@@ -22,6 +22,7 @@
 #include "common/base/log.h"
 #include "common/base/std_fds.h"
 #include "common/base/tcp_listener.h"
+#include "common/conf/conf_path.h"
 #include "replica/control/control.h"
 #include "replica/control/settings_shm.h"
 #include "replica/dir/api_socket_dir.h"
@@ -491,7 +492,7 @@ static void usage(FILE *to)
 {
     fputs("usage: tallyd [-c FILE] [-k | -n | -p | -r]\n"
           "Serve FastAGI calls, in the foreground, until SIGTERM or SIGINT.\n"
-          "  -c, --conf FILE  the configuration (default " CONF_DEFAULT_PATH ")\n"
+          "  -c, --conf FILE  the configuration ($TALLY_CONF, or " CONF_DEFAULT_PATH ")\n"
           "  -k               print this node's key, creating it if needed, and exit\n"
           "  -n               check the configuration and exit: 0 valid, 2 invalid\n"
           "  -p               create the [programs] socket directory, as root, and exit\n"
@@ -510,7 +511,7 @@ int main(int argc, char **argv)
                                           {"help", no_argument, NULL, 'h'},
                                           {NULL, 0, NULL, 0}};
     static struct master master;
-    const char *path = CONF_DEFAULT_PATH;
+    const char *path = NULL;
     struct conf_error error;
     bool check = false, key = false, share = false, reload = false;
     int option;
@@ -555,6 +556,7 @@ int main(int argc, char **argv)
         fputs("tallyd: unexpected argument; try 'tallyd --help'\n", stderr);
         return EXIT_USAGE;
     }
+    path = conf_path_or_default(path);
     if ((key ? conf_read_keyless(path, &master.conf, &error)
              : reload_read(path, &master.conf, &master.scripts, &error)) != ERR_OK) {
         fprintf(stderr, "%s\n", error.text);

@@ -201,7 +201,7 @@ static void print_usage(void)
     print_options(ctl_common_options, NULL);
     printf(
         "\n"
-        "Without -c or -d, tallyctl reads %s.\n"
+        "Without -c or -d, tallyctl reads $TALLY_CONF, or else %s.\n"
         "Run tallyctl COMMAND --help for details and an example.\n"
         "Exit codes: 0 success, 1 failure, 2 usage, 3 node stopped or not responding,\n"
         "            4 the log no longer has all the requested history\n",

@@ -7,6 +7,7 @@
 #include <unistd.h>
 
 #include "common/conf/conf.h"
+#include "common/conf/conf_path.h"
 #include "common/script/script.h"
 #include "common/text/utf8.h"
 #include "replica/ctl/lib/ctl.h"
@@ -231,8 +232,7 @@ static enum ctl_exit config_run(struct ctl *ctl)
                                cmdline->arg[1]);
     if (cmdline->arg_count > 1)
         path = cmdline->arg[1];
-    if (path == NULL)
-        path = ctl_default_conf;
+    path = conf_path_or_default(path);
     if (strcmp(cmdline->arg[0], "check") == 0)
         return check(ctl, path);
     if (strcmp(cmdline->arg[0], "show") == 0)

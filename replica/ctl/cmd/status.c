@@ -195,7 +195,7 @@ static bool key_is_missing(const json_t *status)
 static void print_stopped(const struct ctl *ctl, const json_t *status)
 {
     const struct ctl_cmdline *cmdline = ctl->cmdline;
-    const char *conf = cmdline->option[CTL_OPT_CONF];
+    const char *conf = ctl_chosen_conf(ctl);
     char text[PATH_MAX + 256];
 
     printf("%sNOT RUNNING%s: ", ctl_color(CTL_BAD), ctl_color(CTL_PLAIN));

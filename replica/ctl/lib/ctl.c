@@ -6,9 +6,17 @@
 #include <string.h>
 
 #include "common/conf/conf.h"
+#include "common/conf/conf_path.h"
 #include "common/text/name.h"
 
 const char ctl_default_conf[] = CONF_DEFAULT_PATH;
+
+const char *ctl_chosen_conf(const struct ctl *ctl)
+{
+    const char *const *option = ctl->cmdline->option;
+
+    return option[CTL_OPT_DIR] == NULL ? conf_path_chosen(option[CTL_OPT_CONF]) : NULL;
+}
 
 enum ctl_exit ctl_usage_error(const char *format, ...)
 {
@@ -43,7 +51,7 @@ static enum err read_conf(const struct ctl *ctl, const char *path, struct conf *
 enum ctl_exit ctl_locate_node(const struct ctl *ctl, struct ctl_location *location)
 {
     const char *dir = ctl->cmdline->option[CTL_OPT_DIR];
-    const char *path = ctl->cmdline->option[CTL_OPT_CONF];
+    const char *path = ctl_chosen_conf(ctl);
     struct conf_error error;
     struct conf *conf;
 
@@ -52,7 +60,10 @@ enum ctl_exit ctl_locate_node(const struct ctl *ctl, struct ctl_location *locati
         return ctl_resolve_path(ctl, dir, location->state_dir) ? CTL_OK : CTL_USAGE;
     if (read_conf(ctl, path != NULL ? path : ctl_default_conf, &conf, &error) != ERR_OK) {
         ctl_complain("%s%s", error.text,
-                     path != NULL ? "" : "; use -c FILE or -d DIR to select a node");
+                     path == NULL ? "; use -c FILE or -d DIR to select a node"
+                     : ctl->cmdline->option[CTL_OPT_CONF] == NULL
+                         ? " (the file is named by TALLY_CONF)"
+                         : "");
         return CTL_USAGE;
     }
     snprintf(location->state_dir, sizeof location->state_dir, "%s", conf->state_dir);

@@ -78,6 +78,9 @@ struct ctl_command {
 /* ---- command line ---- */
 
 extern const char ctl_default_conf[];
+/* Returns the configuration file that the user chose with -c or TALLY_CONF. Returns NULL if
+ * there is none, or if -d overrides the variable. */
+const char *ctl_chosen_conf(const struct ctl *ctl);
 
 /* Prints a usage error. Returns CTL_USAGE. */
 enum ctl_exit ctl_usage_error(const char *format, ...)

@@ -101,6 +101,13 @@ class Agicall(ServerTest):
                                  "> HANGUP", "AGISTATUS=HANGUP"])
         self.assertNotIn("\033", done.stdout, "no colour where it is not a terminal")
 
+    def test_quiet_shows_only_the_last_line_and_errors(self):
+        self.assertEqual(self.ends(say(42), 0, "--quiet").stdout, "AGISTATUS=HANGUP\n")
+        failed = self.ends(lambda server, connection: server.greet(connection), 4, "-q")
+        self.assertRegex(failed.stdout, r"\AAGISTATUS=\w+\n\Z")
+        self.assertRegex(failed.stderr, r"\Aagicall: agi://")
+        self.ends(say(42), 2, "-q", "-v", text="--quiet and --verbose are mutually exclusive")
+
     def test_the_last_line_lists_the_status_before_the_other_results(self):
         node = self.node(scripts="").start()
         for args, variables in ((("count", "tickets"), "TALLY_STATUS=FINAL  TALLY_NUMBER=1  TALLY_TOTAL=1  "

@@ -174,7 +174,7 @@ static bool has_etcd_package(void)
  * location of tally.conf is then unknown. */
 static bool has_external_etcd(const struct ctl *ctl)
 {
-    const char *option = ctl->cmdline->option[CTL_OPT_CONF];
+    const char *option = ctl_chosen_conf(ctl);
     struct conf_error error;
     char path[PATH_MAX];
     struct conf *conf;

@@ -32,7 +32,7 @@ static void print_line(const json_t *line)
 /* The configuration to go by: that of -c, or the one in its usual place if it is about this directory. */
 static bool read_conf(struct ctl *ctl, const char *cwd, struct conf **conf)
 {
-    const char *path = ctl->cmdline->option[CTL_OPT_CONF];
+    const char *path = ctl_chosen_conf(ctl);
     struct conf_error error;
     char given[PATH_MAX];
 

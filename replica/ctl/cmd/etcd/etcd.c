@@ -33,7 +33,7 @@ static enum ctl_exit print_settings(const struct ctl *ctl, const struct conf *co
 
 static enum ctl_exit etcd_run(struct ctl *ctl)
 {
-    const char *path = ctl->cmdline->option[CTL_OPT_CONF];
+    const char *path = ctl_chosen_conf(ctl);
     struct conf_error error;
     struct conf *conf;
     enum ctl_exit code;
