@@ -20,6 +20,7 @@ static enum ctl_exit open_node(struct ctl *ctl, bool allows_api_socket)
     if (code != CTL_OK)
         return code;
     snprintf(ctl->archive, sizeof ctl->archive, "%s", location.archive);
+    ctl->country = location.country;
     if (allows_api_socket && location.socket[0] != '\0' &&
         access(location.state_dir, X_OK) != 0 && errno == EACCES) {
         ctl_node_open_socket(&ctl->node, location.socket);

@@ -1,4 +1,5 @@
-/* replica/ctl/cmd/log.c: tallyctl log: prints the counts in the log, and those to come. */
+/* replica/ctl/cmd/log.c: tallyctl log: prints the counts or the changes of notes in the
+ * log, and those to come. */
 #include <inttypes.h>
 #include <poll.h>
 #include <stdio.h>
@@ -7,6 +8,8 @@
 #include <unistd.h>
 
 #include "replica/ctl/lib/history/history.h"
+#include "replica/ctl/lib/history/note_filter.h"
+#include "replica/ctl/lib/history/note_record.h"
 #include "replica/ctl/lib/interrupt.h"
 
 enum {
@@ -20,6 +23,7 @@ enum {
 
 struct printing {
     const struct ctl *ctl;
+    bool notes;    /* the records are changes of notes instead of counts */
     bool places;   /* say where to go on behind a block */
     uint64_t skip; /* counts of the first block to leave out */
     uint64_t left; /* lines still to print */
@@ -43,7 +47,7 @@ static void print_line(const struct history_count *count)
 
 static void print_json(const struct printing *p, const struct history_count *count)
 {
-    json_t *json = history_json(count);
+    json_t *json = p->notes ? note_record_json(count) : history_json(count);
     char place[HISTORY_POSITION_SIZE];
 
     if (json != NULL && p->places && count->last) {
@@ -66,16 +70,22 @@ static bool print_count(void *arg, const struct history_count *count)
     p->left--;
     if (p->ctl->json)
         print_json(p, count);
+    else if (p->notes)
+        note_record_print(count);
     else
         print_line(count);
     return !ctl_out_broken() && !interrupt_seen();
 }
 
 /* For people: programs get the lines alone. */
-static void print_head(const struct ctl *ctl)
+static void print_head(const struct printing *p)
 {
-    if (ctl->json || !isatty(STDOUT_FILENO))
+    if (p->ctl->json || !isatty(STDOUT_FILENO))
         return;
+    if (p->notes) {
+        note_record_print_header();
+        return;
+    }
     printf("%s%-*s %-8s %-16s %6s %9s %-5s %s%s\n", ctl_color(CTL_BOLD),
            ctl_clock_width(), "time", "node", "counter", "amount", "number", "", "tag",
            ctl_color(CTL_PLAIN));
@@ -162,7 +172,10 @@ static enum ctl_exit follow(struct history *h, struct printing *p)
 
 static enum ctl_exit list(struct history *h, uint64_t limit, bool following)
 {
-    struct printing p = {.ctl = h->ctl, .places = following, .left = UINT64_MAX};
+    struct printing p = {.ctl = h->ctl,
+                         .notes = h->filter.notes != NULL,
+                         .places = following,
+                         .left = UINT64_MAX};
     enum ctl_exit code = CTL_OK;
 
     if (limit != UINT64_MAX)
@@ -172,10 +185,25 @@ static enum ctl_exit list(struct history *h, uint64_t limit, bool following)
         p.left = limit;
     if (code != CTL_OK)
         return code;
-    print_head(h->ctl);
-    h->finals = true;
+    print_head(&p);
+    h->finals = !p.notes;
     code = history_read(h, print_count, &p);
     return code == CTL_OK && following ? follow(h, &p) : code;
+}
+
+/* With --notes, makes *filter select changes of notes. *notes must outlive it. */
+static enum ctl_exit select_notes(struct ctl *ctl, struct history_filter *filter,
+                                  struct note_filter *notes)
+{
+    const char *const *option = ctl->cmdline->option;
+
+    if (option[CTL_OPT_NOTES] == NULL)
+        return option[CTL_OPT_OF] != NULL ? ctl_usage_error("--of requires --notes")
+                                          : CTL_OK;
+    if (filter->counter != NULL || filter->tag != NULL)
+        return ctl_usage_error("--notes cannot be combined with --counter or --tag");
+    filter->notes = notes;
+    return note_filter_parse(ctl, notes);
 }
 
 static enum ctl_exit log_run(struct ctl *ctl)
@@ -183,6 +211,7 @@ static enum ctl_exit log_run(struct ctl *ctl)
     const char *from = ctl->cmdline->option[CTL_OPT_FROM];
     bool following = ctl->cmdline->option[CTL_OPT_FOLLOW] != NULL;
     struct history history = {.ctl = ctl, .use_archive = true};
+    struct note_filter notes;
     uint64_t limit;
     enum ctl_exit code;
 
@@ -194,6 +223,9 @@ static enum ctl_exit log_run(struct ctl *ctl)
         return ctl_usage_error("--from %.64s: expected a position printed by --follow",
                                from);
     history.has_position = from != NULL;
+    code = select_notes(ctl, &history.filter, &notes);
+    if (code != CTL_OK)
+        return code;
     if (following)
         interrupt_catch_no_restart();
     code = history_open(&history);
@@ -205,7 +237,7 @@ static enum ctl_exit log_run(struct ctl *ctl)
 
 const struct ctl_command ctl_log_command = {
     .name = "log",
-    .summary = "list counts with their time, node and number",
+    .summary = "list counts, or changes of notes, with time and node",
     .description =
         "Numbers are FINAL or PROV. (PROVISIONAL: other nodes may have issued the same\n"
         "number). TIME is 2026-11-23T15:04:05Z, '2026-11-23 15:04', 15:04, or 10m for\n"
@@ -215,7 +247,9 @@ const struct ctl_command ctl_log_command = {
         "after --since are gone, it reports the time from which the list is complete and\n"
         "exits with status 4.\n\n"
         "Example: show the last 20 votes, then follow new ones\n"
-        "  tallyctl log --counter 'vote-*' --limit 20 --follow\n",
+        "  tallyctl log --counter 'vote-*' --limit 20 --follow\n"
+        "Example: find out when a number was blocked and unblocked\n"
+        "  tallyctl log --notes blacklist --of '+49 30 1234567'\n",
     .option = {{CTL_OPT_COUNTER, "only matching counters, such as 'vote-*'"},
                {CTL_OPT_NODE, "only counts taken by matching nodes"},
                {CTL_OPT_TAG, "only counts with TEXT in the tag"},
@@ -223,6 +257,8 @@ const struct ctl_command ctl_log_command = {
                {CTL_OPT_UNTIL, "only counts before TIME"},
                {CTL_OPT_LIMIT, "only the last N counts"},
                {CTL_OPT_FOLLOW, "keep printing new counts until Ctrl-C"},
-               {CTL_OPT_FROM, "resume from POSITION"}},
+               {CTL_OPT_FROM, "resume from POSITION"},
+               {CTL_OPT_NOTES, "list changes of all notes, or of NOTE, instead"},
+               {CTL_OPT_OF, "with --notes: only changes of this key"}},
     .run = log_run,
 };

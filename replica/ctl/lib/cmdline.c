@@ -11,6 +11,16 @@
 #define ROW(number, name, letter, value, values) {name, letter, value, values},
 const struct ctl_option_row ctl_option_rows[CTL_OPTIONS] = {CTL_OPTION_ROWS(ROW)};
 
+const char ctl_value_omitted[] = "";
+
+/* Returns the has_arg member of the option's struct option. */
+static int argument_kind(const struct ctl_option_row *row)
+{
+    if (row->value_name == NULL)
+        return no_argument;
+    return row->value_name[0] == '[' ? optional_argument : required_argument;
+}
+
 /* ---- getopt's tables, made from ours ---- */
 
 /* getopt_long() returns an option's letter, or for a long name this plus the option's number. */
@@ -23,9 +33,7 @@ static void make_tables(struct option longs[CTL_OPTIONS + 1],
     for (int i = 0; i < CTL_OPTIONS; i++) {
         const struct ctl_option_row *row = &ctl_option_rows[i];
 
-        longs[i] = (struct option){
-            row->name, row->value_name != NULL ? required_argument : no_argument, NULL,
-            LONG_BASE + i};
+        longs[i] = (struct option){row->name, argument_kind(row), NULL, LONG_BASE + i};
         if (row->letter == 0)
             continue;
         *letters++ = row->letter;
@@ -111,12 +119,28 @@ static bool take(struct ctl_cmdline *cmdline, int option, const char *value, cha
         snprintf(error, size, "--%s is given twice", row->name);
     else if (value != NULL && strlen(value) > CTL_ARG_MAX)
         snprintf(error, size, "--%s: expected at most %d bytes", row->name, CTL_ARG_MAX);
-    else if (row->choices != NULL && !one_of(value, row->choices))
+    else if (value != NULL && row->choices != NULL && !one_of(value, row->choices))
         snprintf(error, size, "--%s %.64s: expected one of: %s", row->name, value,
                  row->choices);
     else
         cmdline->option[option] = value != NULL ? value : "";
     return *error == '\0';
+}
+
+static bool is_option(const char *word)
+{
+    return word[0] == '-' && word[1] != '\0' &&
+           (word[1] == '-' || option_of(word[1]) >= 0);
+}
+
+/* Returns the value of the option that getopt_long() has just returned. getopt_long() finds
+ * an optional value only after "=", so this also takes the next word unless it is an
+ * option. */
+static const char *next_value(int option, int argc, char **argv)
+{
+    if (optarg != NULL || argument_kind(&ctl_option_rows[option]) != optional_argument)
+        return optarg;
+    return optind < argc && !is_option(argv[optind]) ? argv[optind++] : ctl_value_omitted;
 }
 
 /* ---- a negative number, which getopt would take for options ---- */
@@ -176,7 +200,8 @@ bool ctl_cmdline_parse(int argc, char **argv, struct ctl_cmdline *cmdline, char 
     while ((got = getopt_long(argc, argv, letters, longs, NULL)) != -1) {
         if (got == '?' || got == ':')
             return refuse(got, argv, error, size);
-        if (!take(cmdline, option_of(got), optarg, error, size))
+        if (!take(cmdline, option_of(got), next_value(option_of(got), argc, argv), error,
+                  size))
             return false;
     }
     for (int i = optind; i < argc; i++) {

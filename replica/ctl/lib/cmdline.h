@@ -11,7 +11,7 @@ struct ctl_option_row {
     const char *name; /* long name without the dashes, such as "limit" */
     char letter;      /* short option, such as 'c'; 0 if there is none */
     /* placeholder for the value in the help, such as "N"; NULL if the option takes no
-     * value */
+     * value. In brackets if the value may be omitted. */
     const char *value_name;
     /* space-separated list of the allowed values; NULL if any is allowed */
     const char *choices;
@@ -66,7 +66,7 @@ struct ctl_option_row {
     X(VALUE_COLUMN, "value-column", 0, "COLUMN", NULL)   \
     X(EXPIRY_COLUMN, "expiry-column", 0, "COLUMN", NULL) \
     X(PREFIXES, "prefixes", 0, NULL, NULL)               \
-    X(NOTES, "notes", 0, "NOTE", NULL)                   \
+    X(NOTES, "notes", 0, "[NOTE]", NULL)                 \
     X(RUN, "run", 0, "COMMAND", NULL)                    \
     X(YES, "yes", 0, NULL, NULL)                         \
     X(ADDRESS, "address", 0, "HOST", NULL)               \
@@ -78,6 +78,10 @@ struct ctl_option_row {
 enum ctl_option { CTL_OPTION_ROWS(CTL_OPTION_NUMBER) CTL_OPTIONS };
 
 extern const struct ctl_option_row ctl_option_rows[CTL_OPTIONS];
+
+/* The value of an option whose optional value was omitted. It is "", and differs from an
+ * empty argument by its address. */
+extern const char ctl_value_omitted[];
 
 /* A parsed command line. All strings point into argv. */
 struct ctl_cmdline {

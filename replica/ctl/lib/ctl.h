@@ -31,6 +31,9 @@ struct ctl {
     /* The archive directory from tally.conf. "" if none is configured or no tally.conf
      * was read. */
     char archive[PATH_MAX];
+    /* The country calling code from tally.conf. 0 if it is not set or no tally.conf was
+     * read. */
+    unsigned country;
     struct ctl_node node;
 };
 
@@ -93,7 +96,8 @@ struct ctl_location {
     char archive[PATH_MAX];
     char node_name[NODE_NAME_MAX + 1];
     char user[33];
-    bool peers_gone; /* there are [peer] sections, and no other node has an address */
+    unsigned country; /* 0 if not specified */
+    bool peers_gone;  /* there are [peer] sections, and no other node has an address */
     /* path of the API socket for local programs ([programs] in tally.conf); "" if none */
     char socket[CONF_SOCKET_MAX + 1];
 };

@@ -313,6 +313,8 @@ class Json(Cluster):
             file.write("anna,202\nbob,\n")
         self.ask("notes --import", node, "notes", "agent", "--import", file.name)
         self.first_lines("watch --notes", node, "watch", "--notes", "agent", until="of")
+        self.ask("log --notes", node, "log", "--notes")
+        self.first_lines("log --notes", node, "log", "--notes", "--follow", until="position")
         self.ask("forget --all", node, "forget", "agent", "--all")
         self.ask("forget", node, "forget", "agent", "--of", "anna")
         self.addCleanup(LimitCall(node, "trunk=30", "of=anna").end)

@@ -177,6 +177,12 @@ class ReleasedNotesAndQuotas(ServerTest):
         node = restore_backup(self.node_).start()
         self.assertEqual((notes_of(node), node.total("tickets")), (self.BACKED_UP, 4990))
 
+    def test_the_log_of_notes_omits_the_undo_entries_of_0_2_0(self):
+        unpack("cluster-e9fd1fd.tar.xz", self.folder)
+        changes = run(TALLYCTL, "-d", os.path.join(self.folder, "node-1", "state"), "--json", "log", "--notes",
+                      "voucher", "--of", "48152").stdout
+        self.assertEqual([json.loads(line)["value"] for line in changes.splitlines()], ["new", "used"])
+
 
 class ReleasedJoinedCluster(JoinTest):
     def test_a_cluster_of_0_2_0_keeps_its_data_and_withdraws_its_undecided_write(self):

@@ -288,6 +288,8 @@ static enum ctl_exit watch_notes_run(struct ctl *ctl)
     if (name == NULL)
         return ctl_usage_error(
             "--run requires --notes NOTE; for a counter, use tallyctl when");
+    if (name == ctl_value_omitted)
+        return ctl_usage_error("--notes needs a value: NOTE");
     refused = note_check_stored_name(name, strlen(name));
     if (refused != NULL)
         return ctl_usage_error("--notes %.80s: %s", name, refused);
@@ -354,5 +356,6 @@ const struct ctl_command ctl_watch_command = {
                {CTL_OPT_EVENTS, "watch node events instead of counters"},
                {CTL_OPT_NOTES, "watch the notes of this name instead of counters"},
                {CTL_OPT_RUN, "with --notes: run this for each change"}},
+    .value_name = {[CTL_OPT_NOTES] = "NOTE"},
     .run = watch_run,
 };

@@ -5,6 +5,7 @@
 
 #include "common/base/clock.h"
 #include "replica/ctl/lib/history/count_record.h"
+#include "replica/ctl/lib/history/note_filter.h"
 #include "replica/ctl/lib/input/datetime.h"
 
 static bool parse_time_option(const struct ctl *ctl, enum ctl_option option, bool *given,
@@ -54,10 +55,13 @@ bool history_filter_matches_block(const struct history_filter *f,
     return f->node == NULL || fnmatch(f->node, history_node_name(&count, name), 0) == 0;
 }
 
-bool history_filter_matches_op(const struct history_filter *f, const struct op *op)
+bool history_filter_matches_op(const struct history_filter *f, const struct op *op,
+                               const struct block_cursor *rest)
 {
     char name[NAME_MAX_BYTES + 1];
 
+    if (f->notes != NULL)
+        return note_filter_matches(f->notes, op, rest);
     /* These operations are not counts: they only record whether earlier counts got
      * numbers from etcd, and which. */
     if (op->kind == OP_NUMBERED || op->kind == OP_UNNUMBERED)

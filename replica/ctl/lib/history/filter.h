@@ -9,6 +9,8 @@
 #include "replica/block/streams.h"
 #include "replica/ctl/lib/ctl.h"
 
+struct note_filter;
+
 /* A zero-initialised filter matches all counts. */
 struct history_filter {
     const char *counter, *node; /* shell patterns; NULL matches any name */
@@ -16,6 +18,8 @@ struct history_filter {
     const char *tag;
     bool has_since, has_until;   /* whether since_ms and until_ms are set */
     uint64_t since_ms, until_ms; /* range of block timestamps: [since, until) */
+    /* If not NULL, these changes of notes are selected instead of counts. */
+    const struct note_filter *notes;
 };
 
 /* Parses --counter, --node, --tag, --since and --until. Prints a usage error and returns
@@ -29,7 +33,9 @@ bool history_filter_matches_time(const struct history_filter *f, uint64_t ms);
 bool history_filter_matches_block(const struct history_filter *f,
                                   const struct block *block, const struct stream *stream);
 /* Returns true if the log operation increments, corrects or retires (hides) a counter,
- * and matches the filter's counter name and tag text. */
-bool history_filter_matches_op(const struct history_filter *f, const struct op *op);
+ * and matches the filter's counter name and tag text, or if f->notes selects it. `rest`
+ * has the block's remaining ops. */
+bool history_filter_matches_op(const struct history_filter *f, const struct op *op,
+                               const struct block_cursor *rest);
 
 #endif

@@ -182,7 +182,7 @@ static bool deliver_counts(struct history_scan *r, struct history_count *count,
     uint64_t found = 0;
 
     for (size_t op_index = 0; block_next_op(&cursor, &op); op_index++) {
-        if (!history_filter_matches_op(&r->history->filter, &op))
+        if (!history_filter_matches_op(&r->history->filter, &op, &cursor))
             continue;
         if (found > 0) {
             count->op = &previous;
@@ -553,9 +553,8 @@ static void report_missing(struct history *h, const struct history_seek_segment 
         (h->filter.has_since && ms < h->filter.since_ms))
         return;
     ctl_format_clock(ms + 1, when);
-    ctl_complain(
-        "output is complete from %s onward: the log no longer has all older counts",
-        when);
+    ctl_complain("output is complete from %s onward: the log no longer has all older %s",
+                 when, h->filter.notes != NULL ? "changes" : "counts");
     h->incomplete = h->incomplete || h->filter.has_since;
 }
 
