@@ -16,6 +16,7 @@
 #include "common/base/minmax.h"
 #include "common/ipc/shmem.h"
 #include "replica/health/status_listeners.h"
+#include "server/api/audit.h"
 #include "server/api/response.h"
 #include "server/api/state_client.h"
 #include "server/process/http_connections.h"
@@ -62,6 +63,7 @@ struct api_server {
 struct exchange {
     struct api_server *server;
     struct MHD_Connection *connection;
+    char address[INET6_ADDRSTRLEN]; /* of the client; set when the request is complete */
     bool has_headers;
     char *body;
     size_t body_len;
@@ -164,6 +166,19 @@ static enum MHD_Result reject(const struct exchange *x, unsigned code, const cha
 
 /* ---- the state process ---- */
 
+static void read_client_address(struct exchange *x)
+{
+    const struct sockaddr *from =
+        MHD_get_connection_info(x->connection, MHD_CONNECTION_INFO_CLIENT_ADDRESS)
+            ->client_addr;
+    const void *ipv4 = &((const struct sockaddr_in *)from)->sin_addr;
+    const void *ipv6 = &((const struct sockaddr_in6 *)from)->sin6_addr;
+
+    /* For a link-local address, getnameinfo() would open a socket, which is fatal here. */
+    inet_ntop(from->sa_family, from->sa_family == AF_INET ? ipv4 : ipv6, x->address,
+              sizeof x->address);
+}
+
 /* Counts and logs a failed login. Returns false if its address has exceeded the limit.
  * Addresses share a fixed number of buckets, which bounds the load on the state process. */
 static bool count_failed_login(const struct exchange *x)
@@ -172,19 +187,12 @@ static bool count_failed_login(const struct exchange *x)
         uint64_t end_ms, failures;
     } buckets[256];
     static struct log_limit log_limit;
-    const struct sockaddr *from =
-        MHD_get_connection_info(x->connection, MHD_CONNECTION_INFO_CLIENT_ADDRESS)
-            ->client_addr;
-    const void *ipv4 = &((const struct sockaddr_in *)from)->sin_addr;
-    const void *ipv6 = &((const struct sockaddr_in6 *)from)->sin6_addr;
-    char address[INET6_ADDRSTRLEN] = "", more[LOG_MORE_SIZE];
+    const char *address = x->address;
+    char more[LOG_MORE_SIZE];
     const uint64_t now_ms = clock_mono_ms();
     struct bucket *bucket;
     uint64_t suppressed;
 
-    /* For a link-local address, getnameinfo() would open a socket, which is fatal here. */
-    inet_ntop(from->sa_family, from->sa_family == AF_INET ? ipv4 : ipv6, address,
-              sizeof address);
     if (log_limit_pass(&log_limit, now_ms, &suppressed))
         log_warn("failed login from %s%s", address, log_more(suppressed, more));
     bucket = &buckets[id_of_text("", 0, address, strlen(address)).byte[0]];
@@ -198,8 +206,11 @@ static void exchange_take_result(void *arg, size_t index, json_t *response)
     struct exchange *x = arg;
 
     json_array_set_new(x->results, index, response);
-    if (--x->awaited == 0)
-        MHD_resume_connection(x->connection);
+    if (--x->awaited > 0)
+        return;
+    /* This does not wait for the response, because the client may have disconnected. */
+    api_audit(&x->request, x->results, &x->server->conf->tokens, x->address);
+    MHD_resume_connection(x->connection);
 }
 
 static enum MHD_Result forward(struct exchange *x)
@@ -273,6 +284,7 @@ static enum MHD_Result handle(struct exchange *x, const char *method, const char
     code = api_request_parse(&http, &x->request);
     if (code != 0)
         return reject(x, code, x->request.error);
+    read_client_address(x);
     /* This lookup grants nothing. It exempts valid tokens from the limits, so that a client
      * at the same address, such as behind a proxy, cannot lock them out. */
     if (conf_token_find(&x->server->conf->tokens, x->request.secret) != NULL)

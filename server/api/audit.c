@@ -1,0 +1,106 @@
+#include "server/api/audit.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "common/base/log.h"
+#include "replica/output/json_get.h"
+
+/* Bytes of keys in one line. This fits any one key, and leaves space for the rest. */
+enum { KEYS_SIZE = 640 };
+
+enum change { NO_CHANGE, REMEMBER, FORGET, RESET, CHANGES };
+static const char *const change_names[CHANGES] = {
+    [REMEMBER] = "remember", [FORGET] = "forget", [RESET] = "reset quota"};
+
+enum outcome { NOT_DONE, DONE, UNKNOWN, OUTCOMES };
+
+/* The calls of one request that have the same kind of change and the same outcome. */
+struct line {
+    const char *name;
+    size_t count, listed; /* calls, and those of them that are in `keys` */
+    bool has_key;
+    char keys[KEYS_SIZE];
+};
+
+static enum change change_of(const json_t *call)
+{
+    const char *verb = json_get_text(call, "do", "");
+
+    if (strcmp(verb, "remember") == 0)
+        return json_get_text(call, "value", "")[0] != '\0' ? REMEMBER : FORGET;
+    if (strcmp(verb, "forget") == 0)
+        return FORGET;
+    return strcmp(verb, "reset") == 0 ? RESET : NO_CHANGE;
+}
+
+static enum outcome outcome_of(const json_t *result)
+{
+    if (json_is_null(result) ||
+        strcmp(json_get_text(result, "status", ""), "UNKNOWN") == 0)
+        return UNKNOWN;
+    return json_is_object(result) && json_object_get(result, "error") == NULL ? DONE
+                                                                              : NOT_DONE;
+}
+
+/* A key is written as a JSON string in ASCII, so that it can neither imitate the rest of
+ * a line nor control a terminal. */
+static void add_call(struct line *line, const json_t *call)
+{
+    const json_t *of = json_object_get(call, "of");
+    const size_t used = strlen(line->keys);
+    char *key = of != NULL ? json_dumps(of, JSON_ENCODE_ANY | JSON_ENSURE_ASCII)
+                           : strdup("no key");
+
+    line->name = json_get_text(call, "name", "");
+    line->has_key = line->has_key || of != NULL;
+    if (key != NULL && used + strlen(", ") + strlen(key) < KEYS_SIZE) {
+        snprintf(line->keys + used, KEYS_SIZE - used, "%s%s", used > 0 ? ", " : "", key);
+        line->listed++;
+    }
+    line->count++;
+    free(key);
+}
+
+static void write_line(const struct line *line, const char *token, const char *address,
+                       enum change change, enum outcome outcome)
+{
+    char more[LOG_MORE_SIZE] = "";
+
+    if (line->listed < line->count)
+        snprintf(more, sizeof more, " and %zu more", line->count - line->listed);
+    /* If its response was lost, nothing has validated the name. */
+    log_info("token %s from %s: %s %s%s%s%s%s", token, address, change_names[change],
+             name_valid(line->name, strlen(line->name)) ? line->name : "(invalid name)",
+             line->has_key ? " of " : "", line->has_key ? line->keys : "",
+             line->has_key ? more : "", outcome == UNKNOWN ? " (outcome unknown)" : "");
+}
+
+void api_audit(const struct api_request *request, const json_t *results,
+               const struct conf_tokens *tokens, const char *address)
+{
+    const struct conf_token *token;
+
+    if (change_of(json_array_get(request->calls, 0)) == NO_CHANGE)
+        return;
+    token = conf_token_find(tokens, request->secret);
+    for (enum change change = REMEMBER; change < CHANGES; change++) {
+        for (enum outcome outcome = DONE; outcome < OUTCOMES; outcome++) {
+            struct line line = {.count = 0};
+            const json_t *call;
+            size_t i;
+
+            json_array_foreach(request->calls, i, call)
+            {
+                if (change_of(call) == change &&
+                    outcome_of(json_array_get(results, i)) == outcome)
+                    add_call(&line, call);
+            }
+            /* During a reload, the state process may accept a token that is new to us. */
+            if (line.count > 0)
+                write_line(&line, token != NULL ? token->name : "(unknown)", address,
+                           change, outcome);
+        }
+    }
+}
