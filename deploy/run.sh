@@ -33,6 +33,12 @@ build=${TALLY_BUILD:-$root/build}
 . "$root/deploy/ports.sh"
 # shellcheck source=deploy/build_dir.sh
 . "$root/deploy/build_dir.sh"
+# shellcheck source=deploy/run/conf.sh
+. "$root/deploy/run/conf.sh"
+# shellcheck source=deploy/run/nodes.sh
+. "$root/deploy/run/nodes.sh"
+# shellcheck source=deploy/run/calls.sh
+. "$root/deploy/run/calls.sh"
 port=4573 port_given=no nodes=1 dir=$build/run once=no install=yes compile=yes
 while [ $# -gt 0 ]; do
     case $1 in
@@ -139,178 +145,23 @@ flock -w 5 9 || die "Tally is already running in $dir: stop it, or choose anothe
 etcd=yes
 [ "$nodes" -eq 1 ] || find_etcd || { etcd=no && say "etcd is not installed (Debian package etcd-server)"; }
 
-# make_conf I: tally.conf of node I as it is, or as it ships, except for the lines that this script writes. The sections
-# [peer node-N], which earlier versions wrote, go.
-make_conf() {
-    folder=$(home "$1") conf=$(home "$1")/tally.conf
-    mkdir -p "$folder" || die "cannot create directory $folder"
-    [ -f "$conf" ] || sed -e 's/^ *state *=.*/state = state/' -e '/^ *user *=/d' \
-        -e 's/^#counters = song.*/counters = */' \
-        "$root/deploy/tally.conf" >"$conf" || die "cannot write $conf"
-    node='' endpoint='' web=''
-    [ "$1" -ne 1 ] || [ "$(web_port)" -gt 65535 ] || web="listen = 127.0.0.1:$(web_port)"
-    if [ "$nodes" -gt 1 ]; then
-        node=$(printf 'name = node-%s\npeer-listen = 127.0.0.%s:%s' "$1" "$1" "$(peer_port)")
-        [ "$etcd" = yes ] || endpoint='endpoint = none'
-    fi
-    awk -v listen="listen = 127.0.0.1:$(agi_port "$1")" -v node="$node" -v endpoint="$endpoint" -v web="$web" '
-        BEGIN { ours["fastagi"] = listen; ours["node"] = node; ours["etcd"] = endpoint; ours["web"] = web }
-        function sets(name) { return tolower($0) ~ "^[ \t]*(" name ")[ \t]*=" }
-        # Capital letters and blanks mean nothing in the name of a section or of a setting.
-        /^[ \t]*\[/ { begins = 1; section = tolower($0); gsub(/^[ \t]*\[[ \t]*|[ \t]*\].*/, "", section) }
-        section == "fastagi" && sets("listen") { next }
-        web != "" && section == "web" && sets("listen") { next }
-        node != "" && section == "node" && sets("name|peer-listen") { next }
-        node != "" && section == "etcd" && sets("endpoint") { next }
-        node != "" && section ~ /^peer +node-[1-5]$/ && (begins || sets("address|key")) { begins = 0; next }
-        { print }
-        begins && ours[section] != "" { print ours[section]; ours[section] = "" }
-        { begins = 0 }
-        END {
-            if (ours["fastagi"] != "") print "[fastagi]\n" ours["fastagi"]
-            if (ours["node"] != "") print "[node]\n" ours["node"]
-            if (ours["etcd"] != "") print "[etcd]\n" ours["etcd"]
-        }' "$conf" >"$conf.new" || die "cannot write $conf.new"
-    mv "$conf.new" "$conf" || die "cannot write $conf"
-}
-
 for i in $every; do
     make_conf "$i"
     # The cluster is made anew each time, since its ports and its number of nodes may be others. The counts stay.
     [ "$nodes" -eq 1 ] || for name in nodes admissions invitations etcd; do rm -rf "$(home "$i")/state/$name"; done
 done
 
-# Each is NAME:PID of a tallyd. NAME is node-1 and so on.
-started='' nap=''
-# stop: end every tallyd, which lets calls finish, and take over their exit codes.
-stop() {
-    trap '' INT TERM
-    [ -z "$nap" ] || { kill "$nap"; wait "$nap"; } 2>/dev/null || :
-    failed=0
-    for one in $started; do kill "${one#*:}" 2>/dev/null || :; done
-    for one in $started; do
-        wait "${one#*:}" 2>/dev/null || { failed=$?; say "${one%:*} exited with code $failed"; }
-    done
-    [ "$failed" -eq 0 ] || exit 1
-    say "stopped; the counters are in $dir, run again to continue counting"
-    exit "$1"
-}
 trap 'stop 0' INT TERM
 # A terminal that is closed.
 trap 'stop 0' HUP
 
-# ended: true if something that was started has ended by itself. It is $gone, with exit code $code, and that is said.
-ended() {
-    for one in $started; do
-        kill -0 "${one#*:}" 2>/dev/null && continue
-        code=0 gone=${one%:*}
-        wait "${one#*:}" 2>/dev/null || code=$?
-        left=
-        for other in $started; do [ "$other" = "$one" ] || left="$left $other"; done
-        started=$left
-        if [ "$code" -gt 128 ]; then
-            [ "$nodes" -gt 1 ] || gone=tallyd
-            say "$gone was killed by SIG$(kill -l "$code")"
-        elif [ "$nodes" -eq 1 ]; then
-            say "tallyd exited unexpectedly with code $code; its message is above"
-        else
-            say "$gone exited unexpectedly with code $code; the end of its log:"
-            tail -n 4 "$(log_of "$gone")" >&2
-        fi
-        return 0
-    done
-    return 1
-}
-
-# log_of NAME: one node's log is shown; those of several would only mix.
-log_of() { echo "$(home "${1#*-}")/tallyd.log"; }
-run_node() { bound KILL setsid "$build/bin/tallyd" -c "$(home "$1")/tally.conf"; }
-# start NAME: in a session of its own. So a Ctrl-C reaches this script alone, which then lets the calls of all nodes finish.
-start() {
-    if [ "$nodes" -eq 1 ]; then
-        run_node 1 </dev/null &
-    else
-        run_node "${1#*-}" </dev/null >>"$(log_of "$1")" 2>&1 &
-    fi
-    started="$started $1:$!"
-}
-# see_ended: a node that ends while all begin ends the others.
-see_ended() {
-    ended || return 0
-    [ -z "$started" ] || stop 1
-    exit 1
-}
-for i in $every; do start "node-$i"; done
-tries=0
-for i in $every; do
-    until listening "$(agi_port "$i")"; do
-        see_ended
-        tries=$((tries + 1))
-        if [ "$tries" -gt 300 ]; then
-            say "tallyd is not listening on port $(agi_port "$i") after 30 s"
-            stop 1
-        fi
-        sleep 0.1
-    done
-done
-
-ctl() { node_of_ctl=$1; shift; "$build/bin/tallyctl" -d "$(home "$node_of_ctl")/state" "$@"; }
-# status_has I TEXT: true if the status of node I has it.
-status_has() { ctl "$1" --json status 2>/dev/null | grep -q "$2"; }
-
-# make_cluster: node-1 invites, and all others join at once. A join that ends with 1 has said what is amiss.
-make_cluster() {
-    lines=$(ctl 1 cluster invite $((nodes - 1)) --no-install) || stop 1
-    joins=
-    for i in $(seq 2 "$nodes"); do
-        bound TERM "$build/bin/tallyctl" -d "$(home "$i")/state" cluster join --no-install \
-            "$(echo "$lines" | sed -n "${i}p")" </dev/null >"$(home "$i")/join.log" 2>&1 &
-        joins="$joins $!"
-    done
-    for join in $joins; do wait "$join" || :; done
-    for i in $(seq 2 "$nodes"); do
-        grep -q ' has joined ' "$(home "$i")/join.log" || { cat "$(home "$i")/join.log" >&2; stop 1; }
-    done
-}
-
-# show_calls: a call to each node of a cluster, and the totals afterwards.
-show_calls() {
-    printf '\nA call to each node. The callers hear:\n\n'
-    for i in $every; do
-        heard=$("$build/bin/agicall" -c "$(home "$i")/tally.conf" /count hits </dev/null) ||
-            { say "the call to node-$i failed"; stop 1; }
-        printf '    node-%s  %s\n' "$i" "$(echo "$heard" |
-            sed -n 's/^AGISTATUS=.* TALLY_STATUS=\([A-Z]*\)  TALLY_NUMBER=\([0-9]*\).*/\2  \1/p')"
-    done
-}
-
-# totals: what each node says of the counter hits.
-totals() { for i in $every; do ctl "$i" get hits || echo "?"; done; }
+start_nodes
 
 if [ "$nodes" -eq 1 ]; then
-    url=agi://127.0.0.1:$port/hits
-    printf '\nA call to %s; > is what Asterisk would send, < what Tally sends:\n\n' "$url"
-    "$build/bin/agicall" -c "$dir/tally.conf" /hits </dev/null || { say "the call failed"; stop 1; }
+    call_node
 else
     make_cluster
-    final=yes
-    for i in $every; do status_has "$i" '"numbers":"FINAL","giver"' || final=no; done
-    if [ "$final" = no ]; then
-        [ "$etcd" = no ] || ctl 1 status | sed '/^$/,$d' >&2
-        say "without etcd, numbers are PROVISIONAL: two nodes that count at the same moment may return the same number." \
-            "Everything else works, and the totals are exact"
-    fi
-    show_calls
-    until [ "$(totals | sort -u | wc -l)" -eq 1 ] &&
-        [ "$(ctl 1 --json peers | grep -c '"behind":0,')" -eq $((nodes - 1)) ]; do
-        tries=$((tries + 1))
-        [ "$tries" -le 900 ] || { say "the nodes' totals did not converge"; stop 1; }
-        sleep 0.1
-    done
-    printf '\nThe counter hits at each node:\n\n'
-    for i in $every; do printf '    node-%s  %s\n' "$i" "$(ctl "$i" get hits)"; done
-    printf '\nThe nodes, as node-1 sees them:\n\n'
-    ctl 1 cluster | sed 's/^/    /'
+    call_cluster
 fi
 [ "$once" = no ] || stop 0
 
@@ -357,19 +208,4 @@ The counters:            $bin/tallyctl -d $(home 1)/state counters
 The configuration:       $(home 1)/tally.conf$page
 TEXT
 
-# A signal ends a sleep at once, and not only after it.
-rest() {
-    bound TERM sleep "$1" &
-    nap=$!
-    wait "$nap" || :
-    nap=
-}
-
-# If the only node ends by itself, so does this. One of several is started again, as a machine is.
-while :; do
-    until ended; do rest 1; done
-    [ "$nodes" -gt 1 ] || exit 1
-    say "the others keep serving; restarting $gone in $pause s"
-    rest "$pause"
-    start "$gone"
-done
+supervise

@@ -59,6 +59,7 @@ class ConfiguredDirectory(Scratch):
         for path in ("CMakePresets.json", "deploy/run.sh", "deploy/ports.sh", "deploy/build_dir.sh", "tests/parts.sh"):
             (self.folder / path).parent.mkdir(exist_ok=True)
             shutil.copy(os.path.join(ROOT, path), self.folder / path)
+        shutil.copytree(os.path.join(ROOT, "deploy", "run"), self.folder / "deploy" / "run")
         (self.folder / "CMakeLists.txt").write_text(self.PROJECT)
         build = self.folder / "build"
         run("cmake", "-S", str(self.folder), "-B", str(build), "-G", generator, "-DUSER_OPTION=kept")

@@ -1,0 +1,45 @@
+# shellcheck shell=sh disable=SC2154
+# Places the first calls. Sourced by run.sh, whose variables it uses.
+
+# show_calls: a call to each node of a cluster, and the totals afterwards.
+show_calls() {
+    printf '\nA call to each node. The callers hear:\n\n'
+    for i in $every; do
+        heard=$("$build/bin/agicall" -c "$(home "$i")/tally.conf" /count hits </dev/null) ||
+            { say "the call to node-$i failed"; stop 1; }
+        printf '    node-%s  %s\n' "$i" "$(echo "$heard" |
+            sed -n 's/^AGISTATUS=.* TALLY_STATUS=\([A-Z]*\)  TALLY_NUMBER=\([0-9]*\).*/\2  \1/p')"
+    done
+}
+
+# totals: what each node says of the counter hits.
+totals() { for i in $every; do ctl "$i" get hits || echo "?"; done; }
+
+# call_node: places a call to the only node, and shows the dialogue.
+call_node() {
+    url=agi://127.0.0.1:$port/hits
+    printf '\nA call to %s; > is what Asterisk would send, < what Tally sends:\n\n' "$url"
+    "$build/bin/agicall" -c "$dir/tally.conf" /hits </dev/null || { say "the call failed"; stop 1; }
+}
+
+# call_cluster: calls each node, and shows that their totals converge.
+call_cluster() {
+    final=yes
+    for i in $every; do status_has "$i" '"numbers":"FINAL","giver"' || final=no; done
+    if [ "$final" = no ]; then
+        [ "$etcd" = no ] || ctl 1 status | sed '/^$/,$d' >&2
+        say "without etcd, numbers are PROVISIONAL: two nodes that count at the same moment may return the same number." \
+            "Everything else works, and the totals are exact"
+    fi
+    show_calls
+    until [ "$(totals | sort -u | wc -l)" -eq 1 ] &&
+        [ "$(ctl 1 --json peers | grep -c '"behind":0,')" -eq $((nodes - 1)) ]; do
+        tries=$((tries + 1))
+        [ "$tries" -le 900 ] || { say "the nodes' totals did not converge"; stop 1; }
+        sleep 0.1
+    done
+    printf '\nThe counter hits at each node:\n\n'
+    for i in $every; do printf '    node-%s  %s\n' "$i" "$(ctl "$i" get hits)"; done
+    printf '\nThe nodes, as node-1 sees them:\n\n'
+    ctl 1 cluster | sed 's/^/    /'
+}
