@@ -1,21 +1,24 @@
 #!/bin/sh
 # Installs what is missing, builds, starts one node on loopback, places one call to it and shows the
-# dialogue, then serves until Ctrl-C (or SIGTERM). The node stops when the script does. The next run
-# continues counting where it left off.
+# dialogue. It then prints a link to the console and commands to try, and serves until Ctrl-C (or SIGTERM).
+# The node stops when the script does. The next run continues counting where it left off.
 # With --nodes it creates a demo cluster on this machine with tallyctl cluster: each node takes a call, and each caller
 # hears a unique number.
 #
-#   sh deploy/run.sh [--nodes N] [--port N] [--dir DIR] [--once] [--no-install] [--no-build]
+#   sh deploy/run.sh [--nodes N] [--demo] [--port N] [--dir DIR] [--once] [--no-install] [--no-build]
 #
 #   --nodes N      number of nodes, 1 to 5 (1)
+#   --demo         keep placing simulated calls for tickets, a vote and a trunk that fills up. The demo has
+#                  its own configuration and state, in DIR/demo
 #   --port N       serve FastAGI on 127.0.0.1:N. The default is 4573; if that is taken or FreePBX is installed, it is
 #                  the first free one of 4673, 4773 and so on. Each further node uses the next port. The nodes reach
 #                  each other and etcd at 127.0.0.1, 127.0.0.2 and so on, on ports N + 5 to N + 8. The
-#                  web display is on N + 16, if that is a valid port
+#                  web display is on N + 16, if that is a valid port, and the console on the next free port
 #   --dir DIR      where tally.conf and the state directory are (build/run), with --nodes in DIR/node-1 and so
 #                  on, each with its log. tally.conf is created from deploy/tally.conf if missing, and then
 #                  kept: change it as you like. Only listen in [fastagi] and [web] is rewritten on each run, and
-#                  in a cluster name, peer-listen and endpoint in [etcd]
+#                  in a cluster name, peer-listen and endpoint in [etcd]. Unless [api] has settings of your
+#                  own, two sections at the end enable the console, with a new token on each run
 #   --once         exit after the first calls instead of serving
 #   --no-install   install no packages, and fetch no etcd
 #   --no-build     run the programs in build/bin as they are, without the build dependencies
@@ -39,7 +42,11 @@ build=${TALLY_BUILD:-$root/build}
 . "$root/deploy/run/nodes.sh"
 # shellcheck source=deploy/run/calls.sh
 . "$root/deploy/run/calls.sh"
-port=4573 port_given=no nodes=1 dir=$build/run once=no install=yes compile=yes
+# shellcheck source=deploy/run/console.sh
+. "$root/deploy/run/console.sh"
+# shellcheck source=deploy/run/screen.sh
+. "$root/deploy/run/screen.sh"
+port=4573 port_given=no nodes=1 dir=$build/run once=no demo=no install=yes compile=yes
 while [ $# -gt 0 ]; do
     case $1 in
     --port)
@@ -57,6 +64,7 @@ while [ $# -gt 0 ]; do
         case $2 in /*) dir=$2 ;; *) dir=$PWD/$2 ;; esac
         shift
         ;;
+    --demo) demo=yes ;;
     --once) once=yes ;;
     --no-install) install=no ;;
     --no-build) compile=no ;;
@@ -65,6 +73,10 @@ while [ $# -gt 0 ]; do
     esac
     shift
 done
+if [ "$demo" = yes ]; then
+    [ "$once" = no ] || bad_usage "--demo keeps placing calls, so it cannot be combined with --once"
+    dir=$dir/demo
+fi
 
 # bound SIGNAL COMMAND...: become the command, in a subshell: ( ) or &. If this script ends, however it does, the
 # command is sent the signal. The kernel sends it when a parent dies, so the command must not start without one.
@@ -150,6 +162,7 @@ for i in $every; do
     # The cluster is made anew each time, since its ports and its number of nodes may be others. The counts stay.
     [ "$nodes" -eq 1 ] || for name in nodes admissions invitations etcd; do rm -rf "$(home "$i")/state/$name"; done
 done
+enable_console
 
 trap 'stop 0' INT TERM
 # A terminal that is closed.
@@ -165,47 +178,8 @@ else
 fi
 [ "$once" = no ] || stop 0
 
-bin=$build/bin pause=10
-case $bin in "$PWD"/*) bin=${bin#"$PWD"/} ;; esac
-
-if [ "$nodes" -gt 1 ]; then
-    [ "$final" = no ] || printf '\nEach number is FINAL: unique across the cluster. They come from etcd, which also runs here.\n'
-    last=${started##*:}
-    cat <<TEXT
-
-$nodes nodes serve on 127.0.0.1, ports $port to $(agi_port "$nodes"), until Ctrl-C. deploy/docs/cluster.md explains how to
-run a cluster on separate machines. Each node has a directory $dir/node-N with its
-tally.conf, its logs and its state. To see the cluster from the first node:
-
-    $bin/tallyctl -d $(home 1)/state cluster
-
-Kill one of them, and the others keep serving. After $pause s it restarts and catches up:
-
-    kill $last
-
-The rest applies to the first node.
-TEXT
-fi
-# A tally.conf of an earlier version has no section for the page.
-page=
-! grep -q "^listen = 127.0.0.1:$(web_port)\$" "$(home 1)/tally.conf" ||
-    page=$(printf '\nThe web display:         http://127.0.0.1:%s/' "$(web_port)")
-cat <<TEXT
-
-Tally serves on 127.0.0.1:$port until Ctrl-C. To call it from Asterisk on this machine, paste into
-extensions.conf, run "asterisk -rx 'dialplan reload'", and dial 31415:
-
-    exten => 31415,1,AGI(agi://127.0.0.1:$port/hits)
-     same => n,Hangup()
-
-Without sound, for your own dialplan (sets TALLY_STATUS, TALLY_NUMBER, TALLY_TOTAL, TALLY_NODE):
-
-    exten => 31416,1,AGI(agi://127.0.0.1:$port/count,tickets)
-     same => n,NoOp(you are number \${TALLY_NUMBER})
-
-Another call from here:  $bin/agicall agi://127.0.0.1:$port/hits
-The counters:            $bin/tallyctl -d $(home 1)/state counters
-The configuration:       $(home 1)/tally.conf$page
-TEXT
-
+[ "$demo" = no ] || start_demo
+# One write, so that the node's log lines cannot end up within the screen.
+screen=$(print_screen)
+printf '%s\n' "$screen"
 supervise

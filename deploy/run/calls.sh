@@ -1,14 +1,18 @@
 # shellcheck shell=sh disable=SC2154
 # Places the first calls. Sourced by run.sh, whose variables it uses.
 
+# The numbers that the callers heard, for the closing screen.
+numbers=''
+
 # show_calls: a call to each node of a cluster, and the totals afterwards.
 show_calls() {
     printf '\nA call to each node. The callers hear:\n\n'
     for i in $every; do
         heard=$("$build/bin/agicall" -c "$(home "$i")/tally.conf" /count hits </dev/null) ||
             { say "the call to node-$i failed"; stop 1; }
-        printf '    node-%s  %s\n' "$i" "$(echo "$heard" |
-            sed -n 's/^AGISTATUS=.* TALLY_STATUS=\([A-Z]*\)  TALLY_NUMBER=\([0-9]*\).*/\2  \1/p')"
+        heard=$(echo "$heard" | sed -n 's/^AGISTATUS=.* TALLY_STATUS=\([A-Z]*\)  TALLY_NUMBER=\([0-9]*\).*/\2  \1/p')
+        printf '    node-%s  %s\n' "$i" "$heard"
+        numbers=${numbers:+$numbers, }${heard%% *}
     done
 }
 
@@ -19,7 +23,10 @@ totals() { for i in $every; do ctl "$i" get hits || echo "?"; done; }
 call_node() {
     url=agi://127.0.0.1:$port/hits
     printf '\nA call to %s; > is what Asterisk would send, < what Tally sends:\n\n' "$url"
-    "$build/bin/agicall" -c "$dir/tally.conf" /hits </dev/null || { say "the call failed"; stop 1; }
+    "$build/bin/agicall" -c "$dir/tally.conf" --numbers "$dir/heard" /hits </dev/null ||
+        { say "the call failed"; stop 1; }
+    numbers=$(tail -n 1 "$dir/heard")
+    rm -f "$dir/heard"
 }
 
 # call_cluster: calls each node, and shows that their totals converge.

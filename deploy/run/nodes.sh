@@ -3,10 +3,13 @@
 
 # Each is NAME:PID of a tallyd. NAME is node-1 and so on.
 started='' nap=''
+# The process ID of demo.sh, and the seconds for which a node of a cluster stays down.
+demo_pid='' pause=10
 # stop: end every tallyd, which lets calls finish, and take over their exit codes.
 stop() {
     trap '' INT TERM
     [ -z "$nap" ] || { kill "$nap"; wait "$nap"; } 2>/dev/null || :
+    [ -z "$demo_pid" ] || { kill "$demo_pid"; wait "$demo_pid"; } 2>/dev/null || :
     failed=0
     for one in $started; do kill "${one#*:}" 2>/dev/null || :; done
     for one in $started; do
@@ -93,6 +96,15 @@ make_cluster() {
     for i in $(seq 2 "$nodes"); do
         grep -q ' has joined ' "$(home "$i")/join.log" || { cat "$(home "$i")/join.log" >&2; stop 1; }
     done
+}
+
+# start_demo: starts the simulated callers. Messages about denied and failed calls go to demo.log.
+start_demo() {
+    confs=$(for i in $every; do conf=$(home "$i")/tally.conf && echo "${conf#"$dir"/}"; done)
+    agicall=$(cd "$build/bin" && pwd)/agicall
+    # shellcheck disable=SC2086 # confs is a list of relative paths.
+    (cd "$dir" && bound TERM setsid sh "$root/deploy/run/demo.sh" "$agicall" $confs) </dev/null >"$dir/demo.log" 2>&1 &
+    demo_pid=$!
 }
 
 # A signal ends a sleep at once, and not only after it.

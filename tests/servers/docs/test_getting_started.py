@@ -72,15 +72,17 @@ class Tutorial(ServerTest):
             with open(path, encoding="utf-8") as file:
                 output = file.read()
             self.assertIsNone(self.server.poll(), output)
-            return output if "Tally serves on" in output else None
+            return output if "exten =>" in output else None
         return eventually(output_when_serving, 90, "run.sh is serving")
 
     def in_client_terminal(self, command):
-        """Runs a command in a shell that has the earlier exports, and returns its output."""
-        output = run("bash", "-ec", f'cd "$0"\n{self.exports}{command}', self.folder, env=self.env).stdout
+        """Runs a command in a shell that has the earlier exports, and returns its output. Only agicall may fail,
+        and the page then has to show its error message too."""
+        done = run("bash", "-ec", f'cd "$0"\n{self.exports}{command}', self.folder, env=self.env, check=False)
         if command.startswith("export "):
             self.exports += command + "\n"
-        return output
+        self.assertTrue(done.returncode == 0 or done.stderr.startswith("agicall: "), f"{command}\n{done.stderr}")
+        return done.stdout + (done.stderr if done.returncode != 0 else "")
 
     def follow(self, prose):
         """Performs the actions that the tutorial's prose between two code blocks tells the reader to take."""

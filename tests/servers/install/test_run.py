@@ -5,6 +5,7 @@ import fcntl
 import glob
 import json
 import os
+import pathlib
 import pty
 import re
 import signal
@@ -17,6 +18,7 @@ import unittest.mock
 import urllib.request
 
 from support.harness import AGICALL, BIN, ROOT, Caller, ServerTest, die_with_parent, eventually, free_port, run, seconds
+from support.http_api import api_settings, request, wait_serving
 
 RUN = os.path.join(ROOT, "deploy", "run.sh")
 PORTS = 20  # what it takes for several nodes lies within so many
@@ -38,7 +40,7 @@ class FirstCommand(ServerTest):
         def serves():
             self.said = open(out, encoding="utf-8").read()
             self.assertIsNone(process.poll(), self.said)
-            return "until Ctrl-C" in self.said
+            return "exten =>" in self.said
         eventually(serves, 60, "it serves")
         return process
 
@@ -49,6 +51,28 @@ class FirstCommand(ServerTest):
                 return json.load(answer)["counters"]
         except OSError:
             return []
+
+    def screen(self) -> str:
+        """Returns the closing screen of the latest run."""
+        screen = re.search(r"(?ms)^Tally serves on .*?^    exten => .*?\n", self.said)[0]
+        self.assertLessEqual(screen.count("\n"), 23, "it fits a terminal")
+        return screen
+
+    def console(self) -> tuple[int, str]:
+        """Returns the port and the secret in the console's link."""
+        port, secret = re.search(r"(?m)^    http://127\.0\.0\.1:(\d+)/#token=(tally_\w{48})$", self.screen()).groups()
+        return int(port), secret
+
+    def through_console(self, path: str) -> dict:
+        """Returns what the console's token reads at this path of the HTTP API."""
+        port, secret = self.console()
+
+        def attempt():
+            response = request(port, "GET", path, secret=secret)
+            return response.code != 503 and response
+        response = eventually(attempt, 20, "the HTTP API serves")
+        self.assertEqual(response.code, 200, response.text)
+        return response.json
 
     def members(self):
         """The processes of etcd whose data is in the test's folder."""
@@ -89,6 +113,7 @@ class FirstCommand(ServerTest):
         for number, ending in enumerate((signal.SIGTERM, signal.SIGINT, signal.SIGTERM), 1):
             process = self.begin(port, stdin=subprocess.DEVNULL)
             self.assertIn(f"SAY NUMBER {number}", self.said)
+            self.assertIn(f'The caller heard: "You are currently caller number {number}."\n', self.screen())
             self.assertIn(f"AGI(agi://127.0.0.1:{port}/hits)", self.said)
             self.assertIn(f"The web display:         http://127.0.0.1:{port + 16}/\n", self.said)
             eventually(lambda total=number: self.shown(port + 16) == [{"name": "hits", "total": total}], 10,
@@ -100,6 +125,72 @@ class FirstCommand(ServerTest):
                 process.send_signal(ending)
             self.assertEqual(process.wait(seconds(20)), 0)
             self.assertNobodyLeft(process)
+
+    def test_a_visitor_gets_everything_from_the_closing_screen(self):
+        port, directory = free_port(PORTS), pathlib.Path(self.folder, "run", "it's $HOME")
+        process = self.begin(port, "--dir", str(directory), stdin=subprocess.DEVNULL)
+        console, secret = self.console()
+        self.assertEqual(console, port + 17)
+        self.assertIn("<html", request(console, "GET", "/", secret=None).text)
+        export, count, hold, block, recall = re.findall(r"(?m)^    ((?:export|agicall|tallyctl) .*)$", self.screen())
+
+        def shell(command):
+            return run("sh", "-ec", f"cd /\n{export}\n{command}").stdout
+        self.assertIn(" TALLY_NUMBER=1 ", shell(count))
+        self.assertEqual(self.through_console("/v1/counters/visitors")["total"], 1)
+        holder = int(shell(f">/dev/null 2>&1 {hold} echo $!"))
+        eventually(lambda: self.through_console("/v1/limits")["slots"], 20, "the call holds a slot")
+        os.kill(holder, signal.SIGTERM)
+        shell(block)
+        self.assertIn(" blacklist=spam", shell(recall))
+        self.assertEqual(request(console, "DELETE", "/v1/notes/blacklist/5550100", secret=secret).code, 200)
+        self.assertNotIn("spam", shell(recall))
+        process.terminate()
+        self.assertEqual(process.wait(seconds(40)), 0)
+        self.assertEqual(self.output().count(secret), 1)
+        self.assertEqual([path for path in directory.rglob("*") if path.is_file()
+                          and secret.encode() in path.read_bytes()], [])
+
+        # The next run has a new token. It starts although another program has the console's port.
+        with socket.create_server(("127.0.0.1", console)):
+            self.begin(port, "--dir", str(directory), stdin=subprocess.DEVNULL)
+        self.assertEqual(self.through_console("/v1/counters/visitors")["total"], 1)
+        self.assertEqual(self.console()[0], port + 18)
+        self.assertEqual(request(port + 18, "GET", "/v1/status", secret=secret).code, 401)
+
+    def test_it_adds_no_token_to_an_api_that_the_user_has_configured(self):
+        port, conf = free_port(PORTS), pathlib.Path(self.folder, "run", "tally.conf")
+        process = self.begin(port, stdin=subprocess.DEVNULL)
+        process.terminate()
+        self.assertEqual(process.wait(seconds(20)), 0)
+        own = api_settings(port + 19).replace("[api]", "[ API ]")
+        conf.write_text(conf.read_text() + own)
+        self.begin(port, stdin=subprocess.DEVNULL)
+        wait_serving(port + 19)
+        self.assertIn("No link to the console: tally.conf has your own settings in [api]", self.screen())
+        self.assertTrue(conf.read_text().endswith(own))
+        self.assertNotIn("run.sh", conf.read_text())
+
+    def test_the_demo_keeps_calling_in_a_directory_of_its_own_and_ends_with_the_script(self):
+        def is_busy():
+            totals = {each["name"]: each["total"] for each in self.through_console("/v1/counters")["counters"]}
+            slots = self.through_console("/v1/limits")["slots"]
+            return (totals.get("tickets", 0) > 1 and sum(name.startswith("song-") for name in totals) > 1
+                    and [(each["name"], each["max"]) for each in slots] == [("trunk", 5)] * 5)
+        port, directory = free_port(PORTS), pathlib.Path(self.folder, "run")
+        process = self.begin(port, "--demo", stdin=subprocess.DEVNULL)
+        eventually(is_busy, 60, "tickets and votes are counted, and the trunk is full")
+        self.assertEqual(os.listdir(directory), ["demo"])
+        process.terminate()
+        self.assertEqual(process.wait(seconds(20)), 0)
+        errors = (directory / "demo" / "demo.log").read_text().splitlines()
+        self.assertEqual([line for line in errors if "/limit: the script reported an error" not in line], [])
+        # Every process of a run has this lock, so the next run starts only if none is left.
+        process = self.begin(port, "--demo", stdin=subprocess.DEVNULL)
+        eventually(lambda: self.through_console("/v1/limits")["slots"], 20, "a call holds a slot")
+        process.kill()
+        process.wait()
+        run("flock", "-w", str(seconds(8)), str(directory / "demo" / "in-use"), "true")
 
     def test_at_ctrl_c_a_call_is_brought_to_its_end(self):
         port = free_port(PORTS)
@@ -139,7 +230,7 @@ class FirstCommand(ServerTest):
         self.addCleanup(self.end, process)
         os.close(its)
         said = b""
-        while b"The configuration:" not in said:
+        while b"exten =>" not in said:
             said += os.read(ours, 65536)
         self.assertEqual(len(self.groups(process)), 2)
         os.close(ours)
@@ -198,7 +289,7 @@ class FirstCommand(ServerTest):
         self.assertIn(wait, text)
 
     def test_only_its_own_lines_of_tally_conf_change_however_the_user_writes_sections(self):
-        port = free_port(2)
+        port = free_port(PORTS)
         os.makedirs(os.path.join(self.folder, "run"))
         path = os.path.join(self.folder, "run", "tally.conf")
         metrics = f"[ Metrics ]\nListen = 127.0.0.1:{port + 1}\n"
@@ -206,7 +297,9 @@ class FirstCommand(ServerTest):
             file.write(f"[Node]\nstate = state\n[ FastAGI ]\nLISTEN = 127.0.0.1:1\n{metrics}")
         process = self.begin(port, stdin=subprocess.DEVNULL)
         with open(path, encoding="utf-8") as file:
-            self.assertEqual(file.read(), f"[Node]\nstate = state\n[ FastAGI ]\nlisten = 127.0.0.1:{port}\n{metrics}")
+            self.assertEqual(file.read().partition("\n# run.sh replaces the next two sections")[0],
+                             f"[Node]\nstate = state\n[ FastAGI ]\nlisten = 127.0.0.1:{port}\n{metrics}")
+        self.assertEqual(self.through_console("/v1/counters/hits")["total"], 1)
         process.send_signal(signal.SIGTERM)
         self.assertEqual(process.wait(seconds(20)), 0)
 
@@ -233,17 +326,21 @@ class FirstCommand(ServerTest):
     def test_if_a_node_and_a_member_of_etcd_are_killed_the_others_go_on_and_it_starts_them_again(self):
         port = free_port(PORTS)
         process = self.begin(port, "--nodes", "3", stdin=subprocess.DEVNULL)
-        killed, member = self.lock(3), min(self.members())
-        self.assertIn(f"    kill {killed}\n", self.said)
-        os.kill(killed, signal.SIGTERM)
-        eventually(lambda: "node-3 exited unexpectedly with code 0; the end of its log:\n" in self.output(), 10,
-                   "it is told")
-        os.kill(member, signal.SIGKILL)
+        self.assertIn("The callers heard 1, 2, 3. Each number is FINAL", self.screen())
+        member = min(self.members())
+        run("sh", "-c", re.search(r"(?m)^    (kill .*)$", self.screen())[1])
+        eventually(lambda: "node-3 was killed by SIGKILL\n" in self.output(), 10, "it is told")
+        self.assertEqual(self.through_console("/v1/counters/hits")["total"], 3)
+        with contextlib.suppress(ProcessLookupError):  # It may have been node-3's member.
+            os.kill(member, signal.SIGKILL)
         eventually(lambda: "TALLY_STATUS=FINAL" in run(AGICALL, f"agi://127.0.0.1:{port}/count", "hits").stdout, 20,
                    "numbers are FINAL")
         log = os.path.join(self.folder, "run", "node-3", "tallyd.log")
         eventually(lambda: open(log, encoding="utf-8").read().count("ready: serving") == 2, 30, "the node is back")
         eventually(lambda: len(self.members()) == 3, 30, "the member is back")
+        os.kill(self.lock(3), signal.SIGTERM)
+        eventually(lambda: "node-3 exited unexpectedly with code 0; the end of its log:\n" in self.output(), 20,
+                   "a clean exit is reported too")
         process.send_signal(signal.SIGTERM)
         self.assertEqual(process.wait(seconds(20)), 0)
         self.assertNobodyLeft(process)
@@ -260,7 +357,7 @@ class FirstCommand(ServerTest):
 
     def test_a_wrong_option_is_told(self):
         for words in (["--prot", "1"], ["--port"], ["--port", "x"], ["--port", "65536"], ["--dir"],
-                      ["--nodes", "6"]):
+                      ["--nodes", "6"], ["--demo", "--once"]):
             done = run("sh", RUN, *words, check=False)
             self.assertEqual(done.returncode, 2, words)
             self.assertIn(words[0], done.stderr)
