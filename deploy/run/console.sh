@@ -58,6 +58,7 @@ hash = ${hash%%\"*}
 count = *
 read = *
 write = *
+nodes = read
 CONF
     console_url="http://127.0.0.1:$api_port/#token=${secret%%\"*}"
 }

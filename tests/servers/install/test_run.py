@@ -331,6 +331,7 @@ class FirstCommand(ServerTest):
         run("sh", "-c", re.search(r"(?m)^    (kill .*)$", self.screen())[1])
         eventually(lambda: "node-3 was killed by SIGKILL\n" in self.output(), 10, "it is told")
         self.assertEqual(self.through_console("/v1/counters/hits")["total"], 3)
+        self.assertIn("node-3", [each["name"] for each in self.through_console("/v1/status")["nodes"]])
         with contextlib.suppress(ProcessLookupError):  # It may have been node-3's member.
             os.kill(member, signal.SIGKILL)
         eventually(lambda: "TALLY_STATUS=FINAL" in run(AGICALL, f"agi://127.0.0.1:{port}/count", "hits").stdout, 20,
@@ -338,6 +339,7 @@ class FirstCommand(ServerTest):
         log = os.path.join(self.folder, "run", "node-3", "tallyd.log")
         eventually(lambda: open(log, encoding="utf-8").read().count("ready: serving") == 2, 30, "the node is back")
         eventually(lambda: len(self.members()) == 3, 30, "the member is back")
+        eventually(lambda: self.through_console("/v1/status")["peers"]["connected"] == 2, 30, "the console sees it")
         os.kill(self.lock(3), signal.SIGTERM)
         eventually(lambda: "node-3 exited unexpectedly with code 0; the end of its log:\n" in self.output(), 20,
                    "a clean exit is reported too")
