@@ -141,6 +141,14 @@ class NotesImport(Cluster):
                 done = self.load(node, data, "--replace", "--yes")
                 self.assertEqual((done.returncode, done.stderr, self.notes(node)), (0, b"", notes))
 
+    def test_phone_numbers_that_become_values_are_pointed_out(self):
+        node = self.node(scripts="").start()
+        for data in (b"customer_id,phone\n1001,+49305550101\n", b"Date,Number\n2026-01-05,+49305550101\n",
+                     b"Country Code,Phone\n49,305550101\n44,2079460104\n"):
+            self.assertIn(b"--key-column", self.load(node, data).stderr, data)
+            self.assertNotIn(b"look up callers", self.load(node, data, "--key-column", "1").stderr, data)
+        self.assertEqual(self.load(node, b"extension,forward\n201,+49305550101\n").stderr, b"")
+
     def test_joined_columns_give_the_number_of_a_caller_or_are_refused(self):
         node = self.node(scripts="", node="country = 1").start()
         done = self.load(node, b"212,555-0100\n213,555.0101\n(214),555-0102\n+44,20-7946-0104\n2026-11,201\n"

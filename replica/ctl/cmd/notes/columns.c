@@ -685,6 +685,7 @@ static void describe_columns(const struct survey *s)
     out->prefix_title =
         out->joined_count == 0 && column_titles_is_prefix(csv_cell(&s->header, out->key));
     out->value_title = values->title == TITLE_VALUE;
+    out->value_phone_title = column_titles_is_phone(csv_cell(&s->header, out->value));
     out->value_names = values->title == TITLE_NAME && out->numbers;
     out->value_optional =
         is_description(values) || out->value_names ||

@@ -35,10 +35,11 @@ struct columns {
     bool numbers;                   /* most keys are numbers */
     bool number_title;              /* and the header says that they all are */
     bool paths;                     /* most keys look like AstDB's "/family/key" */
-    bool value_title;    /* the header calls the value column a value or a target */
-    bool value_paths;    /* most values start with a slash */
-    bool value_names;    /* values are the names that belong to numbers */
-    bool value_optional; /* values are descriptions, so an empty one stands for 1 */
+    bool value_title;       /* the header calls the value column a value or a target */
+    bool value_phone_title; /* it calls the values phone numbers */
+    bool value_paths;       /* most values start with a slash */
+    bool value_names;       /* values are the names that belong to numbers */
+    bool value_optional;    /* values are descriptions, so an empty one stands for 1 */
 };
 
 /* Returns false, with a message in `error`, if the layout is ambiguous or contradicts the

@@ -140,8 +140,18 @@ static bool find_misreading(const struct list_check *check,
 }
 
 /* Finds what is usually intended, such as an updated line or a list of padded codes. */
-static bool find_oddity(const struct list_check *check, char *message)
+static bool find_oddity(const struct list_check *check,
+                        const struct import_source *source, char *message)
 {
+    const struct columns *columns = &source->rows.columns;
+
+    if (columns->value_phone_title && !source->rows.any_key &&
+        is_majority(check, &check->non_phone))
+        return explain(
+            message, &check->non_phone,
+            "is not a phone number, and the numbers become values: to look up "
+            "callers, use --key-column %zu, or else confirm with --key-column %zu",
+            columns->value + 1, columns->key + 1);
     if (check->overriding.count > 0)
         return explain(message, &check->overriding,
                        "is also on line %u with another value, and the last line wins "
@@ -160,5 +170,5 @@ enum list_verdict list_check_judge(const struct list_check *check,
 {
     if (source->rows.format == NOTES_FILE_LIST && find_misreading(check, source, message))
         return source->rows.any_key ? LIST_WARNING : LIST_REFUSED;
-    return find_oddity(check, message) ? LIST_WARNING : LIST_PLAUSIBLE;
+    return find_oddity(check, source, message) ? LIST_WARNING : LIST_PLAUSIBLE;
 }
