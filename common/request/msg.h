@@ -4,7 +4,7 @@
  * padding reaches the wire.
  *   HELLO     worker to state, once per connection: u16 the worker's MSG_VERSION
  *   WELCOME   state to worker, the answer: u16 version, position {stream [16], u64 number}
- *             A worker may append the u16 MSG_EXTENDED to HELLO. Release 5e97553 ignores it; later ones add it to the version.
+ *             A worker may append the u16 MSG_EXTENDED to HELLO. Version 0.1.0 ignores it; later ones add it to the version.
  *   REQUEST   worker to state: u8 verb, id [16], u64 correlation id, u16 flags (1 shared, 2 wait is given, 4 late_provisional,
  *             8 late_fails, 16 resent, 32 votes, 64 held, 128 compares), i32 amount, i64 max, u64 for, then name, of, text and
  *             old, each a u8 length and its bytes, last heard {stream [16], u64 number}, u32 wait, voter [16], u8 spellings
@@ -48,7 +48,7 @@
 enum msg_type { MSG_TYPES(MSG_NUMBER) };
 /* Workers of versions before 6 ended with their master. */
 enum { MSG_VERSION = 6, MSG_OLDEST = 6, MSG_TYPES(MSG_SIZE) };
-/* The state process reads REQUEST flags above 128. Release 5e97553 drops a whole message that has one. */
+/* The state process reads REQUEST flags above 128. Version 0.1.0 drops a whole message that has one. */
 enum { MSG_EXTENDED = 0x8000 };
 static_assert(MSG_REQUEST_SIZE == 1 + 16 + 8 + 2 + 4 + 8 + 8 + 4 * 1 + 24 + 4 + 16 + 1,
               "the sum of its fields");

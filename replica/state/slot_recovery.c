@@ -37,7 +37,7 @@ static struct path path_of(const struct network *network, size_t index)
 }
 
 /* Every run leaves this file, which declares that its slots end with its workers.
- * Release 5e97553 does not: it granted slots that count for LEASE_TTL_MS after any start.
+ * Version 0.1.0 does not: it granted slots that count for LEASE_TTL_MS after any start.
  * While there are slots, it holds a recent reading of the monotonic clock, which only a
  * reboot sets back. The service's sandbox hides the kernel's boot id. */
 #define OWN_PATH PATH_PREFIX "own"

@@ -40,7 +40,7 @@ struct asks {
     uint64_t sent_ms; /* when a message was last sent */
 
     bool connected;
-    bool extended; /* see MSG_EXTENDED; false after a rollback to 5e97553 */
+    bool extended; /* see MSG_EXTENDED; false after a rollback to version 0.1.0 */
     struct position heard;
 };
 
@@ -184,7 +184,7 @@ static uint64_t gathers_until_ms(const struct asks *asks)
                                                           : 0;
 }
 
-/* Writes the request as a worker of 5e97553 would. If that release lacks one of its
+/* Writes the request as a worker of version 0.1.0 would. If that version lacks one of its
  * options, it gets an unknown verb, which it answers without doing anything. */
 static void write_for_release(struct ask *ask, struct writer *w)
 {

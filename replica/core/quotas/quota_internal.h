@@ -3,7 +3,7 @@
  *   quota_countdown.c   whether a for= is a fixed period or a countdown
  *   quota_totals.c      which records count towards the total of a period at a given time
  *   quota_period.c      the length and precision of periods
- *   quota_legacy.c      the records of release 5e97553
+ *   quota_legacy.c      the records of version 0.1.0
  *   quota_compaction.c  writes and drops records; merges counts whose ids have expired
  *   quota_listing.c     listings and statistics */
 #ifndef REPLICA_CORE_QUOTAS_QUOTA_INTERNAL_H

@@ -1,4 +1,4 @@
-/* replica/core/quotas/quota_legacy.c: Compatibility with release 5e97553, which kept one
+/* replica/core/quotas/quota_legacy.c: Compatibility with version 0.1.0, which kept one
  * total per key and did not store its period (QUOTA_LEGACY). */
 #include "replica/core/quotas/quota_internal.h"
 

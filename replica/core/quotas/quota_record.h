@@ -1,7 +1,7 @@
 /* replica/core/quotas/quota_record.h: The records in which quotas are stored, and their
  * encoding as entries of the limits component (replica/FORMAT.md).
  *
- * The encoding extends that of release 5e97553, which ignores the extension and adds up
+ * The encoding extends that of version 0.1.0, which ignores the extension and adds up
  * all unexpired records of a key. Nodes of both versions can therefore share a quota. */
 #ifndef REPLICA_CORE_QUOTAS_QUOTA_RECORD_H
 #define REPLICA_CORE_QUOTAS_QUOTA_RECORD_H
@@ -46,7 +46,7 @@ enum { QUOTA_VALUE_MAX = 6 * 10 + TAG_MAX_BYTES };
 /* Encodes the value and the reason for a correction, and returns the length. */
 uint8_t quota_value_write(const struct quota_value *value, const struct msg_text *reason,
                           char bytes[QUOTA_VALUE_MAX]);
-/* Decodes a value. Like 5e97553, it takes malformed bytes for a count of 1. */
+/* Decodes a value. Like version 0.1.0, it takes malformed bytes for a count of 1. */
 struct quota_value quota_value_read(const char *bytes, uint8_t len);
 
 /* The key of a record: NAME "\0" OF "\0" "c", and an id. */
