@@ -1535,6 +1535,25 @@ Test(core, a_state_with_more_of_this_runs_stream_says_so_with_its_first_piece)
     core_free(new);
 }
 
+Test(core, a_malformed_state_does_not_end_this_runs_stream)
+{
+    struct core *copy = core_new(&config), *new = core_new(&config);
+    struct history theirs = {0};
+    uint8_t bytes[1024];
+    struct writer w = writer_of(bytes, sizeof bytes);
+    struct reader r;
+
+    history_write(&theirs, copy, 1);
+    core_encode_state(copy, &w);
+    cr_assert_not(w.full);
+    r = reader_of(bytes, w.len - 1);
+    cr_expect_eq(core_adopt(new, core, &r, SIZE_MAX), ERR_MALFORMED);
+    cr_expect_not(core_stream_lost(core));
+    history_free(&theirs);
+    core_free(copy);
+    core_free(new);
+}
+
 Test(core, nothing_is_counted_that_would_pass_the_most_that_its_caller_names)
 {
     struct msg_request one = history_req(1, "orders", 3);

@@ -6,6 +6,7 @@
 
 #include "replica/core/final_numbers.h"
 #include "replica/core/peer_rules.h"
+#include "tests/lib/encode_core_snapshot.h"
 #include "tests/lib/node_pair.h"
 
 TestSuite(dedupe, .init = set_up_final, .fini = tear_down_pair);
@@ -95,6 +96,23 @@ Test(dedupe, ids_last_a_day_although_the_wall_clock_jumps_ahead)
     cr_expect_eq(count_keys_in_etcd("/id/"), 2);
     pass_hours(2);
     cr_expect_eq(count_keys_in_etcd("/id/"), 1);
+}
+
+/* The clock jumps and the second lease is granted between two sweeps for overdue leases. */
+Test(dedupe, ids_last_a_day_although_a_new_lease_directly_follows_a_clock_jump)
+{
+    call_shared(&a, 3, "hits", 1);
+    run_for(STEP_MS);
+    now_ms += UINT64_C(59) * 60 * 1000;
+    run_for(STEP_MS);
+    now_ms += UINT64_C(60) * 1000;
+    wall_offset_ms = UINT64_C(1800000000000);
+    core_set_wall(a.core, wall_offset_ms + now_ms);
+    call_shared(&a, 4, "hits", 1);
+    run_for(STEP_MS);
+    cr_assert_eq(count_keys_in_etcd("/lease/"), 2);
+    pass_hours(23);
+    cr_expect_eq(count_keys_in_etcd("/id/"), 2);
 }
 
 Test(dedupe, a_node_expires_the_ids_of_another_only_after_that_has_left)
@@ -318,6 +336,43 @@ Test(dedupe, ids_are_deduplicated_across_nodes_after_etcd_loses_its_data)
     call_shared(&b, 4, "hits", 1);
     expect_response(4, STATUS_FINAL, 12);
     cr_expect_eq(total(&b, "hits"), 12);
+}
+
+/* Decodes a checkpoint of node b, whose replicated state takes the first state_len bytes. */
+static enum err decode_checkpoint(const struct writer *w, size_t state_len)
+{
+    struct core *core = new_core(&b, 11);
+    struct reader state = reader_of(w->start, state_len),
+                  own = reader_of(w->start + state_len, w->len - state_len);
+    enum err err;
+
+    cr_assert_eq(core_decode_state(core, &state, SIZE_MAX), ERR_OK);
+    err = core_decode_own(core, &own);
+    core_free(core);
+    return err;
+}
+
+/* A shared request is saved as its id, then the index of its counter, and its state last. */
+Test(dedupe, a_saved_id_with_an_unknown_counter_or_state_is_malformed)
+{
+    const struct id id = history_id(3);
+    uint8_t bytes[4096], *saved;
+    struct writer w = writer_of(bytes, sizeof bytes);
+    size_t state_len;
+
+    call_shared(&a, 3, "hits", 1);
+    run_for(STEP_MS);
+    state_len = snapshot_put(b.core, &w);
+    cr_assert_not(w.full);
+    cr_assert_eq(decode_checkpoint(&w, state_len), ERR_OK);
+    saved = memmem(bytes + state_len, w.len - state_len, id.byte, ID_BYTES);
+    cr_assert_not_null(saved);
+    cr_assert_eq(saved[ID_BYTES], 0);
+    saved[ID_BYTES] = 1;
+    cr_expect_eq(decode_checkpoint(&w, state_len), ERR_MALFORMED, "unknown counter");
+    saved[ID_BYTES] = 0;
+    bytes[w.len - 1] = UINT8_MAX;
+    cr_expect_eq(decode_checkpoint(&w, state_len), ERR_MALFORMED, "unknown state");
 }
 
 /* Node b restarts while its peer is unreachable, and writes a checkpoint before it learns

@@ -707,6 +707,24 @@ static void raise_revision(void)
         store_execute(store, &request);
 }
 
+/* etcd loses exactly one revision, node b's claim. Node a's claim is for another counter,
+ * so it succeeds, and returns the revision that the lost claim had. */
+Test(final, a_claim_that_does_not_advance_the_revision_reveals_a_rollback)
+{
+    struct store *backup = store_copy(store);
+
+    call(&b, 3, "other", 1);
+    drain_etcd_requests(&b);
+    replicate(&b, &a);
+    cr_assert_eq(store_revision(store), store_revision(backup) + 1);
+    store_restore(store, backup, ETCD_CLUSTER_ID);
+    store_free(backup);
+    call(&a, 4, "hits", 1);
+    drain_etcd_requests(&a);
+    cr_expect_eq(stats_of(&a).giver, GIVER_ROLLED_BACK);
+    expect_response(4, STATUS_PROVISIONAL, 11);
+}
+
 /* Simulates etcd's --force-new-cluster. Only the member list reveals the data loss: node
  * a has not received the log record of the numbers that etcd forgot, and etcd's revision
  * is higher than any seen before. */

@@ -767,6 +767,25 @@ static struct core *core_at(size_t node)
     return node_core(cluster_node(c, node));
 }
 
+Test(quotas, a_node_ends_a_daily_quota_at_local_midnight)
+{
+    uint64_t wall_ms;
+
+    start_cluster(1, 1);
+    EXPECT_RESPONSE(run_at(0, with_per(count_of("a", 1, 1, 0), PER_DAY)), STATUS_FINAL,
+                    1);
+    wall_ms = core_wall(core_at(0));
+    cluster_advance_clock(c, 0,
+                          calendar_at(wall_ms).ends_ms[CALENDAR_DAY] - wall_ms - 1000);
+    EXPECT_RESPONSE(run_at(0, with_per(count_of("a", 1, 1, 0), PER_DAY)), STATUS_DENIED,
+                    1);
+    cluster_advance_clock(c, 0, 1000);
+    EXPECT_RESPONSE(run_at(0, with_per(count_of("a", 1, 1, 0), PER_DAY)), STATUS_FINAL,
+                    1);
+    EXPECT_RESPONSE(run_at(0, with_per(count_of("a", 1, 1, 0), PER_DAY)), STATUS_DENIED,
+                    1);
+}
+
 Test(quotas, concurrent_counts_on_all_nodes_fill_the_quota_exactly)
 {
     for (uint64_t seed = 1; seed <= 10; seed++) {
@@ -788,6 +807,29 @@ Test(quotas, concurrent_counts_on_all_nodes_fill_the_quota_exactly)
         cluster_run(c, 200);
         cr_expect(final == 2 && total_at(core_at(0), "a", 0) == 2, "seed %d", (int)seed);
     }
+}
+
+Test(quotas, concurrent_counts_do_not_exceed_the_quota_if_its_period_ends_while_they_wait)
+{
+    uint64_t completion_id[2];
+    unsigned final = 0, denied = 0;
+
+    start_cluster(2, 1);
+    run_at(0, count_of("a", 1, 2, 2000));
+    for (size_t i = 0; i < 2; i++) {
+        const struct msg_request request = count_of("a", 1, 2, 2000);
+
+        completion_id[i] = cluster_question(c, i, &request);
+        cluster_advance_clock(c, i, 2000);
+    }
+    for (size_t i = 0; i < 2; i++) {
+        const enum status status = await(i, completion_id[i]).status;
+
+        final += status == STATUS_FINAL;
+        denied += status == STATUS_DENIED;
+    }
+    cr_expect_eq(final, 1);
+    cr_expect_eq(denied, 1);
 }
 
 Test(quotas, a_retry_at_another_node_is_FINAL_and_counts_merge_into_one_record_per_node)

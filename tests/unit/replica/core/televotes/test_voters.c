@@ -155,6 +155,23 @@ Test(voters, the_vote_that_etcd_numbered_is_valid_even_if_it_was_cast_later)
     voters_free(v);
 }
 
+Test(voters, an_update_that_keeps_the_valid_vote_corrects_no_total)
+{
+    const struct step early = {COUNTED, vote(1, 7, 0, 1000)},
+                      late = {COUNTED, vote(1, 8, 1, 2000)};
+    const struct first_number first = {.known = true, .number = 7};
+    struct voters *v = new_voters();
+    struct vote_change change;
+
+    apply_step(v, &early);
+    apply_step(v, &late);
+    cr_assert(voters_set_number(v, &early.vote.voter, 7, first.number, &change));
+    cr_expect(change.revoked.key == NULL && change.restored.key == NULL);
+    cr_assert(voters_supersede(v, &late.vote.voter, 8, &first, &change));
+    cr_expect(change.revoked.key == NULL && change.restored.key == NULL);
+    voters_free(v);
+}
+
 /* Several streams have counted each voter, and their updates arrive in random order. */
 Test(voters, the_valid_vote_does_not_depend_on_the_order_of_updates)
 {

@@ -8,6 +8,7 @@
 #include "replica/core/checkpoint.h"
 #include "replica/core/final_numbers.h"
 #include "replica/core/peer_rules.h"
+#include "replica/core/televotes/internal.h"
 #include "tests/lib/node_pair.h"
 
 enum { VOTER = 5000 };
@@ -116,6 +117,20 @@ Test(votes, the_first_vote_is_accepted_while_a_member_that_could_read_votes_is_d
         a.core, &(struct member_levels){{{history_key(2).public, READS_VOTES}}});
     call_to_vote(&a, 1, VOTER, "song-1");
     expect_response(1, STATUS_PROVISIONAL, 1);
+}
+
+/* Nothing can be encrypted for a key of all zeros. */
+Test(votes, a_new_member_gets_the_secret_even_if_an_earlier_member_has_an_invalid_key)
+{
+    const struct public_key members[] = {{{0}}, history_key(3).public};
+    const struct secrets *copies = &core_voting(a.core)->secrets;
+    const struct id secret = core_voting(a.core)->own[0].id;
+
+    cr_assert_eq(core_trust(a.core, members, 2), ERR_OK);
+    core_set_members(a.core, 2, peer_read_level);
+    commit(&a);
+    cr_expect_null(secrets_find(copies, &members[0], &secret));
+    cr_expect_not_null(secrets_find(copies, &members[1], &secret));
 }
 
 static void close_vote(struct node *node, uint64_t id, bool forget)
@@ -235,6 +250,16 @@ Test(votes_with_etcd, a_repeat_call_to_another_node_waits_for_the_original_final
     cr_expect(responses[5].repeat);
     cr_expect_eq(responses[5].total, 12, "of the counter that the voter was counted on");
     cr_expect_eq(total(&b, "song-2"), 0);
+}
+
+Test(votes_with_etcd, a_waiting_repeat_call_gets_its_number_as_soon_as_a_snapshot_has_it)
+{
+    call_again_before_numbered();
+    drain_etcd_requests(&a);
+    replicate(&b, &a);
+    finish_snapshot_install(&b, begin_snapshot_install(&b, 62, &a));
+    commit(&b);
+    expect_response(5, STATUS_FINAL, 11);
 }
 
 Test(votes_with_etcd, a_repeat_call_that_times_out_gets_the_provisional_number_or_UNKNOWN)
