@@ -142,6 +142,9 @@ static void check_firewall(struct checker *c, const json_t *node)
         if (member_equals(closed, "to", name))
             append(ports, sizeof ports, ", ", port);
     }
+    /* The last report of a node that has just died still says that it is running. */
+    if (!json_get_true(node, "self") && !json_get_true(node, "connected"))
+        return;
     if (ports[0] == '\0' || !roster_address_valid(address) ||
         json_get_true(node, "address_missing"))
         return;

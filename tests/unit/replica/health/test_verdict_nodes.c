@@ -183,6 +183,16 @@ Test(verdict_nodes, blocked_ports_are_reported_per_node_with_firewall_commands)
     expect_problems(1, "ufw allow 5000,5002,5003/tcp\n");
 }
 
+/* Another node can report refused connections before the dead node's last report expires. */
+Test(verdict_nodes, no_firewall_is_blamed_for_a_node_that_has_just_died)
+{
+    json_object_set_new(
+        nodes, "closed",
+        json_pack("[{s:s, s:s, s:i}]", "from", "b", "to", "c", "port", 5002));
+    set_field(2, "connected", json_false());
+    expect_problems(0, "");
+}
+
 Test(verdict_nodes, only_the_first_cause_is_blamed_for_numbers_that_are_not_final)
 {
     set_field(1, "etcd", json_string("missing"));
