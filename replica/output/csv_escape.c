@@ -46,6 +46,24 @@ static bool is_control(char byte)
     return (unsigned char)byte < ' ' || byte == 0x7f;
 }
 
+/* Returns true if a part of the text that follows a semicolon is a formula. A spreadsheet
+ * may drop the quotation marks at the start of such a part. */
+static bool has_formula_after_semicolon(const char *text, size_t len)
+{
+    char copy[CSV_TEXT_MAX + 1];
+
+    copy_text(text, len, copy);
+    for (char *end; (end = strrchr(copy, ';')) != NULL; *end = '\0') {
+        const char *part = lenient_skip_spaces(end + 1);
+
+        while (*part == '"')
+            part = lenient_skip_spaces(part + 1);
+        if (begins_formula(part) && !is_number(part))
+            return true;
+    }
+    return false;
+}
+
 bool csv_needs_escape(const char *text, size_t len)
 {
     char copy[CSV_TEXT_MAX + 1];
@@ -77,15 +95,16 @@ static size_t character_bytes(const char *text, size_t len)
     return 0;
 }
 
-void csv_escape(const char *text, size_t len, char cell[CSV_CELL_SIZE])
+static void escape(const char *text, size_t len, bool semicolons,
+                   char cell[CSV_CELL_SIZE])
 {
-    if (!csv_needs_escape(text, len)) {
+    if (!semicolons && !csv_needs_escape(text, len)) {
         copy_text(text, len, cell);
         return;
     }
     *cell++ = '\'';
     while (len > 0) {
-        size_t bytes = character_bytes(text, len);
+        size_t bytes = semicolons && *text == ';' ? 0 : character_bytes(text, len);
 
         if (bytes == 0)
             cell += sprintf(cell, "\\x%02x", (unsigned char)*text);
@@ -98,6 +117,16 @@ void csv_escape(const char *text, size_t len, char cell[CSV_CELL_SIZE])
         len -= bytes;
     }
     *cell = '\0';
+}
+
+void csv_escape(const char *text, size_t len, char cell[CSV_CELL_SIZE])
+{
+    escape(text, len, false, cell);
+}
+
+void csv_escape_for_commas(const char *text, size_t len, char cell[CSV_CELL_SIZE])
+{
+    escape(text, len, has_formula_after_semicolon(text, len), cell);
 }
 
 bool csv_would_be_reformatted(const char *text, size_t len)
@@ -161,7 +190,10 @@ size_t csv_unescape(char *cell, size_t len)
         memcpy(cell, text, text_len);
         return text_len;
     }
-    csv_escape(text, text_len, reescaped);
+    if (memchr(cell, ';', len) != NULL)
+        csv_escape(text, text_len, reescaped);
+    else
+        csv_escape_for_commas(text, text_len, reescaped);
     /* Escaping the decoded text does not reproduce the cell, so csv_escape() did not
      * write it: its leading apostrophe is data, not an escape marker. */
     if (strlen(reescaped) != len || memcmp(reescaped, cell, len) != 0)

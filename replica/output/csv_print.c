@@ -12,7 +12,7 @@ void csv_print(const char *text, size_t len, bool terminal)
 
     putchar('"');
     if (!terminal) {
-        csv_escape(text, len, cell);
+        csv_escape_for_commas(text, len, cell);
         text = cell;
         len = strlen(cell);
     } else if (csv_needs_escape(text, len)) {

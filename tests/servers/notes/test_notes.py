@@ -101,6 +101,24 @@ class Notes(Cluster):
                           "key": "4930123456", "change": "changed"})
         self.assertEqual(variables(node, "recall", "forward", "of=agi_callerid")["forward"], "201")
 
+    def test_a_csv_export_has_no_formula_if_it_is_split_at_semicolons(self):
+        node = self.node(scripts="").start()
+        values = ["x;=1+1;y", 'x; "@A1;', "=a;-b", "a;b", "a;-5;+4930123456"]
+        for i, value in enumerate(values):
+            node.ctl("remember", f"odd={value}", "--of", f"k;={i};")
+        stored, export = node.ctl("notes").stdout, node.ctl("notes", "--format", "csv").stdout
+        self.assertNotRegex(export, r';[ "]*([=@]|-b)')
+        self.assertRegex(export, r'"a;b",\n.*"a;-5;\+4930123456",\n')
+        node.ctl("forget", "odd", "--all", "--yes")
+        node.ctl("notes", "--import", self.write_file("notes.csv", export), "--yes")
+        self.assertEqual(node.ctl("notes").stdout, stored)
+
+    def test_forget_names_the_key_that_it_has_deleted(self):
+        node = self.node(scripts="").start()
+        node.ctl("remember", "blacklist=spam", "--of", "5550100")
+        self.assertEqual(node.ctl("forget", "blacklist", "--of", "5550100").stdout,
+                         "blacklist of 5550100 is forgotten\n")
+
     def test_notes_round_trip_through_export_and_import(self):
         first, second = self.node(name="a", scripts="").start(), self.node(name="b", scripts="").start()
         for value, args in (("=1+1", ["--of", "'x\\"]), ('a "b", c', ["--of", "201", "--for", "30d"]), ("on", [])):

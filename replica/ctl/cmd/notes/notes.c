@@ -63,6 +63,18 @@ static void report_missing(struct ctl *ctl, enum verb verb,
     putchar('\n');
 }
 
+static void report_forgotten(const struct ctl_component_request *request)
+{
+    const char *of = request->given.option[VERB_OPTION_OF].at;
+
+    fputs(request->name, stdout);
+    if (of != NULL) {
+        fputs(" of ", stdout);
+        ctl_print_text(of, strlen(of));
+    }
+    puts(" is forgotten");
+}
+
 static enum ctl_exit run_verb(struct ctl *ctl, enum verb verb, const char *arg,
                               bool value_only)
 {
@@ -98,7 +110,7 @@ static enum ctl_exit run_verb(struct ctl *ctl, enum verb verb, const char *arg,
     else if (missing)
         report_missing(ctl, verb, &request);
     else
-        printf("%s is forgotten\n", request.name);
+        report_forgotten(&request);
     json_decref(response);
     return missing && verb == VERB_RECALL ? CTL_FAILED : CTL_OK;
 }

@@ -51,7 +51,7 @@ Test(csv, invalid_utf8_is_hex_escaped)
 Test(csv, unescaping_restores_any_text)
 {
     char text[CSV_TEXT_MAX], cell[CSV_CELL_SIZE];
-    static const char bytes[] = "='\\x3d+- \"\303\274\374\t\0a";
+    static const char bytes[] = "=;'\\x3d+- \"\303\274\374\t\0a";
 
     srand(1);
     for (int round = 0; round < 20000; round++) {
@@ -59,7 +59,7 @@ Test(csv, unescaping_restores_any_text)
 
         for (size_t i = 0; i < len; i++)
             text[i] = bytes[(size_t)rand() % (sizeof bytes - 1)];
-        csv_escape(text, len, cell);
+        (round % 2 == 0 ? csv_escape : csv_escape_for_commas)(text, len, cell);
         cr_assert(utf8_valid(cell), "%s", cell);
         cr_assert_eq(csv_unescape(cell, strlen(cell)), len);
         cr_assert_arr_eq(cell, text, len);
