@@ -2,11 +2,12 @@
 // The node judges the keys, so there are no rules for phone numbers here.
 // Source of the quoting rules: RFC 4180.
 import {byteLength, nodeTimeMs} from "./api.js";
+import {unescapeCell} from "./csv.js";
 import {describeKeys} from "./keys.js";
 
 /**
- * @typedef {{line: number, cells: string[], escaped?: boolean, hashed: boolean}} Row `escaped`: it has escapes of
- *     Tally's export. `hashed`: it starts with # or //.
+ * @typedef {{line: number, cells: string[], marked: string[], hashed: boolean}} Row `marked`: the cells with their
+ *     leading apostrophes. `hashed`: it starts with # or //.
  * @typedef {{line: number, of?: string, key: string, value: string, endsMs?: number}} ListedNote `key` is as stored.
  * @typedef {import("./keys.js").KeyInfo} KeyInfo
  * @typedef {"encoding" | "separator" | "header" | "key" | "value" | "match" | "list"} Setting
@@ -83,8 +84,8 @@ function decode(bytes, chooseEncoding) {
     }
 }
 
-/** Removes the markers that make a spreadsheet treat a cell as text, as in ="030" and '030. @param {string} cell */
-const unmark = cell => cell.replace(/^="(.*)"$/, "$1").replace(/^'(?=[=+@-]|(0|\d+[ .,:/-])[\d .,:/-]+$)/, "");
+/** Removes the apostrophe that makes a spreadsheet treat a cell as text, as in '030. @param {string} cell */
+const unmark = cell => cell.replace(/^'(?=[=+@-]|(0|\d+[ .,:/-])[\d .,:/-]+$)/, "");
 
 /**
  * Splits text into rows of cells, without trailing empty cells. Skips empty rows and "# comments".
@@ -105,7 +106,7 @@ function splitRows(text, separator) {
             continue;
         }
         /** @type {Row} */
-        const row = {line, cells: [], hashed: /^(#|\/\/)/.test(text.slice(at, at + 2))};
+        const row = {line, cells: [], marked: [], hashed: /^(#|\/\/)/.test(text.slice(at, at + 2))};
         do {
             cell.lastIndex = at;
             const [raw, quoted] = cell.exec(text) || [""];
@@ -113,8 +114,10 @@ function splitRows(text, separator) {
                 line += quoted.split("\n").length - 1;
             else if (/^ *"/.test(raw))
                 error = error || `Line ${line}: a quotation mark opens a cell, but none closes it at its end.`;
-            row.cells.push(unmark(quoted === undefined ? raw.trim() : quoted.replace(/""/g, '"')));
-            row.escaped = row.escaped || /^"?'(['\s\x80-\uffff]|.*\\)/.test(raw);
+            // The form ="030" also makes a spreadsheet treat a cell as text.
+            const marked = (quoted === undefined ? raw.trim() : quoted.replace(/""/g, '"')).replace(/^="(.*)"$/, "$1");
+            row.marked.push(marked);
+            row.cells.push(unmark(marked));
             at += raw.length + 1;
         } while (text[at - 1] !== "\n");
         while (row.cells[row.cells.length - 1] === "")
@@ -258,12 +261,13 @@ function checkExpiry(until) {
     return Date.parse(until) <= nodeTimeMs() ? "it has already expired" : "";
 }
 
-/** Reads the output of "tallyctl notes --format csv" or "excel". @param {Row[]} rows @param {Context} context */
+/** Reads an export of the console or of "tallyctl notes". @param {Row[]} rows @param {Context} context */
 async function readExport([header, ...rows], context) {
     const columns = EXPORT_TITLES.map(title => header.cells.findIndex(cell => cell.toLowerCase() === title));
     const all = rows.map(row => {
-        const [name, of, value, until] = columns.map(column => row.cells[column] || "");
-        return {...row, name, of, value, until};
+        const texts = columns.map(column => unescapeCell(row.marked[column] || ""));
+        const [name, of, value, until] = texts.map((text, i) => text === undefined ? row.cells[columns[i]] : text);
+        return {...row, name, of, value, until, isBinary: texts.includes(undefined)};
     });
     const names = [...new Set(all.map(note => note.name))].filter(Boolean);
 
@@ -274,11 +278,11 @@ async function readExport([header, ...rows], context) {
     const notes = all.filter(note => note.name === chosen || note.name === "");
     const {info, check} = await describeNotes(notes, context);
 
-    for (const {line, cells, escaped, name, of, value, until} of notes) {
+    for (const {line, cells, isBinary, name, of, value, until} of notes) {
         // The API normalizes keys, so only tallyctl can restore one that was stored with another country setting.
         const problem = name === "" || cells.length > header.cells.length ? "the cells do not match the column titles"
             : checkText(of, value) || check(of, value) || (until && checkExpiry(until)) ||
-              (escaped || (of !== "" && info(of).key !== of) ? `the console would alter it. ${USE_TALLYCTL}` : "");
+              (isBinary || (of !== "" && info(of).key !== of) ? `the console would alter it. ${USE_TALLYCTL}` : "");
 
         if (problem)
             context.result.invalid.push(`Line ${line}: ${problem}.`);

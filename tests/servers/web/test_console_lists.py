@@ -112,6 +112,27 @@ class Lists(ConsoleTest):
         self.assertAlmostEqual(restored["0900*"].pop("ends_ms"), stored["0900*"].pop("ends_ms"), delta=600_000)
         self.assertEqual(restored, stored)
 
+    def test_the_console_imports_exports_unchanged(self):
+        node = self.start()
+        values = [*VALUES, "50%", "3E", "1e5", "'s Gravenhage", "=a;=b", "=\\xfc"]
+        self.ask(200, "POST", "/v1/notes/cards", {"notes": [
+            *({"of": f"={i}", "value": value} for i, value in enumerate(values)),
+            *({"of": key, "value": "1"} for key in ("12345678901234567", "12E4", "'t Hoekje", "k;=1;"))]})
+        stored = self.values("cards")
+        self.open(DESKTOP)
+        self.sign_in()
+        exports = {"console": self.download("#export"),
+                   "tallyctl": subprocess.check_output([TALLYCTL, "-c", node.conf, "notes", "--format", "csv"])}
+        for name, export in exports.items():
+            Path(self.folder, name).write_bytes(export)
+            self.click("#import")
+            self.fill("#import-name", name)
+            self.window.act("#import-file", "value", text=os.path.join(self.folder, name))
+            self.wait_text("#import-submit:enabled", f"Import {len(stored)} notes")
+            self.click("#import-submit")
+            self.wait_closed()
+            self.assertEqual(self.values(name), stored)
+
     @pytest.mark.long
     def test_a_million_notes_are_counted_searched_and_exported(self):
         node = self.start("[log]\ncounters = 2000000")
