@@ -8,8 +8,10 @@
  *
  * To add an option, add it to enum verb_option and verb_options[], enable it for its
  * verbs in verb_specs[], and handle it in verb_parse_option(). If it requires or excludes
- * another option, add a row to combination_rules[]. The built-in scripts count and get
- * (common/script/ready.c) list the options that they take from AGI(). */
+ * another option, add a row to combination_rules[]. Every interface then accepts and
+ * checks it, except that replica/ctl/cmd/get.c names the options that tallyctl get sends.
+ * If the value is stored in the request, msg.c must encode it, and for the verbs of notes
+ * and limits, server/call/step_args.c must copy it. */
 #ifndef COMMON_REQUEST_VERB_H
 #define COMMON_REQUEST_VERB_H
 #include <stdbool.h>

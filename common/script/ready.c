@@ -4,6 +4,9 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "common/request/verb.h"
+
+/* Each %s stands for the options of that verb. */
 static const char ready_made[] =
     "; Answer, say which caller this is, and hang up.\n"
     "[script hits]\n"
@@ -18,9 +21,7 @@ static const char ready_made[] =
     "; AGI(agi://host/count,tickets,by=1,id=${CALL_ID},tag=web): no sound, the dialplan continues.\n"
     "[script count]\n"
     "counter = ${arg1}\n"
-    "step = count by=${arg.by} id=${arg.id} tag=${arg.tag} wait=${arg.wait} "
-    "late=${arg.late} once=${arg.once} vote=${arg.vote} max=${arg.max} of=${arg.of} for=${arg.for} "
-    "per=${arg.per}\n"
+    "step = count%s\n"
     "step = set-variable TALLY_STATUS ${status}\n"
     "step = set-variable TALLY_NUMBER ${number}\n"
     "step = set-variable TALLY_TOTAL ${total}\n"
@@ -31,7 +32,7 @@ static const char ready_made[] =
     "; AGI(agi://host/get,tickets): reads a counter; the number is its total.\n"
     "[script get]\n"
     "counter = ${arg1}\n"
-    "step = get of=${arg.of} for=${arg.for} per=${arg.per}\n"
+    "step = get%s\n"
     "step = set-variable TALLY_STATUS ${status}\n"
     "step = set-variable TALLY_NUMBER ${number}\n"
     "step = set-variable TALLY_TOTAL ${total}\n"
@@ -92,9 +93,32 @@ static const char ready_made[] =
     "step = set-variable TALLY_STATUS ${status}\n"
     "step = set-variable TALLY_ERROR ${error}\n";
 
-const char *script_ready_made(void)
+/* Formats " NAME=${arg.NAME}" for each option that a call can pass to the verb. */
+static void format_options(enum verb verb, char text[CONF_LINE_MAX])
 {
-    return ready_made;
+    size_t len = 0;
+
+    *text = '\0';
+    for (enum verb_option o = 0; o < VERB_OPTIONS; o++) {
+        const char *name = verb_options[o].name;
+
+        if (verb_accepts(&verb_specs[verb], VERB_IN_CALL, o))
+            len += (size_t)snprintf(text + len, CONF_LINE_MAX - len, " %s=${arg.%s}",
+                                    name, name);
+        assert(len < CONF_LINE_MAX);
+    }
+}
+
+const char *script_ready_made(char text[SCRIPT_READY_TEXT_SIZE])
+{
+    char count[CONF_LINE_MAX], get[CONF_LINE_MAX];
+
+    static_assert(sizeof ready_made + sizeof count + sizeof get <= SCRIPT_READY_TEXT_SIZE,
+                  "the scripts fit");
+    format_options(VERB_COUNT, count);
+    format_options(VERB_GET, get);
+    snprintf(text, SCRIPT_READY_TEXT_SIZE, ready_made, count, get);
+    return text;
 }
 
 /* Starts a script from its heading, "[script NAME]". Returns false if out of memory. */
@@ -128,10 +152,12 @@ static bool add_line(struct script_table *table, struct conf_script *script,
 
 enum err script_ready(struct script_table *table, struct script_ready *ready)
 {
+    char text[SCRIPT_READY_TEXT_SIZE];
     bool ok = true;
 
     memset(ready, 0, sizeof *ready);
-    for (const char *at = ready_made; ok && *at != '\0'; at = strchr(at, '\n') + 1) {
+    for (const char *at = script_ready_made(text); ok && *at != '\0';
+         at = strchr(at, '\n') + 1) {
         if (*at == '[')
             ok = add_script(table, ready, at);
         else if (*at != ';' && *at != '\n')

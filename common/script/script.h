@@ -54,8 +54,10 @@ const struct script *script_refused(const struct script_table *table);
 /* True if a counter's name may have this behind a %. */
 bool script_time_code(char code);
 
-/* The ready-made scripts as they would stand in tally.conf. */
-const char *script_ready_made(void);
+enum { SCRIPT_READY_TEXT_SIZE = 8192 };
+
+/* Formats the built-in scripts in the syntax of tally.conf. Returns `text`. */
+const char *script_ready_made(char text[SCRIPT_READY_TEXT_SIZE]);
 
 /* ---- for call.c: what a script is ---- */
 

@@ -68,11 +68,11 @@ static enum ctl_exit run_command(const struct ctl_cmdline *cmdline)
     command = ctl_command_find(cmdline->command);
     if (command == NULL)
         return CTL_USAGE;
-    for (int i = 0; i < CTL_OPTIONS; i++)
+    for (int i = 0; ctl_option_row(i) != NULL; i++)
         if (cmdline->option[i] != NULL &&
             !ctl_command_accepts(command, (enum ctl_option)i))
             return ctl_usage_error("%s does not take --%s", command->name,
-                                   ctl_option_rows[i].name);
+                                   ctl_option_row(i)->name);
     if (cmdline->option[CTL_OPT_HELP] != NULL) {
         ctl_help(command);
         return CTL_OK;

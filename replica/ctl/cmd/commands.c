@@ -93,7 +93,7 @@ static bool is_listed(const struct ctl_option_help *list, enum ctl_option option
 
 bool ctl_command_accepts(const struct ctl_command *command, enum ctl_option option)
 {
-    const char *name = ctl_option_rows[option].name;
+    const char *name = ctl_option_row((int)option)->name;
     enum verb_option verb_option = verb_find_option(name, strlen(name));
 
     return is_listed(ctl_common_options, option) || is_listed(command->option, option) ||

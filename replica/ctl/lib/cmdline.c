@@ -13,6 +13,35 @@ const struct ctl_option_row ctl_option_rows[CTL_OPTIONS] = {CTL_OPTION_ROWS(ROW)
 
 const char ctl_value_omitted[] = "";
 
+/* Returns true if tallyctl accepts the option for some verb, but has no row for it. */
+static bool lacks_row(enum verb_option option)
+{
+    for (int i = 0; i < CTL_OPTIONS; i++)
+        if (strcmp(ctl_option_rows[i].name, verb_options[option].name) == 0)
+            return false;
+    for (int verb = 0; verb < VERBS; verb++)
+        if (verb_accepts(&verb_specs[verb], VERB_IN_CTL, option))
+            return true;
+    return false;
+}
+
+const struct ctl_option_row *ctl_option_row(int option)
+{
+    static struct ctl_option_row rows[CTL_OPTIONS_MAX];
+    static int count;
+
+    if (count == 0) {
+        memcpy(rows, ctl_option_rows, sizeof ctl_option_rows);
+        count = CTL_OPTIONS;
+        for (enum verb_option o = 0; o < VERB_OPTIONS; o++)
+            if (lacks_row(o))
+                rows[count++] =
+                    (struct ctl_option_row){.name = verb_options[o].name,
+                                            .value_name = verb_options[o].placeholder};
+    }
+    return option < count ? &rows[option] : NULL;
+}
+
 /* Returns the has_arg member of the option's struct option. */
 static int argument_kind(const struct ctl_option_row *row)
 {
@@ -26,21 +55,21 @@ static int argument_kind(const struct ctl_option_row *row)
 /* getopt_long() returns an option's letter, or for a long name this plus the option's number. */
 enum { LONG_BASE = 256 };
 
-static void make_tables(struct option longs[CTL_OPTIONS + 1],
-                        char letters[2 * CTL_OPTIONS + 2])
+static void make_tables(struct option longs[CTL_OPTIONS_MAX + 1],
+                        char letters[2 * CTL_OPTIONS_MAX + 2])
 {
     *letters++ = ':'; /* a missing value is told apart from an unknown option */
-    for (int i = 0; i < CTL_OPTIONS; i++) {
-        const struct ctl_option_row *row = &ctl_option_rows[i];
+    for (int i = 0; ctl_option_row(i) != NULL; i++) {
+        const struct ctl_option_row *row = ctl_option_row(i);
 
-        longs[i] = (struct option){row->name, argument_kind(row), NULL, LONG_BASE + i};
+        *longs++ = (struct option){row->name, argument_kind(row), NULL, LONG_BASE + i};
         if (row->letter == 0)
             continue;
         *letters++ = row->letter;
         if (row->value_name != NULL)
             *letters++ = ':';
     }
-    longs[CTL_OPTIONS] = (struct option){NULL, 0, NULL, 0};
+    *longs = (struct option){NULL, 0, NULL, 0};
     *letters = '\0';
 }
 
@@ -49,8 +78,8 @@ static int option_of(int got)
 {
     if (got >= LONG_BASE)
         return got - LONG_BASE;
-    for (int i = 0; i < CTL_OPTIONS; i++)
-        if (ctl_option_rows[i].letter == got)
+    for (int i = 0; ctl_option_row(i) != NULL; i++)
+        if (ctl_option_row(i)->letter == got)
             return i;
     return -1;
 }
@@ -69,8 +98,8 @@ static bool refuse_unknown(const char *word, int letter, char *error, size_t siz
     }
     snprintf(name, sizeof name, "%.*s", (int)strcspn(word + 2, "="), word + 2);
     near = nearest_to(name);
-    for (int i = 0; i < CTL_OPTIONS; i++)
-        nearest_try(&near, ctl_option_rows[i].name);
+    for (int i = 0; ctl_option_row(i) != NULL; i++)
+        nearest_try(&near, ctl_option_row(i)->name);
     if (near.best != NULL)
         snprintf(error, size, "unknown option %s: did you mean --%s?", word, near.best);
     else
@@ -85,10 +114,10 @@ static bool refuse(int got, char **argv, char *error, size_t size)
     int option = option_of(optopt);
 
     if (got == ':')
-        snprintf(error, size, "--%s needs a value: %s", ctl_option_rows[option].name,
-                 ctl_option_rows[option].value_name);
+        snprintf(error, size, "--%s needs a value: %s", ctl_option_row(option)->name,
+                 ctl_option_row(option)->value_name);
     else if (optopt >= LONG_BASE)
-        snprintf(error, size, "--%s takes no value", ctl_option_rows[option].name);
+        snprintf(error, size, "--%s takes no value", ctl_option_row(option)->name);
     else
         return refuse_unknown(word, optopt, error, size);
     return false;
@@ -113,7 +142,7 @@ static bool one_of(const char *value, const char *values)
 static bool take(struct ctl_cmdline *cmdline, int option, const char *value, char *error,
                  size_t size)
 {
-    const struct ctl_option_row *row = &ctl_option_rows[option];
+    const struct ctl_option_row *row = ctl_option_row(option);
 
     if (cmdline->option[option] != NULL && row->value_name != NULL)
         snprintf(error, size, "--%s is given twice", row->name);
@@ -138,7 +167,7 @@ static bool is_option(const char *word)
  * option. */
 static const char *next_value(int option, int argc, char **argv)
 {
-    if (optarg != NULL || argument_kind(&ctl_option_rows[option]) != optional_argument)
+    if (optarg != NULL || argument_kind(ctl_option_row(option)) != optional_argument)
         return optarg;
     return optind < argc && !is_option(argv[optind]) ? argv[optind++] : ctl_value_omitted;
 }
@@ -154,8 +183,8 @@ static bool is_negative(const char *word)
 /* True if the word is an option whose value is the next word. */
 static bool takes_value(const char *word)
 {
-    for (int i = 0; i < CTL_OPTIONS; i++) {
-        const struct ctl_option_row *row = &ctl_option_rows[i];
+    for (int i = 0; ctl_option_row(i) != NULL; i++) {
+        const struct ctl_option_row *row = ctl_option_row(i);
         bool named = strncmp(word, "--", 2) == 0 && strcmp(word + 2, row->name) == 0;
         bool lettered = row->letter != 0 && word[0] == '-' && word[1] == row->letter &&
                         word[2] == '\0';
@@ -186,8 +215,8 @@ static bool move_negative(int argc, char **argv)
 bool ctl_cmdline_parse(int argc, char **argv, struct ctl_cmdline *cmdline, char *error,
                        size_t size)
 {
-    struct option longs[CTL_OPTIONS + 1];
-    char letters[2 * CTL_OPTIONS + 2];
+    struct option longs[CTL_OPTIONS_MAX + 1];
+    char letters[2 * CTL_OPTIONS_MAX + 2];
     bool negative = move_negative(argc, argv);
     int got;
 
@@ -220,8 +249,8 @@ bool ctl_cmdline_parse(int argc, char **argv, struct ctl_cmdline *cmdline, char 
 
 const char *ctl_cmdline_option(const struct ctl_cmdline *cmdline, const char *name)
 {
-    for (int i = 0; i < CTL_OPTIONS; i++)
-        if (strcmp(ctl_option_rows[i].name, name) == 0)
+    for (int i = 0; ctl_option_row(i) != NULL; i++)
+        if (strcmp(ctl_option_row(i)->name, name) == 0)
             return cmdline->option[i];
     return NULL;
 }

@@ -5,6 +5,8 @@
 #include <stdbool.h>
 #include <stddef.h>
 
+#include "common/request/verb.h"
+
 /* The syntax of an option, which is parsed before the command is known. Its help text is
  * in the definition of each command that accepts it. */
 struct ctl_option_row {
@@ -17,8 +19,9 @@ struct ctl_option_row {
     const char *choices;
 };
 
-/* The table of all options. The first column is the suffix of the CTL_OPT_ constant; the
- * others initialize a struct ctl_option_row. */
+/* The options that commands read themselves. The first column is the suffix of the
+ * CTL_OPT_ constant; the others initialize a struct ctl_option_row. An option that is only
+ * passed on to a verb needs no row, because the parser finds it in verb_options[]. */
 #define CTL_OPTION_ROWS(X)                               \
     X(CONF, "conf", 'c', "FILE", NULL)                   \
     X(DIR, "dir", 'd', "DIR", NULL)                      \
@@ -50,16 +53,10 @@ struct ctl_option_row {
     X(FORGET, "forget", 0, NULL, NULL)                   \
     X(UNDO, "undo", 0, NULL, NULL)                       \
     X(BY, "by", 0, "N", NULL)                            \
-    X(MAX, "max", 0, "N", NULL)                          \
-    X(ONCE, "once", 0, "KEY", NULL)                      \
-    X(VOTE, "vote", 0, "NAME", NULL)                     \
     X(OF, "of", 0, "KEY", NULL)                          \
     X(FOR, "for", 0, "DURATION", NULL)                   \
-    X(MATCH, "match", 0, "HOW", "exact prefix")          \
-    X(LATE, "late", 0, "fail", "provisional fail")       \
     X(PER, "per", 0, "UNIT", "hour day week month")      \
     X(QUOTA, "quota", 0, NULL, NULL)                     \
-    X(IF, "if", 0, "OLD", NULL)                          \
     X(IMPORT, "import", 0, "FILE", NULL)                 \
     X(REPLACE, "replace", 0, NULL, NULL)                 \
     X(KEY_COLUMN, "key-column", 0, "COLUMN", NULL)       \
@@ -79,6 +76,12 @@ enum ctl_option { CTL_OPTION_ROWS(CTL_OPTION_NUMBER) CTL_OPTIONS };
 
 extern const struct ctl_option_row ctl_option_rows[CTL_OPTIONS];
 
+enum { CTL_OPTIONS_MAX = CTL_OPTIONS + VERB_OPTIONS };
+
+/* Returns the syntax of an option, or NULL past the last one. The options of verbs that
+ * have no row in ctl_option_rows are numbered from CTL_OPTIONS. Not thread-safe. */
+const struct ctl_option_row *ctl_option_row(int option);
+
 /* The value of an option whose optional value was omitted. It is "", and differs from an
  * empty argument by its address. */
 extern const char ctl_value_omitted[];
@@ -87,7 +90,7 @@ extern const char ctl_value_omitted[];
 struct ctl_cmdline {
     /* The value of each option: NULL if it was not given, "" if it was given and takes no
      * value. */
-    const char *option[CTL_OPTIONS];
+    const char *option[CTL_OPTIONS_MAX];
     const char *command; /* NULL if no command was given */
     char **arg;          /* the command's arguments */
     int arg_count;

@@ -58,7 +58,9 @@ static void see_step(struct sounds *s, const char *value)
 
 static void see_ready_made(struct sounds *s)
 {
-    for (const char *at = script_ready_made(); at != NULL && *at != '\0';
+    char text[SCRIPT_READY_TEXT_SIZE];
+
+    for (const char *at = script_ready_made(text); at != NULL && *at != '\0';
          at = strchr(at, '\n') != NULL ? strchr(at, '\n') + 1 : NULL) {
         const char *value = strstr(at, " = ");
 

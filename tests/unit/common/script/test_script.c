@@ -388,7 +388,7 @@ Test(script, a_script_with_sound_and_without_error_steps_gets_the_default_ones)
 /* A reader who learns from the page must be told what is true. */
 Test(script, the_page_for_users_lists_the_ready_made_scripts_as_they_are)
 {
-    char page[32768], scripts[8192] = "";
+    char page[32768], scripts[8192] = "", text[SCRIPT_READY_TEXT_SIZE];
     FILE *f = fopen(TESTS_DIR "/../deploy/docs/dialplan.md", "r");
     size_t len;
 
@@ -397,7 +397,7 @@ Test(script, the_page_for_users_lists_the_ready_made_scripts_as_they_are)
     fclose(f);
     page[len] = '\0';
     /* The page omits the comment lines. */
-    for (const char *line = script_ready_made(); *line != '\0'; line += len) {
+    for (const char *line = script_ready_made(text); *line != '\0'; line += len) {
         len = strcspn(line, "\n");
         len += line[len] == '\n';
         cr_assert_lt(strlen(scripts) + len, sizeof scripts);

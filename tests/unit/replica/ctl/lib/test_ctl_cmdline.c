@@ -41,3 +41,17 @@ Test(ctl_cmdline, an_unexpected_missing_or_invalid_option_value_is_rejected)
     expect_error("--limit", "--limit needs a value: N");
     expect_error("--sort=size", "--sort size: expected one of: name total");
 }
+
+Test(ctl_cmdline, the_options_of_verbs_are_parsed_unless_only_calls_accept_them)
+{
+    char program[] = "tallyctl", command[] = "recall", option[] = "--match=PREFIX",
+         error[256];
+    char *argv[] = {program, command, option, NULL};
+    struct ctl_cmdline cmdline;
+
+    /* The value is left to verb_parse_option(), which ignores case. */
+    cr_assert(ctl_cmdline_parse(3, argv, &cmdline, error, sizeof error), "%s", error);
+    cr_expect_str_eq(ctl_cmdline_option(&cmdline, "match"), "PREFIX");
+    expect_error("--once", "--once needs a value: KEY");
+    expect_error("--default=x", "unknown option --default=x");
+}
