@@ -162,6 +162,13 @@ def lists(cell, _):
     return cell.name in cell.send().result
 
 
+def lists_key(cell, option):
+    """A note under another key must be left out."""
+    cell.ask("remember", of="k2", value="other")
+    result = cell.send(**option).result
+    return "other" not in result and (cell.name in result) == (cell.kind == KEYED_NOTE)
+
+
 # ---- The matrix ----
 
 class Operation(NamedTuple):
@@ -186,6 +193,10 @@ def for_all_kinds(probes):
 
 def plain(probe, *kinds):
     return {None: (probe, kinds)}
+
+
+def finds(*kinds):
+    return plain(lambda cell, _: lists(cell, _) == (cell.kind in kinds), *KINDS)
 
 
 def keyed(probe, *pairs):
@@ -229,7 +240,8 @@ COMMANDS = table(command, [
     ("close {}", plain(closes, VOTE)), ("close {} --all", plain(closes, VOTE, COUNTER, UNKNOWN)),
     ("counters {}", plain(lists, COUNTER)), ("notes {}", plain(lists, *NOTES)),
     ("quotas {} --json", plain(lists, *QUOTAS)), ("limits {} --json", plain(lists, *LIMITS, *QUOTAS)),
-    ("log --counter {} --json", plain(lists, COUNTER)), ("export --counter {} --json", plain(lists, COUNTER))])
+    ("log --counter {} --json", plain(lists, COUNTER)), ("export --counter {} --json", plain(lists, COUNTER)),
+    ("log --notes {} --json", {**plain(lists, *NOTES), "of": (lists_key, NOTES)})])
 WAITING_COMMANDS = table(waiting_command, [
     ("when {} 5 -- printenv TALLY_TOTAL", plain(reads, COUNTER, QUOTA)), ("watch {} --json", plain(lists, COUNTER)),
     ("watch --notes {} --json", plain(lists, *NOTES))])
@@ -242,9 +254,9 @@ ROUTES = table(route, [
     ("POST /v1/notes/{name}", with_wait(REMEMBER), NEW), ("DELETE /v1/notes/{name}", with_wait(FORGET)),
     ("DELETE /v1/quotas/{name}", with_wait(keyed(removes, QUOTAS))),
     # These listings are searches, for which an empty result is correct.
-    *((f"GET /v1/{query}={{name}}", plain(lambda cell, _, kinds=kinds: lists(cell, _) == (cell.kind in kinds), *KINDS))
-      for query, kinds in (("counters?prefix", [COUNTER]), ("notes?name", NOTES), ("limits?name", LIMITS),
-                           ("quotas?name", QUOTAS)))])
+    ("GET /v1/counters?prefix={name}", finds(COUNTER)), ("GET /v1/lists?name={name}", finds(*NOTES)),
+    ("GET /v1/notes?name={name}", {**finds(*NOTES), "of": (lists_key, KINDS)}),
+    ("GET /v1/limits?name={name}", finds(*LIMITS)), ("GET /v1/quotas?name={name}", finds(*QUOTAS))])
 
 # Commands and options whose effect does not depend on a kind of name. The tests of each command cover them.
 OTHER_COMMAND_OPTIONS = {
