@@ -5,6 +5,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "common/text/utf8.h"
 #include "replica/output/csv_escape.h"
 #include "replica/output/out.h"
 
@@ -29,15 +30,11 @@ static void put_character(uint32_t character)
 /* Converts `text`, which must be valid UTF-8, to UTF-16 and writes it. */
 static void put_utf8(const char *text)
 {
-    while (*text != '\0') {
-        uint32_t character = (unsigned char)*text++;
+    uint32_t character;
 
-        if (character >= 0xc0)
-            character &= character >= 0xf0 ? 0x07 : character >= 0xe0 ? 0x0f : 0x1f;
-        while (((unsigned char)*text & 0xc0) == 0x80)
-            character = character << 6 | ((unsigned char)*text++ & 0x3f);
+    for (size_t len; *text != '\0' && (len = utf8_decode(text, &character)) > 0;
+         text += len)
         put_character(character);
-    }
 }
 
 /* ---- Cells ---- */
