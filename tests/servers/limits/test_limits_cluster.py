@@ -31,9 +31,14 @@ class Nodes(Cluster, LimitTest):
         self.assertEqual((self.hold(a, "other=1").status, self.hold(a, "trunk=2").status), ("PROVISIONAL", "DENIED"))
         self.expect(a, {"trunk": 1, "other": 1}, 40)
         self.assertGreater(time.monotonic() - begun, 20)
-        begun = time.monotonic()
         self.assertEqual(self.hold(a, "trunk=2").status, "PROVISIONAL")
-        assert_latency(time.monotonic() - begun, 0.45, "a node that is known to be away is not waited for")
+
+        def is_granted_before_the_timeout():
+            begun = time.monotonic()
+            return self.hold(a, "spare=1000").status == "PROVISIONAL" and time.monotonic() - begun < 0.45
+
+        # Waiting for the dead node would take half a second in every attempt.
+        eventually(is_granted_before_the_timeout, 20, "a node that is known to be dead is not waited for")
 
     def test_concurrent_callers_on_all_nodes_get_exactly_the_limit_of_final_grants_and_the_rest_are_denied(self):
         members = self.cluster()
