@@ -262,7 +262,7 @@ class Status(Cluster):
         code, text = eventually(lambda: (lambda s: s if "joining" not in s[1] and "NOT OK" in s[1] else None)(
             self.said(a)), 20, "it answers")
         self.assertEqual(code, 1)
-        self.assertRegex(text, r"^NOT OK: no numbers are issued yet: .*\n    no peer is connected")
+        self.assertRegex(text, r"^NOT OK: no numbers are issued yet: .*\n.*refuses reads.*\n    no peer is connected")
         self.assertIn("ATTENTION: peer n2", text)
         del b
 

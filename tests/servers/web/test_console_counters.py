@@ -26,7 +26,7 @@ class Counters(ConsoleTest):
         huge = 2**40
         self.import_totals({"song-1": 1, "song-2": 3, "song-3": 2, "-1-A1": 1, "W" * 64: huge})
         self.wait_keys("W" * 64, "song-2", "song-3", "-1-A1", "song-1")
-        self.assertEqual(self.texts(".total")[0], f"{huge:,}")
+        self.wait(".total", lambda texts: texts[:1] == [f"{huge:,}"])  # The import adds it in several steps.
         self.check_layout("counters")
         self.assertEqual(self.download("#download").decode("ascii").splitlines(),
                          ["name,total", f"{'W' * 64},{huge}", "song-2,3", "song-3,2", "'-1-A1,1", "song-1,1"])
