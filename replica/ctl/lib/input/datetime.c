@@ -331,7 +331,7 @@ const char *datetime_parse_absolute(const char *text, bool utc, uint64_t now_ms,
                                     uint64_t *ms)
 {
     struct fields fields = {.has_date = false};
-    char copy[TEXT_SIZE];
+    char copy[TEXT_SIZE] = "";
     const char *error;
     time_t instant;
 
@@ -349,7 +349,7 @@ const char *datetime_parse_absolute(const char *text, bool utc, uint64_t now_ms,
 
 const char *datetime_parse(const char *text, bool utc, uint64_t now_ms, uint64_t *ms)
 {
-    char copy[TEXT_SIZE];
+    char copy[TEXT_SIZE] = "";
 
     return trim(text, copy) && parse_ago(copy, now_ms, ms)
                ? NULL

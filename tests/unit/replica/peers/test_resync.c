@@ -190,7 +190,7 @@ Test(resync, a_node_that_resumed_serving_refuses_again_when_its_transfer_continu
     cluster_run(c, LONG_MS);
     cr_assert(serves_reads(c, LATE));
     cut(c, SOURCE, LATE, false);
-    cluster_run(c, 2 * RESYNC_GRACE_MS);
+    cluster_run(c, UINT64_C(2) * RESYNC_GRACE_MS);
     cr_assert_lt(cluster_total(c, LATE, "hits"), (int64_t)BLOCKS * CLUSTER_BLOCK);
     cr_assert_not(serves_reads(c, LATE));
     finish_transfer(c);
