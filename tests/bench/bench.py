@@ -19,6 +19,8 @@ from figures import Report
 from final_numbers import finals
 from http_counts import http_counts
 from imports import lists, replace
+from large_state import large_state
+from lifecycle import lifecycle
 from log_scaling import growth
 from limits import limits
 from notes import notes
@@ -29,13 +31,14 @@ from replication import replication
 from rivals import BENCH, WORK, Redis
 from sizes import sizes
 from soak import soak
+from support.harness import BIN
 from page_viewers import viewers
 
 PARTS = {"calls": closed_loop, "arrivals": arrivals, "memory": memory, "counts": durable, "counters": counters,
          "recovery": recovery, "growth": growth, "past": past, "cluster": replication, "finals": finals,
          "notes": notes, "limits": limits, "quotas": quotas, "pages": viewers, "http": http_counts,
          "consoles": consoles, "contention": contention, "replace": replace, "lists": lists, "sizes": sizes,
-         "soak": soak}
+         "state": large_state, "lifecycle": lifecycle, "soak": soak}
 
 
 class Settings:
@@ -50,6 +53,7 @@ class Settings:
         self.soak_seconds = 60 * options.soak
         self.redis = True
         self.baseline = options.baseline
+        self.builds = [("own", BIN)] + ([("baseline", options.baseline)] if options.baseline else [])
         self.lines = options.lines
 
 
@@ -76,7 +80,7 @@ def options_of(words):
         if part not in PARTS:
             parser.error(f"no part {part}; there are {', '.join(PARTS)}")
     if not options.parts:
-        options.parts = [part for part in PARTS if part not in ("lists", "sizes", "soak")]
+        options.parts = [part for part in PARTS if part not in ("lists", "lifecycle", "sizes", "soak")]
     if options.soak and "soak" not in options.parts:
         options.parts.append("soak")
     if "soak" in options.parts and not options.soak:
@@ -85,13 +89,17 @@ def options_of(words):
 
 
 def run_part(name, report, settings):
-    """A part that fails leaves its rows out, and says why; the others go on."""
+    """Return False if the part has failed. The report then gives the cause."""
+    started = time.monotonic()
     try:
         PARTS[name](report, settings)
     except Exception as error:  # whatever it is, half an hour of figures is not thrown away for it
         report.note(f"{name}: rows are left out: {error}")
         with open(os.path.join(BENCH, "errors.log"), "a", encoding="utf-8") as file:
             traceback.print_exc(file=file)
+        return False
+    report.say(f"{name} took {time.monotonic() - started:.0f} s", keep=True)
+    return True
 
 
 def write(report, words):
@@ -121,7 +129,7 @@ def main():
     hard = resource.getrlimit(resource.RLIMIT_NOFILE)[1]
     resource.setrlimit(resource.RLIMIT_NOFILE, (hard, hard))
     os.makedirs(BENCH, exist_ok=True)
-    if {"counts", "recovery"} & set(options.parts) and (why := Redis.missing()):
+    if {"counts", "recovery", "state"} & set(options.parts) and (why := Redis.missing()):
         settings.redis = False
         report.note(f"rows beside Redis are left out: {why}")
     if why := pictures.missing():
@@ -131,9 +139,11 @@ def main():
         return "\n".join([report.markdown(), "", machine(settings, load, began)] +
                          [f"- {note}" for note in report.notes])
 
+    failed = []
     try:
         for name in options.parts:
-            run_part(name, report, settings)
+            if not run_part(name, report, settings):
+                failed.append(name)
             drawn = write(report, words())
     finally:
         shutil.rmtree(WORK, ignore_errors=True)
@@ -141,6 +151,8 @@ def main():
     print(words())
     if drawn:
         print("Pictures: " + ", ".join(os.path.relpath(path) for path in drawn), file=sys.stderr)
+    if failed:
+        sys.exit(f"bench: {', '.join(failed)} failed: see {os.path.join(BENCH, 'errors.log')}")
 
 
 if __name__ == "__main__":

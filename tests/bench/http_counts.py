@@ -1,5 +1,6 @@
 """Benchmark: durable counts over HTTP against the UNIX socket, and the latency of calls beside slow HTTP clients."""
 
+import collections
 import contextlib
 import os
 import socket
@@ -45,28 +46,45 @@ def slow_clients(port):
         yield
 
 
-def http_counts(report, settings):
-    over_http, over_socket, quiet, beside_slow = Series(), Series(), Series(), Series()
-    http_cpu, socket_cpu = Series(), Series()
+@contextlib.contextmanager
+def http_node(programs: str = BIN):
+    """Yield a new node and the port of its HTTP API."""
+    port, node = free_port(), Tally(programs=programs)
+    node.write_conf(scripts=api_settings(port))
+    with node:
+        wait_serving(port)
+        yield node, port
+
+
+def throughput(report, settings) -> None:
+    rates, costs = collections.defaultdict(Series), collections.defaultdict(Series)
     for number in range(settings.rounds):
-        report.say(f"HTTP API, round {number + 1} of {settings.rounds}")
-        port, node = free_port(), Tally()
-        node.write_conf(scripts=api_settings(port))
-        with node:
-            wait_serving(port)
+        report.say(f"counts over HTTP, round {number + 1} of {settings.rounds}")
+        for name, programs in [*settings.builds, ("socket", BIN)]:
+            with http_node(programs) as (node, port):
+                where = ["ipc/control"] if name == "socket" else [port, ADMIN]
+                rate, cpu = count_rate(node, settings.seconds, *where)
+            rates[name].add(rate)
+            costs[name].add(cpu)
+    for name, label, goal in (("socket", "UNIX socket", "0.50 or more"),
+                              ("baseline", "other build", "1.30 of version 0.2.0 or more")):
+        if name in rates:
+            report.row("http", f"durable counts over HTTP, {CONNECTIONS} connections: counts/s", rates["own"],
+                       rates[name], label, goal)
+            report.row("http", "the node's CPU time per count over HTTP", costs["own"], costs[name], label, "", "µs")
+
+
+def http_counts(report, settings):
+    throughput(report, settings)
+    quiet, beside_slow = Series(), Series()
+    for number in range(settings.rounds):
+        report.say(f"slow HTTP clients, round {number + 1} of {settings.rounds}")
+        with http_node() as (node, port):
             quiet.add(load(node, settings.seconds)[0])
             with slow_clients(port):
                 p99, failed = load(node, settings.seconds)
             beside_slow.add(p99)
-            for rates, costs, where in ((over_socket, socket_cpu, ["ipc/control"]),
-                                        (over_http, http_cpu, [port, ADMIN])):
-                rate, cpu = count_rate(node, settings.seconds, *where)
-                rates.add(rate)
-                costs.add(cpu)
         if failed:
             report.note(f"{failed} calls failed beside {SLOW_CLIENTS} slow HTTP clients")
-    report.row("http", f"durable counts over HTTP, {CONNECTIONS} connections: counts/s", over_http, over_socket,
-               "UNIX socket", "0.50 or more")
-    report.row("http", "the node's CPU time per count over HTTP", http_cpu, socket_cpu, "UNIX socket", "", "µs")
     report.row("http", f"{SLOW_CLIENTS:,} slow or idle HTTP connections, {RATE:,} calls/s: p99 of a call", beside_slow,
                quiet, "none", "below 1.20", "ms")

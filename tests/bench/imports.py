@@ -3,18 +3,17 @@
 import collections
 import contextlib
 import os
-import re
 import subprocess
-import threading
 import time
-from concurrent.futures import ThreadPoolExecutor
 
 from figures import Series
-from processes import Failed
+from processes import Failed, repeating
 from rivals import Tally
-from support.harness import BIN, call, die_with_parent
+from support.harness import call, die_with_parent, memory_kib
 
 CALL_INTERVAL = 0.1  # seconds
+CALL_TIMEOUT = 600  # seconds
+SAMPLE_INTERVAL = 0.01  # seconds
 UNITS = {"wall time": "s", "CPU time": "s", "peak memory": "MiB"}
 
 
@@ -33,25 +32,36 @@ def write_list(node: Tally, count: int, changed: bool) -> str:
 
 
 def peak_mib(pids) -> float:
-    total = 0
-    for pid in pids:
-        with open(f"/proc/{pid}/status", encoding="ascii") as file:
-            total += int(re.search(r"VmHWM:\s+(\d+)", file.read()).group(1))
-    return total / 1024
+    return sum(memory_kib(pid, "VmHWM") for pid in pids) / 1024
+
+
+def run_tallyctl(node: Tally, *words: str) -> dict:
+    """Run tallyctl without a time limit, and return what it alone has used."""
+    peak = 0
+
+    # The child's ru_maxrss would include this interpreter's memory, which it had until exec().
+    def sample() -> None:
+        nonlocal peak
+        with contextlib.suppress(AttributeError):  # A zombie has no VmHWM.
+            peak = peak_mib([process.pid])
+
+    with subprocess.Popen([os.path.join(node.programs, "tallyctl"), "-d", node.state, *words], stdin=subprocess.DEVNULL,
+                          stdout=subprocess.PIPE, preexec_fn=die_with_parent) as process:
+        with repeating(sample, SAMPLE_INTERVAL):
+            lines = sum(chunk.count(b"\n") for chunk in iter(lambda: process.stdout.read(1 << 20), b""))
+        _, status, usage = os.wait4(process.pid, 0)
+    if status != 0:
+        raise Failed(f"tallyctl {' '.join(words)}: exit code {os.waitstatus_to_exitcode(status)}")
+    return {"CPU time": usage.ru_utime + usage.ru_stime, "peak memory": peak, "lines": lines}
 
 
 def measure(node: Tally, *words: str) -> dict:
     """Run tallyctl, and return what it and the node have used together. The node's peak is that since its start."""
     cpu, log, started = node.cpu(), node.status()["log"]["end"], time.monotonic()
-    with subprocess.Popen([os.path.join(node.programs, "tallyctl"), "-d", node.state, *words], stdin=subprocess.DEVNULL,
-                          stdout=subprocess.PIPE, preexec_fn=die_with_parent) as process:
-        lines = sum(chunk.count(b"\n") for chunk in iter(lambda: process.stdout.read(1 << 20), b""))
-        _, status, usage = os.wait4(process.pid, 0)
-    if status != 0:
-        raise Failed(f"tallyctl {' '.join(words)}: exit code {os.waitstatus_to_exitcode(status)}")
-    return {"wall time": time.monotonic() - started, "CPU time": node.cpu() - cpu + usage.ru_utime + usage.ru_stime,
-            "peak memory": peak_mib(node.processes()) + usage.ru_maxrss / 1024,
-            "log": (node.status()["log"]["end"] - log) / 2 ** 20, "lines": lines}
+    used = run_tallyctl(node, *words)
+    return {"wall time": time.monotonic() - started, "CPU time": node.cpu() - cpu + used["CPU time"],
+            "peak memory": peak_mib(node.processes()) + used["peak memory"],
+            "log": (node.status()["log"]["end"] - log) / 2 ** 20, "lines": used["lines"]}
 
 
 def expect_notes(node: Tally, count: int) -> None:
@@ -70,14 +80,11 @@ def import_list(node: Tally, count: int, changed: bool) -> dict:
 
 def replace(report, settings) -> None:
     count = settings.lines or (1000000 if settings.full else 2000)
-    builds = [("own", BIN)] + ([("baseline", settings.baseline)] if settings.baseline else [])
     series = collections.defaultdict(Series)
     for _ in range(settings.few_rounds):
-        for build, programs in builds:
+        for build, programs in settings.builds:
             report.say(f"--replace of {count:,} lines, {build} build")
-            node = Tally(counters=2 * count)
-            node.programs = programs
-            with node:
+            with Tally(counters=2 * count, programs=programs) as node:
                 import_list(node, count, False)
                 for what, value in import_list(node, count, True).items():
                     series[build, what].add(value)
@@ -87,30 +94,31 @@ def replace(report, settings) -> None:
 
 
 @contextlib.contextmanager
+def calling(node: Tally, counting: bool = True):
+    """Keep making calls that read the list, and calls that count. Yield the list that collects them."""
+    made = []
+
+    def place_calls() -> None:
+        if counting:
+            made.append(call(node, "count", ["calls"], CALL_TIMEOUT))
+        made.append(call(node, "recall", ["dnc", f"of={number(0)}"], CALL_TIMEOUT))
+
+    with repeating(place_calls, CALL_INTERVAL):
+        yield made
+
+
+@contextlib.contextmanager
 def calls(report, node: Tally, count: int):
-    """Keep calls that count, and calls that read the list, going on. Report their statuses."""
-    stop = threading.Event()
-
-    def run() -> list:
-        done = []
-        while not done or not stop.wait(CALL_INTERVAL):
-            done += [call(node, "count", ["calls"]), call(node, "recall", ["dnc", f"of={number(0)}"])]
-        return done
-
-    with ThreadPoolExecutor() as pool:
-        caller = pool.submit(run)
-        try:
-            yield
-        finally:
-            stop.set()
-    made = caller.result()
+    """Make calls during the block, and report their statuses."""
+    with calling(node) as made:
+        yield
     statuses = collections.Counter(each.variables.get("TALLY_STATUS") for each in made)
     outcome = "were all FINAL" if set(statuses) == {"FINAL"} else f"failed in part: {dict(statuses)}"
     report.note(f"with {count:,} numbers, {len(made):,} calls {outcome}; the longest took "
                 f"{1000 * max(each.seconds for each in made):.0f} ms")
 
 
-def life_cycle(report, count: int) -> dict:
+def list_steps(report, count: int) -> dict:
     """Import, replace, export and delete a list, and return what each step has used."""
     steps = {}
     with Tally(counters=count + count // 10) as node, calls(report, node, count):
@@ -130,7 +138,7 @@ def life_cycle(report, count: int) -> dict:
 
 def lists(report, settings) -> None:
     count = settings.lines or (10000000 if settings.full else 5000)
-    small, large = life_cycle(report, count // 10), life_cycle(report, count)
+    small, large = list_steps(report, count // 10), list_steps(report, count)
     for step in large:
         for what, unit in UNITS.items():
             report.row("lists", f"{step} {count:,} numbers: {what}", Series([large[step][what]]),

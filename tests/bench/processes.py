@@ -1,17 +1,21 @@
 """Processes that the bench starts, and what they use. Every one ends with the bench."""
 
 import contextlib
-import glob
+import ctypes
 import json
 import os
 import re
 import signal
 import subprocess
 import sys
+import threading
+import time
+from concurrent.futures import ThreadPoolExecutor
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), os.pardir))
 from support.harness import die_with_parent  # noqa: E402
 
+LIBC = ctypes.CDLL(None)
 LIMIT = 300  # seconds for a program that measures, beyond what it was told
 
 
@@ -51,14 +55,39 @@ def end(process, number=signal.SIGKILL):
             stream.close()
 
 
+@contextlib.contextmanager
+def repeating(action, interval: float):
+    """Call `action` in a thread, at least once, until the block ends. Its exception is raised after the block."""
+    stop = threading.Event()
+
+    def repeat() -> None:
+        action()
+        while not stop.wait(interval):
+            action()
+
+    with ThreadPoolExecutor() as pool:
+        future = pool.submit(repeat)
+        try:
+            yield
+        finally:
+            stop.set()
+    future.result()
+
+
 def cpu_seconds(pids):
-    """CPU used so far by these processes' threads, in seconds, finer than the ticks of /proc/PID/stat."""
-    used = 0
+    """Return the CPU time that the processes have used, including that of threads that have exited."""
+    used, clock = 0, ctypes.c_int()
     for pid in pids:
-        for path in glob.glob(f"/proc/{pid}/task/*/schedstat"):
-            with contextlib.suppress(OSError), open(path, encoding="ascii") as file:
-                used += int(file.read().split()[0])
-    return used / 1e9
+        if LIBC.clock_getcpuclockid(pid, ctypes.byref(clock)) == 0:
+            with contextlib.suppress(OSError):
+                used += time.clock_gettime(clock.value)
+    return used
+
+
+def reset_peak_memory(pid: int) -> None:
+    """Set VmHWM to the current resident size: see clear_refs in proc(5)."""
+    with open(f"/proc/{pid}/clear_refs", "w", encoding="ascii") as file:
+        file.write("5")
 
 
 def resident_kib(pids):

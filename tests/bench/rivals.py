@@ -24,8 +24,8 @@ BENCH_IPC = os.path.join(BIN, "bench_ipc")
 FLOOR = os.path.join(BIN, "floor")
 # redis-tools holds the server's program under this name, which asks by what name it was called; the package
 # redis-server would start a server of the machine's own.
-REDIS_PROGRAM, REDIS_BENCHMARK = (shutil.which(name) or f"/usr/bin/{name}"
-                                  for name in ("redis-check-rdb", "redis-benchmark"))
+REDIS_PROGRAM, REDIS_BENCHMARK, REDIS_CLI = (shutil.which(name) or f"/usr/bin/{name}"
+                                             for name in ("redis-check-rdb", "redis-benchmark", "redis-cli"))
 
 SCRIPTS = """
 [script hits]
@@ -64,7 +64,8 @@ class Tally(Measured):
 
     name = "Tally"
 
-    def __init__(self, wait_ms=0, calls=20000, counters=2000000):
+    def __init__(self, wait_ms=0, calls=20000, counters=2000000, programs=BIN):
+        self.programs = programs
         super().__init__(new_folder("tally"), fastagi=f"calls = {calls}\nbacklog = 4096",
                          log=f"counters = {counters}", scripts=SCRIPTS.format(wait_ms=wait_ms))
 
@@ -76,6 +77,7 @@ class Tally(Measured):
     def __exit__(self, *_):
         self.close()
         shutil.rmtree(self.folder, ignore_errors=True)
+
 
 class Bare:
     name = "bare"
@@ -120,7 +122,7 @@ class Redis:
     @staticmethod
     def missing():
         """Why there is no Redis, or None."""
-        for path in (REDIS_PROGRAM, REDIS_BENCHMARK):
+        for path in (REDIS_PROGRAM, REDIS_BENCHMARK, REDIS_CLI):
             if not os.access(path, os.X_OK):
                 return f"{path} is not there (Debian's redis-tools)"
         return None
@@ -164,6 +166,17 @@ class Redis:
     def __exit__(self, *_):
         end(self.process)
         shutil.rmtree(self.folder, ignore_errors=True)
+
+    def command(self, *words: str, stdin=subprocess.DEVNULL) -> str:
+        return subprocess.run([REDIS_CLI, "-s", self.socket, *words], stdin=stdin, capture_output=True, text=True,
+                              check=True, preexec_fn=die_with_parent).stdout
+
+    def info(self, field: str) -> str:
+        return re.search(rf"(?m)^{field}:(.*)$", self.command("INFO"))[1]
+
+    def cpu(self) -> float:
+        """Return the CPU time since the start, including that of finished rewrites of the append-only file."""
+        return sum(map(float, re.findall(r"used_cpu_(?:sys|user)(?:_children)?:(.*)", self.command("INFO", "cpu"))))
 
     def recover(self, counts):
         """Seconds that a start takes to read a log of so many increments, as Redis says it."""

@@ -1,8 +1,8 @@
 #!/bin/sh
 # Measures Tally beside what it may be compared with, side by side in alternating rounds, and writes one Markdown
 # table (table.md), pictures (*.svg) and all figures for programs (figures.json) to build/bench/ (TALLY_BENCH). Installs what
-# it compares with and draws with (redis-tools, etcd, python3-matplotlib). Not a test: nothing passes or fails, and a
-# busy machine gives poor figures.
+# it compares with and draws with (redis-tools, etcd, python3-matplotlib). A busy machine gives poor figures.
+# The exit code is 1 if a part cannot finish or finds wrong data. A missed goal is not an error.
 #
 #   sh tests/bench/run.sh [--quick] [--rounds N] [--seconds S] [--only PARTS] [--soak MINUTES] [--baseline DIR]
 #                         [--lines N] [--no-build] [--no-install]
@@ -33,12 +33,15 @@
 #                      replace    --replace of a million lines of which 1 % have changed: CPU time and log
 #                      lists      import, replace, export and delete ten million numbers against one million, during
 #                                 calls; needs 4 GiB of memory, and runs only if it is named
+#                      state      a million notes beside Redis: CPU time and memory of import, checkpoint, restart, backup
+#                      lifecycle  ten million notes keep their digest through checkpoint, kill -9, backup, restore and a
+#                                 joining node, during calls; needs 6 GiB of memory, and runs only if it is named
 #                      sizes      network, checkpoint and kernel memory per count, counter and call; in no run unless it
 #                                 is named
 #                      soak       10 minutes of calls; likewise
 #   --soak MINUTES   the soak besides, for so long
-#   --baseline DIR   the bin directory of another build, which the parts `contention` and `replace` compare with
-#   --lines N        length of the list in the parts `replace` and `lists`
+#   --baseline DIR   the bin directory of another build, for the parts `http`, `contention`, `replace` and `state`
+#   --lines N        length of the list in the parts `replace`, `lists`, `state` and `lifecycle`
 #   --no-build       use what is in the build folder (TALLY_BUILD, build/ unless set) as it is
 #   --no-install     install nothing; rows and pictures that lack something are left out, and named
 #
@@ -77,7 +80,7 @@ if [ "$do_build" = yes ]; then
     adopt_build_dir "$build"
     { cmake --preset release -B "$build" -DTALLY_TESTS=ON &&
         ninja -C "$build" tallyd tallyctl agicall bare bare_etcd floor bench_ipc bench_recovery bench_export \
-            bench_quota_size faulty; } \
+            bench_api bench_quota_size faulty; } \
         >"$out/build.log" 2>&1 || {
         tail -n 20 "$out/build.log" >&2
         say "the build failed, see $out/build.log"

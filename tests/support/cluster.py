@@ -19,6 +19,8 @@ CALLS = 20000 if LONG else 1500
 class Member(Node):
     """A node of a cluster."""
 
+    fastagi_lines = ""  # further lines of the section [fastagi], each with its newline
+
     def __init__(self, folder, name, workers=1, more="", log="segment-size = 2m", scripts="",
                  host=None):
         self.name, self.peers, self.host = name, [], host
@@ -39,7 +41,8 @@ class Member(Node):
             file.write(f"[node]\nname = {self.name}\nstate = {self.state}\n"
                        f"peer-listen = {self.listen_host}:{self.peer_port}\n{self.more}\n"
                        f"[fastagi]\nlisten = 127.0.0.1:{self.port}\n"
-                       f"workers = {self.member_workers}\n[log]\n{self.log_lines}\n{self.scripts}\n")
+                       f"workers = {self.member_workers}\n{self.fastagi_lines}"
+                       f"[log]\n{self.log_lines}\n{self.scripts}\n")
             for name, address, key in self.peers:
                 file.write(f"[peer {name}]\naddress = {address}\nkey = {key}\n")
 
