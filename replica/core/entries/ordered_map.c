@@ -1,13 +1,13 @@
 #include "replica/core/entries/ordered_map.h"
 
 #include <assert.h>
-#include <bsd/sys/tree.h>
 #include <stdlib.h>
 #include <string.h>
 
 #include "common/text/name.h"
 #include "replica/block/mutant.h"
 #include "replica/core/entries/key_counts_by_name.h"
+#include "replica/core/entries/radix_tree.h"
 #include "replica/tables/set_digest.h"
 
 enum {
@@ -19,21 +19,18 @@ enum {
 /* A key and its value in a single allocation. Two allocations would use a quarter more
  * memory. */
 struct node {
-    RB_ENTRY(node) order;
-    /* The version that the snapshot in progress must write, if the key has changed since
-     * the snapshot began; otherwise NULL. */
-    struct node *before;
-    /* Length of the value. 0 marks a tombstone: a deleted key that the snapshot has yet
-     * to write. */
-    uint32_t len;
+    uint32_t len;   /* of the value; never 0 */
     uint32_t timer; /* index + 1 in map.timers; 0 if the key has no timer */
+    /* The map's version after this value was set or, in snapshot.saved, was superseded. */
     uint64_t version : VERSION_BITS;
     bool vacant; /* see ordered_map_schedule() */
     uint8_t key_len;
     char key[]; /* the key's bytes, followed by the value's */
 };
 
-RB_HEAD(order, node);
+enum { LEAF_OFFSET = offsetof(struct node, key_len) };
+static_assert(LEAF_OFFSET % 2 == 1 && offsetof(struct node, key) == LEAF_OFFSET + 1,
+              "key_len and key form a leaf of a radix tree");
 
 struct timer {
     uint64_t due_ms;
@@ -41,7 +38,7 @@ struct timer {
 };
 
 struct ordered_map {
-    struct order order;
+    struct radix_tree nodes;
     void (*hash)(struct hash *, const void *, size_t);
     size_t count, bytes; /* number of live keys; size of their keys and values */
     uint64_t version;
@@ -55,8 +52,13 @@ struct ordered_map {
     size_t timer_count, timers_size;
     struct {
         bool active, count_written; /* count_written: the key count has been encoded */
-        struct node *next;          /* next node to write; NULL when all are written */
         size_t count;
+        uint64_t version; /* the map's version when the snapshot began */
+        /* Nodes that were replaced or deleted before the snapshot reached them. Those that
+         * were superseded before it began are left over from an abandoned snapshot. */
+        struct radix_tree saved;
+        uint8_t passed_len;
+        char passed[UINT8_MAX]; /* the last key that the snapshot has passed */
     } snapshot;
     struct {
         uint64_t left;
@@ -64,52 +66,39 @@ struct ordered_map {
     } decoding;
 };
 
-/* Sentinel for node.before: the key did not exist when the snapshot began. */
-static struct node absent;
-
 static int node_order(const struct node *a, const struct node *b)
 {
     return name_compare(a->key, a->key_len, b->key, b->key_len);
 }
 
-/* Equivalent to RB_GENERATE_STATIC(), which cannot be used because glibc does not define
- * the __unused that libbsd's macro needs. */
-#define ORDER_ATTRIBUTES __attribute__((unused)) static
-RB_PROTOTYPE_INTERNAL(order, node, order, node_order, ORDER_ATTRIBUTES)
-RB_GENERATE_INTERNAL(order, node, order, node_order, ORDER_ATTRIBUTES)
-
 /* ---- lookup ---- */
 
-/* Returns the first node > key (>= if `inclusive` is set), or NULL. */
-static struct node *seek(const struct ordered_map *map, const char *key, uint8_t key_len,
-                         bool inclusive)
+static uint8_t *leaf_of(struct node *node)
 {
-    struct node *node = RB_ROOT(&map->order), *found = NULL;
+    return (uint8_t *)node + LEAF_OFFSET;
+}
 
-    while (node != NULL) {
-        int order = name_compare(node->key, node->key_len, key, key_len);
+static struct node *node_of(uint8_t *leaf)
+{
+    void *node = leaf != NULL ? leaf - LEAF_OFFSET : NULL;
 
-        if (order > 0 || (order == 0 && inclusive)) {
-            found = node;
-            node = RB_LEFT(node, order);
-        } else
-            node = RB_RIGHT(node, order);
-    }
-    return found;
+    return node;
 }
 
 static struct node *find(const struct ordered_map *map, const char *key, uint8_t key_len)
 {
-    struct node *node = seek(map, key, key_len, true);
+    return node_of(radix_tree_find(&map->nodes, key, key_len));
+}
 
-    return node != NULL && name_compare(node->key, node->key_len, key, key_len) == 0
-               ? node
-               : NULL;
+static struct node *find_next(const struct ordered_map *map, const char *key,
+                              uint8_t key_len)
+{
+    return node_of(radix_tree_next(&map->nodes, key, key_len));
 }
 
 static struct ordered_map_value value_of(const struct node *node)
 {
-    return node != NULL && node->len > 0
+    return node != NULL
                ? (struct ordered_map_value){(const uint8_t *)node->key + node->key_len,
                                             node->len}
                : (struct ordered_map_value){.bytes = NULL};
@@ -131,7 +120,7 @@ uint64_t ordered_map_key_version(const struct ordered_map *map, const char *key,
 {
     const struct node *node = find(map, key, key_len);
 
-    return node != NULL && node->len > 0 ? node->version : 0;
+    return node != NULL ? node->version : 0;
 }
 
 size_t ordered_map_count(const struct ordered_map *map)
@@ -147,10 +136,8 @@ const struct key_counts *ordered_map_key_counts(const struct ordered_map *map)
 bool ordered_map_next(const struct ordered_map *map, const char *key, uint8_t key_len,
                       struct ordered_map_cursor *next)
 {
-    struct node *node = seek(map, key, key_len, false);
+    const struct node *node = find_next(map, key, key_len);
 
-    while (node != NULL && node->len == 0)
-        node = RB_NEXT(order, &map->order, node);
     if (node == NULL)
         return false;
     *next = (struct ordered_map_cursor){node->key, node->key_len, value_of(node)};
@@ -219,7 +206,7 @@ bool ordered_map_schedule(struct ordered_map *map, const char *key, uint8_t key_
 {
     struct node *node = find(map, key, key_len);
 
-    assert(node != NULL && node->len > 0);
+    assert(node != NULL);
     set_vacant(map, node, vacant);
     cancel_timer(map, node);
     if (due_ms == UINT64_MAX)
@@ -259,42 +246,20 @@ static struct node *node_new(const char *key, uint8_t key_len, const uint8_t *by
         return NULL;
     *node = (struct node){.len = len, .key_len = key_len};
     memcpy(node->key, key, key_len);
-    if (len > 0)
-        memcpy(node->key + key_len, bytes, len);
+    memcpy(node->key + key_len, bytes, len);
     return node;
-}
-
-static void node_free(struct node *node)
-{
-    if (node == &absent)
-        return;
-    if (node->before != &absent)
-        free(node->before);
-    free(node);
-}
-
-static void unlink_node(struct ordered_map *map, struct node *node)
-{
-    cancel_timer(map, node);
-    RB_REMOVE(order, &map->order, node);
 }
 
 /* Adds the node to the map's digest, key count and size, or removes it if `subtract` is
  * set. */
-static void account(struct ordered_map *map, const struct node *node, bool subtract)
+static void account(struct ordered_map *map, struct node *node, bool subtract)
 {
-    uint8_t key[1 + UINT8_MAX];
-    struct writer w = writer_of(key, sizeof key);
     struct hash parts[2], hash;
 
-    if (node->len == 0)
-        return;
     assert(!subtract ||
            (map->count > 0 && map->bytes >= (size_t)node->key_len + node->len));
     if (map->hash != NULL) {
-        write_u8(&w, node->key_len);
-        write_bytes(&w, node->key, node->key_len);
-        map->hash(&parts[0], key, w.len);
+        map->hash(&parts[0], leaf_of(node), 1U + node->key_len);
         map->hash(&parts[1], value_of(node).bytes, node->len);
         map->hash(&hash, parts, sizeof parts);
         digest_add(&map->digest, &hash, subtract);
@@ -304,74 +269,101 @@ static void account(struct ordered_map *map, const struct node *node, bool subtr
                            : (size_t)(node->key_len + node->len);
 }
 
-/* Returns true if a snapshot is in progress and has not yet reached the node's key. */
+/* Returns true if a snapshot is in progress and has yet to write the node. */
 static bool awaits_snapshot(const struct ordered_map *map, const struct node *node)
 {
-    return map->snapshot.active && map->snapshot.next != NULL &&
-           node_order(node, map->snapshot.next) >= 0 && !MUTANT(encode_later);
+    return map->snapshot.active && node->version <= map->snapshot.version &&
+           name_compare(node->key, node->key_len, map->snapshot.passed,
+                        map->snapshot.passed_len) > 0 &&
+           !MUTANT(encode_later);
 }
 
-/* Returns the `before` pointer for `new`, which replaces `old` (NULL for a new key): the
- * version that the snapshot must write, or NULL if it needs none. */
-static struct node *snapshot_version(const struct ordered_map *map,
-                                     const struct node *new, struct node *old)
+static void advance_version(struct ordered_map *map, struct node *node)
 {
-    assert(old == NULL || old->before == NULL || map->snapshot.active);
-    if (old != NULL && old->before != NULL)
-        return old->before;
-    if (!awaits_snapshot(map, new))
-        return NULL;
-    return old != NULL ? old : &absent;
+    map->version++;
+    node->version = map->version & ((UINT64_C(1) << VERSION_BITS) - 1);
 }
 
-static bool set(struct ordered_map *map, const char *key, uint8_t key_len,
-                const uint8_t *bytes, uint32_t len)
+/* Hands the node to the snapshot if that needs it, and takes it out of the map's totals.
+ * Sets *unused to a node for the caller to free, or to NULL. Returns false, with nothing
+ * changed, if out of memory. */
+static bool supersede(struct ordered_map *map, struct node *node, struct node **unused)
 {
-    struct node *old = find(map, key, key_len), *new;
-    const bool existed = old != NULL && old->len > 0;
+    uint8_t *leaf = leaf_of(node);
 
-    if (old == NULL && len == 0)
-        return true;
-    new = node_new(key, key_len, bytes, len);
-    if (new == NULL)
+    if (awaits_snapshot(map, node) &&
+        !radix_tree_put(&map->snapshot.saved, leaf_of(node), &leaf))
         return false;
-    new->version = ++map->version &((UINT64_C(1) << VERSION_BITS) - 1);
-    new->before = snapshot_version(map, new, old);
-    if (old != NULL)
-        set_vacant(map, old, false);
-    if (existed != (len > 0))
-        key_counts_change(&map->names, key, key_len, existed ? -1 : 1);
-    if (old != NULL) {
-        account(map, old, true);
-        unlink_node(map, old);
-        if (map->snapshot.next == old)
-            map->snapshot.next = new;
-        old->before = NULL;
-        if (new->before != old)
-            node_free(old);
-    }
-    if (len == 0 && new->before == NULL) {
-        node_free(new);
-        return true;
-    }
-    RB_INSERT(order, &map->order, new);
-    account(map, new, false);
+    *unused = node_of(leaf);
+    advance_version(map, node);
+    set_vacant(map, node, false);
+    cancel_timer(map, node);
+    account(map, node, true);
     return true;
+}
+
+/* Returns the key's new node, or NULL, with nothing changed, if out of memory. */
+static struct node *put(struct ordered_map *map, const char *key, uint8_t key_len,
+                        const uint8_t *bytes, uint32_t len)
+{
+    struct node *node = node_new(key, key_len, bytes, len), *unused = NULL;
+    uint8_t *old;
+
+    if (node == NULL || !radix_tree_put(&map->nodes, leaf_of(node), &old)) {
+        free(node);
+        return NULL;
+    }
+    if (old == NULL) {
+        key_counts_change(&map->names, key, key_len, 1);
+    } else if (!supersede(map, node_of(old), &unused)) {
+        radix_tree_put(&map->nodes, old, &old);
+        free(node);
+        return NULL;
+    }
+    free(unused);
+    advance_version(map, node);
+    account(map, node, false);
+    return node;
+}
+
+static bool erase(struct ordered_map *map, const char *key, uint8_t key_len)
+{
+    struct node *node = find(map, key, key_len), *unused;
+
+    if (node == NULL)
+        return true;
+    if (!supersede(map, node, &unused))
+        return false;
+    key_counts_change(&map->names, key, key_len, -1);
+    radix_tree_remove(&map->nodes, leaf_of(node));
+    free(unused);
+    return true;
+}
+
+/* `node` is NULL if the key was deleted. */
+static bool update_index(struct ordered_map *map, const char *key, uint8_t key_len,
+                         const struct node *node)
+{
+    return map->changed == NULL ||
+           map->changed(map, key, key_len, value_of(node), map->decoding.left > 0);
 }
 
 bool ordered_map_set(struct ordered_map *map, const char *key, uint8_t key_len,
                      const uint8_t *bytes, uint32_t len)
 {
-    return set(map, key, key_len, bytes, len) &&
-           (map->changed == NULL ||
-            map->changed(map, key, key_len, map->decoding.left > 0));
+    const struct node *node;
+
+    if (len == 0)
+        return erase(map, key, key_len) && update_index(map, key, key_len, NULL);
+    node = put(map, key, key_len, bytes, len);
+    return node != NULL && update_index(map, key, key_len, node);
 }
 
 void ordered_map_set_index(struct ordered_map *map, void *index,
                            ordered_map_changed_fn *changed)
 {
     /* A secondary index attached to a non-empty map would miss the existing keys. */
-    assert(RB_EMPTY(&map->order));
+    assert(map->count == 0);
     map->index = index;
     map->changed = changed;
 }
@@ -395,17 +387,24 @@ void *ordered_map_create(size_t items_max,
     return map;
 }
 
+/* Frees up to `items` of the tree's nodes, and returns true if none are left. */
+static bool free_nodes(struct radix_tree *tree, size_t items)
+{
+    for (; tree->root != NULL && items > 0; items--) {
+        uint8_t *leaf = radix_tree_first(tree);
+
+        radix_tree_remove(tree, leaf);
+        free(node_of(leaf));
+    }
+    return tree->root == NULL;
+}
+
 bool ordered_map_clear(void *state, size_t items)
 {
     struct ordered_map *map = state;
 
-    for (; !RB_EMPTY(&map->order) && items > 0; items--) {
-        struct node *node = RB_ROOT(&map->order);
-
-        unlink_node(map, node);
-        node_free(node);
-    }
-    if (!RB_EMPTY(&map->order))
+    map->timer_count = 0;
+    if (!free_nodes(&map->snapshot.saved, items) || !free_nodes(&map->nodes, items))
         return false;
     map->count = map->bytes = map->vacant = 0;
     key_counts_clear(&map->names);
@@ -445,8 +444,6 @@ size_t ordered_map_encoded_max(void *state)
 
 static void encode_one(struct writer *w, const struct node *node)
 {
-    /* A deleted key (length 0) must never be encoded, because decoders reject it. */
-    assert(node->len > 0);
     write_u8(w, node->key_len);
     write_bytes(w, node->key, node->key_len);
     write_varint(w, node->len);
@@ -456,65 +453,73 @@ static void encode_one(struct writer *w, const struct node *node)
 void ordered_map_encode(void *state, struct writer *w)
 {
     struct ordered_map *map = state;
-    struct node *node;
 
     write_varint(w, map->count);
-    RB_FOREACH(node, order, &map->order)
-    {
-        if (node->len > 0)
-            encode_one(w, node);
-    }
+    for (const struct node *node = find_next(map, "", 0); node != NULL;
+         node = find_next(map, node->key, node->key_len))
+        encode_one(w, node);
 }
 
 void ordered_map_snapshot_begin(void *state)
 {
     struct ordered_map *map = state;
 
-    assert(!map->snapshot.active);
     map->snapshot.active = true;
     map->snapshot.count_written = false;
-    map->snapshot.next = RB_MIN(order, &map->order);
     map->snapshot.count = map->count;
+    map->snapshot.version = map->version;
+    map->snapshot.passed_len = 0;
 }
 
-/* Writes the next key as it was when the snapshot began, then frees its saved version and
- * any tombstone. */
-static void snapshot_one(struct ordered_map *map, struct writer *w)
+/* Passes the next key, and writes it as it was when the snapshot began, if it existed then.
+ * `live` is the map's next node, or NULL. Returns the next node after this step. */
+static const struct node *snapshot_one(struct ordered_map *map, const struct node *live,
+                                       struct writer *w)
 {
-    struct node *node = map->snapshot.next;
-    struct node *saved = node->before;
+    struct node *saved = node_of(radix_tree_first(&map->snapshot.saved));
+    const int order = saved == NULL ? -1 : live == NULL ? 1 : node_order(live, saved);
+    const struct node *first = order < 0 ? live : saved;
 
-    if (saved != &absent)
-        encode_one(w, saved != NULL ? saved : node);
-    map->snapshot.next = RB_NEXT(order, &map->order, node);
-    node->before = NULL;
-    if (saved != NULL)
-        node_free(saved);
-    if (node->len == 0) {
-        unlink_node(map, node);
-        node_free(node);
+    assert(first != NULL);
+    map->snapshot.passed_len = first->key_len;
+    memcpy(map->snapshot.passed, first->key, first->key_len);
+    if (order >= 0) {
+        if (saved->version > map->snapshot.version)
+            encode_one(w, saved);
+        radix_tree_remove(&map->snapshot.saved, leaf_of(saved));
+        free(saved);
     }
+    if (order > 0)
+        return live;
+    if (live->version <= map->snapshot.version || MUTANT(encode_later))
+        encode_one(w, live);
+    return find_next(map, live->key, live->key_len);
 }
 
 bool ordered_map_snapshot_step(void *state, struct writer *w, size_t items)
 {
     struct ordered_map *map = state;
+    const struct node *live =
+        find_next(map, map->snapshot.passed, map->snapshot.passed_len);
 
     assert(map->snapshot.active);
     if (!map->snapshot.count_written)
         write_varint(w, map->snapshot.count);
     map->snapshot.count_written = true;
-    for (; map->snapshot.next != NULL && items > 0; items--)
-        snapshot_one(map, w);
-    map->snapshot.active = map->snapshot.next != NULL;
-    return !map->snapshot.active;
+    for (; live != NULL || map->snapshot.saved.root != NULL; items--) {
+        if (items == 0)
+            return false;
+        live = snapshot_one(map, live, w);
+    }
+    map->snapshot.active = false;
+    return true;
 }
 
 enum err ordered_map_decode_begin(void *state, struct reader *r, unsigned version)
 {
     struct ordered_map *map = state;
 
-    assert(RB_EMPTY(&map->order));
+    assert(map->count == 0);
     if (version > ORDERED_MAP_VERSION)
         return ERR_VERSION;
     map->decoding.left = read_varint(r);
@@ -538,10 +543,9 @@ static enum err decode_one(struct ordered_map *map, struct reader *r,
         !is_valid(bytes, (uint32_t)len) ||
         (last != NULL && name_compare(last->key, last->key_len, key, key_len) >= 0))
         return ERR_MALFORMED;
-    if (!ordered_map_set(map, key, key_len, bytes, (uint32_t)len))
-        return ERR_MEMORY;
-    map->decoding.last = find(map, key, key_len);
-    return ERR_OK;
+    map->decoding.last = last = put(map, key, key_len, bytes, (uint32_t)len);
+    return last != NULL && update_index(map, last->key, key_len, last) ? ERR_OK
+                                                                       : ERR_MEMORY;
 }
 
 enum err ordered_map_decode_step(void *state, struct reader *r, size_t items,

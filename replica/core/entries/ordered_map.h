@@ -25,11 +25,12 @@ struct ordered_map_value ordered_map_get(const struct ordered_map *map, const ch
 bool ordered_map_set(struct ordered_map *map, const char *key, uint8_t key_len,
                      const uint8_t *bytes, uint32_t len);
 /* A component may attach a secondary index, which it must free itself. changed() is
- * called after every change to a key, including while a checkpoint is decoded. If it
- * returns false (out of memory), so does ordered_map_set(), although the key has
- * changed. */
+ * called with the new value after every change to a key, including while a checkpoint is
+ * decoded. If it returns false (out of memory), so does ordered_map_set(), although the key
+ * has changed. */
 typedef bool ordered_map_changed_fn(struct ordered_map *map, const char *key,
-                                    uint8_t key_len, bool decoding);
+                                    uint8_t key_len, struct ordered_map_value value,
+                                    bool decoding);
 void ordered_map_set_index(struct ordered_map *map, void *index,
                            ordered_map_changed_fn *changed);
 void *ordered_map_index(const struct ordered_map *map);
@@ -72,7 +73,11 @@ uint64_t ordered_map_first_due(const struct ordered_map *map,
 
 /* The functions below implement struct store, with encoding version 1. A map created with
  * a NULL hash has no digest. Encoded maps may
- * come from peers, so the component supplies is_valid() to check each decoded value. */
+ * come from peers, so the component supplies is_valid() to check each decoded value.
+ * Decoding keeps no pointer into the reader between steps.
+ *
+ * A snapshot keeps at most one old value for each key that changes. It may be abandoned at
+ * any point; the next snapshot then frees those values. */
 typedef bool ordered_map_valid_fn(const uint8_t *bytes, uint32_t len);
 unsigned ordered_map_encoding_version(const void *state);
 void *ordered_map_create(size_t items_max,

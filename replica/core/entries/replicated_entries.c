@@ -80,18 +80,15 @@ static bool is_valid_list(const uint8_t *bytes, uint32_t len)
 
 /* ---- lookup ---- */
 
-static struct reader key_reader(const struct ordered_map *state, const char *key,
-                                uint8_t key_len)
+struct entries_cursor entries_in(struct ordered_map_value value)
 {
-    struct ordered_map_value value = ordered_map_get(state, key, key_len);
-
-    return reader_of(value.bytes, value.len);
+    return (struct entries_cursor){{.at = value.bytes, .left = value.len}};
 }
 
 struct entries_cursor entries_of(const struct ordered_map *state, const char *key,
                                  uint8_t key_len)
 {
-    return (struct entries_cursor){key_reader(state, key, key_len)};
+    return entries_in(ordered_map_get(state, key, key_len));
 }
 
 bool entries_next(struct entries_cursor *cursor, struct entry *entry)
@@ -144,7 +141,7 @@ static void rewrite(struct reader r, struct change *change, struct writer *w)
  * memory. */
 static bool change(struct ordered_map *state, const struct op *op, struct change *change)
 {
-    const struct reader r = key_reader(state, op->key, op->key_len);
+    const struct reader r = entries_of(state, op->key, op->key_len).reader;
     const size_t size = r.left + ENTRY_MAX;
     uint8_t *bytes = malloc(size);
     struct writer w = writer_of(bytes, size);

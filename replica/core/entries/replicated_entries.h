@@ -44,6 +44,7 @@ struct entries_cursor {
 };
 struct entries_cursor entries_of(const struct ordered_map *state, const char *key,
                                  uint8_t key_len);
+struct entries_cursor entries_in(struct ordered_map_value value);
 bool entries_next(struct entries_cursor *cursor, struct entry *entry);
 
 /* Build the op that puts or drops an entry. `kind` is OP_PUT, or OP_CLAIM for an entry

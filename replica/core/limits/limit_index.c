@@ -435,10 +435,10 @@ static bool remove_lease(struct limit_index *index, struct lease *lease)
  * entries if one request reached several nodes. They form a single lease (one use of a
  * limit), which takes the earliest of their ranks in the limit's order. */
 static bool on_change(struct ordered_map *state, const char *key, uint8_t key_len,
-                      bool decoding)
+                      struct ordered_map_value value, bool decoding)
 {
     struct limit_index *index = limit_index_of(state);
-    struct entries_cursor c = entries_of(state, key, key_len);
+    struct entries_cursor c = entries_in(value);
     struct entry entry, lowest = {.kind = OP_DROP};
     struct lease *lease;
 

@@ -325,9 +325,9 @@ uint64_t note_collect_due(const struct core *core)
 
 /* Sets the timer for a key's next visit. A key without a value takes no capacity. */
 static bool on_change(struct ordered_map *state, const char *key, uint8_t key_len,
-                      bool decoding)
+                      struct ordered_map_value value, bool decoding)
 {
-    struct entries_cursor c = entries_of(state, key, key_len);
+    struct entries_cursor c = entries_in(value);
     struct entry winner, loser;
 
     (void)decoding;

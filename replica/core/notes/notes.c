@@ -51,7 +51,7 @@ static bool next(const struct core *core, const char *key, uint8_t key_len,
 
     if (!ordered_map_next(notes(core), key, key_len, &at))
         return false;
-    entries = entries_of(notes(core), at.key, at.key_len);
+    entries = entries_in(at.value);
     *note = (struct listed_key){
         .key = at.key, .key_len = at.key_len, .value = note_value(core, entries)};
     note->hidden = note->value.len == 0;

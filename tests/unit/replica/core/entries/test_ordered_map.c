@@ -2,6 +2,8 @@
  * and digest depend only on its contents, and a snapshot is unaffected by later
  * changes. */
 #include <criterion/criterion.h>
+#include <malloc.h>
+#include <sodium.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -148,35 +150,125 @@ Test(ordered_map, maps_with_equal_contents_have_equal_encodings_and_digests)
     set(map, "new", "");
 }
 
-Test(ordered_map, a_snapshot_ignores_changes_made_after_it_began)
+/* Takes a snapshot while keys change, and abandons it after `steps` steps. */
+static void check_snapshot(int steps)
 {
-    for (int round = 0; round < 200; round++) {
-        struct writer before, w = writer_of(malloc(BUFFER_BYTES), BUFFER_BYTES);
-        bool done;
+    struct writer before, w = writer_of(malloc(BUFFER_BYTES), BUFFER_BYTES);
+    bool done = false;
 
-        for (int i = 0; i < KEYS; i++)
+    for (int i = rand() % KEYS; i > 0; i--)
+        change_random_key(map);
+    before = encode(map);
+    ordered_map_snapshot_begin(map);
+    for (; !done && steps > 0; steps--) {
+        for (int i = rand() % 20; i > 0; i--)
             change_random_key(map);
-        before = encode(map);
-        ordered_map_snapshot_begin(map);
-        do {
-            for (int i = rand() % 20; i > 0; i--)
-                change_random_key(map);
-            done = ordered_map_snapshot_step(map, &w, 1 + (size_t)rand() % 5);
-        } while (!done);
-        cr_assert_not(w.full);
-        expect_same_bytes(before, w);
-        expect_same_bytes(encode(map), encode(map));
+        done = ordered_map_snapshot_step(map, &w, 1 + (size_t)rand() % 5);
     }
+    cr_assert_not(w.full);
+    if (!done && w.len < before.len)
+        before.len = w.len;
+    expect_same_bytes(before, w);
 }
 
-Test(ordered_map, a_map_can_be_decoded_incrementally)
+Test(ordered_map, a_snapshot_ignores_changes_made_after_it_began)
+{
+    for (int round = 0; round < 200; round++)
+        check_snapshot(INT32_MAX);
+}
+
+Test(ordered_map, a_snapshot_can_be_abandoned_at_any_point)
+{
+    for (int round = 0; round < 1000; round++)
+        check_snapshot(rand() % 3 == 0 ? INT32_MAX : rand() % 12);
+    check_snapshot(1);
+}
+
+/* Only a sanitizer's runtime, which replaces malloc(), defines this. */
+size_t sanitizer_heap_bytes(void) __asm__("__sanitizer_get_current_allocated_bytes")
+    __attribute__((weak));
+
+static size_t heap_bytes(void)
+{
+#if __GLIBC_PREREQ(2, 33)
+    const struct mallinfo2 heap = mallinfo2();
+#else
+    const struct mallinfo heap = mallinfo();
+#endif
+
+    return sanitizer_heap_bytes != NULL ? sanitizer_heap_bytes()
+                                        : (size_t)heap.uordblks + (size_t)heap.hblkhd;
+}
+
+static void set_numbered(int number, const char *value)
+{
+    char key[16];
+
+    snprintf(key, sizeof key, "%d", number);
+    set(map, key, value);
+}
+
+Test(ordered_map, a_snapshot_needs_memory_only_for_its_keys_that_changed)
+{
+    enum { MANY = 20000 };
+    size_t at_rest;
+
+    for (int i = 0; i < MANY; i++)
+        set_numbered(i, "old");
+    at_rest = heap_bytes();
+    ordered_map_snapshot_begin(map);
+    for (int i = 0; i < MANY; i++) {
+        set_numbered(i % KEYS, "new");
+        set_numbered(MANY + i, "short-lived");
+        set_numbered(MANY + i, "");
+    }
+    cr_expect_lt(heap_bytes(), at_rest + MANY);
+    for (int i = 0; i < MANY; i++)
+        set_numbered(i, "new");
+    cr_expect_gt(heap_bytes(), at_rest + MANY);
+}
+
+Test(ordered_map, decoding_keeps_no_pointer_into_the_input_between_steps)
 {
     struct writer w;
 
     for (int i = 0; i < CHANGES; i++)
         change_random_key(map);
     w = encode(map);
-    cr_assert_eq(decode(other, w.start, w.len, 3), ERR_OK);
+    for (size_t items = 1; items <= KEYS; items++) {
+        struct ordered_map *copy = ordered_map_create(0, crypto_real.hash);
+        uint8_t input[KEYS * 32];
+        struct reader r = reader_of(memcpy(input, w.start, w.len), w.len);
+        enum err err;
+
+        cr_assert_eq(ordered_map_decode_begin(copy, &r, 1), ERR_OK);
+        do {
+            memset(input, 0xff, w.len - r.left);
+            err = ordered_map_decode_step(copy, &r, items, is_valid);
+        } while (err == ERR_AGAIN);
+        cr_assert(err == ERR_OK && reader_done(&r));
+        expect_same_map(map, copy);
+        ordered_map_destroy(copy);
+    }
+    free(w.start);
+}
+
+/* Peers of all versions compare this sum of H(H(key length, key), H(value)). */
+Test(ordered_map, the_digest_has_its_released_value)
+{
+    char value[200] = "", hex[2 * HASH_BYTES + 1];
+    struct hash digest;
+    struct writer w;
+
+    for (size_t len = 1; len < sizeof value; len++) {
+        value[len - 1] = 'v';
+        set(map, (const char[]){(char)len, '\0'}, value);
+    }
+    ordered_map_digest(map, crypto_real.hash, &digest);
+    cr_expect_str_eq(sodium_bin2hex(hex, sizeof hex, digest.byte, HASH_BYTES),
+                     "2b530ac69023fcfc843c16757b54420f60e768e678dd2cd1a75ccbec23f15bb4");
+    w = encode(map);
+    cr_assert_eq(decode(other, w.start, w.len, SIZE_MAX), ERR_OK);
     expect_same_map(map, other);
     free(w.start);
 }
