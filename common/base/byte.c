@@ -1,5 +1,6 @@
 #include "common/base/byte.h"
 
+#include <stdlib.h>
 #include <string.h>
 
 enum { VARINT_MAX_BYTES = 10 };
@@ -9,14 +10,26 @@ struct reader reader_of(const void *bytes, size_t len)
     return (struct reader){.at = bytes, .left = len};
 }
 
+uint64_t reader_remaining(const struct reader *r)
+{
+    return r->left + (r->source != NULL ? r->source->left : 0);
+}
+
+/* This is out of line, so that the common path of read_bytes() stays small. */
+__attribute__((cold, noinline)) static bool refill(struct reader *r, size_t len)
+{
+    return r->source != NULL && len <= reader_remaining(r) && r->source->refill(r, len);
+}
+
 const uint8_t *read_bytes(struct reader *r, size_t len)
 {
-    const uint8_t *at = r->at;
+    const uint8_t *at;
 
-    if (r->bad || len > r->left) {
+    if (r->bad || (len > r->left && !refill(r, len))) {
         r->bad = true;
         return NULL;
     }
+    at = r->at;
     if (len >
         0) /* an empty reader may stand at NULL, where C allows no arithmetic at all */
         r->at += len;
@@ -111,7 +124,7 @@ int64_t read_svarint(struct reader *r)
 
 bool reader_done(const struct reader *r)
 {
-    return !r->bad && r->left == 0;
+    return !r->bad && reader_remaining(r) == 0;
 }
 
 struct writer writer_of(void *buf, size_t size)
@@ -119,9 +132,34 @@ struct writer writer_of(void *buf, size_t size)
     return (struct writer){.start = buf, .size = size};
 }
 
+bool writer_grow(struct writer *w, size_t len)
+{
+    const size_t size = w->len + w->len / 2 + len;
+    uint8_t *start;
+
+    if (len <= w->size - w->len)
+        return true;
+    start = realloc(w->start, size);
+    if (start == NULL)
+        return false;
+    w->start = start;
+    w->size = size;
+    return true;
+}
+
+struct writer writer_growing(void)
+{
+    return (struct writer){.overflow = writer_grow};
+}
+
+__attribute__((cold, noinline)) static bool overflow(struct writer *w, size_t len)
+{
+    return w->overflow != NULL && w->overflow(w, len);
+}
+
 void write_bytes(struct writer *w, const void *bytes, size_t len)
 {
-    if (w->full || len > w->size - w->len) {
+    if (w->full || (len > w->size - w->len && !overflow(w, len))) {
         w->full = true;
         return;
     }

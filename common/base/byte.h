@@ -8,9 +8,19 @@
 #include <stddef.h>
 #include <stdint.h>
 
+struct reader;
+
+/* Input that follows a reader's buffer; see chunked_reader.h. */
+struct reader_source {
+    /* Makes `len` bytes available in the reader's buffer, or returns false. */
+    bool (*refill)(struct reader *r, size_t len);
+    uint64_t left;
+};
+
 struct reader {
     const uint8_t *at;
     size_t left;
+    struct reader_source *source; /* NULL if the buffer holds all input */
     bool bad; /* something was not there, or not canonical; all reads give 0 since */
 };
 
@@ -26,6 +36,8 @@ int64_t read_svarint(struct reader *r); /* zigzag */
 const uint8_t *read_bytes(struct reader *r, size_t len);
 /* Copies len bytes to `to`, zeros where there are fewer. */
 void read_copy(struct reader *r, void *to, size_t len);
+/* Returns the number of unread bytes, including those of the source. */
+uint64_t reader_remaining(const struct reader *r);
 /* Everything was read, and nothing was wrong. */
 bool reader_done(const struct reader *r);
 
@@ -33,11 +45,19 @@ struct writer {
     uint8_t *start;
     size_t len;
     size_t size;
+    /* Optional. Makes space for `len` bytes that do not fit, or returns false. */
+    bool (*overflow)(struct writer *w, size_t len);
     bool full; /* something did not fit; nothing has been written since */
 };
 
 /* The caller owns buf. */
 struct writer writer_of(void *buf, size_t size);
+/* Returns a writer that allocates its buffer, and is full only if memory runs out. The
+ * caller frees `start`. */
+struct writer writer_growing(void);
+/* Reallocates such a buffer, if necessary, so that `len` more bytes fit. Returns false if
+ * out of memory. */
+bool writer_grow(struct writer *w, size_t len);
 void write_u8(struct writer *w, uint8_t v);
 void write_u16(struct writer *w, uint16_t v);
 void write_u32(struct writer *w, uint32_t v);
