@@ -29,7 +29,7 @@ endfunction()
 
 # What tests of replica/ share.
 add_library(tests_lib STATIC lib/cluster.c lib/golden.c lib/history.c lib/etcd_kv_text_format.c lib/memory_disk.c lib/node_pair.c lib/encode_core_snapshot.c lib/temp_dir.c
-    lib/released_worker_codecs.c lib/http_server.c)
+    lib/released_worker_codecs.c lib/http_server.c lib/unfinished_file.c lib/write_checkpoint.c)
 target_link_libraries(tests_lib PUBLIC tally_replica PkgConfig::UV)
 
 # Each runs for a second: to optimise it takes longer than it saves. gcc warns of more where it optimises a little.

@@ -69,6 +69,8 @@ struct store {
     void (*snapshot_begin)(void *state);
     bool (*snapshot_step)(void *state, struct writer *w, size_t items);
     /* Decode incrementally into an empty state. decode_step() reads up to `items` items.
+     * The input arrives in chunks: keep no pointer into it between calls, and use
+     * reader_remaining() for its length.
      * Errors: ERR_AGAIN  from decode_step(): more items remain, call it again
      *         ERR_MALFORMED, ERR_VERSION, ERR_MEMORY */
     enum err (*decode_begin)(void *state, struct reader *r, unsigned version);

@@ -6,43 +6,48 @@
 #define REPLICA_BLOCK_MUTANT_H
 
 /* name, and what is done instead. The first are for a node alone, the others for a cluster, and the last for notes, limits and joins. */
-#define NODE_MUTANTS(X)                                                              \
-    X(answer_before_sync, "counts are answered, and then synced")                    \
-    X(retry_sync, "a sync that failed is tried again")                               \
-    X(trust_tail, "recovery does not write again the tail that it relies on")        \
-    X(leave_tail, "recovery does not clear what stands behind the log's end")        \
-    X(leave_next, "nor in the segment after it")                                     \
-    X(skip_header, "a segment's header is believed as it reads")                     \
-    X(skip_checksum, "a frame's checksum is not looked at")                          \
-    X(skip_chain, "a frame need not follow the one before it")                       \
-    X(skip_witness, "rot inside the log is taken for its torn end")                  \
-    X(skip_checkpoint_hash, "a checkpoint's hash is not looked at")                  \
-    X(forget_requests, "a checkpoint leaves out the request ids")                    \
-    X(forget_reach, "a checkpoint leaves out how far back the request ids reach")    \
-    X(encode_later, "a checkpoint has what was counted while it was encoded")        \
-    X(resume_stream, "a stream goes on after a restart")                             \
-    X(release_newer, "the log goes up to the newest checkpoint, not the one before") \
-    X(keep_one, "a checkpoint is removed as soon as there is a newer one")           \
-    X(count_again, "a repeat of what is not yet synced counts again")                \
-    X(answer_unsynced, "a repeat of what is not yet synced is answered at once")     \
-    X(ignore_heard, "an unknown id is counted, whatever its worker had heard")       \
-    X(number_of_durable, "a number leaves out what is gathered before it")           \
-    X(ignore_error, "the process goes on after a failed write or sync")              \
-    X(cut_at_once, "the log is cut after one look at its end")                       \
-    X(remove_early, "recovery removes a checkpoint before the log is read")          \
-    X(believe_second, "what recovery writes again is not looked at again")           \
-    X(need_newest, "a newest checkpoint that the disk does not give ends the start") \
-    X(read_once, "a checkpoint is passed over after one read that fails")            \
-    X(give_up, "a directory is given up though a checkpoint may be read later")      \
-    X(skip_unread, "log that cannot be read is taken for the log's end")             \
-    X(need_empty, "a bad sector behind the log's end ends the start")                \
-    X(leave_unread, "or is left as it is, and counts are written there")             \
-    X(trust_written, "or is written anew, and not read back")                        \
-    X(queue_overtake, "a new write overtakes queued writes")                         \
-    X(queue_api_first, "queued API writes go before those of workers")               \
-    X(queue_drain_unready, "queued writes reach a node that is not ready")           \
-    X(queue_past_deadline, "a queued write does not time out")                       \
-    X(queue_ignore_backlog, "a request does not wait for the backlog that it needs") \
+#define NODE_MUTANTS(X)                                                               \
+    X(answer_before_sync, "counts are answered, and then synced")                     \
+    X(retry_sync, "a sync that failed is tried again")                                \
+    X(trust_tail, "recovery does not write again the tail that it relies on")         \
+    X(leave_tail, "recovery does not clear what stands behind the log's end")         \
+    X(leave_next, "nor in the segment after it")                                      \
+    X(skip_header, "a segment's header is believed as it reads")                      \
+    X(skip_checksum, "a frame's checksum is not looked at")                           \
+    X(skip_chain, "a frame need not follow the one before it")                        \
+    X(skip_witness, "rot inside the log is taken for its torn end")                   \
+    X(skip_checkpoint_hash, "a checkpoint's hash is not looked at")                   \
+    X(forget_requests, "a checkpoint leaves out the request ids")                     \
+    X(forget_reach, "a checkpoint leaves out how far back the request ids reach")     \
+    X(encode_later, "a checkpoint has what was counted while it was encoded")         \
+    X(name_early, "a checkpoint gets its name before its last piece is written")      \
+    X(skip_failed_piece, "a checkpoint continues after one of its pieces has failed") \
+    X(keep_pieces, "the pieces of a failed checkpoint stay on the disk")              \
+    X(trust_pieces, "a checkpoint's pieces are hashed as they read back, unchecked")  \
+    X(need_checkpoint_memory, "a lack of memory for a checkpoint ends the process")   \
+    X(resume_stream, "a stream goes on after a restart")                              \
+    X(release_newer, "the log goes up to the newest checkpoint, not the one before")  \
+    X(keep_one, "a checkpoint is removed as soon as there is a newer one")            \
+    X(count_again, "a repeat of what is not yet synced counts again")                 \
+    X(answer_unsynced, "a repeat of what is not yet synced is answered at once")      \
+    X(ignore_heard, "an unknown id is counted, whatever its worker had heard")        \
+    X(number_of_durable, "a number leaves out what is gathered before it")            \
+    X(ignore_error, "the process goes on after a failed write or sync")               \
+    X(cut_at_once, "the log is cut after one look at its end")                        \
+    X(remove_early, "recovery removes a checkpoint before the log is read")           \
+    X(believe_second, "what recovery writes again is not looked at again")            \
+    X(need_newest, "a newest checkpoint that the disk does not give ends the start")  \
+    X(read_once, "a checkpoint is passed over after one read that fails")             \
+    X(give_up, "a directory is given up though a checkpoint may be read later")       \
+    X(skip_unread, "log that cannot be read is taken for the log's end")              \
+    X(need_empty, "a bad sector behind the log's end ends the start")                 \
+    X(leave_unread, "or is left as it is, and counts are written there")              \
+    X(trust_written, "or is written anew, and not read back")                         \
+    X(queue_overtake, "a new write overtakes queued writes")                          \
+    X(queue_api_first, "queued API writes go before those of workers")                \
+    X(queue_drain_unready, "queued writes reach a node that is not ready")            \
+    X(queue_past_deadline, "a queued write does not time out")                        \
+    X(queue_ignore_backlog, "a request does not wait for the backlog that it needs")  \
     X(need_removal, "an old file that cannot be removed ends the process")
 
 #define CLUSTER_MUTANTS(X)                                                               \

@@ -350,6 +350,8 @@ static json_t *do_status(const struct control_view *view, const json_t *json)
         json_object_update(status, statistics) != 0 ||
         status_cluster(status, view) != 0 ||
         control_status_add_calls(status, &view->about.calls, view->about.now_ms) != 0 ||
+        json_object_set_new(status, "checkpoint_postponed",
+                            json_boolean(f->checkpoint_postponed)) != 0 ||
         json_object_set_new(status, "limits", json_limits(view->core)) != 0 ||
         json_object_set_new(status, "asterisks", json_asterisks(view->core)) != 0 ||
         status_settings(status) != 0 || status_listeners_add(status) != 0 ||

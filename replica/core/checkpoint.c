@@ -48,6 +48,36 @@ void core_encode_state(struct core *core, struct writer *w)
     }
 }
 
+/* A writer that hashes and empties its buffer whenever that is full. */
+struct hash_writer {
+    struct writer w; /* must be first */
+    const struct crypto *crypto;
+    struct hashing hashing;
+};
+
+static bool hash_buffer(struct writer *w, size_t len)
+{
+    enum { BUFFER_BYTES = 64 * 1024 };
+    struct hash_writer *h = (struct hash_writer *)w;
+
+    if (w->len > 0)
+        h->crypto->hash_more(&h->hashing, w->start, w->len);
+    w->len = 0;
+    return writer_grow(w, len > BUFFER_BYTES ? len : BUFFER_BYTES);
+}
+
+enum err core_hash_state(struct core *core, struct hash *hash)
+{
+    struct hash_writer h = {.w.overflow = hash_buffer, .crypto = core->config.crypto};
+
+    h.crypto->hash_begin(&h.hashing);
+    core_encode_state(core, &h.w);
+    hash_buffer(&h.w, 0);
+    h.crypto->hash_end(&h.hashing, hash);
+    free(h.w.start);
+    return h.w.full ? ERR_MEMORY : ERR_OK;
+}
+
 static enum err decode_head(struct core *core, struct reader *r)
 {
     struct id cluster;

@@ -16,6 +16,9 @@ size_t core_encoded_max(const struct core *core);
 /* Encodes the whole state in one call. Equal states produce identical bytes. There must
  * be no pending ops or unwritten blocks. Sets w->full if the state does not fit. */
 void core_encode_state(struct core *core, struct writer *w);
+/* Computes the hash of that encoding without holding it in memory.
+ * Errors: ERR_MEMORY */
+enum err core_hash_state(struct core *core, struct hash *hash);
 
 /* A snapshot incrementally encodes a checkpoint (replicated state and node-local data) as
  * of the snapshot's creation. The core keeps running between steps, and copies any item
@@ -30,9 +33,7 @@ enum err core_snapshot_new(struct core *core, size_t requests,
                            struct core_snapshot **snapshot);
 void core_snapshot_free(struct core_snapshot *s);
 /* Encode the next `items` items of a checkpoint's replicated state, or of its node-local
- * (own) part, and return true when that part is complete. Finish the state first. The
- * writer needs the capacity that core_encoded_max() returned when the snapshot was
- * created. */
+ * (own) part, and return true when that part is complete. Finish the state first. */
 bool core_snapshot_state(struct core_snapshot *s, struct writer *w, size_t items);
 bool core_snapshot_own(struct core_snapshot *s, struct writer *w, size_t items);
 

@@ -240,6 +240,13 @@ static enum err archived_made(struct disk *disk)
     return inner->ops->made(inner);
 }
 
+static void archived_discard(struct disk *disk, const char *name)
+{
+    struct disk *inner = archived(disk)->inner;
+
+    inner->ops->discard(inner, name);
+}
+
 static enum err archived_remove(struct disk *disk, const char *name, bool archive)
 {
     struct archiver_disk *a = archived(disk);
@@ -265,6 +272,7 @@ enum err archiver_disk_open(struct disk *disk, const char *log, const char *dir,
     a->ops.list = archived_list;
     a->ops.make = archived_make;
     a->ops.made = archived_made;
+    a->ops.discard = archived_discard;
     a->ops.room = archived_free_space;
     a->ops.remove = archived_remove;
     a->disk.ops = &a->ops;

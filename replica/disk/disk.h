@@ -2,8 +2,8 @@
  * folder of files. The POSIX implementation is posix.c; the simulator brings another, which
  * forgets what was not synced, tears writes and fills up.
  *
- * Every failure is final for the caller's process: it stops, and recovery starts anew. Only ERR_FULL
- * from a make may be tried again, because a make that failed has left nothing behind. */
+ * Every failure is final for the caller's process: it stops, and recovery starts anew. Only a make
+ * may be tried again, because nothing depends on a file before it has its name. */
 #ifndef REPLICA_DISK_DISK_H
 #define REPLICA_DISK_DISK_H
 #include <stdbool.h>
@@ -37,7 +37,10 @@ struct disk_file {
 };
 
 /* A file to be made whole or not at all: first `len` bytes of `bytes`, then zeros up to `size`. It is
- * written under another name, synced, read back and compared, renamed, and the folder synced. */
+ * written under another name, synced, read back and compared, renamed, and the folder synced.
+ *
+ * A large file is made in pieces, one make for each. Every piece is synced and compared,
+ * and the last one renames the file. Other files may be made between two pieces. */
 struct disk_make {
     char name[DISK_NAME_MAX + 1];
     const void *bytes; /* the caller's; must stay as it is until the make has ended */
@@ -45,8 +48,13 @@ struct disk_make {
     uint64_t size;
     /* Bytes that have to be free besides, or the make ends with ERR_FULL. */
     uint64_t spare;
-    /* NULL, or what completes the bytes first: called once, perhaps in another thread. */
-    void (*complete)(void *arg);
+    uint64_t offset; /* position of this piece in the file */
+    bool continues;  /* an earlier piece has created the file */
+    bool more;       /* another piece follows */
+    /* Optional. Runs before the piece is written, perhaps in another thread, and again if
+     * the make is retried. It may change `bytes`, and read the earlier pieces from
+     * `written`. Its error fails the make. */
+    enum err (*prepare)(void *arg, struct disk_file *written);
     void *arg;
 };
 
@@ -69,8 +77,11 @@ struct disk_ops {
     /* Bytes that a new file may have now; UINT64_MAX: not known. */
     uint64_t (*room)(struct disk *disk);
     /* How the last make ended. ERR_AGAIN: it has not. ERR_FULL, ERR_IO, ERR_CORRUPT (read back and
-     * found to differ); nothing of the file is left then. */
+     * found to differ); nothing of the file is left then, unless the make continued one. */
     enum err (*made)(struct disk *disk);
+    /* Removes the pieces of a file that will not be completed. If that fails, the next
+     * start removes them. */
+    void (*discard)(struct disk *disk, const char *name);
 };
 
 struct disk {

@@ -246,7 +246,7 @@ static enum err make_write(struct posix_disk *d, int fd)
         size_t len = d->make.size - at < PIECE ? (size_t)(d->make.size - at) : PIECE;
 
         make_piece(d, at, len);
-        if (!write_all(fd, at, d->piece, len))
+        if (!write_all(fd, d->make.offset + at, d->piece, len))
             return err_errno("write", d->make.name);
     }
     if (fsync(fd) != 0)
@@ -258,10 +258,14 @@ static enum err make_write(struct posix_disk *d, int fd)
  * can: all pages are synced. */
 static enum err make_compare(struct posix_disk *d, int fd)
 {
-    (void)posix_fadvise(fd, 0, 0, POSIX_FADV_DONTNEED);
+    /* Only whole pages are dropped, so the range starts at a page boundary. */
+    const uint64_t from = d->make.offset / PIECE * PIECE,
+                   to = (d->make.offset + d->make.size + PIECE - 1) / PIECE * PIECE;
+
+    (void)posix_fadvise(fd, (off_t)from, (off_t)(to - from), POSIX_FADV_DONTNEED);
     for (uint64_t at = 0; at < d->make.size; at += PIECE) {
         size_t len = d->make.size - at < PIECE ? (size_t)(d->make.size - at) : PIECE;
-        ssize_t got = read_all(fd, at, d->read_back, len);
+        ssize_t got = read_all(fd, d->make.offset + at, d->read_back, len);
 
         if (got < 0)
             return err_errno("read back", d->make.name);
@@ -288,8 +292,25 @@ static uint64_t posix_room(struct disk *disk)
                : UINT64_MAX;
 }
 
+static void posix_discard(struct disk *disk, const char *name)
+{
+    char temporary[DISK_NAME_MAX + sizeof unfinished];
+
+    snprintf(temporary, sizeof temporary, "%s%s", name, unfinished);
+    unlinkat(posix(disk)->folder, temporary, 0);
+}
+
+static enum err make_prepare(const struct disk_make *make, int fd)
+{
+    struct posix_file written = {.file.ops = &read_only_file_ops, .fd = fd};
+
+    memcpy(written.name, make->name, sizeof written.name);
+    return make->prepare != NULL ? make->prepare(make->arg, &written.file) : ERR_OK;
+}
+
 static enum err make_file(struct posix_disk *d)
 {
+    const int create = d->make.continues ? 0 : O_CREAT | O_TRUNC;
     char name[DISK_NAME_MAX + sizeof unfinished];
     enum err err;
     int fd;
@@ -297,19 +318,22 @@ static enum err make_file(struct posix_disk *d)
     if (d->make.spare > 0 && posix_room(&d->disk) < d->make.size + d->make.spare)
         return ERR_FULL;
     snprintf(name, sizeof name, "%s%s", d->make.name, unfinished);
-    fd = openat(d->folder, name, O_RDWR | O_CREAT | O_TRUNC | O_CLOEXEC | O_NOFOLLOW,
-                0600);
+    fd = openat(d->folder, name, O_RDWR | create | O_CLOEXEC | O_NOFOLLOW, 0600);
     if (fd < 0)
         return err_errno("create", name);
-    err = make_write(d, fd);
+    err = make_prepare(&d->make, fd);
+    if (err == ERR_OK)
+        err = make_write(d, fd);
     if (err == ERR_OK)
         err = make_compare(d, fd);
     close(fd);
+    if (err == ERR_OK && d->make.more)
+        return ERR_OK;
     if (err == ERR_OK && renameat(d->folder, name, d->folder, d->make.name) != 0)
         err = err_errno("rename", name);
     if (err == ERR_OK && fsync(d->folder) != 0)
         return err_errno("sync", d->path);
-    if (err != ERR_OK)
+    if (err != ERR_OK && !d->make.continues)
         unlinkat(d->folder, name, 0);
     return err;
 }
@@ -318,8 +342,6 @@ static void *make_thread(void *arg)
 {
     struct posix_disk *d = arg;
 
-    if (d->make.complete != NULL)
-        d->make.complete(d->make.arg);
     d->result = make_file(d);
     atomic_store(&d->done, true);
     d->notify(d->notify_arg);
@@ -332,10 +354,10 @@ static enum err posix_make(struct disk *disk, const struct disk_make *make)
 
     d->make = *make;
     atomic_store(&d->done, false);
-    errno = pthread_create(&d->thread, NULL, make_thread, d);
-    if (errno != 0)
-        return err_errno("start a thread for", make->name);
-    d->making = true;
+    d->making = pthread_create(&d->thread, NULL, make_thread, d) == 0;
+    /* Without memory for a thread's stack, delaying callers is better than exiting. */
+    if (!d->making)
+        make_thread(d);
     return ERR_OK;
 }
 
@@ -409,6 +431,7 @@ static const struct disk_ops posix_ops = {
     .remove = posix_remove,
     .make = posix_make,
     .made = posix_made,
+    .discard = posix_discard,
     .rename = posix_rename,
     .room = posix_room,
 };

@@ -331,6 +331,15 @@ static void check_undeletable_file(struct verdict *v, const json_t *status)
             name);
 }
 
+static void check_checkpoint(struct verdict *v, const json_t *status)
+{
+    if (json_get_true(status, "checkpoint_postponed"))
+        add_problem(v, VERDICT_ATTENTION,
+                    "there is not enough memory to write a checkpoint, so the log grows "
+                    "and the next start will take longer\n"
+                    "raise tallyd's memory limit, or free memory on this machine");
+}
+
 static void check_cloned(struct verdict *v, const json_t *status)
 {
     if (json_get_true(json_object_get(status, "peers"), "copied"))
@@ -754,6 +763,7 @@ enum verdict_word verdict_of(const json_t *status, const json_t *peers,
     check_log_damage(&v, status);
     check_archive(&v, status);
     check_undeletable_file(&v, status);
+    check_checkpoint(&v, status);
     check_cloned(&v, status);
     check_etcd(&v, status);
     check_overdue(&v, status);

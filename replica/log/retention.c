@@ -166,9 +166,6 @@ static enum err retention_make(struct disk *disk, const struct disk_make *make)
      * finish. */
     assert(!r->closing);
     r->make = *make;
-    /* The callback that finishes the file's contents must run only once, so the request
-     * saved for a retry omits it. */
-    r->make.complete = NULL;
     return err == ERR_OK ? r->inner->ops->make(r->inner, make) : err;
 }
 
@@ -183,15 +180,20 @@ static enum err retention_made(struct disk *disk)
 
     if (err != ERR_FULL || r->count == 0 || r->closing || MUTANT(keep_old))
         return err;
-    /* retention_make() saved the file creation request for this retry, without its
-     * one-time callback. */
-    assert(r->make.size > 0 && r->make.complete == NULL);
+    assert(r->make.size > 0); /* retention_make() saved the request for this retry. */
     err = ERR_OK;
     while (err == ERR_OK && r->count > 0 && before - r->bytes < wanted)
         err = remove_oldest(r);
     if (err == ERR_OK)
         err = r->inner->ops->make(r->inner, &r->make);
     return err == ERR_OK ? ERR_AGAIN : err;
+}
+
+static void retention_discard(struct disk *disk, const char *name)
+{
+    struct disk *inner = retention_of(disk)->inner;
+
+    inner->ops->discard(inner, name);
 }
 
 static uint64_t retention_free_space(struct disk *disk)
@@ -236,6 +238,7 @@ enum err retention_open(struct disk *disk, const struct retention_limits *limits
     r->ops.remove = retention_remove;
     r->ops.make = retention_make;
     r->ops.made = retention_made;
+    r->ops.discard = retention_discard;
     r->ops.room = retention_free_space;
     r->ops.rename = NULL;
     r->disk.ops = &r->ops;

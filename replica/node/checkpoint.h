@@ -1,5 +1,5 @@
 /* replica/node/checkpoint.h: the state as of one place in the log, in one file that is made whole or not at
- * all. The bytes are in FORMAT.md. */
+ * all. The bytes are in FORMAT.md. checkpoint_draft.h writes it. */
 #ifndef REPLICA_NODE_CHECKPOINT_H
 #define REPLICA_NODE_CHECKPOINT_H
 #include <stdbool.h>
@@ -25,29 +25,13 @@ struct checkpoint {
     uint64_t number;
     struct wal_mark mark; /* everything before it is in the checkpoint */
     struct hash state;    /* of the replicated state's encoding */
+    uint64_t state_bytes; /* length of that encoding */
     struct public_key maker;
 };
 
 void checkpoint_name(uint64_t number, char name[DISK_NAME_MAX + 1]);
 /* Parses a name from checkpoint_name(). Returns false for any other name. */
 bool checkpoint_name_parse(const char *name, uint64_t *number);
-
-/* A checkpoint that is being encoded, in pieces: counting goes on between them. */
-struct checkpoint_draft;
-
-/* Of core's state as of mark, which is now: nothing may be gathered or unwritten. It has the last so many requests at most.
- * crypto and key must outlive the draft, and so must core. ERR_MEMORY. */
-enum err checkpoint_draft_new(struct core *core, size_t requests,
-                              const struct wal_mark *mark, uint64_t number,
-                              const struct crypto *crypto, const struct key_pair *key,
-                              struct checkpoint_draft **draft);
-/* At most so many items or requests more. ERR_OK: it is all encoded. ERR_AGAIN: there is more. ERR_MEMORY. */
-enum err checkpoint_draft_step(struct checkpoint_draft *draft, size_t items);
-/* The file to be made, whose bytes are the draft's: hashing and signing them is left to its complete(). NULL while the draft
- * is being encoded. */
-const struct disk_make *checkpoint_draft_file(const struct checkpoint_draft *draft);
-/* Not while its file is being made. */
-void checkpoint_draft_free(struct checkpoint_draft *draft);
 
 /* The numbers of the files there are, newest first, at most `max`; *count is how many there are in all.
  * ERR_IO. */
@@ -61,6 +45,11 @@ enum err checkpoint_list(struct disk *disk, uint64_t *numbers, size_t max, size_
  *         ERR_NOT_FOUND, ERR_MEMORY. Logged. */
 enum err checkpoint_load(struct disk *disk, uint64_t number, const struct crypto *crypto,
                          struct core *core, struct checkpoint *checkpoint);
+/* Checks only the file's hash, which detects any accidental damage in half the time.
+ * checkpoint->state stays zero. Errors: those of checkpoint_load(). */
+enum err checkpoint_check_hash(struct disk *disk, uint64_t number,
+                               const struct crypto *crypto,
+                               struct checkpoint *checkpoint);
 
 /* True if checkpoint_load() failed because of this one file: the checkpoint before it and the log hold the same. */
 bool checkpoint_is_bad(enum err err);

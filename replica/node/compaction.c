@@ -54,11 +54,12 @@ enum err compaction_remove(struct compaction *compaction, uint64_t below)
     return err;
 }
 
-enum err compaction_add(struct compaction *compaction, const struct wal_mark *mark)
+enum err compaction_add(struct compaction *compaction, const struct wal_mark *mark,
+                        uint64_t state_bytes)
 {
     compaction->previous = compaction->last;
-    compaction->last =
-        (struct checkpoint){.number = ++compaction->highest, .mark = *mark};
+    compaction->last = (struct checkpoint){
+        .number = ++compaction->highest, .mark = *mark, .state_bytes = state_bytes};
     compaction->no_fallback = false;
     compaction->log = COMPACTION_RELEASING;
     return compaction_remove(compaction, UINT64_MAX);
@@ -129,7 +130,7 @@ enum err compaction_free_space(struct compaction *compaction, const struct wal *
              fits_without_older(compaction, wal, reader_lsn, bytes);
     if (!*freed)
         return ERR_OK;
-    err = checkpoint_load(compaction->disk, compaction->last.number, crypto, NULL, &last);
+    err = checkpoint_check_hash(compaction->disk, compaction->last.number, crypto, &last);
     if (err != ERR_OK && !checkpoint_is_bad(err))
         return err;
     if (err != ERR_OK) {

@@ -67,7 +67,8 @@ enum err compaction_remove(struct compaction *compaction, uint64_t below);
 /* Records that checkpoint number `highest` + 1, which covers the log up to `mark`, is
  * durable. Keeps it and its predecessor, and removes all other checkpoints. Errors:
  * ERR_IO. */
-enum err compaction_add(struct compaction *compaction, const struct wal_mark *mark);
+enum err compaction_add(struct compaction *compaction, const struct wal_mark *mark,
+                        uint64_t state_bytes);
 /* Falls back to the previous checkpoint, because the newest one has become unreadable. */
 void compaction_drop_last(struct compaction *compaction);
 /* Frees space when a third checkpoint of `bytes` bytes does not fit. Removes the older

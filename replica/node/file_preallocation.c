@@ -25,30 +25,51 @@ static size_t max_requests(uint64_t free_bytes)
     return free_bytes < LOW_SPACE_BYTES ? LOW_SPACE_REQUESTS : SIZE_MAX;
 }
 
-enum err preallocation_begin_draft(struct preallocation *p, enum preallocation_state kind,
-                                   struct core *core, const struct wal_mark *end,
-                                   uint64_t number, const struct core_config *config)
+static void postpone(struct preallocation *p, uint64_t now_ms)
+{
+    if (p->postponed_until_ms == 0)
+        log_error("cannot write a checkpoint: out of memory. Calls are still served, but "
+                  "the log grows until a checkpoint succeeds; retrying every second");
+    p->postponed_until_ms = now_ms + RETRY_MS;
+    p->checkpoint_wanted = true;
+}
+
+void preallocation_begin_draft(struct preallocation *p, enum preallocation_state kind,
+                               struct core *core, struct checkpoint_spec spec,
+                               uint64_t now_ms)
 {
     assert(p->draft == NULL);
     assert(kind == PREALLOCATION_CHECKPOINT || kind == PREALLOCATION_ADOPTED);
+    if (now_ms < p->postponed_until_ms)
+        return;
     p->draft_kind = kind;
-    p->mark = *end;
+    p->mark = spec.mark;
     p->checkpoint_wanted = false;
-    return checkpoint_draft_new(core, max_requests(p->disk->ops->room(p->disk)), end,
-                                number, config->crypto, &config->key, &p->draft);
+    spec.requests = max_requests(p->disk->ops->room(p->disk));
+    if (checkpoint_draft_new(core, &spec, &p->draft) != ERR_OK)
+        postpone(p, now_ms);
 }
 
-bool preallocation_is_encoding(const struct preallocation *p)
+bool preallocation_has_work(const struct preallocation *p)
 {
-    return p->draft != NULL && checkpoint_draft_file(p->draft) == NULL;
+    /* preallocation_poll() collects a draft's result only while the disk is idle. */
+    return p->draft != NULL && (checkpoint_draft_is_encoding(p->draft) ||
+                                (checkpoint_draft_result(p->draft) != ERR_AGAIN &&
+                                 !preallocation_in_progress(p)));
 }
 
-enum err preallocation_encode(struct preallocation *p, size_t items)
+void preallocation_encode(struct preallocation *p, size_t items)
 {
-    enum err err =
-        preallocation_is_encoding(p) ? checkpoint_draft_step(p->draft, items) : ERR_OK;
+    if (p->draft != NULL && checkpoint_draft_is_encoding(p->draft))
+        checkpoint_draft_encode(p->draft, items);
+}
 
-    return err == ERR_AGAIN ? ERR_OK : err;
+/* Returns the state in which the draft's next piece is written. */
+static enum preallocation_state piece_state(const struct preallocation *p)
+{
+    return p->state == PREALLOCATION_NO_SPACE && p->draft_kind == PREALLOCATION_CHECKPOINT
+               ? PREALLOCATION_EMERGENCY
+               : p->draft_kind;
 }
 
 static void drop_draft(struct preallocation *p)
@@ -119,67 +140,93 @@ enum err preallocation_start(struct preallocation *p, struct wal *wal)
     if (!emergency && wal_wants_segment(wal, &p->make)) {
         p->make.spare = p->use_reserve ? 0 : p->make.size / SPARE_DIVISOR;
         p->state = PREALLOCATION_SEGMENT;
-    } else if (p->draft != NULL && !preallocation_is_encoding(p)) {
-        p->make = *checkpoint_draft_file(p->draft);
-        p->state = emergency && p->draft_kind == PREALLOCATION_CHECKPOINT
-                       ? PREALLOCATION_EMERGENCY
-                       : p->draft_kind;
+    } else if (p->draft != NULL && checkpoint_draft_piece(p->draft) != NULL) {
+        p->make = *checkpoint_draft_piece(p->draft);
+        p->between_pieces = p->state;
+        p->state = piece_state(p);
     } else {
         return ERR_OK;
     }
     return p->disk->ops->make(p->disk, &p->make);
 }
 
-/* Records a failed file creation and schedules the retry. Only the first failure in a row
- * is logged, not every retry. */
-static void record_failure(struct preallocation *p, enum err err, const struct wal *wal,
-                           uint64_t now_ms)
+/* Schedules the retry of a failed file creation. Only the first failure in a row is
+ * logged, not every retry. */
+static void record_failure(struct preallocation *p, const char *name, uint64_t bytes,
+                           enum err err, const struct wal *wal, uint64_t now_ms)
 {
-    p->checkpoint_wanted = p->checkpoint_wanted || p->state == PREALLOCATION_CHECKPOINT;
-    if (p->state == PREALLOCATION_SEGMENT)
-        p->segment_no_space = err == ERR_FULL;
-    else
-        p->failed_checkpoint_bytes = err == ERR_FULL ? p->make.size : 0;
-    p->state =
-        p->state == PREALLOCATION_SEGMENT ? PREALLOCATION_NO_SPACE : PREALLOCATION_FAILED;
     p->retry_ms = now_ms + RETRY_MS;
     if (p->failing)
         return;
     p->failing = true;
-    log_error("cannot create %s (%" PRIu64 " KiB): %s: %s; retrying every second",
-              p->make.name, p->make.size / 1024, err_name(err),
+    log_error("cannot create %s (%" PRIu64 " KiB): %s: %s; retrying every second", name,
+              bytes / 1024, err_name(err),
               wal_room(wal) > 0 ? "counting continues while the log has space"
                                 : "new counts are refused until there is free space");
+}
+
+static void record_recovery(struct preallocation *p)
+{
+    log_info("created %s: back to normal", p->make.name);
+    p->failing = false;
+}
+
+static enum preallocation_state finish_segment(struct preallocation *p, enum err err,
+                                               const struct wal *wal, uint64_t now_ms)
+{
+    p->segment_no_space = err == ERR_FULL;
+    p->state = err == ERR_OK ? PREALLOCATION_IDLE : PREALLOCATION_NO_SPACE;
+    if (err != ERR_OK) {
+        record_failure(p, p->make.name, p->make.size, err, wal, now_ms);
+        return PREALLOCATION_IDLE;
+    }
+    p->use_reserve = false;
+    if (p->failing)
+        record_recovery(p);
+    return PREALLOCATION_SEGMENT;
+}
+
+static enum preallocation_state finish_checkpoint(struct preallocation *p,
+                                                  const struct wal *wal, uint64_t now_ms)
+{
+    const enum preallocation_state kind = piece_state(p);
+    const enum err err = checkpoint_draft_result(p->draft);
+    const uint64_t bytes = checkpoint_draft_file_bytes(p->draft);
+
+    p->failed_checkpoint_bytes = err == ERR_FULL ? bytes : 0;
+    if (err == ERR_OK) {
+        p->state = PREALLOCATION_IDLE;
+        p->state_bytes = checkpoint_draft_state_bytes(p->draft);
+        if ((p->failing || p->postponed_until_ms != 0) && kind != PREALLOCATION_EMERGENCY)
+            record_recovery(p);
+        p->postponed_until_ms = 0;
+    } else if (err == ERR_MEMORY) {
+        postpone(p, now_ms);
+    } else {
+        p->state = PREALLOCATION_FAILED;
+        p->checkpoint_wanted = p->checkpoint_wanted || kind == PREALLOCATION_CHECKPOINT;
+        record_failure(p, checkpoint_draft_name(p->draft), bytes, err, wal, now_ms);
+    }
+    drop_draft(p);
+    return err == ERR_OK ? kind : PREALLOCATION_IDLE;
 }
 
 enum preallocation_state preallocation_poll(struct preallocation *p,
                                             const struct wal *wal, uint64_t now_ms)
 {
-    const enum preallocation_state finished = p->state;
-    enum err err = preallocation_in_progress(p) ? p->disk->ops->made(p->disk) : ERR_AGAIN;
+    if (preallocation_in_progress(p)) {
+        const enum err err = p->disk->ops->made(p->disk);
 
-    if (err == ERR_AGAIN)
-        return PREALLOCATION_IDLE;
-    /* A checkpoint file is written only after its contents (the draft) are fully encoded
-     * in memory. */
-    assert(finished == PREALLOCATION_SEGMENT ||
-           (p->draft != NULL && !preallocation_is_encoding(p)));
-    if (finished != PREALLOCATION_SEGMENT)
-        drop_draft(p);
-    if (err != ERR_OK) {
-        record_failure(p, err, wal, now_ms);
-        return PREALLOCATION_IDLE;
+        if (err == ERR_AGAIN)
+            return PREALLOCATION_IDLE;
+        if (p->state == PREALLOCATION_SEGMENT)
+            return finish_segment(p, err, wal, now_ms);
+        p->state = p->between_pieces;
+        checkpoint_draft_piece_done(p->draft, err);
     }
-    p->state = PREALLOCATION_IDLE;
-    if (finished == PREALLOCATION_SEGMENT)
-        p->segment_no_space = p->use_reserve = false;
-    else
-        p->failed_checkpoint_bytes = 0;
-    if (p->failing && finished != PREALLOCATION_EMERGENCY) {
-        log_info("created %s: back to normal", p->make.name);
-        p->failing = false;
-    }
-    return finished;
+    return p->draft != NULL && checkpoint_draft_result(p->draft) != ERR_AGAIN
+               ? finish_checkpoint(p, wal, now_ms)
+               : PREALLOCATION_IDLE;
 }
 
 void preallocation_close(struct preallocation *p)

@@ -1,8 +1,8 @@
 /* replica/node/file_preallocation.h: Creates files in the background while the node keeps
  * counting: the next log segment, and checkpoints.
  *
- * The disk creates one file at a time. A checkpoint is first encoded in memory, in
- * slices, as a "draft". Segments take priority over it, because counting depends on them.
+ * The disk writes one segment, or one piece of a checkpoint (checkpoint_draft.h), at a
+ * time. Segments take priority, even between pieces, because counting depends on them.
  * If there is no space for a segment, an emergency checkpoint is written ahead of
  * schedule so that old segments can be removed. */
 #ifndef REPLICA_NODE_FILE_PREALLOCATION_H
@@ -15,7 +15,7 @@
 #include "replica/core/core.h"
 #include "replica/disk/disk.h"
 #include "replica/log/wal.h"
-#include "replica/node/checkpoint.h"
+#include "replica/node/checkpoint_draft.h"
 
 /* What the disk is creating. In the first three states it is idle, and
  * preallocation_start() moves to one of the others. */
@@ -25,16 +25,16 @@ enum preallocation_state {
     /* Idle: the last creation failed and left no file behind. The next one starts no
      * earlier than preallocation_retry_ms(). */
     PREALLOCATION_FAILED,
-    /* Idle: creating a log segment failed. If a checkpoint has been drafted in memory, it
-     * is written next, ahead of schedule, so that old segments can be removed.
+    /* Idle: creating a log segment failed. If a checkpoint has been started, its pieces
+     * are written next, so that old segments can be removed.
      * preallocation_skip_emergency() moves to PREALLOCATION_FAILED. */
     PREALLOCATION_NO_SPACE,
     /* The next log segment is being created. Ends in PREALLOCATION_IDLE or
      * PREALLOCATION_NO_SPACE. */
     PREALLOCATION_SEGMENT,
-    /* In this and the following states, a checkpoint drafted in memory is being written
-     * to disk, and is freed afterwards. They end in PREALLOCATION_IDLE or
-     * PREALLOCATION_FAILED. */
+    /* In this and the following states, a piece of a checkpoint is being written. The
+     * previous idle state returns between pieces. The whole checkpoint ends in
+     * PREALLOCATION_IDLE or PREALLOCATION_FAILED. */
     PREALLOCATION_CHECKPOINT,
     PREALLOCATION_EMERGENCY,
     /* checkpoint of a peer's snapshot being installed (checkpoint_adoption.h) */
@@ -44,18 +44,23 @@ enum preallocation_state {
 struct preallocation {
     struct disk *disk;
     enum preallocation_state state;
+    enum preallocation_state between_pieces;
     /* The file being created, or the last one that was. */
     struct disk_make make;
     uint64_t retry_ms;
     /* The checkpoint being encoded or written, or NULL. */
     struct checkpoint_draft *draft;
-    /* The state in which the checkpoint drafted in memory will be written:
+    /* The state in which the pieces of that checkpoint are written:
      * PREALLOCATION_ADOPTED for a peer's snapshot, otherwise PREALLOCATION_CHECKPOINT,
      * which may turn into PREALLOCATION_EMERGENCY if the disk is full. */
     enum preallocation_state draft_kind;
-    /* Log position up to which the current or most recent checkpoint draft (its in-memory
-     * encoding) covers the log. */
+    /* Log position up to which the current or most recent checkpoint covers the log. */
     struct wal_mark mark;
+    /* Size of the state in the checkpoint that was completed last. */
+    uint64_t state_bytes;
+    /* Nonzero from a checkpoint's failure for lack of memory until one succeeds: the
+     * earliest time for the next attempt. Segments are not affected. */
+    uint64_t postponed_until_ms;
     /* True if a checkpoint was requested and none has been started since, or if writing
      * one failed. */
     bool checkpoint_wanted;
@@ -72,18 +77,15 @@ struct preallocation {
     bool use_reserve;
 };
 
-/* Starts a checkpoint draft of `core`, whose state must match the log up to `end`: it
- * must have no pending or unsynced block. No other draft may exist. `config` and `core`
- * must outlive the draft. Errors: ERR_MEMORY. */
-enum err preallocation_begin_draft(struct preallocation *p, enum preallocation_state kind,
-                                   struct core *core, const struct wal_mark *end,
-                                   uint64_t number, const struct core_config *config);
-/* Returns true if there is a draft that is not fully encoded yet. */
-bool preallocation_is_encoding(const struct preallocation *p);
-/* Encodes up to `items` more entries, such as counters, of the checkpoint being drafted
- * in memory, if there is one.
- * Errors: ERR_MEMORY. */
-enum err preallocation_encode(struct preallocation *p, size_t items);
+/* Starts a checkpoint of `core`, or postpones it for lack of memory. No other draft may
+ * exist. spec.requests is chosen here, from the free space. */
+void preallocation_begin_draft(struct preallocation *p, enum preallocation_state kind,
+                               struct core *core, struct checkpoint_spec spec,
+                               uint64_t now_ms);
+/* Returns true if a checkpoint can make progress without waiting for the disk. */
+bool preallocation_has_work(const struct preallocation *p);
+/* Encodes up to `items` more entries of a checkpoint, if one is encoding. */
+void preallocation_encode(struct preallocation *p, size_t items);
 
 /* Returns true while the disk is creating a file. */
 bool preallocation_in_progress(const struct preallocation *p);
@@ -95,8 +97,8 @@ uint64_t preallocation_retry_ms(const struct preallocation *p, const struct wal 
  * preallocation_start() may be called. */
 bool preallocation_may_start(const struct preallocation *p, const struct wal *wal,
                              uint64_t now_ms);
-/* Starts creating the next log segment, or writing the checkpoint that has been encoded
- * in memory, if either is due.
+/* Starts creating the next log segment, or writing the next piece of a checkpoint, if
+ * either is due.
  * Errors: those of disk_ops.make(). */
 enum err preallocation_start(struct preallocation *p, struct wal *wal);
 /* Call this when disk space has been freed. If a segment did not fit, cancels the retry

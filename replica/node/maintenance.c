@@ -29,6 +29,13 @@ static bool needs_hole(const struct node *node)
            !MUTANT(rely_on_rot);
 }
 
+/* Returns how many bytes of log trigger a checkpoint. A checkpoint rewrites the whole
+ * state, so with a fixed interval the bytes written during an import would be quadratic. */
+static uint64_t checkpoint_interval(const struct node *node)
+{
+    return max_u64(node->config.checkpoint_bytes, node->compaction.last.state_bytes);
+}
+
 static bool checkpoint_due(const struct node *node, uint64_t now_ms)
 {
     if (node->compaction.no_fallback || needs_hole(node))
@@ -36,7 +43,7 @@ static bool checkpoint_due(const struct node *node, uint64_t now_ms)
     return changed(node) && (node->preallocation.checkpoint_wanted ||
                              now_ms - node->made.mono_ms >= node->config.checkpoint_ms ||
                              wal_mark(node->wal).lsn - node->compaction.last.mark.lsn >=
-                                 node->config.checkpoint_bytes);
+                                 checkpoint_interval(node));
 }
 
 static enum err checkpoint_made(struct node *node, struct node_time now)
@@ -45,7 +52,8 @@ static enum err checkpoint_made(struct node *node, struct node_time now)
 
     /* A checkpoint never runs ahead of the durable log. */
     assert(node->preallocation.mark.lsn <= wal_mark(node->wal).lsn);
-    err = compaction_add(&node->compaction, &node->preallocation.mark);
+    err = compaction_add(&node->compaction, &node->preallocation.mark,
+                         node->preallocation.state_bytes);
     node->made = now;
     node->preallocation.checkpoint_wanted =
         node->preallocation.checkpoint_wanted && changed(node);
@@ -223,24 +231,30 @@ static bool needs_relief(struct node *node)
 }
 
 /* Begin a draft of this core, which is as of the log's end. */
-static enum err draft(struct node *node, enum preallocation_state as, struct core *core)
+static void draft(struct node *node, enum preallocation_state as, struct core *core,
+                  uint64_t now_ms)
 {
-    const struct wal_mark end = wal_mark(node->wal);
+    const struct checkpoint_spec spec = {.disk = node->config.disk,
+                                         .number = node->compaction.highest + 1,
+                                         .mark = wal_mark(node->wal),
+                                         .piece_bytes = node->config.piece_bytes,
+                                         .crypto = node->config.core.crypto,
+                                         .key = &node->config.core.key};
 
-    assert(node_is_flushed(node) && node->preallocation.draft == NULL);
-    return preallocation_begin_draft(&node->preallocation, as, core, &end,
-                                     node->compaction.highest + 1, &node->config.core);
+    assert(node_is_flushed(node));
+    preallocation_begin_draft(&node->preallocation, as, core, spec, now_ms);
 }
 
 /* The log tells of the adoption first, behind the last checkpoint, and the new core follows that, too. */
-static enum err draft_adopted(struct node *node)
+static enum err draft_adopted(struct node *node, uint64_t now_ms)
 {
     assert(adoption_in_progress(&node->adoption));
     if (!is_level(node))
         return ERR_OK;
-    return node->adoption.logged_lsn > node->compaction.last.mark.lsn
-               ? draft(node, PREALLOCATION_ADOPTED, node->adoption.core)
-               : adoption_log(&node->adoption, node->wal);
+    if (node->adoption.logged_lsn <= node->compaction.last.mark.lsn)
+        return adoption_log(&node->adoption, node->wal);
+    draft(node, PREALLOCATION_ADOPTED, node->adoption.core, now_ms);
+    return ERR_OK;
 }
 
 /* Begin the next draft, if one is due. */
@@ -252,11 +266,11 @@ static enum err draft_next(struct node *node, uint64_t now_ms)
         return ERR_OK;
     relief = needs_relief(node);
     if (adoption_in_progress(&node->adoption) && !relief)
-        return draft_adopted(node);
-    return (relief || checkpoint_due(node, now_ms)) &&
-                   !preallocation_defer_checkpoint(&node->preallocation, now_ms)
-               ? draft(node, PREALLOCATION_CHECKPOINT, node->core)
-               : ERR_OK;
+        return draft_adopted(node, now_ms);
+    if ((relief || checkpoint_due(node, now_ms)) &&
+        !preallocation_defer_checkpoint(&node->preallocation, now_ms))
+        draft(node, PREALLOCATION_CHECKPOINT, node->core, now_ms);
+    return ERR_OK;
 }
 
 static enum err start_make(struct node *node, uint64_t now_ms)
@@ -307,7 +321,7 @@ static enum err maintain(struct node *node, struct node_time now)
     if (err == ERR_OK)
         err = retention_enforce(node->retention, now.wall_ms);
     if (err == ERR_OK)
-        err = preallocation_encode(&node->preallocation, slice(node));
+        preallocation_encode(&node->preallocation, slice(node));
     if (err == ERR_OK)
         err = go_on_searching(node, now.mono_ms);
     if (err == ERR_OK)
@@ -319,24 +333,30 @@ static enum err maintain(struct node *node, struct node_time now)
     if (err == ERR_OK &&
         preallocation_may_start(&node->preallocation, node->wal, now.mono_ms))
         err = start_make(node, now.mono_ms);
+    if (MUTANT(need_checkpoint_memory) && node->preallocation.postponed_until_ms != 0)
+        return ERR_MEMORY;
     return err;
 }
 
 bool node_has_slice(const struct node *node)
 {
-    return preallocation_is_encoding(&node->preallocation) ||
+    return preallocation_has_work(&node->preallocation) ||
            adoption_has_work(&node->adoption) || has_needless(node) ||
            search_goes_on(&node->search);
 }
 
 static uint64_t next_make(const struct node *node, uint64_t now_ms)
 {
+    const struct preallocation *p = &node->preallocation;
+
     if (node_has_slice(node))
         return now_ms;
-    if (preallocation_in_progress(&node->preallocation))
+    if (preallocation_in_progress(p))
         return UINT64_MAX; /* Its end calls. */
-    if (node->preallocation.state != PREALLOCATION_IDLE)
-        return preallocation_retry_ms(&node->preallocation, node->wal);
+    if (p->postponed_until_ms > now_ms && preallocation_may_start(p, node->wal, now_ms))
+        return p->postponed_until_ms;
+    if (p->state != PREALLOCATION_IDLE)
+        return preallocation_retry_ms(p, node->wal);
     return changed(node) ? node->made.mono_ms + node->config.checkpoint_ms : UINT64_MAX;
 }
 
@@ -381,11 +401,14 @@ void node_want_checkpoint(struct node *node)
 
 bool node_busy(const struct node *node)
 {
-    return preallocation_in_progress(&node->preallocation) ||
-           core_has_unwritten(node->core) ||
-           (node->preallocation.state == PREALLOCATION_IDLE &&
-            (node->preallocation.checkpoint_wanted || node->preallocation.draft != NULL ||
-             adoption_in_progress(&node->adoption)));
+    const struct preallocation *p = &node->preallocation;
+
+    if (preallocation_in_progress(p) || p->draft != NULL ||
+        core_has_unwritten(node->core))
+        return true;
+    /* Nobody waits for the retry of a failed attempt, which may never succeed. */
+    return p->state == PREALLOCATION_IDLE && p->postponed_until_ms == 0 &&
+           (p->checkpoint_wanted || adoption_in_progress(&node->adoption));
 }
 
 bool node_short(const struct node *node)

@@ -140,6 +140,7 @@ void node_figures(const struct node *node, struct node_figures *figures)
     figures->checkpoint = node->compaction.last.number;
     figures->checkpoint_lsn = node->compaction.last.mark.lsn;
     figures->checkpoint_wall_ms = node->made.wall_ms;
+    figures->checkpoint_postponed = node->preallocation.postponed_until_ms != 0;
     figures->recovered_blocks = node->recovered_blocks;
     figures->commits = node->commits;
     memcpy(figures->stays, node->compaction.unremovable, sizeof figures->stays);

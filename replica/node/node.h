@@ -39,6 +39,7 @@ struct node_config {
     uint64_t checkpoint_ms;       /* between two checkpoints if anything changed */
     struct retention_limits keep; /* old log, for people; all zero: none is kept */
     size_t slice; /* items of a checkpoint encoded or decoded at a time; 0: NODE_SLICE */
+    size_t piece_bytes; /* as in struct checkpoint_spec */
     bool
         rejoin; /* it is of a backup: with peers no number is said before it has caught up */
     core_respond_fn
@@ -176,6 +177,7 @@ struct node_figures {
     uint64_t checkpoint; /* number of the last; 0: none */
     uint64_t checkpoint_lsn;
     uint64_t checkpoint_wall_ms; /* when it was made by this run; 0: before */
+    bool checkpoint_postponed;   /* for lack of memory */
     uint64_t recovered_blocks;   /* read from the log at the start */
     uint64_t commits;            /* syncs of the log that had something to sync */
     /* Why the last checkpoint of a peer's was refused though this node needs one: people have to help. NODE_GOES_ON again

@@ -85,8 +85,8 @@ static void load_previous(struct recovery *r, const struct older *older)
     enum err err = ERR_CORRUPT;
 
     for (size_t i = 0; i < older->count && checkpoint_is_bad(err); i++) {
-        err = checkpoint_load(r->config->disk, older->numbers[i], r->config->core.crypto,
-                              NULL, previous);
+        err = checkpoint_check_hash(r->config->disk, older->numbers[i],
+                                    r->config->core.crypto, previous);
         if (checkpoint_is_bad(err))
             skip_checkpoint(r, older->numbers[i], err);
     }

@@ -122,77 +122,72 @@ static bool proves(const struct crypto *crypto, const struct stream *stream)
 }
 
 /* Of the checkpoint that v->core was loaded from. */
-static void check_proofs(struct verify *v, uint64_t number)
+static bool proofs_are_valid(const struct verify *v)
 {
     const struct stream *stream = core_streams(v->core)->table;
 
     while (stream != NULL && proves(v->crypto, stream))
         stream = stream->hh.next;
-    if (stream != NULL)
-        misfit_checkpoint(v, number, "the checkpoint contains an invalid fork proof");
+    return stream == NULL;
 }
 
-/* The oldest one stays in v->core; of the others only what the log does not tell is looked at. */
-static enum err load_checkpoint(struct verify *v, uint64_t number)
+/* Replaces v->core with the state of a checkpoint. */
+static enum err reload(struct verify *v, const struct checkpoint *checkpoint)
 {
-    struct core *oldest = v->core;
-    enum err err;
+    struct checkpoint loaded;
+    const enum err err = new_core(v);
 
-    v->core = NULL;
-    err = new_core(v);
+    return err == ERR_OK
+               ? checkpoint_load(v->disk, checkpoint->number, v->crypto, v->core, &loaded)
+               : err;
+}
+
+/* Loads a checkpoint into v->core, and puts it first in v->checkpoints if it is intact.
+ * Sets *problem to what is wrong with it, if anything. */
+static enum err load_checkpoint(struct verify *v, uint64_t number, const char **problem)
+{
+    struct checkpoint loaded;
+    enum err err = new_core(v);
+
     if (err == ERR_OK)
-        err = checkpoint_load(v->disk, number, v->crypto, v->core,
-                              &v->checkpoints[v->count]);
-    if (err == ERR_OK) {
-        check_proofs(v, number);
-        v->count++;
-    } else if (err == ERR_CORRUPT) {
-        misfit_checkpoint(v, number, "the checkpoint's hash or signature does not match");
-    } else if (err == ERR_IO) {
-        err = misfit_checkpoint(v, number, unreadable);
-    }
-    if (oldest == NULL && err == ERR_OK)
+        err = checkpoint_load(v->disk, number, v->crypto, v->core, &loaded);
+    if (err == ERR_CORRUPT || err == ERR_IO) {
+        *problem = err == ERR_IO ? unreadable
+                                 : "the checkpoint's hash or signature does not match";
         return ERR_OK;
-    if (v->core != NULL)
-        core_free(v->core);
-    v->core = oldest;
-    return err == ERR_CORRUPT ? ERR_OK : err;
-}
-
-static enum err load_checkpoints(struct verify *v)
-{
-    uint64_t numbers[CHECKPOINTS_MAX];
-    size_t count;
-    enum err err = checkpoint_list(v->disk, numbers, CHECKPOINTS_MAX, &count);
-
+    }
     if (err != ERR_OK)
         return err;
-    v->files = count;
-    if (count > CHECKPOINTS_MAX)
-        count = CHECKPOINTS_MAX;
-    for (size_t i = count; i > 0 && err == ERR_OK; i--)
-        err = load_checkpoint(v, numbers[i - 1]);
+    if (!proofs_are_valid(v))
+        *problem = "the checkpoint contains an invalid fork proof";
+    memmove(v->checkpoints + 1, v->checkpoints, v->count++ * sizeof *v->checkpoints);
+    v->checkpoints[0] = loaded;
+    return ERR_OK;
+}
+
+/* Checks the checkpoints from newest to oldest, so that only one state is in memory at a
+ * time. The oldest intact one stays in v->core. */
+static enum err load_checkpoints(struct verify *v)
+{
+    const char *problems[CHECKPOINTS_MAX] = {NULL};
+    uint64_t numbers[CHECKPOINTS_MAX];
+    enum err err = checkpoint_list(v->disk, numbers, CHECKPOINTS_MAX, &v->files);
+    const size_t count = v->files < CHECKPOINTS_MAX ? v->files : CHECKPOINTS_MAX;
+
+    for (size_t i = 0; i < count && err == ERR_OK; i++)
+        err = load_checkpoint(v, numbers[i], &problems[i]);
+    for (size_t i = count; i > 0; i--)
+        if (problems[i - 1] != NULL)
+            misfit_checkpoint(v, numbers[i - 1], problems[i - 1]);
     if (err == ERR_OK && v->count == 0)
         err = new_core(v);
+    else if (err == ERR_OK && v->checkpoints[0].number != numbers[count - 1])
+        err = reload(v, &v->checkpoints[0]);
     if (err != ERR_OK)
         return err;
     v->report->checkpoints = v->count;
     see_streams(v);
     return ERR_OK;
-}
-
-static enum err state_hash(struct verify *v, struct hash *hash)
-{
-    size_t size = core_encoded_max(v->core);
-    uint8_t *bytes = malloc(size);
-    struct writer w = writer_of(bytes, size);
-
-    if (bytes == NULL)
-        return ERR_MEMORY;
-    core_encode_state(v->core, &w);
-    v->crypto->hash(hash, bytes, w.len);
-    free(bytes);
-    return w.full ? ERR_MEMORY : ERR_OK;
 }
 
 /* The blocks before the oldest checkpoint must end where it says that their streams ended. */
@@ -212,31 +207,24 @@ static enum err check_before(struct verify *v)
     return ERR_OK;
 }
 
-/* Replaces v->core with the state of a checkpoint. */
-static enum err reload(struct verify *v, const struct checkpoint *checkpoint)
-{
-    struct checkpoint loaded;
-    const enum err err = new_core(v);
-
-    return err == ERR_OK
-               ? checkpoint_load(v->disk, checkpoint->number, v->crypto, v->core, &loaded)
-               : err;
-}
-
 /* Go on from a checkpoint that another node's was taken over with. It holds at least what was held before. */
 static enum err begin_anew(struct verify *v, const struct checkpoint *checkpoint)
 {
-    struct core *before = v->core;
+    const struct streams *streams = core_streams(v->core);
+    struct position *ends = calloc(streams->count + 1, sizeof *ends);
+    size_t count = 0;
     enum err err;
 
-    v->core = NULL;
+    if (ends == NULL)
+        return ERR_MEMORY;
+    for (const struct stream *s = streams->table; s != NULL; s = s->hh.next)
+        ends[count++] = s->end.position;
     err = reload(v, checkpoint);
-    for (const struct stream *s = core_streams(before)->table; s != NULL && err == ERR_OK;
-         s = s->hh.next)
-        if (core_last_held(v->core, &s->end.position.stream) < s->end.position.number)
+    for (size_t i = 0; i < count && err == ERR_OK; i++)
+        if (core_last_held(v->core, &ends[i].stream) < ends[i].number)
             err = misfit_checkpoint(v, checkpoint->number,
                                     "the checkpoint lacks blocks from the log before it");
-    core_free(before);
+    free(ends);
     if (err == ERR_OK)
         see_streams(v);
     return err;
@@ -247,7 +235,7 @@ static enum err format_4_hash(struct verify *v, struct hash *hash)
     enum err err;
 
     core_set_format(v->core, FORMAT_VOTES);
-    err = state_hash(v, hash);
+    err = core_hash_state(v->core, hash);
     core_set_format(v->core, 0);
     return err;
 }
@@ -274,7 +262,7 @@ static enum err reach_format_4(struct verify *v, const struct checkpoint *checkp
 static enum err reach_checkpoint(struct verify *v, const struct checkpoint *checkpoint)
 {
     struct hash hash;
-    enum err err = state_hash(v, &hash);
+    enum err err = core_hash_state(v->core, &hash);
     bool adopted = v->adopted;
 
     v->adopted = false;

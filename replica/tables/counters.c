@@ -716,7 +716,7 @@ static bool counter_snapshot_step(void *state, struct writer *w, size_t items)
 /* No more than fit into what is left, whatever the count says. */
 static void reserve(struct counters *c, const struct reader *r, uint64_t count)
 {
-    const uint64_t fit = r->left / COUNTER_MIN;
+    const uint64_t fit = reader_remaining(r) / COUNTER_MIN;
 
     if (count > fit)
         count = fit;

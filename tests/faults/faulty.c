@@ -4,13 +4,15 @@
  * FAULTY names a file of four bytes per function below, in that order: how many of the next calls, in any
  * process, fail, as int32 of this machine; behind them one int32 more, the errno. Then there is a sector that cannot be
  * read: an int32, the offset in its file, and the file's name or the end of its path, "" for none. The sector's whole page
- * cannot be read, until the whole page is written. The file is mapped when the library is loaded, before any sandbox is
+ * cannot be read, until the whole page is written. A last int32 is the number of calls that still succeed before
+ * the failures begin. A negative errno is a signal, which the failing process sends itself. The file is mapped when the library is loaded, before any sandbox is
  * entered.
  *
  * FAULTY_SYNC_MS makes a disk slow: each fdatasync takes so many milliseconds longer. */
 #include <dlfcn.h>
 #include <errno.h>
 #include <fcntl.h>
+#include <signal.h>
 #include <stdatomic.h>
 #include <stdint.h>
 #include <stdio.h>
@@ -29,6 +31,7 @@ struct orders {
     atomic_int error;
     atomic_int spoilt_at;
     char spoilt[64];
+    atomic_int successes;
 };
 
 static struct orders *orders;
@@ -61,9 +64,13 @@ static int fails(enum function function)
 {
     int left = orders == NULL ? 0 : atomic_load(&orders->failures[function]);
 
+    if (left > 0 && atomic_fetch_sub(&orders->successes, 1) > 0)
+        return 0;
     while (left > 0) {
         if (atomic_compare_exchange_weak(&orders->failures[function], &left, left - 1)) {
             errno = atomic_load(&orders->error);
+            if (errno < 0)
+                raise(-errno);
             return 1;
         }
     }

@@ -12,6 +12,7 @@
 #include "replica/node/checkpoint.h"
 #include "tests/fuzz/quiet.h"
 #include "tests/lib/memory_disk.h"
+#include "tests/lib/write_checkpoint.h"
 
 enum { HEADER = 48, TRAILER = PUBLIC_KEY_BYTES + SIGNATURE_BYTES + HASH_BYTES };
 
@@ -84,31 +85,34 @@ static struct core *load(const uint8_t *file, size_t len,
 static size_t save(struct core *core, const struct core_config *config, uint8_t *file,
                    size_t max)
 {
-    static const struct wal_mark mark;
-    struct checkpoint_draft *draft;
-    struct disk_make make;
-    enum err err = checkpoint_draft_new(core, SIZE_MAX, &mark, 1, config->crypto,
-                                        &config->key, &draft);
+    const struct checkpoint_spec spec = {.disk = memory_disk_new(),
+                                         .number = 1,
+                                         .requests = SIZE_MAX,
+                                         .piece_bytes = 256,
+                                         .crypto = config->crypto,
+                                         .key = &config->key};
+    const uint8_t *bytes;
+    size_t len;
 
-    if (err != ERR_OK)
+    if (write_checkpoint(core, &spec, 3) != ERR_OK)
         abort();
-    while ((err = checkpoint_draft_step(draft, 3)) == ERR_AGAIN)
-        ;
-    if (err != ERR_OK)
+    bytes = memory_disk_bytes(spec.disk, NAME, &len);
+    if (len > max)
         abort();
-    make = *checkpoint_draft_file(draft);
-    if (make.len > max)
-        abort();
-    make.complete(make.arg);
-    memcpy(file, make.bytes, make.len);
-    checkpoint_draft_free(draft);
-    return make.len;
+    memcpy(file, bytes, len);
+    memory_disk_free(spec.disk);
+    return len;
 }
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
     static uint8_t file[1 << 20], again[1 << 20], third[1 << 20];
-    struct crypto crypto = {.hash = crypto_real.hash, .sign = sign, .verify = verify};
+    struct crypto crypto = {.hash = crypto_real.hash,
+                            .hash_begin = crypto_real.hash_begin,
+                            .hash_more = crypto_real.hash_more,
+                            .hash_end = crypto_real.hash_end,
+                            .sign = sign,
+                            .verify = verify};
     const struct core_config config = {
         .crypto = &crypto, .node_name = "fuzz", .items_max = 100, .requests = 4096};
     struct reader r = reader_of(data, size);

@@ -5,6 +5,8 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "tests/lib/unfinished_file.h"
+
 enum { PAGE = 4096 };
 
 struct memory_file {
@@ -35,6 +37,7 @@ struct memory_disk {
     bool making;
     struct disk_make make;
     enum err made;
+    struct unfinished_file unfinished;
 };
 
 static const struct disk_ops memory_ops;
@@ -131,7 +134,7 @@ static void add(struct memory_disk *d, const char *name, const void *bytes, size
 
 static uint64_t used(const struct memory_disk *d)
 {
-    uint64_t bytes = 0;
+    uint64_t bytes = d->unfinished.len;
 
     for (size_t i = 0; i < d->count; i++)
         bytes += d->files[i]->size;
@@ -312,9 +315,27 @@ static enum err memory_make(struct disk *disk, const struct disk_make *make)
     assert(!d->making);
     d->making = true;
     d->make = *make;
-    if (make->complete != NULL)
-        make->complete(make->arg);
+    d->made = unfinished_file_prepare(&d->unfinished, make);
     return ERR_OK;
+}
+
+static void memory_discard(struct disk *disk, const char *name)
+{
+    (void)name;
+    unfinished_file_clear(&memory(disk)->unfinished);
+}
+
+static void add_piece(struct memory_disk *d)
+{
+    struct unfinished_file *f = &d->unfinished;
+
+    if (!d->make.continues)
+        unfinished_file_clear(f);
+    unfinished_file_write(f, &d->make);
+    if (d->make.more)
+        return;
+    add(d, d->make.name, f->bytes, f->len, f->len);
+    unfinished_file_clear(f);
 }
 
 static uint64_t memory_room(struct disk *disk)
@@ -333,11 +354,14 @@ static enum err memory_made(struct disk *disk)
     if (d->hold_make)
         return ERR_AGAIN;
     d->making = false;
-    d->made = ERR_OK;
+    if (d->made != ERR_OK)
+        return d->made;
     if (fails(&d->fail_make))
         d->made = ERR_IO;
     else if (memory_room(disk) < d->make.size + d->make.spare)
         d->made = ERR_FULL;
+    else if (d->make.continues || d->make.more)
+        add_piece(d);
     else
         add(d, d->make.name, d->make.bytes, d->make.len, (size_t)d->make.size);
     return d->made;
@@ -350,6 +374,7 @@ static const struct disk_ops memory_ops = {
     .rename = memory_rename,
     .make = memory_make,
     .made = memory_made,
+    .discard = memory_discard,
     .room = memory_room,
 };
 
@@ -368,6 +393,7 @@ void memory_disk_free(struct disk *disk)
 
     for (size_t i = 0; i < d->count; i++)
         file_free(d->files[i]);
+    unfinished_file_clear(&d->unfinished);
     free(d->files);
     free(d);
 }
@@ -389,6 +415,7 @@ void memory_disk_crash(struct disk *disk)
     struct memory_disk *d = memory(disk);
 
     d->making = false;
+    unfinished_file_clear(&d->unfinished);
     for (size_t i = 0; i < d->count; i++) {
         struct memory_file *file = d->files[i];
 

@@ -25,7 +25,8 @@ file(GLOB sources CONFIGURE_DEPENDS node/*.c cluster/*.c models/*.c joins/*.c)
 add_executable(sim main.c pool.c ${sources}
     history.c idmap.c format.c simdisk.c fastcrypto.c mutants.c trace.c ${CMAKE_SOURCE_DIR}/server/worker/asks.c
     ${CMAKE_SOURCE_DIR}/server/watcher/watcher.c ${CMAKE_SOURCE_DIR}/common/agi/agi.c
-    ${CMAKE_SOURCE_DIR}/tests/lib/encode_core_snapshot.c ${CMAKE_SOURCE_DIR}/tests/lib/released_worker_codecs.c)
+    ${CMAKE_SOURCE_DIR}/tests/lib/encode_core_snapshot.c ${CMAKE_SOURCE_DIR}/tests/lib/released_worker_codecs.c
+    ${CMAKE_SOURCE_DIR}/tests/lib/unfinished_file.c)
 target_link_libraries(sim PRIVATE sim_store tally_replica_mutants tally_common PkgConfig::SODIUM)
 target_link_options(sim PRIVATE LINKER:--wrap=wal_room,--wrap=wal_has_room,--wrap=node_short) # cluster/exhausted_log.c
 

@@ -7,6 +7,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "tests/lib/unfinished_file.h"
 #include "tests/simulation/broken.h"
 #include "tests/simulation/trace.h"
 
@@ -70,6 +71,7 @@ struct simdisk {
         bool going, ended;
         enum err result;
     } making;
+    struct unfinished_file unfinished;
 };
 
 static struct simdisk *sim(struct disk *disk)
@@ -792,16 +794,48 @@ static enum err sim_make(struct disk *disk, const struct disk_make *make)
         return ERR_IO;
     if (d->must_stop)
         broken("%s is made after an error", make->name);
+    if (make->more && !make->continues && d->unfinished.len > 0)
+        broken("the pieces of a failed file are still there when %s begins", make->name);
+    if (make->offset > d->unfinished.len)
+        broken("%s continues although an earlier piece is missing", make->name);
     takes = rng_wide(&d->rng, 1, d->rates.make_ms > 0 ? d->rates.make_ms : 1);
     trace_name(TRACE_MAKE, make->name, make->size, takes);
     d->making.make = *make;
-    if (make->complete != NULL)
-        make->complete(make->arg);
+    d->making.result = unfinished_file_prepare(&d->unfinished, make);
     d->making.hash = make_hash(make);
     d->making.going = true;
     d->making.ended = false;
     d->watch.make_begins(d->watch.arg, takes);
     return ERR_OK;
+}
+
+static void check_unchanged(const struct simdisk *d)
+{
+    if (make_hash(&d->making.make) != d->making.hash)
+        broken("%s: the bytes changed while it was made", d->making.make.name);
+}
+
+/* Stores a piece that is not the last. One that continues the file may rot afterwards. */
+static void make_piece(struct simdisk *d)
+{
+    const struct disk_make *make = &d->making.make;
+
+    check_unchanged(d);
+    unfinished_file_write(&d->unfinished, make);
+    d->counts.pieces++;
+    if (make->offset > 0 && rng_chance(&d->rng, d->rates.make_differs, 1000000))
+        d->unfinished.bytes[make->offset + rng_below(&d->rng, make->len)] ^= 1;
+}
+
+static void sim_discard(struct disk *disk, const char *name)
+{
+    struct simdisk *d = sim(disk);
+
+    check_name(name);
+    if (step(d) != GOES_ON)
+        return;
+    d->counts.failed_between_pieces++;
+    unfinished_file_clear(&d->unfinished);
 }
 
 /* The file stands, whole, with its name seen and not yet durable. */
@@ -810,12 +844,18 @@ static struct simfile *make_file(struct simdisk *d)
     const struct disk_make *make = &d->making.make;
     struct simfile *f, *replaced = simdisk_find(d, make->name);
 
-    if (make_hash(make) != d->making.hash)
-        broken("%s: the bytes changed while it was made", make->name);
+    check_unchanged(d);
     if (replaced != NULL)
         replaced->seen = false;
-    f = file_new(d, make->name, make->size, make->bytes, make->len);
-    simfile_plant(f, 0, make->bytes, make->len);
+    if (make->continues) {
+        unfinished_file_write(&d->unfinished, make);
+        f = file_new(d, make->name, d->unfinished.len, d->unfinished.bytes,
+                     d->unfinished.len);
+        unfinished_file_clear(&d->unfinished);
+    } else {
+        f = file_new(d, make->name, make->size, make->bytes, make->len);
+    }
+    simfile_plant(f, 0, f->made, f->made_len);
     f->seen = true;
     file_insert(d, f);
     drop_gone(d);
@@ -825,7 +865,8 @@ static struct simfile *make_file(struct simdisk *d)
 /* The process dies in the middle of it: it may have come as far as to rename the file. */
 static void make_cut_off(struct simdisk *d)
 {
-    if (d->making.going && !d->making.ended && !d->rates.full && d->rates.cut_make > 0 &&
+    if (d->making.going && !d->making.ended && !d->making.make.more &&
+        d->making.result == ERR_OK && !d->rates.full && d->rates.cut_make > 0 &&
         rng_chance(&d->rng, d->rates.cut_make, 1000000)) {
         trace_name(TRACE_HALF_MADE, d->making.make.name, 0, 0);
         d->counts.half_made++;
@@ -841,7 +882,8 @@ static void add_size(void *arg, struct simfile *file)
 
 static bool has_room(struct simdisk *d)
 {
-    uint64_t size = d->making.make.size + d->making.make.spare + aside_bytes(d);
+    uint64_t size =
+        d->making.make.size + d->making.make.spare + aside_bytes(d) + d->unfinished.len;
 
     if (d->rates.full)
         return false;
@@ -853,7 +895,7 @@ static bool has_room(struct simdisk *d)
 static uint64_t sim_room(struct disk *disk)
 {
     struct simdisk *d = sim(disk);
-    uint64_t size = aside_bytes(d);
+    uint64_t size = aside_bytes(d) + d->unfinished.len;
 
     if (d->rates.full)
         return 0;
@@ -866,7 +908,7 @@ static uint64_t sim_room(struct disk *disk)
 void simdisk_make_ends(struct simdisk *d)
 {
     const struct simfile *file;
-    enum err err = ERR_OK;
+    enum err err = d->making.result;
 
     if (!d->making.going || d->making.ended || d->dead)
         return;
@@ -874,7 +916,7 @@ void simdisk_make_ends(struct simdisk *d)
         err = ERR_FULL;
         d->counts.made_full++;
     } else if (rng_chance(&d->rng, d->rates.make_error, 1000000)) {
-        err = ERR_IO;
+        err = d->making.make.more && rng_chance(&d->rng, 1, 2) ? ERR_MEMORY : ERR_IO;
         d->counts.make_errors++;
     } else if (rng_chance(&d->rng, d->rates.make_differs, 1000000)) {
         err = ERR_CORRUPT;
@@ -885,6 +927,10 @@ void simdisk_make_ends(struct simdisk *d)
     d->making.result = err;
     if (err != ERR_OK)
         return;
+    if (d->making.make.more) {
+        make_piece(d);
+        return;
+    }
     file = make_file(d);
     folder_sync(d);
     if (d->watch.made != NULL)
@@ -914,6 +960,7 @@ static const struct disk_ops operations = {
     .rename = sim_rename,
     .make = sim_make,
     .made = sim_made,
+    .discard = sim_discard,
     .room = sim_room,
 };
 
@@ -942,6 +989,7 @@ static void files_free(struct simfile *files)
 void simdisk_free(struct simdisk *d)
 {
     simdisk_wipe(d);
+    unfinished_file_clear(&d->unfinished);
     free(d);
 }
 
@@ -971,6 +1019,8 @@ void simdisk_open(struct simdisk *d)
     d->flipped = 0;
     d->fuse = 0;
     d->making.going = false;
+    d->counts.died_between_pieces += d->unfinished.len > 0;
+    unfinished_file_clear(&d->unfinished);
     /* What a killed process renamed may not be durable yet, and is going to be relied on.
      */
     folder_sync(d);

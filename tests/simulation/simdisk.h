@@ -59,6 +59,7 @@ struct simdisk_counts {
     uint64_t make_errors, made_full, archive_refuses, flips, slow_syncs, half_made,
         evicted;
     uint64_t held; /* removals of files that could not be removed */
+    uint64_t pieces, failed_between_pieces, died_between_pieces;
 };
 
 struct simdisk *simdisk_new(uint64_t seed, const struct simdisk_watch *watch);

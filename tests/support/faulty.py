@@ -17,12 +17,14 @@ class Orders:
 
     def __init__(self, path):
         with open(path, "wb") as file:
-            file.write(bytes(4 * (len(self.functions) + 2) + 64))
+            file.write(bytes(4 * (len(self.functions) + 3) + 64))
         with open(path, "r+b") as file:
             self.map = mmap.mmap(file.fileno(), 0)
         self.path = path
 
-    def fail(self, function, times=1, error=errno.EIO):
+    def fail(self, function, times=1, error=errno.EIO, after=0):
+        """The failures begin after `after` successful calls. A negative error is a signal to raise."""
+        struct.pack_into("=i", self.map, len(self.map) - 4, after)
         struct.pack_into("=i", self.map, 4 * len(self.functions), error)
         struct.pack_into("=i", self.map, 4 * self.functions.index(function), times)
 

@@ -525,7 +525,7 @@ enum err ordered_map_decode_begin(void *state, struct reader *r, unsigned versio
     map->decoding.left = read_varint(r);
     /* An empty map is never encoded, so a count of 0 is malformed. */
     return r->bad || version == 0 || map->decoding.left == 0 ||
-                   map->decoding.left > r->left / KEY_MIN
+                   map->decoding.left > reader_remaining(r) / KEY_MIN
                ? ERR_MALFORMED
                : ERR_OK;
 }

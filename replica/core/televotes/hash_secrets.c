@@ -136,7 +136,7 @@ enum err secrets_decode(struct secrets *s, struct reader *r)
 {
     uint64_t count = read_varint(r);
 
-    if (r->bad || count > r->left / COPY_BYTES)
+    if (r->bad || count > reader_remaining(r) / COPY_BYTES)
         return ERR_MALFORMED;
     for (uint64_t i = 0; i < count; i++) {
         struct secret_copy copy;

@@ -766,7 +766,8 @@ enum err voters_decode_begin(struct voters *v, struct reader *r)
 {
     assert(v->count == 0);
     v->decoding.left = read_varint(r);
-    return r->bad || v->decoding.left > r->left / VOTE_MIN ? ERR_MALFORMED : ERR_OK;
+    return r->bad || v->decoding.left > reader_remaining(r) / VOTE_MIN ? ERR_MALFORMED
+                                                                       : ERR_OK;
 }
 
 static enum err decode_count(struct vote *vote, struct reader *r)

@@ -268,6 +268,8 @@ static enum ctl_exit backup_run(struct ctl *ctl)
     code = choose_target(&b);
     if (code == CTL_OK)
         code = choose_end(&b);
+    /* Verifying the copy loads the state again. */
+    ctl_node_unload(&ctl->node);
     if (code == CTL_OK)
         code = make(&b);
     if (code == CTL_OK && ctl->json)

@@ -5,10 +5,20 @@
 
 #include "replica/ctl/lib/ctl.h"
 
+/* Returns why the node has not written a checkpoint, or NULL if it needs none. */
+static const char *obstacle(const json_t *status)
+{
+    if (json_get_true(status, "full"))
+        return "the disk is full or failing; see tallyd's log";
+    if (json_get_true(status, "checkpoint_postponed"))
+        return "tallyd is out of memory";
+    return json_get_true(status, "busy") ? "the node is still writing it" : NULL;
+}
+
 /* Polls the node until it has a checkpoint newer than `last`, or is no longer writing
  * one. *number receives the number of the latest checkpoint. */
 static enum ctl_exit await_checkpoint(struct ctl *ctl, json_int_t last,
-                                      json_int_t *number, bool *disk_full)
+                                      json_int_t *number, const char **cause)
 {
     enum { POLL_MS = 50, TIMEOUT_MS = 600000 };
     bool busy = true;
@@ -23,7 +33,7 @@ static enum ctl_exit await_checkpoint(struct ctl *ctl, json_int_t last,
             return code;
         *number = json_get_number(json_object_get(status, "checkpoint"), "number");
         busy = json_get_true(status, "busy");
-        *disk_full = json_get_true(status, "full");
+        *cause = obstacle(status);
         json_decref(status);
         if (busy && *number <= last)
             poll(NULL, 0, POLL_MS);
@@ -34,7 +44,7 @@ static enum ctl_exit await_checkpoint(struct ctl *ctl, json_int_t last,
 static enum ctl_exit checkpoint_run(struct ctl *ctl)
 {
     json_int_t last, number;
-    bool disk_full = false;
+    const char *cause = NULL;
     json_t *response;
     enum ctl_exit code;
 
@@ -47,11 +57,11 @@ static enum ctl_exit checkpoint_run(struct ctl *ctl)
         return code;
     last = json_get_number(response, "last");
     json_decref(response);
-    code = await_checkpoint(ctl, last, &number, &disk_full);
+    code = await_checkpoint(ctl, last, &number, &cause);
     if (code != CTL_OK)
         return code;
-    if (number <= last && disk_full) {
-        ctl_complain("no checkpoint was made: the disk is full");
+    if (number <= last && cause != NULL) {
+        ctl_complain("no checkpoint was made: %s", cause);
         return CTL_FAILED;
     }
     if (ctl->json)

@@ -108,8 +108,14 @@ void ctl_node_close(struct ctl_node *node)
     if (node->dial_ready)
         dial_free(&node->dial);
     node->dial_ready = false;
+    ctl_node_unload(node);
+}
+
+void ctl_node_unload(struct ctl_node *node)
+{
     if (node->files_loaded)
         look_close(&node->look);
+    node->files_loaded = false;
 }
 
 /* ---- requests and replies ---- */

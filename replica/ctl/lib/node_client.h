@@ -39,6 +39,9 @@ struct ctl_node {
  *         ERR_IO */
 enum err ctl_node_open(struct ctl_node *node, const char *state_dir, const char *name);
 void ctl_node_close(struct ctl_node *node);
+/* Frees the state that was loaded from a stopped node's files. A later request loads it
+ * again. */
+void ctl_node_unload(struct ctl_node *node);
 /* Alternative to ctl_node_open() for users without access to the state directory:
  * requests go to the node's API socket for local programs ([programs] in tally.conf). The
  * path `socket` is not copied. */

@@ -100,6 +100,7 @@ struct cluster_plan {
     uint64_t keep_bytes; /* of old log, for people */
     size_t
         slice; /* of a checkpoint that is encoded: a few items, so that much happens between two */
+    size_t piece_bytes; /* of a checkpoint that is written; 0 for the default */
     uint32_t error_rate;
     unsigned loss, twice; /* of 1000 messages */
     uint64_t delay_ms;    /* the longest way */

@@ -210,6 +210,7 @@ static void configure(struct member *m, struct node_config *config)
         .checkpoint_ms = plan->checkpoint_ms,
         .keep = {.max_bytes = plan->keep_bytes, .max_age_ms = UINT64_MAX},
         .slice = plan->slice,
+        .piece_bytes = plan->piece_bytes,
         .reply = on_reply,
         .reply_arg = m,
         .random = draw};

@@ -74,6 +74,7 @@ static void draw_plan(struct cluster *c)
         p->checkpoint_ms = 20 * 1000;
     }
     p->slice = (size_t)1 << p->checkpoint_ms % 5;
+    p->piece_bytes = c->options->seed % 5 == 1 ? p->requests : 0;
     p->copies = rng_chance(&r, 1, 4) && p->nodes > 1
                     ? (unsigned)rng_between(&r, 2, p->nodes < 3 ? 2 : 3)
                     : 1;

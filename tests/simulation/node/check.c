@@ -251,6 +251,30 @@ void check_replay(struct sim *s)
     trace(TRACE_REPLAYED, history_frames(s->history), 0);
 }
 
+/* ---- new checkpoints ---- */
+
+void check_made(const struct sim *s, const struct simfile *file)
+{
+    struct format_checkpoint header;
+    struct hash hash;
+    size_t len;
+    const uint8_t *bytes = simfile_made(file, &len);
+
+    if (is_log(file))
+        return;
+    format_checkpoint(bytes, &header);
+    if (len != FORMAT_CHECKPOINT_HEADER + header.state_len + header.own_len +
+                   PUBLIC_KEY_BYTES + SIGNATURE_BYTES + HASH_BYTES)
+        broken("%s has its name, but is incomplete", simfile_name(file));
+    s->crypto->hash(&hash, bytes, len - HASH_BYTES);
+    if (memcmp(hash.byte, bytes + len - HASH_BYTES, HASH_BYTES) != 0)
+        broken("%s was written with a wrong hash", simfile_name(file));
+    s->crypto->hash(&hash, bytes + FORMAT_CHECKPOINT_HEADER, (size_t)header.state_len);
+    if (!s->crypto->verify(bytes + len - HASH_BYTES - SIGNATURE_BYTES, &hash,
+                           &s->key.public))
+        broken("%s was written with a wrong signature", simfile_name(file));
+}
+
 /* ---- what is removed ---- */
 
 struct keeping {

@@ -166,6 +166,7 @@ static void configure(struct sim *s, struct node_config *config)
         .checkpoint_ms = s->plan.checkpoint_ms,
         .keep = {.max_bytes = s->plan.keep_bytes, .max_age_ms = 600000},
         .slice = s->plan.slice,
+        .piece_bytes = s->plan.piece_bytes,
         .reply = on_reply,
         .reply_arg = s};
     config->core.crypto = s->crypto;

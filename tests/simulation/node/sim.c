@@ -67,6 +67,7 @@ static void draw_plan(struct sim *s)
     p->slice = (size_t)1 << p->checkpoint_bytes % 5;
     p->keep_bytes = p->checkpoint_bytes % 3 == 1 ? 3 * p->segment_bytes : 0;
     p->requests = (size_t)1 << (rng_chance(&r, 1, 2) ? 16 : rng_between(&r, 6, 11));
+    p->piece_bytes = s->options->seed % 2 == 1 ? 256 + p->requests / 2 : 0;
     p->items_max = rng_chance(&r, 1, 6) ? rng_between(&r, 1, p->counters) : 1000;
     if (rng_chance(&r, 1, 8)) { /* Many segments. */
         p->burst_ms = rng_between(&r, 1, 3) * 60 * 1000;
@@ -391,12 +392,18 @@ static void watch_make(void *arg, uint64_t takes_ms)
     event_add(s, takes_ms, EVENT_MADE, s->process.run, NULL);
 }
 
+static void watch_made(void *arg, const struct simfile *file)
+{
+    check_made(arg, file);
+}
+
 static void begin(struct sim *s)
 {
     const struct simdisk_watch watch = {.writes = watch_writes,
                                         .synced = watch_synced,
                                         .removes = watch_removes,
                                         .make_begins = watch_make,
+                                        .made = watch_made,
                                         .arg = s};
     uint8_t seed[crypto_sign_SEEDBYTES];
 
@@ -492,6 +499,9 @@ static void print(const struct sim_result *sum)
            r->disk.operations, r->disk.read_errors + r->disk.list_errors,
            r->disk.write_errors, r->disk.sync_errors, r->disk.remove_errors,
            r->disk.make_errors, r->disk.made_full, r->disk.half_made, r->disk.evicted);
+    printf("checkpoints  %" PRIu64 " pieces; between pieces, %" PRIu64
+           " errors and %" PRIu64 " crashes\n",
+           r->disk.pieces, r->disk.failed_between_pieces, r->disk.died_between_pieces);
 }
 
 const struct kind kind_node = {.option = "",

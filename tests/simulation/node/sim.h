@@ -65,6 +65,7 @@ struct plan {
     uint64_t keep_bytes; /* of old log, for people */
     size_t
         slice; /* of a checkpoint that is encoded: a few items, so that much happens between two */
+    size_t piece_bytes; /* of a checkpoint that is written; 0 for the default */
     size_t requests, items_max;
 };
 
@@ -235,6 +236,8 @@ bool is_log(const struct simfile *file);
 void check_recovered(struct sim *s);
 void check_replay(struct sim *s);
 void check_removed(struct sim *s, const struct simfile *file);
+/* A checkpoint must be complete, and its hash and signature valid, when it gets its name. */
+void check_made(const struct sim *s, const struct simfile *file);
 
 /* writes.c */
 void writes_begin(struct sim *s);

@@ -9,6 +9,7 @@
 #include "replica/ctl/lib/history/archived_segments.h"
 #include "replica/ctl/lib/interrupt.h"
 #include "replica/log/read_with_archive.h"
+#include "replica/node/checkpoint.h"
 #include "replica/output/out.h"
 
 enum {
@@ -152,12 +153,13 @@ static void add_size(void *arg, const char *name)
 {
     struct progress_disk *p = arg;
     struct disk_file *file;
-    uint64_t size;
+    uint64_t size, number;
 
     if (p->inner->ops->open(p->inner, name, &file) != ERR_OK)
         return;
+    /* A checkpoint is loaded in two passes. */
     if (file->ops->size(file, &size) == ERR_OK)
-        p->progress.total += size;
+        p->progress.total += checkpoint_name_parse(name, &number) ? 2 * size : size;
     file->ops->close(file);
 }
 

@@ -13,6 +13,7 @@
 #include "tests/lib/golden.h"
 #include "tests/lib/history.h"
 #include "tests/lib/memory_disk.h"
+#include "tests/lib/write_checkpoint.h"
 
 #define FIRST "0000000000000001.checkpoint"
 
@@ -43,20 +44,14 @@ TestSuite(checkpoint, .init = set_up, .fini = tear_down);
 
 static void make(uint64_t number)
 {
-    struct checkpoint_draft *draft;
-    struct disk_make m;
+    const struct checkpoint_spec spec = {.disk = disk,
+                                         .number = number,
+                                         .mark = mark,
+                                         .requests = SIZE_MAX,
+                                         .crypto = &crypto_real,
+                                         .key = &key};
 
-    cr_assert_eq(
-        checkpoint_draft_new(core, SIZE_MAX, &mark, number, &crypto_real, &key, &draft),
-        ERR_OK);
-    cr_assert_eq(checkpoint_draft_step(draft, SIZE_MAX), ERR_AGAIN);
-    cr_expect_null(checkpoint_draft_file(draft));
-    cr_assert_eq(checkpoint_draft_step(draft, SIZE_MAX), ERR_OK);
-    m = *checkpoint_draft_file(draft);
-    cr_expect_eq(m.len, m.size);
-    cr_assert_eq(disk->ops->make(disk, &m), ERR_OK);
-    cr_assert_eq(disk->ops->made(disk), ERR_OK);
-    checkpoint_draft_free(draft);
+    cr_assert_eq(write_checkpoint(core, &spec, SIZE_MAX), ERR_OK);
 }
 
 /* Into a new core, which is the caller's; NULL where it failed. */

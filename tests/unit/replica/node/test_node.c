@@ -1816,3 +1816,24 @@ Test(node, a_log_that_ends_before_its_checkpoint_is_refused)
     memory_disk_delete(disk, "0000000000000002.log");
     cr_expect_eq(open_node(), ERR_CORRUPT);
 }
+
+Test(node, a_segment_is_created_between_the_pieces_of_a_checkpoint)
+{
+    uint64_t next_ms, first_end;
+
+    stop();
+    config.slice = config.piece_bytes = 1;
+    start();
+    for (int i = 0; i < 5000; i++)
+        count("a");
+    settle();
+    first_end = figures().end.lsn;
+    node_want_checkpoint(node);
+    while (figures().checkpoint == 0) {
+        cr_assert_eq(node_maintain(node, now, &next_ms), ERR_OK);
+        for (int i = 0; i < 4; i++)
+            count("a");
+    }
+    cr_expect_eq(figures().checkpoint_lsn, first_end);
+    cr_expect_gt(figures().end.lsn, first_end + UINT64_C(2) * SEGMENT);
+}

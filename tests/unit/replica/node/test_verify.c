@@ -10,6 +10,8 @@
 #include "replica/node/checkpoint.h"
 #include "replica/node/look.h"
 #include "replica/node/verify.h"
+#include "tests/lib/memory_disk.h"
+#include "tests/lib/write_checkpoint.h"
 #include "tests/unit/node_folder.h"
 
 static struct node_folder folder;
@@ -506,8 +508,14 @@ static void forge_checkpoint(uint64_t number, uint64_t blocks, struct fork_proof
     const struct core_config *config = &folder.config.core;
     struct partial partial = {.core = core_new(config), .blocks = blocks};
     struct checkpoint real;
-    struct checkpoint_draft *draft;
-    struct disk_make make;
+    struct checkpoint_spec spec = {.disk = memory_disk_new(),
+                                   .number = number,
+                                   .requests = SIZE_MAX,
+                                   .crypto = &crypto_real,
+                                   .key = &config->key};
+    char name[DISK_NAME_MAX + 1];
+    const uint8_t *bytes;
+    size_t len;
     struct wal_end log_end;
     char path[256];
     FILE *file;
@@ -522,19 +530,16 @@ static void forge_checkpoint(uint64_t number, uint64_t blocks, struct fork_proof
         streams->table->frozen = true;
         streams_set_proof(streams, streams->table, proof);
     }
-    cr_assert_eq(checkpoint_draft_new(partial.core, SIZE_MAX, &real.mark, number,
-                                      &crypto_real, &config->key, &draft),
-                 ERR_OK);
-    while (checkpoint_draft_step(draft, SIZE_MAX) == ERR_AGAIN)
-        ;
-    make = *checkpoint_draft_file(draft);
-    make.complete(make.arg);
-    snprintf(path, sizeof path, "%s/%s", folder.path, make.name);
+    spec.mark = real.mark;
+    cr_assert_eq(write_checkpoint(partial.core, &spec, SIZE_MAX), ERR_OK);
+    checkpoint_name(number, name);
+    bytes = memory_disk_bytes(spec.disk, name, &len);
+    snprintf(path, sizeof path, "%s/%s", folder.path, name);
     file = fopen(path, "w");
     cr_assert_not_null(file);
-    cr_assert_eq(fwrite(make.bytes, 1, make.len, file), make.len);
+    cr_assert_eq(fwrite(bytes, 1, len, file), len);
     fclose(file);
-    checkpoint_draft_free(draft);
+    memory_disk_free(spec.disk);
     core_free(partial.core);
 }
 
