@@ -1,14 +1,17 @@
 #include "replica/tables/set_digest.h"
 
+#include <endian.h>
+#include <string.h>
+
 #include "common/base/byte.h"
 
 void digest_add(struct digest *digest, const struct hash *member, bool subtract)
 {
-    struct reader r = reader_of(member->byte, sizeof member->byte);
-    uint64_t carry = subtract;
+    uint64_t words[HASH_BYTES / 8], carry = subtract;
 
+    memcpy(words, member->byte, sizeof words);
     for (size_t i = 0; i < HASH_BYTES / 8; i++) {
-        uint64_t part = read_u64(&r), term = subtract ? ~part : part,
+        uint64_t part = le64toh(words[i]), term = subtract ? ~part : part,
                  addend = term + carry;
 
         carry = addend < carry;

@@ -7,8 +7,8 @@
 #include "common/text/name.h"
 #include "replica/block/mutant.h"
 #include "replica/core/entries/key_counts_by_name.h"
+#include "replica/core/entries/map_digest.h"
 #include "replica/core/entries/radix_tree.h"
-#include "replica/tables/set_digest.h"
 
 enum {
     ORDERED_MAP_VERSION = 1,
@@ -39,10 +39,9 @@ struct timer {
 
 struct ordered_map {
     struct radix_tree nodes;
-    void (*hash)(struct hash *, const void *, size_t);
     size_t count, bytes; /* number of live keys; size of their keys and values */
     uint64_t version;
-    struct digest digest;
+    struct map_digest digest;
     struct key_counts names;
     void *index;
     /* called after each change to update a secondary index; NULL if there is none */
@@ -254,16 +253,10 @@ static struct node *node_new(const char *key, uint8_t key_len, const uint8_t *by
  * set. */
 static void account(struct ordered_map *map, struct node *node, bool subtract)
 {
-    struct hash parts[2], hash;
-
     assert(!subtract ||
            (map->count > 0 && map->bytes >= (size_t)node->key_len + node->len));
-    if (map->hash != NULL) {
-        map->hash(&parts[0], leaf_of(node), 1U + node->key_len);
-        map->hash(&parts[1], value_of(node).bytes, node->len);
-        map->hash(&hash, parts, sizeof parts);
-        digest_add(&map->digest, &hash, subtract);
-    }
+    map_digest_add(&map->digest, leaf_of(node), 1U + node->key_len, value_of(node).bytes,
+                   node->len, subtract);
     map->count += subtract ? -(size_t)1 : 1;
     map->bytes += subtract ? -(size_t)(node->key_len + node->len)
                            : (size_t)(node->key_len + node->len);
@@ -383,7 +376,7 @@ void *ordered_map_create(size_t items_max,
     /* The items_max limit applies only to counters, not to this map's keys. */
     (void)items_max;
     if (map != NULL)
-        map->hash = hash;
+        map_digest_init(&map->digest, hash);
     return map;
 }
 
@@ -423,11 +416,11 @@ void ordered_map_destroy(void *state)
 void ordered_map_digest(void *state, void (*hash)(struct hash *, const void *, size_t),
                         struct hash *digest)
 {
-    const struct ordered_map *map = state;
+    struct ordered_map *map = state;
 
     /* No hash function is needed here: the map's digest is updated on every change. */
     (void)hash;
-    *digest = digest_bytes(&map->digest);
+    *digest = map_digest_bytes(&map->digest);
 }
 
 unsigned ordered_map_encoding_version(const void *state)
