@@ -530,15 +530,24 @@ static enum err decode_one(struct ordered_map *map, struct reader *r,
     const char *key = (const char *)read_bytes(r, key_len);
     const uint64_t len = read_varint(r);
     const uint8_t *bytes = read_bytes(r, len);
-    struct node *last = map->decoding.last;
+    struct node *last = map->decoding.last, *node;
 
     if (r->bad || key_len == 0 || len == 0 || len > UINT32_MAX ||
         !is_valid(bytes, (uint32_t)len) ||
         (last != NULL && name_compare(last->key, last->key_len, key, key_len) >= 0))
         return ERR_MALFORMED;
-    map->decoding.last = last = put(map, key, key_len, bytes, (uint32_t)len);
-    return last != NULL && update_index(map, last->key, key_len, last) ? ERR_OK
-                                                                       : ERR_MEMORY;
+    node = node_new(key, key_len, bytes, (uint32_t)len);
+    if (node == NULL ||
+        !radix_tree_append(&map->nodes, last != NULL ? leaf_of(last) : NULL,
+                           leaf_of(node))) {
+        free(node);
+        return ERR_MEMORY;
+    }
+    map->decoding.last = node;
+    key_counts_change(&map->names, key, key_len, 1);
+    advance_version(map, node);
+    account(map, node, false);
+    return update_index(map, node->key, key_len, node) ? ERR_OK : ERR_MEMORY;
 }
 
 enum err ordered_map_decode_step(void *state, struct reader *r, size_t items,

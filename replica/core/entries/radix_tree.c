@@ -86,8 +86,11 @@ static struct key closest_key(const struct radix_tree *tree, struct key key)
 static unsigned first_difference(struct key a, struct key b)
 {
     const unsigned len = a.len < b.len ? a.len : b.len;
+    unsigned i = 0;
 
-    for (unsigned i = 0; i < len; i++)
+    while (i + 8 <= len && memcmp(a.bytes + i, b.bytes + i, 8) == 0)
+        i += 8;
+    for (; i < len; i++)
         if (a.bytes[i] != b.bytes[i])
             return 2 * i + (a.bytes[i] >> 4 == b.bytes[i] >> 4);
     return a.len == b.len ? NO_DIFFERENCE : 2 * len;
@@ -178,15 +181,25 @@ static struct branch *branch_above(void *child, unsigned position, uint32_t symb
     return branch;
 }
 
-static void add_leaf(struct branch *branch, uint8_t *leaf)
+/* Inserts a leaf that first differs at `position` from `closest`, a key below *link. */
+static bool add_leaf(void **link, uint8_t *leaf, struct key closest, unsigned position)
 {
-    const uint32_t symbol = symbol_at(key_of(leaf), branch->position);
-    const unsigned at = index_of(branch, symbol);
+    const uint32_t symbol = symbol_at(key_of(leaf), position);
+    struct branch *branch =
+        is_branch(*link) && ((struct branch *)*link)->position == position
+            ? reserve_child(*link)
+            : branch_above(*link, position, symbol_at(closest, position));
+    unsigned at;
 
+    if (branch == NULL)
+        return false;
+    at = index_of(branch, symbol);
     for (unsigned i = branch->count++; i > at; i--)
         branch->child[i] = branch->child[i - 1];
     branch->child[at] = leaf;
     branch->symbols |= symbol;
+    *link = branch;
+    return true;
 }
 
 bool radix_tree_put(struct radix_tree *tree, uint8_t *leaf, uint8_t **replaced)
@@ -195,7 +208,6 @@ bool radix_tree_put(struct radix_tree *tree, uint8_t *leaf, uint8_t **replaced)
                      closest = tree->root != NULL ? closest_key(tree, key) : key;
     const unsigned position = first_difference(key, closest);
     void **link = &tree->root;
-    struct branch *branch;
 
     assert(!is_branch(leaf));
     *replaced = NULL;
@@ -210,14 +222,26 @@ bool radix_tree_put(struct radix_tree *tree, uint8_t *leaf, uint8_t **replaced)
         *link = leaf;
         return true;
     }
-    branch = is_branch(*link) && ((struct branch *)*link)->position == position
-                 ? reserve_child(*link)
-                 : branch_above(*link, position, symbol_at(closest, position));
-    if (branch == NULL)
-        return false;
-    add_leaf(branch, leaf);
-    *link = branch;
-    return true;
+    return add_leaf(link, leaf, closest, position);
+}
+
+bool radix_tree_append(struct radix_tree *tree, const uint8_t *last, uint8_t *leaf)
+{
+    void **link = &tree->root;
+    unsigned position;
+
+    assert(!is_branch(leaf) && (last == NULL) == (tree->root == NULL));
+    if (last == NULL) {
+        tree->root = leaf;
+        return true;
+    }
+    position = first_difference(key_of(leaf), key_of(last));
+    while (is_branch(*link) && ((struct branch *)*link)->position < position) {
+        struct branch *branch = *link;
+
+        link = &branch->child[branch->count - 1];
+    }
+    return add_leaf(link, leaf, key_of(last), position);
 }
 
 void radix_tree_remove(struct radix_tree *tree, const uint8_t *leaf)

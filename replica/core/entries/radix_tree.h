@@ -22,6 +22,9 @@ uint8_t *radix_tree_next(const struct radix_tree *tree, const char *key, uint8_t
 /* Stores `leaf`, and sets *replaced to the leaf that had the same key, or to NULL. Returns
  * false, with the tree unchanged, if out of memory. Replacing a leaf cannot fail. */
 bool radix_tree_put(struct radix_tree *tree, uint8_t *leaf, uint8_t **replaced);
+/* Like radix_tree_put(), but faster. `leaf` must sort after `last`, which is the tree's last
+ * leaf, or NULL if it is empty. */
+bool radix_tree_append(struct radix_tree *tree, const uint8_t *last, uint8_t *leaf);
 /* Removes a leaf that is in the tree. */
 void radix_tree_remove(struct radix_tree *tree, const uint8_t *leaf);
 
