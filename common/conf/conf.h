@@ -3,7 +3,7 @@
  * comment. Sections: [node], [fastagi], [log], [metrics], [web], [api], [programs], [etcd], [tally-agi], [token NAME], one [page NAME] per page
  * (common/conf/section_page.h), one [peer NAME] per other node of the cluster, and one [script NAME] per call script, whose lines
  * are kept as they are for common/script/script.h to compile.
- * Durations are "500ms", "3s", "10m", "2h"; sizes are bytes, or "64k", "16m", "1g" (powers of 1024).
+ * Durations are "500ms", "3s", "10m", "2h", "30d", "2w"; sizes are bytes, or "64k", "16m", "1g" (powers of 1024).
  * What can be set, within which bounds and with which default is in a table for each group of sections: parse.h. */
 #ifndef COMMON_CONF_CONF_H
 #define COMMON_CONF_CONF_H
@@ -234,7 +234,7 @@ struct conf {
     size_t segment_bytes;    /* segment-size */
     size_t checkpoint_bytes; /* checkpoint-size: of log between two checkpoints */
     unsigned checkpoint_ms;  /* checkpoint-time: between two, where anything changed */
-    unsigned keep_days;      /* keep-time: how long old log is kept for people */
+    uint64_t keep_ms;        /* keep-time: how long old log is kept for people */
     size_t keep_bytes;       /* keep-size: how much of it at most; 0: none */
     unsigned counters;       /* counters: names that this node may bring into being */
     char archive_dir[4096];  /* archive: for old segments, absolute; "": delete them */

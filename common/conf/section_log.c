@@ -17,15 +17,6 @@ static const struct conf_type type_archive = {
     .parse = parse_archive,
 };
 
-static const struct value_unit value_days[] = {{"d", 1, " day days "}};
-
-static const struct conf_type type_days = {
-    .expected = "a number of days such as 31d,",
-    .units = value_days,
-    .width = sizeof(unsigned),
-    .parse = conf_parse_number,
-};
-
 static enum err parse_level(struct conf_parse *p, void *field, const char *text)
 {
     (void)p;
@@ -49,7 +40,9 @@ static const struct conf_setting settings[] = {
     {"log", "checkpoint-size", &conf_type_size, FIELD(checkpoint_bytes), MIB, TIB, "64m"},
     {"log", "checkpoint-time", &conf_type_duration, FIELD(checkpoint_ms), SECOND,
      168 * HOUR, "1h"},
-    {"log", "keep-time", &type_days, FIELD(keep_days), 1, 36500, "31d"},
+    /* The minimum rejects "6m", which is more likely to mean months than minutes. */
+    {"log", "keep-time", &conf_type_long_duration, FIELD(keep_ms), HOUR,
+     HOUR * 24 * 36500, "31d"},
     {"log", "keep-size", &conf_type_size, FIELD(keep_bytes), 0, TIB, "1g"},
     {"log", "counters", &conf_type_number, FIELD(counters), 1, 100000000, "1000000"},
     {"log", "archive", &type_archive, FIELD(archive_dir), 0, CONF_TEXT_SIZE - 1, ""},

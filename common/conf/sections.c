@@ -231,8 +231,8 @@ static const char *format_value(const struct conf_setting *s, const void *field,
     if (type->print != NULL)
         type->print(field, out);
     else if (type->units != NULL)
-        value_number_format(type->width == sizeof(size_t) ? *(const size_t *)field
-                                                          : *(const unsigned *)field,
+        value_number_format(type->width == sizeof(uint64_t) ? *(const uint64_t *)field
+                                                            : *(const unsigned *)field,
                             type->units, out);
     else
         return field;

@@ -12,7 +12,8 @@
 #include "common/text/name.h"
 
 const struct value_unit value_plain[1] = {{"", 1, NULL}};
-const struct value_unit value_period[5] = {
+const struct value_unit value_time_units[6] = {
+    {"w", 604800000, " week weeks "},
     {"d", 86400000, " day days "},
     {"h", 3600000, " hr hrs hour hours "},
     {"m", 60000, " min mins minute minutes "},
@@ -50,6 +51,11 @@ enum err value_number_parse(const char *text, const struct value_unit *units, ui
         if (units->factor == 1)
             return ERR_MALFORMED;
     }
+}
+
+enum err value_duration_parse(const char *text, uint64_t *ms)
+{
+    return value_number_parse(text, value_time_units, ms);
 }
 
 void value_number_format(uint64_t v, const struct value_unit *units,

@@ -17,10 +17,11 @@ struct value_unit {
         *also; /* other names, with a blank before each and behind the last; or NULL */
 };
 
-extern const struct value_unit value_plain[1]; /* "12" */
-/* "500ms", "3s", "10m", "2h" and "30d", in ms; the second one has no days. */
-extern const struct value_unit value_period[5];
-#define value_duration (value_period + 1)
+extern const struct value_unit value_plain[1];      /* "12" */
+extern const struct value_unit value_time_units[6]; /* weeks to milliseconds, in ms */
+/* The units in which durations are printed: up to days, and up to hours. */
+#define value_period   (value_time_units + 1)
+#define value_duration (value_time_units + 2)
 extern const struct value_unit value_size[4]; /* "100", "64k", "16m", "1g", in bytes */
 
 enum { VALUE_NUMBER_SIZE = 32, VALUE_ADDRESS_SIZE = 64 }; /* bytes, with the NUL */
@@ -29,6 +30,8 @@ enum { VALUE_NUMBER_SIZE = 32, VALUE_ADDRESS_SIZE = 64 }; /* bytes, with the NUL
  * Errors: ERR_MALFORMED, ERR_RANGE (above UINT64_MAX). */
 enum err value_number_parse(const char *text, const struct value_unit *units,
                             uint64_t *v);
+/* Parses a duration: "500ms", "3s", "10m", "2h", "30d" or "2w". Errors: as above. */
+enum err value_duration_parse(const char *text, uint64_t *ms);
 /* In the largest unit of which it is a whole number. */
 void value_number_format(uint64_t v, const struct value_unit *units,
                          char out[VALUE_NUMBER_SIZE]);

@@ -82,21 +82,31 @@ const struct conf_type conf_type_path = {.expected = "a path", .parse = conf_par
 
 /* ---- Numbers and booleans ---- */
 
-enum err conf_parse_number(struct conf_parse *p, void *field, const char *text)
+static enum err store_number(const struct conf_setting *s, void *field, uint64_t v)
 {
-    const struct conf_setting *s = p->setting;
-    uint64_t v;
-    enum err err = value_number_parse(text, s->type->units, &v);
-
-    if (err != ERR_OK)
-        return err;
     if (v < s->min || v > s->max)
         return ERR_RANGE;
-    if (s->type->width == sizeof(size_t))
-        *(size_t *)field = (size_t)v;
+    if (s->type->width == sizeof(uint64_t))
+        *(uint64_t *)field = v;
     else
         *(unsigned *)field = (unsigned)v;
     return ERR_OK;
+}
+
+enum err conf_parse_number(struct conf_parse *p, void *field, const char *text)
+{
+    uint64_t v;
+    enum err err = value_number_parse(text, p->setting->type->units, &v);
+
+    return err == ERR_OK ? store_number(p->setting, field, v) : err;
+}
+
+static enum err parse_duration(struct conf_parse *p, void *field, const char *text)
+{
+    uint64_t ms;
+    enum err err = value_duration_parse(text, &ms);
+
+    return err == ERR_OK ? store_number(p->setting, field, ms) : err;
 }
 
 const struct conf_type conf_type_number = {
@@ -110,7 +120,14 @@ const struct conf_type conf_type_duration = {
     .expected = "a duration such as 500ms, 3s, 10m or 2h,",
     .units = value_duration,
     .width = sizeof(unsigned),
-    .parse = conf_parse_number,
+    .parse = parse_duration,
+};
+
+const struct conf_type conf_type_long_duration = {
+    .expected = "a duration such as 12h, 31d or 8w,",
+    .units = value_period,
+    .width = sizeof(uint64_t),
+    .parse = parse_duration,
 };
 
 const struct conf_type conf_type_size = {
@@ -123,7 +140,7 @@ const struct conf_type conf_type_size = {
 enum err conf_duration(const char *text, unsigned *ms)
 {
     uint64_t v;
-    enum err err = value_number_parse(text, value_duration, &v);
+    enum err err = value_duration_parse(text, &v);
 
     if (err != ERR_OK)
         return err;

@@ -309,7 +309,7 @@ static bool parse_tag(const char *text, size_t len, struct msg_request *request)
  * overflow and appear to be in the past. */
 static bool parse_for(const char *text, struct msg_request *request)
 {
-    return value_number_parse(text, value_period, &request->for_ms) == ERR_OK &&
+    return value_duration_parse(text, &request->for_ms) == ERR_OK &&
            request->for_ms > 0 && request->for_ms <= NOTE_FOR_MAX_MS;
 }
 

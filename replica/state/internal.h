@@ -109,7 +109,7 @@ enum err state_follow_cluster(struct state *s, bool reloaded);
 /* Applies the settings that the master sent after a reload. */
 enum err state_reload(struct state *s, const struct state_settings *new);
 /* With an archive, old log goes there at once: it may be the only copy on another machine. */
-struct retention_limits state_limits_of(const struct state *s, unsigned days,
+struct retention_limits state_limits_of(const struct state *s, uint64_t age_ms,
                                         size_t bytes);
 
 /* ---- slot_recovery.c ---- */

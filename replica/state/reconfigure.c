@@ -105,11 +105,11 @@ enum err state_follow_cluster(struct state *s, bool reloaded)
     return err;
 }
 
-struct retention_limits state_limits_of(const struct state *s, unsigned days,
+struct retention_limits state_limits_of(const struct state *s, uint64_t age_ms,
                                         size_t bytes)
 {
     return (struct retention_limits){.max_bytes = s->archive != NULL ? 0 : bytes,
-                                     .max_age_ms = days * UINT64_C(24) * 3600 * 1000,
+                                     .max_age_ms = age_ms,
                                      .min_free_bytes = LEFT_FREE};
 }
 
@@ -135,7 +135,7 @@ enum err state_reload(struct state *s, const struct state_settings *new)
     s->copies_wait_ms = new->copies_wait_ms;
     state_take_written(s, new->copies, &new->etcd, new->peers, new->count);
     node_set_limits(s->node, new->counters, new->checkpoint_bytes, new->checkpoint_ms);
-    keep = state_limits_of(s, new->keep_days, new->keep_bytes);
+    keep = state_limits_of(s, new->keep_ms, new->keep_bytes);
     node_set_keep(s->node, &keep);
     node_set_format(s->node, (uint8_t) new->format);
     group_socket_configure(s->group, &new->programs);

@@ -135,7 +135,7 @@ static void configure(struct state *s, struct node_config *config)
         .segment_bytes = conf->segment_bytes,
         .checkpoint_bytes = conf->checkpoint_bytes,
         .checkpoint_ms = conf->checkpoint_ms,
-        .keep = state_limits_of(s, conf->keep_days, conf->keep_bytes),
+        .keep = state_limits_of(s, conf->keep_ms, conf->keep_bytes),
         .reply = on_response,
         .reply_arg = s,
         .random = randombytes_buf};

@@ -40,7 +40,8 @@ enum {
  * answers with one, and says one unasked when it has recovered and serves, and when its bits or the list of nodes change. */
 struct state_settings {
     unsigned copies, copies_wait_ms, format;
-    unsigned counters, checkpoint_ms, keep_days;
+    unsigned counters, checkpoint_ms;
+    uint64_t keep_ms;
     size_t checkpoint_bytes, keep_bytes;
     struct conf_programs programs;
     struct conf_etcd etcd;

@@ -217,7 +217,7 @@ void reload_tell_state(struct master *m)
                                  .counters = m->conf->counters,
                                  .checkpoint_ms = m->conf->checkpoint_ms,
                                  .checkpoint_bytes = m->conf->checkpoint_bytes,
-                                 .keep_days = m->conf->keep_days,
+                                 .keep_ms = m->conf->keep_ms,
                                  .keep_bytes = m->conf->keep_bytes,
                                  .programs = m->conf->programs,
                                  .etcd = m->conf->etcd,

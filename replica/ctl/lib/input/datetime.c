@@ -279,13 +279,6 @@ static time_t fields_to_time(const struct fields *t, bool utc, time_t now)
 
 static bool parse_ago(const char *text, uint64_t now_ms, uint64_t *ms)
 {
-    static const struct value_unit units[] = {
-        {"w", 7 * UINT64_C(1000) * DAY_S, " week weeks "},
-        {"d", UINT64_C(1000) * DAY_S, " day days "},
-        {"h", 3600000, " hr hrs hour hours "},
-        {"m", 60000, " min mins minute minutes "},
-        {"s", 1000, " sec secs second seconds "},
-        {"ms", 1, " msec msecs millisecond milliseconds "}};
     char span[TEXT_SIZE];
     size_t len = strlen(text);
     uint64_t ago;
@@ -293,7 +286,7 @@ static bool parse_ago(const char *text, uint64_t now_ms, uint64_t *ms)
     if (len > 4 && strcasecmp(text + len - 4, " ago") == 0)
         len -= 4;
     snprintf(span, sizeof span, "%.*s", (int)len, text);
-    if (value_number_parse(span, units, &ago) != ERR_OK)
+    if (value_duration_parse(span, &ago) != ERR_OK)
         return false;
     *ms = now_ms > ago ? now_ms - ago : 0;
     return true;

@@ -241,7 +241,7 @@ Test(conf, what_is_not_said_has_its_documented_default)
     cr_expect_eq(conf->segment_bytes, 16 << 20);
     cr_expect_eq(conf->checkpoint_bytes, 64 << 20);
     cr_expect_eq(conf->checkpoint_ms, 3600000);
-    cr_expect_eq(conf->keep_days, 31);
+    cr_expect_eq(conf->keep_ms, UINT64_C(31) * 86400000);
     cr_expect_eq(conf->keep_bytes, 1 << 30);
     cr_expect_eq(conf->counters, 1000000);
     cr_expect_str_eq(conf->archive_dir, "");
