@@ -38,7 +38,7 @@ const struct verb_option_spec verb_options[VERB_OPTIONS] = {
     [VERB_OPTION_OF] = {"of", "KEY", "separate for each KEY, such as a caller's number",
                         "expected a key of at most 128 bytes, such as a caller's number",
                         false},
-    [VERB_OPTION_FOR] = {"for", "DURATION", "how long it lasts: 30m, 24h or 30d",
+    [VERB_OPTION_FOR] = {"for", "DURATION", "time to live, such as 30m, 24h or 30d",
                          "expected a duration, such as 30m, 24h or 30d", false},
     [VERB_OPTION_PER] = {"per", "UNIT", "a quota per calendar hour, day, week or month",
                          "expected hour, day, week or month", false},

@@ -48,5 +48,5 @@ call_cluster() {
     printf '\nThe counter hits at each node:\n\n'
     for i in $every; do printf '    node-%s  %s\n' "$i" "$(ctl "$i" get hits)"; done
     printf '\nThe nodes, as node-1 sees them:\n\n'
-    ctl 1 cluster | sed 's/^/    /'
+    ctl 1 cluster
 }

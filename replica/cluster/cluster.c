@@ -177,7 +177,7 @@ enum err cluster_open(struct cluster *c, const struct key_pair *key, const char 
     if (err != ERR_OK && err != ERR_NOT_FOUND) {
         log_warn(
             "the file " INVITATIONS_FILE
-            " in the state directory cannot be read: existing invitations are invalid");
+            " in the state directory cannot be read: existing join tokens are invalid");
         c->membership.invitations.count = 0;
     }
     return load_roster(c);

@@ -95,7 +95,7 @@ static json_t *invitation_limit_response(const struct roster *roster, size_t cou
             "cannot invite %zu more: the cluster has had %zu of at most %d nodes, including removed ones",
             count, (size_t)roster->count, ROSTER_MAX));
     return error_response(json_sprintf(
-        "cannot invite %zu more: a node issues at most %d invitations an hour", count,
+        "cannot invite %zu more: a node issues at most %d join tokens an hour", count,
         INVITATIONS_MAX));
 }
 

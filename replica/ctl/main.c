@@ -3,12 +3,15 @@
 #include <errno.h>
 #include <sodium.h>
 #include <stdio.h>
+#include <string.h>
+#include <time.h>
 #include <unistd.h>
 
 #include "common/base/log.h"
 #include "common/base/std_fds.h"
 #include "replica/ctl/cmd/commands.h"
 #include "replica/ctl/lib/client/command_warnings.h"
+#include "replica/ctl/lib/suggest.h"
 
 /* Changes into the node's state directory. If access is denied and the command allows it,
  * uses the node's API socket for local programs ([programs] in tally.conf) instead. */
@@ -16,19 +19,69 @@ static enum ctl_exit open_node(struct ctl *ctl, bool allows_api_socket)
 {
     static struct ctl_location location;
     enum ctl_exit code = ctl_locate_node(ctl, &location);
+    bool denied;
 
     if (code != CTL_OK)
         return code;
     snprintf(ctl->archive, sizeof ctl->archive, "%s", location.archive);
     ctl->country = location.country;
-    if (allows_api_socket && location.socket[0] != '\0' &&
-        access(location.state_dir, X_OK) != 0 && errno == EACCES) {
+    denied = access(location.state_dir, X_OK) != 0 && errno == EACCES;
+    if (denied && allows_api_socket && location.socket[0] != '\0') {
         ctl_node_open_socket(&ctl->node, location.socket);
         return CTL_OK;
     }
-    return ctl_node_open(&ctl->node, location.state_dir, location.node_name) == ERR_OK
-               ? CTL_OK
-               : CTL_FAILED;
+    if (ctl_node_open(&ctl->node, location.state_dir, location.node_name) == ERR_OK)
+        return CTL_OK;
+    if (denied && allows_api_socket && ctl->cmdline->option[CTL_OPT_DIR] == NULL)
+        ctl_complain(
+            "run it as root. To let the members of a group run it, set group in [programs] of tally.conf");
+    else if (denied)
+        ctl_complain("run it as root or as the node's user");
+    return CTL_FAILED;
+}
+
+/* The API socket offers neither bulk writes nor resets of quotas. */
+static bool can_use_api_socket(const struct ctl_cmdline *cmdline,
+                               const struct ctl_command *command)
+{
+    return command->allows_api_socket && cmdline->option[CTL_OPT_IMPORT] == NULL &&
+           cmdline->option[CTL_OPT_QUOTA] == NULL && cmdline->option[CTL_OPT_YES] == NULL;
+}
+
+static enum ctl_exit choose_format(struct ctl *ctl)
+{
+    const char *format = ctl->cmdline->option[CTL_OPT_FORMAT];
+    const bool json = ctl->cmdline->option[CTL_OPT_JSON] != NULL;
+    const bool terminal = isatty(STDOUT_FILENO) == 1;
+
+    ctl->json = format != NULL ? strcmp(format, "json") == 0 : json;
+    if (ctl->json)
+        ctl->format = TABLE_JSON;
+    else if (format == NULL)
+        ctl->format = terminal ? TABLE_ALIGNED : TABLE_PLAIN;
+    else if (json)
+        return ctl_usage_error("--json and --format %s are mutually exclusive", format);
+    else
+        ctl->format = strcmp(format, "csv") == 0 ? TABLE_CSV : TABLE_EXCEL;
+    if (ctl->format == TABLE_EXCEL && terminal)
+        return ctl_usage_error(
+            "--format excel must be redirected to a file: add >votes.csv, for example");
+    return CTL_OK;
+}
+
+/* An argument that does not expand to a name is left for the command to reject. */
+static void expand_time_codes(const struct ctl_cmdline *cmdline)
+{
+    static char names[CTL_MANY_ARGS][CONF_PAGE_PATTERN_MAX + 1];
+    const time_t now = time(NULL);
+    struct tm tm;
+
+    if ((cmdline->option[CTL_OPT_UTC] != NULL ? gmtime_r(&now, &tm)
+                                              : localtime_r(&now, &tm)) == NULL)
+        return;
+    for (int i = 0; i < cmdline->arg_count; i++)
+        if (conf_page_expand_pattern(cmdline->arg[i], &tm, names[i]))
+            cmdline->arg[i] = names[i];
 }
 
 /* Opens the node, if the command needs one, and runs the command. */
@@ -36,20 +89,73 @@ static enum ctl_exit execute(const struct ctl_cmdline *cmdline,
                              const struct ctl_command *command)
 {
     static struct ctl ctl;
-    enum ctl_exit code = CTL_OK;
+    enum ctl_exit code;
 
     ctl.cmdline = cmdline;
-    ctl.json = cmdline->option[CTL_OPT_JSON] != NULL;
+    code = choose_format(&ctl);
     if (getcwd(ctl.cwd, sizeof ctl.cwd) == NULL)
         ctl.cwd[0] = '\0';
-    if (!command->without_node)
-        code = open_node(&ctl, command->allows_api_socket);
+    if (code == CTL_OK && !command->without_node)
+        code = open_node(&ctl, can_use_api_socket(cmdline, command));
     if (code != CTL_OK)
         return code;
+    if (command->expands_time_codes)
+        expand_time_codes(cmdline);
     command_warnings_check(&ctl, command);
     code = command->run(&ctl);
     ctl_node_close(&ctl.node);
     return code;
+}
+
+/* Reports a long option such as "--limt=3". `command` is NULL if it is unknown. */
+static enum ctl_exit reject_unknown_option(const struct ctl_command *command,
+                                           const char *word)
+{
+    char name[64];
+
+    snprintf(name, sizeof name, "%.*s", (int)strcspn(word + 2, "="), word + 2);
+    for (int i = 0; ctl_option_row(i) != NULL; i++)
+        if (ctl_command_accepts(command, (enum ctl_option)i) &&
+            suggest_is_typo(name, ctl_option_row(i)->name))
+            return ctl_usage_error("unknown option --%s: did you mean --%s?", name,
+                                   ctl_option_row(i)->name);
+    return ctl_usage_error("unknown option --%s", name);
+}
+
+/* Rejects the options of other commands. An abbreviation of one is probably a typo. */
+static enum ctl_exit check_options(const struct ctl_cmdline *cmdline,
+                                   const struct ctl_command *command)
+{
+    for (int i = 0; ctl_option_row(i) != NULL; i++) {
+        const char *name = ctl_option_row(i)->name, *word = cmdline->spelling[i];
+
+        if ((cmdline->option[i] == NULL && word == NULL) ||
+            ctl_command_accepts(command, (enum ctl_option)i))
+            continue;
+        if (word != NULL && strcspn(word + 2, "=") < strlen(name))
+            return reject_unknown_option(command, word);
+        return ctl_usage_error("%s does not take --%s", command->name, name);
+    }
+    return CTL_OK;
+}
+
+/* Parses the command line, and reports any syntax error with the command's usage. */
+static enum ctl_exit parse_cmdline(int argc, char **argv, struct ctl_cmdline *cmdline)
+{
+    char error[256];
+    const bool valid = ctl_cmdline_parse(argc, argv, cmdline, error, sizeof error);
+    const struct ctl_command *command =
+        cmdline->command != NULL ? ctl_command_named(cmdline->command) : NULL;
+
+    if (command != NULL)
+        ctl_command_set_usage(command);
+    if (valid)
+        return CTL_OK;
+    if (cmdline->unknown_option != NULL)
+        return reject_unknown_option(command, cmdline->unknown_option);
+    if (command != NULL && check_options(cmdline, command) != CTL_OK)
+        return CTL_USAGE;
+    return ctl_usage_error("%s", error);
 }
 
 /* Looks up the command, validates its options and argument count, and runs it. */
@@ -66,22 +172,16 @@ static enum ctl_exit run_command(const struct ctl_cmdline *cmdline)
         return CTL_USAGE;
     }
     command = ctl_command_find(cmdline->command);
-    if (command == NULL)
+    if (command == NULL || check_options(cmdline, command) != CTL_OK)
         return CTL_USAGE;
-    for (int i = 0; ctl_option_row(i) != NULL; i++)
-        if (cmdline->option[i] != NULL &&
-            !ctl_command_accepts(command, (enum ctl_option)i))
-            return ctl_usage_error("%s does not take --%s", command->name,
-                                   ctl_option_row(i)->name);
     if (cmdline->option[CTL_OPT_HELP] != NULL) {
         ctl_help(command);
         return CTL_OK;
     }
     if (cmdline->arg_count < command->min_args)
-        return ctl_usage_error("%s: missing argument: tallyctl %s %s", command->name,
-                               command->name, command->args);
+        return ctl_usage_error("%s: missing argument", command->name);
     if (cmdline->arg_count > command->max_args)
-        return ctl_usage_error("unexpected argument %.64s",
+        return ctl_usage_error("unexpected argument \"%.64s\"",
                                cmdline->arg[command->max_args]);
     return execute(cmdline, command);
 }
@@ -110,13 +210,12 @@ int main(int argc, char **argv)
 {
     struct ctl_cmdline cmdline;
     enum ctl_exit code;
-    char error[256];
 
     std_fds_ensure_open();
     ctl_out_open(NULL, false);
     log_init("tallyctl", LOG_LEVEL_WARN);
-    if (!ctl_cmdline_parse(argc, argv, &cmdline, error, sizeof error))
-        return (int)ctl_usage_error("%s", error);
+    if (parse_cmdline(argc, argv, &cmdline) != CTL_OK)
+        return CTL_USAGE;
     ctl_out_open(cmdline.option[CTL_OPT_COLOR], cmdline.option[CTL_OPT_UTC] != NULL);
     code = handle_cmdline(&cmdline);
     if (!ctl_out_close() && code == CTL_OK)

@@ -97,7 +97,7 @@ static const struct {
     [READINESS_REMOVED] =
         {"this node was removed from its cluster, and refuses all counts",
          "wait a minute, in case etcd needs its vote, then stop it: systemctl disable "
-         "--now tally. Or, to rejoin, create an invitation on another node, then run "
+         "--now tally. Or, to rejoin, create a join token on another node, then run "
          "here: tallyctl cluster join --add. That also delivers any counts that only "
          "this node has"},
     [READINESS_FULL] =

@@ -42,4 +42,7 @@ enum verdict_word verdict_of_unserved(const struct readiness *readiness,
 /* "ok", "attention", "not ok" */
 const char *verdict_name(enum verdict_word word);
 
+/* Returns the word that people see for an etcd member's state, given its name in JSON. */
+const char *verdict_etcd_state_label(const char *state);
+
 #endif

@@ -223,6 +223,22 @@ static void check_not_adopted(struct checker *c, const json_t *node)
                    "  tallyctl cluster adopt");
 }
 
+const char *verdict_etcd_state_label(const char *state)
+{
+    static const struct {
+        const char *state, *label;
+    } labels[] = {
+        {"works", "healthy"},  {"waits", "pending"},       {"starts", "starting"},
+        {"learns", "learner"}, {"restarts", "restarting"}, {"fails", "failing"},
+        {"other", "external"},
+    };
+
+    for (size_t i = 0; i < sizeof labels / sizeof *labels; i++)
+        if (strcmp(state, labels[i].state) == 0)
+            return labels[i].label;
+    return state;
+}
+
 /* Returns what happens next to a member in this state. The deadlines are those of
  * etcd_warden/plan_limits.h and membership/etcd_bootstrap_decision.h. */
 static const char *next_step(const char *state)
@@ -277,7 +293,7 @@ static void check_etcd_ready(struct checker *c, const json_t *node)
         return;
     if (json_get_true(node, "member"))
         snprintf(what, sizeof what, "the etcd member on %s is not ready (%s)", name,
-                 state);
+                 verdict_etcd_state_label(state));
     else if (strcmp(state, "unknown") == 0)
         snprintf(what, sizeof what, "%s has not reported whether it runs an etcd member",
                  name);
@@ -352,7 +368,7 @@ void verdict_nodes_check(const json_t *status, verdict_report_fn *report, void *
     if (json_get_true(nodes, "to_add"))
         report(arg, VERDICT_ATTENTION,
                "this node's counts from before it joined have not been added yet",
-               "rerun its tallyctl cluster join --add command, with a new invitation "
+               "rerun its tallyctl cluster join --add command, with a new join token "
                "if necessary");
     if (member_equals(nodes, "unlisted", ""))
         return;

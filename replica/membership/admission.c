@@ -132,8 +132,7 @@ static enum err record_use(struct membership *m, size_t index,
     if (err != ERR_OK)
         return err;
     m->invitations = next;
-    log_info("%s at %s has used an invitation", used->invitee.name,
-             used->invitee.address);
+    log_info("%s at %s has used a join token", used->invitee.name, used->invitee.address);
     return ERR_OK;
 }
 

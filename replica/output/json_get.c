@@ -1,7 +1,5 @@
 #include "replica/output/json_get.h"
 
-#include <string.h>
-
 json_int_t json_get_number(const json_t *json, const char *name)
 {
     return json_integer_value(json_object_get(json, name));
@@ -22,19 +20,4 @@ const char *json_get_text(const json_t *json, const char *name, const char *fall
     const char *text = json_string_value(json_object_get(json, name));
 
     return text != NULL ? text : fallback;
-}
-
-int json_get_width(const json_t *list, const char *member)
-{
-    size_t width = strlen(member);
-    const json_t *item;
-    size_t i;
-
-    json_array_foreach(list, i, item)
-    {
-        size_t len = strlen(json_get_text(item, member, "-"));
-
-        width = len > width ? len : width;
-    }
-    return (int)width;
 }

@@ -16,8 +16,5 @@ uint64_t json_get_unsigned(const json_t *json, const char *name);
 bool json_get_true(const json_t *json, const char *name);
 /* Returns a string member, which is valid as long as `json` is, or `fallback`. */
 const char *json_get_text(const json_t *json, const char *name, const char *fallback);
-/* Returns the column width needed to print `member` for an array of objects: the length
- * of its longest string value or of its name, whichever is greater. */
-int json_get_width(const json_t *list, const char *member);
 
 #endif

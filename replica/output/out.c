@@ -53,6 +53,11 @@ bool ctl_out_broken(void)
     return broken_by != 0;
 }
 
+void ctl_out_fail(int error)
+{
+    broken_by = error;
+}
+
 bool ctl_out_close(void)
 {
     errno = 0;
@@ -141,6 +146,27 @@ int ctl_print_text(const char *text, size_t len)
 int ctl_print_key(const char *key)
 {
     return print_escaped(key, strlen(key), false);
+}
+
+int ctl_text_width(const char *text, bool is_key)
+{
+    int width = 0, columns;
+
+    for (size_t at = 0, len = strlen(text); at < len; width += columns) {
+        const size_t bytes = shown(text + at, len - at, &columns);
+
+        if (bytes == 0)
+            columns = (int)strlen("\\xNN");
+        else if (text[at] == '\\' && !is_key)
+            columns = 2;
+        at += bytes > 0 ? bytes : 1;
+    }
+    return width;
+}
+
+const char *ctl_plural(uint64_t count)
+{
+    return count == 1 ? "" : "s";
 }
 
 /* Part of a sentence, which may quote an etcd or a file's name. */

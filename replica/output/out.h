@@ -15,6 +15,8 @@ enum ctl_color { CTL_PLAIN, CTL_GOOD, CTL_WARN, CTL_BAD, CTL_BOLD };
 void ctl_out_open(const char *color, bool utc);
 /* Whether the output cannot be written any more: whoever prints much looks, and ends. */
 bool ctl_out_broken(void);
+/* Marks the output as incomplete, so that ctl_out_close() fails with this errno. */
+void ctl_out_fail(int error);
 /* Write what is left. False: it could not be written; told, unless its reader has just gone away (| head). */
 bool ctl_out_close(void);
 
@@ -29,6 +31,10 @@ int ctl_print_text(const char *text, size_t len);
 /* Prints a listed key (key_escape()) so that it can be passed to --of: like
  * ctl_print_text(), but backslashes stay as they are. */
 int ctl_print_key(const char *key);
+/* Returns the columns that ctl_print_text() or, for a key, ctl_print_key() would use. */
+int ctl_text_width(const char *text, bool is_key);
+/* Returns the ending of a regular noun that follows `count`: "" or "s". */
+const char *ctl_plural(uint64_t count);
 /* A sentence and a newline, broken at blanks so that it fits 80 columns: it begins in column `at`, and further
  * lines do in column `indent`. What ctl_print_text() would not show as it is becomes '?'. */
 void ctl_print_wrapped(const char *text, int at, int indent);

@@ -484,7 +484,7 @@ static int tell_good(const struct conf *conf)
             fprintf(stderr, "%s\n", error.text);
         return EXIT_USAGE;
     }
-    printf("%s: good\n", conf->path);
+    printf("%s: OK\n", conf->path);
     return EXIT_OK;
 }
 

@@ -21,7 +21,7 @@ class Doctor(AsteriskTest):
         return self.findings()
 
     def test_doctor_checks_the_include_file_its_url_and_the_modules(self):
-        self.assertRegex(self.findings(), r"^CHANGE the include file is not loaded.*limit uses GOSUB$")
+        self.assertRegex(self.findings(), r"^FAIL the include file is not loaded.*limit uses GOSUB$")
         url = f"agi://127.0.0.1:{self.node_.port}"
         with open(os.path.join(ROOT, "deploy", "asterisk", "extensions_tally.conf"), encoding="utf-8") as file:
             include = file.read()
@@ -32,18 +32,18 @@ class Doctor(AsteriskTest):
         self.assertEqual(self.findings(), f"ok TALLY={url} reaches this node\nok limit uses the watcher")
 
         self.rig("cli", "module unload func_sysinfo.so")
-        self.assertRegex(self.findings(), r"CHANGE .*needs these modules: func_sysinfo.so$")
+        self.assertRegex(self.findings(), r"FAIL .*needs these modules: func_sysinfo.so$")
         for name in "chan_rtp", "res_rtp_multicast", "func_groupcount":
             self.rig("cli", f"module unload {name}.so")
-        self.assertRegex(self.findings(), r" res_rtp_multicast.so .*\nCHANGE .*tally-outbound .*: func_groupcount.so$")
+        self.assertRegex(self.findings(), r" res_rtp_multicast.so .*\nFAIL .*tally-outbound .*: func_groupcount.so$")
         self.assertIn("ok limit uses GOSUB, because TALLY_WATCHER is not yes", self.with_global("TALLY_WATCHER", "no"))
         with socket.create_server(("127.0.0.1", free_port())) as other:
             port = other.getsockname()[1]
             self.assertRegex(self.with_global("TALLY", f"agi://127.0.0.1:{port}"),
-                             rf"CHANGE \S+ reaches .* \(pid {os.getpid()}\), not this node")
+                             rf"FAIL \S+ reaches .* \(pid {os.getpid()}\), not this node")
             self.assertEqual(select.select([other], [], [], 0)[0], [], "the other server got a connection")
-        self.assertIn("CHANGE nothing is listening", self.findings())
-        self.assertIn("CHANGE nothing is listening", self.with_global("TALLY", url.replace("127.0.0.1", "127.0.0.2")))
+        self.assertIn("FAIL nothing is listening", self.findings())
+        self.assertIn("FAIL nothing is listening", self.with_global("TALLY", url.replace("127.0.0.1", "127.0.0.2")))
         self.assertIn("is not agi://HOST[:PORT]", self.with_global("TALLY", url + "/"))
         self.rig("stop")
         self.assertRegex(self.findings(), r"^ok not checked: it is not running")
@@ -53,4 +53,4 @@ class Doctor(AsteriskTest):
             pid = int(file.read())
         os.kill(pid, signal.SIGSTOP)
         self.addCleanup(os.kill, pid, signal.SIGCONT)
-        self.assertEqual(self.findings(), "CHANGE its console has not responded within 10 s")
+        self.assertEqual(self.findings(), "FAIL its console has not responded within 10 s")

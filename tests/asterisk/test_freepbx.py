@@ -100,7 +100,7 @@ class Trunks(PbxTest):
         self.use(hook % "", **MAXIMA)
         call = self.call("0301").talks_to("trunk1")
         self.assertEqual((call.reaches("own"), call.statuses()), ("own hook", []))
-        self.assertRegex(self.doctor("trunks"), "^CHANGE no trunk is limited.* never calls tally-trunk$")
+        self.assertRegex(self.doctor("trunks"), "^FAIL no trunk is limited.* never calls tally-trunk$")
         line = from_guide(r"( same => n,Gosub.*\n)")
         self.use(hook % line, **MAXIMA)
         self.call("0302").talks_to("trunk1")
@@ -119,12 +119,12 @@ class Trunks(PbxTest):
     def test_doctor_follows_the_hook_and_reports_only_limits_that_are_set(self):
         hook = "[macro-own]\nexten => s,1,Gosub(tally-trunk,s,1)\n[macro-dialout-trunk-predial-hook]\nexten => s,1,%s"
         too_late = hook % "LEAVE()\n same => n,Gosub(tally-trunk,s,1)"
-        for custom, maximum, expected in (("", 30, "^ok"), (hook % "CALL(own)", 30, "^ok"), (too_late, 30, "^CHANGE"),
+        for custom, maximum, expected in (("", 30, "^ok"), (hook % "CALL(own)", 30, "^ok"), (too_late, 30, "^FAIL"),
                                           (too_late, 0, "^$")):
             self.use(custom, TALLY_LIMIT_1=f"carrier={maximum}")
             self.assertRegex(self.doctor("trunks"), expected, custom)
         self.use(includes=[BASE_INCLUDE], **MAXIMA)
-        self.assertRegex(self.doctor("trunks"), f"^CHANGE .*{FREEPBX_INCLUDE} is not loaded$")
+        self.assertRegex(self.doctor("trunks"), f"^FAIL .*{FREEPBX_INCLUDE} is not loaded$")
 
     def test_doctor_does_not_list_the_whole_dialplan_which_would_stall_all_calls(self):
         self.use("[own]\nexten => s,1,Gosub(tally-trunk,s,1)\n[macro-dialout-trunk-predial-hook]\n"
@@ -140,9 +140,9 @@ class Trunks(PbxTest):
                    "TALLY_LIMIT_013": "carrier=30", "tally_limit_14": "carrier=30"}
         self.use(**invalid, TALLY_LIMIT_8='"a.b_c-1 = 30"', TALLY_LIMIT_9="a:3,of=agi_callerid", TALLY_LIMIT_10="",
                  TALLY_MAX_11='"30"', TALLY_MAX_12=0)
-        self.assertCountEqual(re.findall(r"(?m)^CHANGE (\w+)", self.doctor("trunks")), invalid)
+        self.assertCountEqual(re.findall(r"(?m)^FAIL (\w+)", self.doctor("trunks")), invalid)
         self.use(TALLY_LIMIT_1=30)
-        self.assertEqual(self.doctor("trunks"), "CHANGE TALLY_LIMIT_1=30 is invalid, so it limits nothing")
+        self.assertEqual(self.doctor("trunks"), "FAIL TALLY_LIMIT_1=30 is invalid, so it limits nothing")
 
     def test_trunk_that_another_hook_skips_leaves_neither_its_slot_nor_its_group(self):
         self.use("[macro-dialout-trunk-predial-hook]\nexten => s,1,Gosub(tally-trunk,s,1)\n"
@@ -163,7 +163,7 @@ class Trunks(PbxTest):
             failed_over.rings("trunk1").reject()
             calls = failed_over.talks_to("trunk2"), self.call("0302").talks_to("trunk1")
             self.assertEqual(self.call("0303").status(), 503)
-            self.assertRegex(self.doctor("trunks"), "^CHANGE an include file is from an older release")
+            self.assertRegex(self.doctor("trunks"), "^FAIL an include file is from an older release")
             for call in *calls, self.call_in("5551").talks_to("201"):
                 call.hang_up()
             self.expect_slots()
@@ -270,7 +270,7 @@ class Destinations(PbxTest):
         self.node_.ctl("remember", "blacklist=yes", "--of", "030123456")
         self.assertEqual(self.doctor("blacklist"), "")
         self.remember_as_the_guide_does()
-        self.assertRegex(self.doctor("blacklist"), "^CHANGE .*country is not set$")
+        self.assertRegex(self.doctor("blacklist"), "^FAIL .*country is not set$")
         self.node_.stop()
         with open(self.node_.conf, "a", encoding="utf-8") as file:
             file.write("\n[node]\ncountry = 49\n")

@@ -204,7 +204,7 @@ class Slots(LimitTest):
         self.ami.cli(f"dialplan set global TALLY agi://127.0.0.1:{balancer.port}")
         self.call_in("5551").rings("201")
         eventually(lambda: "not of a load balancer" in self.node_.ctl("status", check=False).stdout, 10, "status warns")
-        self.assertRegex(self.doctor("limits"), "^CHANGE .* used GOSUB$")
+        self.assertRegex(self.doctor("limits"), "^FAIL .* used GOSUB$")
 
     def test_reload_that_clears_the_globals_disturbs_no_call(self):
         self.use(TRUNK_HOOK)

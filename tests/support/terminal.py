@@ -1,5 +1,6 @@
 """A terminal for tests of what fills one: tmux without anybody at it, on a socket of its own."""
 
+import contextlib
 import os
 import shlex
 import shutil
@@ -7,6 +8,20 @@ import subprocess
 import tempfile
 
 from support.harness import die_with_parent, eventually, seconds
+
+
+def run_on_terminal(*words):
+    """Runs a command with a pseudoterminal for its output and errors. Returns its exit status and lines."""
+    ours, theirs = os.openpty()
+    output = b""
+    with subprocess.Popen(words, stdin=subprocess.DEVNULL, stdout=theirs, stderr=theirs,
+                          env={**os.environ, "LC_ALL": "C.UTF-8", "NO_COLOR": "1"}) as process:
+        os.close(theirs)
+        with contextlib.suppress(OSError):  # EIO is a terminal's end of file.
+            while data := os.read(ours, 65536):
+                output += data
+    os.close(ours)
+    return process.returncode, output.decode().splitlines()
 
 
 class Terminal:

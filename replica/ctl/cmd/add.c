@@ -21,18 +21,48 @@ static bool parse_amount(const char *text, int32_t *amount)
     return *amount != 0;
 }
 
-static bool parse_id(const char *text, struct id *id)
+/* Derives the request id from an idempotency key. It also covers the amount,
+ * so that a different correction is not dropped as a retry. */
+static struct id derive_id(const struct ctl_cmdline *cmdline, const char *text,
+                           int32_t amount)
 {
-    size_t len;
+    const char *name = cmdline->arg[0];
+    struct id id = id_of_text(name, (uint8_t)strlen(name), text, strlen(text));
+    char digits[16];
+
+    snprintf(digits, sizeof digits, "%" PRId32, amount);
+    id = id_of_text((const char *)id.byte, sizeof id, digits, strlen(digits));
+    id_mark_correction(&id);
+    return id;
+}
+
+static enum ctl_exit parse_id(const struct ctl_cmdline *cmdline, int32_t amount,
+                              struct id *id)
+{
+    enum { COPY_ERROR_DIGITS = 4 };
+    const char *text = cmdline->option[CTL_OPT_ID];
+    const size_t len = text != NULL ? strlen(text) : 0;
 
     if (text == NULL) {
         randombytes_buf(id, sizeof *id);
         id_mark_correction(id);
-        return true;
+        return CTL_OK;
     }
-    return sodium_hex2bin(id->byte, sizeof id->byte, text, strlen(text), NULL, &len,
-                          NULL) == 0 &&
-           len == sizeof id->byte && strlen(text) == ID_HEX && !id_is_zero(id);
+    if (len == 0)
+        return ctl_usage_error("--id: expected text, such as a ticket number");
+    if (strspn(text, "0123456789abcdefABCDEF") < len ||
+        abs((int)len - ID_HEX) > COPY_ERROR_DIGITS) {
+        *id = derive_id(cmdline, text, amount);
+        return CTL_OK;
+    }
+    /* Taking a miscopied ID for a new key would apply the correction twice. */
+    if (len != ID_HEX ||
+        sodium_hex2bin(id->byte, sizeof id->byte, text, len, NULL, NULL, NULL) != 0 ||
+        id_is_zero(id))
+        return ctl_usage_error(
+            "--id %s looks like a miscopied ID: expected the %d hexadecimal digits that were printed",
+            text, ID_HEX);
+    return CTL_OK;
 }
 
 static enum ctl_exit parse_args(const struct ctl *ctl, struct msg_request *request)
@@ -51,8 +81,8 @@ static enum ctl_exit parse_args(const struct ctl *ctl, struct msg_request *reque
         return ctl_usage_error("a correction needs a --reason for the log");
     if (!ctl_check_reason(reason))
         return CTL_USAGE;
-    if (!parse_id(cmdline->option[CTL_OPT_ID], &id))
-        return ctl_usage_error("--id: expected %d hexadecimal digits", ID_HEX);
+    if (parse_id(cmdline, amount, &id) != CTL_OK)
+        return CTL_USAGE;
     *request = correction_request(cmdline->arg[0], amount, reason);
     request->id = id;
     return CTL_OK;
@@ -165,12 +195,12 @@ const struct ctl_command ctl_add_command = {
     .description =
         "Like any count, a correction is signed, logged with its reason and "
         "replicated to\n"
-        "all nodes. N is at most 2147483647. A retry with the printed --id counts only\n"
+        "all nodes. N is at most 2147483647. A retry with the same --id counts only\n"
         "once. Needs a running node.\n\n"
         "Example: subtract three test calls\n"
         "  tallyctl add tickets -3 --reason 'test calls on Monday'\n",
-    .option = {{CTL_OPT_REASON, "the reason to log (required)"},
-               {CTL_OPT_ID, "the printed id, so that a retry counts once"},
+    .option = {{CTL_OPT_REASON, "the reason to log" CTL_REQUIRED},
+               {CTL_OPT_ID, "any text, or the printed ID: a retry counts once"},
                QUOTA_TARGET_OPTIONS},
     .run = add_run,
 };

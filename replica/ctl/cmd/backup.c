@@ -217,7 +217,7 @@ static void print_text(const struct backup *b)
     char size[CTL_SIZE_SIZE];
 
     ctl_format_size(copy_bytes(&b->copy, b->end), size);
-    printf("%sgood%s: all checksums, hashes and signatures in the backup are valid\n",
+    printf("%sOK%s: all checksums, hashes and signatures in the backup are valid\n",
            ctl_color(CTL_GOOD), ctl_color(CTL_PLAIN));
     fputs("backup       ", stdout);
     ctl_print_text(b->target, strlen(b->target));

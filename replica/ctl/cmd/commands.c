@@ -4,7 +4,7 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "common/text/nearest.h"
+#include "replica/ctl/lib/suggest.h"
 
 #define ADDRESS(name) &ctl_##name##_command,
 static const struct ctl_command *const first_commands[] = {CTL_FIRST_COMMANDS(ADDRESS)
@@ -41,7 +41,7 @@ const struct ctl_option_help ctl_common_options[] = {
     {0, NULL},
 };
 
-static const struct ctl_command *command_named(const char *name)
+const struct ctl_command *ctl_command_named(const char *name)
 {
     for (size_t i = 0; command_at(i) != NULL; i++)
         if (strcmp(command_at(i)->name, name) == 0)
@@ -49,39 +49,28 @@ static const struct ctl_command *command_named(const char *name)
     return NULL;
 }
 
-/* Returns what the user probably meant by an unknown command, or NULL. */
-static const char *suggest_command(const char *name)
+static void report_unknown_command(const char *name)
 {
-    /* Commands of etcdctl and redis-cli, and their counterparts here. */
-    static const struct {
-        const char *name, *counterpart;
-    } hints[] = {
-        {"list", "counters or notes"}, {"incr", "count"},  {"put", "remember"},
-        {"del", "forget or retire"},   {"ping", "status"}, {"member", "cluster"},
-    };
-    struct nearest near = nearest_to(name);
+    const char *advice = suggest_for_command(name);
+    size_t i = 0;
 
-    for (size_t i = 0; i < sizeof hints / sizeof *hints; i++)
-        if (strcmp(hints[i].name, name) == 0)
-            return hints[i].counterpart;
-    for (size_t i = 0; command_at(i) != NULL; i++)
-        nearest_try(&near, command_at(i)->name);
-    return near.best;
+    while (command_at(i) != NULL && !suggest_is_typo(name, command_at(i)->name))
+        i++;
+    if (advice != NULL)
+        ctl_complain("unknown command %s: %s", name, advice);
+    else if (command_at(i) != NULL)
+        ctl_complain("unknown command %s: did you mean %s?", name, command_at(i)->name);
+    else
+        ctl_complain("unknown command %.64s; see tallyctl --help", name);
 }
 
 const struct ctl_command *ctl_command_find(const char *name)
 {
-    const struct ctl_command *command = command_named(name);
-    const char *suggestion;
+    const struct ctl_command *command = ctl_command_named(name);
 
-    if (command != NULL)
-        return command;
-    suggestion = suggest_command(name);
-    if (suggestion != NULL)
-        ctl_complain("unknown command %s: did you mean %s?", name, suggestion);
-    else
-        ctl_usage_error("unknown command %.64s", name);
-    return NULL;
+    if (command == NULL)
+        report_unknown_command(name);
+    return command;
 }
 
 static bool is_listed(const struct ctl_option_help *list, enum ctl_option option)
@@ -96,6 +85,8 @@ bool ctl_command_accepts(const struct ctl_command *command, enum ctl_option opti
     const char *name = ctl_option_row((int)option)->name;
     enum verb_option verb_option = verb_find_option(name, strlen(name));
 
+    if (command == NULL)
+        return is_listed(ctl_common_options, option);
     return is_listed(ctl_common_options, option) || is_listed(command->option, option) ||
            (command->has_verb_options && verb_option != VERB_OPTIONS &&
             verb_accepts(component_verb_by_name(command->name), VERB_IN_CTL,
@@ -104,8 +95,11 @@ bool ctl_command_accepts(const struct ctl_command *command, enum ctl_option opti
 
 /* ---- help ---- */
 
-/* Prints an option's line of help. `letter` is 0 if it has no short form, and `value` is
- * NULL if it takes no value. */
+/* Receives one option. `letter` is 0 if it has no short form, and `value` is NULL if it
+ * takes no value. */
+typedef void option_fn(char letter, const char *name, const char *value,
+                       const char *help);
+
 static void print_option(char letter, const char *name, const char *value,
                          const char *help)
 {
@@ -118,26 +112,56 @@ static void print_option(char letter, const char *name, const char *value,
     printf("  %-24s %s\n", left, help);
 }
 
-/* Prints the help for a list of options. `value_names`, if not NULL, overrides the value
- * placeholders of ctl_option_rows. */
-static void print_options(const struct ctl_option_help *list,
-                          const char *const *value_names)
+/* `value_names`, if not NULL, overrides the value placeholders of ctl_option_rows. */
+static void each_listed_option(const struct ctl_option_help *list,
+                               const char *const *value_names, option_fn *fn)
 {
     for (const struct ctl_option_help *o = list; o->help != NULL; o++) {
         const struct ctl_option_row *row = &ctl_option_rows[o->option];
         const char *value = value_names != NULL ? value_names[o->option] : NULL;
 
-        print_option(row->letter, row->name, value != NULL ? value : row->value_name,
-                     o->help);
+        fn(row->letter, row->name, value != NULL ? value : row->value_name, o->help);
     }
 }
 
-static void print_verb_options(const struct verb_spec *verb)
+/* Returns true if the command has its own help for an option of its verb. */
+static bool describes(const struct ctl_command *command, const char *name)
 {
-    for (enum verb_option o = 0; o < VERB_OPTIONS; o++)
-        if (verb_accepts(verb, VERB_IN_CTL, o))
-            print_option(0, verb_options[o].name, verb_options[o].placeholder,
-                         verb_options[o].help);
+    for (const struct ctl_option_help *o = command->option; o->help != NULL; o++)
+        if (strcmp(ctl_option_rows[o->option].name, name) == 0)
+            return true;
+    return false;
+}
+
+/* Calls fn for each option of the command, except the global ones. */
+static void each_option(const struct ctl_command *command, option_fn *fn)
+{
+    for (enum verb_option o = 0; command->has_verb_options && o < VERB_OPTIONS; o++)
+        if (verb_accepts(component_verb_by_name(command->name), VERB_IN_CTL, o) &&
+            !describes(command, verb_options[o].name))
+            fn(0, verb_options[o].name, verb_options[o].placeholder,
+               verb_options[o].help);
+    each_listed_option(command->option, command->value_name, fn);
+}
+
+static void add_option_to_usage(char letter, const char *name, const char *value,
+                                const char *help)
+{
+    const bool required = strstr(help, CTL_REQUIRED) != NULL;
+    char text[64];
+
+    (void)letter;
+    snprintf(text, sizeof text, "%s--%s%s%s%s", required ? "" : "[", name,
+             value != NULL ? " " : "", value != NULL ? value : "", required ? "" : "]");
+    ctl_usage_append(text);
+}
+
+void ctl_command_set_usage(const struct ctl_command *command)
+{
+    ctl_usage_append(command->name);
+    if (command->args != NULL)
+        ctl_usage_append(command->args);
+    each_option(command, add_option_to_usage);
 }
 
 /* The groups of commands, as in tallyctl(8). Each list ends with NULL. */
@@ -178,8 +202,8 @@ static void print_commands(void)
     for (size_t i = 0; i < sizeof groups / sizeof *groups; i++) {
         printf(" %s\n", groups[i].title);
         for (const char *const *name = groups[i].names; *name != NULL; name++)
-            if (command_named(*name) != NULL)
-                print_command(command_named(*name));
+            if (ctl_command_named(*name) != NULL)
+                print_command(ctl_command_named(*name));
     }
     for (size_t i = 0; command_at(i) != NULL; i++) {
         if (is_grouped(command_at(i)))
@@ -198,7 +222,7 @@ static void print_usage(void)
     print_commands();
     puts("\n"
          "Options for all commands:");
-    print_options(ctl_common_options, NULL);
+    each_listed_option(ctl_common_options, NULL, print_option);
     printf(
         "\n"
         "Without -c or -d, tallyctl reads $TALLY_CONF, or else %s.\n"
@@ -217,11 +241,9 @@ void ctl_help(const struct ctl_command *command)
     printf("usage: tallyctl [OPTION]... %s%s%s\n", command->name,
            command->args != NULL ? " " : "", command->args != NULL ? command->args : "");
     printf("%c%s.\n\n", toupper(command->summary[0]), command->summary + 1);
-    if (command->has_verb_options)
-        print_verb_options(component_verb_by_name(command->name));
-    print_options(command->option, command->value_name);
+    each_option(command, print_option);
     if (command->has_verb_options || command->option[0].help != NULL)
-        puts("and those of every command: see tallyctl --help.\n");
+        puts("Global options: see tallyctl --help.\n");
     fputs(command->description, stdout);
 }
 

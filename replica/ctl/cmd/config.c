@@ -213,7 +213,7 @@ static enum ctl_exit check(const struct ctl *ctl, const char *path)
         ctl_print_json_new(json_pack("{s:b, s:s?}", "good", valid, "only_for",
                                      nodeless ? "tally-agi" : NULL));
     else if (valid)
-        printf("%s: good%s\n", conf->path,
+        printf("%s: OK%s\n", conf->path,
                nodeless ? " for tally-agi only: a node needs state = DIR in [node]" : "");
     conf_free(conf);
     return valid ? CTL_OK : CTL_FAILED;

@@ -122,6 +122,7 @@ const struct ctl_command ctl_count_command = {
         "  tallyctl count tickets --id order-1042\n"
         "Example: a postal vote from a voter who might also call\n"
         "  tallyctl count song-2 --once '+49 30 123456' --vote final\n",
+    .option = {{CTL_OPT_FOR, "a quota that resets after this long, such as 24h"}},
     .allows_api_socket = true,
     .run = count_run,
 };

@@ -252,8 +252,8 @@ static enum ctl_exit see_bytes(struct fsck *f, struct disk *disk)
         return CTL_OK;
     verify_report_format(r, "log", misfit);
     found(f, misfit[0] != '\0' ? misfit : err_name(err),
-          "everything before it is intact: %" PRIu64 " counts in %" PRIu64 " blocks",
-          r->counts, r->blocks);
+          "everything before it is intact: %" PRIu64 " count%s in %" PRIu64 " block%s",
+          r->counts, ctl_plural(r->counts), r->blocks, ctl_plural(r->blocks));
     return CTL_OK;
 }
 
@@ -350,9 +350,11 @@ static void print_text(const struct fsck *f)
     if (f->damaged)
         printf("%sDAMAGED%s\n", bad, plain);
     else
-        printf("%swhole%s: %" PRIu64 " counts in %" PRIu64 " blocks, %" PRIu64
-               " checkpoints\n",
-               good, plain, f->report.counts, f->report.blocks, f->report.checkpoints);
+        printf("%sOK%s: %" PRIu64 " count%s in %" PRIu64 " block%s, %" PRIu64
+               " checkpoint%s\n",
+               good, plain, f->report.counts, ctl_plural(f->report.counts),
+               f->report.blocks, ctl_plural(f->report.blocks), f->report.checkpoints,
+               ctl_plural(f->report.checkpoints));
     json_array_foreach(f->findings, i, finding)
     {
         fputs("- ", stdout);

@@ -26,9 +26,11 @@ static enum ctl_exit get_run(struct ctl *ctl)
 {
     enum ctl_exit code = CTL_OK;
     const struct ctl_cmdline *cmdline = ctl->cmdline;
+    struct table table;
 
     if (!ctl_check_names(cmdline->arg, cmdline->arg_count))
         return CTL_USAGE;
+    table_begin(&table, &ctl_totals_layout, ctl->format);
     for (int i = 0; i < cmdline->arg_count && !ctl_out_broken(); i++) {
         json_t *counter;
         enum ctl_exit result = ctl_request(
@@ -39,8 +41,10 @@ static enum ctl_exit get_run(struct ctl *ctl)
                       cmdline->option[CTL_OPT_PER]),
             &counter);
 
-        if (result == CTL_UNREACHABLE)
-            return result;
+        if (result == CTL_UNREACHABLE) {
+            code = result;
+            break;
+        }
         if (result != CTL_OK) {
             if (ctl->json && !quotas_options_given(cmdline) &&
                 is_unknown(ctl, cmdline->arg[i]))
@@ -52,10 +56,11 @@ static enum ctl_exit get_run(struct ctl *ctl)
         if (cmdline->arg_count == 1 && !ctl->json)
             printf("%" JSON_INTEGER_FORMAT "\n", json_get_number(counter, "total"));
         else
-            ctl_print_total(ctl, cmdline->arg[i], json_get_number(counter, "total"),
+            ctl_print_total(&table, cmdline->arg[i], json_get_number(counter, "total"),
                             json_get_true(counter, "retired"));
         json_decref(counter);
     }
+    table_end(&table);
     return code;
 }
 
@@ -66,9 +71,15 @@ const struct ctl_command ctl_get_command = {
     .min_args = 1,
     .max_args = CTL_MANY_ARGS,
     .summary = "print the totals of counters",
-    .description = "For one name, prints only the total; for several, one line each.\n\n"
-                   "Example:\n"
-                   "  tallyctl get tickets\n",
+    .description =
+        "For one name, prints only the total; for several, one line each.\n"
+        "In NAME, %Y %m %d %H %M expand to the local time, as in a dialplan.\n\n"
+        "Example:\n"
+        "  tallyctl get tickets\n",
+    .option = {{CTL_OPT_OF, "read this key's quota"},
+               {CTL_OPT_FOR, "read the quota with this duration"},
+               {CTL_OPT_PER, "read the quota per hour, day, week or month"}},
+    .expands_time_codes = true,
     .allows_api_socket = true,
     .run = get_run,
 };

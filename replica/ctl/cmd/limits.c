@@ -49,7 +49,7 @@ static void print_limit(const json_t *limit, uint64_t today_ms)
                json_get_number(limit, "max"));
     if (refused_ms >= today_ms) {
         ctl_format_clock(refused_ms, clock);
-        printf("%s refused callers today, the last at %.8s", is_quota ? "" : ";",
+        printf("%s denied callers today, the last at %.8s", is_quota ? "" : ";",
                strchr(clock, ' ') + 1);
     }
     putchar('\n');
@@ -77,14 +77,14 @@ void limits_print_status(const json_t *status)
 /* Groups the node's list of leases (each is one call's use of a call limit or quota) by
  * limit or quota. The leases of one limit or quota are adjacent in that list. */
 struct grouping {
-    const struct ctl *ctl;
+    struct table table;
     /* JSON summary of the call limit or quota being collected: {"name", "of" (its key),
      * "quota", "used", "max", "ends_ms", "calls"}. NULL before the first call is
      * added. */
     json_t *limit;
     /* start time of the newest call under this limit; the "max" shown is that call's */
     json_int_t newest_ms;
-    bool any;
+    bool omits_quotas;
 };
 
 static void print_call(const json_t *call)
@@ -124,12 +124,41 @@ static void print_group(const json_t *limit)
     }
 }
 
+static const struct table_layout layout = {
+    .column = {{"limit", "name", TABLE_TEXT},
+               {"of", "of", TABLE_KEY},
+               {"used", "used", TABLE_NUMBER},
+               {"max", "max", TABLE_NUMBER},
+               {"node", "node", TABLE_TEXT},
+               {"since", "since_ms", TABLE_TIME},
+               {"call", "call", TABLE_TEXT}},
+    .print_plain = print_group,
+};
+
+static void add_slot_rows(struct table *table, json_t *limit)
+{
+    json_t *call;
+    size_t i;
+
+    json_array_foreach(json_object_get(limit, "calls"), i, call)
+    {
+        json_t *row = json_copy(limit);
+
+        json_object_update(row, call);
+        table_add_new(table, row);
+    }
+}
+
 static void flush_group(struct grouping *g)
 {
-    if (g->limit != NULL && g->ctl->json)
-        ctl_print_json(g->limit);
-    else if (g->limit != NULL)
-        print_group(g->limit);
+    if (g->limit == NULL)
+        return;
+    if (g->table.format == TABLE_PLAIN || g->table.format == TABLE_JSON)
+        table_add(&g->table, g->limit);
+    else if (json_get_true(g->limit, "quota"))
+        g->omits_quotas = true;
+    else
+        add_slot_rows(&g->table, g->limit);
     json_decref(g->limit);
     g->limit = NULL;
 }
@@ -187,7 +216,6 @@ static bool add_lease(void *arg, const json_t *lease)
     }
     if (!is_quota)
         add_call(json_object_get(g->limit, "calls"), lease);
-    g->any = true;
     return !ctl_out_broken();
 }
 
@@ -216,32 +244,39 @@ static enum ctl_exit print_asterisks(struct ctl *ctl)
 static enum ctl_exit limits_run(struct ctl *ctl)
 {
     const char *name = ctl->cmdline->arg_count > 0 ? ctl->cmdline->arg[0] : NULL;
-    const char *expected =
-        name != NULL ? verb_specs[VERB_LIMIT].check_name(name, strlen(name)) : NULL;
-    struct grouping g = {.ctl = ctl};
+    const char *expected = name != NULL && !ctl_is_pattern(name)
+                               ? verb_specs[VERB_LIMIT].check_name(name, strlen(name))
+                               : NULL;
+    struct grouping g = {.limit = NULL};
     enum ctl_exit code;
 
     if (expected != NULL)
         return ctl_usage_error("%.80s: %s", name, expected);
-    code = listing_each(ctl, "limits", name, add_lease, &g);
+    table_begin(&g.table, &layout, ctl->format);
+    code = listing_match(ctl, "limits", name, add_lease, &g);
     flush_group(&g);
-    if (code == CTL_OK && !g.any && !ctl->json)
+    table_end(&g.table);
+    if (code != CTL_OK || !table_is_text(ctl->format))
+        return code;
+    if (g.table.rows == 0)
         printf("no slot%s%s is in use\n", name != NULL ? " of " : "",
                name != NULL ? name : "");
-    return code == CTL_OK && !ctl->json && ctl->node.running ? print_asterisks(ctl)
-                                                             : code;
+    if (g.omits_quotas)
+        puts("For quotas, see tallyctl quotas.");
+    return ctl->node.running ? print_asterisks(ctl) : code;
 }
 
 static const struct ctl_command limits_command = {
     .name = "limits",
-    .args = "[LIMIT]",
+    .args = "[PATTERN]",
     .max_args = 1,
-    .summary = "list slots in use, by node and call, and quotas",
+    .summary = "list slots in use, by node and call",
     .description =
         "A call acquires a slot with AGI(${TALLY}/limit,LIMIT=MAX) and holds it\n"
-        "until it ends. A quota is a count with of=, for= or per=.\n\n"
+        "until it ends. With --json or in a pipe, quotas are listed too.\n\n"
         "Example: the calls on a trunk\n"
         "  tallyctl limits trunk1\n",
+    .option = {{CTL_OPT_FORMAT, CTL_FORMAT_HELP}},
     .run = limits_run,
 };
 

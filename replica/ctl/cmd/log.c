@@ -5,7 +5,6 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-#include <unistd.h>
 
 #include "replica/ctl/lib/history/history.h"
 #include "replica/ctl/lib/history/note_filter.h"
@@ -27,6 +26,28 @@ struct printing {
     bool places;   /* say where to go on behind a block */
     uint64_t skip; /* counts of the first block to leave out */
     uint64_t left; /* lines still to print */
+    struct table table;
+};
+
+/* The columns of CSV. Text has fixed widths instead, because --follow cannot buffer rows. */
+static const struct table_layout counts_layout = {
+    .column = {{"time", "time_ms", TABLE_TIME},
+               {"node", "node", TABLE_TEXT},
+               {"counter", "counter", TABLE_TEXT},
+               {"amount", "amount", TABLE_NUMBER},
+               {"number", "number", TABLE_NUMBER},
+               {"numbers", "numbers", TABLE_WORD},
+               {"tag", "tag", TABLE_TEXT},
+               {"change", "op", TABLE_WORD}},
+};
+static const struct table_layout notes_layout = {
+    .column = {{"time", "time_ms", TABLE_TIME},
+               {"node", "node", TABLE_TEXT},
+               {"change", "op", TABLE_WORD},
+               {"note", "name", TABLE_TEXT},
+               {"of", "of", TABLE_KEY},
+               {"value", "value", TABLE_TEXT},
+               {"until", "ends_ms", TABLE_TIME}},
 };
 
 static void print_line(const struct history_count *count)
@@ -45,7 +66,7 @@ static void print_line(const struct history_count *count)
     putchar('\n');
 }
 
-static void print_json(const struct printing *p, const struct history_count *count)
+static void print_row(struct printing *p, const struct history_count *count)
 {
     json_t *json = p->notes ? note_record_json(count) : history_json(count);
     char place[HISTORY_POSITION_SIZE];
@@ -54,7 +75,14 @@ static void print_json(const struct printing *p, const struct history_count *cou
         history_position_format(&count->after, place);
         json_object_set_new(json, "position", json_string(place));
     }
-    ctl_print_json_new(json);
+    /* JSON has both the local and the FINAL number. CSV shows the same one as text. */
+    if (!p->ctl->json && !p->notes) {
+        const struct history_number number = history_number(count);
+
+        json_object_set_new(json, "number", json_integer(number.value));
+        json_object_set_new(json, "numbers", json_string(number.status));
+    }
+    table_add_new(&p->table, json);
 }
 
 static bool print_count(void *arg, const struct history_count *count)
@@ -68,8 +96,8 @@ static bool print_count(void *arg, const struct history_count *count)
     if (p->left == 0)
         return false;
     p->left--;
-    if (p->ctl->json)
-        print_json(p, count);
+    if (!table_is_text(p->ctl->format))
+        print_row(p, count);
     else if (p->notes)
         note_record_print(count);
     else
@@ -80,7 +108,7 @@ static bool print_count(void *arg, const struct history_count *count)
 /* For people: programs get the lines alone. */
 static void print_head(const struct printing *p)
 {
-    if (p->ctl->json || !isatty(STDOUT_FILENO))
+    if (p->ctl->format != TABLE_ALIGNED)
         return;
     if (p->notes) {
         note_record_print_header();
@@ -185,10 +213,14 @@ static enum ctl_exit list(struct history *h, uint64_t limit, bool following)
         p.left = limit;
     if (code != CTL_OK)
         return code;
+    table_begin(&p.table, p.notes ? &notes_layout : &counts_layout, h->ctl->format);
     print_head(&p);
     h->finals = !p.notes;
     code = history_read(h, print_count, &p);
-    return code == CTL_OK && following ? follow(h, &p) : code;
+    if (code == CTL_OK && following)
+        code = follow(h, &p);
+    table_end(&p.table);
+    return code;
 }
 
 /* With --notes, makes *filter select changes of notes. *notes must outlive it. */
@@ -258,6 +290,7 @@ const struct ctl_command ctl_log_command = {
                {CTL_OPT_LIMIT, "only the last N counts"},
                {CTL_OPT_FOLLOW, "keep printing new counts until Ctrl-C"},
                {CTL_OPT_FROM, "resume from POSITION"},
+               {CTL_OPT_FORMAT, CTL_FORMAT_HELP},
                {CTL_OPT_NOTES, "list changes of all notes, or of NOTE, instead"},
                {CTL_OPT_OF, "with --notes: only changes of this key"}},
     .run = log_run,

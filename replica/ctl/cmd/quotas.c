@@ -115,9 +115,10 @@ enum ctl_exit quota_target_read(const struct quota_target *target, int64_t *tota
 
 bool quotas_forget_applies(struct ctl *ctl, const char *name)
 {
-    return ctl->node.running && (ctl->cmdline->option[CTL_OPT_QUOTA] != NULL ||
-                                 (is_listed(ctl, "limits", name, "period") &&
-                                  !is_listed(ctl, "notes", name, "name")));
+    return ctl->node.running && ctl->node.socket == NULL &&
+           (ctl->cmdline->option[CTL_OPT_QUOTA] != NULL ||
+            (is_listed(ctl, "limits", name, "period") &&
+             !is_listed(ctl, "notes", name, "name")));
 }
 
 /* Warns if there is nothing to reset, as with a mistyped key. A key with several running
@@ -158,11 +159,6 @@ enum ctl_exit quotas_forget(struct ctl *ctl, const char *name)
 
 /* ---- tallyctl quotas ---- */
 
-struct printer {
-    const struct ctl *ctl;
-    bool any;
-};
-
 static void print_line(const json_t *item)
 {
     const json_int_t max = json_get_number(item, "max"),
@@ -173,7 +169,7 @@ static void print_line(const json_t *item)
     for (int at = ctl_print_key(json_get_text(item, "of", "")); at < 20; at++)
         putchar(' ');
     printf(" %-10s %" JSON_INTEGER_FORMAT, json_get_text(item, "period", ""),
-           json_get_number(item, "amount"));
+           json_get_number(item, "total"));
     if (max > 0)
         printf(" of %" JSON_INTEGER_FORMAT, max);
     if (ends_ms > 0) {
@@ -183,34 +179,48 @@ static void print_line(const json_t *item)
     putchar('\n');
 }
 
+static const struct table_layout layout = {
+    .column = {{"quota", "name", TABLE_TEXT},
+               {"of", "of", TABLE_KEY},
+               {"period", "period", TABLE_WORD},
+               {"total", "total", TABLE_NUMBER},
+               {"max", "max", TABLE_NUMBER},
+               {"until", "ends_ms", TABLE_TIME}},
+    .print_plain = print_line,
+};
+
 static bool print_item(void *arg, const json_t *item)
 {
-    struct printer *p = arg;
+    struct table *table = arg;
+    const json_int_t max = json_get_number(item, "max");
+    /* Without a maximum, JSON has 0 and the other formats have an empty cell. */
+    const bool shows_max = max > 0 || table->format == TABLE_JSON;
 
     if (json_object_get(item, "period") == NULL)
         return true;
-    p->any = true;
-    if (p->ctl->json)
-        ctl_print_json_new(json_pack(
-            "{s:O, s:O*, s:O, s:O, s:I, s:O*}", "name", json_object_get(item, "name"),
-            "of", json_object_get(item, "of"), "period", json_object_get(item, "period"),
-            "total", json_object_get(item, "amount"), "max", json_get_number(item, "max"),
-            "ends_ms", json_object_get(item, "ends_ms")));
-    else
-        print_line(item);
+    table_add_new(table, json_pack("{s:O, s:O*, s:O, s:O, s:o*, s:O*}", "name",
+                                   json_object_get(item, "name"), "of",
+                                   json_object_get(item, "of"), "period",
+                                   json_object_get(item, "period"), "total",
+                                   json_object_get(item, "amount"), "max",
+                                   shows_max ? json_integer(max) : NULL, "ends_ms",
+                                   json_object_get(item, "ends_ms")));
     return !ctl_out_broken();
 }
 
 static enum ctl_exit quotas_run(struct ctl *ctl)
 {
     const char *name = ctl->cmdline->arg_count > 0 ? ctl->cmdline->arg[0] : NULL;
-    struct printer p = {.ctl = ctl};
+    struct table table;
     enum ctl_exit code;
 
-    if (!ctl_check_names(ctl->cmdline->arg, ctl->cmdline->arg_count))
+    if (!ctl_is_pattern(name) &&
+        !ctl_check_names(ctl->cmdline->arg, ctl->cmdline->arg_count))
         return CTL_USAGE;
-    code = listing_each(ctl, "limits", name, print_item, &p);
-    if (code == CTL_OK && !p.any && !ctl->json)
+    table_begin(&table, &layout, ctl->format);
+    code = listing_match(ctl, "limits", name, print_item, &table);
+    table_end(&table);
+    if (code == CTL_OK && table.rows == 0 && table_is_text(ctl->format))
         printf("no quota%s%s has a total\n", name != NULL ? " named " : "",
                name != NULL ? name : "");
     return code;
@@ -218,7 +228,7 @@ static enum ctl_exit quotas_run(struct ctl *ctl)
 
 const struct ctl_command ctl_quotas_command = {
     .name = "quotas",
-    .args = "[NAME]",
+    .args = "[PATTERN]",
     .max_args = 1,
     .summary = "list the totals of quotas, by key and period",
     .description =
@@ -226,5 +236,6 @@ const struct ctl_command ctl_quotas_command = {
         "or\nforget with --of.\n\n"
         "Example:\n"
         "  tallyctl quotas faxes\n",
+    .option = {{CTL_OPT_FORMAT, CTL_FORMAT_HELP}},
     .run = quotas_run,
 };

@@ -3,6 +3,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "replica/ctl/lib/client/paged_entry_listing.h"
 #include "replica/ctl/lib/ctl.h"
 
 static void tell(const struct ctl *ctl, const json_t *reply, const char *name)
@@ -40,20 +41,52 @@ static enum ctl_exit retire(struct ctl *ctl, const char *name)
     return CTL_OK;
 }
 
+struct matches {
+    struct ctl *ctl;
+    enum ctl_exit code;
+    bool any;
+};
+
+static bool retire_match(void *arg, const json_t *counter)
+{
+    struct matches *m = arg;
+
+    m->any = true;
+    m->code = retire(m->ctl, json_get_text(counter, "name", ""));
+    return m->code == CTL_OK && !ctl_out_broken();
+}
+
+static enum ctl_exit retire_matching(struct ctl *ctl, const char *pattern)
+{
+    struct matches m = {.ctl = ctl};
+    const enum ctl_exit code =
+        listing_match_counters(ctl, pattern, true, retire_match, &m);
+
+    if (code != CTL_OK || m.any)
+        return code != CTL_OK ? code : m.code;
+    ctl_complain("no counter matches %.100s", pattern);
+    return CTL_FAILED;
+}
+
 static enum ctl_exit retire_run(struct ctl *ctl)
 {
     const char *reason = ctl->cmdline->option[CTL_OPT_REASON];
     enum ctl_exit code = CTL_OK;
 
-    if (!ctl_check_names(ctl->cmdline->arg, ctl->cmdline->arg_count) ||
-        (reason != NULL && !ctl_check_reason(reason)))
+    for (int i = 0; i < ctl->cmdline->arg_count; i++)
+        if (!ctl_is_pattern(ctl->cmdline->arg[i]) &&
+            !ctl_check_names(&ctl->cmdline->arg[i], 1))
+            return CTL_USAGE;
+    if (reason != NULL && !ctl_check_reason(reason))
         return CTL_USAGE;
     if (!ctl->node.running) {
         ctl_complain("cannot write to the log: the node is not running");
         return CTL_UNREACHABLE;
     }
     for (int i = 0; i < ctl->cmdline->arg_count && !ctl_out_broken(); i++) {
-        enum ctl_exit one = retire(ctl, ctl->cmdline->arg[i]);
+        const char *arg = ctl->cmdline->arg[i];
+        enum ctl_exit one =
+            ctl_is_pattern(arg) ? retire_matching(ctl, arg) : retire(ctl, arg);
 
         if (one == CTL_UNREACHABLE)
             return one;
@@ -65,7 +98,7 @@ static enum ctl_exit retire_run(struct ctl *ctl)
 
 const struct ctl_command ctl_retire_command = {
     .name = "retire",
-    .args = "NAME...",
+    .args = "PATTERN...",
     .min_args = 1,
     .max_args = CTL_MANY_ARGS,
     .summary = "hide counters until they are counted again",
@@ -75,7 +108,7 @@ const struct ctl_command ctl_retire_command = {
         "reappear.\n"
         "The change is signed, logged and replicated. The node must be running.\n\n"
         "Example:\n"
-        "  tallyctl retire tickets-20261101 tickets-20261102\n",
+        "  tallyctl retire 'tickets-202611*'\n",
     .option = {{CTL_OPT_UNDO, "make retired counters visible again"},
                {CTL_OPT_REASON, "the reason to record in the log"}},
     .run = retire_run,

@@ -43,7 +43,9 @@ static enum ctl_exit parse_args(const struct ctl_cmdline *cmdline, struct set_st
     if (!ctl_check_names(cmdline->arg, 1))
         return CTL_USAGE;
     if (!parse_total(cmdline->arg[1], &s->target))
-        return ctl_usage_error("%.80s: expected a total, such as 1042", cmdline->arg[1]);
+        return ctl_usage_error(
+            "%.80s: expected a total, such as 1042. To store text as a note, use tallyctl remember %s=VALUE",
+            cmdline->arg[1], cmdline->arg[0]);
     if (reason != NULL && !ctl_check_reason(reason))
         return CTL_USAGE;
     s->name = cmdline->arg[0];

@@ -93,12 +93,10 @@ static void print_copies(const json_t *status)
            json_get_number(copies, "waiting"), late);
 }
 
-static void print_status(const json_t *status)
+static void print_identifiers(const json_t *status)
 {
     const json_t *position = json_object_get(status, "position");
 
-    printf("node         %s\n", json_get_text(status, "node", "-"));
-    print_process(status);
     printf("fingerprint  %s\n", json_get_text(status, "fingerprint", "-"));
     printf("cluster      %s\n", json_get_text(status, "cluster", "-"));
     if (json_is_null(position))
@@ -107,6 +105,10 @@ static void print_status(const json_t *status)
         printf("position     block %" JSON_INTEGER_FORMAT " of stream %s\n",
                json_get_number(position, "number"),
                json_get_text(position, "stream", "-"));
+}
+
+static void print_counting(const json_t *status)
+{
     printf("counters     %" JSON_INTEGER_FORMAT "\n",
            json_get_number(status, "counters"));
     print_cluster(status);
@@ -116,7 +118,6 @@ static void print_status(const json_t *status)
                "clone's counts\n",
                json_get_number(status, "forks"), json_get_number(status, "streams"));
     print_copies(status);
-    print_log(status);
 }
 
 /* ---- tallyctl's own checks: disk, processes and health verdict ---- */
@@ -324,6 +325,27 @@ static void print_host(const struct health *h)
     printf("disk         %s\n", text);
 }
 
+static void print_all_text(const struct ctl *ctl, const json_t *status,
+                           const struct health *h)
+{
+    print_verdict(ctl, status, h);
+    print_calls(status);
+    print_old_workers(status);
+    limits_print_status(status);
+    print_warnings(status);
+    print_counting(status);
+    print_dropped(status);
+    print_settings(status);
+    printf("node         %s\n", json_get_text(status, "node", "-"));
+    print_process(status);
+    print_host(h);
+    /* Scripts select lines by their labels, so a pipe gets all of them. */
+    if (ctl->format == TABLE_PLAIN || ctl->cmdline->option[CTL_OPT_VERBOSE] != NULL) {
+        print_identifiers(status);
+        print_log(status);
+    }
+}
+
 static void print_all_json(const struct ctl *ctl, json_t *status, const struct health *h)
 {
     json_object_set_new(
@@ -379,19 +401,10 @@ static enum ctl_exit status_run(struct ctl *ctl)
         code = CTL_UNREACHABLE;
     if (h.problems == NULL)
         h.problems = json_array();
-    if (ctl->json) {
+    if (ctl->json)
         print_all_json(ctl, status, &h);
-    } else {
-        print_verdict(ctl, status, &h);
-        print_status(status);
-        print_calls(status);
-        print_old_workers(status);
-        limits_print_status(status);
-        print_dropped(status);
-        print_settings(status);
-        print_host(&h);
-        print_warnings(status);
-    }
+    else
+        print_all_text(ctl, status, &h);
     json_decref(h.problems);
     json_decref(status);
     return code;
@@ -399,10 +412,11 @@ static enum ctl_exit status_run(struct ctl *ctl)
 
 const struct ctl_command ctl_status_command = {
     .name = "status",
-    .summary = "show node health and log position",
+    .summary = "show the node's health, calls and limits",
     .description =
         "If the node is not running, reads its files instead and exits with status 3.\n\n"
         "Example: check that the node is healthy\n"
         "  tallyctl status\n",
+    .option = {{CTL_OPT_VERBOSE, "also show IDs and log offsets, as in a pipe"}},
     .run = status_run,
 };

@@ -22,6 +22,14 @@ static enum ctl_exit token_run(struct ctl *ctl)
         return ctl_usage_error(
             "%.80s: expected a name of 1 to %d letters, digits and ._-", name,
             CONF_TOKEN_NAME_MAX);
+    if (ctl_is_one_of(name, "list ls show delete remove revoke")) {
+        ctl_complain(
+            "token has no subcommands, so %s is the name of a new token. To list tokens, run tallyctl config show; to revoke one, delete it from tally.conf and reload",
+            name);
+        /* A script may really use this name. */
+        if (ctl->format == TABLE_ALIGNED)
+            return ctl_usage_error("no token was generated: choose another name");
+    }
     randombytes_buf(random, sizeof random);
     sodium_bin2hex(secret + strlen(SECRET_PREFIX), 2 * sizeof random + 1, random,
                    sizeof random);

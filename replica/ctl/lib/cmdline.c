@@ -6,7 +6,6 @@
 #include <string.h>
 
 #include "common/text/decimal.h"
-#include "common/text/nearest.h"
 
 #define ROW(number, name, letter, value, values) {name, letter, value, values},
 const struct ctl_option_row ctl_option_rows[CTL_OPTIONS] = {CTL_OPTION_ROWS(ROW)};
@@ -54,8 +53,9 @@ static int argument_kind(const struct ctl_option_row *row)
 
 /* getopt_long() returns an option's letter, or for a long name this plus the option's number. */
 enum { LONG_BASE = 256 };
+enum { LONGS_SIZE = CTL_OPTIONS_MAX + 3 }; /* with two abbreviations and the terminator */
 
-static void make_tables(struct option longs[CTL_OPTIONS_MAX + 1],
+static void make_tables(struct option longs[LONGS_SIZE],
                         char letters[2 * CTL_OPTIONS_MAX + 2])
 {
     *letters++ = ':'; /* a missing value is told apart from an unknown option */
@@ -69,6 +69,9 @@ static void make_tables(struct option longs[CTL_OPTIONS_MAX + 1],
         if (row->value_name != NULL)
             *letters++ = ':';
     }
+    /* These abbreviations mean --version, although --verbose starts with them too. */
+    *longs++ = (struct option){"ve", no_argument, NULL, LONG_BASE + CTL_OPT_VERSION};
+    *longs++ = (struct option){"ver", no_argument, NULL, LONG_BASE + CTL_OPT_VERSION};
     *longs = (struct option){NULL, 0, NULL, 0};
     *letters = '\0';
 }
@@ -86,31 +89,10 @@ static int option_of(int got)
 
 /* ---- one option ---- */
 
-/* Write that there is no such option, and which one may be meant. Returns false. */
-static bool refuse_unknown(const char *word, int letter, char *error, size_t size)
+/* Describes the error that getopt_long() found in `word`. `got` is ':' if a value is missing. */
+static void refuse(struct ctl_cmdline *cmdline, int got, const char *word, char *error,
+                   size_t size)
 {
-    char name[NEAREST_WORD_MAX + 1];
-    struct nearest near;
-
-    if (letter != 0) {
-        snprintf(error, size, "unknown option -%c", letter);
-        return false;
-    }
-    snprintf(name, sizeof name, "%.*s", (int)strcspn(word + 2, "="), word + 2);
-    near = nearest_to(name);
-    for (int i = 0; ctl_option_row(i) != NULL; i++)
-        nearest_try(&near, ctl_option_row(i)->name);
-    if (near.best != NULL)
-        snprintf(error, size, "unknown option %s: did you mean --%s?", word, near.best);
-    else
-        snprintf(error, size, "unknown option %s", word);
-    return false;
-}
-
-/* Write what getopt_long() found wrong. got: ':' if a value is missing, else '?'. Returns false. */
-static bool refuse(int got, char **argv, char *error, size_t size)
-{
-    const char *word = argv[optind - 1];
     int option = option_of(optopt);
 
     if (got == ':')
@@ -118,13 +100,17 @@ static bool refuse(int got, char **argv, char *error, size_t size)
                  ctl_option_row(option)->value_name);
     else if (optopt >= LONG_BASE)
         snprintf(error, size, "--%s takes no value", ctl_option_row(option)->name);
+    else if (optopt != 0)
+        snprintf(error, size, "unknown option -%c", optopt);
     else
-        return refuse_unknown(word, optopt, error, size);
-    return false;
+        snprintf(error, size, "unknown option %s", word);
+    if (optopt >= LONG_BASE)
+        cmdline->spelling[option] = word;
+    else if (optopt == 0)
+        cmdline->unknown_option = word;
 }
 
-/* True if the value is one of these words, which have blanks between them. */
-static bool one_of(const char *value, const char *values)
+bool ctl_is_one_of(const char *value, const char *values)
 {
     size_t len = strlen(value);
 
@@ -138,8 +124,8 @@ static bool one_of(const char *value, const char *values)
     return false;
 }
 
-/* Keep an option and its value. Returns false if that makes no sense, and writes why. */
-static bool take(struct ctl_cmdline *cmdline, int option, const char *value, char *error,
+/* Keep an option and its value. Writes to `error` if they are invalid. */
+static void take(struct ctl_cmdline *cmdline, int option, const char *value, char *error,
                  size_t size)
 {
     const struct ctl_option_row *row = ctl_option_row(option);
@@ -148,12 +134,11 @@ static bool take(struct ctl_cmdline *cmdline, int option, const char *value, cha
         snprintf(error, size, "--%s is given twice", row->name);
     else if (value != NULL && strlen(value) > CTL_ARG_MAX)
         snprintf(error, size, "--%s: expected at most %d bytes", row->name, CTL_ARG_MAX);
-    else if (value != NULL && row->choices != NULL && !one_of(value, row->choices))
+    else if (value != NULL && row->choices != NULL && !ctl_is_one_of(value, row->choices))
         snprintf(error, size, "--%s %.64s: expected one of: %s", row->name, value,
                  row->choices);
     else
         cmdline->option[option] = value != NULL ? value : "";
-    return *error == '\0';
 }
 
 static bool is_option(const char *word)
@@ -215,7 +200,7 @@ static bool move_negative(int argc, char **argv)
 bool ctl_cmdline_parse(int argc, char **argv, struct ctl_cmdline *cmdline, char *error,
                        size_t size)
 {
-    struct option longs[CTL_OPTIONS_MAX + 1];
+    struct option longs[LONGS_SIZE];
     char letters[2 * CTL_OPTIONS_MAX + 2];
     bool negative = move_negative(argc, argv);
     int got;
@@ -227,24 +212,27 @@ bool ctl_cmdline_parse(int argc, char **argv, struct ctl_cmdline *cmdline, char 
     opterr = 0;
     optind = 0; /* begin anew: a test calls this several times */
     while ((got = getopt_long(argc, argv, letters, longs, NULL)) != -1) {
-        if (got == '?' || got == ':')
-            return refuse(got, argv, error, size);
-        if (!take(cmdline, option_of(got), next_value(option_of(got), argc, argv), error,
-                  size))
-            return false;
-    }
-    for (int i = optind; i < argc; i++) {
-        if (strlen(argv[i]) <= CTL_ARG_MAX)
+        if (*error != '\0')
+            continue; /* Only the command is still needed, for its usage. */
+        if (got == '?' || got == ':') {
+            refuse(cmdline, got, argv[optind - 1], error, size);
             continue;
-        snprintf(error, size, "%.32s...: expected at most %d bytes", argv[i],
-                 CTL_ARG_MAX);
-        return false;
+        }
+        if (got >= LONG_BASE)
+            cmdline->spelling[option_of(got)] =
+                argv[optind - (optarg == argv[optind - 1] ? 2 : 1)];
+        take(cmdline, option_of(got), next_value(option_of(got), argc, argv), error,
+             size);
     }
+    for (int i = optind; i < argc && *error == '\0'; i++)
+        if (strlen(argv[i]) > CTL_ARG_MAX)
+            snprintf(error, size, "%.32s...: expected at most %d bytes", argv[i],
+                     CTL_ARG_MAX);
     if (optind < argc)
         cmdline->command = argv[optind++];
     cmdline->arg = argv + optind;
     cmdline->arg_count = argc - optind + negative;
-    return true;
+    return *error == '\0';
 }
 
 const char *ctl_cmdline_option(const struct ctl_cmdline *cmdline, const char *name)

@@ -30,6 +30,7 @@ struct ctl_option_row {
     X(COLOR, "color", 0, "WHEN", "auto always never")    \
     X(HELP, "help", 'h', NULL, NULL)                     \
     X(VERSION, "version", 'V', NULL, NULL)               \
+    X(VERBOSE, "verbose", 0, NULL, NULL)                 \
     X(SORT, "sort", 0, "BY", "name total")               \
     X(REVERSE, "reverse", 0, NULL, NULL)                 \
     X(LIMIT, "limit", 0, "N", NULL)                      \
@@ -91,8 +92,11 @@ struct ctl_cmdline {
     /* The value of each option: NULL if it was not given, "" if it was given and takes no
      * value. */
     const char *option[CTL_OPTIONS_MAX];
-    const char *command; /* NULL if no command was given */
-    char **arg;          /* the command's arguments */
+    /* The word that selected each long option, which may be an abbreviation. */
+    const char *spelling[CTL_OPTIONS_MAX];
+    const char *unknown_option; /* the long option that made parsing fail, or NULL */
+    const char *command;        /* NULL if no command was given */
+    char **arg;                 /* the command's arguments */
     int arg_count;
 };
 
@@ -101,12 +105,14 @@ enum { CTL_ARG_MAX = 4096 };
 
 /* Parses argv, possibly reordering it. A negative number such as -3 is not an option: it
  * becomes the command's last argument. On a syntax error, returns false and writes a
- * message of at most `size` bytes to `error`. */
+ * message of at most `size` bytes to `error`; the command is still set if possible. */
 bool ctl_cmdline_parse(int argc, char **argv, struct ctl_cmdline *cmdline, char *error,
                        size_t size);
 /* Returns the value of the option with the long name `name`, or NULL if it was not given
  * or does not exist. */
 const char *ctl_cmdline_option(const struct ctl_cmdline *cmdline, const char *name);
+/* Returns true if `value` is one of the space-separated `values`. */
+bool ctl_is_one_of(const char *value, const char *values);
 /* Parses a positive decimal number of at most 15 digits. Returns false for any other
  * text. */
 bool ctl_parse_number(const char *text, unsigned long long *number);

@@ -1,5 +1,6 @@
 #include "replica/ctl/lib/ctl.h"
 
+#include <fnmatch.h>
 #include <inttypes.h>
 #include <stdarg.h>
 #include <stdio.h>
@@ -18,6 +19,20 @@ const char *ctl_chosen_conf(const struct ctl *ctl)
     return option[CTL_OPT_DIR] == NULL ? conf_path_chosen(option[CTL_OPT_CONF]) : NULL;
 }
 
+static char synopsis[1024];
+
+void ctl_usage_append(const char *words)
+{
+    enum { COLUMNS = 80 };
+    const char *newline = strrchr(synopsis, '\n');
+    const size_t len = strlen(synopsis),
+                 column = newline != NULL ? strlen(newline + 1) : len;
+    const char *before = column + strlen(words) < COLUMNS ? " " : "\n           ";
+
+    snprintf(synopsis + len, sizeof synopsis - len, "%s%s",
+             len == 0 ? "usage: tallyctl " : before, words);
+}
+
 enum ctl_exit ctl_usage_error(const char *format, ...)
 {
     char text[512];
@@ -28,7 +43,10 @@ enum ctl_exit ctl_usage_error(const char *format, ...)
     vsnprintf(text, sizeof text, format, args);
     va_end(args);
     has_suggestion = *text != '\0' && text[strlen(text) - 1] == '?';
-    ctl_complain("%s%s", text, has_suggestion ? "" : "; see tallyctl --help");
+    ctl_complain("%s%s", text,
+                 has_suggestion || *synopsis != '\0' ? "" : "; see tallyctl --help");
+    if (*synopsis != '\0')
+        fprintf(stderr, "%s\n", synopsis);
     return CTL_USAGE;
 }
 
@@ -132,6 +150,20 @@ bool ctl_check_reason(const char *reason)
     return false;
 }
 
+bool ctl_is_pattern(const char *arg)
+{
+    if (arg == NULL || strpbrk(arg, "*?[") == NULL)
+        return false;
+    while (*arg != '\0' && (name_valid(arg, 1) || strchr("*?[]!^:", *arg) != NULL))
+        arg++;
+    return *arg == '\0';
+}
+
+bool ctl_name_matches(const char *pattern, const json_t *item)
+{
+    return pattern == NULL || fnmatch(pattern, json_get_text(item, "name", ""), 0) == 0;
+}
+
 enum ctl_exit ctl_request(struct ctl *ctl, json_t *request, json_t **response)
 {
     enum err err = ctl_node_request(&ctl->node, request, response);
@@ -141,14 +173,24 @@ enum ctl_exit ctl_request(struct ctl *ctl, json_t *request, json_t **response)
     return err == ERR_AGAIN ? CTL_UNREACHABLE : CTL_FAILED;
 }
 
+/* CSV has only the two columns that tallyctl import reads. */
+const struct table_layout ctl_totals_layout = {
+    .column = {{"name", "name", TABLE_TEXT},
+               {"total", "total", TABLE_NUMBER},
+               {"", "retired", TABLE_FLAG}},
+};
+
 /* Uses printf() because json_pack() is several times slower for a million counters. */
-void ctl_print_total(const struct ctl *ctl, const char *name, int64_t total, bool retired)
+void ctl_print_total(struct table *table, const char *name, int64_t total, bool retired)
 {
-    if (ctl->json)
+    if (table->format == TABLE_JSON)
         printf("{\"name\":\"%s\",\"total\":%" PRId64 "%s}\n", name, total,
                retired ? ",\"retired\":true" : "");
-    else
+    else if (table->format == TABLE_PLAIN)
         printf("%-40s %20" PRId64 "%s\n", name, total, retired ? " retired" : "");
+    else
+        table_add_new(table, json_pack("{s:s, s:I, s:b}", "name", name, "total",
+                                       (json_int_t)total, "retired", retired));
 }
 
 void ctl_print_problem(const json_t *problem)

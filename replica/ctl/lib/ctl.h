@@ -13,6 +13,7 @@
 #include "replica/ctl/lib/node_client.h"
 #include "replica/output/json_get.h"
 #include "replica/output/out.h"
+#include "replica/output/table.h"
 
 enum ctl_exit {
     CTL_OK = 0,
@@ -24,7 +25,8 @@ enum ctl_exit {
 
 struct ctl {
     const struct ctl_cmdline *cmdline;
-    bool json; /* --json: print one JSON object per line */
+    bool json;                /* the format is TABLE_JSON: one object per line */
+    enum table_format format; /* from --json, --format, or whether output is a terminal */
     /* The directory that tallyctl was started in, saved before it changes into the state
      * directory. "" if unknown. */
     char cwd[PATH_MAX];
@@ -44,6 +46,10 @@ struct ctl_option_help {
     enum ctl_option option;
     const char *help; /* a single line */
 };
+
+/* Ends the help of an option that must be given. */
+#define CTL_REQUIRED    " (required)"
+#define CTL_FORMAT_HELP "csv, excel or json"
 
 /* The max_args of a command that accepts a list of arguments. */
 enum { CTL_MANY_ARGS = 1000 };
@@ -73,6 +79,8 @@ struct ctl_command {
     /* True if members of the Unix group set under [programs] in tally.conf, who cannot
      * enter the state directory, can run the command through the node's API socket. */
     bool allows_api_socket;
+    /* True if time codes such as %Y in the arguments are expanded, as in a dialplan. */
+    bool expands_time_codes;
     /* Runs the command. The argument count and the set of options have already been
      * validated. */
     enum ctl_exit (*run)(struct ctl *ctl);
@@ -85,7 +93,9 @@ extern const char ctl_default_conf[];
  * there is none, or if -d overrides the variable. */
 const char *ctl_chosen_conf(const struct ctl *ctl);
 
-/* Prints a usage error. Returns CTL_USAGE. */
+/* Appends a word, or words that belong on one line, to the running command's synopsis. */
+void ctl_usage_append(const char *words);
+/* Prints a usage error and that synopsis. Returns CTL_USAGE. */
 enum ctl_exit ctl_usage_error(const char *format, ...)
     __attribute__((format(printf, 1, 2)));
 
@@ -117,6 +127,12 @@ bool ctl_parse_limit(const struct ctl *ctl, uint64_t *limit);
 bool ctl_check_names(char *const *names, int count);
 bool ctl_check_reason(const char *reason);
 
+/* Returns true if the argument is a shell glob: it has a wildcard, and otherwise only
+ * the characters of names. `arg` may be NULL. */
+bool ctl_is_pattern(const char *arg);
+/* Returns true if the item's "name" matches the shell glob, or if that is NULL. */
+bool ctl_name_matches(const char *pattern, const json_t *item);
+
 /* ---- requests and output ---- */
 
 /* Like ctl_node_request(), but returns an exit code: CTL_UNREACHABLE if the node is
@@ -128,8 +144,8 @@ enum ctl_exit ctl_request(struct ctl *ctl, json_t *request, json_t **response);
  * lines are shell commands. */
 void ctl_print_problem(const json_t *problem);
 
-/* Prints one line with a counter's name and total. */
-void ctl_print_total(const struct ctl *ctl, const char *name, int64_t total,
-                     bool retired);
+/* The table of counters, and a function that adds a row to it. */
+extern const struct table_layout ctl_totals_layout;
+void ctl_print_total(struct table *table, const char *name, int64_t total, bool retired);
 
 #endif

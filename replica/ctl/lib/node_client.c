@@ -37,17 +37,6 @@ static enum err complain(const char *what, const char *path)
     return errno == ENOENT ? ERR_NOT_FOUND : ERR_IO;
 }
 
-static enum err complain_of_folder(const char *state_dir)
-{
-    bool denied = errno == EACCES;
-    enum err err = complain("enter", state_dir);
-
-    if (denied)
-        ctl_complain("run it as root. To let the members of a group count and read "
-                     "counters, set group in [programs] of tally.conf");
-    return err;
-}
-
 /* A tallyd holds the lock as long as any of its processes lives. To try it takes a moment only, and
  * a tallyd that starts in just that moment tries again. What is left of one that was killed needs a moment to
  * let go of it. */
@@ -74,7 +63,7 @@ enum err ctl_node_open(struct ctl_node *node, const char *state_dir, const char 
     *node = (struct ctl_node){.running = false};
     snprintf(node->name, sizeof node->name, "%s", name);
     if (chdir(state_dir) != 0)
-        return complain_of_folder(state_dir);
+        return complain("enter", state_dir);
     if (access("FORMAT", F_OK) != 0 && errno == ENOENT) {
         fprintf(stderr,
                 "tallyctl: %s is not a state directory: it has no FORMAT file. "

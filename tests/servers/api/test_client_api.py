@@ -345,7 +345,7 @@ class Permissions(ProgramsTest):
         home = os.path.join(self.base_dir, "home")
         os.mkdir(home, 0o755)
         os.chown(home, MEMBER, MEMBER)
-        node = Node(home, scripts=f"[programs]\ngroup = {GROUP}\nsocket = run/socket\n")
+        node = Node(home, scripts=f"[programs]\ngroup = {GROUP}\nsocket = run/socket\nnotes = write\n")
         with open(node.log_path, "wb") as log:
             node.master = subprocess.Popen([os.path.join(programs, "tallyd"), "-c", node.conf],
                                            stdin=subprocess.DEVNULL, stdout=log, stderr=log, user=MEMBER,
@@ -359,7 +359,13 @@ class Permissions(ProgramsTest):
         done = self.run_as(OTHER, *ctl, "count", "votes", "--id", "a", group=GID)
         self.assertEqual((done.stdout, done.stderr), ("1\n", ""))
         self.assertEqual(self.run_as(OTHER, *ctl, "get", "votes", group=GID).stdout, "1\n")
-        self.assertIn("Permission denied", self.run_as(OTHER, *ctl, "retire", "votes", group=GID).stderr)
+        for words, printed in (("remember night=on", "on"), ("recall night", "on"), ("notes n*", "night on"),
+                               ("forget night", "night is forgotten")):
+            done = self.run_as(OTHER, *ctl, *words.split(), group=GID)
+            self.assertEqual((done.stdout.split(), done.stderr), (printed.split(), ""))
+        for words in ("retire votes", "forget night --all --yes", "forget faxes --quota", "notes --import -"):
+            self.assertRegex(self.run_as(OTHER, *ctl, *words.split(), group=GID).stderr,
+                             r"Permission denied\ntallyctl: run it as root or as the node's user\n\Z")
         # A user outside the group is told which group to join.
         done = self.run_as(OTHER, *ctl, "--json", "count", "votes")
         self.assertEqual((done.returncode, done.stdout, done.stderr),

@@ -68,7 +68,7 @@ class Manual(ServerTest):
         self.assertEqual(set(re.findall(r"--[a-z-]+", section(page("tallyctl.8"), "OPTIONS"))) - {"--help"},
                          options - {"--help"})
         for name in names:
-            own = run(TALLYCTL, name, "--help").stdout.partition("and those of every")[0]
+            own = run(TALLYCTL, name, "--help").stdout.partition("Global options")[0]
             entry = re.search(rf"(?ms)^\.TP\n\.\w+ {name}\b(.*?)(?=^\.TP|^\.SS|\Z)", told).group(1)
             self.assertEqual(set(re.findall(r"--[a-z-]+", entry)),
                              set(re.findall(r"(?m)^  (?:-\w, |    )(--[a-z-]+)", own)), name)

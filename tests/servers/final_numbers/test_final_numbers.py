@@ -43,7 +43,7 @@ class Final(ServerTest):
         """Verifies each node's log after every test, which proves that no FINAL number was given twice."""
         try:
             for node in self.nodes:
-                self.assertIn("good", node.ctl("verify").stdout)
+                self.assertIn("OK: ", node.ctl("verify").stdout)
         finally:
             super().tearDown()
 

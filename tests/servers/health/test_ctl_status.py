@@ -142,7 +142,7 @@ class Status(Cluster):
         self.assertEqual(call(node, "count", ["d"]).variables["TALLY_STATUS"], "DENIED")
         node.wait_log("a new counter was refused: this node has reached its limit of 3 counters")
         doctor = run(TALLYCTL, "-d", node.state, "doctor", check=False).stdout
-        self.assertRegex(doctor, r"(?m)^CHANGE +counters +3 of at most 3: calls for new names are refused$")
+        self.assertRegex(doctor, r"(?m)^FAIL +counters +3 of at most 3: calls for new names are refused$")
         node.write_conf(scripts="", log="counters = 4")
         os.kill(node.master.pid, signal.SIGHUP)
         eventually(lambda: self.said(node)[0] == 0, 10, "there is room again")

@@ -130,7 +130,7 @@ class Served(Cluster):
 
     def assert_doctor_reports(self, node: MonitoredNode, what: str) -> None:
         done = run(TALLYCTL, "-d", node.state, "doctor", check=False)
-        self.assertIn(f"CHANGE serving {what} -> ", unwrap(done.stdout))
+        self.assertIn(f"FAIL serving {what} -> ", unwrap(done.stdout))
         self.assertEqual(done.returncode, 1)
 
     def assert_top_reports(self, node: MonitoredNode, what: str) -> None:

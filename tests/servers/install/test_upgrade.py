@@ -173,7 +173,7 @@ class Upgrade(ServerTest):
             self.total += 1
             variables = node.count("hits")
             self.assertEqual((variables["TALLY_STATUS"], variables["TALLY_NUMBER"]), ("FINAL", str(self.total)))
-            self.assertIn("good", node.ctl("verify").stdout)
+            self.assertIn("OK: ", node.ctl("verify").stdout)
 
 
 class MidVote(InvariantTest):

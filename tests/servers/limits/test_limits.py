@@ -173,9 +173,9 @@ class Places(LimitTest):
         self.hold(node, "unlisted=1")
         call(node, "count", ["faxes", "of=x", "by=2", "max=1"])
         status = node.ctl("status").stdout
-        self.assertRegex(status, r"\nlimit +trunk: 2 of 2 in use; refused callers today, the last at \d\d:\d\d:\d\d\n")
+        self.assertRegex(status, r"\nlimit +trunk: 2 of 2 in use; denied callers today, the last at \d\d:\d\d:\d\d\n")
         self.assertRegex(status, r"\nlimit +each: 1 in use across all keys\n")
-        self.assertRegex(status, r"\nquota +faxes: refused callers today")
+        self.assertRegex(status, r"\nquota +faxes: denied callers today")
         self.assertRegex(node.ctl("limits", "trunk").stdout,
                          r"\Atrunk: 2 of 2 in use\n(    test +since [-\d]+ [:\d]+  Local/1@default-00000000;2\n){2}\Z")
         eventually(lambda: sorted(re.findall(r"(?m)^tally_limit_.*", scrape(metrics))) == [

@@ -19,6 +19,7 @@ from support.etcd import Etcd
 from support.harness import AGICALL, LONG, TALLYCTL, Caller, eventually, run
 from support.joined_cluster import JoinTest, Load, finish, run_on
 from support.netns import Net, tap
+from support.terminal import run_on_terminal
 
 pytestmark = pytest.mark.cluster
 
@@ -42,6 +43,14 @@ class Joining(JoinTest):
             output = run(AGICALL, node.url("count"), "names").stdout
             self.assertIn(f"TALLY_NODE={node.status()['node']}", output.split())
         self.assertRegex(nodes[0].cluster(), r"debian-3 127\.0\.0\.[23]:\d+ connected FINAL works debian")
+        ctl = (TALLYCTL, "-c", nodes[0].conf)
+        self.assertRegex("\n".join(run_on_terminal(*ctl, "cluster", "list", "*-3")[1]),
+                         r"\Aname .* invited by\ndebian-3 .* connected  FINAL +healthy  debian\Z")
+        self.assertRegex(run(*ctl, "peers", "*-2", "--format", "csv").stdout,
+                         r'\Aname,address,last heard,state\n"debian-2",.*,"connected.*"\n\Z')
+        nodes[2].stop()
+        eventually(lambda: " AWAY " in nodes[0].cluster(), 30, "a pipe has the word that scripts search for")
+        self.assertIn(" unreachable ", "".join(run_on_terminal(*ctl, "cluster")[1]))
 
     def test_the_first_node_s_numbers_continue_and_its_calls_are_unaffected(self):
         first, counts = self.machine(1), 1000000 if LONG else 3000
@@ -89,7 +98,7 @@ class Joining(JoinTest):
         first.hear()
         second.hear()
         invitation, = first.invite()
-        steps_reached = [lambda: "has used an invitation" in first.log(), lambda: "stopped, with all" in second.log(),
+        steps_reached = [lambda: "has used a join token" in first.log(), lambda: "stopped, with all" in second.log(),
                          lambda: "moved this node's existing counts" in second.log(),
                          lambda: "has joined" in first.log()]
         for step in range(len(steps_reached)):
@@ -162,7 +171,7 @@ class Joining(JoinTest):
         self.assertEqual((first.listed(), first.hear()), ({}, (1, "FINAL")))
         os.rmdir(second.file("entry.add.new"))
         self.assertNotIn("already removed", first.cluster("remove", "n2"))
-        self.assertIn("this invitation has expired", second.join(invitation, code=1))
+        self.assertIn("this join token has expired", second.join(invitation, code=1))
 
     def test_a_cloned_machine_gets_a_new_key_and_needs_drop_if_it_has_counts(self):
         first = self.machine(1)
@@ -189,7 +198,7 @@ class Refusals(JoinTest):
         second.join(used)
         self.assertRegex(third.join(used, code=1), r"was used by n2 \(127.0.0.2\) at \d\d:\d\d\..*cluster remove n2")
         self.assertIn("the token is incomplete", third.join(good[:-1], code=2))
-        self.assertIn("127.0.0.2 does not recognize this invitation", third.join(good.replace(".1:", ".2:"), code=1))
+        self.assertIn("127.0.0.2 does not recognize this join token", third.join(good.replace(".1:", ".2:"), code=1))
         self.assertRegex(third.join(good.replace(".1:", ".9:"), code=1),
                          f"cannot connect to 127.0.0.9 port {self.peer_port} .*firewall.*nft .*ufw .*firewall-cmd")
         self.assertIn("is not a Tally node", third.join(f"127.0.0.1:{first.port}/{good.partition('/')[2]}", code=1))
@@ -200,7 +209,7 @@ class Refusals(JoinTest):
         with open(first.file("invitations"), "w", encoding="ascii") as file:
             file.writelines(lines)
         first.start()
-        self.assertIn("this invitation has expired", third.join(old, code=1))
+        self.assertIn("this join token has expired", third.join(old, code=1))
         self.assertEqual((sorted(first.listed()), third.listed()), (["n1", "n2"], {}))
         # Pass the invitation as it was printed, on standard input, which keeps the token out of the process list.
         done = subprocess.run([TALLYCTL, "-c", third.conf, "--json", "cluster", "join"], text=True, check=True,
@@ -363,7 +372,7 @@ class OnHosts(JoinTest):
             again.sendall(joined)
             again.shutdown(socket.SHUT_WR)
             self.assertLess(len(b"".join(iter(lambda: again.recv(65536), b""))), 400, "at most greetings come back")
-        self.assertEqual(first.log().count("has used an invitation"), 1)
+        self.assertEqual(first.log().count("has used a join token"), 1)
 
     def test_a_firewalled_port_is_reported_with_the_command_that_opens_it(self):
         if not shutil.which("nft"):

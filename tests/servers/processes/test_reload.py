@@ -356,4 +356,4 @@ class Check(ServerTest):
     def test_local_addresses_pass_even_while_the_node_is_listening_on_them(self):
         web, calls = free_port(), free_port()
         node = self.node(log=f"[web]\nlisten = 127.0.0.1:{web}\n[fastagi]\nlisten = [::1]:{calls}").start()
-        self.assertEqual(run(TALLYD, "-n", "-c", node.conf).stdout, f"{node.conf}: good\n")
+        self.assertEqual(run(TALLYD, "-n", "-c", node.conf).stdout, f"{node.conf}: OK\n")

@@ -200,7 +200,7 @@ class Backup(Backups):
         self.backup(node)
         at = ("-d", self.path("backup"))
         said = run(TALLYCTL, *at, "fsck").stdout
-        self.assertRegex(said, r"\Awhole: 20 counts.*\n"
+        self.assertRegex(said, r"\AOK: 20 counts.*\n"
                                r"This is a backup: tallyctl restore creates a state directory from it")
         self.assertEqual(json.loads(run(TALLYCTL, *at, "--json", "fsck").stdout)["next_start"], "refuses")
         done = run(TALLYCTL, *at, "backup", self.path("copy"), check=False)
@@ -475,7 +475,7 @@ class Restore(Backups):
         self.assertIn("At most how many", os.read(master, 65536).decode())
         os.close(master)
         self.assertEqual(process.returncode, 0)
-        self.assertRegex(out, r"(?m)^skipped +9 numbers on each of 1 counters")
+        self.assertRegex(out, r"(?m)^skipped +9 numbers on 1 counter:")
         self.assertEqual(run(TALLYCTL, "-d", self.path("state"), "get", "votes").stdout, "29\n")
 
     def test_killed_at_any_moment_it_is_no_state_directory_until_it_is_done_again(self):

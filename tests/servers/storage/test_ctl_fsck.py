@@ -119,7 +119,7 @@ class Fsck(Cluster):
                 file.write("tally-key-1 " + "5a" * 32 + "\n")
 
         cases = (
-            ("nothing", lambda: None, True, "goes on", "whole: "),
+            ("nothing", lambda: None, True, "goes on", "OK: "),
             ("a bit above the checkpoint", lambda: flip(*self.place(node, mark + 5000)), False, "refuses",
              "everything before it is intact"),
             ("a bit below it", lambda: flip(*self.place(node, mark - 5000)), False, "goes on",

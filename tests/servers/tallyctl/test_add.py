@@ -85,7 +85,7 @@ class Add(ServerTest):
                             (["bad/name", "1"], "counter name"), (["votes", "1"], "--reason"),
                             (["votes", "1", "--reason", "x" * 65], "at most 64 bytes"),
                             (["votes", "1", "--reason", "a\nb"], "control"),
-                            (["votes", "1", "--reason", "r", "--id", "12"], "32 hexadecimal"),
+                            (["votes", "1", "--reason", "r", "--id", "a" * 31], "32 hexadecimal"),
                             (["votes", "1", "2", "--reason", "r"], "unexpected argument")):
             with self.subTest(words=words):
                 done = node.ctl("add", *words, check=False)

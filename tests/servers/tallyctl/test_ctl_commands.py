@@ -133,7 +133,7 @@ class Commands(Cluster):
         process.send_signal(signal.SIGCONT)
         out = process.communicate(timeout=60)[0]
         self.assertEqual(process.returncode, 0)
-        self.assertIn("good", out)
+        self.assertIn("OK: ", out)
         try:
             return os.read(master, 65536).decode()
         except OSError: # nothing was told, and the other end is closed

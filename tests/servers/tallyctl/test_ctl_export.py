@@ -165,7 +165,7 @@ class Config(Cluster):
 
     def test_check_finds_what_tallyd_finds(self):
         node = self.node()
-        self.assertEqual(run(TALLYCTL, "config", "check", node.conf).stdout, f"{node.conf}: good\n")
+        self.assertEqual(run(TALLYCTL, "config", "check", node.conf).stdout, f"{node.conf}: OK\n")
         for bad in ("[fastagi]\nworkers = many\n", "[script x]\nstep = answr\n", "[peer b]\nkey = 12\n",
                     "[node]\nuser = \033[2J\n", "[web]\nlisten = 127.0.0.1:4573\n"):
             with open(node.conf, "w", encoding="utf-8") as file:
@@ -186,7 +186,7 @@ class Config(Cluster):
     def expect_no_start(self, path, said):
         """tallyd cannot start here with this file, which may be good for another machine."""
         for done, wanted in ((run(TALLYD, "-n", "-c", path, check=False), (2, "")),
-                             (run(TALLYCTL, "config", "check", path, check=False), (0, f"{path}: good\n"))):
+                             (run(TALLYCTL, "config", "check", path, check=False), (0, f"{path}: OK\n"))):
             self.assertEqual((done.returncode, done.stdout), wanted, done.stderr)
             self.assertEqual(done.stderr.count(said), 1, done.stderr)
 
@@ -205,7 +205,7 @@ class Config(Cluster):
         os.chmod(path, 0o644)
         self.expect_no_start(path, f"user = nobody: this user cannot read {certificate}: ")
         os.chmod(certificate, 0o644)
-        self.assertEqual(run(TALLYD, "-n", "-c", path).stdout, f"{path}: good\n")
+        self.assertEqual(run(TALLYD, "-n", "-c", path).stdout, f"{path}: OK\n")
         with open(path, "w", encoding="utf-8") as file:
             file.write(text.format(closed, certificate))
         self.expect_no_start(path, f"user = nobody: this user cannot enter the parent directories of {closed}/state: ")
@@ -225,7 +225,7 @@ class Config(Cluster):
         with open(path, "w", encoding="utf-8") as file:
             file.write("[tally-agi]\nnode = 192.0.2.7\n")
         self.assertEqual(run(TALLYCTL, "config", "check", path).stdout,
-                         f"{path}: good for tally-agi only: a node needs state = DIR in [node]\n")
+                         f"{path}: OK for tally-agi only: a node needs state = DIR in [node]\n")
         self.assertEqual(json.loads(run(TALLYCTL, "--json", "config", "check", path).stdout),
                          {"good": True, "only_for": "tally-agi"})
         done = run(TALLYD, "-n", "-c", path, check=False)

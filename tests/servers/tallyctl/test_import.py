@@ -113,7 +113,7 @@ class Import(ServerTest):
         done = node.ctl("import", path, check=False)
         self.assertEqual(done.returncode, 1)
         self.assertEqual(re.sub(" +", " ", done.stdout), """\
-counter total now total then
+counter current new
 tickets 0 1042
 votes 9 9 already higher
 line 4 is refused: my hits is not a valid counter name: try my-hits

@@ -282,7 +282,7 @@ class Tallyctl(ServerTest):
     def test_verify_names_the_place_of_a_changed_byte(self):
         node = self.counted()
         node.stop()
-        self.assertIn("good", node.ctl("verify").stdout)
+        self.assertIn("OK: ", node.ctl("verify").stdout)
         path = os.path.join(node.state, "log", "0000000000000001.log")
         with open(path, "r+b") as file:
             content = file.read()
@@ -417,7 +417,7 @@ class Usage(ServerTest):
 
     def test_commands_of_other_tools_get_a_hint(self):
         for name, hint in (("list", "counters or notes"), ("incr", "count"), ("put", "remember"),
-                           ("del", "forget or retire"), ("ping", "status"), ("member", "cluster")):
+                           ("ping", "status"), ("member", "cluster")):
             done = run(TALLYCTL, name, "x", check=False)
             self.assertEqual(done.returncode, 2)
             self.assertIn(f"did you mean {hint}?", done.stderr)
@@ -432,7 +432,7 @@ class Usage(ServerTest):
         every = general | {option for name in commands()
                            for option in re.findall(r"--[a-z-]+", run(TALLYCTL, name, "--help").stdout)}
         for name in commands():
-            text = run(TALLYCTL, name, "--help").stdout.partition("and those of every")[0]
+            text = run(TALLYCTL, name, "--help").stdout.partition("Global options")[0]
             own = set(re.findall(r"(?m)^  (?:-\w, |    )(--[a-z-]+)", text))
             others = sorted(every - general - own)
             for option in others if LONG else random.sample(others, min(5, len(others))):

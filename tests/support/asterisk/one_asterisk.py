@@ -24,7 +24,7 @@ def doctor_findings(node, folder, chroot, ami_port, check):
     os.chmod(program, 0o755)
     done = run(TALLYCTL, "--json", "-c", node.conf, "doctor", check=False,
                env=dict(os.environ, PATH=f"{folder}:{os.environ['PATH']}"))
-    return "\n".join(f"{'ok' if line['ok'] else 'CHANGE'} {line['what']}"
+    return "\n".join(f"{'ok' if line['ok'] else 'FAIL'} {line['what']}"
                      for line in map(json.loads, done.stdout.splitlines()) if line["check"] == check)
 
 

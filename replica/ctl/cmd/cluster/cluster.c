@@ -6,7 +6,10 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "common/text/nearest.h"
+#include "replica/ctl/cmd/commands.h"
+#include "replica/ctl/lib/node_table.h"
+#include "replica/ctl/lib/suggest.h"
+#include "replica/health/verdict.h"
 
 static const json_t *node_list(const json_t *status)
 {
@@ -15,46 +18,57 @@ static const json_t *node_list(const json_t *status)
 
 /* ---- list ---- */
 
-static void print_node(const json_t *node, int name_width, int address_width)
+static json_t *node_row(const json_t *node, const char *unreachable, const char *etcd)
 {
-    const char *etcd = json_get_text(node, "etcd", "-");
+    const char *state = json_get_true(node, "connected") ? "connected" : unreachable;
 
-    printf("%-*s  %-*s  %-9s  %-11s  %-8s  %s\n", name_width,
-           json_get_text(node, "name", "-"), address_width,
-           json_get_text(node, "address", "-"),
-           json_get_true(node, "self")        ? "this node"
-           : json_get_true(node, "connected") ? "connected"
-                                              : "AWAY",
-           json_get_text(node, "numbers", "-"), strcmp(etcd, "none") == 0 ? "-" : etcd,
-           json_get_text(node, "invited_by", "-"));
+    return json_pack("{s:s, s:s, s:s, s:s, s:s, s:s}", "name",
+                     json_get_text(node, "name", "-"), "address",
+                     json_get_text(node, "address", "-"), "state",
+                     json_get_true(node, "self") ? "this node" : state, "numbers",
+                     json_get_text(node, "numbers", "-"), "etcd",
+                     strcmp(etcd, "none") == 0 ? "-" : etcd, "invited_by",
+                     json_get_text(node, "invited_by", "-"));
+}
+
+static json_t *describe_node(const json_t *node)
+{
+    return node_row(node, "unreachable",
+                    verdict_etcd_state_label(json_get_text(node, "etcd", "-")));
+}
+
+/* The exit status does not reflect the states, so scripts search for these words. */
+static json_t *describe_node_for_pipe(const json_t *node)
+{
+    return node_row(node, "AWAY", json_get_text(node, "etcd", "-"));
 }
 
 static enum ctl_exit list_nodes(struct ctl *ctl, const json_t *status)
 {
-    const json_t *nodes = node_list(status), *node;
-    const int name_width = json_get_width(nodes, "name"),
-              address_width = json_get_width(nodes, "address");
-    size_t i;
+    static const struct table_layout layout = {
+        .column = {{"name", "name", TABLE_TEXT},
+                   {"address", "address", TABLE_TEXT},
+                   {"state", "state", TABLE_WORD},
+                   {"numbers", "numbers", TABLE_WORD},
+                   {"etcd", "etcd", TABLE_WORD},
+                   {"invited by", "invited_by", TABLE_TEXT}},
+    };
+    const struct ctl_cmdline *cmdline = ctl->cmdline;
+    const json_t *nodes = node_list(status);
+    enum ctl_exit code;
 
-    if (ctl->cmdline->arg_count > 1)
-        ctl_complain("%.64s is ignored: cluster list shows all nodes",
-                     ctl->cmdline->arg[1]);
-    if (ctl->json) {
-        json_array_foreach(nodes, i, node) ctl_print_json(node);
-    } else if (nodes == NULL &&
-               json_get_number(json_object_get(status, "peers"), "count") > 0) {
+    if (cmdline->arg_count > 2)
+        ctl_complain("%.64s is ignored: cluster list takes one pattern", cmdline->arg[2]);
+    if (nodes == NULL && table_is_text(ctl->format))
         puts(
-            "this node is in a static cluster, defined in tally.conf: see tallyctl peers");
-    } else if (nodes == NULL) {
-        puts(
-            "this node is not in a cluster. To create one, run: tallyctl cluster invite");
-    } else {
-        printf("%-*s  %-*s  %-9s  %-11s  %-8s  %s\n", name_width, "name", address_width,
-               "address", "state", "numbers", "etcd", "invited by");
-        json_array_foreach(nodes, i, node) print_node(node, name_width, address_width);
-    }
+            json_get_number(json_object_get(status, "peers"), "count") > 0
+                ? "this node is in a static cluster, defined in tally.conf: see tallyctl peers"
+                : "this node is not in a cluster. To create one, run: tallyctl cluster invite");
+    code = node_table_print(
+        ctl, &layout, nodes, cmdline->arg_count > 1 ? cmdline->arg[1] : NULL,
+        ctl->format == TABLE_PLAIN ? describe_node_for_pipe : describe_node);
     if (!json_get_true(json_object_get(status, "nodes"), "removed"))
-        return CTL_OK;
+        return code;
     ctl_complain("this node was removed from its cluster: the list above is out of date");
     return CTL_FAILED;
 }
@@ -68,7 +82,7 @@ static enum ctl_exit adopt(struct ctl *ctl, const json_t *status)
     json_t *response;
 
     if (ctl->cmdline->arg_count > 1)
-        return ctl_usage_error("unexpected argument: %.64s", ctl->cmdline->arg[1]);
+        return ctl_usage_error("unexpected argument \"%.64s\"", ctl->cmdline->arg[1]);
     if (!ctl_cluster_own_address(ctl, status, address))
         return CTL_FAILED;
     code = ctl_request(ctl, json_pack("{s:s, s:s}", "do", "adopt", "address", address),
@@ -95,7 +109,7 @@ static const struct subcommand {
     enum ctl_exit (*run)(struct ctl *ctl, const json_t *status);
     uint64_t options;
 } subcommands[] = {
-    {"list", list_nodes, 0},
+    {"list", list_nodes, TAKES(FORMAT)},
     {"invite", ctl_cluster_invite, TAKES(ADDRESS) | TAKES(NO_INSTALL)},
     {"join", ctl_cluster_join,
      TAKES(ADDRESS) | TAKES(ADD) | TAKES(DROP) | TAKES(NO_INSTALL)},
@@ -105,19 +119,20 @@ static const struct subcommand {
 
 static const struct subcommand *find_subcommand(const char *name)
 {
-    struct nearest near = nearest_to(name);
+    const char *suggestion = NULL;
 
     for (size_t i = 0; i < sizeof subcommands / sizeof *subcommands; i++) {
         if (strcmp(subcommands[i].name, name) == 0)
             return &subcommands[i];
-        nearest_try(&near, subcommands[i].name);
+        if (suggest_is_typo(name, subcommands[i].name))
+            suggestion = subcommands[i].name;
     }
-    if (near.best != NULL)
+    if (suggestion != NULL)
         ctl_complain("unknown cluster subcommand %.64s: did you mean %s?", name,
-                     near.best);
+                     suggestion);
     else
         ctl_usage_error(
-            "unknown cluster subcommand %.64s: expected invite, join, remove or adopt",
+            "unknown cluster subcommand %.64s: expected list, invite, join, remove or adopt",
             name);
     return NULL;
 }
@@ -131,8 +146,8 @@ static enum ctl_exit cluster_run(struct ctl *ctl)
 
     if (subcommand == NULL)
         return CTL_USAGE;
-    for (enum ctl_option o = CTL_OPT_ADDRESS; o <= CTL_OPT_NO_INSTALL; o++)
-        if (ctl->cmdline->option[o] != NULL &&
+    for (enum ctl_option o = 0; o < CTL_OPTIONS; o++)
+        if (ctl->cmdline->option[o] != NULL && !ctl_command_accepts(NULL, o) &&
             (subcommand->options & UINT64_C(1) << o) == 0)
             return ctl_usage_error("cluster %s does not take --%s", subcommand->name,
                                    ctl_option_rows[o].name);
@@ -154,7 +169,7 @@ const struct ctl_command ctl_cluster_command = {
     .max_args = CTL_MANY_ARGS,
     .summary = "create a cluster; add, remove or list nodes",
     .description =
-        "  cluster                 list the nodes\n"
+        "  cluster [list PATTERN]  list the nodes\n"
         "  cluster invite [N]      print a join command for each of N new machines\n"
         "  cluster join [TOKEN]    on a new machine; prompts for TOKEN if omitted\n"
         "  cluster remove NAME...  remove nodes after they hand over their counts\n"
@@ -166,6 +181,7 @@ const struct ctl_command ctl_cluster_command = {
                {CTL_OPT_ADD, "join: add this node's totals to the cluster's"},
                {CTL_OPT_DROP, "join: discard this node's counts"},
                {CTL_OPT_FORCE, "remove: do not wait, even if counts are lost"},
-               {CTL_OPT_NO_INSTALL, "do not install etcd if it is missing"}},
+               {CTL_OPT_NO_INSTALL, "do not install etcd if it is missing"},
+               {CTL_OPT_FORMAT, "list: " CTL_FORMAT_HELP}},
     .run = cluster_run,
 };

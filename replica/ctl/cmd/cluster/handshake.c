@@ -289,7 +289,7 @@ bool ctl_cluster_request_join(int fd, const struct invitation_token *token,
                      roster_port(token->address, PORT_PEERS), host);
     else if (err == ERR_IO)
         ctl_complain(
-            "%s does not recognize this invitation: was it created there, less than "
+            "%s does not recognize this join token: was it created there, less than "
             "an hour ago? If so, the network may be congested: try again",
             host);
     else if (err != ERR_OK)

@@ -87,7 +87,7 @@ static void warn_if_address_missing(const json_t *status, const char *address)
     if (own_address_is_missing(host) &&
         (listen[0] == '\0' || own_address_is_missing(listen)))
         ctl_complain("warning: this machine does not have the address %s, so the "
-                     "invitation works only if NAT forwards it here",
+                     "join token works only if NAT forwards it here",
                      host);
 }
 

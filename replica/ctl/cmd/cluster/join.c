@@ -77,7 +77,7 @@ static const json_t *node_list(const json_t *status)
 }
 
 #define REMOVED           "this node was removed, which it has only now learned"
-#define REMOVED_NEXT_STEP "run this command again, with --add and a new invitation"
+#define REMOVED_NEXT_STEP "run this command again, with --add and a new join token"
 
 static bool is_removed(const json_t *status)
 {
@@ -226,13 +226,13 @@ static void print_refusal(const struct join_response *response)
     switch (response->verdict) {
     case ADMISSION_USED:
         ctl_complain(
-            "this invitation was used by %s (%s) at %.5s. If that was not you, run on the "
+            "this join token was used by %s (%s) at %.5s. If that was not you, run on the "
             "inviting node: tallyctl cluster remove %s",
             response->name, host, strchr(when, ' ') + 1, response->name);
         break;
     case ADMISSION_EXPIRED:
         ctl_complain(
-            "this invitation has expired. To create another, run: tallyctl cluster invite");
+            "this join token has expired. To create another, run: tallyctl cluster invite");
         break;
     case ADMISSION_KEY_IN_USE:
         ctl_complain(

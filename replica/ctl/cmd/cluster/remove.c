@@ -118,8 +118,8 @@ static enum ctl_exit wait_for_handover(struct removal *r, uint64_t stall_ms)
         if (now_ms - printed_ms >= PROGRESS_MS) {
             printed_ms = now_ms;
             if (left > 0)
-                fprintf(stderr, "Waiting for the handover: %" PRIu64 " blocks left.\n",
-                        left);
+                fprintf(stderr, "Waiting for the handover: %" PRIu64 " block%s left.\n",
+                        left, ctl_plural(left));
             else
                 fputs("Waiting for the handover: no response yet.\n", stderr);
         }

@@ -16,12 +16,13 @@ static void print_line(const json_t *line)
 {
     bool ok = json_get_true(line, "ok"), degraded = json_get_true(line, "degraded");
     const char *remedy = json_get_text(line, "do", NULL);
+    const char *check = json_get_text(line, "check", "");
 
     printf("%s%-7s%s %-11s ", ctl_color(ok && !degraded ? CTL_GOOD : CTL_WARN),
            degraded ? "warn"
            : ok     ? "ok"
-                    : "CHANGE",
-           ctl_color(CTL_PLAIN), json_get_text(line, "check", NULL));
+                    : "FAIL",
+           ctl_color(CTL_PLAIN), strcmp(check, "room") == 0 ? "disk space" : check);
     ctl_print_wrapped(json_get_text(line, "what", NULL), 20, 20);
     if (ok)
         return;

@@ -109,23 +109,16 @@ static enum ctl_exit print_sums(struct export_state *e)
 
 static enum ctl_exit export_run(struct ctl *ctl)
 {
-    const char *format = ctl->cmdline->option[CTL_OPT_FORMAT];
     const char *by = ctl->cmdline->option[CTL_OPT_BY];
     struct export_state e = {.alloc_ok = true,
-                             .json = ctl->json ||
-                                     (format != NULL && strcmp(format, "json") == 0),
-                             .excel = format != NULL && strcmp(format, "excel") == 0,
+                             .json = ctl->json,
+                             .excel = ctl->format == TABLE_EXCEL,
                              .terminal = isatty(STDOUT_FILENO) == 1};
     struct history history = {.ctl = ctl, .use_archive = true};
     enum ctl_exit code;
 
     if (!history_filter_parse(ctl, &history.filter))
         return CTL_USAGE;
-    if (ctl->json && format != NULL && strcmp(format, "json") != 0)
-        return ctl_usage_error("--json and --format %s are mutually exclusive", format);
-    if (e.excel && e.terminal)
-        return ctl_usage_error(
-            "--format excel must be redirected to a file: add >votes.csv, for example");
     if (by != NULL && !sums_parse_by(by, &e.sums))
         return ctl_usage_error(
             "--by %.64s: expected hour, day, counter or node, or a comma-separated "

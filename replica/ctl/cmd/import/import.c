@@ -71,6 +71,25 @@ static bool reject_duplicates(struct import *import)
     return ok;
 }
 
+/* Returns true, after giving advice, if the header is that of another tallyctl command. */
+static bool is_other_export(const struct import *import)
+{
+    char header[128] = "";
+
+    for (size_t i = 0;
+         i < import->len && i + 1 < sizeof header && import->text[i] != '\n'; i++)
+        header[i] = (char)(import->text[i] == '\t' ? ',' : import->text[i]);
+    if (strstr(header, "note,of,value") != NULL)
+        ctl_complain("this file contains notes: use tallyctl notes --import");
+    else if (strstr(header, "counter,amount,number,numbers") != NULL ||
+             strstr(header, "counts,amount,corrections") != NULL)
+        ctl_complain(
+            "this file contains counts from the log, which may not add up to the totals: import the output of tallyctl counters --format csv instead");
+    else
+        return false;
+    return true;
+}
+
 static bool read_entries(struct import *import)
 {
     struct totals_file totals;
@@ -154,9 +173,8 @@ static enum ctl_exit print_results(const struct ctl *ctl, const struct import *i
     size_t changed = 0, unchanged = 0, rejected = 0;
 
     if (!ctl->json)
-        printf("%-40s %18s %18s\n", "counter",
-               import->dry_run ? "total now" : "total before",
-               import->dry_run ? "total then" : "total now");
+        printf("%-40s %18s %18s\n", "counter", import->dry_run ? "current" : "previous",
+               "new");
     for (size_t i = 0; i < import->count && !ctl_out_broken(); i++) {
         const struct import_entry *e = &import->entry[i];
         const bool accepted = e->error == NULL && !e->is_sum;
@@ -184,7 +202,7 @@ static enum ctl_exit import_file(struct ctl *ctl, struct import *import)
     size_t done = 0;
 
     if (!read_file_text(ctl, import->path, &import->text, &import->len) ||
-        !read_entries(import))
+        is_other_export(import) || !read_entries(import))
         return CTL_FAILED;
     code = import_apply(ctl, import);
     while (done < import->count && import->entry[done].done)

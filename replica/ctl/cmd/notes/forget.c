@@ -105,9 +105,11 @@ static enum ctl_exit forget_notes(struct ctl *ctl, struct forget_state *f)
         ctl_print_json_new(json_pack("{s:s, s:I, s:b}", "name", f->name, "keys",
                                      (json_int_t)f->total, "changed", !f->dry_run));
     else if (f->is_quota)
-        printf("%zu quota keys %s.\n", f->total, f->dry_run ? "to reset" : "reset");
+        printf("%zu quota key%s %s.\n", f->total, ctl_plural(f->total),
+               f->dry_run ? "to reset" : "reset");
     else
-        printf("%zu notes %s.\n", f->total, f->dry_run ? "to forget" : "forgotten");
+        printf("%zu note%s %s.\n", f->total, ctl_plural(f->total),
+               f->dry_run ? "to forget" : "forgotten");
     if (f->dry_run && !ctl->json)
         puts("Nothing was changed yet: run the same command with --yes.");
     if (code != CTL_OK)

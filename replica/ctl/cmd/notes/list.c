@@ -3,25 +3,18 @@
 #include <sodium.h>
 #include <stdio.h>
 #include <string.h>
-#include <unistd.h>
 
 #include "common/request/msg.h"
 #include "common/request/note_validation.h"
 #include "replica/ctl/cmd/notes/import.h"
-#include "replica/ctl/cmd/notes/notes_file.h"
 #include "replica/ctl/lib/client/paged_entry_listing.h"
-#include "replica/output/csv_print.h"
-#include "replica/output/spreadsheet.h"
 
-struct listing {
-    const struct ctl *ctl;
-    const char *format; /* value of --format; NULL for human-readable output */
-    bool terminal, any;
-};
-
-static void print_line(const char *name, const char *of, const char *value,
-                       uint64_t ends_ms)
+static void print_line(const json_t *note)
 {
+    const char *name = json_get_text(note, "name", ""),
+               *of = json_get_text(note, "of", ""),
+               *value = json_get_text(note, "value", "");
+    const uint64_t ends_ms = json_get_unsigned(note, "ends_ms");
     char ends[CTL_TIME_SIZE];
 
     printf("%-20s ", name);
@@ -36,70 +29,44 @@ static void print_line(const char *name, const char *of, const char *value,
     putchar('\n');
 }
 
-static void print_csv(const struct listing *l, const char *name, const char *of,
-                      const char *value, uint64_t ends_ms)
-{
-    char ends[CTL_TIME_SIZE] = "";
-
-    if (ends_ms > 0)
-        ctl_format_time(ends_ms, ends);
-    printf("%s,", name);
-    csv_print(of, strlen(of), l->terminal);
-    putchar(',');
-    csv_print(value, strlen(value), l->terminal);
-    printf(",%s\n", ends);
-}
-
-static void print_excel(const char *name, const char *of, const char *value,
-                        uint64_t ends_ms)
-{
-    spreadsheet_put_text(name, strlen(name));
-    spreadsheet_put_text(of, strlen(of));
-    spreadsheet_put_text(value, strlen(value));
-    if (ends_ms > 0)
-        spreadsheet_put_time(ends_ms);
-    spreadsheet_end_row();
-}
+/* An import recognizes an export by these titles: see notes_file_header. */
+static const struct table_layout layout = {
+    .column = {{"note", "name", TABLE_WORD},
+               {"of", "of", TABLE_KEY},
+               {"value", "value", TABLE_TEXT},
+               {"until", "ends_ms", TABLE_TIME}},
+    .print_plain = print_line,
+};
 
 static bool print_note(void *arg, const json_t *note)
 {
-    struct listing *l = arg;
-    const char *name = json_get_text(note, "name", ""),
-               *of = json_get_text(note, "of", ""),
-               *value = json_get_text(note, "value", "");
+    struct table *table = arg;
     const char *hex = json_get_text(note, "value_hex", NULL);
-    const uint64_t ends_ms = (uint64_t)json_get_number(note, "ends_ms");
     char bytes[TEXT_MAX_BYTES + 1] = "";
 
     /* An export has the stored bytes, so that importing it restores them. */
-    if (hex != NULL && l->format != NULL &&
+    if (hex != NULL && (table->format == TABLE_CSV || table->format == TABLE_EXCEL) &&
         sodium_hex2bin((uint8_t *)bytes, TEXT_MAX_BYTES, hex, strlen(hex), NULL, NULL,
                        NULL) == 0)
-        value = bytes;
-    l->any = true;
-    if (l->ctl->json)
-        ctl_print_json(note);
-    else if (l->format == NULL)
-        print_line(name, of, value, ends_ms);
-    else if (strcmp(l->format, "csv") == 0)
-        print_csv(l, name, of, value, ends_ms);
+        table_add_new(table, json_pack("{s:O, s:O*, s:o, s:O*}", "name",
+                                       json_object_get(note, "name"), "of",
+                                       json_object_get(note, "of"), "value",
+                                       json_string_nocheck(bytes), "ends_ms",
+                                       json_object_get(note, "ends_ms")));
     else
-        print_excel(name, of, value, ends_ms);
+        table_add(table, note);
     return !ctl_out_broken();
 }
 
-static enum ctl_exit list_notes(struct ctl *ctl, const char *name, const char *format)
+static enum ctl_exit list_notes(struct ctl *ctl, const char *name)
 {
-    struct listing l = {
-        .ctl = ctl, .format = format, .terminal = isatty(STDOUT_FILENO) == 1};
+    struct table table;
     enum ctl_exit code;
 
-    if (!ctl->json && format != NULL && strcmp(format, "excel") == 0)
-        spreadsheet_begin(notes_file_header);
-    else if (!ctl->json && format != NULL)
-        puts(notes_file_header);
-    code = listing_each(ctl, "notes", name, print_note, &l);
-    if (code != CTL_OK || l.any || name == NULL)
+    table_begin(&table, &layout, ctl->format);
+    code = listing_match(ctl, "notes", name, print_note, &table);
+    table_end(&table);
+    if (code != CTL_OK || table.rows > 0 || name == NULL)
         return code;
     ctl_complain("nothing is stored as %.100s", name);
     return CTL_FAILED;
@@ -122,20 +89,19 @@ static enum ctl_exit notes_run(struct ctl *ctl)
         return ctl_usage_error("--replace requires the name of the note to replace");
     if (file != NULL && format != NULL)
         return ctl_usage_error("--format and --import cannot be used together");
-    if (ctl->json && format != NULL && strcmp(format, "json") != 0)
-        return ctl_usage_error("--json and --format %s contradict each other", format);
+    if (file == NULL && ctl_is_pattern(name))
+        return list_notes(ctl, name);
     if (name != NULL && note_check_stored_name(name, strlen(name)) != NULL)
         return ctl_usage_error("%.80s: %s. To read one key's note, use tallyctl recall",
                                name, note_check_stored_name(name, strlen(name)));
     if (file != NULL)
         return notes_import(ctl, name, file);
-    ctl->json = ctl->json || (format != NULL && strcmp(format, "json") == 0);
-    return list_notes(ctl, name, format);
+    return list_notes(ctl, name);
 }
 
 const struct ctl_command ctl_notes_command = {
     .name = "notes",
-    .args = "[NOTE]",
+    .args = "[NOTE|PATTERN]",
     .max_args = 1,
     .summary = "list or import notes (key-value pairs)",
     .description =
@@ -145,7 +111,7 @@ const struct ctl_command ctl_notes_command = {
         "Example: list call forwardings, and export them for a spreadsheet\n"
         "  tallyctl notes forward\n"
         "  tallyctl notes forward --format excel >forward.csv\n",
-    .option = {{CTL_OPT_FORMAT, "csv, excel or json"},
+    .option = {{CTL_OPT_FORMAT, CTL_FORMAT_HELP},
                {CTL_OPT_IMPORT, "import notes from a file"},
                {CTL_OPT_KEY_COLUMN, "title or number of the keys' column; 1,2 joins"},
                {CTL_OPT_VALUE_COLUMN, "the same for values; none stores 1"},
@@ -153,5 +119,6 @@ const struct ctl_command ctl_notes_command = {
                {CTL_OPT_PREFIXES, "store each key as a prefix, such as 0900*"},
                {CTL_OPT_REPLACE, "also delete the keys that are not in the file"},
                {CTL_OPT_YES, "apply the changes instead of only showing them"}},
+    .allows_api_socket = true,
     .run = notes_run,
 };

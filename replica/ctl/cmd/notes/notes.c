@@ -179,6 +179,7 @@ static const struct ctl_command recall_command = {
         "a note is not set.\n\n"
         "Example:\n"
         "  tallyctl recall agent --of '+49 30 123456'\n",
+    .allows_api_socket = true,
     .run = recall_run,
 };
 static const struct ctl_command remember_command = {
@@ -193,6 +194,7 @@ static const struct ctl_command remember_command = {
         "before the command exits.\n\n"
         "Example:\n"
         "  tallyctl remember agent=201 --of '+49 30 123456' --for 24h\n",
+    .allows_api_socket = true,
     .run = remember_run,
 };
 static const struct ctl_command forget_command = {
@@ -211,6 +213,7 @@ static const struct ctl_command forget_command = {
     .option = {{CTL_OPT_ALL, "remove the note, or reset the quota, for all keys"},
                {CTL_OPT_QUOTA, "reset the quota even if notes have the same name"},
                {CTL_OPT_YES, "apply the changes instead of only showing them"}},
+    .allows_api_socket = true,
     .run = forget_run,
 };
 

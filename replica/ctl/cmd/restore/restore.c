@@ -517,7 +517,7 @@ static void print_text(const struct restore *r)
     char when[CTL_TIME_SIZE];
 
     ctl_format_time(json_get_unsigned(r->manifest, "made_ms"), when);
-    printf("%sgood%s: all checksums, hashes and signatures in the backup are valid\n",
+    printf("%sOK%s: all checksums, hashes and signatures in the backup are valid\n",
            ctl_color(CTL_GOOD), ctl_color(CTL_PLAIN));
     fputs("restored     ", stdout);
     ctl_print_text(r->where.state_dir, strlen(r->where.state_dir));
@@ -528,9 +528,10 @@ static void print_text(const struct restore *r)
            json_get_number(r->manifest, "blocks"));
     print_key(r);
     if (r->skip > 0)
-        printf("skipped      %" PRId32 " numbers on each of %" PRIu64
-               " counters: tallyctl log --tag '" SKIP_REASON "'\n",
-               r->skip, r->skipped);
+        printf("skipped      %" PRId32 " number%s on %s%" PRIu64
+               " counter%s: tallyctl log --tag '" SKIP_REASON "'\n",
+               r->skip, ctl_plural((uint64_t)r->skip), r->skipped == 1 ? "" : "each of ",
+               r->skipped, ctl_plural(r->skipped));
     puts(r->shared
              ? "next         start tallyd: it catches up with its peers before issuing "
                "numbers"

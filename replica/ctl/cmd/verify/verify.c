@@ -103,7 +103,7 @@ static void print_verdict(const struct verify_result *v)
     char reason[VERIFY_REPORT_SIZE];
 
     if (passed(v)) {
-        printf("%sgood%s: all checksums, hashes and signatures are valid\n",
+        printf("%sOK%s: all checksums, hashes and signatures are valid\n",
                ctl_color(CTL_GOOD), plain);
         return;
     }
@@ -119,8 +119,8 @@ static void print_verdict(const struct verify_result *v)
 static void print_duplicates(const struct duplicates *d)
 {
     if (d->taken_back > 0)
-        printf("corrections took back %" PRIu64 " numbers; these may be issued again\n",
-               d->taken_back);
+        printf("corrections took back %" PRIu64 " number%s, which may be issued again\n",
+               d->taken_back, ctl_plural(d->taken_back));
     if (d->found)
         printf("tallyctl log --counter %s shows which calls got the number\n",
                d->counter);

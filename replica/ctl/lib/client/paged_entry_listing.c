@@ -1,32 +1,70 @@
 #include "replica/ctl/lib/client/paged_entry_listing.h"
 
+#include <string.h>
+
+#include "common/text/name.h"
+
 json_t *listing_request(const char *component, const char *name, const json_t *previous)
 {
     return json_pack("{s:s, s:s*, s:s*}", "do", component, "name", name, "after",
                      previous != NULL ? json_get_text(previous, "last", NULL) : NULL);
 }
 
+/* Repeats `request` for each page, and frees it. Patterns are matched here rather than in
+ * the state process, which callers are waiting for. */
+static enum ctl_exit read_pages(struct ctl *ctl, json_t *request, const char *pattern,
+                                listing_fn *fn, void *arg)
+{
+    enum ctl_exit code = CTL_OK;
+    bool more = true;
+
+    while (code == CTL_OK && more) {
+        const json_t *item;
+        json_t *page;
+        size_t i;
+
+        code = ctl_request(ctl, json_incref(request), &page);
+        json_array_foreach(json_object_get(page, json_get_text(request, "do", "")), i,
+                           item)
+        {
+            more = more && (!ctl_name_matches(pattern, item) || fn(arg, item));
+        }
+        more = more && json_get_true(page, "more");
+        if (more &&
+            json_object_set(request, "after", json_object_get(page, "last")) != 0) {
+            ctl_complain("out of memory");
+            code = CTL_FAILED;
+        }
+        json_decref(page);
+    }
+    json_decref(request);
+    return code;
+}
+
 enum ctl_exit listing_each(struct ctl *ctl, const char *component, const char *name,
                            listing_fn *fn, void *arg)
 {
-    json_t *page = NULL, *previous;
-    enum ctl_exit code = CTL_OK;
-    const json_t *item;
-    bool more = true, keep_going = true;
-    size_t i;
+    return read_pages(ctl, listing_request(component, name, NULL), NULL, fn, arg);
+}
 
-    while (code == CTL_OK && more) {
-        previous = page;
-        code = ctl_request(ctl, listing_request(component, name, previous), &page);
-        json_decref(previous);
-        if (code != CTL_OK)
-            return code;
-        json_array_foreach(json_object_get(page, component), i, item)
-        {
-            keep_going = keep_going && fn(arg, item);
-        }
-        more = keep_going && json_get_true(page, "more");
-    }
-    json_decref(page);
-    return code;
+enum ctl_exit listing_match(struct ctl *ctl, const char *component, const char *pattern,
+                            listing_fn *fn, void *arg)
+{
+    if (!ctl_is_pattern(pattern))
+        return listing_each(ctl, component, pattern, fn, arg);
+    return read_pages(ctl, listing_request(component, NULL, NULL), pattern, fn, arg);
+}
+
+enum ctl_exit listing_match_counters(struct ctl *ctl, const char *pattern, bool all,
+                                     listing_fn *fn, void *arg)
+{
+    const char *prefix = pattern != NULL ? pattern : "";
+    const size_t len = strcspn(prefix, "*?[\\");
+
+    if (len > 0 && !name_valid(prefix, len))
+        return CTL_OK; /* No name can match. */
+    return read_pages(ctl,
+                      json_pack("{s:s, s:s%, s:b}", "do", "counters", "prefix", prefix,
+                                len, "all", all),
+                      pattern, fn, arg);
 }

@@ -17,4 +17,11 @@ json_t *listing_request(const char *component, const char *name, const json_t *p
 enum ctl_exit listing_each(struct ctl *ctl, const char *component, const char *name,
                            listing_fn *fn, void *arg);
 
+/* Like listing_each(), but `pattern` may also be a shell glob. */
+enum ctl_exit listing_match(struct ctl *ctl, const char *component, const char *pattern,
+                            listing_fn *fn, void *arg);
+/* Like listing_match(), for counters. Retired ones are included only if `all` is true. */
+enum ctl_exit listing_match_counters(struct ctl *ctl, const char *pattern, bool all,
+                                     listing_fn *fn, void *arg);
+
 #endif

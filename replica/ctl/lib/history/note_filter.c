@@ -1,5 +1,6 @@
 #include "replica/ctl/lib/history/note_filter.h"
 
+#include <fnmatch.h>
 #include <string.h>
 
 #include "common/request/note_validation.h"
@@ -57,7 +58,7 @@ enum ctl_exit note_filter_parse(struct ctl *ctl, struct note_filter *filter)
     if (name != ctl_value_omitted) {
         const char *error = note_check_stored_name(name, strlen(name));
 
-        if (error != NULL)
+        if (error != NULL && !ctl_is_pattern(name))
             return ctl_usage_error("--notes %.80s: %s", name, error);
         filter->name = name;
     }
@@ -118,13 +119,22 @@ static bool matches_key(const struct key_spellings *keys, const struct op *op)
 
 /* Every change puts an entry, which is empty for a deletion. Drops only remove entries
  * that were replaced or have expired. */
+static bool matches_name(const char *pattern, const struct op *op)
+{
+    const struct msg_text name = note_op_name(op);
+    char text[UINT8_MAX + 1];
+
+    memcpy(text, name.bytes, name.len);
+    text[name.len] = '\0';
+    return fnmatch(pattern, text, 0) == 0;
+}
+
 bool note_filter_matches(const struct note_filter *filter, const struct op *op,
                          const struct block_cursor *rest)
 {
     return op->component == COMPONENT_NOTES &&
            (op->kind == OP_PUT || op->kind == OP_CLAIM) &&
            !is_internal(note_op_key(op)) &&
-           (filter->name == NULL ||
-            equals(note_op_name(op), filter->name, strlen(filter->name))) &&
+           (filter->name == NULL || matches_name(filter->name, op)) &&
            matches_key(&filter->keys, op) && !is_undo_entry(op, *rest);
 }

@@ -216,7 +216,7 @@ Test(verdict_nodes, an_etcd_startup_failure_is_explained_on_its_own_node)
 Test(verdict_nodes, the_operator_is_told_to_wait_if_no_action_is_needed)
 {
     set_field(2, "etcd", json_string("learns"));
-    expect_problems(1, "ATTENTION: the etcd member on c is not ready (learns)\nwait");
+    expect_problems(1, "ATTENTION: the etcd member on c is not ready (learner)\nwait");
     set_field(2, "member", json_false());
     set_field(2, "etcd", json_string("none"));
     expect_problems(0, "");

@@ -25,13 +25,13 @@ static void expect_error(const char *arg, const char *expected)
     fill_stack();
     cr_expect_not(ctl_cmdline_parse(3, argv, &cmdline, error, sizeof error), "%s", arg);
     cr_expect_str_eq(error, expected);
+    cr_expect_str_eq(cmdline.command, "status");
 }
 
-Test(ctl_cmdline, an_unknown_option_is_reported_with_a_suggestion)
+Test(ctl_cmdline, an_unknown_option_is_reported_as_it_was_written)
 {
     expect_error("--nosuch", "unknown option --nosuch");
-    expect_error("--jsn", "unknown option --jsn: did you mean --json?");
-    expect_error("--limt=3", "unknown option --limt=3: did you mean --limit?");
+    expect_error("--limt=3", "unknown option --limt=3");
     expect_error("-x", "unknown option -x");
 }
 
