@@ -13,6 +13,9 @@ enum {
     ACCEPT_PAUSE_MS = 100,
     /* For a refused connection to say that it is a caller's. */
     REFUSED_MS = 500,
+    /* Growth in open calls after which a worker lets the next one accept. With 1, short
+     * and long calls that alternate would put all long ones on the same worker. */
+    ROTATE_CALLS = 2,
 };
 
 /* They are in the set exactly while this worker takes calls, so a full one leaves callers
@@ -36,10 +39,24 @@ bool accept_has_room(const struct worker *w)
     return w->conn_count < w->conf->calls;
 }
 
+/* EPOLLEXCLUSIVE wakes the idle worker that registered first. At low load that worker would
+ * get every call, and its crash would end them all. So a worker that has gained calls
+ * unregisters, in order to register again behind the others. */
+static void rotate(struct worker *w)
+{
+    if (w->conn_count < w->fewest_conns)
+        w->fewest_conns = w->conn_count;
+    if (w->conn_count < w->fewest_conns + ROTATE_CALLS)
+        return;
+    w->fewest_conns = w->conn_count;
+    listen_set(w, false);
+}
+
 void accept_if_room(struct worker *w)
 {
     bool open = !w->stopping, room = accept_has_room(w);
 
+    rotate(w);
     listen_set(w, open && room && w->now_ms >= w->listen_again_ms);
     figures_set(&w->figures->taking, open && room && !w->lacking);
     figures_set(&w->figures->busy, open && !room);

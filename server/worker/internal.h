@@ -73,6 +73,7 @@ struct worker {
     struct leases leases;
     struct conn *conns, *dead; /* conns: the oldest first */
     size_t conn_count;
+    size_t fewest_conns; /* the lowest conn_count since the last rotation (accept.c) */
     /* A refused connection that is closed once it has said what it is, or at refused_ms. fd -1: none; others are closed at once. */
     struct watch refused;
     struct in6_addr refused_from;
