@@ -1,5 +1,6 @@
 """Calls through FastAGI: how many a second, at what cost in CPU, how many may arrive, and what one that waits takes."""
 
+import collections
 import contextlib
 import os
 import resource
@@ -15,6 +16,7 @@ EXITS = (0, 1, 4)  # agicall's, with calls that failed among them
 SERVERS = (Bare, Tally)
 FEW = 16     # calls at a time: so few wait for the disk rather than for the CPU
 SYNCS = 1.5  # that a call may take longer than at the bare server, which has none
+RATE_GOALS = {1: "0.50 or more", 64: "0.95 or more", 512: "1.00 or more"}  # by concurrent calls
 
 
 def one_round(server_of, at_once, seconds):
@@ -28,14 +30,19 @@ def one_round(server_of, at_once, seconds):
 def closed_loop(report, settings):
     """`hits` with wait 0, so many calls at a time. Beside them the disk: a sync is one record at a time at the floor."""
     data = report.data.setdefault("calls", [])
+
+    class Baseline(Tally):
+        name = "other build"
+        programs = settings.baseline
+
+    servers = (*SERVERS, Baseline) if settings.baseline else SERVERS
     for at_once in (1, 4, 8, 16, 64, 512):
-        rate, cpu = {Bare: Series(), Tally: Series()}, {Bare: Series(), Tally: Series()}
-        p50, p99 = {Bare: Series(), Tally: Series()}, {Bare: Series(), Tally: Series()}
+        rate, cpu, p50, p99 = (collections.defaultdict(Series) for _ in range(4))
         sync = Series()
         for number in range(settings.rounds):
             report.say(f"hits, {at_once} at a time, round {number + 1} of {settings.rounds}")
             sync.add(floor_round(1, settings.seconds / 3)["p50_us"])
-            for server_of in SERVERS:
+            for server_of in reversed(servers) if number % 2 else servers:
                 result, us = one_round(server_of, at_once, settings.seconds)
                 if result["failed"]:
                     report.note(f"{server_of.name}, {at_once} at a time: {result['failed']} of "
@@ -51,9 +58,13 @@ def closed_loop(report, settings):
                        "µs")
         report.row("calls", f"{what}: p50 of a call", p50[Tally], p50[Bare], "bare", "", "µs")
         report.row("calls", f"{what}: p99 of a call", p99[Tally], p99[Bare], "bare", "", "µs")
-        report.row("calls", f"{what}: calls/s", rate[Tally], rate[Bare], "bare", "" if few else "0.90 or more")
+        report.row("calls", f"{what}: calls/s", rate[Tally], rate[Bare], "bare", RATE_GOALS.get(at_once, ""))
         report.row("calls", f"{what}: CPU per call", cpu[Tally], cpu[Bare], "bare", "1.30 or less" if at_once == 64
                    else "", "µs")
+        if settings.baseline:
+            for measure, series, unit in (("p50 of a call", p50, "µs"), ("p99 of a call", p99, "µs"),
+                                          ("calls/s", rate, ""), ("CPU per call", cpu, "µs")):
+                report.row("calls", f"{what}: {measure}", series[Tally], series[Baseline], Baseline.name, unit=unit)
         for server_of in SERVERS:
             data.append({"server": server_of.name, "at_once": at_once, "rate": rate[server_of].median(),
                          "p50_us": p50[server_of].median(), "p99_us": p99[server_of].median()})

@@ -40,7 +40,7 @@
 #                                 is named
 #                      soak       10 minutes of calls; likewise
 #   --soak MINUTES   the soak besides, for so long
-#   --baseline DIR   the bin directory of another build, for the parts `http`, `contention`, `replace` and `state`
+#   --baseline DIR   the bin directory of another build, for the parts `calls`, `http`, `contention`, `replace` and `state`
 #   --lines N        length of the list in the parts `replace`, `lists`, `state` and `lifecycle`
 #   --no-build       use what is in the build folder (TALLY_BUILD, build/ unless set) as it is
 #   --no-install     install nothing; rows and pictures that lack something are left out, and named
