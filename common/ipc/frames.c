@@ -212,6 +212,19 @@ enum err frames_send(struct frames *f, int fd, uint32_t id, const void *message,
     return send_or_keep(f, fd, parts);
 }
 
+enum err frames_queue(struct frames *f, uint32_t id, const void *message, size_t len)
+{
+    uint8_t head[SP_HEADER_MAX];
+    const struct iovec header = {head, sp_put_header(head, f->spoken, id, len)},
+                       body = {(void *)(uintptr_t)message, len};
+    enum err err;
+
+    if (header.iov_len + len > f->out.size - frames_kept(f))
+        return ERR_FULL;
+    err = keep(&f->out, &header, 0);
+    return err == ERR_OK ? keep(&f->out, &body, 0) : err;
+}
+
 static enum err greet(struct frames *f, int fd)
 {
     uint8_t greeting[SP_GREETING_SIZE];

@@ -80,6 +80,9 @@ bool frames_ready(const struct frames *f);
  *         ERR_IO      the connection is broken: errno */
 enum err frames_send(struct frames *f, int fd, uint32_t id, const void *message,
                      size_t len);
+/* Queues a message for frames_flush(), so that many share one system call.
+ * Errors: ERR_FULL, ERR_MEMORY. Nothing is queued then, and the connection stays usable. */
+enum err frames_queue(struct frames *f, uint32_t id, const void *message, size_t len);
 /* Send what is kept. Errors: ERR_AGAIN: not all of it; ERR_IO, as above. */
 enum err frames_flush(struct frames *f, int fd);
 /* In bytes. */

@@ -402,12 +402,11 @@ enum err api_check_tls(const struct conf *conf, struct conf_error *error)
 
 /* The process exits without MHD_stop_daemon(), which would shut down the listening socket
  * that its successor shares. */
-static int serve(struct api_server *server, struct MHD_Daemon *daemon, int term_fd,
-                 int state_fd)
+static int serve(struct api_server *server, struct MHD_Daemon *daemon, int term_fd)
 {
     struct pollfd fds[] = {
         {.fd = term_fd, .events = POLLIN},
-        {.fd = state_fd, .events = POLLIN},
+        {.fd = -1},
         {.fd = MHD_get_daemon_info(daemon, MHD_DAEMON_INFO_EPOLL_FD)->epoll_fd,
          .events = POLLIN}};
     const uint64_t connect_by_ms = clock_mono_ms() + UNCONNECTED_MS;
@@ -417,6 +416,7 @@ static int serve(struct api_server *server, struct MHD_Daemon *daemon, int term_
         const uint64_t now_ms = clock_mono_ms();
         MHD_UNSIGNED_LONG_LONG wait_ms;
 
+        state_client_poll(now_ms >= give_up_ms);
         if (!server->draining && (fds[0].revents != 0 || (!state_client_is_connected() &&
                                                           now_ms >= connect_by_ms))) {
             (void)MHD_quiesce_daemon(daemon);
@@ -425,8 +425,8 @@ static int serve(struct api_server *server, struct MHD_Daemon *daemon, int term_
             give_up_ms = now_ms + DRAIN_MS;
             busy_ms = now_ms;
         }
-        state_client_poll(now_ms >= give_up_ms);
         (void)MHD_run(daemon);
+        fds[1] = state_client_flush();
         if (server->in_progress > 0 && busy_ms < give_up_ms)
             busy_ms = now_ms;
         if (server->draining &&
@@ -446,7 +446,6 @@ int api_main(const struct conf *conf, int listen_fd)
     static struct api_server server;
     static struct MHD_Daemon *daemon;
     const int term_fd = sandbox_demote();
-    int state_fd;
 
     server.conf = conf;
     status_listeners_set_certificate(STATUS_CERTIFICATE_API, conf->api.cert);
@@ -462,12 +461,11 @@ int api_main(const struct conf *conf, int listen_fd)
                   conf->api.listen.text);
         return 1;
     }
-    state_fd = state_client_open(exchange_take_result, CONNECT_MS);
-    if (state_fd < 0 || sandbox_forbid_connections() != ERR_OK ||
-        sandbox_enter(DATA_BYTES) != ERR_OK)
+    state_client_open(exchange_take_result, CONNECT_MS);
+    if (sandbox_forbid_connections() != ERR_OK || sandbox_enter(DATA_BYTES) != ERR_OK)
         return 1;
     if (state_client_is_connected())
         log_info("serving the HTTP API on http%s://%s/",
                  conf->api.cert[0] != '\0' ? "s" : "", conf->api.listen.text);
-    return serve(&server, daemon, term_fd, state_fd);
+    return serve(&server, daemon, term_fd);
 }

@@ -1,231 +1,216 @@
 #include "server/api/state_client.h"
 
-#include <nng/nng.h>
-#include <nng/protocol/reqrep0/req.h>
-#include <poll.h>
-#include <stdatomic.h>
 #include <stdlib.h>
-#include <sys/eventfd.h>
+#include <string.h>
+#include <unistd.h>
 #include <utlist.h>
 
 #include "common/base/clock.h"
 #include "common/base/log.h"
 #include "common/base/minmax.h"
+#include "common/ipc/frames.h"
 #include "common/ipc/ipc.h"
 #include "replica/control/count_request.h"
 #include "replica/output/json_get.h"
 #include "replica/state/api_clients.h"
-#include "server/worker/nng_channel.h"
 
 enum {
     /* The state process responds within a request's "wait", unless it is stalled. */
     OVERDUE_MS = 5000,
     RECONNECT_MS = 10,
+    BUFFER_BYTES = 4 * CONTROL_REPLY_MAX, /* for each direction */
 };
 
-/* One request in progress. Afterwards it is reused, but never freed. */
+/* One request in progress. Its index in client.calls is its request id. */
 struct call {
-    nng_ctx context;
-    nng_aio *sender, *receiver;
-    _Atomic bool received;
-    bool is_listing;
-    uint64_t deadline_ms;
+    char *text; /* the encoded request, until it is in the send buffer */
+    bool is_listing, is_sent;
+    uint64_t timeout_ms, sent_ms;
     void *arg;
     size_t index;
     struct call *prev, *next;
 };
 
 static struct {
-    nng_socket socket;
+    bool connected;
+    int fd;
+    struct frames frames;
     state_client_done *done;
-    int wake;
-    _Atomic bool woken; /* `wake` has been written since it was last read */
-    _Atomic bool connected, failed;
-    struct call *sent, *queued_listings, *unused;
+    struct call *queued, *queued_listings, *sent, *unused;
     bool listing_sent;
     unsigned allocated;
+    struct call calls[API_CLIENTS_COUNTS_MAX];
 } client;
-
-/* ---- callbacks, which run in libnng's threads ---- */
-
-static void wake_up(void)
-{
-    if (!atomic_exchange(&client.woken, true))
-        (void)eventfd_write(client.wake, 1);
-}
-
-static void on_pipe(nng_pipe pipe, nng_pipe_ev event, void *arg)
-{
-    (void)pipe, (void)arg;
-    if (event == NNG_PIPE_EV_ADD_PRE)
-        client.connected = true;
-    else if (client.connected)
-        client.failed = true;
-    wake_up();
-}
-
-static void on_received(void *arg)
-{
-    struct call *call = arg;
-
-    call->received = true;
-    wake_up();
-}
 
 /* ---- setup ---- */
 
-static int dial(void)
+/* The state process returns the greeting once it serves requests. */
+static bool handshake(uint64_t deadline_ms)
 {
-    int error = nng_req0_open(&client.socket);
+    enum err err = frames_connect(&client.frames, client.fd, false);
 
-    if (error == 0)
-        error = nng_socket_set_ms(client.socket, NNG_OPT_REQ_RESENDTIME,
-                                  NNG_DURATION_INFINITE);
-    if (error == 0)
-        error = nng_socket_set_size(client.socket, NNG_OPT_RECVMAXSZ, 0);
-    if (error == 0)
-        error = nng_socket_set_ms(client.socket, NNG_OPT_RECONNMINT, RECONNECT_MS);
-    if (error == 0)
-        error = nng_pipe_notify(client.socket, NNG_PIPE_EV_ADD_PRE, on_pipe, NULL);
-    if (error == 0)
-        error = nng_pipe_notify(client.socket, NNG_PIPE_EV_REM_POST, on_pipe, NULL);
-    return error != 0
-               ? error
-               : nng_dial(client.socket, "ipc://" IPC_API_PATH, NULL, NNG_FLAG_NONBLOCK);
+    while ((err == ERR_OK || err == ERR_AGAIN) && !client.frames.heard &&
+           clock_mono_ms() < deadline_ms) {
+        (void)poll(&(struct pollfd){.fd = client.fd, .events = POLLIN}, 1, RECONNECT_MS);
+        err = frames_read(&client.frames, client.fd);
+    }
+    return client.frames.heard;
 }
 
-int state_client_open(state_client_done *done, int wait_ms)
+void state_client_open(state_client_done *done, unsigned wait_ms)
 {
-    int error;
+    const uint64_t deadline_ms = clock_mono_ms() + wait_ms;
 
     client.done = done;
-    client.wake = eventfd(0, EFD_NONBLOCK | EFD_CLOEXEC);
-    channel_start_library();
-    error = client.wake >= 0 ? dial() : NNG_ENOFILES;
-    if (error != 0) {
-        log_error("cannot dial %s: %s", IPC_API_PATH, nng_strerror(error));
-        return -1;
+    if (frames_init(&client.frames, SP_REQ, BUFFER_BYTES, BUFFER_BYTES) != ERR_OK) {
+        err_errno("allocate buffers for", IPC_API_PATH);
+        return;
     }
-    (void)poll(&(struct pollfd){.fd = client.wake, .events = POLLIN}, 1, wait_ms);
-    return client.wake;
+    while (clock_mono_ms() < deadline_ms) {
+        client.fd = ipc_connect(IPC_API_PATH);
+        client.connected = client.fd >= 0 && handshake(deadline_ms);
+        if (client.connected)
+            return;
+        if (client.fd >= 0)
+            close(client.fd);
+        (void)poll(NULL, 0, RECONNECT_MS);
+    }
 }
 
 bool state_client_is_connected(void)
 {
-    return client.connected && !client.failed;
+    return client.connected;
 }
 
 /* ---- requests ---- */
 
-static bool add_unused(void)
+static void move_call(struct call *call, struct call **from, struct call **to)
 {
-    struct call *call =
-        client.allocated < API_CLIENTS_COUNTS_MAX ? calloc(1, sizeof *call) : NULL;
-
-    if (call == NULL)
-        return false;
-    if (nng_aio_alloc(&call->sender, NULL, NULL) != 0 ||
-        nng_aio_alloc(&call->receiver, on_received, call) != 0 ||
-        nng_ctx_open(&call->context, client.socket) != 0) {
-        nng_aio_free(call->sender);
-        nng_aio_free(call->receiver);
-        free(call);
-        return false;
-    }
-    client.allocated++;
-    DL_PREPEND(client.unused, call);
-    return true;
-}
-
-static int append_to_message(const char *bytes, size_t len, void *msg)
-{
-    return nng_msg_append(msg, bytes, len) == 0 ? 0 : -1;
-}
-
-/* Receiving starts before sending has completed, which saves a thread switch. That is safe
- * because neither operation is ever cancelled (nng, src/sp/protocol/reqrep0/req.c). */
-static void start(struct call *call)
-{
-    client.listing_sent |= call->is_listing;
-    call->deadline_ms += clock_mono_ms();
-    DL_APPEND(client.sent, call);
-    nng_ctx_send(call->context, call->sender);
-    nng_ctx_recv(call->context, call->receiver);
+    DL_DELETE(*from, call);
+    DL_APPEND(*to, call);
 }
 
 bool state_client_send(const json_t *request, bool is_listing, void *arg, size_t index)
 {
     const uint64_t wait_ms = json_get_unsigned(request, "wait");
-    struct call *call;
-    nng_msg *msg;
+    struct call *call = client.unused;
 
-    if (!state_client_is_connected() || (client.unused == NULL && !add_unused()) ||
-        nng_msg_alloc(&msg, 0) != 0)
-        return false;
-    if (json_dump_callback(request, append_to_message, msg, JSON_COMPACT) != 0) {
-        nng_msg_free(msg);
-        return false;
+    if (call == NULL && client.allocated < API_CLIENTS_COUNTS_MAX) {
+        call = &client.calls[client.allocated++];
+        DL_APPEND(client.unused, call);
     }
-    call = client.unused;
-    DL_DELETE(client.unused, call);
-    nng_aio_wait(call->sender); /* Its last operation has had a response. */
-    nng_aio_set_msg(call->sender, msg);
-    call->received = false;
+    if (!client.connected || call == NULL)
+        return false;
+    call->text = json_dumps(request, JSON_COMPACT);
+    if (call->text == NULL)
+        return false;
     call->is_listing = is_listing;
     call->arg = arg;
     call->index = index;
-    call->deadline_ms =
+    call->timeout_ms =
         (wait_ms > 0 ? min_u64(wait_ms, CONTROL_WAIT_MAX_MS) : CONTROL_WAIT_MS) +
         OVERDUE_MS;
-    if (is_listing && client.listing_sent)
-        DL_APPEND(client.queued_listings, call);
-    else
-        start(call);
+    move_call(call, &client.unused,
+              is_listing ? &client.queued_listings : &client.queued);
     return true;
 }
 
-static void deliver(struct call *call)
+/* Moves a queue's first call to the send buffer. Returns false if there is no call, or no
+ * space for it. */
+static bool send_first(struct call **queue, uint64_t now_ms)
 {
-    nng_msg *msg = nng_aio_get_msg(call->receiver);
-    json_t *response = json_loadb(nng_msg_body(msg), nng_msg_len(msg), 0, NULL);
+    struct call *call = *queue;
 
-    nng_msg_free(msg);
+    if (call == NULL || frames_queue(&client.frames, (uint32_t)(call - client.calls),
+                                     call->text, strlen(call->text)) != ERR_OK)
+        return false;
+    free(call->text);
+    call->text = NULL;
+    call->is_sent = true;
+    call->sent_ms = now_ms;
+    move_call(call, queue, &client.sent);
+    return true;
+}
+
+struct pollfd state_client_flush(void)
+{
+    const uint64_t now_ms = clock_mono_ms();
+
+    if (!client.connected)
+        return (struct pollfd){.fd = -1};
+    while (send_first(&client.queued, now_ms))
+        continue;
+    if (!client.listing_sent)
+        client.listing_sent = send_first(&client.queued_listings, now_ms);
+    /* If the connection is broken, state_client_poll() reads its last responses and fails. */
+    return (struct pollfd){.fd = client.fd,
+                           .events = frames_flush(&client.frames, client.fd) == ERR_AGAIN
+                                         ? POLLIN | POLLOUT
+                                         : POLLIN};
+}
+
+/* ---- responses ---- */
+
+/* Errors: as frames_next(), and ERR_MALFORMED for a response that no request awaits. */
+static enum err deliver_next(void)
+{
+    struct frame frame;
+    const enum err err = frames_next(&client.frames, &frame);
+    struct call *call;
+    json_t *response;
+
+    if (err != ERR_OK)
+        return err;
+    if (frame.id >= client.allocated || !client.calls[frame.id].is_sent)
+        return ERR_MALFORMED;
+    call = &client.calls[frame.id];
+    call->is_sent = false;
     client.listing_sent &= !call->is_listing;
-    DL_DELETE(client.sent, call);
-    DL_PREPEND(client.unused, call);
+    move_call(call, &client.sent, &client.unused);
+    response = json_loadb((const char *)frame.bytes, frame.len, 0, NULL);
     client.done(call->arg, call->index, response != NULL ? response : json_null());
+    return ERR_OK;
+}
+
+/* Empties the socket, because the state process disconnects a client that falls behind.
+ * Returns false if the connection has ended. */
+static bool receive(void)
+{
+    enum err err;
+
+    do {
+        err = deliver_next();
+        if (err == ERR_AGAIN)
+            err = frames_read(&client.frames, client.fd);
+    } while (err == ERR_OK);
+    return err == ERR_AGAIN;
+}
+
+static bool is_overdue(uint64_t now_ms)
+{
+    for (const struct call *call = client.sent; call != NULL; call = call->next)
+        if (now_ms > call->sent_ms + call->timeout_ms)
+            return true;
+    return false;
+}
+
+static void abandon(struct call *calls)
+{
+    for (struct call *call = calls; call != NULL; call = call->next) {
+        free(call->text);
+        client.done(call->arg, call->index, json_null());
+    }
 }
 
 void state_client_poll(bool give_up)
 {
     const uint64_t now_ms = clock_mono_ms();
-    const bool had_failed = client.failed;
-    struct call *call, *next;
-    eventfd_t count;
 
-    (void)eventfd_read(client.wake, &count);
-    client.woken = false;
-    DL_FOREACH_SAFE(client.sent, call, next)
-    {
-        if (!call->received)
-            give_up = give_up || now_ms > call->deadline_ms;
-        else if (nng_aio_result(call->receiver) != 0)
-            give_up = true;
-        else
-            deliver(call);
-    }
-    if (give_up || had_failed) {
-        client.failed = true;
-        DL_CONCAT(client.sent, client.queued_listings);
-        DL_FOREACH(client.sent, call)
-        {
-            client.done(call->arg, call->index, json_null());
-        }
-        /* libnng may still use these calls, so they are kept but not reused. */
-        DL_CONCAT(client.unused, client.sent);
-        client.sent = client.queued_listings = NULL;
-    } else if (!client.listing_sent && (call = client.queued_listings) != NULL) {
-        DL_DELETE(client.queued_listings, call);
-        start(call);
-    }
+    if (!client.connected || (receive() && !give_up && !is_overdue(now_ms)))
+        return;
+    client.connected = false;
+    close(client.fd);
+    abandon(client.sent);
+    abandon(client.queued);
+    abandon(client.queued_listings);
 }

@@ -433,6 +433,20 @@ class Process(ApiTest):
         eventually(unread, 10, "the request reaches the state process")
         return state, connection
 
+    def test_requests_that_overflow_the_send_buffer_each_get_their_own_response(self):
+        state = self.start().state_pid()
+        os.kill(state, signal.SIGSTOP)
+        pairs = [(connect(self.port), connect(self.port)) for _ in range(100)]
+        for amount, (large, small) in enumerate(pairs, 1):
+            self.addCleanup(large.close)
+            self.addCleanup(small.close)
+            send(large, "PUT", "/v1/notes/large", {"value": "x" * 60000, "wait": 50000})
+            send(small, "POST", f"/v1/counters/c{amount}", {"by": amount, "wait": 50000}, key=f"k{amount}")
+            self.ask(200, "HEAD", "/v1/openapi.json")  # This lets the API process keep up.
+        os.kill(state, signal.SIGCONT)
+        self.assertEqual([(receive(large).code, receive(small).json["total"]) for large, small in pairs],
+                         [(400, amount) for amount in range(1, 101)])
+
     def test_a_lost_write_is_unknown_and_a_lost_read_is_unavailable(self):
         self.start()
         for method, code, status in (("POST", 504, "UNKNOWN"), ("GET", 503, "UNAVAILABLE")):

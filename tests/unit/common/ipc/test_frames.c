@@ -293,3 +293,26 @@ Test(frames_sent, an_end_that_closes_is_told_after_what_it_has_sent)
     cr_assert_eq(frames_read(&f, pair[0]), ERR_NOT_FOUND);
     cr_assert_eq(frames_send(&f, pair[0], 0, "late", 4), ERR_IO, "and no SIGPIPE");
 }
+
+Test(frames, a_message_is_queued_whole_or_not_at_all)
+{
+    static const char too_long[STREAM] = "";
+    uint8_t received[2 * STREAM];
+    struct frames sender;
+    int sockets[2];
+
+    cr_assert_eq(socketpair(AF_UNIX, SOCK_STREAM, 0, sockets), 0);
+    cr_assert_eq(frames_init(&sender, SP_PAIR0, MAX, STREAM - SP_HEADER_MAX), ERR_OK);
+    cr_assert_eq(frames_connect(&sender, sockets[0], false), ERR_OK);
+    for (size_t i = 0; i < 3; i++) {
+        cr_assert_eq(frames_queue(&sender, 0, messages[i], strlen(messages[i])), ERR_OK);
+        cr_assert_eq(frames_queue(&sender, 0, too_long, sizeof too_long), ERR_FULL);
+    }
+    cr_assert_eq(frames_kept(&sender), (size_t)STREAM - SP_GREETING_SIZE);
+    cr_assert_eq(frames_flush(&sender, sockets[0]), ERR_OK);
+    cr_assert_eq(read(sockets[1], received, sizeof received), STREAM);
+    cr_assert_arr_eq(received, stream, STREAM);
+    frames_free(&sender);
+    close(sockets[0]);
+    close(sockets[1]);
+}
