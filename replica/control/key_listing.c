@@ -9,6 +9,7 @@
 #include "replica/control/token_access.h"
 #include "replica/control/verb_options.h"
 #include "replica/core/request_key.h"
+#include "replica/output/json_arena.h"
 #include "replica/output/json_get.h"
 #include "replica/output/json_text.h"
 
@@ -312,7 +313,7 @@ static bool count_note(struct listing *l, const struct listed_key *item)
 }
 
 /* Returns a page whose items are in `member`, or NULL if out of memory. */
-static json_t *scan_page(struct listing *l, visit_fn *visit, const char *member)
+static json_t *fill_page(struct listing *l, visit_fn *visit, const char *member)
 {
     char last[2 * sizeof l->cursor.bytes + 1];
     struct listed_key item;
@@ -337,6 +338,16 @@ static json_t *scan_page(struct listing *l, visit_fn *visit, const char *member)
                    l->cursor.len);
     return json_pack("{s:o, s:b, s:s*}", member, l->items, "more", more, "last",
                      more ? last : NULL);
+}
+
+static json_t *scan_page(struct listing *l, visit_fn *visit, const char *member)
+{
+    json_t *page;
+
+    json_arena_begin();
+    page = fill_page(l, visit, member);
+    json_arena_end();
+    return page;
 }
 
 /* Reads the options that all listings share. Returns NULL, or what is wrong with them. */

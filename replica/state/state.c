@@ -1,6 +1,6 @@
 /* replica/state/state.c: Starts the state process (key, cluster, recovery of the node),
  * runs its event loop (loop.c), and shuts it down. */
-#include "replica/output/json_pool.h"
+#include "replica/output/json_arena.h"
 #include "replica/state/capacity_warning.h"
 #include "replica/state/internal.h"
 #include "replica/state/verified_log_end.h"
@@ -289,7 +289,7 @@ int state_main(const struct conf *conf, int settings_fd, struct gauges *gauges,
 
     ignore_signals();
     raise_descriptors();
-    json_pool_install();
+    json_arena_install();
     s->conf = conf;
     s->settings_fd = settings_fd;
     s->gauges = gauges;
