@@ -106,8 +106,11 @@ def write(report, words):
     """All there is so far, and the pictures of it. Returns their paths."""
     with open(os.path.join(BENCH, "table.md"), "w", encoding="utf-8") as file:
         file.write(words + "\n")
-    report.save(os.path.join(BENCH, "figures.json"))
-    return [] if pictures.missing() else pictures.draw(report.data, BENCH)
+    figures = os.path.join(BENCH, "figures.json")
+    report.save(figures)
+    if pictures.missing():
+        return []
+    return pictures.draw_summary(os.path.join(BENCH, "summary.svg"), [figures]) + pictures.draw(report.data, BENCH)
 
 
 def machine(settings, load_before, began):

@@ -29,7 +29,7 @@ def measure(programs: str, times: int, late_fails: bool) -> tuple:
 
 def contention(report, settings) -> None:
     times = max(1, round(30 * settings.seconds))
-    builds = [("own", BIN)] + ([("baseline", settings.baseline)] if settings.baseline else [])
+    builds = settings.builds
     for late_fails, options in ((False, "`if=`"), (True, "`if=` and `late=fail`")):
         series = collections.defaultdict(Series)
         for number in range(settings.rounds):

@@ -17,14 +17,17 @@ class Series:
         return statistics.median(self.values)
 
     def spread(self):
-        """(most - least) / median, in percent."""
-        middle = self.median()
-        return 100 * (max(self.values) - min(self.values)) / middle if middle else 0.0
+        """Return (maximum - minimum) / median as text."""
+        if len(self.values) == 1:
+            return "one run"
+        width, middle = max(self.values) - min(self.values), abs(self.median())
+        if width and not middle:
+            return f"{text_of(min(self.values))} to {text_of(max(self.values))}"
+        return f"{100 * width / middle if width else 0:.0f} %"
 
-    def ratio(self, base):
-        """The median of the rounds' ratios: what disturbs a round disturbs both halves of it."""
-        pairs = [(a, b) for a, b in zip(self.values, base.values) if b]
-        return statistics.median(a / b for a, b in pairs) if pairs else None
+    def ratios(self, base):
+        """Return each round's ratio. A disturbance tends to affect both halves of a round."""
+        return [a / b for a, b in zip(self.values, base.values) if b]
 
 
 def text_of(value):
@@ -39,24 +42,28 @@ def text_of(value):
 class Report:
     """Collects rows, data for the pictures, and notes of what went wrong."""
 
-    HEAD = ("what", "Tally", "baseline", "ratio", "goal", "spread: Tally, baseline")
+    HEAD = ("what", "Tally", "baseline", "ratio (range)", "goal", "spread: Tally, baseline")
 
     def __init__(self, say):
         self.say = say      # say(text): what is under way, for a terminal
-        self.rows = []      # (part, cells)
+        self.rows = []      # (part, cells, ratios)
         self.data = {}      # name -> what a picture is drawn from
         self.notes = []
 
     def row(self, part, what, figure, base=None, of="", goal="", unit=""):
         """figure, base: Series. of: whose the baseline is. unit stands behind both numbers."""
         unit = f" {unit}" if unit else ""
-        cells = [what, f"{text_of(figure.median())}{unit}", "", "", goal, f"{figure.spread():.0f} %"]
+        cells = [what, f"{text_of(figure.median())}{unit}", "", "", goal, figure.spread()]
+        ratios = figure.ratios(base) if base else []
         if base and base.values:
-            ratio = figure.ratio(base)
             cells[2] = f"{of} {text_of(base.median())}{unit}".strip()
-            cells[3] = "" if ratio is None else f"{ratio:.2f}"
-            cells[5] += f", {base.spread():.0f} %"
-        self.rows.append((part, cells))
+            if len(base.values) > 1:
+                cells[5] += f", {base.spread()}"
+        if ratios:
+            cells[3] = f"{statistics.median(ratios):.2f}"
+        if len(ratios) > 1:
+            cells[3] += f" ({min(ratios):.2f} to {max(ratios):.2f})"
+        self.rows.append((part, cells, ratios))
         self.say(f"{what}: {cells[1]}" + (f", {cells[2]}, ratio {cells[3]}" if base else ""), keep=True)
 
     def note(self, text):
@@ -65,12 +72,12 @@ class Report:
 
     def markdown(self):
         lines = ["| " + " | ".join(self.HEAD) + " |", "|---|--:|--:|--:|--:|--:|"]
-        lines += ["| " + " | ".join(cells) + " |" for _, cells in self.rows]
+        lines += ["| " + " | ".join(cells) + " |" for _, cells, _ in self.rows]
         return "\n".join(lines)
 
     def save(self, path):
         """All of it for programs."""
+        rows = [dict(zip(self.HEAD, cells), part=part, ratios=ratios) for part, cells, ratios in self.rows]
         with open(path, "w", encoding="utf-8") as file:
-            json.dump({"rows": [dict(zip(("part",) + self.HEAD, [part] + cells)) for part, cells in self.rows],
-                       "data": self.data, "notes": self.notes}, file, indent=1)
+            json.dump({"rows": rows, "data": self.data, "notes": self.notes}, file, indent=1)
             file.write("\n")

@@ -1,16 +1,34 @@
-"""Pictures of what was measured, as SVG files, from the data that the parts left in the report."""
+"""Pictures of what was measured, as SVG files, from the data that the parts left in the report.
 
+  pictures.py SUMMARY.svg FIGURES.json...   draws the summary again, from one or more runs
+"""
+
+import json
 import os
+import re
+import statistics
+import sys
 
 try:
     import matplotlib
     matplotlib.use("svg")
     from matplotlib.figure import Figure
-    from matplotlib.ticker import NullLocator, StrMethodFormatter
+    from matplotlib.ticker import LogLocator, NullLocator, StrMethodFormatter
 except ImportError:
     matplotlib = None
 
 COLORS = {"Tally": "#c0392b", "bare": "#7f8c8d", "floor": "#7f8c8d", "Redis": "#2471a3"}
+AHEAD, BEHIND, LEVEL = "#0072b2", "#d55e00", "#666666"
+# Each panel of the summary has a title, whether a higher ratio is better, and rules that select rows of the table.
+# A rule has the baseline, a pattern for the row, and a template for its label.
+SUMMARY = (
+    ("Throughput (higher is better)", True, (
+        ("bare", r"`hits`, wait 0, (1|64|512) at a time: calls/s", r"calls, \1 concurrent / bare server"),
+        ("Redis", r"durable counts, (1|64|256) outstanding: counts/s", r"durable counts, \1 concurrent / Redis"))),
+    ("Cost (lower is better)", False, (
+        ("Redis", r"(.* notes): the server's CPU time to import", r"import CPU, \1 / Redis"),
+        ("Redis", r"(.* notes): CPU time of a restart", r"restart CPU, \1 / Redis"),
+        ("Redis", r"(.* notes): memory at rest", r"memory, \1 / Redis"))))
 
 
 def missing():
@@ -133,3 +151,56 @@ def draw(data, folder):
         paths.append(os.path.join(folder, f"{name}.svg"))
         figure.savefig(paths[-1], metadata={"Date": None})
     return paths
+
+
+def select_ratios(rows: list, rules: tuple) -> dict:
+    """Return the rounds' ratios by label. A later row replaces an earlier one."""
+    return {match.expand(label): row["ratios"] for baseline, pattern, label in rules for row in rows
+            if row["baseline"].startswith(baseline) and row["ratios"] and (match := re.fullmatch(pattern, row["what"]))}
+
+
+def summary_panel(axes, title: str, higher_is_better: bool, ratios: dict) -> None:
+    for y, rounds in enumerate(ratios.values()):
+        low, median, high = min(rounds), statistics.median(rounds), max(rounds)
+        verdict, color = (("level", LEVEL) if low <= 1 <= high else
+                          ("ahead", AHEAD) if (median > 1) == higher_is_better else ("behind", BEHIND))
+        axes.errorbar(median, y, xerr=[[median - low], [high - median]], fmt="o", markersize=5, capsize=3, color=color)
+        axes.text(1.02, y, f"{median:.2f} {verdict}", color=color, va="center", transform=axes.get_yaxis_transform())
+    axes.axvline(1, color="black", linewidth=1)
+    axes.set_title(title, loc="left", fontsize="medium", fontweight="bold")
+    axes.set_yticks(range(len(ratios)), list(ratios))
+    axes.set_ylim(len(ratios) - 0.5, -0.5)
+    axes.set_xscale("log", base=2)
+    axes.xaxis.set_major_locator(LogLocator(base=2, numticks=20))
+    axes.xaxis.set_major_formatter(StrMethodFormatter("{x:.3g}"))
+    axes.tick_params(length=0)
+    axes.spines[:].set_visible(False)
+    axes.grid(alpha=0.3)
+
+
+def draw_summary(path: str, sources: list) -> list:
+    """Draw Tally's ratios to its baselines from figures.json files. Return [path], or [] if they have none."""
+    rows = []
+    for source in sources:
+        with open(source, encoding="utf-8") as file:
+            rows += json.load(file)["rows"]
+    panels = [(title, higher, ratios) for title, higher, rules in SUMMARY if (ratios := select_ratios(rows, rules))]
+    if not panels:
+        return []
+    heights = [len(ratios) for _, _, ratios in panels]
+    # Text stays text, which keeps the file small. The salt makes its ids reproducible.
+    with matplotlib.rc_context({"svg.fonttype": "none", "svg.hashsalt": "tally", "font.sans-serif": ["DejaVu Sans"]}):
+        figure = Figure(figsize=(8, 1.2 + 0.28 * sum(heights)), layout="constrained")
+        figure.subplots(len(panels), sharex=True, gridspec_kw={"height_ratios": heights})
+        for axes, panel in zip(figure.axes, panels):
+            summary_panel(axes, *panel)
+        figure.axes[-1].set_xlabel("Tally / baseline: median and range of the rounds")
+        figure.savefig(path, metadata={"Date": None, "Creator": None})
+    return [path]
+
+
+if __name__ == "__main__":
+    if len(sys.argv) < 3 or missing():
+        sys.exit(missing() or __doc__)
+    if not draw_summary(sys.argv[1], sys.argv[2:]):
+        sys.exit("the summary needs figures of the part calls, counts or state")

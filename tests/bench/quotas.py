@@ -1,20 +1,20 @@
-"""Benchmark for quotas: the cost of a hot key, in CPU time and in memory."""
+"""Benchmark for quotas: the cost of a hot key, in CPU time and in memory, and of a long listing."""
 
 import os
 import subprocess
 
 from support.api_client import Program
 from figures import Series
+from imports import run_tallyctl
+from processes import Failed
 from support.harness import BIN
 from rivals import Tally
 
 OUTSTANDING = 200
 
 
-def cpu_per_count(counts: int, keys: int) -> float:
-    """Return the node's CPU time for one count, in µs, if the counts are spread over `keys` keys."""
-    with Tally() as node, Program(os.path.join(node.state, "ipc", "control")) as program:
-        before = node.cpu()
+def count(node: Tally, counts: int, keys: int) -> None:
+    with Program(os.path.join(node.state, "ipc", "control")) as program:
         for first in range(0, counts, OUTSTANDING):
             for number in range(first, first + OUTSTANDING):
                 program.begin({"do": "count", "counter": "bench", "of": f"key-{number % keys}", "id": f"count-{number}",
@@ -22,7 +22,35 @@ def cpu_per_count(counts: int, keys: int) -> float:
             for _ in range(OUTSTANDING):
                 response = program.answer()[1]
                 assert response["status"] == "FINAL", response
+
+
+def cpu_per_count(counts: int, keys: int) -> float:
+    """Return the node's CPU time for one count, in µs, if the counts are spread over `keys` keys."""
+    with Tally() as node:
+        before = node.cpu()
+        count(node, counts, keys)
         return (node.cpu() - before) / counts * 1e6
+
+
+def listing_cpu(keys: int) -> float:
+    """Return the node's CPU time for listing a quota with `keys` keys, in ms."""
+    with Tally() as node:
+        count(node, keys, keys)
+        before = node.cpu()
+        if (lines := run_tallyctl(node, "quotas", "bench")["lines"]) != keys:
+            raise Failed(f"the listing of {keys} quota keys has {lines} lines")
+        return (node.cpu() - before) * 1000
+
+
+def listings(report, settings) -> None:
+    keys = 100000 if settings.full else 2000
+    short, long = Series(), Series()
+    for number in range(settings.rounds):
+        report.say(f"listing quota keys, round {number + 1} of {settings.rounds}")
+        short.add(listing_cpu(keys // 10))
+        long.add(listing_cpu(keys))
+    report.row("quotas", f"listing {keys:,} quota keys: the node's CPU time", long, short, "a tenth:", "12 or less",
+               "ms")
 
 
 def quotas(report, settings) -> None:
@@ -33,6 +61,7 @@ def quotas(report, settings) -> None:
         hot.add(cpu_per_count(counts, 1))
         many.add(cpu_per_count(counts, counts))
     report.row("quotas", "counts of one quota key: CPU time for each", hot, many, "many keys", "1.30 or less", "µs")
+    listings(report, settings)
 
     counts = 1000000 if settings.full else 20000
     recent, expired = subprocess.run([os.path.join(BIN, "bench_quota_size"), str(counts)], capture_output=True,

@@ -1,6 +1,6 @@
 #!/bin/sh
 # Measures Tally beside what it may be compared with, side by side in alternating rounds, and writes one Markdown
-# table (table.md), pictures (*.svg) and all figures for programs (figures.json) to build/bench/ (TALLY_BENCH). Installs what
+# table (table.md), pictures (summary.svg and others) and all figures for programs (figures.json) to build/bench/ (TALLY_BENCH). Installs what
 # it compares with and draws with (redis-tools, etcd, python3-matplotlib). A busy machine gives poor figures.
 # The exit code is 1 if a part cannot finish or finds wrong data. A missed goal is not an error.
 #
@@ -25,7 +25,7 @@
 #                      notes      a read beside one of a counter, a million of them, and how late another node has them
 #                      limits     a place beside a count, at one node and at three; how many round trips and syncs it takes
 #                                 more; the memory of calls that hold one
-#                      quotas     one hot key against many: CPU time and memory
+#                      quotas     one hot key against many: CPU time and memory; listing ten times the keys
 #                      pages      1,000 screens with a page of results while calls are counted: how late both are
 #                      http       durable counts over HTTP against the UNIX socket; calls beside 1,000 slow HTTP clients
 #                      consoles   ten open consoles on 100,000 counters and 100,000 quota keys: the node's CPU

@@ -15,7 +15,8 @@ ROWS = ("hits.*512 at a time: calls/s", "2,000 waiting", "1,024 outstanding: p99
         "export of", "recall., 64 at a time", "hold a place", "round trips more", "etcd, 512 outstanding in all: p50",
         "wire per count", "one quota key: CPU", "ids have expired", "counts over HTTP", "idle HTTP connections",
         "late=fail.: per applied increment", "1 % changed: log", "delete 5,000 numbers: peak memory",
-        "consoles showing the counters", "notes: peak memory of a backup", "join: longest call")
+        "consoles showing the counters", "notes: peak memory of a backup", "join: longest call",
+        "listing 2,000 quota keys")
 
 
 class Benchmark(ServerTest):
@@ -29,4 +30,7 @@ class Benchmark(ServerTest):
         # omitted rows or failed calls.
         self.assertNotRegex(table, r"(?m)^- .*(rows are left out:|calls failed)")
         self.assertEqual([row for row in ROWS if not re.search(rf"(?m)^\| .*{row}.* \| [0-9]", table)], [], table)
+        if "no pictures" not in table and "beside Redis are left out" not in table:
+            with open(os.path.join(self.folder, "summary.svg"), encoding="utf-8") as file:
+                self.assertEqual(len(re.findall(r"\d (?:ahead|behind|level)<", file.read())), 9)
         self.assertFalse(os.path.exists(os.path.join(self.folder, "work")))
