@@ -9,8 +9,8 @@
  *          and begins them so far apart, in microseconds. They are of counter `load`, or in turn of so many
  *          named load-N.
  * delay    One count at a time at DIR: how long after its answer all the others say a total that has it in it?
- * catchup  A count every 5 ms at DIR, which is behind: until its counter `load` has come to so much, how fast
- *          did that grow, and how long did the answers take?
+ * catchup  A count every 5 ms at DIR, which is behind, until it has received N counts of `load`. Reports the
+ *          latency of these counts.
  * Each prints one line of JSON. */
 #include <getopt.h>
 #include <inttypes.h>
@@ -320,25 +320,20 @@ static void catchup(const char *folder)
 {
     struct door *d = door_open(folder);
     struct samples samples = samples_new();
-    const int64_t first = door_get(d, "load");
-    int64_t total = first;
-    double begun = samples_now(), opened = begun;
+    const double opened = samples_now();
+    int64_t total = 0, own = 0;
 
     while (total < (int64_t)settings.counts) {
         double asked = samples_now();
 
-        door_count(d, "calls");
+        /* A read would wait until the node has caught up, but a count does not. */
+        total = door_count(d, "load") - ++own;
         samples_add(&samples, samples_now() - asked);
-        total = door_get(d, "load");
-        if (total == first)
-            begun = samples_now();
         if (samples_now() > opened + (double)PATIENCE_S)
             fail("catchup", "it does not get there");
         sleep_until(asked + (double)CALL_US / 1e6);
     }
-    begun = samples_now() - begun;
-    printf("{\"counts\": %" PRId64 ", \"seconds\": %.3f, \"rate\": %.0f", total - first,
-           begun, (double)(total - first) / begun);
+    printf("{\"counts\": %" PRId64, total);
     samples_print(&samples);
 }
 

@@ -101,7 +101,7 @@ def load_with_viewers(node, port, seconds):
     clients, stop_marking = Viewers(port), threading.Event()
 
     def mark():
-        while not stop_marking.wait(0.3):
+        while not clients.markers or not stop_marking.wait(0.3):
             # Record the time before calling: a viewer may see the count before call() returns.
             clients.markers.append(time.monotonic())
             call(node, "count", ["marker"])

@@ -152,15 +152,16 @@ def catch_up(report, settings, each, counts, goal):
             eventually(cluster.equal, 30, "the nodes are equal")
             away.stop()
             output([begin(BENCH_IPC, "load", "--connections", 1, "--each", each, "--counts", counts, folder)])
+            launched = time.monotonic()
             away.launch()
             eventually(lambda: os.path.exists(os.path.join(away.state, "ipc", "workers")) and
                        away.log().count("ready: serving FastAGI") == 2, 30, "it serves")
             result = output([begin(BENCH_IPC, "catchup", "--counts", counts, cluster.folders()[1])])[0]
+            rates.add(result["counts"] / (time.monotonic() - launched))
             eventually(cluster.equal, 30, "the nodes are equal")
-        rates.add(result["rate"])
         longest.add(result["max_us"] / 1000)
     what = f"catch-up of {counts:,} counts in blocks of {each}"
-    report.row("cluster", f"{what}: counts/s", rates, goal=goal)
+    report.row("cluster", f"{what}: counts/s, including the start", rates, goal=goal)
     report.row("cluster", f"{what}: longest answer meanwhile", longest, unit="ms")
 
 
