@@ -70,6 +70,22 @@ test_release() {
         platform tests/package/test_cluster_page.py
 }
 
+# build_released DIRECTORY: builds the package of release 0.2.0 from the git history, unless it is there already.
+build_released() {
+    [ ! -e "$1/tally.deb" ] || return 0
+    commit=$(cd tests && /usr/bin/python3 -c 'from support.releases import WITH_LATE_FAIL; print(WITH_LATE_FAIL)') &&
+        mkdir -p "$1" && git archive "$commit" | tar -x -C "$1" &&
+        TALLY_BUILD=$1/build sh "$1/deploy/package.sh" --no-install && mv "$1"/build/tally_*.deb "$1/tally.deb"
+}
+
+test_upgrade_from_release() {
+    step package-released-build build_released "$packages/released" || return 0
+    export TALLY_RELEASED_DEB="$packages/released/tally.deb"
+    step package-released env TALLY_DEBIAN="$TALLY_BUILD/debian" TALLY_DEB="$deb" TALLY_NEWER_DEB="$deb" \
+        /usr/bin/python3 -m pytest --junit-xml="$TALLY_RESULTS/package-released.xml" -rP -m platform \
+        tests/package/test_restarts.py || :
+}
+
 # test_arm64: the package for ARM, and a call on an emulated machine.
 test_arm64() {
     have_root trixie trixie-arm64 || return 0
@@ -144,9 +160,11 @@ test_packages() {
     [ "$(id -u)" -eq 0 ] || { skip package "booting a machine needs root"; return; }
     export ASTERISK_DIR="${ASTERISK_DIR:-$TALLY_BUILD/asterisk}"
     step package-asterisk-install bash tests/asterisk/rig.sh install "$ASTERISK_DIR" || :
-    test_machines package bookworm "$TALLY_BUILD/debian" "$deb" "$newer" "etcd-server etcd-client" \
+    # The package of release 0.2.0 needs libinih1.
+    test_machines package bookworm "$TALLY_BUILD/debian" "$deb" "$newer" "etcd-server etcd-client libinih1" \
         'not platform' tests/package
     [ "$TALLY_LONG" = 1 ] || return 0
+    test_upgrade_from_release
     test_release trixie
     test_portable
     test_container

@@ -1,5 +1,6 @@
 """Tests upgrading and restarting a single node under a real systemd while calls are in progress."""
 
+import os
 import time
 
 import pytest
@@ -8,7 +9,7 @@ from support.harness import LONG, eventually
 from support.package.long_call_generator import SCRIPT
 from support.package.restart_test_helpers import (DEB, DRAIN, EVENTS, HANGUP_SPREAD, HELD_CALLS, NEWER_DEB, RATE,
                                                   RestartTest, install, master_pid, node_status, old_worker_calls,
-                                                  restart)
+                                                  restart, upgrade)
 
 # Shell script that builds a newer, broken package: its tallyd links against a library that does not exist.
 BUILD_BROKEN = """
@@ -60,6 +61,23 @@ class Restarts(RestartTest):
         self.assertCallsIntact(machine, held_results + new_results)
         self.assertLatencyBounded(new_results)
         eventually(lambda: self.processes().count("worker") == 2, 20, "old workers have ended with their calls")
+
+    @pytest.mark.long
+    @pytest.mark.platform
+    def test_calls_survive_the_upgrade_from_release_0_2_0(self):
+        machine = self.machine = self.switch_on("released").wait_up()
+        install(machine, machine.put(os.environ["TALLY_RELEASED_DEB"]))
+        self.configure(conf())
+        self.assertRegex(node_status(machine)["version"], r"^0\.2\.0")
+        self.create_counters(machine)
+        new_calls = self.start_calls(machine, "come", RATE, 2)
+        held = self.start_calls(machine, "hold", HELD_CALLS, HANGUP_SPREAD)
+        self.run_event(machine, upgrade, HELD_CALLS)
+        self.assertNotRegex(node_status(machine)["version"], r"^0\.2\.0")
+        held_results, new_results = held.calls(), new_calls.calls()
+        self.assertEqual(len(held_results), HELD_CALLS)
+        self.assertCallsIntact(machine, held_results + new_results)
+        self.assertLatencyBounded(new_results)
 
     def test_calls_survive_restarts_during_startup_or_reload_but_a_stop_ends_them(self):
         machine = self.machine
