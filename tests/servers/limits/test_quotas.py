@@ -1,5 +1,5 @@
 """Tests the periods of quotas and their correction through the public interfaces, and quotas that are shared with
-release 5e97553. test_quotas.c tests what needs a simulated clock."""
+release 0.1.0. test_quotas.c tests what needs a simulated clock."""
 
 import datetime
 import json

@@ -52,7 +52,7 @@ class Scope:
     # The durations are too different to be values of one countdown. period_history.py covers those.
     periods: tuple = (None, "for=1h", "for=3h", "per=hour", "per=day", "per=week", "per=month")
     list_formats: tuple = ("numbers", "phone book", "columns")
-    # False leaves out what 5e97553 lacks: max=0, match=, get with a period, --replace and `tallyctl quotas`.
+    # False leaves out what 0.1.0 lacks: max=0, match=, get with a period, --replace and `tallyctl quotas`.
     current: bool = True
 
 

@@ -1,5 +1,5 @@
 /* tests/unit/replica/membership/test_tls_certificate.c: Tests that etcd's certificates
- * conform to RFC 5280 and interoperate with those of release 5e97553. */
+ * conform to RFC 5280 and interoperate with those of release 0.1.0. */
 #include <criterion/criterion.h>
 #include <openssl/pem.h>
 #include <openssl/x509v3.h>
@@ -7,7 +7,7 @@
 
 #include "replica/membership/tls_certificate.h"
 
-/* What 5e97553 wrote for the key and the era in set_up(), and the host 192.0.2.1. */
+/* What 0.1.0 wrote for the key and the era in set_up(), and the host 192.0.2.1. */
 static const char released_root[] =
     "-----BEGIN CERTIFICATE-----\n"
     "MIIBSDCB+6ADAgECAgEBMAUGAytlcDA5MTcwNQYDVQQKDC50YWxseSAxYWJjZGVm\n"

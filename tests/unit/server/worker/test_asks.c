@@ -480,7 +480,7 @@ Test(asks, nothing_is_due_when_nothing_is_asked)
     cr_assert_eq(asks_due_ms(asks), UINT64_MAX);
 }
 
-/* welcome() lacks MSG_EXTENDED, like that of release 5e97553. */
+/* welcome() lacks MSG_EXTENDED, like that of release 0.1.0. */
 Test(asks, after_a_rollback_requests_have_only_the_flags_of_the_release)
 {
     struct msg_request request = {.verb = VERB_COUNT,

@@ -672,7 +672,7 @@ Test(quotas, newer_names_do_not_displace_a_quota_that_refused_a_caller_today)
     cr_expect_str_eq(limits[1].name, "faxe5");
 }
 
-/* Stores a count as release 5e97553 does. */
+/* Stores a count as release 0.1.0 does. */
 static void put_legacy(const char *of, int64_t amount, uint64_t ends_ms)
 {
     const struct msg_request request = count_of(of, 0, 0, 0);
