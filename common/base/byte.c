@@ -59,9 +59,17 @@ static uint64_t read_little(struct reader *r, size_t len)
     return v;
 }
 
+static inline uint8_t next_byte(struct reader *r)
+{
+    if (r->bad || r->left == 0)
+        return (uint8_t)read_little(r, 1);
+    r->left--;
+    return *r->at++;
+}
+
 uint8_t read_u8(struct reader *r)
 {
-    return (uint8_t)read_little(r, 1);
+    return next_byte(r);
 }
 
 bool read_bool(struct reader *r)
@@ -93,7 +101,7 @@ uint64_t read_varint(struct reader *r)
     uint64_t v = 0;
 
     for (unsigned i = 0; i < VARINT_MAX_BYTES; i++) {
-        uint8_t byte = read_u8(r);
+        uint8_t byte = next_byte(r);
 
         if (r->bad)
             return 0;
@@ -179,7 +187,10 @@ static void write_little(struct writer *w, uint64_t v, size_t len)
 
 void write_u8(struct writer *w, uint8_t v)
 {
-    write_bytes(w, &v, 1);
+    if (!w->full && w->len < w->size)
+        w->start[w->len++] = v;
+    else
+        write_little(w, v, 1);
 }
 
 void write_u16(struct writer *w, uint16_t v)
