@@ -9,9 +9,9 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "common/base/chunked_reader.h"
 #include "common/base/log.h"
 #include "common/base/minmax.h"
+#include "replica/block/chunked_reader.h"
 #include "replica/block/mutant.h"
 #include "replica/core/checkpoint.h"
 #include "replica/node/checkpoint_header.h"

@@ -1,7 +1,7 @@
-/* common/base/chunked_reader.h: A struct reader (byte.h) over input that is too large to
+/* replica/block/chunked_reader.h: A struct reader (byte.h) over input that is too large to
  * hold in memory. It fetches chunks as the parser needs them. */
-#ifndef COMMON_BASE_CHUNKED_READER_H
-#define COMMON_BASE_CHUNKED_READER_H
+#ifndef REPLICA_BLOCK_CHUNKED_READER_H
+#define REPLICA_BLOCK_CHUNKED_READER_H
 #include "common/base/byte.h"
 #include "common/base/err.h"
 

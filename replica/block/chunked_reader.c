@@ -1,4 +1,4 @@
-#include "common/base/chunked_reader.h"
+#include "replica/block/chunked_reader.h"
 
 #include <stdlib.h>
 #include <string.h>

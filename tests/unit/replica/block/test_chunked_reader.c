@@ -1,8 +1,8 @@
-/* tests/unit/common/base/test_chunked_reader.c: A reader over input that arrives in chunks. */
+/* tests/unit/replica/block/test_chunked_reader.c: A reader over input that arrives in chunks. */
 #include <criterion/criterion.h>
 #include <stdlib.h>
 
-#include "common/base/chunked_reader.h"
+#include "replica/block/chunked_reader.h"
 
 /* Fails at the end of `input`, which is a plain reader. */
 static enum err fetch(void *input, void *to, size_t len)
