@@ -58,9 +58,7 @@ struct store {
     void (*digest)(void *state, void (*hash)(struct hash *, const void *, size_t),
                    struct hash *digest);
 
-    /* encode() writes the canonical encoding: equal states produce identical bytes.
-     * encoded_max() returns an upper bound on its size. */
-    size_t (*encoded_max)(void *state);
+    /* encode() writes the canonical encoding: equal states produce identical bytes. */
     void (*encode)(void *state, struct writer *w);
     /* Incremental version of encode(). It writes the state as of snapshot_begin(), even
      * if ops are applied between steps. snapshot_step() writes up to `items` items and

@@ -9,17 +9,6 @@
 
 /* ---- checkpoints ---- */
 
-size_t core_encoded_max(const struct core *core)
-{
-    size_t bytes = 64 + streams_encoded_max(&core->streams);
-
-    for (size_t i = 1; i < COMPONENT_END; i++)
-        bytes += 32 + components[i]->store->encoded_max(core->state[i]);
-    return bytes + 65 + requests_count(core->requests) * (ID_BYTES + 1 + 5 * 10 + 1) +
-           final_unnumbered_count(core->final) * FINAL_SAVED_CLAIM_MAX + 10 +
-           requests_count(core->known) * SHARED_REQUESTS_BYTES_MAX;
-}
-
 /* Components that have anything to encode. */
 static uint8_t parts_of(const struct core *core)
 {

@@ -10,9 +10,6 @@
 
 /* ---- writing ---- */
 
-/* Returns an upper bound on a checkpoint's encoded size (replicated state plus node-local
- * part), in bytes. */
-size_t core_encoded_max(const struct core *core);
 /* Encodes the whole state in one call. Equal states produce identical bytes. There must
  * be no pending ops or unwritten blocks. Sets w->full if the state does not fit. */
 void core_encode_state(struct core *core, struct writer *w);

@@ -97,8 +97,6 @@ struct final_saved {
     struct saved_claim *claims; /* the caller must free this array */
     size_t count;
 };
-/* maximum encoded bytes per counter that awaits FINAL numbers: four 10-byte varints */
-enum { FINAL_SAVED_CLAIM_MAX = 4 * 10 };
 /* Captures the state of FINAL numbering for a checkpoint. Errors: ERR_MEMORY. */
 enum err final_save(const struct core *core, struct final_saved *saved);
 /* Encodes `saved`, followed by the numbering state of each of the `count` requests. */

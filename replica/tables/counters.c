@@ -602,15 +602,6 @@ static void counter_digest(void *state, void (*hash)(struct hash *, const void *
     *digest = digest_bytes(&c->digest);
 }
 
-static size_t counter_encoded_max(void *state)
-{
-    const struct counters *c = state;
-
-    const size_t each = 1 + NAME_MAX_BYTES + 10 + 5 + 1 + 10;
-
-    return 10 + c->count * (c->numbered ? each + NUMBERING_MAX : each);
-}
-
 static void encode_retirement(struct writer *w, const struct retirement *retirement)
 {
     write_varint(w, retirement->generation);
@@ -793,7 +784,6 @@ const struct store counters_store = {
     .destroy = counter_destroy,
     .clear = counter_clear,
     .digest = counter_digest,
-    .encoded_max = counter_encoded_max,
     .encode = counter_encode,
     .snapshot_begin = counter_snapshot_begin,
     .snapshot_step = counter_snapshot_step,

@@ -26,9 +26,6 @@ void shared_requests_add(struct requests *table, const struct request *count);
 const struct request *shared_requests_first(const struct requests *table,
                                             const struct id *id);
 
-/* Maximum encoded size of one count. Each 10 is a 64-bit varint. */
-enum { SHARED_REQUESTS_BYTES_MAX = ID_BYTES + 3 * 10 + 8 + 10 + 1 };
-
 /* Encode and decode one count for a checkpoint. The counter is stored as its item.rank,
  * which decoding returns in *item. Errors: ERR_MALFORMED */
 void shared_requests_encode(const struct request *count, struct writer *w);

@@ -76,23 +76,21 @@ static size_t check_leases(const struct ordered_map *state)
 
 static void check_checkpoint(const struct core *core, struct ordered_map *state)
 {
-    const size_t size = limit_index_store.encoded_max(state);
-    uint8_t *bytes = malloc(size);
     void *copy = limit_index_store.create(0, core_crypto(core)->hash);
-    struct writer w = writer_of(bytes, size);
+    struct writer w = writer_growing();
     struct reader r;
 
-    if (bytes == NULL || copy == NULL)
+    if (copy == NULL)
         abort();
     limit_index_store.encode(state, &w);
-    r = reader_of(bytes, w.len);
+    r = reader_of(w.start, w.len);
     if (limit_index_store.decode_begin(copy, &r, 1) == ERR_OK &&
         limit_index_store.decode_step(copy, &r, SIZE_MAX) == ERR_OK)
         assert(check_leases(copy) == check_leases(state));
     while (!limit_index_store.clear(copy, 2))
         continue;
     limit_index_store.destroy(copy);
-    free(bytes);
+    free(w.start);
 }
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)

@@ -230,8 +230,7 @@ static void close_scene(void)
 
 static struct writer state_of(void)
 {
-    size_t max = core_encoded_max(node_core(scene.node));
-    struct writer w = writer_of(malloc(max), max);
+    struct writer w = writer_growing();
 
     must(w.start != NULL);
     core_encode_state(node_core(scene.node), &w);

@@ -57,24 +57,23 @@ static struct core *new_core(void)
 /* What was taken over can be made a checkpoint, and is the same when that is read. */
 static void save(struct core *core)
 {
-    size_t max = core_encoded_max(core), state_len;
-    uint8_t *bytes = malloc(max), *again = malloc(max);
-    struct writer w = writer_of(bytes, max), second = writer_of(again, max);
+    size_t state_len;
+    struct writer w = writer_growing(), second = writer_growing();
     struct core *read = new_core();
     struct reader state, own;
 
-    must(bytes != NULL && again != NULL);
     state_len = snapshot_put(core, &w);
     must(!w.full);
-    state = reader_of(bytes, state_len);
-    own = reader_of(bytes + state_len, w.len - state_len);
+    state = reader_of(w.start, state_len);
+    own = reader_of(w.start + state_len, w.len - state_len);
     must(core_decode_state(read, &state, SIZE_MAX) == ERR_OK && reader_done(&state));
     must(core_decode_own(read, &own) == ERR_OK && reader_done(&own));
     snapshot_put(read, &second);
-    must(!second.full && second.len == w.len && memcmp(bytes, again, w.len) == 0);
+    must(!second.full && second.len == w.len &&
+         memcmp(w.start, second.start, w.len) == 0);
     core_free(read);
-    free(bytes);
-    free(again);
+    free(w.start);
+    free(second.start);
 }
 
 static void on_reply(void *arg, uint64_t ticket, const struct msg_response *rep)

@@ -601,8 +601,7 @@ size_t cluster_peer_count(const struct cluster *c, size_t node)
 
 static struct writer state_of(struct node *node)
 {
-    size_t max = core_encoded_max(node_core(node));
-    struct writer w = writer_of(malloc(max), max);
+    struct writer w = writer_growing();
 
     assert(w.start != NULL);
     core_encode_state(node_core(node), &w);

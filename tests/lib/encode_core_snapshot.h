@@ -7,8 +7,8 @@
 #include "replica/core/core.h"
 
 /* Writes the replicated state, followed by the node-local part, and returns the size of
- * the replicated state in bytes. `w` must have space for core_encoded_max() bytes. There
- * must be no pending ops, no unwritten blocks and no other snapshot in progress. */
+ * the replicated state in bytes. There must be no pending ops, no unwritten blocks and no
+ * other snapshot in progress. */
 size_t snapshot_put(struct core *core, struct writer *w);
 /* Like snapshot_put(), but includes at most the newest `requests` requests. */
 size_t snapshot_put_limited(struct core *core, size_t requests, struct writer *w);

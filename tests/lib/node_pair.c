@@ -232,8 +232,7 @@ void set_up_final_without_members(void)
 struct core *begin_snapshot_install(struct node *node, uint64_t stream,
                                     const struct node *peer)
 {
-    size_t max = core_encoded_max(peer->core);
-    struct writer w = writer_of(malloc(max), max);
+    struct writer w = writer_growing();
     struct core *core = new_core(node, stream);
     struct reader r;
 
@@ -269,23 +268,21 @@ void free_node(struct node *node)
 
 void restart_from_checkpoint(struct node *node, uint64_t stream)
 {
-    size_t max = core_encoded_max(node->core), state_len;
-    uint8_t *bytes = malloc(max);
-    struct writer w = writer_of(bytes, max);
+    size_t state_len;
+    struct writer w = writer_growing();
     struct reader state, own;
 
-    cr_assert_not_null(bytes);
     state_len = snapshot_put(node->core, &w);
     cr_assert_not(w.full);
     core_free(node->core);
     node->core = new_core(node, stream);
-    state = reader_of(bytes, state_len);
-    own = reader_of(bytes + state_len, w.len - state_len);
+    state = reader_of(w.start, state_len);
+    own = reader_of(w.start + state_len, w.len - state_len);
     cr_assert_eq(core_decode_state(node->core, &state, SIZE_MAX), ERR_OK);
     cr_assert_eq(core_decode_own(node->core, &own), ERR_OK);
     cr_expect(reader_done(&own));
     core_open(node->core);
-    free(bytes);
+    free(w.start);
 }
 
 void restart_from_log(struct node *node, uint64_t stream)

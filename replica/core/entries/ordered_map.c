@@ -39,7 +39,7 @@ struct timer {
 
 struct ordered_map {
     struct radix_tree nodes;
-    size_t count, bytes; /* number of live keys; size of their keys and values */
+    size_t count;
     uint64_t version;
     struct map_digest digest;
     struct key_counts names;
@@ -253,13 +253,10 @@ static struct node *node_new(const char *key, uint8_t key_len, const uint8_t *by
  * set. */
 static void account(struct ordered_map *map, struct node *node, bool subtract)
 {
-    assert(!subtract ||
-           (map->count > 0 && map->bytes >= (size_t)node->key_len + node->len));
+    assert(!subtract || map->count > 0);
     map_digest_add(&map->digest, leaf_of(node), 1U + node->key_len, value_of(node).bytes,
                    node->len, subtract);
     map->count += subtract ? -(size_t)1 : 1;
-    map->bytes += subtract ? -(size_t)(node->key_len + node->len)
-                           : (size_t)(node->key_len + node->len);
 }
 
 /* Returns true if a snapshot is in progress and has yet to write the node. */
@@ -399,7 +396,7 @@ bool ordered_map_clear(void *state, size_t items)
     map->timer_count = 0;
     if (!free_nodes(&map->snapshot.saved, items) || !free_nodes(&map->nodes, items))
         return false;
-    map->count = map->bytes = map->vacant = 0;
+    map->count = map->vacant = 0;
     key_counts_clear(&map->names);
     return true;
 }
@@ -426,13 +423,6 @@ void ordered_map_digest(void *state, void (*hash)(struct hash *, const void *, s
 unsigned ordered_map_encoding_version(const void *state)
 {
     return ordered_map_count(state) > 0 ? ORDERED_MAP_VERSION : 0;
-}
-
-size_t ordered_map_encoded_max(void *state)
-{
-    const struct ordered_map *map = state;
-
-    return 10 + map->bytes + map->count * (1 + 5);
 }
 
 static void encode_one(struct writer *w, const struct node *node)

@@ -86,7 +86,6 @@ void ordered_map_destroy(void *state);
 bool ordered_map_clear(void *state, size_t items);
 void ordered_map_digest(void *state, void (*hash)(struct hash *, const void *, size_t),
                         struct hash *digest);
-size_t ordered_map_encoded_max(void *state);
 void ordered_map_encode(void *state, struct writer *w);
 void ordered_map_snapshot_begin(void *state);
 bool ordered_map_snapshot_step(void *state, struct writer *w, size_t items);

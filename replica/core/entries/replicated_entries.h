@@ -111,14 +111,14 @@ enum err entries_check(const struct op *op);
 bool entries_apply(struct core *core, const struct op *op, const struct origin *from);
 
 /* Initializes the struct store of a component that attaches an index to its entries. */
-#define ENTRIES_STORE(create_fn, destroy_fn, clear_fn, decode_step_fn)              \
-    {                                                                               \
-        .version = 1, .encoding_version = ordered_map_encoding_version,             \
-        .create = (create_fn), .destroy = (destroy_fn), .clear = (clear_fn),        \
-        .digest = ordered_map_digest, .encoded_max = ordered_map_encoded_max,       \
-        .encode = ordered_map_encode, .snapshot_begin = ordered_map_snapshot_begin, \
-        .snapshot_step = ordered_map_snapshot_step,                                 \
-        .decode_begin = ordered_map_decode_begin, .decode_step = (decode_step_fn),  \
+#define ENTRIES_STORE(create_fn, destroy_fn, clear_fn, decode_step_fn)             \
+    {                                                                              \
+        .version = 1, .encoding_version = ordered_map_encoding_version,            \
+        .create = (create_fn), .destroy = (destroy_fn), .clear = (clear_fn),       \
+        .digest = ordered_map_digest, .encode = ordered_map_encode,                \
+        .snapshot_begin = ordered_map_snapshot_begin,                              \
+        .snapshot_step = ordered_map_snapshot_step,                                \
+        .decode_begin = ordered_map_decode_begin, .decode_step = (decode_step_fn), \
     }
 enum err entries_decode_step(void *state, struct reader *r, size_t items);
 

@@ -122,13 +122,6 @@ static void voting_digest(void *state, void (*hash)(struct hash *, const void *,
     *digest = digest_bytes(&sum);
 }
 
-static size_t voting_encoded_max(void *state)
-{
-    const struct voting *v = state;
-
-    return buffer_size(v) + voters_encoded_max(v->voters);
-}
-
 static void voting_encode(void *state, struct writer *w)
 {
     const struct voting *v = state;
@@ -186,7 +179,6 @@ const struct store voting_store = {
     .destroy = voting_destroy,
     .clear = voting_clear,
     .digest = voting_digest,
-    .encoded_max = voting_encoded_max,
     .encode = voting_encode,
     .snapshot_begin = voting_snapshot_begin,
     .snapshot_step = voting_snapshot_step,

@@ -72,7 +72,6 @@ struct voters {
     unsigned bits;
     size_t count;
     struct choice *choices; /* hash table, keyed by name */
-    size_t name_bytes;      /* total length of the counter names of all votes */
     uint64_t *epochs;       /* distinct epochs of the votes; epochs[0] is 0 */
     size_t epoch_count, epoch_size;
     struct digest digest;
@@ -534,7 +533,6 @@ static bool set_count(struct voters *v, struct packed_vote *entry,
     if (choice == NULL || epoch == EPOCHS_MAX)
         return false;
     entry->choice = choice;
-    v->name_bytes += choice->len;
     entry->value = (uint64_t)vote->value & VALUE_MASK;
     entry->stamp_ms =
         (vote->stamp_ms < STAMP_MAX ? vote->stamp_ms : STAMP_MAX) & STAMP_MAX;
@@ -650,7 +648,6 @@ static bool remove_from_page(struct voters *v, size_t slot,
             continue;
         }
         digest_vote(v, entry, true);
-        v->name_bytes -= entry->choice != NULL ? entry->choice->len : 0;
         v->count--;
     }
     set_slots(v, slot, slots_of_page(v, slot), page);
@@ -689,11 +686,6 @@ void voters_digest(const struct voters *v, struct hash *digest)
 }
 
 /* ---- encoding ---- */
-
-size_t voters_encoded_max(const struct voters *v)
-{
-    return 10 + v->count * VOTE_MAX + v->name_bytes;
-}
 
 void voters_snapshot_begin(struct voters *v)
 {

@@ -88,7 +88,6 @@ bool voters_forget(struct voters *v, const uint8_t suffix[ID_VOTE_BYTES], bool d
 void voters_digest(const struct voters *v, struct hash *digest);
 
 /* The encoding lists the votes sorted by voter and origin. */
-size_t voters_encoded_max(const struct voters *v);
 void voters_encode(const struct voters *v, struct writer *w);
 /* Encode incrementally, as of the call to voters_snapshot_begin() and unaffected by later
  * changes. Only one snapshot may be in progress. voters_snapshot_step() returns true when

@@ -376,17 +376,13 @@ void check_member(struct member *m)
 
 static uint8_t *state_of(struct core *core, size_t *len)
 {
-    size_t max = core_encoded_max(core);
-    uint8_t *bytes = malloc(max);
-    struct writer w = writer_of(bytes, max);
+    struct writer w = writer_growing();
 
-    if (bytes == NULL)
-        abort();
     core_encode_state(core, &w);
     if (w.full)
-        broken("the state does not fit where it must");
+        abort();
     *len = w.len;
-    return bytes;
+    return w.start;
 }
 
 /* A core that has read the blocks that a disk holds, stream by stream, and nothing else. */

@@ -44,19 +44,16 @@ static void check_totals(struct sim *s)
 static uint8_t *own_memory(struct core *core, struct reader *r)
 {
     enum mutant active = mutant_active;
-    size_t max = core_encoded_max(core), state;
-    uint8_t *bytes = malloc(max);
-    struct writer w = writer_of(bytes, max);
+    size_t state;
+    struct writer w = writer_growing();
 
-    if (bytes == NULL)
-        abort();
     mutant_active = MUTANT_none;
     state = snapshot_put(core, &w);
     mutant_active = active;
     if (w.full)
-        broken("the memory of ids does not fit where it must");
-    *r = reader_of(bytes + state, w.len - state);
-    return bytes;
+        abort();
+    *r = reader_of(w.start + state, w.len - state);
+    return w.start;
 }
 
 static void check_own_streams(const struct sim *s, struct reader *r)
@@ -205,17 +202,13 @@ void check_recovered(struct sim *s)
 
 static uint8_t *state_of(struct core *core, size_t *len)
 {
-    size_t max = core_encoded_max(core);
-    uint8_t *bytes = malloc(max);
-    struct writer w = writer_of(bytes, max);
+    struct writer w = writer_growing();
 
-    if (bytes == NULL)
-        abort();
     core_encode_state(core, &w);
     if (w.full)
-        broken("the state does not fit where it must");
+        abort();
     *len = w.len;
-    return bytes;
+    return w.start;
 }
 
 /* The state that the process has is the one that all blocks from the first on give. */

@@ -210,19 +210,17 @@ Test(forks, a_proof_with_a_wrong_signature_convinces_nobody)
 /* What it remembers of itself, in another core. */
 static struct core *restarted(struct core *of)
 {
-    size_t max = core_encoded_max(of);
-    uint8_t *bytes = malloc(max);
-    struct writer w = writer_of(bytes, max);
+    struct writer w = writer_growing();
     struct core *made = reader();
     struct reader r;
 
     snapshot_put(of, &w);
     cr_assert_not(w.full);
-    r = reader_of(bytes, w.len);
+    r = reader_of(w.start, w.len);
     cr_assert_eq(core_decode_state(made, &r, SIZE_MAX), ERR_OK);
     cr_assert_eq(core_decode_own(made, &r), ERR_OK);
     cr_assert(reader_done(&r));
-    free(bytes);
+    free(w.start);
     return made;
 }
 
@@ -315,24 +313,20 @@ Test(forks, what_a_peer_holds_otherwise_is_in_doubt_whoever_has_it_too)
 static enum err adopt(const struct history *h, size_t n)
 {
     struct core *peer = reader(), *made = reader();
-    size_t max;
-    uint8_t *bytes;
     struct writer w;
     struct reader r;
     enum err err;
 
     hold(peer, h, n);
-    max = core_encoded_max(peer);
-    bytes = malloc(max);
-    w = writer_of(bytes, max);
+    w = writer_growing();
     core_encode_state(peer, &w);
-    r = reader_of(bytes, w.len);
+    r = reader_of(w.start, w.len);
     cr_assert_eq(core_adopt(made, core, &r, SIZE_MAX), ERR_OK);
     err = core_adopt_own(made, core);
     if (err == ERR_OK)
         cr_expect_eq(stream(made)->frozen, stream(core)->frozen,
                      "a forked stream stays frozen");
-    free(bytes);
+    free(w.start);
     core_free(made);
     core_free(peer);
     return err;

@@ -800,13 +800,11 @@ static struct core *core_of(const struct core_config *c, const struct history *f
 
 static void encode(struct core *of, uint8_t **bytes, size_t *len)
 {
-    size_t max = core_encoded_max(of);
-    struct writer w;
+    struct writer w = writer_growing();
 
-    *bytes = malloc(max);
-    w = writer_of(*bytes, max);
     core_encode_state(of, &w);
     cr_assert_not(w.full);
+    *bytes = w.start;
     *len = w.len;
 }
 
@@ -1025,9 +1023,8 @@ Test(core, the_numbers_that_were_said_stand_in_the_blocks)
 /* A new core, which remembers so many requests, with what the present one encodes: so many of them were saved. */
 static enum err reload_saved(size_t saved, size_t requests)
 {
-    size_t max = core_encoded_max(core), state;
-    uint8_t *bytes = malloc(max);
-    struct writer w = writer_of(bytes, max);
+    size_t state;
+    struct writer w = writer_growing();
     struct reader r;
     enum err err;
 
@@ -1037,15 +1034,15 @@ static enum err reload_saved(size_t saved, size_t requests)
     config.stream = history_id(next_stream++);
     config.requests = requests;
     core = core_new(&config);
-    r = reader_of(bytes, state);
+    r = reader_of(w.start, state);
     err = core_decode_state(core, &r, SIZE_MAX);
     cr_expect(reader_done(&r));
     if (err == ERR_OK) {
-        r = reader_of(bytes + state, w.len - state);
+        r = reader_of(w.start + state, w.len - state);
         err = core_decode_own(core, &r);
         cr_expect(reader_done(&r));
     }
-    free(bytes);
+    free(w.start);
     return err;
 }
 
@@ -1479,7 +1476,7 @@ Test(core, who_waits_for_copies_is_answered_by_the_core_that_takes_over)
     req = history_req(2, "a", 1);
     cr_assert_eq(core_count(other, &req, 0, ROOM, &rep), CORE_WAITS);
     history_commit(&others, other, 1, reply, NULL);
-    w = writer_of(malloc(core_encoded_max(other)), core_encoded_max(other));
+    w = writer_growing();
     core_encode_state(other, &w);
     r = reader_of(w.start, w.len);
     cr_assert_eq(core_adopt(new, core, &r, SIZE_MAX), ERR_OK);
@@ -1522,7 +1519,7 @@ Test(core, a_state_with_more_of_this_runs_stream_says_so_with_its_first_piece)
         cr_assert_eq(core_count(copy, &req, 0, ROOM, &rep), CORE_WAITS);
         history_commit(&theirs, copy, 1700000000000, reply, NULL);
     }
-    w = writer_of(malloc(core_encoded_max(copy)), core_encoded_max(copy));
+    w = writer_growing();
     core_encode_state(copy, &w);
     r = reader_of(w.start, w.len);
     cr_assert_not(core_stream_lost(core));

@@ -187,9 +187,8 @@ TestSuite(adoption, .init = set_up, .fini = tear_down);
 static enum err offer(void)
 {
     const struct key_pair key = history_key(PEER);
-    size_t max = core_encoded_max(peer);
     struct checkpoint_seal seal = {.maker = key.public};
-    struct writer w = writer_of(malloc(max), max);
+    struct writer w = writer_growing();
     struct hash hash;
     enum err err;
 

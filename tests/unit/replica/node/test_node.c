@@ -1635,13 +1635,12 @@ static void expect_checkpoint(const uint8_t *state, size_t len)
 Test(node,
      a_checkpoint_is_of_the_place_where_it_began_whatever_is_counted_between_its_slices)
 {
-    size_t max, slices = 0;
+    size_t slices = 0;
     struct msg_request asked[64];
     struct writer w;
 
     begin_slices();
-    max = core_encoded_max(node_core(node));
-    w = writer_of(malloc(max), max);
+    w = writer_growing();
     core_encode_state(node_core(node), &w);
     for (bool more = slice(); more && slices < 60; more = slice(), slices++) {
         asked[slices] = request("h");

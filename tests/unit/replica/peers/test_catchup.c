@@ -565,12 +565,10 @@ static size_t state_len;
 static void make_offer(struct node *node, uint8_t signer)
 {
     struct key_pair key = history_key(signer);
-    size_t max = core_encoded_max(node_core(node));
-    struct writer w;
+    struct writer w = writer_growing();
 
-    state = malloc(max);
-    w = writer_of(state, max);
     core_encode_state(node_core(node), &w);
+    state = w.start;
     state_len = w.len;
     crypto_real.hash(&state_hash, state, state_len);
     seal.maker = key.public;

@@ -60,7 +60,6 @@ static size_t encode(void *from)
 
     counter->encode(from, &w);
     cr_assert_not(w.full);
-    cr_assert_leq(w.len, counter->encoded_max(from));
     return w.len;
 }
 
@@ -502,7 +501,7 @@ static void expect_snapshot_of_its_beginning(size_t behind, void (*change)(void)
 {
     static uint8_t expected[sizeof bytes];
     size_t len = encode(state);
-    struct writer w = writer_of(bytes, counter->encoded_max(state));
+    struct writer w = writer_of(bytes, sizeof bytes);
     bool whole;
 
     memcpy(expected, bytes, len);

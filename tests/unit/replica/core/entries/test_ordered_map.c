@@ -57,7 +57,6 @@ static struct writer encode(struct ordered_map *m)
     cr_assert_not_null(w.start);
     ordered_map_encode(m, &w);
     cr_assert_not(w.full);
-    cr_expect_leq(w.len, ordered_map_encoded_max(m));
     return w;
 }
 

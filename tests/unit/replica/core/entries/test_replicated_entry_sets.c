@@ -96,8 +96,7 @@ static void replay_block(struct core *core, const struct history *from, size_t b
 
 static struct writer encode_state(struct core *core)
 {
-    size_t max = core_encoded_max(core);
-    struct writer w = writer_of(malloc(max), max);
+    struct writer w = writer_growing();
 
     cr_assert_not_null(w.start);
     core_encode_state(core, &w);

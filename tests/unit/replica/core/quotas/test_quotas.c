@@ -641,6 +641,8 @@ Test(quotas, get_reads_whichever_of_a_counter_and_a_quota_was_counted_last)
 Test(quotas, a_hot_key_takes_the_space_of_one_key_and_shrinks_to_one_record)
 {
     enum { COUNTS = 5000 }; /* more than the 1000 keys that a name may have */
+    uint8_t encoded[280];
+    struct writer w = writer_of(encoded, sizeof encoded);
 
     for (size_t i = 0; i < COUNTS; i++)
         submit(0, count_of("hot", 1, 0, 0));
@@ -649,7 +651,8 @@ Test(quotas, a_hot_key_takes_the_space_of_one_key_and_shrinks_to_one_record)
     pass(CORE_QUOTA_IDS_MS + 30000);
     cr_expect_eq(total("hot", 0), COUNTS);
     cr_expect_eq(ordered_map_count(map_of(core)), 2);
-    cr_expect_lt(ordered_map_encoded_max(map_of(core)), 300);
+    ordered_map_encode(map_of(core), &w);
+    cr_expect_not(w.full);
 }
 
 Test(quotas, newer_names_do_not_displace_a_quota_that_refused_a_caller_today)

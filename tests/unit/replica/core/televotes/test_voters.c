@@ -82,8 +82,7 @@ static void reset_totals(void)
 
 static struct writer encode(struct voters *v, size_t votes)
 {
-    size_t size = voters_encoded_max(v);
-    struct writer w = writer_of(malloc(size), size);
+    struct writer w = writer_growing();
 
     voters_snapshot_begin(v);
     while (!voters_snapshot_step(v, &w, votes))
@@ -233,7 +232,7 @@ Test(voters, a_snapshot_round_trips_and_ignores_changes_made_after_it_began)
         apply_step(v, &step);
         apply_step(expected, &step);
     }
-    w = writer_of(malloc(voters_encoded_max(v)), voters_encoded_max(v));
+    w = writer_growing();
     voters_snapshot_begin(v);
     for (uint64_t i = 0; !voters_snapshot_step(v, &w, 10); i++)
         apply_step(v, &(struct step){COUNTED, vote(VOTERS + i % MORE, i / MORE, 0, 1)});

@@ -61,8 +61,7 @@ static void expect_golden(const char *name, struct writer w)
 
 static struct writer encode_state(const struct node *node)
 {
-    size_t max = core_encoded_max(node->core);
-    struct writer w = writer_of(malloc(max), max);
+    struct writer w = writer_growing();
 
     cr_assert_not_null(w.start);
     /* Keep only the replicated state, not the node-local part. */
