@@ -4,7 +4,7 @@ install(FILES man/agicall.1 man/tally-agi.1 DESTINATION ${CMAKE_INSTALL_MANDIR}/
 install(FILES man/tally.conf.5 man/tallyctl-json.5 DESTINATION ${CMAKE_INSTALL_MANDIR}/man5)
 install(FILES man/tallyctl.8 man/tallyd.8 DESTINATION ${CMAKE_INSTALL_MANDIR}/man8)
 install(FILES completion/tallyctl DESTINATION ${CMAKE_INSTALL_DATADIR}/bash-completion/completions)
-install(DIRECTORY docs/ DESTINATION ${CMAKE_INSTALL_DOCDIR} COMPONENT manual FILES_MATCHING PATTERN *.md PATTERN *.png)
+install(DIRECTORY docs/ DESTINATION ${CMAKE_INSTALL_DOCDIR} COMPONENT manual FILES_MATCHING PATTERN *.md PATTERN *.png PATTERN *.svg)
 install(CODE "set(DOC_DIR \"${CMAKE_INSTALL_DOCDIR}\")" COMPONENT manual)
 install(SCRIPT install_manual.cmake COMPONENT manual)
 install(FILES asterisk/extensions.conf asterisk/extensions-one-node.conf cluster.conf tally.nft monitoring/grafana.json monitoring/prometheus.yml

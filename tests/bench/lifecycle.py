@@ -1,6 +1,6 @@
 """Benchmark: a large state keeps its digest through a checkpoint, kill -9, a backup, a restore and a joining node.
 
-Calls run throughout. A count changes the digest, so they only read from the kill until the end of the restore.
+Calls run throughout. A count changes the digest, so they only read during the restarts, the backup and the restore.
 """
 
 import collections
@@ -13,7 +13,8 @@ import time
 
 from figures import Series
 from imports import calling, expect_notes, peak_mib, run_tallyctl, write_list
-from processes import Failed, reset_peak_memory
+from large_state import SCAN_INTERVAL, checkpoint_sizes
+from processes import Failed, repeating, reset_peak_memory
 from rivals import Measured, new_folder
 from support.cluster import Member
 from support.harness import eventually
@@ -81,17 +82,25 @@ class Lifecycle:
             raise Failed(f"after the {step}, the digest is {found} instead of {digest}")
         expect_notes(node, self.count)
 
-    def import_and_checkpoint(self) -> None:
-        path = write_list(self.node, self.count, False)
-        with self.step("import", counting=True) as peaks:
+    def import_notes(self) -> None:
+        path, written = write_list(self.node, self.count, False), {}
+        with self.step("import", counting=True) as peaks, \
+                repeating(lambda: written.update(checkpoint_sizes(self.node)), SCAN_INTERVAL):
             peaks["tallyctl"] = run_tallyctl(self.node, "notes", "dnc", "--import", path, "--yes")["peak memory"]
             eventually(lambda: not self.node.live_status()["busy"], STEP_TIMEOUT, "no checkpoint is in progress")
+        status = self.node.live_status()
+        tail = status["log"]["end"] - (status["checkpoint"] or {"lsn": 0})["lsn"]
+        for label, mib in (("checkpoints written", sum((written | checkpoint_sizes(self.node)).values())),
+                           ("log after the last checkpoint", tail / 2 ** 20)):
+            self.report.row("lifecycle", f"{self.count:,} notes, import: {label}", Series([mib]), unit="MiB")
+
+    def checkpoint(self) -> None:
         self.node.ctl("count", "calls")  # Without a change, the node would write no checkpoint.
         with self.step("checkpoint", counting=True):
             run_tallyctl(self.node, "checkpoint")
 
-    def crash(self, digest: str) -> None:
-        with self.step("restart after kill -9", counting=False):
+    def crash(self, after: str, digest: str) -> None:
+        with self.step(f"kill -9 after the {after}", counting=False):
             offset = len(self.node.log())
             os.kill(self.node.state_pid(), signal.SIGKILL)
             self.node.await_recovery(offset)
@@ -123,9 +132,11 @@ def lifecycle(report, settings) -> None:
     count = settings.lines or (10000000 if settings.full else 5000)
     with LargeNode("original", count) as node:
         steps = Lifecycle(report, node.start(), count)
-        steps.import_and_checkpoint()
+        steps.import_notes()
+        steps.crash("import", node.digest())
+        steps.checkpoint()
         digest = node.digest()
-        steps.crash(digest)
+        steps.crash("checkpoint", digest)
         steps.back_up_and_restore(digest)
         steps.join()
     report.note(f"with {count:,} notes, the restarted, the restored and the joining node had the original's digest")
