@@ -253,3 +253,12 @@ bool ctl_parse_number(const char *text, unsigned long long *number)
     *number = value;
     return *number > 0;
 }
+
+bool ctl_is_pattern(const char *arg)
+{
+    if (arg == NULL || strpbrk(arg, "*?[") == NULL)
+        return false;
+    while (*arg != '\0' && (name_valid(arg, 1) || strchr("*?[]!^:", *arg) != NULL))
+        arg++;
+    return *arg == '\0';
+}

@@ -117,4 +117,6 @@ bool ctl_is_one_of(const char *value, const char *values);
  * text. */
 bool ctl_parse_number(const char *text, unsigned long long *number);
 
+bool ctl_is_pattern(const char *arg);
+
 #endif

@@ -150,15 +150,6 @@ bool ctl_check_reason(const char *reason)
     return false;
 }
 
-bool ctl_is_pattern(const char *arg)
-{
-    if (arg == NULL || strpbrk(arg, "*?[") == NULL)
-        return false;
-    while (*arg != '\0' && (name_valid(arg, 1) || strchr("*?[]!^:", *arg) != NULL))
-        arg++;
-    return *arg == '\0';
-}
-
 bool ctl_name_matches(const char *pattern, const json_t *item)
 {
     return pattern == NULL || fnmatch(pattern, json_get_text(item, "name", ""), 0) == 0;

@@ -129,7 +129,6 @@ bool ctl_check_reason(const char *reason);
 
 /* Returns true if the argument is a shell glob: it has a wildcard, and otherwise only
  * the characters of names. `arg` may be NULL. */
-bool ctl_is_pattern(const char *arg);
 /* Returns true if the item's "name" matches the shell glob, or if that is NULL. */
 bool ctl_name_matches(const char *pattern, const json_t *item);
 

@@ -117,8 +117,6 @@ static bool matches_key(const struct key_spellings *keys, const struct op *op)
     return keys->count == 0;
 }
 
-/* Every change puts an entry, which is empty for a deletion. Drops only remove entries
- * that were replaced or have expired. */
 static bool matches_name(const char *pattern, const struct op *op)
 {
     const struct msg_text name = note_op_name(op);
@@ -129,6 +127,8 @@ static bool matches_name(const char *pattern, const struct op *op)
     return fnmatch(pattern, text, 0) == 0;
 }
 
+/* Every change puts an entry, which is empty for a deletion. Drops only remove entries
+ * that were replaced or have expired. */
 bool note_filter_matches(const struct note_filter *filter, const struct op *op,
                          const struct block_cursor *rest)
 {
