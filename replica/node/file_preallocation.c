@@ -199,7 +199,6 @@ static enum preallocation_state finish_checkpoint(struct preallocation *p,
         p->state_bytes = checkpoint_draft_state_bytes(p->draft);
         if ((p->failing || p->postponed_until_ms != 0) && kind != PREALLOCATION_EMERGENCY)
             record_recovery(p);
-        p->postponed_until_ms = 0;
     } else if (err == ERR_MEMORY) {
         postpone(p, now_ms);
     } else {
@@ -207,6 +206,8 @@ static enum preallocation_state finish_checkpoint(struct preallocation *p,
         p->checkpoint_wanted = p->checkpoint_wanted || kind == PREALLOCATION_CHECKPOINT;
         record_failure(p, checkpoint_draft_name(p->draft), bytes, err, wal, now_ms);
     }
+    if (err != ERR_MEMORY)
+        p->postponed_until_ms = 0;
     drop_draft(p);
     return err == ERR_OK ? kind : PREALLOCATION_IDLE;
 }

@@ -58,7 +58,7 @@ struct preallocation {
     struct wal_mark mark;
     /* Size of the state in the checkpoint that was completed last. */
     uint64_t state_bytes;
-    /* Nonzero from a checkpoint's failure for lack of memory until one succeeds: the
+    /* Nonzero if the last attempt at a checkpoint failed for lack of memory: the
      * earliest time for the next attempt. Segments are not affected. */
     uint64_t postponed_until_ms;
     /* True if a checkpoint was requested and none has been started since, or if writing

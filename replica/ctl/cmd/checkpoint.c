@@ -15,27 +15,31 @@ static const char *obstacle(const json_t *status)
     return json_get_true(status, "busy") ? "the node is still writing it" : NULL;
 }
 
-/* Polls the node until it has a checkpoint newer than `last`, or is no longer writing
- * one. *number receives the number of the latest checkpoint. */
-static enum ctl_exit await_checkpoint(struct ctl *ctl, json_int_t last,
+/* Polls the node until it has a checkpoint newer than `last` that includes all earlier
+ * writes, or is no longer writing one. A checkpoint that was already in progress may lack
+ * some. *number receives the number of the latest checkpoint, and *cause its obstacle(). */
+static enum ctl_exit await_checkpoint(struct ctl *ctl, json_int_t last, uint64_t log_end,
                                       json_int_t *number, const char **cause)
 {
     enum { POLL_MS = 50, TIMEOUT_MS = 600000 };
-    bool busy = true;
+    bool waiting = true;
 
     *number = last;
-    for (int waited = 0; busy && *number <= last && waited < TIMEOUT_MS;
-         waited += POLL_MS) {
+    for (int waited = 0; waiting && waited < TIMEOUT_MS; waited += POLL_MS) {
         json_t *status;
-        enum ctl_exit code = ctl_request(ctl, ctl_plain_request("status"), &status);
+        const enum ctl_exit code = ctl_request(ctl, ctl_plain_request("status"), &status);
+        const json_t *checkpoint;
+        bool done;
 
         if (code != CTL_OK)
             return code;
-        *number = json_get_number(json_object_get(status, "checkpoint"), "number");
-        busy = json_get_true(status, "busy");
-        *cause = obstacle(status);
+        checkpoint = json_object_get(status, "checkpoint");
+        *number = json_get_number(checkpoint, "number");
+        done = *number > last && json_get_unsigned(checkpoint, "lsn") >= log_end;
+        *cause = done ? NULL : obstacle(status);
+        waiting = !done && json_get_true(status, "busy");
         json_decref(status);
-        if (busy && *number <= last)
+        if (waiting)
             poll(NULL, 0, POLL_MS);
     }
     return CTL_OK;
@@ -44,6 +48,7 @@ static enum ctl_exit await_checkpoint(struct ctl *ctl, json_int_t last,
 static enum ctl_exit checkpoint_run(struct ctl *ctl)
 {
     json_int_t last, number;
+    uint64_t log_end;
     const char *cause = NULL;
     json_t *response;
     enum ctl_exit code;
@@ -52,15 +57,20 @@ static enum ctl_exit checkpoint_run(struct ctl *ctl)
         ctl_complain("cannot write a checkpoint: the node is not running");
         return CTL_UNREACHABLE;
     }
+    code = ctl_request(ctl, ctl_plain_request("status"), &response);
+    if (code != CTL_OK)
+        return code;
+    log_end = json_get_unsigned(json_object_get(response, "log"), "end");
+    json_decref(response);
     code = ctl_request(ctl, ctl_plain_request("checkpoint"), &response);
     if (code != CTL_OK)
         return code;
     last = json_get_number(response, "last");
     json_decref(response);
-    code = await_checkpoint(ctl, last, &number, &cause);
+    code = await_checkpoint(ctl, last, log_end, &number, &cause);
     if (code != CTL_OK)
         return code;
-    if (number <= last && cause != NULL) {
+    if (cause != NULL) {
         ctl_complain("no checkpoint was made: %s", cause);
         return CTL_FAILED;
     }

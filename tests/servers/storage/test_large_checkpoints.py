@@ -9,6 +9,7 @@ import signal
 
 import pytest
 
+from support.api_client import Program
 from support.faulty import FAULTY, Orders
 from support.harness import BIN, ServerTest, call, eventually, memory_kib
 from support.releases import WITH_LATE_FAIL, programs_of
@@ -114,13 +115,25 @@ class LargeCheckpoints(ServerTest):
         self.assertIn("not enough memory", node.ctl("status", check=False).stdout)
         self.assertFalse(status(node)["full"])
         self.assertEqual(call(node).number, 2)
+        self.orders.fail("fsync", 1000, errno.ENOSPC)
         limit_memory(node, None)
-        node.wait_log("1.checkpoint: back to normal")
+        eventually(lambda: status(node)["full"], 20, "the retry finds the disk full")
         self.assertFalse(status(node)["checkpoint_postponed"])
+        self.orders.fail("fsync", 0)
+        node.wait_log("1.checkpoint: back to normal")
         self.assertEqual((call(node).number, node.state_pid()), (3, state))
         limit_memory(node, MIB // 2)
         node.stop()
         self.assertEqual(node.total("fast"), 3)
+
+    def test_tallyctl_does_not_settle_for_a_checkpoint_that_was_already_in_progress(self):
+        node = self.loaded_node(4 * NOTES)
+        with Program(os.path.join(node.state, "ipc", "control")) as program:
+            program.begin({"do": "checkpoint"})
+            program.answer()
+        eventually(lambda: files(node, "*.checkpoint*"), 20, "the first checkpoint has begun")
+        call(node)
+        self.assertIn("checkpoint 2 is on disk", node.ctl("checkpoint").stdout)
 
     def test_the_interval_between_checkpoints_grows_with_the_state(self):
         node = self.loaded_node(6 * NOTES, log="checkpoint-size = 1m")
