@@ -3,6 +3,7 @@
 #include <assert.h>
 #include <stdio.h>
 #include <string.h>
+#include <strings.h>
 
 #include "common/conf/parse.h"
 #include "common/text/lenient_conf_lexer.h"
@@ -34,12 +35,19 @@ static enum err refuse_out_of_range(struct conf_parse *p, const char *text)
 {
     const struct conf_setting *s = p->setting;
     char limit[VALUE_NUMBER_SIZE];
+    /* Durations accept more units than they are printed in. */
+    const struct value_unit *units =
+        s->type->parse == conf_type_duration.parse ? value_time_units : s->type->units;
     uint64_t v;
-    bool above = value_number_parse(text, s->type->units, &v) == ERR_RANGE || v > s->max;
+    bool above = value_number_parse(text, units, &v) == ERR_RANGE || v > s->max;
+    bool may_mean_months = !above && units == value_time_units &&
+                           strcasecmp(text + strspn(text, "0123456789 "), "m") == 0 &&
+                           v > 0;
 
     value_number_format(above ? s->max : s->min, s->type->units, limit);
-    return conf_refuse(p, p->line, ERR_RANGE, "%s = %s: expected at %s %s", s->name, text,
-                       above ? "most" : "least", limit);
+    return conf_refuse(p, p->line, ERR_RANGE, "%s = %s: expected at %s %s%s", s->name,
+                       text, above ? "most" : "least", limit,
+                       may_mean_months ? " (m and M mean minutes, not months)" : "");
 }
 
 static enum err refuse_value(struct conf_parse *p, enum err err, const char *text)

@@ -38,8 +38,10 @@ const struct verb_option_spec verb_options[VERB_OPTIONS] = {
     [VERB_OPTION_OF] = {"of", "KEY", "separate for each KEY, such as a caller's number",
                         "expected a key of at most 128 bytes, such as a caller's number",
                         false},
-    [VERB_OPTION_FOR] = {"for", "DURATION", "time to live, such as 30m, 24h or 30d",
-                         "expected a duration, such as 30m, 24h or 30d", false},
+    [VERB_OPTION_FOR] =
+        {"for", "DURATION", "time to live, such as 30m, 24h or 30d",
+         "expected a duration: a whole number and one unit, such as 90m, 24h or 30d",
+         false},
     [VERB_OPTION_PER] = {"per", "UNIT", "a quota per calendar hour, day, week or month",
                          "expected hour, day, week or month", false},
     [VERB_OPTION_IF] = {"if", "OLD", "only if the current value is OLD; empty: if unset",

@@ -134,7 +134,8 @@ static enum ctl_exit check_options(const struct ctl_cmdline *cmdline,
             continue;
         if (word != NULL && strcspn(word + 2, "=") < strlen(name))
             return reject_unknown_option(command, word);
-        return ctl_usage_error("%s does not take --%s", command->name, name);
+        return ctl_usage_error("%s does not take --%s%s", command->name, name,
+                               i == CTL_OPT_FORMAT ? ": for JSON, use --json" : "");
     }
     return CTL_OK;
 }

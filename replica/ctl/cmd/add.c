@@ -9,6 +9,7 @@
 
 #include "common/text/name.h"
 #include "replica/ctl/cmd/quotas.h"
+#include "replica/ctl/lib/client/command_warnings.h"
 #include "replica/ctl/lib/client/total_correction.h"
 #include "replica/ctl/lib/client/unknown_counter_name.h"
 
@@ -170,6 +171,8 @@ static enum ctl_exit add_run(struct ctl *ctl)
     struct unknown_name lookup = {.is_new = false};
     enum ctl_exit code = parse_args(ctl, &correction.request);
 
+    if (code == CTL_OK)
+        code = command_require_quota_key(ctl, ctl->cmdline->arg[0]);
     if (code == CTL_OK && quotas_options_given(ctl->cmdline))
         code = quota_target_parse(ctl, ctl->cmdline->arg[0], &correction.quota);
     if (code != CTL_OK)
@@ -195,12 +198,12 @@ const struct ctl_command ctl_add_command = {
     .description =
         "Like any count, a correction is signed, logged with its reason and "
         "replicated to\n"
-        "all nodes. N is at most 2147483647. A retry with the same --id counts only\n"
-        "once. Needs a running node.\n\n"
+        "all nodes. N is at most 2147483647. A retry counts only once if it is on the\n"
+        "same node, with the same --id and the same N. Needs a running node.\n\n"
         "Example: subtract three test calls\n"
         "  tallyctl add tickets -3 --reason 'test calls on Monday'\n",
     .option = {{CTL_OPT_REASON, "the reason to log" CTL_REQUIRED},
-               {CTL_OPT_ID, "any text, or the printed ID: a retry counts once"},
+               {CTL_OPT_ID, "any text, or the printed ID, for safe retries"},
                QUOTA_TARGET_OPTIONS},
     .run = add_run,
 };

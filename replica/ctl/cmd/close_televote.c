@@ -9,24 +9,29 @@
 #include "replica/ctl/lib/ctl.h"
 
 static void print_result(const struct ctl *ctl, const json_t *response, const char *name,
-                         bool counter_continues)
+                         bool counter_continues, bool is_unused)
 {
     if (ctl->json) {
         ctl_print_json(response);
         return;
     }
-    printf("%s %s closed%s%s\n", name,
+    printf("%s %s closed%s%s%s\n", name,
            json_get_true(response, "changed") ? "is now" : "was already",
            counter_continues ? " to counts with once= and without vote=" : "",
-           json_get_true(response, "forgotten") ? ", and its voters are forgotten" : "");
+           json_get_true(response, "forgotten") ? ", and its voters are forgotten" : "",
+           /* Scripts may compare the whole line. */
+           is_unused && ctl->format == TABLE_ALIGNED
+               ? ", but this node had no votes under that name"
+               : "");
 }
 
 /* Warns that `name`, under which nobody has voted, may be a typo, unless a counter has
  * that name. The warning goes to standard error because scripts parse standard output.
  * Older nodes do not report whether a vote has voters: `voters_known` is then false. */
-static void warn_if_unknown(struct ctl_node *node, const char *name, bool voters_known)
+static void warn_if_unknown(struct ctl *ctl, const char *name, bool voters_known)
 {
-    const struct unknown_name lookup = unknown_name_check(node, name);
+    const struct unknown_name lookup = unknown_name_check_excluding(
+        &ctl->node, name, ctl->cmdline->arg, ctl->cmdline->arg_count);
     const bool has_suggestion = lookup.suggestion[0] != '\0';
 
     if (!lookup.is_new)
@@ -84,7 +89,9 @@ static enum ctl_exit close_vote(struct ctl *ctl, const char *name)
     kinds =
         json_get_true(response, "has_voters") ? NAME_VOTE : command_name_kinds(ctl, name);
     counter_continues = !all && kinds > 0 && (kinds & NAME_COUNTER) != 0;
-    print_result(ctl, response, name, counter_continues);
+    print_result(ctl, response, name, counter_continues,
+                 kinds >= 0 && (kinds & (NAME_VOTE | NAME_COUNTER)) == 0 &&
+                     json_get_true(response, "changed"));
     if (counter_continues)
         ctl_complain(
             "%s is a counter, and no voters are recorded under that name, so this "
@@ -95,8 +102,7 @@ static enum ctl_exit close_vote(struct ctl *ctl, const char *name)
                        (unsigned)kinds);
     else if ((kinds < 0 || !warn_if_prefix(&ctl->node, name)) &&
              json_get_true(response, "changed"))
-        warn_if_unknown(&ctl->node, name,
-                        json_object_get(response, "has_voters") != NULL);
+        warn_if_unknown(ctl, name, json_object_get(response, "has_voters") != NULL);
     json_decref(response);
     return CTL_OK;
 }
@@ -105,6 +111,11 @@ static enum ctl_exit close_run(struct ctl *ctl)
 {
     enum ctl_exit code = CTL_OK;
 
+    for (int i = 0; i < ctl->cmdline->arg_count; i++)
+        if (ctl_is_pattern(ctl->cmdline->arg[i]))
+            return ctl_usage_error(
+                "%.80s: close takes names, not patterns: list each name",
+                ctl->cmdline->arg[i]);
     if (!ctl_check_names(ctl->cmdline->arg, ctl->cmdline->arg_count))
         return CTL_USAGE;
     if (!ctl->node.running) {

@@ -4,6 +4,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "common/text/nearest.h"
 #include "replica/ctl/lib/suggest.h"
 
 #define ADDRESS(name) &ctl_##name##_command,
@@ -247,14 +248,28 @@ void ctl_help(const struct ctl_command *command)
     fputs(command->description, stdout);
 }
 
+/* Reading help is harmless, so destructive commands are suggested too. */
+static enum ctl_exit reject_help_topic(const char *name)
+{
+    struct nearest near = nearest_to(name);
+
+    for (size_t i = 0; command_at(i) != NULL; i++)
+        nearest_try(&near, command_at(i)->name);
+    if (near.best != NULL && near.distance == 1 && suggest_for_command(name) == NULL)
+        ctl_complain("unknown command %s: did you mean %s?", name, near.best);
+    else
+        report_unknown_command(name);
+    return CTL_USAGE;
+}
+
 static enum ctl_exit help_run(struct ctl *ctl)
 {
     const struct ctl_command *command = NULL;
 
     if (ctl->cmdline->arg_count > 0) {
-        command = ctl_command_find(ctl->cmdline->arg[0]);
+        command = ctl_command_named(ctl->cmdline->arg[0]);
         if (command == NULL)
-            return CTL_USAGE;
+            return reject_help_topic(ctl->cmdline->arg[0]);
     }
     ctl_help(command);
     return CTL_OK;

@@ -86,6 +86,23 @@ static void print_found(struct listing *l, bool reverse)
     }
 }
 
+static bool find_retired(void *arg, const json_t *counter)
+{
+    bool *found = arg;
+
+    *found = json_get_true(counter, "retired");
+    return !*found;
+}
+
+static void report_no_match(struct ctl *ctl, const char *pattern)
+{
+    bool has_retired = false;
+
+    (void)listing_match_counters(ctl, pattern, true, find_retired, &has_retired);
+    ctl_complain("no counter matches %.100s%s", pattern,
+                 has_retired ? ", except retired ones: add --all" : "");
+}
+
 static enum ctl_exit counters_run(struct ctl *ctl)
 {
     const struct ctl_cmdline *words = ctl->cmdline;
@@ -115,7 +132,7 @@ static enum ctl_exit counters_run(struct ctl *ctl)
     free(l.found.list);
     if (code != CTL_OK || l.printed > 0 || l.pattern == NULL)
         return code;
-    ctl_complain("no counter matches %.100s", l.pattern);
+    report_no_match(ctl, l.pattern);
     return CTL_FAILED;
 }
 

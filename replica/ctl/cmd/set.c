@@ -10,6 +10,7 @@
 #include <unistd.h>
 
 #include "replica/ctl/cmd/quotas.h"
+#include "replica/ctl/lib/client/command_warnings.h"
 #include "replica/ctl/lib/client/total_correction.h"
 #include "replica/ctl/lib/client/unknown_counter_name.h"
 
@@ -193,6 +194,8 @@ static enum ctl_exit set_run(struct ctl *ctl)
     enum ctl_exit code = parse_args(ctl->cmdline, &state);
     struct quota_target quota;
 
+    if (code == CTL_OK)
+        code = command_require_quota_key(ctl, ctl->cmdline->arg[0]);
     if (code == CTL_OK && quotas_options_given(ctl->cmdline)) {
         code = quota_target_parse(ctl, state.name, &quota);
         state.quota = &quota;
@@ -223,6 +226,7 @@ const struct ctl_command ctl_set_command = {
         "counted, so the total may end up above N. Writes nothing if the total is "
         "already\n"
         "N. Needs a running node.\n\n"
+        "For a quota, set changes the usage. The maximum is max= in the dialplan.\n\n"
         "Example: continue after the last number of an old script\n"
         "  tallyctl set tickets 1042 --reason 'moved from MySQL'\n",
     .option = {{CTL_OPT_REASON, "the reason to log (default: \"set to N\")"},

@@ -40,7 +40,9 @@ static enum ctl_exit token_run(struct ctl *ctl)
             json_pack("{s:s, s:s, s:s}", "name", name, "hash", hex, "secret", secret));
         return CTL_OK;
     }
-    printf("\n[token %s]\nhash = %s\ncount =\nread =\nwrite =\n", name, hex);
+    /* nodes is commented out because it may appear only once, and scripts append it. */
+    printf("\n[token %s]\nhash = %s\ncount =\nread =\nwrite =\n# nodes = read\n", name,
+           hex);
     fflush(stdout);
     /* This goes to standard error, so that the section can be appended to tally.conf. */
     fprintf(

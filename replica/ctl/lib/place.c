@@ -124,6 +124,19 @@ static enum err see_rest(const struct place *p)
     return ERR_REFUSED;
 }
 
+bool place_is_occupied(const char *path)
+{
+    struct place p = {.folder = open(path, O_RDONLY | O_DIRECTORY | O_CLOEXEC)};
+    bool occupied;
+
+    if (p.folder < 0)
+        return false;
+    snprintf(p.path, sizeof p.path, "%s", path);
+    occupied = !is_left_over(&p) && see_rest(&p) == ERR_REFUSED;
+    close(p.folder);
+    return occupied;
+}
+
 /* ---- making it ---- */
 
 /* Go where a link leads, also if nothing is there: then the folder is made in that place. */

@@ -21,6 +21,9 @@ struct place {
     gid_t group;         /* (uid_t)-1, (gid_t)-1: whoever does it */
 };
 
+/* Checks, without writing, whether the contents of `path` would make place_open() refuse it
+ * as a state directory. Returns true, after printing the cause, if so. */
+bool place_is_occupied(const char *path);
 /* Make the folder, or lock one that is there, and see what is in it: nothing, or what an earlier try has left, which is
  * cleared away. Then make `log`. What is wrong is told. aside: it gets its name, in a rename, only once all is in it; it
  * has the sticky bit until place_named(), so that what is whole but was never named is known from a backup that

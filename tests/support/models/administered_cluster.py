@@ -291,6 +291,8 @@ class Administrator:
             self.ledger.skipped += skip
             done = node.command("restore", os.path.join(node.folder, name),
                                 *(("--skip", str(skip), "--counter", "hits") if skip else ()))
+            if "no counter in the backup matches" in done.stderr:  # The backup predates the first call.
+                done = node.command("restore", os.path.join(node.folder, name), "--skip", "0")
             assert done.returncode == 0, f"restore failed: {done.stdout}{done.stderr}"
         self._replace_disk(node, restore)
 

@@ -90,6 +90,25 @@ static bool is_other_export(const struct import *import)
     return true;
 }
 
+/* Returns true if most lines start with something like a phone number. */
+static bool is_phone_list(const struct import *import)
+{
+    enum { PHONE_DIGITS_MIN = 6 };
+    struct lines lines = lines_of(import->text, import->len);
+    struct slice line;
+    size_t numbers = 0;
+
+    while (lines_next(&lines, &line)) {
+        size_t digits = 0;
+
+        for (size_t i = 0;
+             i < line.len && strchr("0123456789+-/() \"", line.at[i]) != NULL; i++)
+            digits += is_digit(line.at[i]);
+        numbers += digits >= PHONE_DIGITS_MIN;
+    }
+    return 2 * numbers > import->count;
+}
+
 static bool read_entries(struct import *import)
 {
     struct totals_file totals;
@@ -210,6 +229,9 @@ static enum ctl_exit import_file(struct ctl *ctl, struct import *import)
     if (code == CTL_UNREACHABLE && done == 0)
         return code;
     printed = print_results(ctl, import);
+    if (printed != CTL_OK && is_phone_list(import))
+        ctl_complain("import reads counters and totals. For a list of phone numbers, use "
+                     "tallyctl notes NAME --import FILE");
     if (done < import->count)
         ctl_complain("stopped before line %u: run the same command again to resume",
                      import->entry[done].line);

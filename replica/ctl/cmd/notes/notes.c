@@ -63,6 +63,28 @@ static void report_missing(struct ctl *ctl, enum verb verb,
     putchar('\n');
 }
 
+/* Reports on standard error if a key that has no note of its own matches a prefix key. */
+static void report_prefix_match(struct ctl *ctl,
+                                const struct ctl_component_request *request)
+{
+    const char *of = request->given.option[VERB_OPTION_OF].at;
+    json_t *response;
+
+    if (of == NULL ||
+        ctl_node_try_request(&ctl->node,
+                             json_pack("{s:s, s:s, s:o, s:s}", "do", "recall", "name",
+                                       request->name, "of", ctl_key_to_json(of), "match",
+                                       "prefix"),
+                             CTL_TIMEOUT_MS, &response) != ERR_OK)
+        return;
+    if (json_is_string(json_object_get(response, "value")))
+        ctl_complain(
+            "a stored prefix matches %.128s, so recall with --match prefix finds it. "
+            "To see the prefixes, run tallyctl notes %s",
+            of, request->name);
+    json_decref(response);
+}
+
 static void report_forgotten(const struct ctl_component_request *request)
 {
     const char *of = request->given.option[VERB_OPTION_OF].at;
@@ -111,6 +133,8 @@ static enum ctl_exit run_verb(struct ctl *ctl, enum verb verb, const char *arg,
         report_missing(ctl, verb, &request);
     else
         report_forgotten(&request);
+    if (missing && !ctl->json)
+        report_prefix_match(ctl, &request);
     json_decref(response);
     return missing && verb == VERB_RECALL ? CTL_FAILED : CTL_OK;
 }

@@ -2,6 +2,7 @@
  * Until it is whole its file FORMAT says so, and neither tallyd nor tallyctl takes it for a node. */
 #include <errno.h>
 #include <fcntl.h>
+#include <fnmatch.h>
 #include <inttypes.h>
 #include <libgen.h>
 #include <pwd.h>
@@ -35,6 +36,7 @@ struct restore {
     bool shared;    /* made in a cluster: others hold what was counted since */
     bool voted;     /* it knows of people who have voted */
     bool skip_said; /* skip is what was asked for */
+    bool has_match; /* the backup has a counter that matches --counter */
     int32_t skip;
     struct copy copy;
     struct place place;
@@ -154,10 +156,24 @@ static bool is_last_node(const struct restore *r)
     return roster_live_count(&roster) == (roster_is_live(&roster, &self) ? 1 : 0);
 }
 
+static bool has_matching_counter(struct core *core, const char *pattern)
+{
+    for (const struct item *item = core_seek_counter(core, "", 0, false); item != NULL;
+         item = counters_next(item)) {
+        char name[NAME_MAX_BYTES + 1] = "";
+
+        memcpy(name, item->key, item->key_len);
+        if (fnmatch(pattern, name, 0) == 0)
+            return true;
+    }
+    return false;
+}
+
 /* Whether more than one node, or one with peers, has written it. */
 static enum err see_shared(struct restore *r)
 {
     static const struct public_key nobody;
+    const char *pattern = r->ctl->cmdline->option[CTL_OPT_COUNTER];
     char path[PATH_MAX + 8];
     struct disk *disk;
     struct look look;
@@ -173,6 +189,7 @@ static enum err see_shared(struct restore *r)
         return err;
     r->shared = core_streams(look.core)->provisional && !is_last_node(r);
     r->voted = core_has_voters(look.core);
+    r->has_match = pattern != NULL && has_matching_counter(look.core, pattern);
     look_close(&look);
     return ERR_OK;
 }
@@ -286,6 +303,20 @@ static void warn_of_rollback(const struct restore *r)
         "since then become valid again, quotas are refilled, closed votes reopen, and "
         "later voters can vote again. Repeat those changes before you admit callers",
         when, r->shared ? ", unless a peer still has the later changes" : "");
+}
+
+static enum ctl_exit check_counter_pattern(const struct restore *r)
+{
+    const char *pattern = r->ctl->cmdline->option[CTL_OPT_COUNTER];
+
+    if (pattern == NULL || r->skip == 0 || r->has_match)
+        return CTL_OK;
+    ctl_complain(
+        "nothing was restored: no counter in the backup matches --counter %.100s. "
+        "Check the name. If the counter is newer than the backup, restore with "
+        "--skip 0 and advance it with tallyctl add",
+        pattern);
+    return CTL_FAILED;
 }
 
 static const char why_skip[] =
@@ -408,10 +439,7 @@ static enum err write_restored(struct restore *r)
     if (err == ERR_RANGE)
         ctl_complain("--skip %" PRId32 ": a counter's total would exceed 2^62", r->skip);
     if (err == ERR_OK && r->skip > 0 && r->skipped == 0)
-        ctl_complain("--skip: there is no counter%s, so none was corrected",
-                     r->ctl->cmdline->option[CTL_OPT_COUNTER] != NULL
-                         ? " matching --counter"
-                         : "");
+        ctl_complain("--skip: there is no counter, so none was corrected");
     return err;
 }
 
@@ -446,20 +474,24 @@ static enum err fill(struct restore *r)
     return err == ERR_OK ? place_sync_parent(r->place.path) : err;
 }
 
-static enum ctl_exit make(struct restore *r)
+static enum ctl_exit advise_moving_aside(const char *dir)
 {
     static struct move_aside aside;
+
+    move_aside_plan(dir, &aside);
+    ctl_complain("to replace it with the backup, stop tallyd, run %s, and restore again. "
+                 "The key for --key is then %s/" KEY_FILE,
+                 aside.commands, aside.destination);
+    return CTL_FAILED;
+}
+
+static enum ctl_exit make(struct restore *r)
+{
     const char *dir = r->where.state_dir;
     enum err err = place_open(&r->place, dir, false);
 
-    if (err == ERR_REFUSED) {
-        move_aside_plan(dir, &aside);
-        ctl_complain(
-            "to replace it with the backup, stop tallyd, run %s, and restore again. "
-            "The key for --key is then %s/" KEY_FILE,
-            aside.commands, aside.destination);
-        return CTL_FAILED;
-    }
+    if (err == ERR_REFUSED)
+        return advise_moving_aside(dir);
     if (err == ERR_OK) {
         err = fill(r);
         if (err != ERR_OK)
@@ -547,6 +579,10 @@ static enum ctl_exit run(struct restore *r)
         code = open_backup(r);
     if (code == CTL_OK)
         code = choose_key(r);
+    if (code == CTL_OK)
+        code = check_counter_pattern(r);
+    if (code == CTL_OK && place_is_occupied(r->where.state_dir))
+        code = advise_moving_aside(r->where.state_dir);
     if (code == CTL_OK)
         find_former(r);
     if (code == CTL_OK)

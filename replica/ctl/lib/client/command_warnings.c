@@ -9,6 +9,10 @@
 
 enum { TIMEOUT_MS = 1000 };
 
+/* True if command_warnings_check() met a name that lacks a quota's key. Otherwise
+ * there is no second lookup, which would time out again if the node hangs. */
+static bool any_lacks_key;
+
 /* The commands whose arguments name something that should exist. */
 static const struct name_arguments {
     const char *command;
@@ -35,7 +39,7 @@ static const struct name_arguments {
 
 static void print_warning(const struct warning *warning)
 {
-    ctl_complain("%s: %s", warning->name, warning->advice);
+    ctl_complain("warning: %s: %s", warning->name, warning->advice);
 }
 
 /* Like command_name_kinds(). On success, also sets *periods (enum name_period). */
@@ -62,6 +66,25 @@ int command_name_kinds(struct ctl *ctl, const char *name)
     return request_kinds(ctl, name, &periods);
 }
 
+static bool lacks_quota_key(const struct ctl_cmdline *cmdline, int kinds)
+{
+    return kinds > 0 && (kinds & (NAME_COUNTER | NAME_ANY_QUOTA)) == NAME_KEYED_QUOTA &&
+           cmdline->option[CTL_OPT_OF] == NULL &&
+           ctl_is_one_of(cmdline->command, "get add set");
+}
+
+bool command_lacks_quota_key(struct ctl *ctl, const char *name)
+{
+    return any_lacks_key && lacks_quota_key(ctl->cmdline, command_name_kinds(ctl, name));
+}
+
+enum ctl_exit command_require_quota_key(struct ctl *ctl, const char *name)
+{
+    if (!command_lacks_quota_key(ctl, name))
+        return CTL_OK;
+    return ctl_usage_error("%s is a quota with one total per key: add --of KEY", name);
+}
+
 /* Returns the enum name_period that --for or --per gives, or 0. */
 static unsigned wanted_period(const struct ctl_cmdline *cmdline)
 {
@@ -86,6 +109,10 @@ static bool check_name(struct ctl *ctl, const char *name, unsigned wanted)
     if (!name_valid(name, strlen(name)))
         return true;
     found = request_kinds(ctl, name, &periods);
+    if (lacks_quota_key(ctl->cmdline, found)) {
+        any_lacks_key = true;
+        return true;
+    }
     if (found > 0)
         name_kind_warn(name, strlen(name), command, wanted, (unsigned)found);
     else if (found == 0 && ctl->cmdline->option[CTL_OPT_QUOTA] != NULL)

@@ -1,6 +1,7 @@
 #include "replica/ctl/lib/client/unknown_counter_name.h"
 
 #include <stdio.h>
+#include <string.h>
 
 #include "common/text/nearest.h"
 #include "replica/output/json_get.h"
@@ -17,10 +18,18 @@ static const json_t *request_counters(struct ctl_node *node, json_t *request,
     return json_object_get(*response, "counters");
 }
 
+static bool is_among(const char *name, char *const *names, int count)
+{
+    for (int i = 0; i < count; i++)
+        if (strcmp(name, names[i]) == 0)
+            return true;
+    return false;
+}
+
 /* Suggests an existing counter with a similar name. Only the first page of counters (a
  * thousand) is searched. */
 static void find_suggestion(struct ctl_node *node, const char *name,
-                            struct unknown_name *result)
+                            char *const *excluded, int count, struct unknown_name *result)
 {
     json_t *response;
     const json_t *list = request_counters(node, json_pack("{s:s}", "do", "counters"),
@@ -31,12 +40,18 @@ static void find_suggestion(struct ctl_node *node, const char *name,
 
     json_array_foreach(list, i, counter)
         nearest_try(&near, json_get_text(counter, "name", ""));
-    if (near.best != NULL)
+    if (near.best != NULL && !is_among(near.best, excluded, count))
         snprintf(result->suggestion, sizeof result->suggestion, "%s", near.best);
     json_decref(response);
 }
 
 struct unknown_name unknown_name_check(struct ctl_node *node, const char *name)
+{
+    return unknown_name_check_excluding(node, name, NULL, 0);
+}
+
+struct unknown_name unknown_name_check_excluding(struct ctl_node *node, const char *name,
+                                                 char *const *excluded, int count)
 {
     struct unknown_name result = {.is_new = false};
     json_t *response;
@@ -47,6 +62,6 @@ struct unknown_name unknown_name_check(struct ctl_node *node, const char *name)
     result.is_new = json_is_array(list) && json_array_size(list) == 0;
     json_decref(response);
     if (result.is_new)
-        find_suggestion(node, name, &result);
+        find_suggestion(node, name, excluded, count, &result);
     return result;
 }

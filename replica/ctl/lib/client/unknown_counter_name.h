@@ -17,5 +17,8 @@ struct unknown_name {
 /* Checks whether a running node has a counter called `name`. A retired counter (one
  * hidden from listings) counts as existing. */
 struct unknown_name unknown_name_check(struct ctl_node *node, const char *name);
+/* Like unknown_name_check(), but suggests none of the `count` names in `excluded`. */
+struct unknown_name unknown_name_check_excluding(struct ctl_node *node, const char *name,
+                                                 char *const *excluded, int count);
 
 #endif

@@ -276,7 +276,8 @@ Test(call_note, script_errors_are_detected_at_compile_time)
         {"remember a=1 b=2", "too many words: expected remember [NOTE=VALUE]"},
         {"recall agent for=24h", "a note name may contain only letters, digits"},
         {"recall EXTEN", "this is a read-only Asterisk variable"},
-        {"remember a=1 for=1y", "for=1y: expected a duration, such as 30m, 24h or 30d"},
+        {"remember a=1 for=1y",
+         "for=1y: expected a duration: a whole number and one unit, such as 90m, 24h or 30d"},
         {"verbose ${note.agent}", "no earlier step names this note"},
     };
 
