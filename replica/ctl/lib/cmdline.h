@@ -117,6 +117,8 @@ bool ctl_is_one_of(const char *value, const char *values);
  * text. */
 bool ctl_parse_number(const char *text, unsigned long long *number);
 
+/* Returns true if the argument is a shell glob: it has a wildcard, and otherwise only
+ * the characters of names. `arg` may be NULL. */
 bool ctl_is_pattern(const char *arg);
 
 #endif

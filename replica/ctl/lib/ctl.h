@@ -127,8 +127,6 @@ bool ctl_parse_limit(const struct ctl *ctl, uint64_t *limit);
 bool ctl_check_names(char *const *names, int count);
 bool ctl_check_reason(const char *reason);
 
-/* Returns true if the argument is a shell glob: it has a wildcard, and otherwise only
- * the characters of names. `arg` may be NULL. */
 /* Returns true if the item's "name" matches the shell glob, or if that is NULL. */
 bool ctl_name_matches(const char *pattern, const json_t *item);
 
