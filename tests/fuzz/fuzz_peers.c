@@ -232,7 +232,6 @@ static struct writer state_of(void)
 {
     struct writer w = writer_growing();
 
-    must(w.start != NULL);
     core_encode_state(node_core(scene.node), &w);
     must(!w.full);
     return w;

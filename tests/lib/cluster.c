@@ -603,7 +603,6 @@ static struct writer state_of(struct node *node)
 {
     struct writer w = writer_growing();
 
-    assert(w.start != NULL);
     core_encode_state(node_core(node), &w);
     assert(!w.full);
     return w;

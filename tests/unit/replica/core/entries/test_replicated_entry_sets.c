@@ -98,7 +98,6 @@ static struct writer encode_state(struct core *core)
 {
     struct writer w = writer_growing();
 
-    cr_assert_not_null(w.start);
     core_encode_state(core, &w);
     cr_assert_not(w.full);
     return w;

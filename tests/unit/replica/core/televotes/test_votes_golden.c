@@ -63,7 +63,6 @@ static struct writer encode_state(const struct node *node)
 {
     struct writer w = writer_growing();
 
-    cr_assert_not_null(w.start);
     /* Keep only the replicated state, not the node-local part. */
     w.len = snapshot_put(node->core, &w);
     return w;
