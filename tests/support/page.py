@@ -168,8 +168,8 @@ class Sessions(Walk):
                                                self.take("console", heading, bold)):
             if " cluster join " in command:
                 command = re.sub(r"\S+/\S*\.\.\.", self.invitations.pop(0), command)
-            if command == "tallyctl cluster":  # The page shows a terminal. CSV has the same cells, but a pipe does not.
-                command += """ --format csv | tr -d '"' | tr , ' '"""
+            if command == "tallyctl cluster":  # The page shows a terminal, which gets other words than a pipe.
+                command = f"NO_COLOR=1 script -qec '{command}' /dev/null"
             said = "".join(self._run(machine, command, shown)
                            for machine in (self.machines.values() if name == "each" else [self.machines[name]]))
             self.invitations += re.findall(r"cluster join (\S+)", said)
