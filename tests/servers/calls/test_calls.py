@@ -90,7 +90,9 @@ class Calls(ServerTest):
             start = len(node.log())
             call(node, path, args)
             node.stop()
-            said = [line for line in node.log()[start:].splitlines() if " worker" in line and ": warn: " in line]
+            # A worker that is still starting may warn about its sandbox.
+            said = [line for line in node.log()[start:].splitlines()
+                    if " worker" in line and ": warn: " in line and "system call filter" not in line]
             self.assertEqual(len(said), 1, node.log()[start:])
             self.assertIn(why, said[0])
 
