@@ -33,7 +33,9 @@ def closed_loop(report, settings):
 
     class Baseline(Tally):
         name = "other build"
-        programs = settings.baseline
+
+        def __init__(self, wait_ms: int):
+            super().__init__(wait_ms, programs=settings.baseline)
 
     servers = (*SERVERS, Baseline) if settings.baseline else SERVERS
     for at_once in (1, 4, 8, 16, 64, 512):
