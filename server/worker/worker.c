@@ -2,6 +2,7 @@
 #include "server/worker/internal.h"
 
 #include <errno.h>
+#include <fcntl.h>
 #include <sodium.h>
 #include <stddef.h>
 #include <stdlib.h>
@@ -270,6 +271,17 @@ static enum err open_signals(struct worker *w)
     return ERR_OK;
 }
 
+/* Linux doubles a descriptor table on demand. If threads share the table, as libnng's do,
+ * each doubling blocks accept() for an RCU grace period, and with it all calls. So the table
+ * is grown before there are threads. A failure only brings those delays back. */
+static void grow_descriptor_table(const struct worker *w)
+{
+    const int fd = fcntl(w->epoll, F_DUPFD_CLOEXEC, (int)w->conf->calls);
+
+    if (fd >= 0)
+        close(fd);
+}
+
 static enum err open_all(struct worker *w)
 {
     size_t data = BASE_BYTES + w->conf->calls * (w->conf->greeting_bytes + CALL_BYTES);
@@ -283,6 +295,7 @@ static enum err open_all(struct worker *w)
     w->epoll = epoll_create1(EPOLL_CLOEXEC);
     if (w->epoll < 0)
         return err_errno("create", "an epoll descriptor");
+    grow_descriptor_table(w);
     w->client_watch = (struct watch){WATCHED_CLIENT, -1};
     w->refused = (struct watch){WATCHED_REFUSED, -1};
     w->master_watch = (struct watch){WATCHED_MASTER, -1};

@@ -81,6 +81,12 @@ class Calls(ServerTest):
         self.assertEqual(other.variables["TALLY_STATUS"], "ERROR", "the same id, another amount")
         self.assertEqual(node.total("tickets"), 2)
 
+    def test_a_worker_grows_its_descriptor_table_before_the_first_call(self):
+        node = self.node(workers=1, fastagi="calls = 900").start()
+        with open(f"/proc/{node.workers(1)[0]}/status", encoding="utf-8") as status:
+            size = next(int(line.split()[1]) for line in status if line.startswith("FDSize:"))
+        self.assertGreater(size, 900)
+
     def test_the_log_says_once_why_a_call_went_wrong(self):
         node = self.node(scripts="")
         for path, args, why in (("count", ["t1", "amount=5"], "script count: unknown argument 'amount=5'"),
