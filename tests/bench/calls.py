@@ -9,7 +9,7 @@ import time
 from counts import floor_round
 from figures import Series
 from processes import Failed, end, output, resident_kib
-from rivals import Bare, Tally, call_load, milliseconds
+from rivals import Bare, Tally, call_load, milliseconds, warm_up
 from support.harness import eventually
 
 EXITS = (0, 1, 4)  # agicall's, with calls that failed among them
@@ -21,6 +21,7 @@ RATE_GOALS = {1: "0.50 or more", 64: "0.95 or more", 512: "1.00 or more"}  # by 
 
 def one_round(server_of, at_once, seconds):
     with server_of(0) as server:
+        warm_up(server)
         used = server.cpu()
         result = output([call_load(server, "--concurrency", at_once, "--duration", milliseconds(seconds))], EXITS)[0]
         used = server.cpu() - used

@@ -9,7 +9,7 @@ import threading
 from figures import Series
 from page_viewers import RATE, load
 from processes import begin, output
-from rivals import Tally
+from rivals import Tally, warm_up
 from support.harness import BIN, free_port
 from support.http_api import ADMIN, api_settings, wait_serving
 

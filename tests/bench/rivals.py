@@ -15,7 +15,7 @@ import re
 import shutil
 import subprocess
 
-from processes import Failed, begin, cpu_seconds, die_with_parent, end, text
+from processes import Failed, begin, cpu_seconds, die_with_parent, end, output, text
 from support.harness import AGICALL, BIN, Node, eventually, free_port  # noqa: E402
 
 BENCH = os.path.abspath(os.environ.get("TALLY_BENCH", "build/bench"))  # where everything is written
@@ -228,3 +228,9 @@ def call_load(server, *options):
     """Begin calls of script `hits`."""
     return begin(AGICALL, "--load", "--json", *options, server.url("hits"))
 
+
+
+def warm_up(server) -> None:
+    """A new node allocates a log segment after its first count. That recurs only once per segment of log, so it would
+    be overrepresented in a short round."""
+    output([call_load(server, "--concurrency", 4, "--duration", "150ms")], (0,))
