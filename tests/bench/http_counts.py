@@ -53,6 +53,7 @@ def http_node(programs: str = BIN):
     node.write_conf(scripts=api_settings(port))
     with node:
         wait_serving(port)
+        warm_up(node)
         yield node, port
 
 

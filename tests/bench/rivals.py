@@ -229,7 +229,6 @@ def call_load(server, *options):
     return begin(AGICALL, "--load", "--json", *options, server.url("hits"))
 
 
-
 def warm_up(server) -> None:
     """A new node allocates a log segment after its first count. That recurs only once per segment of log, so it would
     be overrepresented in a short round."""
