@@ -9,7 +9,7 @@ import threading
 from figures import Series
 from page_viewers import RATE, load
 from processes import begin, output
-from rivals import Tally, warm_up
+from rivals import SCRIPTS, Tally, warm_up
 from support.harness import BIN, free_port
 from support.http_api import ADMIN, api_settings, wait_serving
 
@@ -50,7 +50,7 @@ def slow_clients(port):
 def http_node(programs: str = BIN):
     """Yield a new node and the port of its HTTP API."""
     port, node = free_port(), Tally(programs=programs)
-    node.write_conf(scripts=api_settings(port))
+    node.write_conf(scripts=SCRIPTS.format(wait_ms=0) + api_settings(port))
     with node:
         wait_serving(port)
         warm_up(node)
