@@ -18,7 +18,7 @@ except ImportError:
     matplotlib = None
 
 COLORS = {"Tally": "#c0392b", "bare": "#7f8c8d", "floor": "#7f8c8d", "Redis": "#2471a3"}
-AHEAD, BEHIND, LEVEL = "#0072b2", "#d55e00", "#666666"
+AHEAD, BEHIND = "#0072b2", "#d55e00"
 # Each panel of the summary has a title, whether a higher ratio is better, and rules that select rows of the table.
 # A rule has the baseline, a pattern for the row, and a template for its label.
 SUMMARY = (
@@ -162,8 +162,7 @@ def select_ratios(rows: list, rules: tuple) -> dict:
 def summary_panel(axes, title: str, higher_is_better: bool, ratios: dict) -> None:
     for y, rounds in enumerate(ratios.values()):
         low, median, high = min(rounds), statistics.median(rounds), max(rounds)
-        verdict, color = (("level", LEVEL) if low <= 1 <= high else
-                          ("ahead", AHEAD) if (median > 1) == higher_is_better else ("behind", BEHIND))
+        verdict, color = ("ahead", AHEAD) if (median > 1) == higher_is_better else ("behind", BEHIND)
         axes.errorbar(median, y, xerr=[[median - low], [high - median]], fmt="o", markersize=5, capsize=3, color=color)
         axes.text(1.02, y, f"{median:.2f} {verdict}", color=color, va="center", transform=axes.get_yaxis_transform())
     axes.axvline(1, color="black", linewidth=1)

@@ -32,5 +32,5 @@ class Benchmark(ServerTest):
         self.assertEqual([row for row in ROWS if not re.search(rf"(?m)^\| .*{row}.* \| [0-9]", table)], [], table)
         if "no pictures" not in table and "beside Redis are left out" not in table:
             with open(os.path.join(self.folder, "summary.svg"), encoding="utf-8") as file:
-                self.assertEqual(len(re.findall(r"\d (?:ahead|behind|level)<", file.read())), 9)
+                self.assertEqual(len(re.findall(r"\d (?:ahead|behind)<", file.read())), 9)
         self.assertFalse(os.path.exists(os.path.join(self.folder, "work")))
