@@ -162,7 +162,9 @@ class Console(ConsoleTest):
         self.open(PHONE)
         self.sign_in()
         self.click('[aria-label="Edit a in agent"]')
-        self.window.run("const now = Date.now; Date.now = () => now() + 3600_000")
+        # The node's clock has to advance too: the console parses it from the Date header of every response.
+        self.window.run("const {now, parse} = Date; Date.now = () => now() + 3600_000;"
+                        "Date.parse = text => parse(text) + 3600_000")
         self.fill("#note-value", "202" + ENTER)
         self.wait_text("#editor .error", "has expired")
         self.window.press(ESCAPE)
