@@ -407,7 +407,7 @@ class Node:
         """A counter's total as tallyctl says it: from the state process, or from disk if none runs. 0 if the node does
         not know the counter yet."""
         done = self.read("get", counter)
-        if "nothing was ever counted" in done.stderr or (done.returncode == 1 and "one total per key" in done.stderr):
+        if "nothing was ever counted" in done.stderr:
             return 0
         assert done.returncode == 0, done.stderr
         return int(re.search(r"-?\d+", done.stdout.split(counter)[-1]).group())

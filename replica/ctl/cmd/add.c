@@ -9,7 +9,6 @@
 
 #include "common/text/name.h"
 #include "replica/ctl/cmd/quotas.h"
-#include "replica/ctl/lib/client/command_warnings.h"
 #include "replica/ctl/lib/client/total_correction.h"
 #include "replica/ctl/lib/client/unknown_counter_name.h"
 
@@ -171,8 +170,6 @@ static enum ctl_exit add_run(struct ctl *ctl)
     struct unknown_name lookup = {.is_new = false};
     enum ctl_exit code = parse_args(ctl, &correction.request);
 
-    if (code == CTL_OK)
-        code = command_require_quota_key(ctl, ctl->cmdline->arg[0]);
     if (code == CTL_OK && quotas_options_given(ctl->cmdline))
         code = quota_target_parse(ctl, ctl->cmdline->arg[0], &correction.quota);
     if (code != CTL_OK)

@@ -1,10 +1,8 @@
 /* replica/ctl/cmd/get.c: The command tallyctl get, which prints the totals of the named
  * counters. */
 #include <stdio.h>
-#include <string.h>
 
 #include "replica/ctl/cmd/quotas.h"
-#include "replica/ctl/lib/client/command_warnings.h"
 #include "replica/ctl/lib/client/component_verb_request.h"
 #include "replica/ctl/lib/ctl.h"
 
@@ -24,38 +22,6 @@ static bool is_unknown(struct ctl *ctl, const char *name)
     return unknown;
 }
 
-static json_t *build_request(const struct ctl_cmdline *cmdline, const char *name)
-{
-    return json_pack("{s:s, s:s, s:o*, s:s*, s:s*}", "do", "get", "name", name, "of",
-                     ctl_key_to_json(cmdline->option[CTL_OPT_OF]), "for",
-                     cmdline->option[CTL_OPT_FOR], "per", cmdline->option[CTL_OPT_PER]);
-}
-
-/* Returns true if the node responds that it has no such total. Prints nothing. */
-static bool is_not_found(struct ctl *ctl, const char *name)
-{
-    json_t *response;
-    bool not_found;
-
-    if (ctl_node_request_raw(&ctl->node, build_request(ctl->cmdline, name), &response) !=
-        ERR_OK)
-        return false;
-    not_found = strcmp(json_get_text(response, "type", ""), "not_found") == 0;
-    json_decref(response);
-    return not_found;
-}
-
-static enum ctl_exit request_total(struct ctl *ctl, const char *name, json_t **response)
-{
-    if (command_lacks_quota_key(ctl, name)) {
-        ctl_complain("%s is a quota with one total per key: run tallyctl get %s --of KEY",
-                     name, name);
-        if (is_not_found(ctl, name))
-            return CTL_FAILED;
-    }
-    return ctl_request(ctl, build_request(ctl->cmdline, name), response);
-}
-
 static enum ctl_exit get_run(struct ctl *ctl)
 {
     enum ctl_exit code = CTL_OK;
@@ -67,7 +33,13 @@ static enum ctl_exit get_run(struct ctl *ctl)
     table_begin(&table, &ctl_totals_layout, ctl->format);
     for (int i = 0; i < cmdline->arg_count && !ctl_out_broken(); i++) {
         json_t *counter;
-        enum ctl_exit result = request_total(ctl, cmdline->arg[i], &counter);
+        enum ctl_exit result = ctl_request(
+            ctl,
+            json_pack("{s:s, s:s, s:o*, s:s*, s:s*}", "do", "get", "name",
+                      cmdline->arg[i], "of", ctl_key_to_json(cmdline->option[CTL_OPT_OF]),
+                      "for", cmdline->option[CTL_OPT_FOR], "per",
+                      cmdline->option[CTL_OPT_PER]),
+            &counter);
 
         if (result == CTL_UNREACHABLE) {
             code = result;

@@ -10,7 +10,6 @@
 #include <unistd.h>
 
 #include "replica/ctl/cmd/quotas.h"
-#include "replica/ctl/lib/client/command_warnings.h"
 #include "replica/ctl/lib/client/total_correction.h"
 #include "replica/ctl/lib/client/unknown_counter_name.h"
 
@@ -194,8 +193,6 @@ static enum ctl_exit set_run(struct ctl *ctl)
     enum ctl_exit code = parse_args(ctl->cmdline, &state);
     struct quota_target quota;
 
-    if (code == CTL_OK)
-        code = command_require_quota_key(ctl, ctl->cmdline->arg[0]);
     if (code == CTL_OK && quotas_options_given(ctl->cmdline)) {
         code = quota_target_parse(ctl, state.name, &quota);
         state.quota = &quota;

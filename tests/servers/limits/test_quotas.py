@@ -76,7 +76,7 @@ class OneNode(ServerTest):
         node.ctl("set", "faxes", "0", *key, "--for", "30d")
         self.assertEqual(node.ctl("get", "faxes", *key, "--for", "30d").stdout, "0\n")
         self.assertEqual(node.ctl("get", "faxes", check=False).returncode, 1, "the name has totals only for keys")
-        self.assertIn("--of", node.ctl("set", "faxes", "0", check=False).stderr)
+        self.assertIn("--of", node.ctl("set", "faxes", "0").stderr)
         self.assertIn("--of KEY or --all", node.ctl("forget", "faxes", check=False).stderr)
         node.ctl("forget", "faxes", *key)
         self.assertEqual(totals(node), {})

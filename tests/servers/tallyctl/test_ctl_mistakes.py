@@ -45,17 +45,14 @@ class Mistakes(ServerTest):
         self.assertIn("no counter in the backup matches --counter ticket", done.stderr)
         self.assertIn("500 numbers on 1 counter", run(*words, "tickets").stdout)
 
-    def test_a_quota_with_keys_needs_a_key(self):
-        self.ctl("count o2 --of 201 --per month")
-        before = self.ctl("log").stdout, self.ctl("quotas").stdout
-        for line in ("add o2 -5 --reason x", "set o2 100 --per month"):
-            self.assertRegex(self.ctl(line, 2).stderr, "^tallyctl: o2 is a quota with one total per key: add --of KEY")
-        self.assertEqual((self.ctl("log").stdout, self.ctl("quotas").stdout), before)
-        self.assertEqual(self.ctl("get o2", 1).stderr,
-                         "tallyctl: o2 is a quota with one total per key: run tallyctl get o2 --of KEY\n")
-        self.assertEqual(json.loads(self.ctl("get o2 --json", 1).stdout), {"name": "o2", "total": None})
-        self.ctl("count o2")
-        self.assertIn("is now 100", self.ctl("set o2 100").stdout)
+    def test_a_missing_quota_key_gets_a_warning_and_the_released_exit_status(self):
+        for name, line, status in (("a", "add a 5 --reason x", 0), ("b", "set b 100 --per month", 0),
+                                   ("c", "get c", 1)):
+            self.ctl(f"count {name} --of 201 --per month")
+            self.assertIn(f"warning: {name} is a quota with one total per key. Without --of KEY",
+                          self.ctl(line, status).stderr)
+            self.assertEqual(json.loads(self.ctl(f"get {name} --of 201 --json").stdout)["total"], 1)
+        self.assertEqual(self.ctl("get a").stdout, "5\n")
 
     def test_close_explains_names_without_votes(self):
         self.ctl("count tv-1 --once 4930123456 --vote songs")

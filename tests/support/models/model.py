@@ -159,12 +159,6 @@ class Model:
         return {"total": AnyOf(totals)}
 
     def add(self, r):
-        if r.via == "ctl" and r.key is None and (r.name, None, COUNTER) not in self.totals:
-            if (r.name, None) not in self.counted_last and any(
-                    total for (name, key, _), total in self.totals.items() if name == r.name and key):
-                return {"status": "ERROR"}
-            if any(name == r.name and key for name, key in self.counted_last):
-                raise Unspecified  # The node may still know the name only as a quota with keys.
         index = r.name, self.resolve(self.totals, r.name, r.key), COUNTER if r.key is None else r.period
         if index[2] is None:
             periods = {period: total for (*owner, period), total in self.totals.items() if tuple(owner) == index[:2]}

@@ -9,10 +9,6 @@
 
 enum { TIMEOUT_MS = 1000 };
 
-/* True if command_warnings_check() met a name that lacks a quota's key. Otherwise
- * there is no second lookup, which would time out again if the node hangs. */
-static bool any_lacks_key;
-
 /* The commands whose arguments name something that should exist. */
 static const struct name_arguments {
     const char *command;
@@ -73,18 +69,6 @@ static bool lacks_quota_key(const struct ctl_cmdline *cmdline, int kinds)
            ctl_is_one_of(cmdline->command, "get add set");
 }
 
-bool command_lacks_quota_key(struct ctl *ctl, const char *name)
-{
-    return any_lacks_key && lacks_quota_key(ctl->cmdline, command_name_kinds(ctl, name));
-}
-
-enum ctl_exit command_require_quota_key(struct ctl *ctl, const char *name)
-{
-    if (!command_lacks_quota_key(ctl, name))
-        return CTL_OK;
-    return ctl_usage_error("%s is a quota with one total per key: add --of KEY", name);
-}
-
 /* Returns the enum name_period that --for or --per gives, or 0. */
 static unsigned wanted_period(const struct ctl_cmdline *cmdline)
 {
@@ -110,7 +94,9 @@ static bool check_name(struct ctl *ctl, const char *name, unsigned wanted)
         return true;
     found = request_kinds(ctl, name, &periods);
     if (lacks_quota_key(ctl->cmdline, found)) {
-        any_lacks_key = true;
+        ctl_complain("warning: %s is a quota with one total per key. Without --of KEY, "
+                     "this command uses a separate total that those keys do not share",
+                     name);
         return true;
     }
     if (found > 0)

@@ -11,10 +11,4 @@ void command_warnings_check(struct ctl *ctl, const struct ctl_command *command);
  * is stopped, does not respond or is too old to report them. */
 int command_name_kinds(struct ctl *ctl, const char *name);
 
-/* Returns true if the command is get, add or set without --of, and the name has totals only
- * as a quota with keys. command_warnings_check() leaves it to the command to report this. */
-bool command_lacks_quota_key(struct ctl *ctl, const char *name);
-/* Returns CTL_USAGE, after printing an error, if command_lacks_quota_key(). */
-enum ctl_exit command_require_quota_key(struct ctl *ctl, const char *name);
-
 #endif
