@@ -131,7 +131,9 @@ class Model:
             return {"status": "FINAL", "number": number, "repeat": True} if by == first_by else {"status": "ERROR"}
         voter = r.once and (r.vote or r.name, spellings(r.key, self.country)[0].removeprefix("+"))
         if voter in self.voters:
-            return {"status": "FINAL", "number": self.voters[voter], "repeat": True}
+            # Before `country` was set, this voter may also have been counted under another spelling.
+            votes = {voter, *((voter[0], form) for form in spellings(r.key, self.country))} & self.voters.keys()
+            return {"status": "FINAL", "number": AnyOf({self.voters[vote] for vote in votes}), "repeat": True}
         if voter and self.resembles_a_voter(*voter):
             raise Unspecified
         if r.max is not None and (r.max == 0 or total + by > r.max):
