@@ -241,6 +241,11 @@ class Model:
     def forget(self, r):
         return self.remember(r)
 
+    def restore_export(self):
+        """A number that is stored again keeps its + only if the current `country` requires it."""
+        self.notes = {(name, spellings(key, self.country)[0] if key and key.startswith("+") else key): note
+                      for (name, key), note in self.notes.items()}
+
     def import_notes(self, name, rows, replace):
         """Rejects rows that have no value, or whose key is a pattern such as the regular expression 192.168.*."""
         def is_number(key):

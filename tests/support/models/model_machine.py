@@ -316,6 +316,7 @@ class Session(stateful.RuleBasedStateMachine):
             self.node.ctl("forget", name, "--all", "--yes")
         assert not self.stored_notes(), f"forget --all left {self.stored_notes()}"
         self.node.ctl("notes", "--import", path, "--yes", check=bool(self.model.notes))
+        self.model.restore_export()
 
     def reload(self, country):
         self.model.country, offset = country, len(self.node.log())
