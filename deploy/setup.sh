@@ -49,8 +49,8 @@ test_packages="$quick_packages git $release_libraries $redis_libraries $php_libr
 # These are unpacked instead of installed. tests/support/harness.py puts them on PATH.
 test_servers="etcd-server nginx prometheus redis-tools php8.2-cli systemd-container sip-tester"
 
-# Containers, a machine of another architecture, and the portable RPM.
-long_packages="podman podman-compose runc qemu-system-arm cpio rpm rpmlint"
+# Containers with their network and DNS, a machine of another architecture, and the portable RPM.
+long_packages="podman podman-compose netavark aardvark-dns iptables runc qemu-system-arm cpio rpm rpmlint"
 
 usage() { sed -n '2,/^set /{/^set /d;s/^# \{0,1\}//;p}' "$0"; }
 say() { printf 'setup: %s\n' "$*" >&2; }

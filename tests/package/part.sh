@@ -122,7 +122,7 @@ keep_podman() {
         "$(podman info --format '{{.Store.GraphDriverName}}')" "$store/images" "$store/run" >"$store/storage.conf"
     {
         printf '[containers]\ndefault_ulimits = ["nofile=%s:%s", "nproc=1024:1024"]\n' "$files" "$files"
-        printf '[network]\nnetwork_config_dir = "%s"\n' "$store/networks"
+        printf '[network]\nnetwork_backend = "netavark"\nnetwork_config_dir = "%s"\n' "$store/networks"
         ! command -v runc >/dev/null || printf '[engine]\nruntime = "runc"\n'
     } >"$store/containers.conf"
     export CONTAINERS_STORAGE_CONF="$store/storage.conf" CONTAINERS_CONF="$store/containers.conf"
