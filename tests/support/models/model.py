@@ -132,11 +132,11 @@ class Model:
         voter = r.once and (r.vote or r.name, spellings(r.key, self.country)[0].removeprefix("+"))
         if voter in self.voters:
             # Before `country` was set, this voter may also have been counted under another spelling.
-            votes = {voter, *((voter[0], form) for form in spellings(r.key, self.country))} & self.voters.keys()
-            return {"status": "FINAL", "number": AnyOf({self.voters[vote] for vote in votes}), "repeat": True}
-        if voter and self.resembles_a_voter(*voter):
+            numbers = {self.voters[voter], *self.similar_votes(*voter)}
+            return {"status": "FINAL", "number": AnyOf(numbers), "repeat": True}
+        if voter and self.similar_votes(*voter):
             raise Unspecified
-        if r.max is not None and (r.max == 0 or total + by > r.max):
+        if r.max is not None and total + by > r.max:
             return {"status": "DENIED", "number": total if r.is_call else None}
         self.totals[index] = total = total + by
         self.counted_last[index[:2]] = {index[2]}
@@ -146,11 +146,12 @@ class Model:
             self.ids[r.id] = index, by, total
         return {"status": "FINAL", "number": total, "total": total, "repeat": False}
 
-    def resembles_a_voter(self, vote, voter):
-        """A known limitation in guarantees.md: another voter who has the same digits may be taken for this one."""
+    def similar_votes(self, vote, voter):
+        """Returns the numbers of the voters who may be taken for this one: its other spellings and, as a known
+        limitation in guarantees.md, other voters who have the same digits."""
         digits = re.sub(r"\D", "", voter)
         forms = [digits, digits.removeprefix("1"), *spellings(digits, self.country), *spellings(voter, self.country)]
-        return any((vote, form) in self.voters for form in forms)
+        return {self.voters[vote, form] for form in forms if (vote, form) in self.voters}
 
     def get(self, r):
         key = self.resolve(self.totals, r.name, r.key)
@@ -226,12 +227,18 @@ class Model:
                 return found
         return ["*"] if (name, "*") in self.notes else []
 
+    def notes_to_change(self, name, key, is_call):
+        """A command that is given stored digits which could be national or foreign changes only that key."""
+        if not is_call and self.country == "1" and key in FOREIGN and (name, key) in self.notes:
+            return [key]
+        return self.find(self.notes, name, key)
+
     def remember(self, r):
         if r.old is not None:
             stored, _ = self.notes.get((r.name, self.resolve(self.notes, r.name, r.key)), ("", False))
             if stored != r.old:
                 return {"status": "DENIED"} if r.via == "ctl" else {"status": "DENIED", "value": stored}
-        found = self.find(self.notes, r.name, r.key)
+        found = self.notes_to_change(r.name, r.key, r.is_call)
         for key in found:
             del self.notes[r.name, key]
         if r.value:
@@ -258,5 +265,5 @@ class Model:
         for key, value in accepted:
             self.remember(Request("remember", name, key, value=value))
         if replace and accepted == rows:
-            kept = {found for key, _ in rows for found in self.find(self.notes, name, key)}
+            kept = {found for key, _ in rows for found in self.notes_to_change(name, key, is_call=False)}
             self.notes = {index: note for index, note in self.notes.items() if index[0] != name or index[1] in kept}
