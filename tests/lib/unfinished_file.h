@@ -8,6 +8,7 @@ struct unfinished_file {
     struct disk_file file; /* must be first */
     uint8_t *bytes;
     size_t len;
+    bool is_corrupt; /* set by a test that has changed `bytes` */
 };
 
 /* Runs the piece's prepare(), if it has one, and returns the result. */

@@ -823,8 +823,15 @@ static void make_piece(struct simdisk *d)
     check_unchanged(d);
     unfinished_file_write(&d->unfinished, make);
     d->counts.pieces++;
-    if (make->offset > 0 && rng_chance(&d->rng, d->rates.make_differs, 1000000))
+    if (make->offset > 0 && rng_chance(&d->rng, d->rates.make_differs, 1000000)) {
         d->unfinished.bytes[make->offset + rng_below(&d->rng, make->len)] ^= 1;
+        d->unfinished.is_corrupt = true;
+    }
+}
+
+bool simdisk_has_corrupt_piece(const struct simdisk *d)
+{
+    return d->unfinished.is_corrupt;
 }
 
 static void sim_discard(struct disk *disk, const char *name)

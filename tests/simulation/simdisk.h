@@ -91,6 +91,8 @@ uint64_t simdisk_took_ms(const struct simdisk *d);
 void simdisk_took_none(struct simdisk *d);
 /* Wrong bits that this process was given. */
 unsigned simdisk_flipped(const struct simdisk *d);
+/* Returns true if a bit was flipped in the file that is being written in pieces. */
+bool simdisk_has_corrupt_piece(const struct simdisk *d);
 /* The time that make_begins() announced has come. */
 void simdisk_make_ends(struct simdisk *d);
 

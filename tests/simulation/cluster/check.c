@@ -585,6 +585,11 @@ static bool has_disk_errors(const struct cluster *c)
     return cluster_has(c, CLUSTER_error);
 }
 
+static bool has_corrupt_piece(const struct cluster *c)
+{
+    return c->acting != NULL && simdisk_has_corrupt_piece(c->acting->disk);
+}
+
 static bool has_reloaded(const struct cluster *c)
 {
     return c->figures->faults[CLUSTER_reload] > 0 || c->plan.unlisted;
@@ -603,6 +608,7 @@ static const struct {
     {"previously synced data is no longer readable", has_rotted},
     {"cannot be read and was skipped", has_disk_errors},
     {"disk error at offset", has_disk_errors},
+    {"data read back differs from what was written", has_corrupt_piece},
     {"a peer's checkpoint is not signed by a node of this cluster", has_reloaded},
     {"another process is running with its key", may_seem_copied},
     {"another process is running with this node's key", may_seem_copied},

@@ -38,10 +38,12 @@ void outage_backlog_check(struct member *m, uint64_t now_ms)
         const unsigned from = m->peer[i];
         const bool is_required = m->backlog_ms[from] < m->started_ms + PEERS_SILENT_MS;
         struct msg_response response;
+        const bool is_missing = lacks_backlog(m, from);
         struct peer_figures peer;
 
-        peers_figures(m->peers, i, &peer);
-        if (!(peer.connected || is_required) || !lacks_backlog(m, from)) {
+        if (is_missing) /* The figures are too expensive to compute in every turn. */
+            peers_figures(m->peers, i, &peer);
+        if (!is_missing || !(peer.connected || is_required)) {
             held_clear(&m->backlog[from]);
             continue;
         }
