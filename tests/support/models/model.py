@@ -262,8 +262,11 @@ class Model:
         accepted = [(key, value) for key, value in rows if value and ".*" not in key]
         if replace and any(map(is_number, stored)) and not any(is_number(key) or key in stored for key, _ in accepted):
             return
-        for key, value in accepted:
-            self.remember(Request("remember", name, key, value=value))
+        for position, (key, value) in enumerate(accepted, 1):
+            # Only the last row of a repeated key is stored, so that row decides the form of a new prefix.
+            later = (other for other, _ in accepted[position:] if other.endswith("*"))
+            if not any(key in spellings(other, self.country) for other in later):
+                self.remember(Request("remember", name, key, value=value))
         if replace and accepted == rows:
             kept = {found for key, _ in rows for found in self.notes_to_change(name, key, is_call=False)}
             self.notes = {index: note for index, note in self.notes.items() if index[0] != name or index[1] in kept}
