@@ -77,7 +77,7 @@ enum ctl_option { CTL_OPTION_ROWS(CTL_OPTION_NUMBER) CTL_OPTIONS };
 
 extern const struct ctl_option_row ctl_option_rows[CTL_OPTIONS];
 
-enum { CTL_OPTIONS_MAX = CTL_OPTIONS + VERB_OPTIONS };
+enum { CTL_OPTIONS_MAX = (int)CTL_OPTIONS + (int)VERB_OPTIONS };
 
 /* Returns the syntax of an option, or NULL past the last one. The options of verbs that
  * have no row in ctl_option_rows are numbered from CTL_OPTIONS. Not thread-safe. */
