@@ -435,11 +435,19 @@ static void open_key(struct core *core, const struct target *t,
         increment_pending(core, key.bytes, 1U + request->name_len);
     }
     set_pending(core, t->key.bytes, t->key.prefix_len, (struct pending){.amount = 0});
-    if (request->of.len == 0 && has_counter(core, request) &&
+}
+
+/* Makes `get` read this quota instead of a counter of the same name, which the pending
+ * block may have created or changed. */
+static void shadow_counter(struct core *core, const struct target *t,
+                           const struct msg_request *request)
+{
+    const int64_t total =
+        counters_admitted_total(core_counters(core), request->name, request->name_len);
+
+    if ((total != 0 || has_counter(core, request)) &&
         !quota_shadows_counter(core, t->quota))
-        put_marker(core, t, request, QUOTA_SHADOW,
-                   counters_admitted_total(core_counters(core), request->name,
-                                           request->name_len));
+        put_marker(core, t, request, QUOTA_SHADOW, total);
 }
 
 /* Counts a request whose id is new, or has expired along with its record `old`. */
@@ -474,6 +482,8 @@ static enum core_verdict count_new(struct core *core, const struct target *t,
         return verdict;
     if (!get_pending(core, t->key.bytes, t->key.prefix_len).exists)
         open_key(core, t, request);
+    if (request->of.len == 0)
+        shadow_counter(core, t, request);
     if (t->period >= QUOTA_DURATION)
         set_pending(core, t->key.bytes, t->key.prefix_len,
                     (struct pending){.duration = t->period});

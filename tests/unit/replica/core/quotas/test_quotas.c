@@ -638,6 +638,22 @@ Test(quotas, get_reads_whichever_of_a_counter_and_a_quota_was_counted_last)
     cr_expect_eq(total("", 0), 8);
 }
 
+Test(quotas, get_reads_a_quota_that_was_counted_in_the_block_that_creates_the_counter)
+{
+    submit(0, count_of("", 7, 0, 0));
+    run(count_of("", 1, 0, 2000));
+    cr_expect_eq(total("", 0), 1);
+}
+
+Test(quotas, get_reads_a_quota_that_was_counted_before_and_after_the_counter_in_one_block)
+{
+    run(count_of("", 7, 0, 0));
+    submit(0, count_of("", 1, 0, 2000));
+    submit(0, count_of("", 7, 0, 0));
+    run(count_of("", 1, 0, 2000));
+    cr_expect_eq(total("", 0), 2);
+}
+
 Test(quotas, a_hot_key_takes_the_space_of_one_key_and_shrinks_to_one_record)
 {
     enum { COUNTS = 5000 }; /* more than the 1000 keys that a name may have */
