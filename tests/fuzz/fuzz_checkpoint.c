@@ -5,16 +5,18 @@
  *         and hash are made to fit, so that what decodes them is reached
  *
  * What is loaded encodes to what it was loaded from, unless that lacks a component or has
- * an older version of it; and so does what is loaded from that. */
+ * an older version of it; and so does what is loaded from that. A node without an epoch
+ * may drop the FINAL numbers from its own part. */
 #include <stdlib.h>
 #include <string.h>
 
+#include "replica/core/final_numbers.h"
 #include "replica/node/checkpoint.h"
 #include "tests/fuzz/quiet.h"
 #include "tests/lib/memory_disk.h"
 #include "tests/lib/write_checkpoint.h"
 
-enum { HEADER = 48, TRAILER = PUBLIC_KEY_BYTES + SIGNATURE_BYTES + HASH_BYTES };
+enum { LENGTHS_AT = 32, HEADER = 48 };
 
 #define NAME "0000000000000001.checkpoint"
 
@@ -135,11 +137,18 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     if (core == NULL)
         return 0;
     again_len = save(core, &config, again, sizeof again);
+    if (wrapped) {
+        struct reader lengths = reader_of(again + LENGTHS_AT, HEADER - LENGTHS_AT);
+        const uint64_t saved_state = read_u64(&lengths), saved_own = read_u64(&lengths);
+        const size_t own_len = r.left - state_len;
+
+        if (saved_state < state_len || (saved_own < own_len && core_epoch(core) > 0))
+            abort();
+        if (saved_state == state_len && saved_own == own_len && !older &&
+            memcmp(again, file, len) != 0)
+            abort();
+    }
     core_free(core);
-    if (wrapped && again_len == len && !older && memcmp(again, file, len) != 0)
-        abort();
-    if (wrapped && again_len < len)
-        abort();
     core = load(again, again_len, &config);
     if (core == NULL)
         abort();

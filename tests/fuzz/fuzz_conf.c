@@ -31,7 +31,8 @@ static void write_value(void *user, const struct conf_value *value)
     /* The text of a page may have all of them. */
     if (strncmp(value->section, "page ", 5) == 0 && *quote == '\0')
         w->unwritable = true;
-    if (fprintf(w->file, "%s=%s%s%s\n", value->name, quote, value->value, quote) >
+    /* Without the space, a leading '>' would be read as part of "=>". */
+    if (fprintf(w->file, "%s= %s%s%s\n", value->name, quote, value->value, quote) >
         CONF_LINE_MAX + 1)
         w->unwritable = true;
 }
@@ -67,8 +68,11 @@ static void check_again(const struct conf *conf)
         abort();
     }
     again_text = written(again, &again_len);
-    if (again_text == NULL || strcmp(text, again_text) != 0)
+    if (again_text == NULL || strcmp(text, again_text) != 0) {
+        fprintf(stderr, "%s\nwas read back as\n%s\n", text,
+                again_text != NULL ? again_text : "");
         abort();
+    }
     free(text);
     free(again_text);
     conf_free(again);

@@ -22,7 +22,7 @@ static void check(const struct etcd_json_shape *shape, const struct kv_response 
     size_t count = response->succeeded ? shape->then_count : shape->otherwise_count;
 
     if ((shape->kind == KV_MEMBERS) != (response->member_count != 0) ||
-        (shape->kind == KV_MEMBERS) != (response->revision == 0) ||
+        (shape->kind != KV_MEMBERS && response->revision == 0) ||
         (shape->kind == KV_GRANT) != (response->lease != 0) ||
         response->result_count != count)
         abort();

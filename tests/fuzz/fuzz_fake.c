@@ -84,7 +84,9 @@ static int pump(struct fake *f, unsigned *commands, unsigned *responses)
             break;
         case FAKE_SEND:
             check(todo.len > 0 && todo.bytes[todo.len - 1] == '\n');
-            if (todo.bytes[0] != 'H' || memchr(todo.bytes, '\n', todo.len - 1) != NULL)
+            /* "HANGUP" and GOSUB's provisional "100 ..." answer no command. */
+            if ((todo.bytes[0] != 'H' && todo.bytes[0] != '1') ||
+                memchr(todo.bytes, '\n', todo.len - 1) != NULL)
                 ++*responses;
             check(*responses <= *commands);
             break;

@@ -11,6 +11,7 @@
 #include <sodium.h>
 #include <stdio.h>
 #include <stdlib.h>
+#include <string.h>
 
 #include "replica/core/checkpoint.h"
 #include "replica/core/peer_rules.h"
@@ -41,6 +42,9 @@ struct scene {
     uint64_t now_ms, next_ms;
     uint8_t drawn; /* ids only have to differ, and to be the same in every run */
     uint64_t asked, answered;
+    const uint8_t *input;
+    size_t consumed; /* bytes of the input that the node has seen */
+    uint16_t stream_draws;
 };
 
 static struct scene scene;
@@ -162,6 +166,20 @@ static void count(const uint8_t *name, size_t len)
 
 /* ---- the node ---- */
 
+/* Real stream ids are random, so a new one differs from all that either side has used. */
+static struct id new_stream_id(void)
+{
+    struct id id;
+
+    do {
+        draw(&id, sizeof id);
+        id.byte[0] ^= (uint8_t)scene.stream_draws;
+        id.byte[1] ^= (uint8_t)(scene.stream_draws++ >> 8);
+    } while (scene.consumed > 0 &&
+             memmem(scene.input, scene.consumed, &id, sizeof id) != NULL);
+    return id;
+}
+
 static void start(void)
 {
     struct node_config config = {.disk = scene.disk,
@@ -179,7 +197,7 @@ static void start(void)
     size_t bad;
 
     config.core.crypto = &weak_crypto;
-    draw(&config.core.stream, sizeof config.core.stream);
+    config.core.stream = new_stream_id();
     peers.key = config.core.key;
     list[0].key = history_key(PEER).public;
     list[1].key = history_key(OTHER).public;
@@ -298,11 +316,13 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 
     must(sodium_init() >= 0);
     open_scene();
+    scene.input = data;
     for (unsigned i = 0; i < EVENTS_MAX && !r.bad; i++) {
         uint8_t what = read_u8(&r);
         size_t wanted = read_u16(&r), len = wanted < r.left ? wanted : r.left;
         const uint8_t *bytes = read_bytes(&r, len);
 
+        scene.consumed = size - r.left;
         if (!r.bad)
             happen(what, bytes, len);
     }
