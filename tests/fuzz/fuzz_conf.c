@@ -17,6 +17,8 @@ struct writing {
 static void write_value(void *user, const struct conf_value *value)
 {
     struct writing *w = user;
+    /* Without the space, a leading '>' would be read as part of "=>". */
+    const char *equals = *value->value == '>' ? "= " : "=";
     const char *quote = "";
 
     if (strcmp(w->section, value->section) != 0) {
@@ -31,9 +33,8 @@ static void write_value(void *user, const struct conf_value *value)
     /* The text of a page may have all of them. */
     if (strncmp(value->section, "page ", 5) == 0 && *quote == '\0')
         w->unwritable = true;
-    /* Without the space, a leading '>' would be read as part of "=>". */
-    if (fprintf(w->file, "%s= %s%s%s\n", value->name, quote, value->value, quote) >
-        CONF_LINE_MAX + 1)
+    if (fprintf(w->file, "%s%s%s%s%s\n", value->name, equals, quote, value->value,
+                quote) > CONF_LINE_MAX + 1)
         w->unwritable = true;
 }
 
