@@ -54,6 +54,7 @@ void pace_acked(struct pace *p, uint64_t bytes, uint64_t now_ms)
 {
     assert(bytes <= p->sent - p->acked);
     p->acked += bytes;
+    p->was_in_transit = false;
     p->progress_ms = now_ms;
     if (p->measuring && p->acked >= p->mark)
         measured(p, now_ms - p->mark_ms);
@@ -78,6 +79,15 @@ void pace_slow(struct pace *p)
     p->lost_ms += p->lost_ms / 2;
     if (p->lost_ms > PACE_LOST_MAX_MS)
         p->lost_ms = PACE_LOST_MAX_MS;
+}
+
+bool pace_extend(struct pace *p, bool in_transit, uint64_t now_ms)
+{
+    if (!in_transit && !p->was_in_transit)
+        return false;
+    p->was_in_transit = in_transit;
+    p->progress_ms = now_ms;
+    return true;
 }
 
 void pace_forget(struct pace *p)

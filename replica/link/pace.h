@@ -31,6 +31,7 @@ struct pace {
     bool full;         /* as much as may be was under way then */
     uint64_t least_ms; /* that an acknowledgement took; UINT64_MAX: not known */
     uint64_t lost_ms, progress_ms;
+    bool was_in_transit; /* at the last timeout, with no acknowledgement since */
 };
 
 /* A new conversation: nothing is known, nothing is under way. */
@@ -44,6 +45,9 @@ bool pace_lost(const struct pace *p, uint64_t now_ms);
 uint64_t pace_due(const struct pace *p);
 /* It was lost: less at a time, and more patience. */
 void pace_slow(struct pace *p);
+/* Call after a timeout. Restarts the timer and returns true if the transport is still
+ * sending, or was at the previous timeout: the acknowledgement needs time to arrive too. */
+bool pace_extend(struct pace *p, bool in_transit, uint64_t now_ms);
 /* Whatever is under way is not waited for any more. */
 void pace_forget(struct pace *p);
 

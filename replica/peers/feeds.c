@@ -335,9 +335,7 @@ static uint64_t feed_turn(struct peers *p, size_t i, struct feed *feed, uint64_t
         return now_ms + PEERS_GATHER_MS;
     if (pace_lost(&feed->pace, now_ms) && !MUTANT(never_resend)) {
         pace_slow(&feed->pace);
-        if (peer_is_in_transit(p, i, PEERS_OUTBOUND))
-            pace_acked(&feed->pace, 0, now_ms); /* This restarts the timer. */
-        else
+        if (!pace_extend(&feed->pace, peer_is_in_transit(p, i, PEERS_OUTBOUND), now_ms))
             feed_lost(p->peer[i], feed, now_ms);
     }
     if (feed->held_lsn != UINT64_MAX && now_ms >= feed->retry_ms)

@@ -127,3 +127,24 @@ Test(pace, a_message_that_is_larger_than_the_window_goes_out_alone)
     pace_acked(&p, 10 * PACE_MIN, 1);
     cr_assert(pace_room(&p));
 }
+
+Test(pace, a_slow_transmission_gets_a_full_timeout_for_its_acknowledgement)
+{
+    struct pace p = begun();
+
+    pace_sent(&p, 200, 0);
+    cr_assert(pace_extend(&p, true, PACE_LOST_MS));
+    cr_assert(pace_extend(&p, false, 2 * PACE_LOST_MS));
+    cr_assert_eq(pace_due(&p), (uint64_t)3 * PACE_LOST_MS);
+    cr_assert_not(pace_extend(&p, false, 3 * PACE_LOST_MS));
+}
+
+Test(pace, an_acknowledgement_ends_the_extension_of_the_timeout)
+{
+    struct pace p = begun();
+
+    pace_sent(&p, 200, 0);
+    cr_assert(pace_extend(&p, true, PACE_LOST_MS));
+    pace_acked(&p, 100, PACE_LOST_MS + 1);
+    cr_assert_not(pace_extend(&p, false, pace_due(&p)));
+}
