@@ -164,11 +164,6 @@ void archive_again(struct archive *a, int64_t index)
     a->counts[index].again = true;
 }
 
-void archive_said(struct archive *a, int64_t index)
-{
-    a->counts[index].said = true;
-}
-
 size_t archive_counts(const struct archive *a)
 {
     return a->count_count;

@@ -45,7 +45,6 @@ struct archived_count {
     int64_t before; /* index of the one before with the same id; -1: none */
     int64_t value, number;
     uint32_t counter;
-    bool said; /* it was answered: who asks now asks again */
     bool
         again; /* an earlier block with it was held by its node, which had not seen what is in it */
 };
@@ -95,7 +94,6 @@ void archive_may_fork(struct archive *a, const struct id *id);
 int64_t archive_counted(const struct archive *a, const struct id *id);
 const struct archived_count *archive_count_at(const struct archive *a, int64_t index);
 void archive_again(struct archive *a, int64_t index);
-void archive_said(struct archive *a, int64_t index);
 size_t archive_counts(const struct archive *a);
 const struct ballots *archive_ballots(const struct archive *a);
 

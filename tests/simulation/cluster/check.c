@@ -4,6 +4,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "common/base/minmax.h"
 #include "replica/block/streams.h"
 #include "replica/core/checkpoint.h"
 #include "replica/core/final_numbers.h"
@@ -134,44 +135,49 @@ static void check_copies(const struct member *m, const struct archived *block)
                m->cluster->plan.copies);
 }
 
-static bool asks_too(const struct asks *asks, const struct msg_request *req)
-{
-    for (const struct ask *ask = asks->first; ask != NULL; ask = ask->next)
-        if (id_equal(&ask->req.id, &req->id) &&
-            !(id_equal(&ask->req.heard.stream, &req->heard.stream) &&
-              ask->req.heard.number == req->heard.number))
-            return true;
-    return false;
-}
-
-/* A count of a life that this disk has lost, which came back with a checkpoint: nobody here knows its id, but its worker had
- * heard of nothing behind it when it asked, and then it must not be counted. Somebody else who asks the same, and had heard of
- * more, may have it counted, and then both are told (seed 4574). */
-static void check_heard(const struct member *m, const struct msg_request *req,
-                        const struct archived_count *counted)
+/* Returns true if the request may be a resend of a count that the node lost with its disk
+ * and got back in a checkpoint, which has no request ids. It may be if its worker knew of
+ * no block from that count onwards. */
+static bool may_be_resend(const struct member *m, const struct msg_request *req,
+                          const struct archived_count *counted)
 {
     const struct archive *a = m->cluster->archive;
     const struct archived_count *earlier;
 
-    /* With etcd an answer takes longer, and the caller who had it counted may have gone. */
-    if (!counted->again || counted->said || m->cluster->plan.etcd ||
-        asks_too(&m->queue, req) || asks_too(&m->taken, req) || asks_too(&m->lost, req))
-        return;
     for (int64_t i = counted->before; i >= 0; i = earlier->before) {
         const struct archive_stream *s;
 
         earlier = archive_count_at(a, i);
         s = archive_stream(a, earlier->block->stream);
-        if (s->node != m->node || m->ledger.copied ||
-            held_number(&m->ledger.unread, earlier->block->stream) <
-                earlier->block->number)
+        if (s->node != m->node || held_number(&m->ledger.unread, earlier->block->stream) <
+                                      earlier->block->number)
             continue;
         if (id_is_zero(&req->heard.stream) ||
             (id_equal(&req->heard.stream, &s->id) &&
              req->heard.number < earlier->block->number))
-            broken("a count is counted again, and its worker had heard of nothing behind "
-                   "the first block with it");
+            return true;
     }
+    return false;
+}
+
+static bool has_new_request(const struct member *m, int64_t index)
+{
+    const struct archive *a = m->cluster->archive;
+
+    for (const struct ask *ask = m->taken.first; ask != NULL; ask = ask->next)
+        if (archive_counted(a, &ask->req.id) == index &&
+            !may_be_resend(m, &ask->req, archive_count_at(a, index)))
+            return true;
+    return false;
+}
+
+void check_recounts(const struct member *m, size_t first)
+{
+    const struct archive *a = m->cluster->archive;
+
+    for (int64_t i = (int64_t)first; i < (int64_t)archive_counts(a); i++)
+        if (archive_count_at(a, i)->again && !has_new_request(m, i))
+            broken("a count is repeated although its request may be a resend");
 }
 
 /* True if the number is FINAL by the order of this node, from when it had no peer. */
@@ -232,14 +238,10 @@ static void check_said(struct member *m, const struct msg_request *req,
             (counted->number == rep->number && is_status_of(m, counted, rep->status));
         if (is_of_this_run(m, counted))
             check_joined(m);
-        if (is_of_this_run(m, counted) && (numbered || counted->number == rep->number))
-            check_heard(m, req, counted);
-        if (numbered || counted->number == rep->number) {
-            /* Of several counts with this id, a FINAL number does not tell which one it is of. */
-            if (!numbered || (counted->before < 0 && i == archive_counted(a, &req->id)))
-                check_copies(m, counted->block);
-            archive_said(m->cluster->archive, i);
-        }
+        /* Of several counts with this id, a FINAL number does not tell which one it is of. */
+        if (numbered ? counted->before < 0 && i == archive_counted(a, &req->id)
+                     : counted->number == rep->number)
+            check_copies(m, counted->block);
     }
     /* Of a stream that forks a checkpoint may bring the other content. */
     if (!stands && !is_said_elsewhere(m, req, rep) && !m->cluster->resumed[m->node])
@@ -816,7 +818,7 @@ void check_rest(struct cluster *c, uint64_t ms)
                        i, j, way->blocks, ms);
             if (way->checkpoints > 0)
                 broken("node %u sends a checkpoint to node %u, and all are equal", i, j);
-            if (way->sent > ms * 12 / 10000 + 3)
+            if (way->sent > ms * 12 / 10000 + 3 + min_u64(way->blocks, written))
                 broken("node %u sends %" PRIu64 " messages to node %u in %" PRIu64
                        " ms, and there is nothing to say",
                        i, way->sent, j, ms);

@@ -413,6 +413,9 @@ void voter_purge_check(struct cluster *c);
 /* check.c */
 void check_joins(struct member *m); /* after each commit */
 enum node_stuck check_stuck(const struct member *m);
+/* Call after a write, with the archive index of its first count. A count whose id the
+ * node has lost may be repeated only for a pending request that cannot be a resend. */
+void check_recounts(const struct member *m, size_t first);
 void check_number(struct member *m, const struct ask *ask,
                   const struct msg_response *rep);
 void check_got(struct member *m, const struct msg_request *req,

@@ -77,7 +77,11 @@ static uint64_t until(const struct member *m, uint64_t mono_ms)
 static void watch_writes(void *arg, const struct simfile *file, uint64_t offset,
                          const void *bytes, size_t len)
 {
-    ledger_writes(&((struct member *)arg)->ledger, file, offset, bytes, len);
+    struct member *m = arg;
+    const size_t first = archive_counts(m->cluster->archive);
+
+    ledger_writes(&m->ledger, file, offset, bytes, len);
+    check_recounts(m, first);
 }
 
 static void watch_synced(void *arg, const struct simfile *file)

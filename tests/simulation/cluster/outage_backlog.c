@@ -1,12 +1,15 @@
 #include "tests/simulation/cluster/outage_backlog.h"
 
-#include "common/base/minmax.h"
 #include "replica/peers/resync.h"
 #include "tests/simulation/broken.h"
 #include "tests/simulation/cluster/cluster.h"
 
 void outage_backlog_on_have(struct member *m, unsigned from)
 {
+    /* Blocks that a restored peer no longer lists may never arrive. */
+    for (size_t i = 0; i < m->backlog[from].size; i++)
+        if (held_number(&m->saying, i) < held_number(&m->backlog[from], i))
+            m->backlog[from].end[i] = held_end(&m->saying, i);
     if (m->heard[from])
         return;
     m->backlog_ms[from] = member_time(m).mono_ms;
@@ -17,12 +20,11 @@ void outage_backlog_on_have(struct member *m, unsigned from)
     held_copy(&m->backlog[from], &m->saying);
 }
 
-/* Blocks that the peer no longer lists, and forked streams, may never arrive. */
+/* The blocks of forked streams may never arrive. */
 static bool lacks_backlog(const struct member *m, unsigned from)
 {
     for (size_t i = 0; i < m->backlog[from].size; i++)
-        if (held_number(&m->ledger.held, i) < min_u64(held_number(&m->backlog[from], i),
-                                                      held_number(&m->said[from], i)) &&
+        if (held_number(&m->ledger.held, i) < held_number(&m->backlog[from], i) &&
             !archive_stream(m->cluster->archive, i)->forked)
             return true;
     return false;
