@@ -10,16 +10,23 @@ import tempfile
 from support.harness import die_with_parent, eventually, seconds
 
 
+def read_to_end(terminal):
+    """Returns all output of a pseudoterminal. The kernel delivers it asynchronously, so a single read may miss some
+    even after the writer has exited."""
+    output = b""
+    with contextlib.suppress(OSError):  # EIO is a terminal's end of file.
+        while data := os.read(terminal, 65536):
+            output += data
+    return output
+
+
 def run_on_terminal(*words):
     """Runs a command with a pseudoterminal for its output and errors. Returns its exit status and lines."""
     ours, theirs = os.openpty()
-    output = b""
     with subprocess.Popen(words, stdin=subprocess.DEVNULL, stdout=theirs, stderr=theirs,
                           env={**os.environ, "LC_ALL": "C.UTF-8", "NO_COLOR": "1"}) as process:
         os.close(theirs)
-        with contextlib.suppress(OSError):  # EIO is a terminal's end of file.
-            while data := os.read(ours, 65536):
-                output += data
+        output = read_to_end(ours)
     os.close(ours)
     return process.returncode, output.decode().splitlines()
 

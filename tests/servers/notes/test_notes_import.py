@@ -13,6 +13,7 @@ import pytest
 
 from support.cluster import Cluster
 from support.harness import AGICALL, run
+from support.terminal import read_to_end
 
 pytestmark = pytest.mark.quick
 
@@ -239,7 +240,7 @@ class NotesImport(Cluster):
             process.send_signal(signal.SIGCONT)
             deleted = int(process.stdout.read().split()[0])
         self.assertEqual(process.returncode, 1)
-        self.assertRegex(os.read(terminal, 4096), rb"delete: \d+ notes.*run the same command again")
+        self.assertRegex(read_to_end(terminal), rb"delete: \d+ notes.*run the same command again")
         self.assertEqual(node.ctl("forget", "list", "--all", "--yes").stdout, f"{50000 - deleted} notes forgotten.\n")
 
     def test_capacity_is_checked_first_and_the_suggested_setting_is_the_lowest_that_fits(self):
@@ -294,7 +295,7 @@ class NotesImport(Cluster):
             time.sleep(1.1)  # Progress is shown after a second.
             process.send_signal(signal.SIGINT)
             process.stdout.read()
-        written, shown = len(self.notes(node)) - 1, os.read(terminal, 4096)
+        written, shown = len(self.notes(node)) - 1, read_to_end(terminal)
         self.assertEqual(process.returncode, 1)
         self.assertRegex(shown, rb"import: +\d+ %%.*after writing %d of 5000 notes and deleting 0" % written)
         self.assertIn(b"\n%d written, 1 deleted" % (5000 - written),

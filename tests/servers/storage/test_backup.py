@@ -17,6 +17,7 @@ import pytest
 from support.cluster import Cluster
 from support.harness import AGICALL, TALLYCTL, Callers, ServerTest, call, eventually, run
 from support.state_files import snapshot
+from support.terminal import read_to_end
 
 pytestmark = pytest.mark.slow
 
@@ -472,7 +473,7 @@ class Restore(Backups):
         os.close(slave)
         os.write(master, b"9\n")
         out = process.communicate(timeout=60)[0]
-        self.assertIn("At most how many", os.read(master, 65536).decode())
+        self.assertIn("At most how many", read_to_end(master).decode())
         os.close(master)
         self.assertEqual(process.returncode, 0)
         self.assertRegex(out, r"(?m)^skipped +9 numbers on 1 counter:")

@@ -15,6 +15,7 @@ from support.cluster import Cluster
 from support.documents import commands
 from support.harness import AGICALL, ROOT, TALLYCTL, call, run
 from support.state_files import snapshot
+from support.terminal import read_to_end
 
 # What stands behind a command where it needs something.
 WORDS = {"get": ["votes"], "config": ["show"], "count": ["votes"], "add": ["votes", "1", "--reason", "test"],
@@ -135,9 +136,7 @@ class Commands(Cluster):
         self.assertEqual(process.returncode, 0)
         self.assertIn("OK: ", out)
         try:
-            return os.read(master, 65536).decode()
-        except OSError: # nothing was told, and the other end is closed
-            return ""
+            return read_to_end(master).decode()
         finally:
             os.close(master)
 

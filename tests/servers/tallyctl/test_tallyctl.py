@@ -1,6 +1,5 @@
 """What tallyctl says of a node that runs, of one that does not, and of one that is damaged."""
 
-import contextlib
 import json
 import os
 import random
@@ -13,6 +12,7 @@ import unittest
 from support.documents import commands
 from support.harness import LONG, ROOT, TALLYCTL, TALLYD, Callers, ServerTest, call, eventually, run
 from support.state_files import doubled, snapshot
+from support.terminal import read_to_end
 
 
 class Tallyctl(ServerTest):
@@ -201,11 +201,7 @@ class Tallyctl(ServerTest):
         self.addCleanup(os.close, ours)
         subprocess.run([TALLYCTL, "-d", node.state, "set", "hits", "8"], stdout=theirs, stderr=theirs, check=True)
         os.close(theirs)
-        said = b""
-        with contextlib.suppress(OSError):  # EIO is a terminal's end of file.
-            while data := os.read(ours, 4096):
-                said += data
-        self.assertIn(b"should have a --reason", said)
+        self.assertIn(b"should have a --reason", read_to_end(ours))
 
     def test_the_key_alone_or_its_fingerprint(self):
         node = self.counted()
