@@ -178,15 +178,23 @@ class LimitCalls(LimitCallTest):
     def wait_bridged(self):
         eventually(lambda: re.search(r"simple_bridge +2|2 basic", self.rig("cli", "bridge show all")), 10, "they talk")
 
+    def are_talking(self, *channels):
+        """Returns true if all these channels are answered and in one bridge."""
+        rows = [line.split("!") for line in self.rig("cli", "core show channels concise").splitlines()]
+        bridges = [row[-2] for row in rows if row[0] in channels and row[4] == "Up" and row[-2]]
+        return len(bridges) == len(channels) and len(set(bridges)) == 1
+
     def test_call_keeps_its_slot_across_an_attended_transfer(self):
         self.start_call()
         self.wait_bridged()
         called = self.channel(r"Local/talks@.*;1")
         self.ami_action("Atxfer", Channel=called, Exten="2", Context="phones")
         self.expect("rings")
+        caller, target = self.channel(r"Local/out-.*;2"), self.channel(r"Local/2@.*;1")
+        # Asterisk calls the target before it has finished setting up the transfer.
+        eventually(lambda: self.are_talking(called, target), 10, "the consultation has begun")
         self.ami_action("Hangup", Channel=called)
-        eventually(lambda: called not in self.rig("cli", "core show channels concise"), 10, "the transfer is complete")
-        self.wait_bridged()
+        eventually(lambda: self.are_talking(caller, target), 10, "the transfer is complete")
         self.assertEqual(self.slots(), {"trunk": 1})
         self.hang_up(r"Local/out-.*;1")
         self.expect_end("end out")
