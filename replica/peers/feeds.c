@@ -268,7 +268,7 @@ static void stream_lost(struct peer *peer, struct progress *progress, bool heard
         progress->retry_ms += retry_after(progress->losses);
     if (progress->losses == LOSSES_TOLD && heard)
         log_warn(
-            "peer %s: does not accept the blocks it lacks; check its log for the cause",
+            "peer %s: does not accept the blocks it lacks; check its log, and whether the connection keeps dropping",
             peer->config.name);
 }
 
