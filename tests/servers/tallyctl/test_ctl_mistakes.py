@@ -54,6 +54,17 @@ class Mistakes(ServerTest):
             self.assertEqual(json.loads(self.ctl(f"get {name} --of 201 --json").stdout)["total"], 1)
         self.assertEqual(self.ctl("get a").stdout, "5\n")
 
+    def test_every_correction_that_bypasses_a_quota_warns_and_names_the_missing_option(self):
+        for name, option, advice in (("keyed", "--of 201", "Without --of KEY"),
+                                     ("plain", "", "Without --per or --for")):
+            count = f"count {name} {option} --per month --max 1"
+            self.ctl(count)
+            for line in (f"add {name} -1 --reason x", f"add {name} -1 --reason x", f"set {name} 0"):
+                self.assertIn(advice, self.ctl(line).stderr)
+            self.assertIn("DENIED", self.server.ctl("--json", *count.split(), check=False).stdout)
+            self.assertEqual(self.ctl(f"set {name} 0 {option} --per month").stderr, "")
+            self.ctl(count)
+
     def test_close_explains_names_without_votes(self):
         self.ctl("count tv-1 --once 4930123456 --vote songs")
         for name, rest in (("song", ", but this node had no votes under that name"), ("songs", "")):

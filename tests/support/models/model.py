@@ -173,7 +173,7 @@ class Model:
         total = r.by + (self.totals.get(index, 0) if r.verb == "add" else 0)
         if total != self.totals.get(index, 0):
             self.totals[index] = total
-            # The manual does not say whether a correction is a count for the purpose of "counted last".
+            # The manual says that a correction can change which total `get` reads, but not that it must.
             self.counted_last.setdefault(index[:2], set()).add(index[2])
         return {"total": total}
 

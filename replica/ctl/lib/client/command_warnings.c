@@ -62,13 +62,6 @@ int command_name_kinds(struct ctl *ctl, const char *name)
     return request_kinds(ctl, name, &periods);
 }
 
-static bool lacks_quota_key(const struct ctl_cmdline *cmdline, int kinds)
-{
-    return kinds > 0 && (kinds & (NAME_COUNTER | NAME_ANY_QUOTA)) == NAME_KEYED_QUOTA &&
-           cmdline->option[CTL_OPT_OF] == NULL &&
-           ctl_is_one_of(cmdline->command, "get add set");
-}
-
 /* Returns the enum name_period that --for or --per gives, or 0. */
 static unsigned wanted_period(const struct ctl_cmdline *cmdline)
 {
@@ -78,6 +71,33 @@ static unsigned wanted_period(const struct ctl_cmdline *cmdline)
         if (strcasecmp(per, verb_calendar_units[unit]) == 0)
             return (unsigned)NAME_PERIOD_CALENDAR << unit;
     return cmdline->option[CTL_OPT_FOR] != NULL ? NAME_PERIOD_DURATION : 0;
+}
+
+/* Warns and returns true if the command lacks the option that selects the name's quota. A
+ * correction warns even if the name has another total, which the same mistake may have
+ * created earlier. */
+static bool warn_bypassed_quota(const struct ctl_cmdline *cmdline, const char *name,
+                                unsigned kinds)
+{
+    const bool corrects = ctl_is_one_of(cmdline->command, "add set");
+    const bool reads_nothing = strcmp(cmdline->command, "get") == 0 &&
+                               (kinds & (NAME_COUNTER | NAME_QUOTA)) == 0;
+
+    if (cmdline->option[CTL_OPT_OF] != NULL)
+        return false;
+    if ((kinds & NAME_KEYED_QUOTA) != 0 && (corrects || reads_nothing)) {
+        ctl_complain("warning: %s is a quota with one total per key. Without --of KEY, "
+                     "this command uses a separate total that those keys do not share",
+                     name);
+        return true;
+    }
+    if ((kinds & NAME_QUOTA) != 0 && corrects && wanted_period(cmdline) == 0) {
+        ctl_complain("warning: %s is a quota. Without --per or --for, this command "
+                     "changes a counter of the same name, and not the quota",
+                     name);
+        return true;
+    }
+    return false;
 }
 
 /* Checks a name or pattern, which may be NULL. Returns false if the node cannot say. */
@@ -93,12 +113,8 @@ static bool check_name(struct ctl *ctl, const char *name, unsigned wanted)
     if (!name_valid(name, strlen(name)))
         return true;
     found = request_kinds(ctl, name, &periods);
-    if (lacks_quota_key(ctl->cmdline, found)) {
-        ctl_complain("warning: %s is a quota with one total per key. Without --of KEY, "
-                     "this command uses a separate total that those keys do not share",
-                     name);
+    if (found > 0 && warn_bypassed_quota(ctl->cmdline, name, (unsigned)found))
         return true;
-    }
     if (found > 0)
         name_kind_warn(name, strlen(name), command, wanted, (unsigned)found);
     else if (found == 0 && ctl->cmdline->option[CTL_OPT_QUOTA] != NULL)
