@@ -161,6 +161,9 @@ static enum ctl_exit print_result(struct ctl *ctl, const struct correction *c,
                status_name(c->response.status), id);
     if (lookup->is_new)
         warn_new_counter(c, lookup->suggestion);
+    if (quotas_options_given(ctl->cmdline) && c->request.amount < 0 &&
+        c->response.total == c->request.amount)
+        quotas_warn_unused(ctl->cmdline->arg[0], &c->request);
     return CTL_OK;
 }
 

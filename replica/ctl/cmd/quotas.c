@@ -121,6 +121,12 @@ bool quotas_forget_applies(struct ctl *ctl, const char *name)
              !is_listed(ctl, "notes", name, "name")));
 }
 
+void quotas_warn_unused(const char *name, const struct msg_request *request)
+{
+    ctl_complain("the quota %s was already at 0%s: see tallyctl quotas %s", name,
+                 request->of.len > 0 ? " for this key" : "", name);
+}
+
 /* Warns if there is nothing to reset, as with a mistyped key. A key with several running
  * periods refuses the read, and needs no warning. */
 static void warn_if_unused(const char *name, struct msg_request get)
@@ -130,8 +136,7 @@ static void warn_if_unused(const char *name, struct msg_request get)
     randombytes_buf(&get.correlation_id, sizeof get.correlation_id);
     if (correction_submit(&get, &response) == CTL_OK &&
         status_has_number(response.status) && response.total == 0)
-        ctl_complain("the quota %s was already at 0%s: see tallyctl quotas %s", name,
-                     get.of.len > 0 ? " for this key" : "", name);
+        quotas_warn_unused(name, &get);
 }
 
 enum ctl_exit quotas_forget(struct ctl *ctl, const char *name)

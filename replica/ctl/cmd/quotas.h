@@ -31,6 +31,8 @@ void quota_target_redirect(const struct quota_target *target,
                            struct msg_request *correction);
 /* Reads the total. Errors: CTL_FAILED, CTL_UNREACHABLE; the cause has been printed. */
 enum ctl_exit quota_target_read(const struct quota_target *target, int64_t *total);
+/* Warns that a command reduced or reset a total of 0, which suggests a mistyped key. */
+void quotas_warn_unused(const char *name, const struct msg_request *request);
 
 /* Returns true if tallyctl forget means the quota `name` rather than a note: with
  * --quota, or if there is such a quota and no such note. */

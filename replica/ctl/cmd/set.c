@@ -128,6 +128,8 @@ static enum ctl_exit print_result(struct ctl *ctl, const struct set_state *s)
     }
     if (s->lookup.is_new)
         warn_new_counter(s);
+    if (s->quota != NULL && s->target <= 0 && s->old_total == 0)
+        quotas_warn_unused(s->name, &s->quota->get);
     /* tallyctl add requires --reason, but scripts rely on running tallyctl set without
      * it. So set only prints a reminder, and only on a terminal. */
     if (s->reason == NULL && s->target != s->old_total && isatty(STDERR_FILENO) == 1)

@@ -73,7 +73,7 @@ class Warnings(ServerTest):
             call(node, "get", ["minutes", "of=201", "for=1d"])
             self.assertRegex("\n".join(warnings(node)), "minutes: .*counted with per=day, but not with for=")
         for words in (("get", "minutes"), ("set", "minutes", "0"), ("add", "minutes", "-1", "--reason", "refund")):
-            self.assertIn("counted with per=day, but not with per=month",
+            self.assertIn("counted with per=day, but not with per=month" if "get" in words else "with --per day",
                           node.ctl(*words, "--of", "201", "--per", "month").stderr)
 
     def test_resetting_a_key_that_has_no_total_is_reported(self):

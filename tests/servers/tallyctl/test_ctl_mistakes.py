@@ -49,21 +49,33 @@ class Mistakes(ServerTest):
         for name, line, status in (("a", "add a 5 --reason x", 0), ("b", "set b 100 --per month", 0),
                                    ("c", "get c", 1)):
             self.ctl(f"count {name} --of 201 --per month")
-            self.assertIn(f"warning: {name} is a quota with one total per key. Without --of KEY",
-                          self.ctl(line, status).stderr)
+            self.assertRegex(self.ctl(line, status).stderr, f"warning: {name}.* quota with.*--of")
             self.assertEqual(json.loads(self.ctl(f"get {name} --of 201 --json").stdout)["total"], 1)
         self.assertEqual(self.ctl("get a").stdout, "5\n")
 
-    def test_every_correction_that_bypasses_a_quota_warns_and_names_the_missing_option(self):
-        for name, option, advice in (("keyed", "--of 201", "Without --of KEY"),
-                                     ("plain", "", "Without --per or --for")):
-            count = f"count {name} {option} --per month --max 1"
-            self.ctl(count)
-            for line in (f"add {name} -1 --reason x", f"add {name} -1 --reason x", f"set {name} 0"):
-                self.assertIn(advice, self.ctl(line).stderr)
-            self.assertIn("DENIED", self.server.ctl("--json", *count.split(), check=False).stdout)
-            self.assertEqual(self.ctl(f"set {name} 0 {option} --per month").stderr, "")
-            self.ctl(count)
+    def test_every_correction_that_bypasses_a_quota_warns_and_names_the_right_option(self):
+        keyed, plain = "--of 201 --per month", "--per month"
+        for i, (right, wrong, advice) in enumerate((
+                (keyed, "", "with --of KEY"), (keyed, plain, "with --of KEY"), (keyed, "--of 201 --per day", plain),
+                (plain, "", plain), (plain, "--per day", plain), (plain, "--for 30d", plain),
+                (plain, "--of 201", "without --of"))):
+            with self.subTest(right=right, wrong=wrong):
+                count = f"count q{i} {right} --max 1"
+                self.ctl(count)
+                self.assertEqual(self.ctl(f"set q{i} 0 {right}").stderr, "")
+                self.ctl(count)
+                for line in (f"add q{i} -1", f"add q{i} -1", f"set q{i} 0"):
+                    self.assertIn(advice, self.ctl(f"{line} {wrong} --reason x").stderr)
+                self.assertIn("DENIED", self.server.ctl("--json", *count.split(), check=False).stdout)
+                self.ctl(f"set q{i} 0 {right}")
+                self.ctl(count)
+
+    def test_reducing_an_unused_quota_key_is_reported(self):
+        self.ctl("count calls --of 201 --per month --by 5")
+        for line in ("add calls -2 --reason x --of 210", "set calls 0 --of 211"):
+            self.assertIn("already at 0 for this key", self.ctl(line).stderr)
+        for line in ("add calls -2 --reason x --of 201", "set calls 0 --of 201", "set calls 7 --of 202"):
+            self.assertEqual(self.ctl(line).stderr, "")
 
     def test_close_explains_names_without_votes(self):
         self.ctl("count tv-1 --once 4930123456 --vote songs")

@@ -1,5 +1,6 @@
 #include "replica/ctl/lib/client/command_warnings.h"
 
+#include <bsd/string.h>
 #include <string.h>
 #include <strings.h>
 
@@ -73,31 +74,50 @@ static unsigned wanted_period(const struct ctl_cmdline *cmdline)
     return cmdline->option[CTL_OPT_FOR] != NULL ? NAME_PERIOD_DURATION : 0;
 }
 
-/* Warns and returns true if the command lacks the option that selects the name's quota. A
- * correction warns even if the name has another total, which the same mistake may have
- * created earlier. */
-static bool warn_bypassed_quota(const struct ctl_cmdline *cmdline, const char *name,
-                                unsigned kinds)
+/* A correction changes one total, and warns of every other kind and period that the name
+ * has. It does not guess which one calls use, because a mistaken correction creates a
+ * total too. */
+static void warn_other_totals(const char *name, unsigned kinds, unsigned periods)
 {
-    const bool corrects = ctl_is_one_of(cmdline->command, "add set");
-    const bool reads_nothing = strcmp(cmdline->command, "get") == 0 &&
-                               (kinds & (NAME_COUNTER | NAME_QUOTA)) == 0;
+    static const struct {
+        unsigned kind, period;
+        const char *text;
+    } totals[] = {
+        {NAME_COUNTER, 0, "as a counter"},
+        {NAME_QUOTA, 0, "as a quota without --of"},
+        {NAME_KEYED_QUOTA, 0, "as a quota with --of KEY"},
+        {0, NAME_PERIOD_NONE, "without a period"},
+        {0, NAME_PERIOD_CALENDAR << CALENDAR_HOUR, "with --per hour"},
+        {0, NAME_PERIOD_CALENDAR << CALENDAR_DAY, "with --per day"},
+        {0, NAME_PERIOD_CALENDAR << CALENDAR_WEEK, "with --per week"},
+        {0, NAME_PERIOD_CALENDAR << CALENDAR_MONTH, "with --per month"},
+        {0, NAME_PERIOD_DURATION, "with --for DURATION"},
+    };
+    char list[256] = "";
 
-    if (cmdline->option[CTL_OPT_OF] != NULL)
-        return false;
-    if ((kinds & NAME_KEYED_QUOTA) != 0 && (corrects || reads_nothing)) {
-        ctl_complain("warning: %s is a quota with one total per key. Without --of KEY, "
-                     "this command uses a separate total that those keys do not share",
-                     name);
-        return true;
+    for (size_t i = 0; i < sizeof totals / sizeof *totals; i++) {
+        if ((kinds & totals[i].kind) == 0 && (periods & totals[i].period) == 0)
+            continue;
+        strlcat(list, *list != '\0' ? " and " : "", sizeof list);
+        strlcat(list, totals[i].text, sizeof list);
     }
-    if ((kinds & NAME_QUOTA) != 0 && corrects && wanted_period(cmdline) == 0) {
-        ctl_complain("warning: %s is a quota. Without --per or --for, this command "
-                     "changes a counter of the same name, and not the quota",
-                     name);
-        return true;
-    }
-    return false;
+    if (*list != '\0')
+        ctl_complain("warning: %s was counted %s, but this command changes a separate "
+                     "total. Check the result with tallyctl quotas %s",
+                     name, list, name);
+}
+
+/* Returns those of a quota's periods that a correction does not apply to. */
+static unsigned other_periods(const struct ctl_cmdline *cmdline, unsigned periods)
+{
+    const unsigned wanted = wanted_period(cmdline);
+
+    /* With --of alone, the node finds the period or refuses. Counts from 0.1.0 belong to
+     * every period. */
+    if ((wanted == 0 && cmdline->option[CTL_OPT_OF] != NULL) ||
+        periods == NAME_PERIOD_ANY)
+        return 0;
+    return periods & ~wanted;
 }
 
 /* Checks a name or pattern, which may be NULL. Returns false if the node cannot say. */
@@ -113,8 +133,11 @@ static bool check_name(struct ctl *ctl, const char *name, unsigned wanted)
     if (!name_valid(name, strlen(name)))
         return true;
     found = request_kinds(ctl, name, &periods);
-    if (found > 0 && warn_bypassed_quota(ctl->cmdline, name, (unsigned)found))
+    if (found > 0 && (found & NAME_ANY_QUOTA) != 0 && ctl_is_one_of(command, "add set")) {
+        warn_other_totals(name, (unsigned)found & ~wanted,
+                          other_periods(ctl->cmdline, periods));
         return true;
+    }
     if (found > 0)
         name_kind_warn(name, strlen(name), command, wanted, (unsigned)found);
     else if (found == 0 && ctl->cmdline->option[CTL_OPT_QUOTA] != NULL)
