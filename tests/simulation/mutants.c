@@ -76,18 +76,18 @@ static const uint64_t noticed_by[MUTANT_COUNT] = {
     [MUTANT_await_stalled] = 64,
     [MUTANT_keep_remote_leader] = 391,
     [MUTANT_await_loading] = 271,
-    [MUTANT_wait_for_lock] = 5350,
+    [MUTANT_wait_for_lock] = 6214,
     [MUTANT_keep_stuck_learner] = 21826,
     [MUTANT_ignore_term] = 37317,
-    [MUTANT_count_on_lagging] = 8770,
+    [MUTANT_count_on_lagging] = 34114,
     [MUTANT_stall_when_idle] = 10317,
     [MUTANT_leave_quorum] = 3460,
     [MUTANT_keep_diverged] = 14276,
     [MUTANT_save_removal_once] = 104729,
-    [MUTANT_count_on_idle] = 504,
+    [MUTANT_count_on_idle] = 67224,
     [MUTANT_never_give_up] = 88555,
-    [MUTANT_trust_one_commit] = 138324,
-    [MUTANT_keep_outdated] = 715,
+    [MUTANT_trust_one_commit] = 242868,
+    [MUTANT_keep_outdated] = 8484,
 };
 
 enum mutant mutant_active;

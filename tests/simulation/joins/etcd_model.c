@@ -301,7 +301,9 @@ static unsigned outdated_voters(const struct machine *leader)
     unsigned outdated = 0;
 
     for (struct machine *m = leader->world->machine; m < joins_end(leader->world); m++)
-        outdated |= follows(m, leader) && m->member.diverged ? m->bit : 0;
+        if (follows(m, leader) && m->member.diverged &&
+            m->member.last_index < leader->data->commit_index)
+            outdated |= m->bit;
     return outdated & leader->data->voters;
 }
 
@@ -315,6 +317,7 @@ static void send_to_leader(struct machine *m, struct machine *leader,
     if (!can_lead(leader, etcd) || etcd->stalled)
         return;
     if (step->kind == STEP_ADD) {
+        commit(leader);
         etcd->learner = m->bit;
         etcd->learner_started = etcd->learner_diverged = false;
     } else if (step->kind == STEP_JOIN && m->version >= etcd->version &&

@@ -202,6 +202,9 @@ static void look_at_frames(struct sim *s, uint64_t from, struct verdict *v)
         if (!damage_frame_whole(s, f))
             bad = i - 1;
     }
+    /* A checkpoint can be the only witness of the last frame, and can be misread too. */
+    if (frames > 0 && !damage_frame_whole(s, history_frame(s->history, frames - 1)))
+        s->rotten_frame = (int64_t)frames - 1;
     if (bad == frames)
         return;
     s->rotten_frame = (int64_t)bad;
