@@ -1078,6 +1078,11 @@ void simdisk_took_none(struct simdisk *d)
     d->took_ms = 0;
 }
 
+bool simdisk_appears_full(const struct simdisk *d)
+{
+    return d->rates.full || d->making.result == ERR_FULL;
+}
+
 unsigned simdisk_flipped(const struct simdisk *d)
 {
     return d->flipped;

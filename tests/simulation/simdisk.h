@@ -89,6 +89,8 @@ bool simdisk_must_stop(const struct simdisk *d);
 /* How long its syncs took since simdisk_took_none(). */
 uint64_t simdisk_took_ms(const struct simdisk *d);
 void simdisk_took_none(struct simdisk *d);
+/* Returns true if the disk is full, or was at the latest attempt to create a file. */
+bool simdisk_appears_full(const struct simdisk *d);
 /* Wrong bits that this process was given. */
 unsigned simdisk_flipped(const struct simdisk *d);
 /* Returns true if a bit was flipped in the file that is being written in pieces. */

@@ -325,7 +325,7 @@ void check_removed(struct sim *s, const struct simfile *file)
         return;
     simdisk_each(s->disk, begins, &k);
     simdisk_each(s->disk, keeps, &k);
-    if (k.ways < (simdisk_rates(s->disk)->full ? 1 : 2))
+    if (k.ways < (simdisk_appears_full(s->disk) ? 1 : 2))
         broken("%s is removed, and there is only one way left to recover",
                simfile_name(file));
 }
