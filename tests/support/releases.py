@@ -14,7 +14,7 @@ FIRST_RELEASE = "fd4d4b39a271b0b4e4e238a0eef43c1b60d09a17"
 WITH_VOTES = "10ba86c2f5f6f91a1a9aca90795c0deb14e794f5"  # the first release with votes and etcd
 WITH_LIMITS = "5e975539801c93ce1cd49b098689788d1d3cb53c"  # the last release with libnng at the peer port
 WITH_LATE_FAIL = "e9fd1fdf5273710df7ac2696b9a9de0437b56cfa"  # 0.2.0, the first release with late=fail for notes
-WITH_NOTE_LOCKS = "ce8e61776a12d39ed2eb41c27c3952f394952f2a"  # 0.3.0, the first release that locks notes for writing
+WITH_NOTE_LOCKS = "ce8e61776a12d39ed2eb41c27c3952f394952f2a"  # the first release that locks notes for writing
 
 
 def programs_of(release):
