@@ -4,6 +4,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "common/text/cell_type.h"
 #include "common/text/lenient_conf_lexer.h"
 #include "common/text/utf8.h"
 
@@ -26,6 +27,24 @@ static bool is_number(const char *text)
     if (whole > 0 && *text == '.')
         text += 1 + strspn(text + 1, digits);
     return whole > 0 && *text == '\0';
+}
+
+/* Returns true for a number such as "+49 (30) 555-0100". It has no letters, so it can
+ * neither call a function nor refer to a cell. */
+static bool is_phone_number(const char *text)
+{
+    enum { DIGITS_MIN = 7 };
+    size_t digits = 0;
+
+    if (*text != '+')
+        return false;
+    for (text++; *text != '\0'; text++) {
+        if (*text >= '0' && *text <= '9')
+            digits++;
+        else if (strchr(" -./()", *text) == NULL)
+            return false;
+    }
+    return digits >= DIGITS_MIN;
 }
 
 /* Returns true if the text starts with = + - or @, or with their full-width forms, which
@@ -58,7 +77,7 @@ static bool has_formula_after_semicolon(const char *text, size_t len)
 
         while (*part == '"')
             part = lenient_skip_spaces(part + 1);
-        if (begins_formula(part) && !is_number(part))
+        if (begins_formula(part) && !is_number(part) && !is_phone_number(part))
             return true;
     }
     return false;
@@ -129,17 +148,6 @@ void csv_escape_for_commas(const char *text, size_t len, char cell[CSV_CELL_SIZE
     escape(text, len, has_formula_after_semicolon(text, len), cell);
 }
 
-bool csv_would_be_reformatted(const char *text, size_t len)
-{
-    enum { PRECISION = 15 }; /* digits of precision in a spreadsheet number */
-    size_t digits = strspn(text, "0123456789");
-
-    if (strspn(text, "0123456789+-.,:/ eE%") != len ||
-        strpbrk(text, "0123456789") == NULL)
-        return false;
-    return digits != len || len > PRECISION || (len > 1 && text[0] == '0');
-}
-
 /* Parses the two digits of "\xNN". Returns false unless they are lower-case hex, as
  * csv_escape() writes them. */
 static bool parse_hex(const char *digits, char *byte)
@@ -179,6 +187,7 @@ size_t csv_unescape(char *cell, size_t len)
 {
     char text[CSV_TEXT_MAX + 1], reescaped[CSV_CELL_SIZE];
     size_t text_len;
+    bool semicolons;
 
     if (len == 0 || cell[0] != '\'')
         return len;
@@ -186,14 +195,13 @@ size_t csv_unescape(char *cell, size_t len)
     if (text_len >= CSV_TEXT_MAX + 1)
         return len;
     text[text_len] = '\0';
-    if (csv_would_be_reformatted(text, text_len)) {
+    if (strlen(text) == text_len && cell_type_is_converted(text)) {
         memcpy(cell, text, text_len);
         return text_len;
     }
-    if (memchr(cell, ';', len) != NULL)
-        csv_escape(text, text_len, reescaped);
-    else
-        csv_escape_for_commas(text, text_len, reescaped);
+    /* Releases differ in which texts have their semicolons escaped, so accept any. */
+    semicolons = memchr(text, ';', text_len) != NULL && memchr(cell, ';', len) == NULL;
+    escape(text, text_len, semicolons, reescaped);
     /* Escaping the decoded text does not reproduce the cell, so csv_escape() did not
      * write it: its leading apostrophe is data, not an escape marker. */
     if (strlen(reescaped) != len || memcmp(reescaped, cell, len) != 0)

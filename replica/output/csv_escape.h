@@ -21,11 +21,8 @@ bool csv_needs_escape(const char *text, size_t len);
 void csv_escape(const char *text, size_t len, char cell[CSV_CELL_SIZE]);
 /* Like csv_escape(), for a comma-separated file. In many locales a spreadsheet splits its
  * lines at semicolons instead, even within quotes. If that would expose a formula, the
- * text is escaped, and its semicolons become \x3b. */
+ * text is escaped, and its semicolons become \x3b. A phone number is not a formula. */
 void csv_escape_for_commas(const char *text, size_t len, char cell[CSV_CELL_SIZE]);
-/* Returns true if a spreadsheet may interpret the text as a number or date and display it
- * differently, as with 030123 or 2026-12. `text` must be NUL-terminated. */
-bool csv_would_be_reformatted(const char *text, size_t len);
 /* Reverses the escaping of the functions above or of spreadsheet_put_text() in place, and
  * returns the new length. A cell that none of them escaped is left unchanged. */
 size_t csv_unescape(char *cell, size_t len);

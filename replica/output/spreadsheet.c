@@ -5,6 +5,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "common/text/cell_type.h"
 #include "common/text/utf8.h"
 #include "replica/output/csv_escape.h"
 #include "replica/output/out.h"
@@ -45,7 +46,7 @@ void spreadsheet_put_text(const char *text, size_t len)
 
     csv_escape(text, len, cell);
     put_unit('"');
-    if (csv_would_be_reformatted(cell, strlen(cell)))
+    if (cell_type_is_converted(cell))
         put_unit('\'');
     for (char *quote, *at = cell; *at != '\0'; at = quote) {
         quote = at + strcspn(at, "\"");

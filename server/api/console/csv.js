@@ -24,8 +24,24 @@ export function escapeCell(text) {
         : isControl(each.charCodeAt(0)) ? escapeByte(each.charCodeAt(0)) : each).join("");
 }
 
-/** @param {string} text */
-const isReformatted = text => /^[\d+\-.,:/ eE%]+$/.test(text) && /\d/.test(text) && !/^(0|[1-9]\d{0,14})$/.test(text);
+const BOOLEAN = /^(true|false|vrai|faux|wahr|falsch|verdadero|falso)$/, SUFFIX = /^(am|pm|t)$/;
+const EXPONENT_OR_CURRENCY = /^(e*|[€£¥₹])$/;
+const MONTHS = new Set(`jan feb mar apr may jun jul aug sep sept oct nov dec
+    january february march april june july august september october november december
+    janv févr avr juil déc janvier février mars avril mai juin juillet août septembre octobre novembre décembre
+    mär mrz okt dez januar februar märz juni juli oktober dezember
+    ene abr ago dic enero febrero marzo abril mayo junio julio agosto
+    septiembre octubre noviembre diciembre`.split(/\s+/));
+
+/** Must agree with common/text/cell_type.c, by which an import removes the apostrophe. @param {string} text */
+function isReformatted(text) {
+    const lower = text.replace(/[A-Z]/g, letter => letter.toLowerCase());
+
+    if (!/\d/.test(text))
+        return BOOLEAN.test(lower);
+    return !/^(0|[1-9]\d{0,14})$/.test(text) && lower.split(/[\d+\-.,:/ %()$]+/).every(
+        (word, index) => EXPONENT_OR_CURRENCY.test(word) || MONTHS.has(word) || (index > 0 && SUFFIX.test(word)));
+}
 
 /** Also marks what a spreadsheet would reformat as a number or date, such as 030123. @param {string} text */
 export function spreadsheetCell(text) {

@@ -9,7 +9,7 @@ import pytest
 
 from support.api_client import Program, ask
 from support.cluster import Cluster
-from support.harness import AGICALL, call, eventually, run
+from support.harness import AGICALL, TALLYCTL, call, eventually, run
 
 pytestmark = pytest.mark.quick
 
@@ -110,6 +110,20 @@ class Notes(Cluster):
         self.assertNotRegex(export, r';[ "]*([=@]|-b)')
         self.assertRegex(export, r'"a;b",\n.*"a;-5;\+4930123456",\n')
         node.ctl("forget", "odd", "--all", "--yes")
+        node.ctl("notes", "--import", self.write_file("notes.csv", export), "--yes")
+        self.assertEqual(node.ctl("notes").stdout, stored)
+
+    def test_an_excel_export_marks_the_values_that_a_spreadsheet_would_reformat(self):
+        node = self.node(scripts="").start()
+        marked = ["true", "Falsch", "$5", "5 €", "(5)", "Dec 24", "1. März", "5 pm", "2026-12-24T18:00", "0171", "1e3"]
+        plain = ["on", "201", "May", "song-1", "t1", "Marc 201", "true story", "$"]
+        for key, value in enumerate(marked + plain, 201):
+            node.ctl("remember", f"setting={value}", "--of", str(key))
+        stored = node.ctl("notes").stdout
+        export = subprocess.check_output([TALLYCTL, "-d", node.state, "notes", "--format", "excel"]).decode("utf-16")
+        self.assertEqual([line.split("\t")[2].strip('"') for line in export.splitlines()[1:]],
+                         [f"'{value}" for value in marked] + plain)
+        node.ctl("forget", "setting", "--all", "--yes")
         node.ctl("notes", "--import", self.write_file("notes.csv", export), "--yes")
         self.assertEqual(node.ctl("notes").stdout, stored)
 

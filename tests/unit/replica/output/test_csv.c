@@ -41,6 +41,32 @@ Test(csv, spreadsheet_formulas_are_prefixed_with_an_apostrophe)
     expect_cell("=A\\B", "'=A\\\\B");
 }
 
+static void expect_comma_cell(const char *text, const char *expected)
+{
+    char cell[CSV_CELL_SIZE];
+
+    csv_escape_for_commas(text, strlen(text), cell);
+    cr_expect_str_eq(cell, expected);
+}
+
+Test(csv, a_formula_after_a_semicolon_is_escaped_but_a_phone_number_is_not)
+{
+    expect_comma_cell("Sales; +49 30 5550100", "Sales; +49 30 5550100");
+    expect_comma_cell("a;+1 (212) 555-0100;b", "a;+1 (212) 555-0100;b");
+    expect_comma_cell("a;+1-1", "'a\\x3b+1-1");
+    expect_comma_cell("a;+49305550100-A1", "'a\\x3b+49305550100-A1");
+    expect_comma_cell("a;=1;+49 30 5550100", "'a\\x3b=1\\x3b+49 30 5550100");
+}
+
+Test(csv, a_phone_number_that_an_earlier_release_escaped_is_restored)
+{
+    static const char text[] = "Sales; +49 30 5550100";
+    char cell[] = "'Sales\\x3b +49 30 5550100";
+
+    cr_assert_eq(csv_unescape(cell, strlen(cell)), strlen(text));
+    cr_expect_arr_eq(cell, text, strlen(text));
+}
+
 Test(csv, invalid_utf8_is_hex_escaped)
 {
     expect_cell("M\374ller", "'M\\xfcller");
