@@ -1,5 +1,6 @@
 #include "server/api/options.h"
 
+#include <ctype.h>
 #include <sodium.h>
 #include <stdlib.h>
 #include <string.h>
@@ -86,7 +87,8 @@ const char *api_options_add(json_t *call, const char *name, json_t *value)
 
 /* ---- forms ---- */
 
-static json_t *decode(const char *text, size_t len, bool plus_is_space)
+/* Percent-decodes the text. From the offset `spaces_from` on, "+" encodes a space. */
+static json_t *decode(const char *text, size_t len, size_t spaces_from)
 {
     char *bytes = malloc(len + 1);
     bool valid = bytes != NULL;
@@ -94,7 +96,7 @@ static json_t *decode(const char *text, size_t len, bool plus_is_space)
     json_t *string;
 
     for (size_t i = 0; i < len && valid; i++, used++) {
-        bytes[used] = (char)(plus_is_space && text[i] == '+' ? ' ' : text[i]);
+        bytes[used] = (char)(i >= spaces_from && text[i] == '+' ? ' ' : text[i]);
         if (text[i] == '%') {
             valid = len - i > 2 && sodium_hex2bin((unsigned char *)&bytes[used], 1,
                                                   &text[i + 1], 2, NULL, NULL, NULL) == 0;
@@ -109,19 +111,36 @@ static json_t *decode(const char *text, size_t len, bool plus_is_space)
 
 json_t *api_options_decode(const char *text, size_t len)
 {
-    return decode(text, len, false);
+    return decode(text, len, len);
 }
 
-/* Returns true for a whole international number such as +4930123456, which Asterisk's
- * CURL() sends unescaped, or a prefix such as +49900*. Any other "+" encodes a space. */
-static bool is_international(const char *text, size_t len)
+/* Returns true if a form value is grouped like 555-0102 or 212+555+0102. */
+static bool is_north_american(const char *text)
 {
-    enum { DIGITS_MIN = 8, DIGITS_MAX = 15 };
-    const size_t digits = *text == '+' && text[1] != '0' ? strspn(text + 1, DIGITS) : 0;
+    for (int i = 0; i < 2 && strspn(text, DIGITS) == 3 && strspn(text + 3, "+-.") == 1;
+         i++)
+        text += 4;
+    return strspn(text, DIGITS) == 4 && strcspn(text, "&") == 4;
+}
 
-    if (digits > 0 && len == digits + 2)
-        return text[len - 1] == '*';
-    return len == digits + 1 && digits >= DIGITS_MIN && digits <= DIGITS_MAX;
+/* Returns true if a form value is a number of up to 7 digits, alone or before a word. */
+static bool is_short_number(const char *text)
+{
+    const size_t digits = strspn(text, DIGITS);
+    const char *rest = text + digits;
+
+    return digits <= 7 && (*rest == '\0' || *rest == '&' ||
+                           (*rest == '+' && isalpha((unsigned char)rest[1])));
+}
+
+/* A leading "+" is ambiguous: form encoders write it for a space, but curl -d and
+ * Asterisk's CURL() send +49 30 5550100 unescaped. Returns true if it starts an
+ * international number. A search may give only the first digits of one. */
+static bool starts_with_plus_sign(const char *value, bool is_search)
+{
+    if (value[0] != '+' || value[1] < '1' || value[1] > '9')
+        return false;
+    return is_search || !(is_short_number(value + 1) || is_north_american(value + 1));
 }
 
 /* Takes over `name` and `value`. */
@@ -141,13 +160,15 @@ const char *api_options_add_form(json_t *call, const char *form)
          form += strspn(form, "&")) {
         const size_t name_len = strcspn(form, "=&");
         const char *value = form + name_len + 1;
-        size_t len;
+        const bool is_search = strncmp(form, "search=", name_len + 1) == 0;
+        size_t len, spaces_from;
 
         if (form[name_len] != '=')
             return "expected options as NAME=VALUE, or a JSON object";
         len = strcspn(value, "&");
-        error = add_field(call, decode(form, name_len, true),
-                          decode(value, len, !is_international(value, len)));
+        spaces_from = starts_with_plus_sign(value, is_search) ? 1 : 0;
+        error =
+            add_field(call, decode(form, name_len, 0), decode(value, len, spaces_from));
         form = value + len;
     }
     return error;

@@ -103,15 +103,17 @@ enum api_precondition api_precondition_of(const char *name, const char *value)
         return *value == '*' && value[1 + strspn(value + 1, " \t")] == '\0'
                    ? API_IF_ABSENT
                    : API_IF_CHANGED;
+    /* A server without modification dates and ranges must ignore these two, whatever the
+     * method (RFC 9110, 13.1.3 and 13.1.5). */
     if (strcasecmp(name, "If-Modified-Since") == 0 || strcasecmp(name, "If-Range") == 0)
-        return API_IF_CHANGED;
+        return API_UNCONDITIONAL;
     return strcasecmp(name, "If") == 0 || strncasecmp(name, "If-", 3) == 0
                ? API_IF_OTHER
                : API_UNCONDITIONAL;
 }
 
 /* Responses have no validators, so a cached copy is never current, and a read that
- * revalidates one gets the full response (RFC 9110, 13.1.2 and 13.1.3). */
+ * revalidates one gets the full response (RFC 9110, 13.1.2). */
 static const char *add_preconditions(struct api_request *request, json_t *call,
                                      const struct route *route, unsigned preconditions)
 {

@@ -18,7 +18,7 @@ enum {
 enum api_precondition {
     API_UNCONDITIONAL = 0,
     API_IF_ABSENT = 1,  /* If-None-Match: * */
-    API_IF_CHANGED = 2, /* revalidation of a cached copy */
+    API_IF_CHANGED = 2, /* If-None-Match with an entity tag */
     API_IF_OTHER = 4,
 };
 

@@ -94,10 +94,22 @@ def wait_serving(port, tls=None):
     eventually(serves, 20, "the HTTP API serves")
 
 
+def objects_in(value):
+    """Returns all objects within a JSON value, including the value itself."""
+    if isinstance(value, dict):
+        return [value, *objects_in(list(value.values()))]
+    return [each for item in value for each in objects_in(item)] if isinstance(value, list) else []
+
+
 def validate(responses, description=DESCRIPTION):
-    """Returns what JSON::Validator finds wrong with the description and with [(method, path, Response)]."""
+    """Returns what JSON::Validator finds wrong with the description and with [(method, path, Response)].
+    The description allows new members. This check does not, so that every member is documented."""
     with open(description, encoding="utf-8") as file:
-        templates = json.load(file)["paths"]
+        strict = json.load(file)
+    for schema in objects_in(strict["components"]["schemas"]):
+        if schema.get("type") == "object" and "properties" in schema:
+            schema.setdefault("additionalProperties", False)
+    templates = strict["paths"]
     records = []
     for method, path, response in responses:
         template = next((each for each in templates if re.fullmatch(
@@ -107,8 +119,11 @@ def validate(responses, description=DESCRIPTION):
             records.append({"method": method, "path": template, "code": response.code, "type": content_type,
                             "headers": dict(response.headers),
                             "body": response.json if "json" in content_type else response.text})
-    done = subprocess.run(["perl", VALIDATOR, description], input=json.dumps(records), capture_output=True, text=True,
-                          timeout=seconds(120), check=False)
+    with tempfile.NamedTemporaryFile("w", suffix=".json") as file:
+        json.dump(strict, file)
+        file.flush()
+        done = subprocess.run(["perl", VALIDATOR, file.name], input=json.dumps(records), capture_output=True, text=True,
+                              timeout=seconds(120), check=False)
     assert done.returncode == 0, done.stderr
     return done.stdout.splitlines()
 

@@ -159,7 +159,7 @@ class Routes(ApiTest):
 
     def test_plain_text_has_only_the_value_and_errors_have_no_body(self):
         self.start()
-        self.assertEqual(self.ask(200, "PUT", "/v1/notes/to?of=+4930123456&format=text", "value=%2B4940+1").text,
+        self.assertEqual(self.ask(200, "PUT", "/v1/notes/to?of=+4930123456&format=text", "value=+4940+1").text,
                          "+4940 1")
         for accept, is_text in (("text/plain", True), ("text/plain; charset=utf-8", True),
                                 ("text/plain, */*; q=0.01", True), ("text/plain, application/json", False)):

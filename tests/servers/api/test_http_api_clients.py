@@ -8,7 +8,7 @@ import pytest
 
 from support import api_client
 from support.harness import run
-from support.http_api import ADMIN, ApiTest, request, token
+from support.http_api import ADMIN, ApiTest, objects_in, request, token
 from support.nginx import Nginx
 
 ABSENT = {"If-None-Match": "*"}
@@ -24,7 +24,7 @@ class Clients(ApiTest):
     def test_a_precondition_is_honored_or_rejected(self):
         node = self.start()
         conditions = [{"If-Match": "*"}, {"if-match": '"a"'}, {"If-Unmodified-Since": DATE}]
-        revalidations = [{"If-None-Match": '"a"'}, {"If-Modified-Since": DATE}, {"If-Range": DATE}]
+        revalidations = [{"If-None-Match": '"a"'}]
         for method, path, body in (("PUT", "notes/n", "value=1"), ("DELETE", "notes/n", None),
                                    ("POST", "notes/n", {"notes": [{"value": "1"}]}), ("POST", "counters/n", None),
                                    ("DELETE", "quotas/n", None)):
@@ -44,9 +44,37 @@ class Clients(ApiTest):
         self.assert_described()
         self.ask(304, "GET", "/v1/notes/n", headers=ABSENT)
 
+    def test_if_modified_since_and_if_range_are_ignored(self):
+        node = self.start()
+        for name in ("If-Modified-Since", "If-Range"):
+            self.ask(200, "POST", "/v1/counters/tickets", key=name, headers={name: DATE})
+            self.ask(200, "PUT", "/v1/notes/night", "value=on", headers={name: DATE})
+            self.assertEqual(self.ask(200, "GET", "/v1/notes/night", headers={name: DATE}).json["value"], "on")
+            self.ask(200, "DELETE", "/v1/notes/night", headers={name: DATE})
+        self.assertEqual(node.total("tickets"), 2)
+
+    def test_an_unescaped_international_number_keeps_its_plus(self):
+        self.start()
+        for number in ("+49 30 5550100", "+1-212-555-0100", "+1 (212) 555-0100", "+354 555 0100", "+4930555@carrier"):
+            self.assertEqual(self.ask(200, "PUT", "/v1/notes/forward", f"value={number}&for=1h").json["value"], number)
+        self.assertEqual(len(self.ask(200, "GET", "/v1/notes?search=+4930").json["notes"]), 1)
+        self.assertEqual(self.ask(200, "POST", "/v1/counters/n", "by=+5&id=1").json["total"], 5)
+
+    def test_the_description_allows_new_members_in_responses(self):
+        self.start()
+        description = self.ask(200, "GET", "/v1/openapi.json").json
+        pending = [each["responses"] for each in objects_in(description["paths"]) if "responses" in each]
+        while pending:
+            for each in objects_in(pending.pop()):
+                self.assertIsNot(each.get("additionalProperties"), False, each)
+                if "$ref" in each:
+                    section, name = each["$ref"].split("/")[2:4]
+                    pending.append(description["components"][section][name])
+
     def test_every_encoding_stores_the_text_that_was_sent(self):
         self.start()
-        texts = (" Spam", " 201", " 5550102", " 0305550102", " 212 555 0102", "+1", 'a"1, \\', "--edge")
+        texts = (" Spam", " 201", " 5550102", " 0305550102", " 212 555 0102", "+1", 'a"1, \\', "--edge",
+                 " 030 5550102", " 555-0102", " 3 missed calls")
         bodies = [(body, text) for text in texts for body in (
             urlencode({"value": text}), {"value": text}, part('name="value"', text) + "--edge--\r\n")]
         bodies += [(f"value={text}", text) for text in ("+4930123456", "+49900*")]
