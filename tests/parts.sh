@@ -141,6 +141,11 @@ part_servers() { # real servers on loopback: calls, administration, hostile clie
     server_tests servers "$many_jobs" servers
 }
 
+part_previous() { # the last release's server tests, against today's programs; with --long, more of them
+    build release server_test_programs || return 0
+    step previous /usr/bin/python3 tests/previous/run.py -n "$many_jobs" --junit-xml="$TALLY_RESULTS/previous.xml" || :
+}
+
 part_sanitized() { # real servers with ASan, UBSan and TSan
     for preset in asan tsan; do
         [ "$phase" = alone ] || build "$preset" tallyd tallyctl agicall || continue

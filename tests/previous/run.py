@@ -1,0 +1,85 @@
+#!/usr/bin/python3
+"""Runs the server tests of a release against today's programs, or those in TALLY_BIN.
+
+Arguments such as test_notes.py or test_notes.py::Notes name the release's tests. The default is in selection.py.
+All other arguments are passed to pytest.
+"""
+
+import argparse
+import ast
+import os
+import re
+import subprocess
+import sys
+import tempfile
+from collections import Counter
+from pathlib import Path
+
+import expected_failures
+import selection
+
+HERE = Path(__file__).resolve().parent
+ROOT = HERE.parent.parent
+BUILD = Path(os.environ.get("TALLY_BUILD", ROOT / "build")).absolute()
+
+
+def check_out(release: str, tree: Path) -> None:
+    """Creates a tree with the release's tests. The files that they compare the programs with, such as man pages and
+    the OpenAPI description, are today's."""
+    archive = subprocess.run(["git", "-C", ROOT, "archive", release, "tests"], stdout=subprocess.PIPE, check=False)
+    if archive.returncode != 0:
+        sys.exit(f"cannot read the tests of {release}: this needs a clone with the full git history")
+    subprocess.run(["tar", "x", "-C", tree], input=archive.stdout, check=True)
+    for entry in ROOT.iterdir():
+        if entry.name != "tests":
+            (tree / entry.name).symlink_to(entry)
+
+
+def exists(test: str, files: dict[str, Path]) -> bool:
+    """Returns true if FILE, FILE::CLASS or FILE::CLASS::TEST is defined."""
+    file, *names = test.split("::")
+    scopes = [ast.parse(files[file].read_bytes())] if file in files else []
+    for name in names:
+        scopes = [node for scope in scopes for node in scope.body if getattr(node, "name", None) == name]
+    return bool(scopes)
+
+
+def run(release: str, arguments: list[str], tree: Path) -> int:
+    files = {path.name: path for path in (tree / "tests" / "servers").rglob("test_*.py")}
+    named = [word for word in arguments if re.fullmatch(r"[\w/]+\.py(::\w+)*", word)]
+    options = [word for word in arguments if word not in named]
+    tests = [os.path.basename(word) for word in named]
+    failures = expected_failures.load(release)
+    required = [*tests, *failures, *(selection.FILES + selection.LONG_FILES if release == selection.LAST_RELEASE else ())]
+    if missing := [test for test in required if not exists(test, files)]:
+        sys.exit(f"{release} has no such tests: {', '.join(missing)}")
+
+    if not tests:
+        is_long = os.environ.get("TALLY_LONG") == "1"
+        tests = [name for name in selection.FILES + (selection.LONG_FILES if is_long else []) if name in files]
+        options = ["-m", selection.MARKERS, *options]
+        if not is_long:
+            options += [f"--leave-out={test}" for test in selection.LONG_TESTS]
+    paths = [files[test.partition("::")[0]].with_name(test) for test in tests]
+    kinds = Counter(failure.kind for failure in failures.values())
+    print(f"Expected failures of {release}:", ", ".join(f"{kinds[kind]} {kind}" for kind in expected_failures.KINDS),
+          flush=True)
+    # Large sizes, fresh seeds and latency bounds are left to today's tests.
+    environment = os.environ | {"TALLY_BUILD": str(BUILD), "TALLY_LONG": "0", "PYTHONPATH": str(HERE)}
+    return subprocess.call([sys.executable, "-m", "pytest", "-c", tree / "tests" / "pytest.ini", "-p", "release_plugin",
+                            "-p", "no:cacheprovider", "-W", "ignore:Unknown config option", f"--release={release}",
+                            f"--junit-prefix={release}", *options, *paths], env=environment)
+
+
+def main() -> int:
+    parser = argparse.ArgumentParser(description=__doc__, allow_abbrev=False)
+    parser.add_argument("--release", default=selection.LAST_RELEASE, help="a commit hash (default: %(default)s)")
+    options, arguments = parser.parse_known_args()
+    with tempfile.TemporaryDirectory(prefix="tally-previous-") as tree:
+        os.chmod(tree, 0o755)  # Some tests run clients as other users.
+        check_out(options.release, Path(tree))
+        return run(options.release[:7], arguments, Path(tree))
+
+
+if __name__ == "__main__":
+    sys.exit(main())

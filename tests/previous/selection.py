@@ -1,0 +1,60 @@
+"""The released tests that run.py runs by default. Files are named without their directories, which may change."""
+
+LAST_RELEASE = "ce8e617"
+MARKERS = "not (long or alone or slow or faults or breakage)"
+
+FILES = [
+    # tallyctl
+    "test_add.py", "test_ctl_commands.py", "test_ctl_export.py", "test_ctl_lists.py", "test_ctl_log.py",
+    "test_ctl_log_notes.py", "test_ctl_mistakes.py", "test_ctl_usage.py", "test_ctl_when_total_reached.py",
+    "test_retire.py", "test_tallyctl.py",
+    # the client API and the HTTP API
+    "test_client_api.py", "test_http_api.py", "test_http_api_audit.py", "test_http_api_clients.py",
+    "test_http_api_reports.py",
+    # imports
+    "test_import.py", "test_notes_import.py",
+    # configuration
+    "test_conf_variable.py", "test_listen.py", "test_reload.py", "test_reload_result.py",
+    # dialplan requests
+    "test_calls.py", "test_keys.py", "test_limits.py", "test_notes.py", "test_quotas.py", "test_request_matrix.py",
+    "test_request_warnings.py", "test_tally_agi.py",
+]
+
+# Long runs add these files.
+LONG_FILES = ["test_agicall.py", "test_backup.py", "test_ctl_doctor.py", "test_ctl_fsck.py", "test_ctl_status.py",
+              "test_metrics.py", "test_watch.py"]
+
+# Only long runs include these tests of FILES. They need load, large data, precise timing or the build of a release.
+# Each entry is a prefix of FILE::CLASS::TEST.
+LONG_TESTS = [
+    "test_add.py::Add::test_a_state_process_that_does_not_answer_is_told",
+    "test_add.py::Add::test_a_state_process_that_is_started_again_meanwhile_is_asked_again",
+    "test_calls.py::TimeZone",
+    "test_client_api.py::DiskFull",
+    "test_client_api.py::Faults",
+    "test_client_api.py::Numbers::test_an_api_client_and_many_concurrent_calls_share_one_number_sequence",
+    "test_client_api.py::Numbers::test_no_number_is_lost_or_duplicated_while_the_state_process_is_killed_repeatedly",
+    "test_client_api.py::Tallyctl::test_a_count_that_times_out_says_how_to_retry_it",
+    "test_client_api.py::Tallyctl::test_count_is_retried_when_the_state_process_restarts",
+    "test_ctl_commands.py::Commands::test_progress_is_told_on_a_terminal_only_and_leaves_nothing_behind",
+    "test_http_api.py::Process",
+    "test_import.py::Import::test_concurrent_imports_that_are_killed_under_load",
+    "test_import.py::Import::test_ctrl_c_stops_after_a_complete_line_and_says_how_to_resume",
+    "test_import.py::Import::test_many_lines_share_one_disk_sync",
+    "test_limits.py::Capacity",
+    "test_limits.py::Places::test_a_worker_that_stalls_during_a_restart_keeps_its_slots",
+    "test_limits.py::Places::test_slots_survive_a_restart",
+    "test_limits.py::Quotas::test_each_key_has_its_own_quota_which_resets_after_its_period",
+    "test_listen.py::Listen::test_a_removed_address_refuses_callers",
+    "test_notes.py::Notes::test_tallyctl_resends_a_conditional_write",
+    "test_notes_import.py::NotesImport::test_a_file_may_exceed_64_mib_but_not_the_stated_limits",
+    "test_notes_import.py::NotesImport::test_an_interrupted_",
+    "test_reload.py::RunningProcesses",
+    "test_reload.py::Storm",
+    "test_reload_result.py::ReloadResult::test_concurrent_reloads_wait_for_the_state_process",
+    "test_request_warnings.py::InCluster",
+    "test_retire.py::Close::test_an_unknown_name_is_also_reported_if_the_node_is_an_older_release",
+    "test_retire.py::InACluster",
+    "test_tally_agi.py::TallyAgi::test_agistatus_is_failure_if_no_node_can_be_reached",
+    "test_tally_agi.py::TallyAgi::test_the_next_node_takes_the_call_if_the_first_one_is_down",
+]
