@@ -37,7 +37,7 @@ def stack(below: tuple[str, ...], folders: tuple[str, ...]) -> dict[str, tuple[s
 
 
 COMMON = under("common", "base text conf request ipc")
-SCRIPT = under("common", "agi script")
+SCRIPT = under("common", "agi script import/decode import import/totals")
 CORE = under("replica", "block tables core")
 CORE_PLUGINS = under("replica/core", "final_numbers televotes entries notes limits quotas capacity names")
 NODE = under("replica", "disk log node link peers net membership etcd dir cluster output health control")

@@ -3,7 +3,7 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "replica/output/csv_escape.h"
+#include "common/text/csv_escape.h"
 #include "replica/output/out.h"
 
 void csv_print(const char *text, size_t len, bool terminal)

@@ -6,8 +6,8 @@
 #include <string.h>
 
 #include "common/text/cell_type.h"
+#include "common/text/csv_escape.h"
 #include "common/text/utf8.h"
-#include "replica/output/csv_escape.h"
 #include "replica/output/out.h"
 
 /* ---- UTF-16 ---- */

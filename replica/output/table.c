@@ -5,8 +5,8 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "common/text/csv_escape.h"
 #include "common/text/name.h"
-#include "replica/output/csv_escape.h"
 #include "replica/output/csv_print.h"
 #include "replica/output/json_get.h"
 #include "replica/output/out.h"

@@ -5,9 +5,9 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "common/import/decode/file_type.h"
+#include "common/import/plan.h"
 #include "replica/ctl/cmd/notes/list_check.h"
-#include "replica/ctl/cmd/notes/plan.h"
-#include "replica/ctl/lib/input/file_type.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 

@@ -4,8 +4,8 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "common/import/totals/totals_file.h"
 #include "common/text/utf8.h"
-#include "replica/ctl/cmd/import/totals_file.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 

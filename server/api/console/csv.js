@@ -1,4 +1,4 @@
-// CSV downloads. Cells are escaped as in tallyctl's exports (replica/output/csv_escape.h), so that a spreadsheet
+// CSV downloads. Cells are escaped as in tallyctl's exports (common/text/csv_escape.h), so that a spreadsheet
 // evaluates none of them as a formula, and an import restores them.
 import {element} from "./dom.js";
 

@@ -5,9 +5,9 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "common/text/csv_escape.h"
 #include "replica/ctl/cmd/export/sums_print.h"
 #include "replica/ctl/lib/history/history.h"
-#include "replica/output/csv_escape.h"
 #include "replica/output/csv_print.h"
 #include "replica/output/spreadsheet.h"
 

@@ -4,7 +4,7 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "replica/output/csv_escape.h"
+#include "common/text/csv_escape.h"
 #include "replica/output/out.h"
 #include "replica/output/spreadsheet.h"
 

@@ -7,8 +7,8 @@
 #include <string.h>
 
 #include "common/base/array.h"
+#include "common/import/totals/totals_file.h"
 #include "replica/ctl/cmd/import/import.h"
-#include "replica/ctl/cmd/import/totals_file.h"
 #include "replica/ctl/lib/input/read_file.h"
 
 /* ---- input ---- */

@@ -2,7 +2,7 @@
  * or JSON. */
 #ifndef REPLICA_CTL_CMD_NOTES_IMPORT_REPORT_H
 #define REPLICA_CTL_CMD_NOTES_IMPORT_REPORT_H
-#include "replica/ctl/cmd/notes/plan.h"
+#include "common/import/plan.h"
 #include "replica/ctl/lib/history/progress.h"
 
 struct import_report {

@@ -2,8 +2,8 @@
  * layout was misread. No I/O. */
 #ifndef REPLICA_CTL_CMD_NOTES_LIST_CHECK_H
 #define REPLICA_CTL_CMD_NOTES_LIST_CHECK_H
+#include "common/import/import_line.h"
 #include "common/request/key_shape.h"
-#include "replica/ctl/cmd/notes/import_line.h"
 
 enum { LIST_CHECK_MESSAGE_SIZE = 400 };
 

@@ -2,7 +2,7 @@
  * with. All functions print their errors. The first two stop early after interrupt_seen(). */
 #ifndef REPLICA_CTL_CMD_NOTES_STORED_NOTES_H
 #define REPLICA_CTL_CMD_NOTES_STORED_NOTES_H
-#include "replica/ctl/cmd/notes/plan.h"
+#include "common/import/plan.h"
 #include "replica/ctl/lib/ctl.h"
 
 /* Adds all notes called `name` to the plan, or those of all names if it is NULL. */

@@ -4,9 +4,9 @@
 #include <string.h>
 
 #include "common/base/clock.h"
+#include "common/import/datetime.h"
 #include "replica/ctl/lib/history/count_record.h"
 #include "replica/ctl/lib/history/note_filter.h"
-#include "replica/ctl/lib/input/datetime.h"
 
 static bool parse_time_option(const struct ctl *ctl, enum ctl_option option, bool *given,
                               uint64_t *ms)

@@ -6,8 +6,8 @@
 #include <string.h>
 #include <sys/stat.h>
 
+#include "common/import/decode/file_type.h"
 #include "common/text/lenient_conf_lexer.h"
-#include "replica/ctl/lib/input/file_type.h"
 #include "replica/ctl/lib/input/utf16.h"
 
 #define BYTES_MAX ((size_t)INT32_MAX)

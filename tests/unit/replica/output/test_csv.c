@@ -5,8 +5,8 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "common/text/csv_escape.h"
 #include "common/text/utf8.h"
-#include "replica/output/csv_escape.h"
 
 static void expect_cell(const char *text, const char *expected)
 {

@@ -1,0 +1,39 @@
+/* common/import/column_titles.h: Recognizes, in several languages, the titles
+ * of columns and the label of a sum row. No I/O. */
+#ifndef COMMON_IMPORT_COLUMN_TITLES_H
+#define COMMON_IMPORT_COLUMN_TITLES_H
+#include <stdbool.h>
+
+#include "common/import/lines.h"
+
+/* What a title says about its column in a list of notes. */
+enum column_title {
+    TITLE_UNKNOWN,
+    TITLE_KEY,
+    TITLE_NUMBER, /* phone numbers */
+    TITLE_VALUE,
+    TITLE_NAME,
+    TITLE_DESCRIPTION,
+    TITLE_REMARK,
+    TITLE_EXPIRY,
+    TITLE_ADDED, /* a time that is not an expiry time */
+    TITLE_INDEX, /* row numbers */
+    TITLE_OTHER, /* a common title of either keys or values, such as "extension" */
+};
+enum column_title column_titles_classify(struct slice cell);
+/* Returns true for "Number" or "Phone number", but not for "Order number". */
+bool column_titles_is_phone(struct slice cell);
+bool column_titles_is_prefix(struct slice cell);
+
+/* Returns true if `cell` is the title of a column of totals: it contains a known word and
+ * no digit. */
+bool column_titles_is_total(struct slice cell);
+/* Returns true if `cell` may label a sum row: "Total", "Grand Total", "Berlin Ergebnis",
+ * or an empty cell. Text that is also a valid counter name qualifies only if the whole of
+ * it is a known word. */
+bool column_titles_is_sum_label(struct slice cell);
+
+/* Returns true if any word of `text` is in the space-separated list `words`. */
+bool column_titles_has_word(struct slice text, const char *words);
+
+#endif

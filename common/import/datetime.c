@@ -1,0 +1,350 @@
+#include "common/import/datetime.h"
+
+#include <stdio.h>
+#include <string.h>
+#include <strings.h>
+#include <time.h>
+
+#include "common/conf/value.h"
+
+enum { DAY_S = 24 * 3600, TEXT_SIZE = 64 };
+
+#define EXPECTED \
+    "expected a time such as 2026-11-23T15:04:05Z, '2026-11-23 15:04' or 15:04"
+static const char syntax_error[] = EXPECTED;
+
+/* The fields of a date and time as the user typed them. */
+struct fields {
+    bool has_date, has_zone;
+    int year, month, day;
+    int day_offset; /* if there is no date: days after today (-1 for "yesterday") */
+    int hour, minute, second;
+    unsigned ms;
+    long offset_s; /* seconds east of UTC; valid if has_zone */
+};
+
+/* ---- fields ---- */
+
+/* Parses a decimal number. Fails unless the run of digits is min_digits to max_digits
+ * long. */
+static bool parse_number(const char **at, size_t min_digits, size_t max_digits,
+                         int *number)
+{
+    size_t len = strspn(*at, "0123456789");
+
+    if (len < min_digits || len > max_digits)
+        return false;
+    for (*number = 0; len > 0; len--, ++*at)
+        *number = *number * 10 + (**at - '0');
+    return true;
+}
+
+static bool accept_char(const char **at, const char *any_of)
+{
+    if (**at == '\0' || strchr(any_of, **at) == NULL)
+        return false;
+    ++*at;
+    return true;
+}
+
+static void skip_spaces(const char **at)
+{
+    *at += strspn(*at, " \t");
+}
+
+static bool parse_year_first(const char **at, struct fields *t)
+{
+    const char separator[] = {(*at)[4], '\0'};
+
+    return strchr("-/.", *separator) != NULL && parse_number(at, 4, 4, &t->year) &&
+           accept_char(at, separator) && parse_number(at, 1, 2, &t->month) &&
+           accept_char(at, separator) && parse_number(at, 1, 2, &t->day);
+}
+
+static bool parse_day_first(const char **at, struct fields *t)
+{
+    return parse_number(at, 1, 2, &t->day) && accept_char(at, ".") &&
+           parse_number(at, 1, 2, &t->month) && accept_char(at, ".") &&
+           parse_number(at, 4, 4, &t->year);
+}
+
+static bool parse_date(const char **at, struct fields *t)
+{
+    const char *begin = *at;
+
+    t->has_date = strspn(begin, "0123456789") == 4 ? parse_year_first(at, t)
+                                                   : parse_day_first(at, t);
+    if (!t->has_date)
+        *at = begin;
+    return t->has_date;
+}
+
+/* Parses optional fractional seconds, ".678" or ",678". Digits beyond milliseconds are
+ * ignored. */
+static bool parse_fraction(const char **at, struct fields *t)
+{
+    unsigned unit = 100;
+
+    if (!accept_char(at, ".,"))
+        return true;
+    if (strspn(*at, "0123456789") == 0)
+        return false;
+    for (; **at >= '0' && **at <= '9'; ++*at, unit /= 10)
+        t->ms += (unsigned)(**at - '0') * unit;
+    return true;
+}
+
+static bool parse_time(const char **at, struct fields *t)
+{
+    if (!parse_number(at, 1, 2, &t->hour) || !accept_char(at, ":") ||
+        !parse_number(at, 2, 2, &t->minute))
+        return false;
+    if (!accept_char(at, ":"))
+        return true;
+    return parse_number(at, 2, 2, &t->second) && parse_fraction(at, t);
+}
+
+static bool accept_word(const char **at, const char *word)
+{
+    size_t len = strlen(word);
+
+    if (strncasecmp(*at, word, len) != 0)
+        return false;
+    *at += len;
+    return true;
+}
+
+/* Parses a UTC offset: "+01:00", "+0100" or "+01". */
+static bool parse_offset(const char **at, struct fields *t)
+{
+    int hours, minutes = 0, sign = **at == '-' ? -1 : 1;
+
+    if (!accept_char(at, "+-"))
+        return false;
+    if (strspn(*at, "0123456789") == 4) {
+        if (!parse_number(at, 4, 4, &hours))
+            return false;
+        minutes = hours % 100;
+        hours /= 100;
+    } else if (!parse_number(at, 2, 2, &hours) ||
+               (accept_char(at, ":") && !parse_number(at, 2, 2, &minutes))) {
+        return false;
+    }
+    t->offset_s = sign * (hours * 3600L + minutes * 60L);
+    return hours <= 14 && minutes < 60;
+}
+
+static bool parse_zone(const char **at, struct fields *t)
+{
+    skip_spaces(at);
+    t->has_zone = **at != '\0';
+    return !t->has_zone || accept_word(at, "UTC") || accept_word(at, "GMT") ||
+           accept_word(at, "Z") || parse_offset(at, t);
+}
+
+/* ---- absolute times ---- */
+
+static bool is_valid_date(const struct fields *t)
+{
+    struct tm tm = {.tm_year = t->year - 1900, .tm_mon = t->month - 1, .tm_mday = t->day};
+
+    return t->year >= 1970 && timegm(&tm) != -1 && tm.tm_mon == t->month - 1 &&
+           tm.tm_mday == t->day;
+}
+
+/* Accepts 24:00 as the end of the day, and second 60 as a leap second. */
+static bool is_valid_time(const struct fields *t)
+{
+    if (t->hour == 24)
+        return t->minute == 0 && t->second == 0 && t->ms == 0;
+    return t->hour < 24 && t->minute < 60 && t->second <= 60;
+}
+
+/* Parses what follows a date: either "T" and a time of day, or whitespace and an optional
+ * time of day. */
+static bool parse_time_after_date(const char **at, struct fields *t)
+{
+    if (accept_char(at, "Tt"))
+        return parse_time(at, t);
+    skip_spaces(at);
+    return strspn(*at, "0123456789") == 0 || parse_time(at, t);
+}
+
+/* Parses "yesterday", "today" or "tomorrow", which may replace a date. */
+static bool parse_relative_day(const char **at, struct fields *t)
+{
+    static const struct {
+        const char *word;
+        int days;
+    } words[] = {{"yesterday", -1}, {"today", 0}, {"tomorrow", 1}};
+
+    for (size_t i = 0; i < sizeof words / sizeof words[0]; i++) {
+        size_t len = strlen(words[i].word);
+
+        if (strncasecmp(*at, words[i].word, len) != 0)
+            continue;
+        *at += len;
+        t->day_offset = words[i].days;
+        return true;
+    }
+    return false;
+}
+
+static const char *parse_fields(const char *at, struct fields *t)
+{
+    bool named = parse_relative_day(&at, t), dated = !named && parse_date(&at, t);
+
+    /* Reject as ambiguous: in 2026-11-23-09:00 the suffix may be a UTC offset or a time
+     * of day. So may that of 2026-11-23+09:00, since URLs encode a space as "+". */
+    if (dated && (*at == '-' || *at == '+'))
+        return "put a space or a T between the date and the time of day; " EXPECTED;
+    if (!(named || dated ? parse_time_after_date(&at, t) : parse_time(&at, t)) ||
+        !parse_zone(&at, t) || *at != '\0')
+        return syntax_error;
+    if (dated && !is_valid_date(t))
+        return "there is no such day; " EXPECTED;
+    return is_valid_time(t) ? NULL : "there is no such time of day; " EXPECTED;
+}
+
+/* Returns the local wall-clock time at `instant`, encoded as if it were UTC. */
+static time_t to_local(time_t instant)
+{
+    struct tm tm;
+
+    return localtime_r(&instant, &tm) != NULL ? timegm(&tm) : instant;
+}
+
+/* Finds, by binary search, the first instant at which local clocks show `wall` or later.
+ * This resolves a time that a daylight saving change skips. */
+static time_t resolve_skipped_time(time_t wall)
+{
+    time_t low = wall - 2 * (time_t)DAY_S, high = wall + 2 * (time_t)DAY_S;
+
+    while (high - low > 1) {
+        time_t middle = low + (high - low) / 2;
+
+        if (to_local(middle) < wall)
+            low = middle;
+        else
+            high = middle;
+    }
+    return high;
+}
+
+/* Converts a local wall-clock time, encoded as if it were UTC, to an instant. If the time
+ * occurs twice, returns the earlier instant. */
+static time_t from_local(time_t wall)
+{
+    time_t found = 0;
+    bool any = false;
+
+    for (int is_dst = 0; is_dst <= 1; is_dst++) {
+        struct tm tm;
+        time_t instant;
+
+        gmtime_r(&wall, &tm);
+        tm.tm_isdst = is_dst;
+        instant = mktime(&tm);
+        if (to_local(instant) != wall || (any && instant > found))
+            continue;
+        found = instant;
+        any = true;
+    }
+    return any ? found : resolve_skipped_time(wall);
+}
+
+/* Returns the start of the current day in the time zone that applies to `t`, as a
+ * wall-clock time encoded as if it were UTC. */
+static time_t start_of_today(time_t now, const struct fields *t, bool utc)
+{
+    time_t clock = t->has_zone ? now + t->offset_s : utc ? now : to_local(now);
+
+    return clock - clock % DAY_S;
+}
+
+static time_t fields_to_time(const struct fields *t, bool utc, time_t now)
+{
+    struct tm tm = {.tm_year = t->year - 1900, .tm_mon = t->month - 1, .tm_mday = t->day};
+    time_t wall = t->has_date
+                      ? timegm(&tm)
+                      : start_of_today(now, t, utc) + t->day_offset * (time_t)DAY_S;
+
+    wall += t->hour * 3600L + t->minute * 60L + t->second;
+    if (t->has_zone)
+        return wall - t->offset_s;
+    return utc ? wall : from_local(wall);
+}
+
+/* ---- relative times and Unix timestamps ---- */
+
+static bool parse_ago(const char *text, uint64_t now_ms, uint64_t *ms)
+{
+    char span[TEXT_SIZE];
+    size_t len = strlen(text);
+    uint64_t ago;
+
+    if (len > 4 && strcasecmp(text + len - 4, " ago") == 0)
+        len -= 4;
+    snprintf(span, sizeof span, "%.*s", (int)len, text);
+    if (value_duration_parse(span, &ago) != ERR_OK)
+        return false;
+    *ms = now_ms > ago ? now_ms - ago : 0;
+    return true;
+}
+
+static bool parse_unix_time(const char *text, uint64_t *ms)
+{
+    static const struct value_unit seconds[] = {{"", 1, NULL}};
+    uint64_t value;
+
+    if (*text != '@' || value_number_parse(text + 1, seconds, &value) != ERR_OK ||
+        value > UINT32_MAX * UINT64_C(1000))
+        return false;
+    *ms = value * 1000;
+    return true;
+}
+
+/* Copies `text` without the spaces around it. Returns false if it is too long. */
+static bool trim(const char *text, char copy[TEXT_SIZE])
+{
+    size_t len;
+
+    skip_spaces(&text);
+    len = strlen(text);
+    while (len > 0 && strchr(" \t", text[len - 1]) != NULL)
+        len--;
+    if (len >= TEXT_SIZE)
+        return false;
+    memcpy(copy, text, len);
+    copy[len] = '\0';
+    return true;
+}
+
+const char *datetime_parse_absolute(const char *text, bool utc, uint64_t now_ms,
+                                    uint64_t *ms)
+{
+    struct fields fields = {.has_date = false};
+    char copy[TEXT_SIZE] = "";
+    const char *error;
+    time_t instant;
+
+    if (!trim(text, copy))
+        return syntax_error;
+    if (parse_unix_time(copy, ms))
+        return NULL;
+    error = parse_fields(copy, &fields);
+    if (error != NULL)
+        return error;
+    instant = fields_to_time(&fields, utc, (time_t)(now_ms / 1000));
+    *ms = instant > 0 ? (uint64_t)instant * 1000 + fields.ms : 0;
+    return NULL;
+}
+
+const char *datetime_parse(const char *text, bool utc, uint64_t now_ms, uint64_t *ms)
+{
+    char copy[TEXT_SIZE] = "";
+
+    return trim(text, copy) && parse_ago(copy, now_ms, ms)
+               ? NULL
+               : datetime_parse_absolute(text, utc, now_ms, ms);
+}

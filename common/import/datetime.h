@@ -1,0 +1,28 @@
+/* common/import/datetime.h: Parses a date and time typed by a user. No I/O except
+ * for loading the time zone. */
+#ifndef COMMON_IMPORT_DATETIME_H
+#define COMMON_IMPORT_DATETIME_H
+#include <stdbool.h>
+#include <stdint.h>
+
+/* Parses `text` into *ms. The time of day defaults to midnight, and the date to today.
+ * Accepted forms:
+ *   2026-11-23, 2026/11/23, 23.11.2026   a date
+ *   2026-11-23 15:04, 15:04              a time; 24:00 is the end of the day
+ *   2026-11-23T15:04:05.678              ISO 8601
+ *   ...Z, ... UTC, ...+01:00, ... +0100  a time zone; the default is UTC if `utc` is set,
+ *                                        else local time
+ *   10m, 2 hours, 7d, 10 min ago         that long before now_ms
+ *   @1795446245                          seconds since 1970
+ * 2026-11-23+01:00 and 2026-11-23-01:00 are rejected, because the suffix could be a time
+ * of day. A local time that a daylight saving change skips resolves to the instant of the
+ * change; one that occurs twice resolves to the first occurrence.
+ * now_ms and *ms are milliseconds since 1970. Returns NULL on success. Otherwise returns
+ * an error phrase and leaves *ms unchanged. */
+const char *datetime_parse(const char *text, bool utc, uint64_t now_ms, uint64_t *ms);
+/* Like datetime_parse(), but rejects durations. Use it for a time in the future, where
+ * "30d" would not mean 30 days ago. */
+const char *datetime_parse_absolute(const char *text, bool utc, uint64_t now_ms,
+                                    uint64_t *ms);
+
+#endif

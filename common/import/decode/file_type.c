@@ -1,0 +1,98 @@
+#include "common/import/decode/file_type.h"
+
+#include <string.h>
+
+#include "common/base/minmax.h"
+#include "common/text/slice.h"
+
+static const char workbook[] =
+    "a workbook or an archive: save the sheet as CSV, or unpack "
+    "the archive, and import that",
+                  compressed[] = "compressed: decompress it first",
+                  query[] = "an SQL dump or a formatted query result: export the rows as "
+                            "CSV, with sqlite3 -csv or mysql --batch",
+                  download[] = "a web page or XML, not a list: if it was downloaded, the "
+                               "server may have sent an error page";
+
+static const struct {
+    const char *prefix, *what;
+} signatures[] = {
+    {"PK\3\4", workbook},           /* .xlsx, .ods, .zip */
+    {"\xd0\xcf\x11\xe0", workbook}, /* .xls */
+    {"\x1f\x8b", compressed},       /* gzip */
+    {"\xfd\x37zXZ", compressed},
+    {"\x28\xb5\x2f\xfd", compressed}, /* zstd */
+    {"SQLite format 3",
+     "an SQLite database: import the output of a query, such as sqlite3 -csv "
+     "astdb.sqlite3 'SELECT key, value FROM astdb'"},
+    {"%PDF-", "a PDF document: import a CSV file"},
+    {"{\\rtf", "an RTF document: save it as plain text"},
+    {"BEGIN:VCARD", "a vCard file: export the contacts as CSV"},
+    {"HTTP/1.", "an HTTP response with its headers: download only the body"},
+    {"HTTP/2 ", "an HTTP response with its headers: download only the body"},
+    {"<!", download},
+    {"<?", download},
+    {"PRAGMA foreign_keys", query},
+    {"BEGIN TRANSACTION;", query},
+    {"INSERT INTO ", query},
+    {"-- MySQL dump", query},
+    {"-- MariaDB dump", query},
+    {"/*M!", query},
+    {"+--", query},
+    {"\xe2\x94\x8c", query}, /* the corner of a box */
+    {"key = /", query},
+    {"'/", query},
+};
+
+/* Returns true for "<html>" or "<div class=...>", but not for "<sip:201@pbx>". */
+static bool starts_with_tag(struct slice text)
+{
+    size_t at = 1;
+
+    if (text.len < 3 || text.at[0] != '<')
+        return false;
+    while (at < text.len && (text.at[at] | 0x20) >= 'a' && (text.at[at] | 0x20) <= 'z')
+        at++;
+    return at > 1 && slice_span(slice_from(text, at), " >/\r\n123456") > 0;
+}
+
+static bool is_json(struct slice text)
+{
+    struct slice rest;
+
+    if (slice_span(text, "{[") == 0)
+        return false;
+    rest = slice_from(text, 1);
+    rest = slice_from(rest, slice_span(rest, " \t\r\n"));
+    return slice_span(rest, "\"{[]}") > 0;
+}
+
+/* A single NUL byte is damage, which is reported for its line. */
+static bool is_binary(struct slice text)
+{
+    enum { SAMPLE = 512, CONTROL_MAX = 8 };
+    size_t control = 0;
+
+    for (size_t i = 0; i < min_u64(text.len, SAMPLE); i++)
+        control += (unsigned char)text.at[i] < '\t';
+    return control > CONTROL_MAX;
+}
+
+const char *file_type_check(const char *text, size_t len)
+{
+    struct slice start = {text, len};
+
+    if (slice_starts_with(start, "\xef\xbb\xbf"))
+        start = slice_from(start, 3);
+    start = slice_from(start, slice_span(start, " \t\r\n"));
+    for (size_t i = 0; i < sizeof signatures / sizeof *signatures; i++)
+        if (slice_starts_with(start, signatures[i].prefix))
+            return signatures[i].what;
+    if (starts_with_tag(start))
+        return download;
+    if (is_json(start))
+        return "JSON: import a CSV file. If it was downloaded, the server may have sent an "
+               "error";
+    return is_binary(start) ? "not a text file: export its contents as CSV in UTF-8"
+                            : NULL;
+}

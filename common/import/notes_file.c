@@ -1,0 +1,446 @@
+#include "common/import/notes_file.h"
+
+#include <stdio.h>
+#include <string.h>
+#include <strings.h>
+
+#include "common/import/column_titles.h"
+#include "common/request/key.h"
+#include "common/request/key_shape.h"
+#include "common/text/name.h"
+#include "common/text/phone.h"
+#include "common/text/utf8.h"
+
+const char notes_file_header[] = "note,of,value,until";
+const char notes_file_no_name[] = "no name";
+static const struct slice empty = {"", 0}, one = {"1", 1};
+
+/* ---- format detection ---- */
+
+/* Unlike lines_split_astdb(), rejects sqlite3's "/cidname/201|Anna: home". */
+static bool is_show_line(struct slice line)
+{
+    enum { PATH_WIDTH = 50 }; /* "database show" pads the path to this width */
+    struct slice path, value;
+
+    return lines_split_astdb(line, &path, &value) &&
+           (!slice_has_any(path, "|,\t") ||
+            (line.len > PATH_WIDTH && line.at[PATH_WIDTH] == ':' &&
+             line.at[PATH_WIDTH - 1] == ' '));
+}
+
+/* Asterisk's banner may be longer than the listing, so only lines that could be rows of
+ * a list count against this format. */
+static bool is_database_show(struct lines lines)
+{
+    const bool has_paths = memchr(lines.at, '/', (size_t)(lines.end - lines.at)) != NULL;
+    size_t entries = 0, others = 0;
+    struct slice line;
+
+    while ((has_paths || others == 0) && lines_next(&lines, &line))
+        if (is_show_line(line))
+            entries++;
+        else
+            others +=
+                line.at[0] == '/' || !slice_has_any(line, " ") ||
+                key_shape_is_number((struct slice){line.at, slice_find(line, ",;\t")});
+    return lines.footers > 0 ? entries > 0 || others == 0 : entries > others;
+}
+
+static bool has_family(const struct notes_file *r, size_t column, const char *family)
+{
+    const size_t len = strlen(family);
+    struct lines lines = r->lines;
+    struct csv_row row;
+
+    while (csv_next(&lines, r->columns.separator, &row)) {
+        const char *path = csv_cell(&row, column).at;
+
+        if (path[0] == '/' && strncmp(path + 1, family, len) == 0 &&
+            (path[len + 1] == '/' || path[len + 1] == '\0' || path[len + 1] == ' '))
+            return true;
+    }
+    return false;
+}
+
+static const char *detect_table(struct notes_file *r,
+                                const struct columns_options *options)
+{
+    if (!columns_detect(&r->columns, r->lines, options, r->error))
+        return r->error;
+    if (r->columns.name != COLUMNS_NONE) {
+        r->format = NOTES_FILE_EXPORT;
+        return NULL;
+    }
+    if (r->columns.rows == 0 && r->columns.header_line != 0)
+        return "the file contains only a header, and no notes";
+    if (r->columns.paths && !r->any_key) {
+        r->format = NOTES_FILE_ASTDB_TABLE;
+        if (r->name == NULL || has_family(r, r->columns.key, r->name))
+            return NULL;
+        snprintf(r->error, sizeof r->error,
+                 "the keys look like AstDB paths, but none is in the family %s: omit the "
+                 "note's name, or use --key-column %zu to store whole paths as keys",
+                 r->name, r->columns.key + 1);
+        return r->error;
+    }
+    if (r->name != NULL && options->key == NULL && options->value == NULL &&
+        r->columns.value_paths && has_family(r, r->columns.value, r->name))
+        return "the values look like AstDB paths: select the key first, as in SELECT key, "
+               "value FROM astdb, or confirm the columns with --key-column";
+    return r->name != NULL ? NULL
+                           : "the file does not name the note: give its name, as in "
+                             "tallyctl notes forward --import FILE";
+}
+
+const char *notes_file_init(struct notes_file *r, const char *name,
+                            const struct columns_options *options, const char *text,
+                            size_t len)
+{
+    struct lines ahead = lines_of(text, len);
+    struct slice line;
+
+    *r = (struct notes_file){.lines = ahead,
+                             .name = name,
+                             .any_key = options->key != NULL,
+                             .prefixes = options->prefixes};
+    if (!lines_next(&ahead, &line))
+        return "the file contains no notes";
+    if (!is_database_show(r->lines))
+        return detect_table(r, options);
+    r->format = NOTES_FILE_DATABASE_SHOW;
+    return options->key == NULL && options->value == NULL && options->until == NULL
+               ? NULL
+               : "the file is output of \"database show\", which has no columns to choose";
+}
+
+/* ---- AstDB ---- */
+
+static struct slice copy_text(struct slice text, char **to)
+{
+    const struct slice copy = {*to, text.len};
+
+    memmove(*to, text.at, text.len);
+    (*to)[text.len] = '\0';
+    *to += text.len + 1;
+    return copy;
+}
+
+/* In "/CF/201", the first component (Asterisk's family) is the note's name and the rest
+ * is its key. `path` and `value` may be cells of the row, in that order. */
+static void set_astdb_entry(struct notes_file_row *row, struct slice path,
+                            struct slice value)
+{
+    char *to = row->cells.text;
+    size_t slash;
+
+    path = slice_from(path, 1);
+    slash = slice_find(path, "/");
+    row->name = copy_text((struct slice){path.at, slash}, &to);
+    if (slash < path.len)
+        row->of = copy_text(slice_from(path, slash + 1), &to);
+    row->value = copy_text(value, &to);
+    /* Asterisk's BLACKLIST() tests only whether the key exists. */
+    if (value.len == 0 && strcmp(row->name.at, "blacklist") == 0)
+        row->value = one;
+}
+
+static void parse_show_row(struct notes_file *r, struct notes_file_row *row)
+{
+    const struct slice line = row->cells.raw;
+    struct slice path, value;
+
+    if (line.len > CSV_ROW_MAX) {
+        row->error = "the line is too long";
+    } else if (lines_split_astdb(line, &path, &value)) {
+        set_astdb_entry(row, path, value);
+        r->listing = r->lines.footers + 1;
+    } else if (r->listing == r->lines.footers + 1 ||
+               slice_span(line, "/+" SLICE_DIGITS) > 0) {
+        row->error = "expected a line in the format of \"database show\"";
+    } else {
+        row->skipped = "it is not part of the listing";
+    }
+}
+
+static void parse_astdb_table_row(const struct notes_file *r, struct notes_file_row *row)
+{
+    const struct slice line = slice_trim(row->cells.raw);
+    const size_t bar = slice_find(line, "|");
+
+    /* By default sqlite3 quotes nothing, so the value is the rest of the line. */
+    if (r->columns.separator == '|' && line.at[0] == '/' && bar < line.len)
+        set_astdb_entry(row, slice_trim((struct slice){line.at, bar}),
+                        slice_trim(slice_from(line, bar + 1)));
+    else if (row->cells.used <= 2 && row->cells.count >= 2 &&
+             row->cells.cell[0].at[0] == '/')
+        set_astdb_entry(row, row->cells.cell[0], row->cells.cell[1]);
+    else
+        row->error = "expected an AstDB path and a value, as printed by sqlite3 -csv";
+}
+
+/* ---- lists and exports ---- */
+
+static void reject_key(struct notes_file_row *row, const char *why)
+{
+    snprintf(row->message, sizeof row->message, "%.*s %s",
+             (int)text_cut(row->of.at, row->of.len, 64), row->of.at, why);
+    row->error = row->message;
+}
+
+/* Removes the comment from "0305550101 # lottery". */
+static void strip_comment(struct notes_file_row *row)
+{
+    const size_t hash = slice_find(row->of, "#");
+    const struct slice key = slice_trim((struct slice){row->of.at, hash});
+
+    if (hash == row->of.len || key.len == hash || !key_shape_is_number(key))
+        return;
+    row->cells.text[key.at + key.len - row->cells.text] = '\0';
+    row->of = key;
+    row->value = one;
+    row->until = empty;
+    row->error = NULL;
+}
+
+/* Finds text that has strayed into a list of numbers, such as a subheading or a total. */
+static void check_among_numbers(const struct notes_file *r, struct notes_file_row *row)
+{
+    const struct slice key = row->of;
+
+    if (!r->columns.numbers || r->any_key || key_shape_is_number(key) ||
+        slice_equals(key, "*") || key.at[key.len - 1] == '>' ||
+        key_shape_check(key) != NULL)
+        return;
+    if (r->columns.number_title &&
+        (slice_equals(key, "dest") || slice_equals(key, "blocked")))
+        row->skipped = "it is a setting of FreePBX's blacklist";
+    else if ((row->cells.filled == 1 &&
+              (slice_has_any(key, " [") || key.at[key.len - 1] == ':')) ||
+             (key_shape_is_name(key) && column_titles_is_sum_label(key)) ||
+             (r->columns.number_title && !slice_has_any(key, SLICE_DIGITS)))
+        reject_key(
+            row, "is not a number, unlike the other keys: to store it, use --key-column");
+}
+
+static void append_to_key(struct notes_file_row *row, struct slice text)
+{
+    memmove(row->key, row->of.at, row->of.len);
+    memcpy(row->key + row->of.len, text.at, text.len);
+    row->of = (struct slice){row->key, row->of.len + text.len};
+    row->key[row->of.len] = '\0';
+}
+
+/* Sets the key to its cells, with `glue` between them. The result fits, because the row
+ * has a separator between any two cells. */
+static void join_cells(const struct columns *columns, struct notes_file_row *row,
+                       struct slice glue)
+{
+    row->of = key_shape_clean(csv_cell(&row->cells, columns->key), row->key);
+    for (size_t i = 0; i < columns->joined_count; i++) {
+        append_to_key(row, glue);
+        append_to_key(row, csv_cell(&row->cells, columns->joined[i]));
+    }
+}
+
+/* Returns true if the key was joined from a country code and a number with its leading 0. */
+static bool joins_trunk_prefix(const struct notes_file *r,
+                               const struct notes_file_row *row)
+{
+    char number[PHONE_SIZE];
+
+    return slice_starts_with(csv_cell(&row->cells, r->columns.joined[0]), "0") &&
+           voter_parse_number(row->of.at, row->of.len, r->country, number) ==
+               VOTER_NUMBER_PLAIN &&
+           phone_has_trunk_zero(number);
+}
+
+static void join_key(const struct notes_file *r, struct notes_file_row *row)
+{
+    const struct columns *columns = &r->columns;
+    size_t phones = key_shape_is_phone(row->of);
+    bool complete = row->of.len > 0;
+
+    for (size_t i = 0; i < columns->joined_count; i++) {
+        const struct slice part = csv_cell(&row->cells, columns->joined[i]);
+
+        complete = complete && part.len > 0;
+        phones += key_shape_is_phone(part);
+    }
+    join_cells(columns, row, empty);
+    if (!complete) {
+        row->error = "a part of the key is missing";
+    } else if (phones > 1) {
+        row->error = "the key would join two whole numbers: import one column at a time";
+    } else if (!key_is_phone(row->of.at, row->of.len, r->country)) {
+        /* To the node, 212-555-0100 is a phone number, but 212555-0100 is text. */
+        join_cells(columns, row, (struct slice){"-", 1});
+        if (!key_is_phone(row->of.at, row->of.len, r->country))
+            join_cells(columns, row, empty);
+    }
+    if (row->error == NULL && joins_trunk_prefix(r, row))
+        reject_key(
+            row,
+            "has a 0 after its country code, and would match no caller: remove the 0");
+}
+
+static void parse_list_row(const struct notes_file *r, struct notes_file_row *row)
+{
+    row->name = (struct slice){r->name, strlen(r->name)};
+    if (row->value.len == 0 && (r->columns.value == COLUMNS_NONE ||
+                                r->columns.value_optional || row->cells.count == 1))
+        row->value = one;
+    if (r->columns.key == 0 && r->columns.joined_count == 0 && !row->cells.quoted[0])
+        strip_comment(row);
+    row->of = key_shape_clean(row->of, row->key);
+    if (r->columns.joined_count > 0)
+        join_key(r, row);
+    if (row->of.len == 0)
+        row->error = "there is no key";
+    else if (row->error == NULL)
+        check_among_numbers(r, row);
+}
+
+/* Returns true for a row as tallyctl exports it, whose key and value are exact. A
+ * spreadsheet does not quote what it has taken for a number. */
+static bool is_verbatim(const struct notes_file *r, const struct csv_row *cells)
+{
+    return r->format == NOTES_FILE_EXPORT && cells->count > r->columns.key &&
+           cells->count > r->columns.value && cells->quoted[r->columns.key] &&
+           cells->quoted[r->columns.value];
+}
+
+static void parse_table_row(struct notes_file *r, struct notes_file_row *row)
+{
+    const struct columns *columns = &r->columns;
+    const struct csv_row *cells = &row->cells;
+
+    if (cells->error != NULL) {
+        row->error = cells->error;
+    } else if (row->line < columns->data_line) {
+        row->skipped = "it is a heading";
+    } else if (cells->raw.len == columns->header.len &&
+               memcmp(cells->raw.at, columns->header.at, cells->raw.len) == 0) {
+        row->skipped = "it repeats the header";
+    } else if (is_show_line(cells->raw)) {
+        parse_show_row(r, row);
+    } else if (r->format == NOTES_FILE_ASTDB_TABLE) {
+        parse_astdb_table_row(r, row);
+    } else {
+        row->name = csv_cell(cells, columns->name);
+        row->of = csv_cell(cells, columns->key);
+        row->value = csv_cell(cells, columns->value);
+        row->until = csv_cell(cells, columns->until);
+        if (cells->used > columns->width)
+            row->error =
+                "too many columns: put a value that contains the separator in quotes";
+        if (r->format == NOTES_FILE_LIST)
+            parse_list_row(r, row);
+        /* In a single column, the comma of 4,93012E+11 looks like a separator. */
+        if (!is_verbatim(r, cells) &&
+            (key_shape_is_mangled_key(row->of) || key_shape_is_mangled(row->value) ||
+             (slice_has_any(cells->raw, "E") && key_shape_is_mangled(cells->raw))))
+            row->error = key_shape_mangled_error;
+    }
+}
+
+/* ---- all formats ---- */
+
+/* Checks the text of the file: an export may contain other bytes as escapes. */
+static bool is_utf8(struct slice raw)
+{
+    char text[CSV_ROW_MAX + 1];
+
+    if (raw.len > CSV_ROW_MAX)
+        return true; /* The row is rejected for its length. */
+    memcpy(text, raw.at, raw.len);
+    text[raw.len] = '\0';
+    return utf8_valid(text);
+}
+
+/* Keys and values are stored byte for byte, so text that only looks like the usual
+ * spelling is pointed out and not changed. */
+static const char *find_warning(const struct notes_file *r,
+                                const struct notes_file_row *row)
+{
+    const char *found = key_shape_is_phone(row->of) ? NULL : key_shape_lookalike(row->of);
+
+    /* A blacklist needs the row, but a phone book would display the 1. */
+    if (r->columns.value_names && row->value.at == one.at)
+        return notes_file_no_name;
+    if (found == NULL && r->format == NOTES_FILE_ASTDB_TABLE &&
+        row->value.at[row->value.len - 1] == '|')
+        return "a | at the end of its value";
+    return found != NULL ? found : key_shape_lookalike(row->value);
+}
+
+static void validate_row(const struct notes_file *r, struct notes_file_row *row)
+{
+    if (memchr(row->cells.raw.at, 0, row->cells.raw.len) != NULL)
+        row->error = "it contains a NUL byte";
+    else if (!is_utf8(row->cells.raw))
+        row->error = "it is not UTF-8: save the file as UTF-8";
+    else if (row->error != NULL)
+        return;
+    else if (row->name.len == 0)
+        row->error = "there is no name";
+    else if (!is_verbatim(r, &row->cells) && key_shape_check(row->of) != NULL)
+        reject_key(row, key_shape_check(row->of));
+    else if (row->value.len == 0)
+        row->error = "there is no value";
+    else if (!is_verbatim(r, &row->cells))
+        row->warning = find_warning(r, row);
+}
+
+/* Returns true for a comment that is also a valid row, such as "#1 Pizza,0305550101". */
+static bool may_be_data(const struct columns *columns, const struct csv_row *cells)
+{
+    return columns->key != 0 && cells->line >= columns->data_line &&
+           key_shape_is_number(csv_cell(cells, columns->key));
+}
+
+static bool read_row(struct notes_file *r, struct notes_file_row *row)
+{
+    struct csv_row *cells = &row->cells;
+
+    row->name = row->of = row->value = row->until = empty;
+    row->error = row->skipped = row->warning = NULL;
+    if (r->format == NOTES_FILE_DATABASE_SHOW) {
+        if (!lines_next(&r->lines, &cells->raw))
+            return false;
+        row->line = r->lines.number;
+        parse_show_row(r, row);
+        return true;
+    }
+    do {
+        if (!csv_next(&r->lines, r->columns.separator, cells))
+            return false;
+    } while (
+        cells->line == r->columns.header_line ||
+        (columns_is_comment(&r->columns, cells) && !may_be_data(&r->columns, cells)));
+    row->line = cells->line;
+    if (columns_is_comment(&r->columns, cells))
+        row->skipped =
+            "it looks like a comment: to import it, put its first cell in quotes";
+    else
+        parse_table_row(r, row);
+    return true;
+}
+
+bool notes_file_next(struct notes_file *r, struct notes_file_row *row)
+{
+    while (read_row(r, row)) {
+        if (r->name != NULL && row->name.len > 0 && strcmp(row->name.at, r->name) != 0) {
+            if (strcasecmp(row->name.at, r->name) != 0)
+                continue;
+            row->error = NULL;
+            row->skipped = "its name differs in upper and lower case";
+        }
+        if (row->skipped == NULL)
+            validate_row(r, row);
+        if (r->prefixes && row->of.len > 0 && row->of.at[row->of.len - 1] != '*')
+            append_to_key(row, (struct slice){"*", 1});
+        return true;
+    }
+    return false;
+}

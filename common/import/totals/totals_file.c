@@ -1,0 +1,352 @@
+#include "common/import/totals/totals_file.h"
+
+#include <inttypes.h>
+#include <stdio.h>
+#include <string.h>
+
+#include "common/import/column_titles.h"
+#include "common/import/totals/name_and_total_cells.h"
+#include "common/text/name.h"
+#include "common/text/utf8.h"
+
+enum { EXCERPT_MAX = 40 }; /* maximum bytes of input quoted in an error message */
+
+/* ---- characters ---- */
+
+static bool is_name_char(char c)
+{
+    return name_valid(&c, 1);
+}
+
+/* Makes an excerpt of the input for an error message. It is truncated, and control
+ * characters and invalid UTF-8 become '?', so that it is safe for terminals and JSON. */
+static void make_excerpt(struct slice p, char excerpt[EXCERPT_MAX + 4])
+{
+    size_t len = text_cut(p.at, p.len, EXCERPT_MAX);
+    bool is_utf8;
+
+    memcpy(excerpt, p.at, len);
+    excerpt[len] = '\0';
+    is_utf8 = strlen(excerpt) == len && utf8_valid(excerpt);
+    for (size_t i = 0; i < len; i++)
+        if ((unsigned char)excerpt[i] < ' ' || excerpt[i] == 0x7f ||
+            (!is_utf8 && (unsigned char)excerpt[i] >= 0x80))
+            excerpt[i] = '?';
+    if (len < p.len)
+        memcpy(excerpt + len, "...", 4);
+}
+
+/* ---- names ---- */
+
+/* Derives a valid counter name from arbitrary text: each run of invalid characters
+ * becomes one '-', or is dropped at either end. */
+static void suggest_name(struct slice p, char name[NAME_MAX_BYTES + 1])
+{
+    size_t len = 0;
+
+    for (size_t i = 0; i < p.len && len < NAME_MAX_BYTES; i++)
+        if (is_name_char(p.at[i]))
+            name[len++] = p.at[i];
+        else if (len > 0 && name[len - 1] != '-')
+            name[len++] = '-';
+    while (len > 0 && name[len - 1] == '-')
+        len--;
+    name[len] = '\0';
+}
+
+static bool ends_with_key_separator(struct slice p)
+{
+    return p.len > 0 && (p.at[p.len - 1] == '/' || p.at[p.len - 1] == ':');
+}
+
+static bool convert_name(struct slice p, char name[NAME_MAX_BYTES + 1])
+{
+    /* An apostrophe keeps a spreadsheet from taking the name for a formula or number. */
+    if (p.len > 0 && (p.at[0] == '/' || p.at[0] == ':' || p.at[0] == '\'')) {
+        p.at++;
+        p.len--;
+    }
+    if (p.len > NAME_MAX_BYTES || ends_with_key_separator(p))
+        return false;
+    for (size_t i = 0; i < p.len; i++)
+        if (p.at[i] == '/' || p.at[i] == ':')
+            name[i] = '-';
+        else
+            name[i] = p.at[i];
+    name[p.len] = '\0';
+    return name_valid(name, p.len);
+}
+
+static void set_row_name(struct slice p, struct totals_file_row *row)
+{
+    char excerpt[EXCERPT_MAX + 4], suggestion[NAME_MAX_BYTES + 1];
+
+    if (convert_name(p, row->name))
+        return;
+    row->name[0] = '\0';
+    make_excerpt(p, excerpt);
+    suggest_name(p, suggestion);
+    if (p.len == 0)
+        snprintf(row->error, sizeof row->error, "the name is missing");
+    else if (suggestion[0] == '\0')
+        snprintf(row->error, sizeof row->error,
+                 "%s is not a valid counter name: use 1 to 64 letters, digits and ._-",
+                 excerpt);
+    else
+        snprintf(row->error, sizeof row->error, "%s is not a valid counter name: try %s",
+                 excerpt, suggestion);
+}
+
+/* ---- totals ---- */
+
+/* Returns true for digits in groups of three, as in 1,234 or 1.234.567. Depending on the
+ * locale, such a separator marks thousands or decimals. */
+static bool is_grouped(struct slice p)
+{
+    size_t digits = 0, groups = 0;
+
+    for (size_t i = 0; i < p.len; i++)
+        if (is_digit(p.at[i])) {
+            digits++;
+        } else if (strchr(",.' ", p.at[i]) != NULL && p.at[i] != '\0' && digits > 0 &&
+                   (groups == 0 ? digits <= 3 : digits == 3)) {
+            groups++;
+            digits = 0;
+        } else {
+            return false;
+        }
+    return groups > 0 && digits == 3;
+}
+
+/* Parses the digits of `p` as one number, skipping all other characters. Returns false if
+ * it exceeds 2^62. */
+static bool parse_digits(struct slice p, int64_t *total)
+{
+    const int64_t max = (int64_t)1 << 62;
+
+    *total = 0;
+    for (size_t i = 0; i < p.len; i++) {
+        if (!is_digit(p.at[i]))
+            continue;
+        if (*total > (max - (p.at[i] - '0')) / 10)
+            return false;
+        *total = *total * 10 + (p.at[i] - '0');
+    }
+    return true;
+}
+
+static bool is_all_digits(struct slice p)
+{
+    for (size_t i = 0; i < p.len; i++)
+        if (!is_digit(p.at[i]))
+            return false;
+    return p.len > 0;
+}
+
+/* Strips an all-zero fraction, as in 1042,00 or the 1042.000000 that Asterisk's MATH()
+ * writes. The integer part may use a different character as its thousands separator, as
+ * in 1.042,00. Returns false if there is no such fraction. */
+static bool drop_decimals(struct slice *p)
+{
+    struct slice whole = *p;
+    char mark;
+
+    while (whole.len > 0 && whole.at[whole.len - 1] == '0')
+        whole.len--;
+    if (whole.len < 2 || whole.len == p->len)
+        return false;
+    mark = whole.at[--whole.len];
+    if ((mark != ',' && mark != '.') ||
+        !(is_all_digits(whole) ||
+          (is_grouped(whole) && memchr(whole.at, mark, whole.len) == NULL)))
+        return false;
+    *p = whole;
+    return true;
+}
+
+/* Parses the total cell. Returns false if it is invalid or ambiguous. */
+static bool parse_total(const struct cells *cells, int64_t *total)
+{
+    struct slice p = cells->total;
+
+    if (!is_all_digits(p) &&
+        (cells->extra_columns || is_grouped(p) || !drop_decimals(&p)))
+        return false;
+    return parse_digits(p, total);
+}
+
+/* Returns true if the name ends in a colon and digits. "tickets:1042" is ambiguous: it
+ * may be a name and a total, or just a Redis key. */
+static bool may_hold_total(struct slice name)
+{
+    size_t at = name.len;
+
+    while (at > 0 && is_digit(name.at[at - 1]))
+        at--;
+    return at < name.len && at > 0 && name.at[at - 1] == ':';
+}
+
+static void reject_missing_total(struct slice name, struct totals_file_row *row)
+{
+    char excerpt[EXCERPT_MAX + 4];
+
+    make_excerpt(name, excerpt);
+    if (may_hold_total(name))
+        snprintf(row->error, sizeof row->error,
+                 "%s may be a name without a total: separate name and total with a comma",
+                 excerpt);
+    else
+        snprintf(row->error, sizeof row->error, "the total is missing");
+}
+
+static void set_row_total(const struct cells *cells, struct totals_file_row *row)
+{
+    const struct slice p = cells->total;
+    char excerpt[EXCERPT_MAX + 4];
+
+    if (parse_total(cells, &row->total))
+        return;
+    row->total = 0;
+    make_excerpt(p, excerpt);
+    if (is_grouped(p))
+        snprintf(row->error, sizeof row->error,
+                 "%s is ambiguous (thousands or decimals): write the total with "
+                 "digits only",
+                 excerpt);
+    else if (cells->extra_columns)
+        snprintf(row->error, sizeof row->error,
+                 "%s spans several columns: expected only a name and a total", excerpt);
+    else
+        snprintf(row->error, sizeof row->error,
+                 "%s is not a valid total: expected an integer from 0 to 2^62", excerpt);
+}
+
+/* ---- rows ---- */
+
+/* Returns true for "Value: 1042" or "value: 1042", the output of Asterisk's "database
+ * get" and "database query", which omits the key. */
+static bool is_nameless(struct slice line)
+{
+    line = slice_trim(line);
+    return line.len > 6 && (line.at[0] == 'V' || line.at[0] == 'v') &&
+           memcmp(line.at + 1, "alue: ", 6) == 0;
+}
+
+static void fill_row(const struct cells *cells, struct totals_file_row *row)
+{
+    set_row_name(cells->name, row);
+    if (row->error[0] == '\0' && cells->total.len == 0)
+        reject_missing_total(cells->name, row);
+    else if (row->error[0] == '\0')
+        set_row_total(cells, row);
+    if (row->error[0] != '\0')
+        row->name[0] = '\0';
+}
+
+/* Advances to the next data line, skipping the header.
+ * Returns false at the end of the file. */
+static bool next_data_line(struct totals_file *t, struct slice *line, struct cells *cells)
+{
+    while (lines_next(&t->lines, line)) {
+        bool first = !t->past_first_line;
+
+        t->past_first_line = true;
+        *cells = cells_split(*line);
+        if (!first || cells->is_astdb || !column_titles_is_total(cells->total))
+            return true;
+        t->header_line = t->lines.number;
+    }
+    return false;
+}
+
+/* ---- sum rows ---- */
+
+static bool may_be_sum(const struct cells *cells)
+{
+    return !cells->is_astdb && cells->total.len > 0 &&
+           column_titles_is_sum_label(cells->name);
+}
+
+static void add_total(struct totals_file_sum *sum, const struct cells *cells)
+{
+    int64_t total;
+
+    if (parse_total(cells, &total))
+        sum->amount += (uint64_t)total;
+    else
+        sum->incomplete = true;
+    sum->lines++;
+}
+
+static bool is_sum_of(const struct totals_file_sum *sum, int64_t total)
+{
+    return sum->lines > 0 && !sum->incomplete && sum->amount == (uint64_t)total;
+}
+
+/* Decides whether a row labeled like a sum really is one: it must hold a formula, the sum
+ * of all counter rows, or the sum of those since the previous sum row. If that cannot be
+ * checked because some total is unreadable, the row is rejected. */
+static void classify_sum_row(struct totals_file *t, const struct cells *cells,
+                             struct totals_file_row *row)
+{
+    bool formula = cells->total.at[0] == '=';
+    int64_t total = 0;
+
+    row->is_sum =
+        formula || (parse_total(cells, &total) &&
+                    (is_sum_of(&t->all, total) || is_sum_of(&t->subtotal, total)));
+    if (row->is_sum) {
+        t->subtotal = (struct totals_file_sum){.lines = 0};
+        row->total = total;
+        row->error[0] = '\0';
+        return;
+    }
+    row->named_like_sum = row->error[0] == '\0' && t->all.lines > 0 && !t->all.incomplete;
+    if (row->error[0] != '\0' || !t->all.incomplete)
+        return;
+    snprintf(row->error, sizeof row->error,
+             "it may be the sum of other lines. If it is a counter, run tallyctl set "
+             "%s %" PRId64,
+             row->name, total);
+    row->name[0] = '\0';
+}
+
+/* ---- file ---- */
+
+/* First pass: adds up the totals of all rows that are not labeled like a sum. */
+static void sum_all_rows(struct totals_file *t)
+{
+    struct totals_file ahead = *t;
+    struct cells cells;
+    struct slice line;
+
+    while (next_data_line(&ahead, &line, &cells))
+        if (!may_be_sum(&cells))
+            add_total(&t->all, &cells);
+}
+
+void totals_file_init(struct totals_file *t, const char *text, size_t len)
+{
+    *t = (struct totals_file){.lines = lines_of(text, len)};
+    sum_all_rows(t);
+}
+
+bool totals_file_next(struct totals_file *t, struct totals_file_row *row)
+{
+    struct cells cells;
+    struct slice line;
+
+    if (!next_data_line(t, &line, &cells))
+        return false;
+    *row = (struct totals_file_row){.line = t->lines.number};
+    if (is_nameless(line))
+        snprintf(row->error, sizeof row->error,
+                 "this Asterisk output does not include the key: use \"database show\"");
+    else
+        fill_row(&cells, row);
+    if (may_be_sum(&cells))
+        classify_sum_row(t, &cells, row);
+    else
+        add_total(&t->subtotal, &cells);
+    return true;
+}
