@@ -7,8 +7,13 @@ json/, metrics.txt  first release: the names of its JSON members and metrics
 cluster-1           first release with votes and etcd: three killed nodes, and one up-to-date etcd member's data
 votes-1             same release as cluster-1: a node killed in the middle of a vote
 state-e9fd1fd       0.2.0: a killed node with notes, quotas and watched slots, and an earlier backup of it
-cluster-e9fd1fd     0.2.0: three joined nodes and their etcd members, killed while a late=fail write was undecided"""
+cluster-e9fd1fd     0.2.0: three joined nodes and their etcd members, killed while a late=fail write was undecided
+state-ce8e617       as state-e9fd1fd, with an archive, closed counters and slots of dialed channels; a node with
+                    calendar quotas, written on 2026-01-14 at 12:00 UTC; and a node in Argentina
+cluster-ce8e617     as cluster-e9fd1fd, but killed while node-1 had locked two notes and node-3 had missed a deletion;
+                    and two nodes of another cluster, of which one joined while the other was down"""
 
+import calendar
 import json
 import os
 import shutil
@@ -23,6 +28,7 @@ from support.joined_cluster import JoinTest, JoiningNode
 from support.limit_callers import in_use
 from support.models.history_recorder import wait_final_writes
 from support.netns import Net
+from support.stopped_clock import StoppedClock
 
 RELEASED = os.path.join(ROOT, "tests", "released")
 TOTALS = {"hits": 8, "load": 3840, "old": 7, "radio-2026": 1, "tickets": 5000}
@@ -155,26 +161,56 @@ class ReleasedNotesAndQuotas(ServerTest):
                  ("greeting", None): 'Grüß Gott, "Anna"', ("night", None): "on", ("phone", "192.168.1.11"): "hall",
                  ("phone", "192.168.11.1"): "desk", ("voucher", "48151"): "new", ("voucher", "48152"): "used",
                  ("voucher", "48153"): "new"}
+    QUOTAS = [("both", None, 2), ("credit", "anna", 3), ("credit", "carl", 1), ("faxes", "4930555", 2),
+              ("sms", "anna", 5), ("twice", "anna", 1), ("twice", "anna", 4)]
     WRITTEN_LATER = {("blacklist", "09005*"): "longer", ("forward", "207"): "0301234", ("voucher", "48153"): "used"}
 
-    def setUp(self):
-        super().setUp()
-        unpack("state-e9fd1fd.tar.xz", self.folder)
-        self.node_ = self.node("one", node="country = 49")
+    def released_node(self, release, name="one", country=49):
+        unpack(f"state-{release}.tar.xz", self.folder)
+        return self.node(name, node=f"country = {country}")
 
-    def test_a_node_of_0_2_0_keeps_its_notes_quotas_and_slots(self):
-        node = self.node_.start()
+    def assert_data_is_kept(self, node, quotas):
         self.assertEqual(in_use(node, "watched"), 3)
         self.assertEqual(notes_of(node), self.BACKED_UP | self.WRITTEN_LATER)
-        self.assertCountEqual(quotas_of(node), [
-            ("both", None, 2), ("credit", "anna", 3), ("credit", "carl", 1), ("faxes", "4930555", 2),
-            ("sms", "anna", 5), ("twice", "anna", 1), ("twice", "anna", 4)])
+        self.assertCountEqual(quotas_of(node), quotas)
         self.assertEqual((node.total("tickets"), call(node, "count", ["hits"]).number), (4992, 9))
         self.assertEqual([redeem(node, code) for code in (48151, 48152, 48153)], ["FINAL", "DENIED", "DENIED"])
         node.ctl("verify")
 
+    def test_a_node_of_0_2_0_keeps_its_notes_quotas_and_slots(self):
+        self.assert_data_is_kept(self.released_node("e9fd1fd").start(), self.QUOTAS)
+
+    def test_a_node_of_0_3_0_also_keeps_its_closed_counters_and_dialed_slots(self):
+        node = self.released_node("ce8e617").start()
+        self.assertEqual(in_use(node, "dialed"), 2)
+        self.assert_data_is_kept(node, [*self.QUOTAS, ("ended", "anna", 4)])
+        self.assertEqual([ask(node, f"poll-{i}").status for i in (1, 2, 3)], ["DENIED", "DENIED", "FINAL"])
+        node.stop()
+        node.write_conf(log=f"archive = {node.folder}/archive")
+        counts = run(TALLYCTL, "-c", node.conf, "--json", "export", "--counter", "tickets")
+        self.assertEqual(sum(json.loads(line)["amount"] for line in counts.stdout.splitlines()), 4992)
+
+    def test_calendar_quotas_of_0_3_0_keep_their_periods(self):
+        node = self.released_node("ce8e617", "calendar")
+        StoppedClock(node, calendar.timegm((2026, 1, 14, 12, 5, 0)))
+        node.start()
+        self.assertEqual([call(node, "count", ["calls", "of=anna", f"per={period}"]).number
+                          for period in ("hour", "day", "week", "month")], [3, 5, 7, 8])
+        self.assertEqual(notes_of(node), {("voucher", "7"): "used"})
+
+    def test_irregular_phone_numbers_of_0_3_0_are_found_in_both_forms(self):
+        node = self.released_node("ce8e617", "argentina", 54).start()
+        for number in ("0111555550100", "+5491155550100", "0111555550101", "+5491155550101"):
+            self.assertEqual(call(node, "recall", ["blacklist", f"of={number}"]).variables["blacklist"], "1")
+            self.assertEqual(ask(node, "calls", f"of={number}", "max=1").status, "DENIED")
+            self.assertTrue(ask(node, "song", f"once={number}").repeat)
+
+    def test_a_backup_of_0_3_0_is_restored(self):
+        node = restore_backup(self.released_node("ce8e617")).start()
+        self.assertEqual((notes_of(node), ask(node, "poll-1").status), (self.BACKED_UP, "DENIED"))
+
     def test_a_backup_of_0_2_0_is_restored(self):
-        node = restore_backup(self.node_).start()
+        node = restore_backup(self.released_node("e9fd1fd")).start()
         self.assertEqual((notes_of(node), node.total("tickets")), (self.BACKED_UP, 4990))
 
     def test_the_log_of_notes_omits_the_undo_entries_of_0_2_0(self):
@@ -185,17 +221,21 @@ class ReleasedNotesAndQuotas(ServerTest):
 
 
 class ReleasedJoinedCluster(JoinTest):
-    def test_a_cluster_of_0_2_0_keeps_its_data_and_withdraws_its_undecided_write(self):
+    def start_nodes(self, release, addresses, settings=""):
         # The nodes' addresses and ports are stored in their data, so they run in a network namespace.
         net = Net(1)
         self.addCleanup(net.close)
-        unpack("cluster-e9fd1fd.tar.xz", self.folder)
-        for i in (1, 2, 3):
-            node = JoiningNode(os.path.join(self.folder, f"node-{i}"), f"node-{i}", f"127.0.0.1{i}", 19574)
+        unpack(f"cluster-{release}.tar.xz", self.folder)
+        for name, address in addresses.items():
+            node = JoiningNode(os.path.join(self.folder, name), name, address, 19574, settings)
             node.host = net.hosts[0]
             self.nodes.append(node.launch())
         for node in self.nodes:
             node.wait_serving()
+
+    def assert_cluster_continues(self, release):
+        self.start_nodes(release, {f"node-{i}": f"127.0.0.1{i}" for i in (1, 2, 3)})
+        for node in self.nodes:
             eventually(lambda: node.status()["numbers"] == "FINAL", 60, f"{node.name} gives FINAL numbers")
         wait_final_writes(self.nodes)
         expected = {("agent", "4930123456"): "201", ("blacklist", "+49900*"): "premium", ("forward", "207"): "0301234",
@@ -211,3 +251,18 @@ class ReleasedJoinedCluster(JoinTest):
         eventually(lambda: redeem(second, 48154) == "FINAL", 30, "the restored voucher is redeemed")
         for node in self.nodes:
             node.ctl("verify")
+
+    def test_a_cluster_of_0_2_0_keeps_its_data_and_withdraws_its_undecided_write(self):
+        self.assert_cluster_continues("e9fd1fd")
+
+    def test_a_cluster_of_0_3_0_keeps_its_data_and_releases_its_locks(self):
+        self.assert_cluster_continues("ce8e617")
+        for node in self.nodes:
+            notes = notes_of(node)
+            self.assertEqual((notes["voucher", "48155"], notes["coupon", "7"]), ("new", "used"))
+            self.assertNotIn(("voucher", "48156"), notes)
+            self.assertEqual(ask(node, "poll-1").status, "DENIED")
+
+    def test_a_proof_of_admission_of_0_3_0_is_accepted(self):
+        self.start_nodes("ce8e617", {"absent": "127.0.0.16", "newcomer": "127.0.0.17"}, "[etcd]\nendpoint = none")
+        eventually(lambda: [node.total("hits") for node in self.nodes] == [11, 11], 60, "the nodes replicate")
