@@ -50,7 +50,9 @@ def run(release: str, arguments: list[str], tree: Path) -> int:
     options = [word for word in arguments if word not in named]
     tests = [os.path.basename(word) for word in named]
     failures = expected_failures.load(release)
-    required = [*tests, *failures, *(selection.FILES + selection.LONG_FILES if release == selection.LAST_RELEASE else ())]
+    required = [*tests, *failures]
+    if release == selection.LAST_RELEASE:
+        required += selection.FILES + selection.LONG_FILES
     if missing := [test for test in required if not exists(test, files)]:
         sys.exit(f"{release} has no such tests: {', '.join(missing)}")
 

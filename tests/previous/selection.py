@@ -29,6 +29,7 @@ LONG_FILES = ["test_agicall.py", "test_backup.py", "test_ctl_doctor.py", "test_c
 LONG_TESTS = [
     "test_add.py::Add::test_a_state_process_that_does_not_answer_is_told",
     "test_add.py::Add::test_a_state_process_that_is_started_again_meanwhile_is_asked_again",
+    "test_add.py::Add::test_many_that_come_and_go_disturb_no_call",
     "test_calls.py::TimeZone",
     "test_client_api.py::DiskFull",
     "test_client_api.py::Faults",
@@ -36,11 +37,13 @@ LONG_TESTS = [
     "test_client_api.py::Numbers::test_no_number_is_lost_or_duplicated_while_the_state_process_is_killed_repeatedly",
     "test_client_api.py::Tallyctl::test_a_count_that_times_out_says_how_to_retry_it",
     "test_client_api.py::Tallyctl::test_count_is_retried_when_the_state_process_restarts",
+    "test_ctl_commands.py::Commands::test_a_cluster_under_load",
     "test_ctl_commands.py::Commands::test_progress_is_told_on_a_terminal_only_and_leaves_nothing_behind",
     "test_http_api.py::Process",
     "test_import.py::Import::test_concurrent_imports_that_are_killed_under_load",
     "test_import.py::Import::test_ctrl_c_stops_after_a_complete_line_and_says_how_to_resume",
     "test_import.py::Import::test_many_lines_share_one_disk_sync",
+    "test_import.py::Set::test_concurrent_counts_are_not_lost",
     "test_limits.py::Capacity",
     "test_limits.py::Places::test_a_worker_that_stalls_during_a_restart_keeps_its_slots",
     "test_limits.py::Places::test_slots_survive_a_restart",
@@ -57,4 +60,5 @@ LONG_TESTS = [
     "test_retire.py::InACluster",
     "test_tally_agi.py::TallyAgi::test_agistatus_is_failure_if_no_node_can_be_reached",
     "test_tally_agi.py::TallyAgi::test_the_next_node_takes_the_call_if_the_first_one_is_down",
+    "test_tallyctl.py::Tallyctl::test_the_log_of_a_node_under_load",
 ]
