@@ -1,0 +1,95 @@
+"""Follows the downgrade steps of deploy/docs/upgrades.md on two nodes with calls in progress."""
+
+import os
+import re
+
+import pytest
+
+from support.cluster import Cluster
+from support.documents import text_of
+from support.fake_systemd import TALK, DialingCall
+from support.harness import BIN, call, eventually, free_port, run
+from support.http_api import api_settings, request, token, wait_serving
+from support.page import blocks_of
+from support.releases import WITH_LATE_FAIL, WITH_NOTE_LOCKS, SystemdMember, programs_of
+
+pytestmark = [pytest.mark.cluster, pytest.mark.slow]
+
+PAGE = "deploy/docs/upgrades.md"
+INSTALL = "apt install --allow-downgrades ./tally_OLD.deb"
+TOKENS = token("monitor", nodes="read") + token("office", read="*", nodes="read")
+
+
+def heading_for(programs):
+    return "To " + run(os.path.join(programs, "tallyctl"), "--version").stdout.split()[1]
+
+
+def settings_of(programs, node):
+    shown = run(os.path.join(programs, "tallyctl"), "config", "show", node.conf).stdout
+    return set(re.findall(r"(?m)^[# ]*([a-z-]+) +=", shown))
+
+
+def status(node, script, *args):
+    return call(node, script, args).variables["TALLY_STATUS"]
+
+
+class Downgrade(Cluster):
+    def setUp(self):
+        super().setUp()
+        self.ports = {name: free_port() for name in "ab"}
+        self.nodes = [SystemdMember(os.path.join(self.folder, name), name, scripts=TALK + api_settings(port, TOKENS))
+                      for name, port in self.ports.items()]
+        first, second = self.acquainted(self.nodes)
+        first.ctl("count", "poll")
+        eventually(lambda: first.ctl("close", "--all", "poll", check=False).returncode == 0, 30, "the poll is closed")
+        first.ctl("count", "faxes", "--of", "anna", "--max", "1")
+        eventually(lambda: status(first, "remember", "voucher=new", "of=7") == "FINAL", 30, "both nodes have the note")
+        self.assertIn(status(second, "remember", "voucher=used", "of=7", "if=new"), ("FINAL", "PROVISIONAL"))
+        first.ctl("checkpoint")  # The second node recovers from its log.
+
+    def follow_steps(self, node, programs):
+        """Runs the page's commands. In place of apt, this restarts the node with the older programs."""
+        block, = (block for block in blocks_of(PAGE) if block.place[0] == heading_for(programs))
+        for command in block.text.splitlines():
+            if command == INSTALL:
+                node.programs = programs
+                node.restart()
+            else:
+                run("sh", "-c", command.replace("/etc/tally/tally.conf", node.conf))
+        self.assertEqual(node.programs, programs)
+
+    def downgrade(self, release):
+        programs = programs_of(release)
+        for count, node in enumerate(self.nodes, 1):
+            with DialingCall(node) as caller:
+                self.follow_steps(node, programs)
+                self.assertEqual(caller.finish().number, count)
+            eventually(lambda: all(each.total("talks") == count for each in self.nodes), 30, "the nodes replicate")
+        for node in self.nodes:
+            wait_serving(self.ports[node.name])
+            self.assertEqual(node.read("recall", "voucher", "--of", "7").stdout, "used\n")
+            notes = request(self.ports[node.name], "GET", "/v1/notes", secret="secret-of-office").json["notes"]
+            self.assertEqual([note["value"] for note in notes], ["used"])
+            self.assertEqual(status(node, "count", "faxes", "of=anna", "max=1"), "DENIED")
+            node.ctl("checkpoint")
+            node.ctl("verify")
+        self.assert_new_settings_are_named(programs)
+
+    def assert_new_settings_are_named(self, programs):
+        steps = re.search(rf"(?ms)^## Downgrade$.*?^### {heading_for(programs)}$.*?^#", text_of(PAGE))[0]
+        current, older = (settings_of(each, self.nodes[0]) for each in (BIN, programs))
+        self.assertIn("drain-time", current)
+        self.assertEqual([name for name in current - older if f"`{name}" not in steps], [])
+
+    @pytest.mark.long
+    def test_the_steps_for_the_last_release_keep_calls_and_data(self):
+        self.downgrade(WITH_NOTE_LOCKS)
+        self.assertEqual([status(node, "count", "poll") for node in self.nodes], ["DENIED"] * 2)
+
+    def test_the_steps_for_0_2_0_keep_calls_and_data_but_closed_counters_need_max_0(self):
+        self.downgrade(WITH_LATE_FAIL)
+        node = self.nodes[0]
+        self.assertEqual(status(node, "count", "poll", "max=0"), "DENIED")
+        self.assertEqual(call(node, "count", ["poll"]).number, 2)
+        node.programs = BIN
+        self.assertEqual(status(node.restart(), "count", "poll"), "DENIED")
