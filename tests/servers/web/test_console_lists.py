@@ -11,7 +11,8 @@ from support.console import ENTER, TAB, ConsoleTest
 from support.harness import TALLYCTL, run
 from support.http_api import token
 
-VALUES = ["=1+1", "+SUM(A1)", "-2+3", "@x", " =1", "\u200b=1", "\uff1d1", "x;=1+1;y", '",=1+1,"', "'quoted", "=a\\b",
+VALUES = ["true", "$5", "5 €", "Dec 24", "1. März", "5 pm", "t1", "song-1",
+          "=1+1", "+SUM(A1)", "-2+3", "@x", " =1", "\u200b=1", "\uff1d1", "x;=1+1;y", '",=1+1,"', "'quoted", "=a\\b",
           "007", "+4930123456", "1/2", "12345678901234567", "42", "Müller 😀", HOSTILE]
 
 
