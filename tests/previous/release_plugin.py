@@ -30,8 +30,8 @@ def pytest_collection_modifyitems(config, items):
             item.stash[EXPECTED], item.stash[OUTCOMES] = failures[name_of(item)], set()
 
 
-# As the innermost wrapper, this changes the outcome before conftest.py keeps the files of a failed test.
-@pytest.hookimpl(hookwrapper=True, trylast=True)
+# This must be the outermost wrapper. If conftest.py saw a subtest pass, it would delete the running test's files.
+@pytest.hookimpl(hookwrapper=True, tryfirst=True)
 def pytest_runtest_makereport(item, call):
     report = (yield).get_result()
     if EXPECTED not in item.stash:
