@@ -3,6 +3,8 @@
  * while the two accept each other's certificates, and the leader lasts while a majority of
  * the voters follow it. Of the Raft log, only the commit index is modelled. */
 #include <assert.h>
+#include <stddef.h>
+#include <string.h>
 
 #include "common/base/minmax.h"
 #include "tests/simulation/broken.h"
@@ -174,7 +176,7 @@ static void probe(struct machine *m, size_t index, struct plan_view *view,
                          other->member.boot_ms == other->boot_ms,
                is_trusted = other == m || !node->removed;
 
-    status->id = status->leader = status->count = 0;
+    memset(status, 0, offsetof(struct member_status, members));
     if (other != m && (m->wanted & other->bit) != 0) {
         view->unreachable |= (uint64_t)(!joins_can_reach(m, other) || !listens) << index;
         if (joins_can_reach(m, other) && listens)
@@ -315,6 +317,10 @@ static void send_to_leader(struct machine *m, struct machine *leader,
     struct joins_etcd *etcd = leader->data;
 
     if (!can_lead(leader, etcd) || etcd->stalled)
+        return;
+    /* A new member cannot restore a quorum, because adding it takes a commit. A removal is
+     * always applied and checked: it stays in the leader's log, and may commit later. */
+    if ((step->kind == STEP_ADD || step->kind == STEP_PROMOTE) && !can_commit(leader))
         return;
     if (step->kind == STEP_ADD) {
         commit(leader);
