@@ -19,6 +19,7 @@ static const char usage[] =
     "usage: sim [KIND] --seed S [--minutes M] [--verbose | --shrink]\n"
     "       sim [KIND] --seeds A..B [--step N] [--minutes M] [--jobs N]\n"
     "       sim [KIND] --mutants        break one rule after another: is each noticed?\n"
+    "                                   Each detecting seed must also pass unmutated.\n"
     "                                   --mutant and --seeds restrict the search\n"
     "       sim --kept FILE             the histories of a list: each line a seed, and minutes;\n"
     "                                   before them the word cluster, notes, limits or joins for such a kind\n"
@@ -278,8 +279,21 @@ static int run_shrink(const struct options *o)
 struct mutants {
     const struct task *tasks;
     uint64_t survived;
-    size_t done;
+    struct task controls[TASKS_MAX]; /* each detecting seed, without its mutant */
+    size_t control_count;
 };
+
+static void add_control(struct mutants *m, const struct sim_options *detected)
+{
+    struct task control = {
+        .options = *detected, .first = detected->seed, .step = 1, .last = detected->seed};
+
+    for (size_t i = 0; i < m->control_count; i++)
+        if (m->controls[i].first == control.first)
+            return;
+    control.options.mutant = NULL;
+    m->controls[m->control_count++] = control;
+}
 
 static void on_mutant(void *arg, size_t task, const struct report *r)
 {
@@ -288,8 +302,9 @@ static void on_mutant(void *arg, size_t task, const struct report *r)
 
     if (!r->failed && r->options.seed + t->step <= t->last)
         return;
-    m->done++;
     m->survived += !r->failed;
+    if (r->failed)
+        add_control(m, &r->options);
     if (r->failed)
         printf("%-22s %5" PRIu64 " %5" PRIu64 "  %.*s\n", t->options.mutant,
                r->options.seed, (r->options.seed - t->first) / t->step + 1, SAID_MAX,
@@ -298,6 +313,17 @@ static void on_mutant(void *arg, size_t task, const struct report *r)
         printf("%-22s     -     -  NOT NOTICED in %" PRIu64 " seeds\n", t->options.mutant,
                (t->last - t->first) / t->step + 1);
     fflush(stdout);
+}
+
+/* A failure detects a mutant only if the same history passes on the real code. */
+static bool controls_pass(const struct mutants *m, unsigned jobs)
+{
+    struct totals t = {.wanted = m->control_count};
+
+    pool_run(m->controls, m->control_count, jobs, on_report, &t);
+    printf("%zu detecting seeds, %" PRIu64 " fail without a mutant\n", m->control_count,
+           t.failed);
+    return t.failed == 0;
 }
 
 static int run_mutants(const struct options *o)
@@ -325,7 +351,7 @@ static int run_mutants(const struct options *o)
     fflush(stdout);
     pool_run(tasks, count, o->jobs, on_mutant, &m);
     printf("%zu mutants, %" PRIu64 " not noticed\n", count, m.survived);
-    return m.survived > 0;
+    return !controls_pass(&m, o->jobs) || m.survived > 0;
 }
 
 /* ---- options ---- */
