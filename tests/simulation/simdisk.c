@@ -65,6 +65,8 @@ struct simdisk {
     uint64_t fuse, took_ms;
     bool dead, failed, must_stop;
     unsigned flipped;
+    char tracked[DISK_NAME_MAX + 1];
+    bool tracked_misread;
     struct {
         struct disk_make make;
         uint64_t hash; /* of what is to be written, at its begin */
@@ -566,6 +568,7 @@ static enum err sim_read(struct disk_file *file, uint64_t offset, void *to, size
             place = place > 0 ? place - 1 : n - 1;
         ((uint8_t *)to)[place] ^= (uint8_t)(1U << rng_below(&d->rng, 8));
         d->flipped++;
+        d->tracked_misread |= strcmp(f->name, d->tracked) == 0;
         d->counts.flips++;
         trace_name(TRACE_FLIP, f->name, offset + place, 0);
     }
@@ -1024,6 +1027,8 @@ void simdisk_open(struct simdisk *d)
 {
     d->dead = d->failed = d->must_stop = false;
     d->flipped = 0;
+    d->tracked[0] = '\0';
+    d->tracked_misread = false;
     d->fuse = 0;
     d->making.going = false;
     d->counts.died_between_pieces += d->unfinished.len > 0;
@@ -1086,6 +1091,16 @@ bool simdisk_appears_full(const struct simdisk *d)
 unsigned simdisk_flipped(const struct simdisk *d)
 {
     return d->flipped;
+}
+
+void simdisk_track_reads(struct simdisk *d, const struct simfile *file)
+{
+    memcpy(d->tracked, file->name, sizeof d->tracked);
+}
+
+bool simdisk_tracked_misread(const struct simdisk *d)
+{
+    return d->tracked_misread;
 }
 
 /* ---- between two processes ---- */

@@ -93,6 +93,10 @@ void simdisk_took_none(struct simdisk *d);
 bool simdisk_appears_full(const struct simdisk *d);
 /* Wrong bits that this process was given. */
 unsigned simdisk_flipped(const struct simdisk *d);
+/* Tracks the reads of one file, until the next simdisk_open(). */
+void simdisk_track_reads(struct simdisk *d, const struct simfile *file);
+/* Returns true if a read of the tracked file has returned a flipped bit. */
+bool simdisk_tracked_misread(const struct simdisk *d);
 /* Returns true if a bit was flipped in the file that is being written in pieces. */
 bool simdisk_has_corrupt_piece(const struct simdisk *d);
 /* The time that make_begins() announced has come. */

@@ -142,6 +142,7 @@ static uint64_t read_from(const struct sim *s, const struct files *files,
             /* It was damaged, or read wrongly, when the rotten end of the log was cut
              * below it. */
             v->may_refuse = v->may_refuse || !is_of_log(s, &checkpoint);
+            simdisk_track_reads(s->disk, file);
             return checkpoint.lsn;
         }
         damaged = true;
@@ -202,11 +203,11 @@ static void look_at_frames(struct sim *s, uint64_t from, struct verdict *v)
         if (!damage_frame_whole(s, f))
             bad = i - 1;
     }
-    /* A checkpoint can be the only witness of the last frame, and can be misread too. */
-    if (frames > 0 && !damage_frame_whole(s, history_frame(s->history, frames - 1)))
-        s->rotten_frame = (int64_t)frames - 1;
-    if (bad == frames)
+    if (bad == frames) {
+        if (frames > 0 && !damage_frame_whole(s, history_frame(s->history, frames - 1)))
+            s->covered_frame = (int64_t)frames - 1;
         return;
+    }
     s->rotten_frame = (int64_t)bad;
     if (has_witness(s, bad)) {
         const struct kept_frame *f = history_frame(s->history, bad);
@@ -294,12 +295,19 @@ void damage_verdict(struct sim *s, struct verdict *v)
     *v = (struct verdict){.cut_frame = -1};
     choose_checkpoint(&files, v);
     look_at_sectors(s, &files, v);
-    s->rotten_frame = -1;
+    s->rotten_frame = s->covered_frame = -1;
     if (!s->rotten)
         return;
     look_at_segments(&files, v);
     from = read_from(s, &files, v);
     look_at_frames(s, from, v);
+}
+
+int64_t damage_unwitnessed_frame(const struct sim *s)
+{
+    if (s->covered_frame >= 0 && simdisk_tracked_misread(s->disk))
+        return s->covered_frame;
+    return simdisk_flipped(s->disk) > 0 ? s->rotten_frame : -1;
 }
 
 /* ---- doing it ---- */

@@ -253,8 +253,8 @@ static void take_cut(struct sim *s, const struct verdict *v, uint64_t end)
         return;
     while (cut > 0 && history_frame(s->history, cut - 1)->end > end)
         cut--;
-    if (simdisk_flipped(s->disk) > 0 && s->rotten_frame >= 0)
-        allowed = s->rotten_frame;
+    if (damage_unwitnessed_frame(s) >= 0)
+        allowed = damage_unwitnessed_frame(s);
     else if (simdisk_flipped(s->disk) > 1)
         allowed = (int64_t)frames - 1;
     if (allowed < 0 || (int64_t)cut < allowed)

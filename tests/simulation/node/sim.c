@@ -350,10 +350,10 @@ static void figures_take(struct sim *s)
 static void allow_cut(struct sim *s)
 {
     size_t frames = history_frames(s->history);
+    const int64_t unwitnessed = damage_unwitnessed_frame(s);
 
-    if (simdisk_flipped(s->disk) > 0 && s->rotten_frame >= 0) {
-        history_may_cut(s->history,
-                        history_frame(s->history, (size_t)s->rotten_frame)->lsn);
+    if (unwitnessed >= 0) {
+        history_may_cut(s->history, history_frame(s->history, (size_t)unwitnessed)->lsn);
         return;
     }
     if (simdisk_flipped(s->disk) < 2 || frames == 0)

@@ -166,10 +166,11 @@ struct sim {
     struct worker *workers;
     size_t open_calls;
 
-    bool rotten;          /* bits rotted, and may not all have been put right */
-    int64_t rotten_frame; /* the first that is, of those to be read; -1: none */
-    bool haunted;         /* a frame of elsewhere stands behind the log's end */
-    bool alarmed;         /* the node logged an alarm in this start */
+    bool rotten;           /* bits rotted, and may not all have been put right */
+    int64_t rotten_frame;  /* the first that is, of those to be read; -1: none */
+    int64_t covered_frame; /* a corrupt last frame that the checkpoint covers, or -1 */
+    bool haunted;          /* a frame of elsewhere stands behind the log's end */
+    bool alarmed;          /* the node logged an alarm in this start */
     char alarms[2048];
 
     struct {
@@ -223,6 +224,9 @@ struct verdict {
 };
 void damage_between(struct sim *s);
 void damage_verdict(struct sim *s, struct verdict *verdict);
+/* Returns the corrupt frame that recovery may take for a torn write, because it misread the
+ * later frame or the checkpoint that records it as durable. Returns -1 if there is none. */
+int64_t damage_unwitnessed_frame(const struct sim *s);
 void damage_mend(struct sim *s);
 void damage_copy(struct sim *s);
 /* Whether the disk gives all of the log's segments. */
