@@ -462,6 +462,17 @@ class Process(ApiTest):
         self.assertNotRegex(self.server.log(), r"api \(pid")
         self.assert_described()
 
+    def test_a_listing_that_waits_for_another_gets_a_response_if_the_state_process_dies(self):
+        self.start()
+        state, sent = self.send_to_stopped_state_process("GET", "/v1/counters")
+        queued = connect(self.port)
+        self.addCleanup(queued.close)
+        send(queued, "GET", "/v1/counters")
+        for _ in range(2):  # After two round trips, the API process has read the second listing.
+            self.ask(200, "HEAD", "/v1/openapi.json")
+        os.kill(state, signal.SIGKILL)
+        self.assertEqual([receive(connection).code for connection in (sent, queued)], [503, 503])
+
     def test_a_stalled_state_process_gives_unknown_and_then_unavailable(self):
         node = self.start()
         state, connection = self.send_to_stopped_state_process("POST", "/v1/counters/n?wait=100")

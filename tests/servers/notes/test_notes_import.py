@@ -302,6 +302,21 @@ class NotesImport(Cluster):
                       self.load(node, numbers(5000), "--replace", "--yes").stdout)
         self.assertEqual(len(self.notes(node)), 5000)
 
+    def test_replace_deletes_nothing_after_the_node_has_refused_a_write(self):
+        node = self.node(scripts="", log="counters = 6000").start()
+        self.load(node, b"201\n", "--yes")
+        with subprocess.Popen([os.path.join(node.programs, "tallyctl"), "-d", node.state, "notes", "list", "--import",
+                               "-", "--replace", "--yes"], stdin=subprocess.PIPE, stdout=subprocess.PIPE,
+                              stderr=subprocess.STDOUT, pipesize=4096) as process:
+            process.stdin.write(numbers(5000))
+            process.stdin.close()
+            process.stdout.readline()  # The import has checked the capacity, and now blocks on its output.
+            self.assertEqual(self.load(node, numbers(5000, 7000), "--yes").returncode, 0)
+            output = process.stdout.read()
+        self.assertEqual(process.returncode, 1)
+        self.assertIn(b"after writing 3999 of 5000 notes and deleting 0", output)
+        self.assertIn("201", self.notes(node))
+
     def test_a_file_may_exceed_64_mib_but_not_the_stated_limits(self):
         node = self.node(scripts="").start()
         self.assertEqual(self.load(node, b"# " + (65 << 20) * b"x" + b"\n201\n", "--yes").returncode, 0)
