@@ -32,11 +32,15 @@ add_library(tests_lib STATIC lib/cluster.c lib/golden.c lib/history.c lib/etcd_k
     lib/released_worker_codecs.c lib/http_server.c lib/unfinished_file.c lib/write_checkpoint.c)
 target_link_libraries(tests_lib PUBLIC tally_replica PkgConfig::UV)
 
-# Each runs for a second: to optimise it takes longer than it saves. gcc warns of more where it optimises a little.
-set(unit_speed -O1)
-if(TALLY_SANITIZE)
-    set(unit_speed -O0)
+# Optimizing instrumented code triples its compile time, which pays only for the core: these mostly wait for I/O.
+if(TALLY_SANITIZE AND NOT TALLY_FUZZ)
+    foreach(target tally_ctl tally_server tally_agi tally_script tally_fake tally_warden tally_etcd)
+        target_compile_options(${target} PRIVATE -O0)
+    endforeach()
 endif()
+
+# A unit test runs for about a second, so optimizing it takes longer than it saves.
+set(unit_speed -O0 -U_FORTIFY_SOURCE $<$<C_COMPILER_ID:GNU>:-Wno-maybe-uninitialized>)
 # Debug information for the variables in Criterion's macros takes a third of the compile time.
 list(APPEND unit_speed $<$<CONFIG:RelWithDebInfo>:-g1>)
 # These simulate minutes of activity, and take twice as long with sanitizers.

@@ -24,7 +24,7 @@ export TALLY_AFTER_QUICK="${TALLY_AFTER_QUICK:-no}"
 # step NAME COMMAND...: runs a command and copies its output to NAME.log. If it fails, NAME.failed is created.
 step() {
     step_path=$TALLY_RESULTS/$1
-    printf '== %s\n' "$1"
+    printf '== %s (%s)\n' "$1" "$(date +%T)"
     shift
     rm -f "$step_path.failed" "$step_path.xml"
     { "$@" 2>&1 || echo "exit status $?" >"$step_path.failed"; } | tee "$step_path.log"

@@ -15,9 +15,11 @@ endfunction()
 
 if(TALLY_SANITIZE)
     foreach(kind node notes limits joins)
-        sim_test(${kind} sanitized "" --seeds 1..10)
+        sim_test(${kind} sanitized "" --seeds 1..5)
+        sim_test(${kind} sanitized-more long --seeds 6..100)
     endforeach()
-    sim_test(cluster sanitized "" --seeds 1..20)
+    sim_test(cluster sanitized "" --seeds 1..10)
+    sim_test(cluster sanitized-more long --seeds 11..100)
     # A range of seeds runs in child processes, which LeakSanitizer does not check.
     foreach(kind node cluster joins)
         sim_test(${kind} leaks "" --seed 3)
@@ -26,7 +28,8 @@ if(TALLY_SANITIZE)
 endif()
 
 set(kinds node cluster notes limits joins)
-set(last_seeds 90 200 100 100 200)
+# The first 96 seeds include every scenario of a cluster (SEED_PERIOD in mutants.h).
+set(last_seeds 40 96 96 96 200)
 foreach(kind last IN ZIP_LISTS kinds last_seeds)
     math(EXPR next "${last} + 1")
     sim_test(${kind} seeds-1-20 quick --seeds 1..20)

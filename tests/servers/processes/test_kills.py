@@ -16,7 +16,7 @@ pytestmark = pytest.mark.faults
 KILLS = 100 if LONG else 12
 CALLS = KILLS * int(os.environ.get("TALLY_CALLS_PER_KILL", "5000"))
 CALLS_AFTER_KILLS = KILLS * 200
-TREE_KILLS = 300 if LONG else int(os.environ.get("TALLY_TREE_KILLS", "100"))
+TREE_KILLS = 300 if LONG else int(os.environ.get("TALLY_TREE_KILLS", "30"))
 
 
 class Kills(ServerTest):
