@@ -34,13 +34,16 @@ static const char sum_words[] =
     "\320\222\321\201\320\265\320\263\320\276 \316\243 \342\210\221 "
     "\345\220\210\350\256\241 \346\200\273\350\256\241 \345\220\210\350\250\210 \347\267\217\350\250\210";
 
+/* A listed word that ends in a star stands for all words that start with it. */
 static bool has_word(const char *words, const char *word, size_t len)
 {
     size_t known_len;
 
     for (const char *at = words; *at != '\0'; at += known_len + (at[known_len] == ' ')) {
         known_len = strcspn(at, " ");
-        if (known_len == len && strncasecmp(at, word, len) == 0)
+        if (at[known_len - 1] == '*'
+                ? len >= known_len - 1 && strncasecmp(at, word, known_len - 1) == 0
+                : known_len == len && strncasecmp(at, word, len) == 0)
             return true;
     }
     return false;
@@ -53,17 +56,25 @@ static bool is_error_value(struct slice p)
            (p.at[p.len - 1] == '!' || p.at[p.len - 1] == '?');
 }
 
+/* Removes the first word from *text and returns it. It is empty if there is none. */
+static struct slice take_word(struct slice *text)
+{
+    struct slice word;
+
+    while (text->len > 0 && !is_letter(text->at[0]))
+        *text = slice_from(*text, 1);
+    word = (struct slice){text->at, 0};
+    while (word.len < text->len && is_letter(word.at[word.len]))
+        word.len++;
+    *text = slice_from(*text, word.len);
+    return word;
+}
+
 bool column_titles_has_word(struct slice text, const char *words)
 {
-    size_t len;
-
-    for (size_t i = 0; i < text.len; i += len + 1) {
-        len = 0;
-        while (i + len < text.len && is_letter(text.at[i + len]))
-            len++;
-        if (has_word(words, text.at + i, len))
+    for (struct slice word; (word = take_word(&text)).len > 0;)
+        if (has_word(words, word.at, word.len))
             return true;
-    }
     return false;
 }
 
@@ -82,6 +93,9 @@ bool column_titles_is_sum_label(struct slice cell)
     return !name_valid(cell.at, cell.len) && column_titles_has_word(cell, sum_words);
 }
 
+static const char expiry_words[] =
+    "until till expir* ends ablauf* bis caducidad scadenza";
+
 enum column_title column_titles_classify(struct slice cell)
 {
     /* The first match wins: "Caller name" is a name, and "Caller ID" a number. */
@@ -89,33 +103,23 @@ enum column_title column_titles_classify(struct slice cell)
         enum column_title title;
         const char *words;
     } kinds[] = {
-        {TITLE_EXPIRY,
-         "until till expires expiry expiration expire ends ablauf ablaufdatum "
-         "bis expira caducidad scadenza"},
+        {TITLE_EXPIRY, expiry_words},
         {TITLE_ADDED,
          "added created updated modified changed since seen reported timestamp "
          "angelegt eingetragen erstellt hinzugef\303\274gt seit"},
-        {TITLE_NAME, "name names firstname lastname surname fullname cidname callername "
+        {TITLE_NAME, "name* firstname lastname surname fullname cidname callername "
                      "company vorname nachname firma nom nombre nome naam"},
         {TITLE_DESCRIPTION,
-         "description reason label beschreibung bezeichnung grund motif "
-         "raison descripci\303\263n motivo descrizione"},
-        {TITLE_REMARK,
-         "comment comments note notes remark remarks bemerkung kommentar notiz "
-         "commentaire"},
-        {TITLE_VALUE,
-         "value target destination forward wert ziel zielnummer valeur valor "
-         "valore waarde"},
+         "descri* reason label beschreibung bezeichnung grund moti* raison"},
+        {TITLE_REMARK, "comment* note* remark* bemerkung kommentar notiz"},
+        {TITLE_VALUE, "value target destination forward wert ziel* valeur valor* waarde"},
         {TITLE_NUMBER,
-         "number numbers num phone phones phonenumber telephone tel mobile cell "
-         "caller callerid cid cli ani msisdn prefix nummer nummern rufnummer "
-         "rufnummern telefon telefonnummer mobil handy anrufer num\303\251ro "
-         "t\303\251l\303\251phone n\303\272mero tel\303\251fono numero "
-         "telefono telefoon"},
+         "num* n\303\272mero phone* tel* t\303\251l* mobil* cell caller* cid cli ani msisdn "
+         "prefix rufnummer* handy anrufer"},
+        {TITLE_EXTENSION, "ext exten* durchwahl nebenstelle"},
         {TITLE_OTHER,
-         "account agent category code count country customer date email ext exten "
-         "extension language pin queue room source status type user username "
-         "voucher benutzer datum durchwahl kunde nebenstelle"},
+         "account agent category code count country customer date email language pin queue room "
+         "source status type user* voucher benutzer datum kunde"},
         {TITLE_INDEX, "id index nr row"},
     };
 
@@ -130,15 +134,35 @@ enum column_title column_titles_classify(struct slice cell)
     return TITLE_UNKNOWN;
 }
 
+bool column_titles_is_about_note(struct slice cell, const char *name,
+                                 const char *key_title)
+{
+    enum { PARTICLE_MAX = 2 }; /* "at", "on", "de", but not the "CC" of "CC expiry" */
+    static const char words[] =
+        "valid* g\303\274ltig activ* aktiv block* banned sperre gesperrt forward* "
+        "end dat* fecha time* utc";
+    const char *start = cell.at;
+
+    for (struct slice word; (word = take_word(&cell)).len > 0;) {
+        const bool is_name =
+            slice_equals(word, key_title) || (name != NULL && slice_equals(word, name));
+
+        if ((word.len > PARTICLE_MAX || word.at == start) && !is_name &&
+            !has_word(expiry_words, word.at, word.len) &&
+            !has_word(words, word.at, word.len))
+            return false;
+    }
+    return true;
+}
+
 bool column_titles_is_phone(struct slice cell)
 {
     return column_titles_classify(cell) == TITLE_NUMBER &&
            (!slice_has_any(cell, " _-") ||
-            column_titles_has_word(cell, "phone telephone tel mobile caller telefon"));
+            column_titles_has_word(cell, "phone tel* mobile caller"));
 }
 
 bool column_titles_is_prefix(struct slice cell)
 {
-    return column_titles_has_word(
-        cell, "prefix prefixes pr\303\244fix vorwahl pr\303\251fixe prefijo prefisso");
+    return column_titles_has_word(cell, "prefi* pr\303\244fix vorwahl pr\303\251fixe");
 }

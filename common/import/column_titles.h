@@ -18,12 +18,17 @@ enum column_title {
     TITLE_EXPIRY,
     TITLE_ADDED, /* a time that is not an expiry time */
     TITLE_INDEX, /* row numbers */
-    TITLE_OTHER, /* a common title of either keys or values, such as "extension" */
+    TITLE_EXTENSION,
+    TITLE_OTHER, /* only shows that a row of text is a header, as "agent" does */
 };
 enum column_title column_titles_classify(struct slice cell);
 /* Returns true for "Number" or "Phone number", but not for "Order number". */
 bool column_titles_is_phone(struct slice cell);
 bool column_titles_is_prefix(struct slice cell);
+/* Returns true if the title of a column of dates names no subject but the note `name`
+ * (may be NULL) or its key: "Valid until" or no title at all, but not "Card expiry". */
+bool column_titles_is_about_note(struct slice cell, const char *name,
+                                 const char *key_title);
 
 /* Returns true if `cell` is the title of a column of totals: it contains a known word and
  * no digit. */

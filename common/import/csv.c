@@ -10,7 +10,7 @@
  * line. Returns false if its closing quote is missing. */
 static bool measure_cell(struct slice text, char separator, size_t *len)
 {
-    size_t at = slice_span(text, " ");
+    size_t at = slice_span(text, " "), closed;
     bool open = at < text.len && text.at[at] == '"';
 
     for (at += open; open && at < text.len; at++)
@@ -18,11 +18,15 @@ static bool measure_cell(struct slice text, char separator, size_t *len)
             open = at + 1 < text.len && text.at[at + 1] == '"';
             at += open;
         }
+    closed = at;
     while (at < text.len && text.at[at] != separator && text.at[at] != '\n' &&
            text.at[at] != '\r')
         at++;
     *len = at;
-    return !open;
+    /* A stray quote must not swallow the lines up to the next opening quote. */
+    return !open && (closed == 0 ||
+                     slice_trim((struct slice){text.at + closed, at - closed}).len == 0 ||
+                     !slice_has_any((struct slice){text.at, closed}, "\r\n"));
 }
 
 /* Appends a cell to the row, and its text to *to. Removes the quotes, and the markers

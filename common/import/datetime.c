@@ -15,6 +15,7 @@ static const char syntax_error[] = EXPECTED;
 
 /* The fields of a date and time as the user typed them. */
 struct fields {
+    enum date_order order;
     bool has_date, has_zone;
     int year, month, day;
     int day_offset; /* if there is no date: days after today (-1 for "yesterday") */
@@ -68,12 +69,45 @@ static bool parse_day_first(const char **at, struct fields *t)
            parse_number(at, 4, 4, &t->year);
 }
 
+/* Parses 6/30/2027 or 30/06/27, with the day first unless t->order says otherwise. */
+static bool parse_slashes(const char **at, struct fields *t)
+{
+    const bool month_first = t->order == DATE_MONTH_FIRST;
+
+    if (!parse_number(at, 1, 2, month_first ? &t->month : &t->day) ||
+        !accept_char(at, "/") ||
+        !parse_number(at, 1, 2, month_first ? &t->day : &t->month) ||
+        !accept_char(at, "/") || !parse_number(at, 2, 4, &t->year))
+        return false;
+    if (t->year < 100)
+        t->year += 2000;
+    return true;
+}
+
+enum date_order datetime_order_of(const char *text)
+{
+    struct fields t = {.order = DATE_DAY_FIRST};
+
+    if (!parse_slashes(&text, &t))
+        return DATE_NO_SLASHES;
+    if (t.day == t.month || (t.day > 12 && t.month > 12))
+        return DATE_ANY_ORDER;
+    if (t.day > 12)
+        return DATE_DAY_FIRST;
+    return t.month > 12 ? DATE_MONTH_FIRST : DATE_AMBIGUOUS;
+}
+
 static bool parse_date(const char **at, struct fields *t)
 {
     const char *begin = *at;
+    const size_t digits = strspn(begin, "0123456789");
 
-    t->has_date = strspn(begin, "0123456789") == 4 ? parse_year_first(at, t)
-                                                   : parse_day_first(at, t);
+    if (digits == 4)
+        t->has_date = parse_year_first(at, t);
+    else if (begin[digits] == '/' && t->order != DATE_NO_SLASHES)
+        t->has_date = parse_slashes(at, t);
+    else
+        t->has_date = parse_day_first(at, t);
     if (!t->has_date)
         *at = begin;
     return t->has_date;
@@ -132,6 +166,18 @@ static bool parse_offset(const char **at, struct fields *t)
     }
     t->offset_s = sign * (hours * 3600L + minutes * 60L);
     return hours <= 14 && minutes < 60;
+}
+
+/* Converts "12:30 AM" or "3:04 PM", as spreadsheets write them after a date with slashes. */
+static void parse_half_of_day(const char **at, struct fields *t)
+{
+    skip_spaces(at);
+    if (t->order == DATE_NO_SLASHES || t->hour < 1 || t->hour > 12)
+        return;
+    if (accept_word(at, "AM"))
+        t->hour %= 12;
+    else if (accept_word(at, "PM"))
+        t->hour = t->hour % 12 + 12;
 }
 
 static bool parse_zone(const char **at, struct fields *t)
@@ -198,8 +244,10 @@ static const char *parse_fields(const char *at, struct fields *t)
      * of day. So may that of 2026-11-23+09:00, since URLs encode a space as "+". */
     if (dated && (*at == '-' || *at == '+'))
         return "put a space or a T between the date and the time of day; " EXPECTED;
-    if (!(named || dated ? parse_time_after_date(&at, t) : parse_time(&at, t)) ||
-        !parse_zone(&at, t) || *at != '\0')
+    if (!(named || dated ? parse_time_after_date(&at, t) : parse_time(&at, t)))
+        return syntax_error;
+    parse_half_of_day(&at, t);
+    if (!parse_zone(&at, t) || *at != '\0')
         return syntax_error;
     if (dated && !is_valid_date(t))
         return "there is no such day; " EXPECTED;
@@ -320,16 +368,19 @@ static bool trim(const char *text, char copy[TEXT_SIZE])
     return true;
 }
 
-const char *datetime_parse_absolute(const char *text, bool utc, uint64_t now_ms,
-                                    uint64_t *ms)
+const char *datetime_parse_absolute(const char *text, enum date_order order, bool utc,
+                                    uint64_t now_ms, uint64_t *ms)
 {
-    struct fields fields = {.has_date = false};
+    struct fields fields = {.order = order};
     char copy[TEXT_SIZE] = "";
     const char *error;
     time_t instant;
 
     if (!trim(text, copy))
         return syntax_error;
+    if (order == DATE_AMBIGUOUS && datetime_order_of(copy) != DATE_NO_SLASHES &&
+        datetime_order_of(copy) != DATE_ANY_ORDER)
+        return "the order of day and month is unclear: choose it with --date-order";
     if (parse_unix_time(copy, ms))
         return NULL;
     error = parse_fields(copy, &fields);
@@ -346,5 +397,5 @@ const char *datetime_parse(const char *text, bool utc, uint64_t now_ms, uint64_t
 
     return trim(text, copy) && parse_ago(copy, now_ms, ms)
                ? NULL
-               : datetime_parse_absolute(text, utc, now_ms, ms);
+               : datetime_parse_absolute(text, DATE_NO_SLASHES, utc, now_ms, ms);
 }

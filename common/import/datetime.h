@@ -20,9 +20,20 @@
  * now_ms and *ms are milliseconds since 1970. Returns NULL on success. Otherwise returns
  * an error phrase and leaves *ms unchanged. */
 const char *datetime_parse(const char *text, bool utc, uint64_t now_ms, uint64_t *ms);
+
+/* The order of day and month in dates such as 6/30/2027. */
+enum date_order {
+    DATE_NO_SLASHES,
+    DATE_DAY_FIRST,
+    DATE_MONTH_FIRST,
+    DATE_ANY_ORDER, /* both give the same result */
+    DATE_AMBIGUOUS,
+    DATE_ORDERS
+};
+enum date_order datetime_order_of(const char *text);
 /* Like datetime_parse(), but rejects durations. Use it for a time in the future, where
- * "30d" would not mean 30 days ago. */
-const char *datetime_parse_absolute(const char *text, bool utc, uint64_t now_ms,
-                                    uint64_t *ms);
+ * "30d" would not mean 30 days ago. Dates with slashes are read in `order`. */
+const char *datetime_parse_absolute(const char *text, enum date_order order, bool utc,
+                                    uint64_t now_ms, uint64_t *ms);
 
 #endif

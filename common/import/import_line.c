@@ -10,25 +10,28 @@ static struct voter_text text_of(const struct import_source *source, struct slic
     return (struct voter_text){.at = text.len > 0 ? text.at : NULL,
                                .len = text.len,
                                .from = VOTER_FROM_USER,
-                               .country = source->rows.country};
+                               .country = source->rows.options->country};
 }
 
 static bool parse_expiry(const struct import_source *source, struct import_line *l)
 {
-    const uint64_t now_ms = source->options.now_ms;
-    const char *error = datetime_parse_absolute(l->row.until.at, source->options.utc,
-                                                now_ms, &l->ends_ms);
+    const struct import_options *options = source->rows.options;
+    const uint64_t now_ms = options->now_ms;
+    const char *error =
+        datetime_parse_absolute(l->row.until.at, source->rows.columns.date_order,
+                                options->utc, now_ms, &l->ends_ms);
 
-    l->expired = error == NULL && l->ends_ms <= now_ms;
     if (error != NULL)
         snprintf(l->error, sizeof l->error, "invalid expiry time %.64s: %s",
                  l->row.until.at, error);
-    else if (l->expired)
+    else if (l->ends_ms <= now_ms)
         snprintf(l->error, sizeof l->error,
                  "it has already expired: column %zu says %.64s",
                  source->rows.columns.until + 1, l->row.until.at);
     else if (l->ends_ms - now_ms > NOTE_FOR_MAX_MS)
         l->ends_ms = 0; /* A date such as 9999-12-31 means "never". */
+    if (l->error[0] != '\0')
+        l->row.finding = error != NULL ? FINDING_BAD_EXPIRY : FINDING_EXPIRED;
     return l->error[0] == '\0';
 }
 
@@ -43,15 +46,20 @@ static bool make_request(const struct import_source *source, struct import_line 
     l->given.option[VERB_OPTION_OF] = text_of(source, l->row.of);
     if (source->rows.format == NOTES_FILE_EXPORT)
         l->given.option[VERB_OPTION_OF].from = VOTER_FROM_LISTING;
-    return verb_parse_request(&verb_specs[VERB_REMEMBER], VERB_IN_CTL, &l->given,
-                              &l->request, l->error) &&
-           (l->row.until.len == 0 || parse_expiry(source, l));
+    if (verb_parse_request(&verb_specs[VERB_REMEMBER], VERB_IN_CTL, &l->given,
+                           &l->request, l->error))
+        return l->row.until.len == 0 || parse_expiry(source, l);
+    /* A line break in a value may hide other lines, so only its length is harmless. */
+    l->row.finding =
+        l->row.value.len > TEXT_MAX_BYTES && !slice_has_any(l->row.value, "\r\n")
+            ? FINDING_NO_VALUE
+            : FINDING_MALFORMED;
+    return false;
 }
 
 void import_line_parse(const struct import_source *source, struct import_line *line)
 {
     line->error[0] = '\0';
-    line->expired = false;
     line->ends_ms = 0;
     line->accepted = line->row.skipped == NULL && make_request(source, line);
 }

@@ -8,13 +8,11 @@
 /* A copy of this struct yields the same lines again, however much time has passed. */
 struct import_source {
     struct notes_file rows;
-    struct columns_options options;
 };
 
 struct import_line {
     struct notes_file_row row;
-    bool accepted; /* the line is neither skipped nor refused */
-    bool expired;  /* it is refused only because its expiry time has passed */
+    bool accepted;               /* the line is neither skipped nor refused */
     char error[VERB_ERROR_SIZE]; /* why it is refused, or "" */
     /* The write of an accepted line, without id and for_ms. It points into this struct. */
     struct msg_request request;

@@ -11,8 +11,6 @@
 #include "common/text/phone.h"
 #include "common/text/utf8.h"
 
-const char notes_file_header[] = "note,of,value,until";
-const char notes_file_no_name[] = "no name";
 static const struct slice empty = {"", 0}, one = {"1", 1};
 
 /* ---- format detection ---- */
@@ -63,55 +61,59 @@ static bool has_family(const struct notes_file *r, size_t column, const char *fa
     return false;
 }
 
-static const char *detect_table(struct notes_file *r,
-                                const struct columns_options *options)
+static bool detect_table(struct notes_file *r, struct import_refusal *refusal)
 {
-    if (!columns_detect(&r->columns, r->lines, options, r->error))
-        return r->error;
-    if (r->columns.name != COLUMNS_NONE) {
+    const struct import_options *options = r->options;
+    const struct columns *columns = &r->columns;
+
+    if (columns->name != COLUMNS_NONE) {
         r->format = NOTES_FILE_EXPORT;
-        return NULL;
+        return true;
     }
-    if (r->columns.rows == 0 && r->columns.header_line != 0)
-        return "the file contains only a header, and no notes";
-    if (r->columns.paths && !r->any_key) {
+    if (columns->rows == 0 && columns->header_line != 0)
+        return import_refuse(refusal, "the file contains only a header, and no notes");
+    if (columns->paths && options->key == NULL) {
         r->format = NOTES_FILE_ASTDB_TABLE;
-        if (r->name == NULL || has_family(r, r->columns.key, r->name))
-            return NULL;
-        snprintf(r->error, sizeof r->error,
-                 "the keys look like AstDB paths, but none is in the family %s: omit the "
-                 "note's name, or use --key-column %zu to store whole paths as keys",
-                 r->name, r->columns.key + 1);
-        return r->error;
+        return options->name == NULL ||
+               has_family(r, columns->key.at[0], options->name) ||
+               import_refuse(
+                   refusal,
+                   "the keys look like AstDB paths, but none is in the family %s: omit the "
+                   "note's name, or use --key-column %zu to store whole paths as keys",
+                   options->name, columns->key.at[0] + 1);
     }
-    if (r->name != NULL && options->key == NULL && options->value == NULL &&
-        r->columns.value_paths && has_family(r, r->columns.value, r->name))
-        return "the values look like AstDB paths: select the key first, as in SELECT key, "
-               "value FROM astdb, or confirm the columns with --key-column";
-    return r->name != NULL ? NULL
-                           : "the file does not name the note: give its name, as in "
-                             "tallyctl notes forward --import FILE";
+    if (options->name == NULL)
+        return import_refuse(refusal,
+                             "the file does not name the note: give its name, as in "
+                             "tallyctl notes forward --import FILE");
+    if (options->key == NULL && options->value == NULL && columns->value_paths &&
+        has_family(r, columns->value.at[0], options->name))
+        return import_refuse(
+            refusal,
+            "the values look like AstDB paths: select the key first, as in SELECT key, "
+            "value FROM astdb, or confirm the columns with --key-column");
+    return true;
 }
 
-const char *notes_file_init(struct notes_file *r, const char *name,
-                            const struct columns_options *options, const char *text,
-                            size_t len)
+bool notes_file_init(struct notes_file *r, const struct import_options *options,
+                     struct slice text, const struct stored_lookup *stored,
+                     struct import_refusal *refusal)
 {
-    struct lines ahead = lines_of(text, len);
+    struct lines ahead = lines_of(text.at, text.len);
     struct slice line;
 
-    *r = (struct notes_file){.lines = ahead,
-                             .name = name,
-                             .any_key = options->key != NULL,
-                             .prefixes = options->prefixes};
+    *r = (struct notes_file){.lines = ahead, .options = options};
     if (!lines_next(&ahead, &line))
-        return "the file contains no notes";
+        return import_refuse(refusal, "the file contains no notes");
     if (!is_database_show(r->lines))
-        return detect_table(r, options);
+        return columns_detect(&r->columns, r->lines, options, stored, refusal) &&
+               detect_table(r, refusal);
     r->format = NOTES_FILE_DATABASE_SHOW;
-    return options->key == NULL && options->value == NULL && options->until == NULL
-               ? NULL
-               : "the file is output of \"database show\", which has no columns to choose";
+    return (options->key == NULL && options->extra_keys == NULL &&
+            options->value == NULL && options->until == NULL) ||
+           import_refuse(
+               refusal,
+               "the file is output of \"database show\", which has no columns to choose");
 }
 
 /* ---- AstDB ---- */
@@ -181,11 +183,17 @@ static void parse_astdb_table_row(const struct notes_file *r, struct notes_file_
 
 /* ---- lists and exports ---- */
 
+static void reject(struct notes_file_row *row, enum finding_kind kind, const char *error)
+{
+    row->finding = kind;
+    row->error = error;
+}
+
 static void reject_key(struct notes_file_row *row, const char *why)
 {
     snprintf(row->message, sizeof row->message, "%.*s %s",
              (int)text_cut(row->of.at, row->of.len, 64), row->of.at, why);
-    row->error = row->message;
+    reject(row, FINDING_NOT_A_KEY, row->message);
 }
 
 /* Removes the comment from "0305550101 # lottery". */
@@ -207,20 +215,27 @@ static void strip_comment(struct notes_file_row *row)
 static void check_among_numbers(const struct notes_file *r, struct notes_file_row *row)
 {
     const struct slice key = row->of;
+    const bool is_titled = r->columns.key_title == TITLE_NUMBER;
+    bool is_label;
 
-    if (!r->columns.numbers || r->any_key || key_shape_is_number(key) ||
-        slice_equals(key, "*") || key.at[key.len - 1] == '>' ||
-        key_shape_check(key) != NULL)
+    if (!r->columns.numbers || (r->options->key != NULL && row->part == 0) ||
+        key_shape_is_number(key) || slice_equals(key, "*") ||
+        key.at[key.len - 1] == '>' || key_shape_check(key) != NULL)
         return;
-    if (r->columns.number_title &&
-        (slice_equals(key, "dest") || slice_equals(key, "blocked")))
+    is_label = (row->cells.filled == 1 &&
+                (slice_has_any(key, " [") || key.at[key.len - 1] == ':')) ||
+               (key_shape_is_name(key) && column_titles_is_sum_label(key));
+    if (is_titled && (slice_equals(key, "dest") || slice_equals(key, "blocked"))) {
         row->skipped = "it is a setting of FreePBX's blacklist";
-    else if ((row->cells.filled == 1 &&
-              (slice_has_any(key, " [") || key.at[key.len - 1] == ':')) ||
-             (key_shape_is_name(key) && column_titles_is_sum_label(key)) ||
-             (r->columns.number_title && !slice_has_any(key, SLICE_DIGITS)))
-        reject_key(
-            row, "is not a number, unlike the other keys: to store it, use --key-column");
+    } else if (slice_has_any(key, SLICE_DIGITS)) {
+        if (is_label)
+            reject_key(
+                row,
+                "is not a number, unlike the other keys: to store it, use --key-column");
+    } else if (is_label || is_titled) {
+        row->skipped = "its key is not a number, unlike the others";
+        row->finding = FINDING_WORD;
+    }
 }
 
 static void append_to_key(struct notes_file_row *row, struct slice text)
@@ -236,10 +251,10 @@ static void append_to_key(struct notes_file_row *row, struct slice text)
 static void join_cells(const struct columns *columns, struct notes_file_row *row,
                        struct slice glue)
 {
-    row->of = key_shape_clean(csv_cell(&row->cells, columns->key), row->key);
-    for (size_t i = 0; i < columns->joined_count; i++) {
+    row->of = key_shape_clean(csv_cell(&row->cells, columns->key.at[0]), row->key);
+    for (size_t i = 1; i < columns->key.count; i++) {
         append_to_key(row, glue);
-        append_to_key(row, csv_cell(&row->cells, columns->joined[i]));
+        append_to_key(row, csv_cell(&row->cells, columns->key.at[i]));
     }
 }
 
@@ -249,8 +264,8 @@ static bool joins_trunk_prefix(const struct notes_file *r,
 {
     char number[PHONE_SIZE];
 
-    return slice_starts_with(csv_cell(&row->cells, r->columns.joined[0]), "0") &&
-           voter_parse_number(row->of.at, row->of.len, r->country, number) ==
+    return slice_starts_with(csv_cell(&row->cells, r->columns.key.at[1]), "0") &&
+           voter_parse_number(row->of.at, row->of.len, r->options->country, number) ==
                VOTER_NUMBER_PLAIN &&
            phone_has_trunk_zero(number);
 }
@@ -261,21 +276,24 @@ static void join_key(const struct notes_file *r, struct notes_file_row *row)
     size_t phones = key_shape_is_phone(row->of);
     bool complete = row->of.len > 0;
 
-    for (size_t i = 0; i < columns->joined_count; i++) {
-        const struct slice part = csv_cell(&row->cells, columns->joined[i]);
+    for (size_t i = 1; i < columns->key.count; i++) {
+        const struct slice part = csv_cell(&row->cells, columns->key.at[i]);
 
         complete = complete && part.len > 0;
         phones += key_shape_is_phone(part);
     }
     join_cells(columns, row, empty);
+    if (row->of.len == 0)
+        return;
     if (!complete) {
         row->error = "a part of the key is missing";
     } else if (phones > 1) {
-        row->error = "the key would join two whole numbers: import one column at a time";
-    } else if (!key_is_phone(row->of.at, row->of.len, r->country)) {
+        row->error =
+            "the key would join two whole numbers: name the second column with --extra-keys";
+    } else if (!key_is_phone(row->of.at, row->of.len, r->options->country)) {
         /* To the node, 212-555-0100 is a phone number, but 212555-0100 is text. */
         join_cells(columns, row, (struct slice){"-", 1});
-        if (!key_is_phone(row->of.at, row->of.len, r->country))
+        if (!key_is_phone(row->of.at, row->of.len, r->options->country))
             join_cells(columns, row, empty);
     }
     if (row->error == NULL && joins_trunk_prefix(r, row))
@@ -284,30 +302,67 @@ static void join_key(const struct notes_file *r, struct notes_file_row *row)
             "has a 0 after its country code, and would match no caller: remove the 0");
 }
 
-static void parse_list_row(const struct notes_file *r, struct notes_file_row *row)
+static void join_value(const struct columns *columns, struct notes_file_row *row)
 {
-    row->name = (struct slice){r->name, strlen(r->name)};
-    if (row->value.len == 0 && (r->columns.value == COLUMNS_NONE ||
-                                r->columns.value_optional || row->cells.count == 1))
+    char *to = row->joined;
+
+    for (size_t i = 0; i < columns->value.count; i++) {
+        const struct slice cell = csv_cell(&row->cells, columns->value.at[i]);
+
+        if (cell.len > 0 && to > row->joined)
+            *to++ = ' ';
+        to = mempcpy(to, cell.at, cell.len);
+    }
+    *to = '\0';
+    row->value = (struct slice){row->joined, (size_t)(to - row->joined)};
+}
+
+/* Returns the first of a row's keys, from `part` on, that is not empty, or else 0. */
+static unsigned find_part(const struct columns *columns, const struct csv_row *cells,
+                          unsigned part)
+{
+    for (size_t i = 0; part == 0 && i < columns->key.count; i++)
+        if (csv_cell(cells, columns->key.at[i]).len > 0)
+            return 0;
+    for (; part <= columns->extra_keys.count; part++)
+        if (part > 0 && csv_cell(cells, columns->extra_keys.at[part - 1]).len > 0)
+            return part;
+    return 0;
+}
+
+static void parse_list_row(struct notes_file *r, struct notes_file_row *row)
+{
+    const struct columns *columns = &r->columns;
+
+    row->name = (struct slice){r->options->name, strlen(r->options->name)};
+    row->part = find_part(columns, &row->cells, r->part);
+    r->part = row->error == NULL ? find_part(columns, &row->cells, row->part + 1) : 0;
+    if (columns->value.count > 1)
+        join_value(columns, row);
+    if (row->value.len == 0 && (columns->value_optional || row->cells.count == 1))
         row->value = one;
-    if (r->columns.key == 0 && r->columns.joined_count == 0 && !row->cells.quoted[0])
+    if (row->part > 0)
+        row->of = row->cells.cell[columns->extra_keys.at[row->part - 1]];
+    else if (columns->key.at[0] == 0 && columns->key.count == 1 && !row->cells.quoted[0])
         strip_comment(row);
     row->of = key_shape_clean(row->of, row->key);
-    if (r->columns.joined_count > 0)
+    if (row->part == 0 && columns->key.count > 1)
         join_key(r, row);
-    if (row->of.len == 0)
-        row->error = "there is no key";
-    else if (row->error == NULL)
+    if (row->error == NULL && row->of.len == 0) {
+        row->skipped = "there is no key";
+        row->finding = FINDING_NO_KEY;
+    } else if (row->error == NULL) {
         check_among_numbers(r, row);
+    }
 }
 
 /* Returns true for a row as tallyctl exports it, whose key and value are exact. A
  * spreadsheet does not quote what it has taken for a number. */
 static bool is_verbatim(const struct notes_file *r, const struct csv_row *cells)
 {
-    return r->format == NOTES_FILE_EXPORT && cells->count > r->columns.key &&
-           cells->count > r->columns.value && cells->quoted[r->columns.key] &&
-           cells->quoted[r->columns.value];
+    return r->format == NOTES_FILE_EXPORT && cells->count > r->columns.key.at[0] &&
+           cells->count > r->columns.value.at[0] && cells->quoted[r->columns.key.at[0]] &&
+           cells->quoted[r->columns.value.at[0]];
 }
 
 static void parse_table_row(struct notes_file *r, struct notes_file_row *row)
@@ -328,19 +383,22 @@ static void parse_table_row(struct notes_file *r, struct notes_file_row *row)
         parse_astdb_table_row(r, row);
     } else {
         row->name = csv_cell(cells, columns->name);
-        row->of = csv_cell(cells, columns->key);
-        row->value = csv_cell(cells, columns->value);
+        row->of = csv_cell(cells, columns->key.at[0]);
+        row->value = csv_cell(cells, columns->value.at[0]);
         row->until = csv_cell(cells, columns->until);
         if (cells->used > columns->width)
             row->error =
                 "too many columns: put a value that contains the separator in quotes";
         if (r->format == NOTES_FILE_LIST)
             parse_list_row(r, row);
+        if (row->skipped != NULL || is_verbatim(r, cells))
+            return;
         /* In a single column, the comma of 4,93012E+11 looks like a separator. */
-        if (!is_verbatim(r, cells) &&
-            (key_shape_is_mangled_key(row->of) || key_shape_is_mangled(row->value) ||
-             (slice_has_any(cells->raw, "E") && key_shape_is_mangled(cells->raw))))
-            row->error = key_shape_mangled_error;
+        if (key_shape_is_mangled_key(row->of) ||
+            (slice_has_any(cells->raw, "E") && key_shape_is_mangled(cells->raw)))
+            reject(row, FINDING_DAMAGED, key_shape_mangled_error);
+        else if (row->error == NULL && key_shape_is_mangled(row->value))
+            reject(row, FINDING_NO_VALUE, key_shape_mangled_error);
     }
 }
 
@@ -360,14 +418,11 @@ static bool is_utf8(struct slice raw)
 
 /* Keys and values are stored byte for byte, so text that only looks like the usual
  * spelling is pointed out and not changed. */
-static const char *find_warning(const struct notes_file *r,
-                                const struct notes_file_row *row)
+static const char *find_lookalike(const struct notes_file *r,
+                                  const struct notes_file_row *row)
 {
     const char *found = key_shape_is_phone(row->of) ? NULL : key_shape_lookalike(row->of);
 
-    /* A blacklist needs the row, but a phone book would display the 1. */
-    if (r->columns.value_names && row->value.at == one.at)
-        return notes_file_no_name;
     if (found == NULL && r->format == NOTES_FILE_ASTDB_TABLE &&
         row->value.at[row->value.len - 1] == '|')
         return "a | at the end of its value";
@@ -387,24 +442,33 @@ static void validate_row(const struct notes_file *r, struct notes_file_row *row)
     else if (!is_verbatim(r, &row->cells) && key_shape_check(row->of) != NULL)
         reject_key(row, key_shape_check(row->of));
     else if (row->value.len == 0)
-        row->error = "there is no value";
+        reject(row, FINDING_NO_VALUE, "there is no value");
+    else if (r->columns.value_title == TITLE_NAME && r->columns.numbers &&
+             row->value.at == one.at)
+        row->finding = FINDING_NO_NAME; /* A phone book would display the 1. */
     else if (!is_verbatim(r, &row->cells))
-        row->warning = find_warning(r, row);
+        row->detail = find_lookalike(r, row);
+    if (row->detail != NULL)
+        row->finding = FINDING_LOOKALIKE;
 }
 
 /* Returns true for a comment that is also a valid row, such as "#1 Pizza,0305550101". */
 static bool may_be_data(const struct columns *columns, const struct csv_row *cells)
 {
-    return columns->key != 0 && cells->line >= columns->data_line &&
-           key_shape_is_number(csv_cell(cells, columns->key));
+    return columns->key.at[0] != 0 && cells->line >= columns->data_line &&
+           key_shape_is_number(csv_cell(cells, columns->key.at[0]));
 }
 
 static bool read_row(struct notes_file *r, struct notes_file_row *row)
 {
+    const struct lines before = r->lines;
     struct csv_row *cells = &row->cells;
+    bool is_comment;
 
     row->name = row->of = row->value = row->until = empty;
-    row->error = row->skipped = row->warning = NULL;
+    row->error = row->skipped = row->detail = NULL;
+    row->finding = FINDING_NONE;
+    row->part = 0;
     if (r->format == NOTES_FILE_DATABASE_SHOW) {
         if (!lines_next(&r->lines, &cells->raw))
             return false;
@@ -415,31 +479,56 @@ static bool read_row(struct notes_file *r, struct notes_file_row *row)
     do {
         if (!csv_next(&r->lines, r->columns.separator, cells))
             return false;
-    } while (
-        cells->line == r->columns.header_line ||
-        (columns_is_comment(&r->columns, cells) && !may_be_data(&r->columns, cells)));
+        is_comment = survey_is_comment(cells, r->columns.separator, r->columns.phones);
+    } while (cells->line == r->columns.header_line ||
+             (is_comment && !may_be_data(&r->columns, cells)));
     row->line = cells->line;
-    if (columns_is_comment(&r->columns, cells))
+    if (is_comment)
         row->skipped =
             "it looks like a comment: to import it, put its first cell in quotes";
     else
         parse_table_row(r, row);
+    if (r->part > 0)
+        r->lines = before; /* The line is read again for its next key. */
     return true;
+}
+
+struct slice notes_file_complete_key(const struct import_options *options,
+                                     struct slice cell, char buffer[NOTES_FILE_KEY_SIZE])
+{
+    const bool is_bare =
+        options->prepend != NULL && strcmp(options->prepend, "none") != 0 &&
+        slice_span(slice_from(cell, slice_span(cell, "(")), "123456789") > 0 &&
+        key_shape_is_number(cell);
+    const bool needs_star =
+        options->prefixes && cell.len > 0 && cell.at[cell.len - 1] != '*';
+    const char *head = is_bare ? options->prepend : "";
+    const size_t head_len = strlen(head);
+
+    if (!is_bare && !needs_star)
+        return cell;
+    memmove(buffer + head_len, cell.at, cell.len);
+    stpcpy((char *)mempcpy(buffer, head, head_len) + cell.len, needs_star ? "*" : "");
+    return (struct slice){buffer, head_len + cell.len + needs_star};
 }
 
 bool notes_file_next(struct notes_file *r, struct notes_file_row *row)
 {
+    const char *name = r->options->name;
+
     while (read_row(r, row)) {
-        if (r->name != NULL && row->name.len > 0 && strcmp(row->name.at, r->name) != 0) {
-            if (strcasecmp(row->name.at, r->name) != 0)
+        if (name != NULL && row->name.len > 0 && strcmp(row->name.at, name) != 0) {
+            if (strcasecmp(row->name.at, name) != 0)
                 continue;
             row->error = NULL;
+            row->finding = FINDING_NONE;
             row->skipped = "its name differs in upper and lower case";
         }
         if (row->skipped == NULL)
             validate_row(r, row);
-        if (r->prefixes && row->of.len > 0 && row->of.at[row->of.len - 1] != '*')
-            append_to_key(row, (struct slice){"*", 1});
+        if (row->error != NULL && row->finding == FINDING_NONE)
+            row->finding = FINDING_MALFORMED;
+        row->of = notes_file_complete_key(r->options, row->of, row->key);
         return true;
     }
     return false;

@@ -7,11 +7,9 @@
 #ifndef COMMON_IMPORT_NOTES_FILE_H
 #define COMMON_IMPORT_NOTES_FILE_H
 #include "common/import/columns.h"
+#include "common/import/findings.h"
 
-/* The header line of "tallyctl notes --format csv". */
-extern const char notes_file_header[];
-/* The warning for a row whose empty name has been replaced by 1. */
-extern const char notes_file_no_name[];
+enum { NOTES_FILE_KEY_SIZE = IMPORT_PREPEND_MAX + CSV_ROW_MAX + sizeof "*" };
 
 enum notes_file_format {
     NOTES_FILE_LIST,
@@ -23,37 +21,41 @@ enum notes_file_format {
 /* Parser state, set up by notes_file_init(). Copy it to read the rows more than once. */
 struct notes_file {
     struct lines lines;
-    /* only notes with this name are returned; NULL for all. Not copied. */
-    const char *name;
+    const struct import_options *options; /* not copied */
     enum notes_file_format format;
     struct columns columns; /* all zero for "database show" */
-    bool any_key;           /* --key-column was given, so keys need not look alike */
-    bool prefixes;          /* --prefixes was given, so each key gets a star */
-    unsigned country;       /* the node's; the caller sets it after notes_file_init() */
+    unsigned
+        part; /* which key of the next row is due: 0, or 1 + an index of extra_keys */
     /* "database show": one more than lines.footers at the last entry; 0 before the first */
     unsigned listing;
-    char error[COLUMNS_ERROR_SIZE];
 };
 
+/* A line with several keys yields a row for each of them. */
 struct notes_file_row {
-    unsigned line;
+    unsigned line, part;
     /* All four are NUL-terminated. `of` (the note's key) and `until` (its expiry time)
      * may be empty. They point into this struct. */
     struct slice name, of, value, until;
     const char *error;   /* why the row is rejected; NULL if it is not */
     const char *skipped; /* what the row is, if it is neither a note nor an error */
-    const char *warning; /* why a valid row may not be what was meant; else NULL */
+    enum finding_kind finding;
+    const char *detail; /* what the finding shows in place of the key, or NULL */
     struct csv_row cells;
-    char key[CSV_ROW_MAX + 2]; /* storage for `of`, if it differs from its cell */
-    char message[256];         /* storage for `error` */
+    char key[NOTES_FILE_KEY_SIZE]; /* storage for `of`, if it differs from its cell */
+    char joined[CSV_ROW_MAX + 1];  /* storage for a value of several columns */
+    char message[256];             /* storage for `error` */
 };
 
-/* Starts parsing `text`, which must remain valid until parsing ends. If `name` is not
- * NULL, it selects the notes with that name, and names the notes of a list. Returns NULL
- * on success, or an error message, valid as long as *r, if the whole file is unusable. */
-const char *notes_file_init(struct notes_file *r, const char *name,
-                            const struct columns_options *options, const char *text,
-                            size_t len);
+/* Starts parsing `text`, which must remain valid until parsing ends. Fails if the whole
+ * file is unusable. */
+bool notes_file_init(struct notes_file *r, const struct import_options *options,
+                     struct slice text, const struct stored_lookup *stored,
+                     struct import_refusal *refusal);
+
+/* Returns the key that a cell stands for, as a NUL-terminated string in `buffer` if the
+ * options prepend or prefixes change it. The cell may be in `buffer`. */
+struct slice notes_file_complete_key(const struct import_options *options,
+                                     struct slice cell, char buffer[NOTES_FILE_KEY_SIZE]);
 
 /* Parses the next row. Returns false at the end of the file. */
 bool notes_file_next(struct notes_file *r, struct notes_file_row *row);

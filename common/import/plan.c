@@ -166,13 +166,33 @@ static struct plan_note *find_spelling(const struct plan *plan, uint32_t name,
     return note != 0 && !plan->notes[note - 1].merged ? &plan->notes[note - 1] : NULL;
 }
 
+struct plan_note *plan_find_stored(struct plan *plan, const char *name,
+                                   const struct msg_request *request)
+{
+    const json_t *known = json_object_get(plan->name_indexes, name);
+    const uint32_t index = (uint32_t)json_integer_value(known);
+    struct key_spellings s = {.count = 1};
+
+    if (request->of.len > 0)
+        key_spellings(request, &s);
+    for (size_t i = 0; known != NULL && i < s.count; i++) {
+        const struct slice key = {s.key[i].bytes, s.key[i].len};
+        struct plan_note *note =
+            find_spelling(plan, index, &s.key[i], hash_of(plan, index, key));
+
+        if (note != NULL && note->value_len > 0)
+            return note;
+    }
+    return NULL;
+}
+
 /* Returns the note that the request writes. It predicts the choice that the node makes in
  * request_key_resolve(). */
 static struct plan_note *resolve(struct plan *plan, uint32_t name,
                                  const struct msg_request *request)
 {
     static const struct slice none = {"", 0};
-    struct plan_note *found[KEY_SPELLINGS_MAX], *target = NULL;
+    struct plan_note *found[KEY_SPELLINGS_MAX] = {NULL}, *target = NULL;
     uint32_t hash[KEY_SPELLINGS_MAX];
     struct key_spellings s;
 
@@ -239,11 +259,12 @@ bool plan_add_line(struct plan *plan, const struct import_line *line,
         plan->changes[PLAN_REPEATED]++;
     }
     note->line = line->row.line;
+    note->part = (uint8_t)line->row.part;
     note->value_hash = value_hash;
     note->change = (uint8_t)compare(plan, note, value, line->ends_ms);
     plan->changes[note->change]++;
-    plan->lines[plan->line_count++] =
-        (struct plan_line){note->line, (uint32_t)(note - plan->notes)};
+    plan->lines[plan->line_count++] = (struct plan_line){
+        note->line & 0xfffffff, note->part & 0xfU, (uint32_t)(note - plan->notes)};
     return true;
 }
 
@@ -253,7 +274,9 @@ enum plan_change plan_change_of(const struct plan *plan, const struct plan_line 
 {
     const struct plan_note *note = &plan->notes[line->note];
 
-    return note->line == line->number ? (enum plan_change)note->change : PLAN_REPEATED;
+    return note->line == line->number && note->part == line->part
+               ? (enum plan_change)note->change
+               : PLAN_REPEATED;
 }
 
 bool plan_writes(const struct plan *plan, const struct plan_line *line)
@@ -276,7 +299,7 @@ void plan_prefetch(const struct plan *plan, size_t index)
 
 bool plan_is_obsolete(const struct plan_note *note)
 {
-    return note->line == 0 && !note->merged;
+    return note->line == 0 && !note->merged && !note->kept;
 }
 
 /* The node accepts a new key while the notes of all names, plus those of the key's name,

@@ -25,6 +25,8 @@ struct plan_note {
     /* 1 + the index of the note of which this is a lossy spelling (key.h), or 0 */
     uint32_t lossy_of;
     uint8_t key_len, value_len;
+    uint8_t part;   /* which key of the last line it is */
+    bool kept;      /* its line cannot be stored, but shows that it is still listed */
     uint8_t change; /* enum plan_change, for the last line */
     bool merged;    /* the node deletes it when it writes another spelling */
     bool
@@ -49,7 +51,8 @@ struct plan {
     size_t name_count, name_capacity;
     json_t *name_indexes;
     struct plan_line {
-        uint32_t number, note;
+        unsigned number : 28, part : 4; /* as in struct notes_file_row */
+        uint32_t note;
     } * lines; /* one for each accepted line */
     size_t line_count, line_capacity;
     size_t changes[PLAN_CHANGES]; /* numbers of lines */
@@ -63,6 +66,9 @@ bool plan_add_line(struct plan *plan, const struct import_line *line,
                    unsigned *overridden);
 void plan_free(struct plan *plan);
 
+/* Returns the stored note that the request's key refers to, or NULL. */
+struct plan_note *plan_find_stored(struct plan *plan, const char *name,
+                                   const struct msg_request *request);
 /* Returns the note with exactly this key, or NULL. The plan must have a note. */
 const struct plan_note *plan_find(const struct plan *plan, uint32_t name,
                                   struct slice key);

@@ -370,6 +370,11 @@ enum key_shape key_shape_of(struct slice text, unsigned country)
                                                                    : KEY_SHAPE_TEXT;
 }
 
+bool key_shape_matches_callers(enum key_shape shape)
+{
+    return shape == KEY_SHAPE_NUMBER || shape == KEY_SHAPE_PREFIX;
+}
+
 const char *key_shape_name(enum key_shape shape)
 {
     static const char *const names[KEY_SHAPES] = {[KEY_SHAPE_NUMBER] = "number",

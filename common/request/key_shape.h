@@ -23,6 +23,8 @@ enum key_shape {
 
 /* `country` is the node's country calling code, or 0. */
 enum key_shape key_shape_of(struct slice text, unsigned country);
+/* Returns true for the shape of a phone number or a prefix. */
+bool key_shape_matches_callers(enum key_shape shape);
 /* Returns the shape's name in the HTTP API. */
 const char *key_shape_name(enum key_shape shape);
 /* Returns true if two cells are the parts of one number, such as 212 and 5550100. */

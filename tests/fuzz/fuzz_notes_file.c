@@ -5,9 +5,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "common/import/decode/file_type.h"
-#include "common/import/plan.h"
-#include "replica/ctl/cmd/notes/list_check.h"
+#include "common/import/importer.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 
@@ -17,72 +15,69 @@ static void check_text(const struct slice *text)
         abort();
 }
 
-static void read_all(const char *name, const char *key, const char *value,
-                     const char *text, size_t size)
+static void check_lines(struct importer *im)
 {
-    const struct columns_options options = {
-        .key = key, .value = value, .now_ms = UINT64_C(1800000000000), .utc = true};
-    static struct notes_file_row row;
-    struct notes_file rows;
-    unsigned line = 0;
+    struct import_source source = im->source;
+    static struct import_line line;
+    const struct notes_file_row *row = &line.row;
+    size_t accepted = 0, planned = 0;
+    uint64_t last = 0;
 
-    if (notes_file_init(&rows, name, &options, text, size) != NULL)
-        return;
-    while (notes_file_next(&rows, &row)) {
-        if (row.line <= line)
+    while (import_line_next(&source, &line)) {
+        const uint64_t position = (uint64_t)row->line << 8 | row->part;
+
+        if (position <= last)
             abort();
-        line = row.line;
-        if (row.error != NULL || row.skipped != NULL)
+        last = position;
+        if (!line.accepted)
             continue;
-        check_text(&row.name);
-        check_text(&row.of);
-        check_text(&row.value);
-        check_text(&row.until);
-        if (row.name.len == 0 || row.value.len == 0)
+        check_text(&row->name);
+        check_text(&row->of);
+        check_text(&row->value);
+        check_text(&row->until);
+        if (row->name.len == 0 || row->value.len == 0 ||
+            im->plan.lines[accepted++].number != row->line)
             abort();
     }
+    for (size_t i = 0; i < PLAN_CHANGES; i++)
+        planned += im->plan.changes[i];
+    if (planned != accepted || plan_counters_needed(&im->plan, 1) > im->plan.count)
+        abort();
 }
 
-static void plan_all(struct columns_options options, const char *text, size_t size)
+static void run(struct import_options options, const uint8_t *data, size_t size)
 {
-    struct import_source source = {.options = options};
-    char message[LIST_CHECK_MESSAGE_SIZE];
-    struct list_check check = {.lines = 0};
-    struct plan plan = {.count = 0};
-    static struct import_line line;
-    unsigned overridden;
+    /* Allocate no spare byte, so that AddressSanitizer catches a read past the end. */
+    char *bytes = malloc(size > 0 ? size : 1);
+    struct importer im = {.options = options};
 
-    if (notes_file_init(&source.rows, "cf", &options, text, size) != NULL)
-        return;
-    source.rows.country = size % 2 == 0 ? 1 : 49;
-    while (import_line_next(&source, &line))
-        if (line.accepted && plan_add_line(&plan, &line, &overridden))
-            list_check_add(&check, &source, &line, overridden);
-    (void)list_check_judge(&check, &source, message);
-    if (plan.changes[PLAN_ADDED] != plan.count ||
-        plan.count + plan.changes[PLAN_REPEATED] != check.lines ||
-        plan_counters_needed(&plan, 0) > plan.count)
+    if (bytes == NULL || !plan_add_stored(&im.plan, "cf", (struct slice){"201", 3},
+                                          (struct slice){"a", 1}, size % 3))
         abort();
-    plan_free(&plan);
+    if (size > 0)
+        memcpy(bytes, data, size);
+    im.options.country = size % 2 == 0 ? 1 : 49;
+    im.options.now_ms = UINT64_C(1800000000000);
+    im.options.utc = true;
+    if (importer_open(&im, bytes, size) && importer_plan(&im))
+        check_lines(&im);
+    else if (im.refusal.message[0] == '\0')
+        abort();
+    importer_free(&im);
 }
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
-    /* Allocate no spare byte, so that AddressSanitizer catches a read past the end. */
-    char *text = malloc(size > 0 ? size : 1);
+    static const struct import_options cases[] = {
+        {.name = NULL},
+        {.name = "cf", .replace = true, .interactive = true},
+        {.name = "cf", .key = "2", .value = "none", .replace = true, .max_delete = "0"},
+        {.name = "cf", .key = "number", .until = "3"},
+        {.name = "cf", .extra_keys = "2,3", .value = "5,4", .prepend = "0"},
+        {.name = "cf", .key = "2,1", .until = "none", .prefixes = true, .prepend = "+49"},
+    };
 
-    if (text == NULL)
-        abort();
-    if (size > 0)
-        memcpy(text, data, size);
-    (void)file_type_check(text, size);
-    read_all(NULL, NULL, NULL, text, size);
-    read_all("cf", NULL, NULL, text, size);
-    read_all("cf", "2", "none", text, size);
-    read_all("cf", "number", "3", text, size);
-    plan_all((struct columns_options){.utc = true}, text, size);
-    plan_all((struct columns_options){.key = "2,1", .until = "none", .prefixes = true},
-             text, size);
-    free(text);
+    for (size_t i = 0; i < sizeof cases / sizeof *cases; i++)
+        run(cases[i], data, size);
     return 0;
 }

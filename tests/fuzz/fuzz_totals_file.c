@@ -31,14 +31,17 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     char *text = malloc(size > 0 ? size : 1);
     struct totals_file t;
     struct totals_file_row row;
+    struct import_refusal refusal;
     unsigned line = 0;
+    bool ok;
 
     if (text == NULL)
         abort();
     if (size > 0)
         memcpy(text, data, size);
-    totals_file_init(&t, text, size);
-    while (totals_file_next(&t, &row)) {
+    ok =
+        totals_file_init(&t, text, size, &(struct import_options){.key = NULL}, &refusal);
+    while (ok && totals_file_next(&t, &row)) {
         if (row.line <= line)
             abort();
         line = row.line;

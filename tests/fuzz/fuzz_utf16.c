@@ -5,8 +5,8 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "common/import/decode/utf16.h"
 #include "common/text/lenient_conf_lexer.h"
-#include "replica/ctl/lib/input/utf16.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 

@@ -247,6 +247,15 @@ static void fill_row(const struct cells *cells, struct totals_file_row *row)
  * Returns false at the end of the file. */
 static bool next_data_line(struct totals_file *t, struct slice *line, struct cells *cells)
 {
+    if (t->separator != '\0' && csv_next(&t->lines, t->separator, &t->row)) {
+        *line = t->row.raw;
+        *cells = (struct cells){.name = csv_cell(&t->row, t->name_column),
+                                .total = csv_cell(&t->row, t->total_column),
+                                .extra_columns = t->row.used > t->width};
+        if (cells->extra_columns)
+            cells->total = *line;
+        return true;
+    }
     while (lines_next(&t->lines, line)) {
         bool first = !t->past_first_line;
 
@@ -311,6 +320,81 @@ static void classify_sum_row(struct totals_file *t, const struct cells *cells,
     row->name[0] = '\0';
 }
 
+/* ---- columns ---- */
+
+static int rank_as_total(const struct survey *s, size_t i)
+{
+    const struct slice title = csv_cell(&s->header, i);
+
+    if (!column_titles_is_total(title) || column_titles_classify(title) == TITLE_INDEX ||
+        !survey_is_most(s->column[i].numbers, s->column[i].filled / 2))
+        return 0;
+    return column_titles_is_sum_label(title) ? 2 : 1;
+}
+
+static int rank_as_name(const struct survey *s, size_t i)
+{
+    const struct slice title = csv_cell(&s->header, i);
+
+    if (slice_equals(title, "counter") || slice_equals(title, "name") ||
+        slice_equals(title, "key"))
+        return 2;
+    return s->column[i].filled > (title.len > 0);
+}
+
+/* Unless an option has filled *best, lists the columns of the highest rank but `taken`. */
+static void find_best(const struct survey *s,
+                      int (*rank_of)(const struct survey *, size_t), size_t taken,
+                      struct column_list *best)
+{
+    for (int rank = 2; rank > 0 && best->count == 0; rank--)
+        for (size_t i = 0; i < COLUMNS_NONE && best->count < COLUMN_LIST_MAX; i++)
+            if (i != taken && rank_of(s, i) == rank)
+                best->at[best->count++] = i;
+}
+
+static bool is_plain(const struct survey *s)
+{
+    for (size_t i = 2; i < s->header.used; i++)
+        if (s->column[i].filled > 1) /* The title is counted too. */
+            return false;
+    return s->column[1].numbers > 0 && column_titles_is_total(csv_cell(&s->header, 1));
+}
+
+/* Leaves t->separator at 0 for the plain format: a name and then a total on each line. */
+static bool choose_columns(struct totals_file *t, const struct import_options *options,
+                           struct import_refusal *refusal)
+{
+    const bool has_option = options->key != NULL || options->value != NULL;
+    struct column_list name, total;
+    struct survey s;
+
+    survey_begin(&s, t->lines);
+    survey_take_header(&s);
+    if (!survey_resolve(&s, "key-column", options->key, 1, &name, refusal) ||
+        !survey_resolve(&s, "value-column", options->value, 1, &total, refusal))
+        return false;
+    find_best(&s, rank_as_total, name.at[0], &total);
+    if (!has_option && (total.count == 0 || s.header.filled < 2 || is_plain(&s)))
+        return true;
+    find_best(&s, rank_as_name, total.at[0], &name);
+    if (total.count > 1)
+        return survey_ask(refusal, "value-column", "totals", total.at[0], total.at[1]);
+    if (total.count == 0 || name.count == 0 || name.at[0] == total.at[0])
+        return import_refuse(
+            refusal,
+            "choose the column of names with --key-column, and another with the totals with --value-column");
+    if (name.count > 1)
+        return survey_ask(refusal, "key-column", "names", name.at[0], name.at[1]);
+    *t = (struct totals_file){.lines = s.data,
+                              .separator = s.separator,
+                              .header_line = s.header.line,
+                              .name_column = name.at[0],
+                              .total_column = total.at[0],
+                              .width = s.header.count > 0 ? s.header.count : s.width};
+    return true;
+}
+
 /* ---- file ---- */
 
 /* First pass: adds up the totals of all rows that are not labeled like a sum. */
@@ -325,10 +409,15 @@ static void sum_all_rows(struct totals_file *t)
             add_total(&t->all, &cells);
 }
 
-void totals_file_init(struct totals_file *t, const char *text, size_t len)
+bool totals_file_init(struct totals_file *t, const char *text, size_t len,
+                      const struct import_options *options,
+                      struct import_refusal *refusal)
 {
     *t = (struct totals_file){.lines = lines_of(text, len)};
+    if (!choose_columns(t, options, refusal))
+        return false;
     sum_all_rows(t);
+    return true;
 }
 
 bool totals_file_next(struct totals_file *t, struct totals_file_row *row)
@@ -339,7 +428,9 @@ bool totals_file_next(struct totals_file *t, struct totals_file_row *row)
     if (!next_data_line(t, &line, &cells))
         return false;
     *row = (struct totals_file_row){.line = t->lines.number};
-    if (is_nameless(line))
+    if (t->row.error != NULL)
+        snprintf(row->error, sizeof row->error, "%s", t->row.error);
+    else if (is_nameless(line))
         snprintf(row->error, sizeof row->error,
                  "this Asterisk output does not include the key: use \"database show\"");
     else

@@ -5,7 +5,7 @@
  * Asterisk's "database show".
  * Source: Asterisk main/db.c, handle_cli_database_show().
  * The first line is a header if its second column contains a common title, such as
- * "total" or "value".
+ * "total" or "value". In any other table, the titles or the options choose the columns.
  * A line labeled "Total" or the like, or not labeled at all, is a spreadsheet's sum row
  * if its value equals the sum of the other lines.
  * A '/' or ':' within a name separates the parts of a key. It becomes '-' in the counter
@@ -16,7 +16,7 @@
 #include <stddef.h>
 #include <stdint.h>
 
-#include "common/import/lines.h"
+#include "common/import/survey.h"
 #include "common/text/name.h"
 
 struct totals_file_sum {
@@ -29,6 +29,9 @@ struct totals_file_sum {
 /* Parser state, set up by totals_file_init(). */
 struct totals_file {
     struct lines lines;
+    char separator; /* of a table whose columns were chosen; else 0 */
+    size_t name_column, total_column, width;
+    struct csv_row row;
     bool past_first_line; /* a non-empty line has been read, so no header can follow */
     unsigned header_line; /* line number of the header; 0 if there is none */
     /* sums of all counter rows, and of those since the previous sum row */
@@ -46,8 +49,11 @@ struct totals_file_row {
     char error[200]; /* why the row is rejected, in UTF-8; "" if it is accepted */
 };
 
-/* Starts parsing `text`, which must remain valid until parsing ends. */
-void totals_file_init(struct totals_file *t, const char *text, size_t len);
+/* Starts parsing `text`, which must remain valid until parsing ends. Fails if the
+ * columns are unclear. Only the options `key` and `value` apply. */
+bool totals_file_init(struct totals_file *t, const char *text, size_t len,
+                      const struct import_options *options,
+                      struct import_refusal *refusal);
 
 /* Parses the next row, skipping the header and what lines_next() skips.
  * Returns false at the end of the file. */

@@ -63,6 +63,10 @@ struct ctl_option_row {
     X(KEY_COLUMN, "key-column", 0, "COLUMN", NULL)       \
     X(VALUE_COLUMN, "value-column", 0, "COLUMN", NULL)   \
     X(EXPIRY_COLUMN, "expiry-column", 0, "COLUMN", NULL) \
+    X(EXTRA_KEYS, "extra-keys", 0, "COLUMNS", NULL)      \
+    X(DATE_ORDER, "date-order", 0, "ORDER", "dmy mdy")   \
+    X(PREPEND, "prepend", 0, "DIGITS", NULL)             \
+    X(MAX_DELETE, "max-delete", 0, "N", NULL)            \
     X(PREFIXES, "prefixes", 0, NULL, NULL)               \
     X(NOTES, "notes", 0, "[NOTE]", NULL)                 \
     X(RUN, "run", 0, "COMMAND", NULL)                    \

@@ -263,9 +263,11 @@ OTHER_COMMAND_OPTIONS = {
     "backup": "with-key", "checkpoint": "", "close": "forget",
     "cluster": "address add drop force no-install format",
     "config": "", "counters": "sort reverse format limit all", "doctor": "", "epoch": "", "etcd": "",
-    "export": "format by node tag since until", "fsck": "", "help": "", "import": "yes", "key": "fingerprint",
+    "export": "format by node tag since until", "fsck": "", "help": "", "key": "fingerprint",
+    "import": "key-column value-column yes",
     "log": "node tag since until limit follow from format", "limits": "format", "quotas": "format",
-    "notes": "format import key-column value-column expiry-column prefixes replace yes",
+    "notes": "format import key-column value-column expiry-column prefixes replace yes "
+             "extra-keys date-order prepend max-delete",
     "peers": "format", "restore": "key new-key skip counter", "retire": "undo reason", "set": "reason",
     "status": "verbose", "token": "", "top": "", "verify": "", "version": "", "watch": "from limit events run"}
 OTHER_ROUTES = {"POST /v1/keys", "GET /v1/status", "GET /v1/token", "GET /v1/openapi.json"}

@@ -92,6 +92,7 @@ class Notes(Cluster):
         self.assertEqual(shown.stdout, "forward              4930123456           201  in place of 7\n"
                          "line 3 is refused: a spreadsheet has truncated this number: format its column as text\n"
                          "Line 1 is treated as a header.\nColumn 1 (Nummer): key\nColumn 2 (Ziel): value\n"
+                         "Keys by country code: 1 in +49.\n"
                          "Notes: 0 added, 1 changed, 0 unchanged, 0 deleted.\n1 to write, 1 refused.\n"
                          "Nothing was written yet: run the same command with --yes.\n")
         self.assertEqual(variables(node, "recall", "forward", "of=agi_callerid")["forward"], "7")

@@ -64,6 +64,38 @@ class NotesImport(Cluster):
             self.assertIn(cause, done.stderr)
         self.assertEqual(self.ctl(node, "notes", "--import", "-", "--replace").returncode, 2)
 
+    def test_a_dirty_feed_is_mirrored_and_its_odd_lines_are_summarized(self):
+        node = self.node(scripts="", node="country = 49").start()
+        self.load(node, numbers(101), "--yes")
+        feed = b"phone,reason\n" + numbers(100) + 5 * b",withheld\n" + b"070721,x\n+12125550100,x\n"
+        self.assertIn(b"Keys by country code: 100 in +49, 1 in +1.", self.load(node, feed).stdout)
+        done = self.load(node, feed + b"4.93E+11,x\n", "--replace", "--yes")
+        self.assertEqual((done.returncode, len(self.notes(node))), (1, 103))
+        done = self.load(node, feed, "--replace", "--yes", "--max-delete", "1")
+        self.assertEqual((done.returncode, len(self.notes(node))), (0, 102))
+        self.assertRegex(done.stderr, rb"left out 5 lines with no key \(line 102; .*\n.*1 line .*line 107: 070721")
+        done = self.load(node, numbers(3), "--replace", "--yes", "--max-delete", "10%")
+        self.assertEqual((done.returncode, len(self.notes(node))), (1, 102))
+        self.assertIn(b"would delete 99 of 102 notes", done.stderr)
+        for options in (["--max-delete=1"], ["--replace", "--max-delete=101%"], ["--prepend=x"], ["--date-order=ymd"]):
+            self.assertEqual(self.load(node, feed, *options).returncode, 2, options)
+
+    def test_each_phone_column_gives_a_key_even_beside_a_damaged_one(self):
+        node = self.node(scripts="", node="country = 49").start()
+        book = b"First,Last,Phone,Mobile\nA,B,305550101,1715550101\nC,,4.93E+11,1715550102\n,D,305550103,0305550103"
+        done = self.load(node, book, "--extra-keys=Mobile", "--value-column=First,Last", "--prepend=0", "--yes")
+        self.assertIn(b"4 written, 1 refused", done.stdout)
+        self.assertEqual(self.notes(node),
+                         {"49305550101": "A B", "491715550101": "A B", "491715550102": "C", "49305550103": "D"})
+
+    def test_stored_keys_choose_the_column_of_a_small_update(self):
+        node = self.node(scripts="").start()
+        update = b"Anna Berger,+49305550007\n"
+        self.assertEqual(self.load(node, update).returncode, 1)
+        self.load(node, numbers(300), "--yes")
+        self.assertEqual(self.load(node, update, "--yes").returncode, 0)
+        self.assertEqual(self.notes(node)["49305550007"], "Anna Berger")
+
     def test_a_prefix_is_stored_and_each_pattern_is_named(self):
         node = self.node(scripts="").start()
         done = self.load(node, b"+49 900*\n_0900X.\n200-299\n", "--yes")
@@ -111,16 +143,16 @@ class NotesImport(Cluster):
             (b"Area Code,Phone\n212,5550100\n213,5550101\n", "line 2.*-column 1,2", ["--key-column=Area Code,Phone"],
              both),
             (b"5550100,212\n5550101,213\n", "line 1.*--key-column 2,1", ["--key-column=2,1"], both),
-            (b"7,a\n7,b\n7,c\n", "line 2.*also on line 1", ["--key-column=1"], {"7": "c"}),
+            (b"7,a\n7,b\n7,c\n", "line 2.*an earlier line", ["--key-column=1"], {"7": "c"}),
             (b"prefix,rate\n4915112,9\n", "line 2.*--prefixes", ["--prefixes"], {"4915112*": "9"}),
             (b"+53\n+882*\n", "line 1.*--prefixes", ["--prefixes"], {"+53*": "1", "+882*": "1"}),
             (b"target,extension\n2125550100,201\n", "--key-column", ["--key-column=2"], {"201": "2125550100"}),
-            (b"2125550100\n555-0101\n", "line 2.*text", ["--key-column=1"], {"12125550100": "1", "555-0101": "1"}),
+            (b"Phone\n555-0101\n", "line 2.*text", ["--key-column=1"], {"555-0101": "1"}),
             (b"2125550100 201\n", "line 1.*two fields", ["--key-column=1"], {"2125550100201": "1"}),
             (b"+44 020 7946 0104\n", "line 1.*0 after its country code", ["--key-column=1"], {"4402079460104": "1"}),
             (b"+44 070*\n", "line 1.*0 after its country code", ["--key-column=1"], {"+44070*": "1"}),
             (b"Phone\n5550100\n", "line 2.*area code", ["--key-column=1"], {"5550100": "1"}),
-            (b"number,name,visit\n201,a,2001-01-01\n202,b,2099-01-01\n", "line 3.*--expiry-column",
+            (b"number,name,date\n201,a,2001-01-01\n202,b,2099-01-01\n", "--expiry-column 3",
              ["--value-column=name"], {"201": "a", "202": "b"}),
         ):
             with self.subTest(data):
@@ -336,7 +368,7 @@ class NotesImport(Cluster):
         node = self.node(scripts="").start()
         for text, cause in (("Jo\u0308rg,1", "NFD"), ("1,a\u00a0b", "no-break space"), ("1,\uff12", "full-width"),
                             ("/list/1|a|", "| at the end"), ("/list/1|a\n/LIST/2|b", "lower case"),
-                            ("number,name\n0305550101,Anna\n0305550102,", "line 3 has no name"),
+                            ("number,name\n0305550101,Anna\n0305550102,", "no name (line 3"),
                             ("queue,agent\nsales,anna\nsupport,bob\nsales,carl", "--key-column")):
             self.assertIn(cause.encode(), self.load(node, text.encode(), "--json").stderr)
         self.assertEqual(self.load(node, "030\u00a05550101,J\u00f6rg \uff08\u682a\uff09".encode()).stderr, b"")

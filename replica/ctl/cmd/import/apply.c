@@ -198,7 +198,7 @@ static enum ctl_exit apply_batch(struct ctl *ctl, const struct import *import,
 
 enum ctl_exit import_apply(struct ctl *ctl, struct import *import)
 {
-    struct progress progress = progress_begin("import", import->len);
+    struct progress progress = progress_begin("import", import->file.document.len);
     struct batch *b = malloc(sizeof *b);
     enum ctl_exit code = b != NULL ? CTL_OK : CTL_FAILED;
     size_t next = 0;
@@ -215,7 +215,8 @@ enum ctl_exit import_apply(struct ctl *ctl, struct import *import)
                 b->entry[b->count++] = e;
         }
         code = apply_batch(ctl, import, b);
-        progress_advance(&progress, (next - first) * (import->len / import->count));
+        progress_advance(&progress,
+                         (next - first) * (import->file.document.len / import->count));
     }
     progress_end(&progress);
     free(b);

@@ -76,9 +76,12 @@ static bool is_other_export(const struct import *import)
 {
     char header[128] = "";
 
-    for (size_t i = 0;
-         i < import->len && i + 1 < sizeof header && import->text[i] != '\n'; i++)
-        header[i] = (char)(import->text[i] == '\t' ? ',' : import->text[i]);
+    for (size_t i = 0; i < import->file.document.len && i + 1 < sizeof header &&
+                       import->file.document.text[i] != '\n';
+         i++)
+        header[i] =
+            (char)(import->file.document.text[i] == '\t' ? ','
+                                                         : import->file.document.text[i]);
     if (strstr(header, "note,of,value") != NULL)
         ctl_complain("this file contains notes: use tallyctl notes --import");
     else if (strstr(header, "counter,amount,number,numbers") != NULL ||
@@ -94,7 +97,7 @@ static bool is_other_export(const struct import *import)
 static bool is_phone_list(const struct import *import)
 {
     enum { PHONE_DIGITS_MIN = 6 };
-    struct lines lines = lines_of(import->text, import->len);
+    struct lines lines = lines_of(import->file.document.text, import->file.document.len);
     struct slice line;
     size_t numbers = 0;
 
@@ -115,7 +118,11 @@ static bool read_entries(struct import *import)
     struct totals_file_row row;
     bool ok = true;
 
-    totals_file_init(&totals, import->text, import->len);
+    if (!totals_file_init(&totals, import->file.document.text, import->file.document.len,
+                          &import->file.options, &import->file.refusal)) {
+        ctl_complain("%s", import->file.refusal.message);
+        return false;
+    }
     while (ok && totals_file_next(&totals, &row))
         ok = add_entry(import, &row);
     import->header_line = totals.header_line;
@@ -220,8 +227,10 @@ static enum ctl_exit import_file(struct ctl *ctl, struct import *import)
     enum ctl_exit code, printed;
     size_t done = 0;
 
-    if (!read_file_text(ctl, import->path, &import->text, &import->len) ||
-        is_other_export(import) || !read_entries(import))
+    code = read_file_open(ctl, import->path, &import->file);
+    if (code != CTL_OK)
+        return code;
+    if (is_other_export(import) || !read_entries(import))
         return CTL_FAILED;
     code = import_apply(ctl, import);
     while (done < import->count && import->entry[done].done)
@@ -255,7 +264,7 @@ static enum ctl_exit import_run(struct ctl *ctl)
     for (size_t i = 0; i < import.count; i++)
         free(import.entry[i].error);
     free(import.entry);
-    free(import.text);
+    importer_free(&import.file);
     return code;
 }
 
@@ -274,6 +283,8 @@ const struct ctl_command ctl_import_command = {
         "Example: preview, then apply\n"
         "  tallyctl import counters.csv\n"
         "  tallyctl import counters.csv --yes\n",
-    .option = {{CTL_OPT_YES, "apply the changes instead of previewing them"}},
+    .option = {{CTL_OPT_KEY_COLUMN, "title or number of the column of names"},
+               {CTL_OPT_VALUE_COLUMN, "the same for totals"},
+               {CTL_OPT_YES, "apply the changes instead of previewing them"}},
     .run = import_run,
 };

@@ -2,6 +2,7 @@
  * by import.c and apply.c. */
 #ifndef REPLICA_CTL_CMD_IMPORT_IMPORT_H
 #define REPLICA_CTL_CMD_IMPORT_IMPORT_H
+#include "common/import/importer.h"
 #include "replica/ctl/lib/ctl.h"
 
 struct import_entry {
@@ -21,8 +22,7 @@ struct import_entry {
 struct import {
     const char *path;
     bool dry_run;
-    char *text;
-    size_t len;
+    struct importer file;
     struct import_entry *entry;
     size_t count, capacity; /* used and allocated elements of `entry` */
     unsigned header_line;

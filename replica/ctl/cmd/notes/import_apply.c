@@ -100,8 +100,9 @@ static size_t read_batch(struct batch *b, struct import_source *source, size_t n
         struct import_line *line = &b->lines[count++];
 
         plan_prefetch(plan, next);
-        line->accepted =
-            next < plan->line_count && plan->lines[next].number == line->row.line;
+        line->accepted = next < plan->line_count &&
+                         plan->lines[next].number == line->row.line &&
+                         plan->lines[next].part == line->row.part;
         if (!line->accepted) {
             import_line_parse(source, line); /* The report needs its error. */
             continue;

@@ -7,7 +7,7 @@
 #include "common/request/key_shape.h"
 #include "replica/output/json_text.h"
 
-enum { WARNINGS_MAX = 10, TERMINAL_NOTES_MAX = 50 };
+enum { COUNTRIES_MAX = 10, TERMINAL_NOTES_MAX = 50 };
 
 static const char *const change_names[PLAN_CHANGES] = {[PLAN_ADDED] = "added",
                                                        [PLAN_CHANGED] = "changed",
@@ -68,7 +68,7 @@ static void print_key(const struct plan *plan, const struct plan_note *note)
 static void print_remark(const struct import_source *source,
                          const struct notes_file_row *row)
 {
-    const enum key_shape shape = key_shape_of(row->of, source->rows.country);
+    const enum key_shape shape = key_shape_of(row->of, source->rows.options->country);
 
     if (shape == KEY_SHAPE_PREFIX)
         printf("  (line %u is a prefix: recall needs match=prefix)", row->line);
@@ -123,6 +123,10 @@ void import_report_line(struct import_report *report, const struct import_line *
     const struct notes_file_row *row = &line->row;
 
     if (planned == NULL) {
+        /* The summary has the rows without a key. */
+        if ((row->skipped != NULL && row->finding != FINDING_NONE) ||
+            !begin_note(report, &report->shown_refusals))
+            return;
         progress_end(&report->progress);
         print_unused_line(report, line);
         return;
@@ -133,13 +137,6 @@ void import_report_line(struct import_report *report, const struct import_line *
         else
             print_text(report, row, planned);
     }
-    if (row->warning == NULL || report->warnings++ >= WARNINGS_MAX)
-        return;
-    progress_end(&report->progress);
-    ctl_complain("warning: line %u has %s, and is stored %s%s", row->line, row->warning,
-                 row->warning == notes_file_no_name ? "with the value 1" : "unchanged",
-                 report->warnings == WARNINGS_MAX ? "; further warnings are omitted"
-                                                  : "");
 }
 
 void import_report_deletion(struct import_report *report, const struct plan_note *note)
@@ -163,33 +160,71 @@ void import_report_deletion(struct import_report *report, const struct plan_note
     putchar('\n');
 }
 
-static const char *use_of(const struct columns *columns, size_t column)
+static void print_findings(const struct findings *findings)
 {
-    if (columns_is_key(columns, column))
-        return columns->joined_count > 0 ? "part of the key" : "key";
-    if (column == columns->until)
-        return column == columns->value ? "value and expiry time" : "expiry time";
-    if (column == columns->value)
-        return "value";
-    return column == columns->name ? "name" : "ignored";
+    for (enum finding_kind kind = FINDING_NONE; kind < FINDING_KINDS; kind++) {
+        const struct finding *finding = &findings->kind[kind];
+        const char *advice = finding_advice(kind);
+        char examples[FINDING_EXAMPLES * (sizeof finding->example->text + 32)];
+        size_t len = 0;
+
+        for (size_t i = 0; i < finding->count && i < FINDING_EXAMPLES; i++) {
+            const struct finding_example *example = &finding->example[i];
+
+            len += (size_t)snprintf(examples + len, sizeof examples - len,
+                                    "%sline %u%s%s", i > 0 ? "; " : "", example->line,
+                                    example->text[0] != '\0' ? ": " : "", example->text);
+        }
+        /* A single refused line has been printed, and needs no summary. */
+        if (finding->count > 0 && (findings->refused > 1 || !finding_is_refused(kind)))
+            ctl_complain("warning: %s %zu line%s with %s (%s%s)%s%s",
+                         finding_is_stored(kind) ? "accepted" : "left out",
+                         finding->count, finding->count > 1 ? "s" : "",
+                         finding_text(kind), examples,
+                         finding->count > FINDING_EXAMPLES ? "; ..." : "",
+                         *advice != '\0' ? ": " : "", advice);
+    }
+}
+
+/* Prints the most frequent country codes, which reveal a lost 0 or +. */
+static void print_countries(const struct findings *findings)
+{
+    size_t left[FINDING_COUNTRIES], total = 0;
+
+    memcpy(left, findings->by_country, sizeof left);
+    for (size_t code = 0; code < FINDING_COUNTRIES; code++)
+        total += left[code];
+    if (total == 0)
+        return;
+    fputs("Keys by country code:", stdout);
+    for (size_t shown = 0; shown < COUNTRIES_MAX && total > 0; shown++) {
+        size_t top = 0;
+
+        for (size_t code = 0; code < FINDING_COUNTRIES; code++)
+            if (left[code] > left[top])
+                top = code;
+        printf("%s %zu in +%zu", shown > 0 ? "," : "", left[top], top);
+        total -= left[top];
+        left[top] = 0;
+    }
+    if (total > 0)
+        printf(", %zu in others", total);
+    puts(".");
 }
 
 static void print_columns(const struct columns *columns)
 {
-    struct csv_row header = {.count = 0};
+    struct csv_row header;
 
-    if (columns->header_line != 0) {
-        struct lines lines = lines_of(columns->header.at, columns->header.len);
-
-        (void)csv_next(&lines, columns->separator, &header);
+    columns_header(columns, &header);
+    if (columns->header_line != 0)
         printf("Line %u is treated as a header.\n", columns->header_line);
-    }
     for (size_t i = 0; i < columns->used; i++) {
         const struct slice title = csv_cell(&header, i);
 
         printf("Column %zu%s", i + 1, title.len > 0 ? " (" : "");
         ctl_print_text(title.at, title.len);
-        printf("%s: %s\n", title.len > 0 ? ")" : "", use_of(columns, i));
+        printf("%s: %s\n", title.len > 0 ? ")" : "", columns_use(columns, i));
     }
 }
 
@@ -197,12 +232,15 @@ void import_report_summary(const struct import_report *report, bool complete)
 {
     const size_t *changes = report->plan->changes;
 
+    print_findings(report->findings);
     if (report->json)
         return;
     if (report->omitted > 0)
         printf("%zu more are not shown: redirect the output to see all.\n",
                report->omitted);
     print_columns(&report->source->rows.columns);
+    if (report->dry_run)
+        print_countries(report->findings);
     if (complete && changes[PLAN_REPEATED] > 0)
         printf("Lines whose key is repeated later: %zu.\n", changes[PLAN_REPEATED]);
     if (complete)
@@ -210,9 +248,9 @@ void import_report_summary(const struct import_report *report, bool complete)
                changes[PLAN_ADDED], changes[PLAN_CHANGED], changes[PLAN_UNCHANGED],
                report->deleted);
     printf("%zu %s, ", report->written, report->dry_run ? "to write" : "written");
-    if (report->replaces)
+    if (report->source->rows.options->replace)
         printf("%zu %s, ", report->deleted, report->dry_run ? "to delete" : "deleted");
-    printf("%zu refused.\n", report->refused);
+    printf("%zu refused.\n", report->findings->refused);
     if (report->dry_run && report->written + report->deleted > 0)
         puts("Nothing was written yet: run the same command with --yes.");
 }

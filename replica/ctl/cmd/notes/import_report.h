@@ -8,11 +8,12 @@
 struct import_report {
     const struct import_source *source;
     const struct plan *plan;
-    bool json, dry_run, replaces;
+    const struct findings *findings;
+    bool json, dry_run;
     bool terminal; /* only the first notes of each kind of change are printed */
-    struct progress progress;         /* its line is erased before anything is printed */
-    size_t written, deleted, refused; /* counted by the caller */
-    size_t shown[PLAN_CHANGES], shown_deletions, omitted, warnings;
+    struct progress progress; /* its line is erased before anything is printed */
+    size_t written, deleted;  /* counted by the caller */
+    size_t shown[PLAN_CHANGES], shown_deletions, shown_refusals, omitted;
 };
 
 /* `planned` is NULL unless the line is accepted. */

@@ -29,7 +29,7 @@ static void print_line(const json_t *note)
     putchar('\n');
 }
 
-/* An import recognizes an export by these titles: see notes_file_header. */
+/* An import recognizes an export by these titles: see survey_is_export(). */
 static const struct table_layout layout = {
     .column = {{"note", "name", TABLE_WORD},
                {"of", "of", TABLE_KEY},
@@ -76,7 +76,8 @@ static enum ctl_exit notes_run(struct ctl *ctl)
 {
     static const enum ctl_option import_options[] = {
         CTL_OPT_YES,          CTL_OPT_REPLACE,       CTL_OPT_KEY_COLUMN,
-        CTL_OPT_VALUE_COLUMN, CTL_OPT_EXPIRY_COLUMN, CTL_OPT_PREFIXES};
+        CTL_OPT_VALUE_COLUMN, CTL_OPT_EXPIRY_COLUMN, CTL_OPT_PREFIXES,
+        CTL_OPT_EXTRA_KEYS,   CTL_OPT_DATE_ORDER,    CTL_OPT_PREPEND};
     const char *name = ctl->cmdline->arg_count > 0 ? ctl->cmdline->arg[0] : NULL;
     const char *format = ctl->cmdline->option[CTL_OPT_FORMAT];
     const char *file = ctl->cmdline->option[CTL_OPT_IMPORT];
@@ -87,6 +88,9 @@ static enum ctl_exit notes_run(struct ctl *ctl)
                                    ctl_option_rows[import_options[i]].name);
     if (name == NULL && ctl->cmdline->option[CTL_OPT_REPLACE] != NULL)
         return ctl_usage_error("--replace requires the name of the note to replace");
+    if (ctl->cmdline->option[CTL_OPT_MAX_DELETE] != NULL &&
+        ctl->cmdline->option[CTL_OPT_REPLACE] == NULL)
+        return ctl_usage_error("--max-delete requires --replace");
     if (file != NULL && format != NULL)
         return ctl_usage_error("--format and --import cannot be used together");
     if (file == NULL && ctl_is_pattern(name))
@@ -116,8 +120,12 @@ const struct ctl_command ctl_notes_command = {
                {CTL_OPT_KEY_COLUMN, "title or number of the keys' column; 1,2 joins"},
                {CTL_OPT_VALUE_COLUMN, "the same for values; none stores 1"},
                {CTL_OPT_EXPIRY_COLUMN, "the same for expiry times, or none"},
+               {CTL_OPT_EXTRA_KEYS, "columns with further keys, such as Mobile,Fax"},
+               {CTL_OPT_DATE_ORDER, "dmy or mdy, for dates such as 6/7/2027"},
+               {CTL_OPT_PREPEND, "complete bare digits with +, 0 or +49; or none"},
                {CTL_OPT_PREFIXES, "store each key as a prefix, such as 0900*"},
                {CTL_OPT_REPLACE, "also delete the keys that are not in the file"},
+               {CTL_OPT_MAX_DELETE, "change nothing if that deletes over N, or N%"},
                {CTL_OPT_YES, "apply the changes instead of only showing them"}},
     .allows_api_socket = true,
     .run = notes_run,

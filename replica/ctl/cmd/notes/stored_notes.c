@@ -97,27 +97,23 @@ enum ctl_exit stored_notes_find(struct ctl *ctl, const char *name, struct slice 
     return CTL_OK;
 }
 
-enum ctl_exit stored_notes_load_listed(struct ctl *ctl, struct import_source source,
-                                       struct plan *plan)
+enum ctl_exit stored_notes_load_key(struct ctl *ctl, const char *name,
+                                    const struct msg_request *request, struct plan *plan)
 {
     struct loader loader = begin(plan);
+    struct key_spellings s = {.count = 1};
     enum ctl_exit code = CTL_OK;
-    struct import_line line;
 
-    while (code == CTL_OK && !interrupt_seen() && import_line_next(&source, &line)) {
-        struct key_spellings s = {.count = line.accepted};
+    if (request->of.len > 0)
+        key_spellings(request, &s);
+    for (size_t i = 0; i < s.count && code == CTL_OK; i++) {
+        json_t *note;
 
-        if (line.accepted && line.request.of.len > 0)
-            key_spellings(&line.request, &s);
-        for (size_t i = 0; i < s.count && code == CTL_OK; i++) {
-            json_t *note;
-
-            code = stored_notes_find(ctl, line.row.name.at,
-                                     (struct slice){s.key[i].bytes, s.key[i].len}, &note);
-            if (note != NULL)
-                (void)add_note(&loader, note);
-            json_decref(note);
-        }
+        code = stored_notes_find(ctl, name, (struct slice){s.key[i].bytes, s.key[i].len},
+                                 &note);
+        if (note != NULL)
+            (void)add_note(&loader, note);
+        json_decref(note);
     }
     return finish(&loader, code);
 }

@@ -1,5 +1,5 @@
 /* replica/ctl/cmd/notes/stored_notes.h: Fetches the stored notes that an import is compared
- * with. All functions print their errors. The first two stop early after interrupt_seen(). */
+ * with. All functions print their errors. The first stops early after interrupt_seen(). */
 #ifndef REPLICA_CTL_CMD_NOTES_STORED_NOTES_H
 #define REPLICA_CTL_CMD_NOTES_STORED_NOTES_H
 #include "common/import/plan.h"
@@ -7,9 +7,9 @@
 
 /* Adds all notes called `name` to the plan, or those of all names if it is NULL. */
 enum ctl_exit stored_notes_load_all(struct ctl *ctl, const char *name, struct plan *plan);
-/* Adds only the notes that the file may write, with a request for each spelling of a key. */
-enum ctl_exit stored_notes_load_listed(struct ctl *ctl, struct import_source source,
-                                       struct plan *plan);
+/* Adds the notes that the request's key may refer to, with a lookup for each spelling. */
+enum ctl_exit stored_notes_load_key(struct ctl *ctl, const char *name,
+                                    const struct msg_request *request, struct plan *plan);
 /* Sets *note to the listing's item for exactly this key, or to NULL. The caller releases it. */
 enum ctl_exit stored_notes_find(struct ctl *ctl, const char *name, struct slice key,
                                 json_t **note);

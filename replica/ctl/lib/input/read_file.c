@@ -6,10 +6,6 @@
 #include <string.h>
 #include <sys/stat.h>
 
-#include "common/import/decode/file_type.h"
-#include "common/text/lenient_conf_lexer.h"
-#include "replica/ctl/lib/input/utf16.h"
-
 #define BYTES_MAX ((size_t)INT32_MAX)
 enum { LINES_MAX = 50 * 1000 * 1000, CHUNK_BYTES = 1024 * 1024 };
 
@@ -44,26 +40,14 @@ static enum err read_stream(FILE *file, char **text, size_t *len)
     return ferror(file) == 0 ? ERR_OK : ERR_IO;
 }
 
-/* Replaces the UTF-16 buffer *text with a UTF-8 one, or with NULL if it is invalid. */
-static bool convert_utf16(char **text, size_t *len)
-{
-    char *utf16 = *text;
-
-    *text = utf16_to_utf8(utf16, *len, len);
-    free(utf16);
-    return *text != NULL;
-}
-
-bool read_file_text(const struct ctl *ctl, const char *arg, char **text, size_t *len)
+static bool read_argument(const struct ctl *ctl, const char *arg, char **text,
+                          size_t *len)
 {
     char path[PATH_MAX] = "standard input";
     const bool is_stdin = strcmp(arg, "-") == 0;
     FILE *file = stdin;
-    const char *what;
     enum err err;
 
-    *text = NULL;
-    *len = 0;
     if (!is_stdin && !ctl_resolve_path(ctl, arg, path))
         return false;
     errno = 0;
@@ -78,14 +62,29 @@ bool read_file_text(const struct ctl *ctl, const char *arg, char **text, size_t 
             path);
     if (file != NULL && !is_stdin)
         fclose(file);
-    if (err != ERR_OK)
-        return false;
-    if (lenient_is_utf16(*text, *len) && !convert_utf16(text, len)) {
-        ctl_complain("%s is damaged or truncated UTF-16: save it as UTF-8", path);
-        return false;
+    return err == ERR_OK;
+}
+
+enum ctl_exit read_file_open(const struct ctl *ctl, const char *arg, struct importer *im)
+{
+    char *bytes = NULL;
+    size_t len = 0;
+
+    for (size_t i = 0; i < CTL_OPTIONS; i++) {
+        const char *name = ctl_option_rows[i].name, *value = ctl->cmdline->option[i];
+        const char *error =
+            value != NULL ? import_option_set(&im->options, name, value) : NULL;
+
+        if (error != NULL && error != import_unknown_option)
+            return ctl_usage_error("--%s %.64s: %s", name, value, error);
     }
-    what = file_type_check(*text, *len);
-    if (what != NULL)
-        ctl_complain("%s is %s", path, what);
-    return what == NULL;
+    if (!read_argument(ctl, arg, &bytes, &len)) {
+        free(bytes);
+        return CTL_FAILED;
+    }
+    if (importer_open(im, bytes, len))
+        return CTL_OK;
+    ctl_complain("%s: %s", strcmp(arg, "-") == 0 ? "standard input" : arg,
+                 im->refusal.message);
+    return CTL_FAILED;
 }

@@ -6,8 +6,14 @@
 
 #include "common/import/notes_file.h"
 
-static struct columns_options options = {.now_ms = UINT64_C(1800000000000) /* 2027 */,
-                                         .utc = true};
+static struct import_options options = {.now_ms = UINT64_C(1800000000000) /* 2027 */,
+                                        .utc = true};
+
+static struct stored_note find_nothing(void *arg, struct slice key)
+{
+    (void)arg;
+    return (struct stored_note){.value = {key.at, 0}};
+}
 
 /* Parses the text and returns its rows in a static buffer, each terminated by '|'. A note
  * is shown as "LINE NAME/KEY=VALUE UNTIL", and an invalid row as "LINE! ERROR". A skipped row is "LINE-". If the
@@ -17,11 +23,14 @@ static const char *parse_rows(const char *name, const char *text)
     static char rows[4096];
     static struct notes_file_row row;
     static struct notes_file r;
-    const char *error = notes_file_init(&r, name, &options, text, strlen(text));
+    static struct import_refusal refusal;
+    const struct stored_lookup stored = {find_nothing, NULL};
     size_t len = 0;
 
-    if (error != NULL)
-        return error;
+    options.name = name;
+    if (!notes_file_init(&r, &options, (struct slice){text, strlen(text)}, &stored,
+                         &refusal))
+        return refusal.message;
     rows[0] = '\0';
     while (notes_file_next(&r, &row)) {
         if (row.skipped != NULL)
@@ -93,8 +102,7 @@ Test(notes_file, a_first_line_without_digits_is_a_header_if_all_keys_have_digits
     expect_rows("cf", "anna,201\nbob,202\n", "1 cf/anna=201|2 cf/bob=202|");
     expect_rows("cf", "anna,201\n", "1 cf/anna=201|");
     expect_rows("cf", "anna,1\n0301,1\n", "1 cf/anna=1|2 cf/0301=1|");
-    expect_rows("cf", "Nummer,Ziel\n0301,201\n,202\n",
-                "2 cf/0301=201|3! there is no key|");
+    expect_rows("cf", "Nummer,Ziel\n0301,201\n,202\n", "2 cf/0301=201|3-|");
 }
 
 Test(notes_file, a_quoted_cell_may_contain_separators_and_newlines)
@@ -184,7 +192,7 @@ Test(notes_file, ambiguous_columns_are_refused_until_an_option_chooses)
     expect_error("n", "agent,phone\nanna,0305550101\n", "--key-column");
     expect_error("n", "number,name,reason\n0305550101,Anna,x\n", "--value-column");
     expect_error("n", "0305550101,Berger,Anna\n", "--value-column");
-    expect_error("n", "0305550101,spam,2024-03-04\n", "column 3 has dates");
+    expect_error("n", "0305550101,spam,2024-03-04\n", "--value-column 2");
     options.key = "2";
     expect_rows("n", book, "1 n/0305550101=Anna Berger|");
     expect_error("n", "0305550101\n", "no such column");
@@ -221,11 +229,9 @@ Test(notes_file, comments_headings_and_titles_are_never_keys)
     expect_rows("n",
                 "number,description\n0305550101,a\nnumber,description\ndest,\"b,c,1\"\n",
                 "2 n/0305550101=a|3-|4-|");
-    expect_error("n", "0305550101\nLottery calls\n0305550102\n",
-                 "2! Lottery calls is not a number");
-    expect_error("n", "number,reason\n0305550101,a\nTotal,1\n",
-                 "3! Total is not a number");
-    expect_error("n", "201,1\n202,2\nTotal,3\n", "3! Total is not a number");
+    expect_error("n", "0305550101\nLottery calls\n0305550102\n", "|2-|");
+    expect_error("n", "number,reason\n0305550101,a\nTotal,1\n", "|3-|");
+    expect_error("n", "201,1\n202,2\nTotal,3\n", "|3-|");
     expect_rows("n", "Blacklist\nas of 2026\nWer;Was\n0305550101;a\n",
                 "1-|2-|4 n/0305550101=a|");
     expect_error("n", "Anna Berger 0305550101\n", "more than a number");
@@ -311,17 +317,15 @@ Test(notes_file, swapped_columns_are_refused)
 {
     expect_error("cf", "0305550101|/cf/201\n0305550102|/cf/202\n", "AstDB paths");
     expect_rows("cf", "201,/var/a\n", "1 cf/201=/var/a|");
-    expect_error("black", "spam,0305550101\nspam,0305550102\nspam,0305550103\n",
-                 "--key-column");
     expect_rows("cf", "201,0305550101\n201,0305550102\n",
                 "1 cf/201=0305550101|2 cf/201=0305550102|");
 }
 
-Test(notes_file, only_a_title_or_an_option_makes_a_column_the_expiry_time)
+Test(notes_file, a_third_column_is_the_expiry_time_unless_it_is_doubtful)
 {
-    expect_error("n", "201,a\n202,b,2030-01-01\n", "line 2 has a future time");
+    expect_error("n", "201,a,2020-01-01\n202,b,2030-01-01\n", "--expiry-column 3");
     options.value = "2";
-    expect_error("n", "201,a,2030-01-01\n", "--expiry-column 3");
+    expect_rows("n", "201,a,2030-01-01\n", "1 n/201=a 2030-01-01|");
     expect_rows("n", "number,name,visit\n201,a,2030-01-01\n", "2 n/201=a|");
     options.value = NULL;
     options.until = "none";

@@ -7,6 +7,9 @@
 
 #include "common/import/totals/totals_file.h"
 
+static struct import_options options;
+static struct import_refusal refusal;
+
 /* Parses the text and returns its rows in a static buffer, each terminated by '|'. A
  * counter is shown as "LINE NAME TOTAL", a sum row as "LINE= NAME TOTAL", and an invalid
  * row as "LINE! ERROR". */
@@ -18,7 +21,8 @@ static const char *parse_rows(const char *text, size_t len)
     size_t used = 0;
 
     rows[0] = '\0';
-    totals_file_init(&t, text, len);
+    if (!totals_file_init(&t, text, len, &options, &refusal))
+        return refusal.message;
     while (totals_file_next(&t, &row)) {
         if (row.error[0] != '\0')
             used += (size_t)snprintf(rows + used, sizeof rows - used, "%u! %s|", row.line,
@@ -135,6 +139,25 @@ Test(totals_file, the_first_line_is_a_header_only_if_it_names_a_column_of_totals
         cr_expect(strstr(parse_rows(others[i], strlen(others[i])),
                          "is not a valid total: ") != NULL,
                   "%s", others[i]);
+}
+
+Test(totals_file, titles_or_options_choose_the_columns)
+{
+    expect_rows("total,name\n7,a\n", "2 a 7|");
+    expect_rows("total,counter\n7,a\n", "2 a 7|");
+    expect_rows("number,count\n201,7\n", "2 201 7|");
+    expect_rows("id;name;value;remark\n1;a;7;\"x;y\"\n2;b;8,00\n;Total;15\n",
+                "2 a 7|3 b 8|4= Total 15|");
+    expect_rows(
+        "total,name\n1,234,a\n7,b\n",
+        "2! 1,234,a spans several columns: expected only a name and a total|3 b 7|");
+    expect_rows(
+        "name,calls,votes\na,7,8\n",
+        "the totals may be in column 2 or in column 3: choose with --value-column 2 or --value-column 3");
+    options.value = "votes";
+    expect_rows("name,calls,votes\na,7,8\n", "2 a 8|");
+    options = (struct import_options){.key = "3", .value = "1"};
+    expect_rows("7,x,a\n", "1 a 7|");
 }
 
 Test(totals_file, the_output_of_asterisk_database_show_is_accepted)

@@ -1,7 +1,7 @@
-/* replica/ctl/lib/input/utf16.h: Converts UTF-16 to UTF-8. No I/O. iconv(3) would need a
+/* common/import/decode/utf16.h: Converts UTF-16 to UTF-8. No I/O. iconv(3) would need a
  * gconv module of the running glibc, which the portable build cannot find. */
-#ifndef REPLICA_CTL_LIB_INPUT_UTF16_H
-#define REPLICA_CTL_LIB_INPUT_UTF16_H
+#ifndef COMMON_IMPORT_DECODE_UTF16_H
+#define COMMON_IMPORT_DECODE_UTF16_H
 #include <stddef.h>
 
 /* Converts text for which lenient_is_utf16() is true, and drops its byte order mark.

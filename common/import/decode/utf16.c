@@ -1,4 +1,4 @@
-#include "replica/ctl/lib/input/utf16.h"
+#include "common/import/decode/utf16.h"
 
 #include <stdbool.h>
 #include <stdint.h>

@@ -1,0 +1,94 @@
+#include "common/import/findings.h"
+
+#include <string.h>
+
+#include "common/text/name.h"
+
+static const struct {
+    const char *name, *text, *advice;
+} kinds[FINDING_KINDS] = {
+    [FINDING_NONE] = {"", "", ""},
+    [FINDING_NO_KEY] = {"no_key", "no key", ""},
+    [FINDING_WORD] = {"word", "text in place of a number",
+                      "to store such keys, use --key-column"},
+    [FINDING_EXPIRED] = {"expired", "an expiry time in the past", ""},
+    [FINDING_MALFORMED] = {"malformed", "an invalid format", ""},
+    [FINDING_DAMAGED] = {"damaged", "a number that a spreadsheet has damaged",
+                         "format its column as text"},
+    [FINDING_NOT_A_KEY] = {"not_a_key", "a pattern, a range or another invalid key", ""},
+    [FINDING_NO_VALUE] = {"no_value", "a missing or invalid value", ""},
+    [FINDING_BAD_EXPIRY] = {"bad_expiry", "an invalid expiry time", ""},
+    [FINDING_SPLIT] = {"split", "a key that seems to be part of a number",
+                       "join the parts with --key-column"},
+    [FINDING_FRAGMENT] = {"fragment",
+                          "a key that would not match the numbers that start with it",
+                          "end each prefix with *, or use --prefixes"},
+    [FINDING_INCOMPLETE] = {"incomplete",
+                            "a key that seems to lack its area code or leading 0",
+                            "if these are phone numbers, complete them with --prepend"},
+    [FINDING_TRUNK_PREFIX] = {"trunk_prefix", "a key that has a 0 after its country code",
+                              "remove the 0, or it matches no caller"},
+    [FINDING_TWO_FIELDS] = {"two_fields", "a key that seems to be two fields",
+                            "separate them with a comma"},
+    [FINDING_TEXT] = {"text", "a key that is text in a list of phone numbers",
+                      "write it with + and the country code, or it matches no caller"},
+    [FINDING_NOT_A_PREFIX] =
+        {"not_a_prefix", "a key that is not the start of a phone number",
+         "choose another column, or write it with + and the country code"},
+    [FINDING_BARE_PREFIX] =
+        {"bare_prefix", "a prefix that may be national or international",
+         "use --prepend + for country codes, --prepend 0 for area codes that lack their 0, or --prepend none"},
+    [FINDING_NUMBER_IS_VALUE] =
+        {"number_is_value", "a phone number that is not the key",
+         "choose its column with --key-column to look up callers, or confirm the present one"},
+    [FINDING_UNUSED_DATE] =
+        {"unused_date", "a date that is not used as the expiry time",
+         "choose its column with --expiry-column, or confirm with --expiry-column none"},
+    [FINDING_ASSUMED_EXPIRY] =
+        {"assumed_expiry", "a date that is taken as the expiry time",
+         "confirm its column with --expiry-column, or use --expiry-column none"},
+    [FINDING_OVERRIDES] =
+        {"overrides", "a key that an earlier line has with another value",
+         "the last line wins, so check whether --key-column should choose another column"},
+    [FINDING_NO_NAME] = {"no_name", "no name", "the value is 1"},
+    [FINDING_LOOKALIKE] = {"lookalike", "an unusual character", "it is stored unchanged"},
+};
+
+void findings_add(struct findings *findings, enum finding_kind kind, unsigned line,
+                  struct slice text)
+{
+    struct finding *finding = &findings->kind[kind];
+
+    if (kind != FINDING_NONE && finding->count++ < FINDING_EXAMPLES) {
+        struct finding_example *example = &finding->example[finding->count - 1];
+
+        *example = (struct finding_example){.line = line};
+        memcpy(example->text, text.at,
+               text_cut(text.at, text.len, sizeof example->text - 1));
+    }
+}
+
+bool finding_is_refused(enum finding_kind kind)
+{
+    return kind >= FINDING_EXPIRED && !finding_is_stored(kind);
+}
+
+bool finding_is_stored(enum finding_kind kind)
+{
+    return kind >= FINDING_SPLIT;
+}
+
+const char *finding_name(enum finding_kind kind)
+{
+    return kinds[kind].name;
+}
+
+const char *finding_text(enum finding_kind kind)
+{
+    return kinds[kind].text;
+}
+
+const char *finding_advice(enum finding_kind kind)
+{
+    return kinds[kind].advice;
+}

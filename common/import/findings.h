@@ -1,0 +1,67 @@
+/* common/import/findings.h: Summarizes the odd lines of an import by kind. No I/O. */
+#ifndef COMMON_IMPORT_FINDINGS_H
+#define COMMON_IMPORT_FINDINGS_H
+#include <stddef.h>
+
+#include "common/text/slice.h"
+
+enum finding_kind {
+    FINDING_NONE,
+    /* These lines are left out without an error. */
+    FINDING_NO_KEY,
+    FINDING_WORD,
+    /* These lines are refused. */
+    FINDING_EXPIRED,
+    FINDING_MALFORMED,
+    FINDING_DAMAGED,
+    FINDING_NOT_A_KEY,
+    FINDING_NO_VALUE,
+    FINDING_BAD_EXPIRY,
+    /* The lines of all further kinds are stored. */
+    FINDING_SPLIT,
+    FINDING_FRAGMENT,
+    FINDING_INCOMPLETE,
+    FINDING_TRUNK_PREFIX,
+    FINDING_TWO_FIELDS,
+    FINDING_TEXT,
+    FINDING_NOT_A_PREFIX,
+    FINDING_BARE_PREFIX,
+    FINDING_NUMBER_IS_VALUE,
+    FINDING_UNUSED_DATE,
+    FINDING_ASSUMED_EXPIRY,
+    FINDING_OVERRIDES,
+    FINDING_NO_NAME,
+    FINDING_LOOKALIKE,
+    FINDING_KINDS
+};
+
+enum { FINDING_EXAMPLES = 3, FINDING_COUNTRIES = 1000 };
+
+struct finding {
+    size_t count;
+    struct finding_example {
+        unsigned line;
+        char text[65];           /* usually the key; may be empty, or invalid UTF-8 */
+    } example[FINDING_EXAMPLES]; /* the first lines */
+};
+
+/* Zero-initialize it. */
+struct findings {
+    struct finding kind[FINDING_KINDS];
+    size_t refused; /* lines with an error */
+    /* phone numbers and prefixes, by country calling code */
+    size_t by_country[FINDING_COUNTRIES];
+};
+
+void findings_add(struct findings *findings, enum finding_kind kind, unsigned line,
+                  struct slice text);
+bool finding_is_refused(enum finding_kind kind);
+bool finding_is_stored(enum finding_kind kind);
+/* Returns an identifier, such as "no_key". */
+const char *finding_name(enum finding_kind kind);
+/* Returns a phrase that follows "3 lines with", such as "no key". */
+const char *finding_text(enum finding_kind kind);
+/* Returns what to do about it, or "". */
+const char *finding_advice(enum finding_kind kind);
+
+#endif

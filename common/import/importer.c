@@ -1,0 +1,146 @@
+#include "common/import/importer.h"
+
+#include <string.h>
+
+#include "common/import/guards.h"
+
+/* ---- stored notes ---- */
+
+static struct plan_note *find_stored(struct importer *im, struct slice key)
+{
+    const char *name = im->options.name;
+    struct import_line line;
+
+    if (name == NULL)
+        return NULL;
+    line.row = (struct notes_file_row){
+        .name = {name, strlen(name)}, .of = key, .value = {"1", 1}};
+    import_line_parse(&im->source, &line);
+    if (!line.accepted)
+        return NULL;
+    if (im->fetch != NULL)
+        im->fetch(im->arg, name, &line.request);
+    return plan_find_stored(&im->plan, name, &line.request);
+}
+
+static struct stored_note look_up(void *arg, struct slice cell)
+{
+    struct importer *im = arg;
+    char key[NOTES_FILE_KEY_SIZE];
+    const struct plan_note *note =
+        find_stored(im, notes_file_complete_key(&im->options, cell, key));
+
+    if (note == NULL)
+        return (struct stored_note){.value = {"", 0}};
+    return (struct stored_note){plan_old_value(&im->plan, note), note->ends_ms != 0};
+}
+
+/* ---- lines ---- */
+
+static bool add_accepted(struct importer *im, const struct import_line *line)
+{
+    unsigned overridden;
+
+    if (im->fetch != NULL)
+        im->fetch(im->arg, line->row.name.at, &line->request);
+    if (!plan_add_line(&im->plan, line, &overridden))
+        return import_refuse(&im->refusal, "out of memory");
+    if (overridden != 0)
+        findings_add(&im->findings, FINDING_OVERRIDES, line->row.line, line->row.of);
+    key_check_add(&im->keys, &im->source.rows, &im->plan, &line->row, &im->findings);
+    return true;
+}
+
+/* A line that is not stored must not cause the deletion of its note. If its key is not
+ * readable, or the file breaks off within it, that could be any note. */
+static void protect_note(struct importer *im, const struct import_line *line)
+{
+    const struct notes_file_row *row = &line->row;
+    const bool is_cut =
+        line->error[0] != '\0' &&
+        row->cells.raw.at + row->cells.raw.len == im->source.rows.lines.end;
+    struct plan_note *note;
+
+    if (row->finding == FINDING_NONE || row->finding == FINDING_NO_KEY ||
+        row->finding == FINDING_EXPIRED)
+        return;
+    if (is_cut || row->finding == FINDING_MALFORMED || row->finding == FINDING_DAMAGED ||
+        row->finding == FINDING_NOT_A_KEY) {
+        im->why_kept =
+            "a refused line may stand for a stored note: correct or remove these lines";
+        return;
+    }
+    note = find_stored(im, row->of);
+    if (note != NULL)
+        note->kept = true;
+}
+
+static bool plan_lines(struct importer *im)
+{
+    struct import_source source = im->source;
+    const struct lines *position = &source.rows.lines;
+    struct import_line line;
+
+    for (const char *at = position->at; import_line_next(&source, &line);
+         at = position->at) {
+        const struct notes_file_row *row = &line.row;
+
+        im->findings.refused += line.error[0] != '\0';
+        findings_add(&im->findings, row->finding, row->line,
+                     row->finding == FINDING_LOOKALIKE
+                         ? (struct slice){row->detail, strlen(row->detail)}
+                         : row->of);
+        if (line.accepted && !add_accepted(im, &line))
+            return false;
+        if (!line.accepted && im->options.replace)
+            protect_note(im, &line);
+        if (im->advance != NULL && !im->advance(im->arg, (size_t)(position->at - at)))
+            return import_refuse(&im->refusal, "interrupted");
+    }
+    return true;
+}
+
+/* Many unusable rows suggest a broken export, unless max-delete bounds the damage. */
+static bool has_many_gaps(const struct importer *im)
+{
+    enum { FEW = 3 };
+    const struct finding *found = im->findings.kind;
+    const size_t gaps = found[FINDING_NO_KEY].count + found[FINDING_WORD].count +
+                        found[FINDING_NO_VALUE].count + found[FINDING_BAD_EXPIRY].count;
+    const size_t rows = gaps + im->plan.line_count;
+
+    return im->options.max_delete == NULL && gaps > 0 &&
+           (gaps > FEW ? 10 * gaps > rows : 2 * gaps >= rows);
+}
+
+/* ---- the import ---- */
+
+bool importer_open(struct importer *im, char *bytes, size_t len)
+{
+    const char *what = document_open(&im->document, bytes, len);
+
+    return what == NULL || import_refuse(&im->refusal, "the file is %s", what);
+}
+
+bool importer_plan(struct importer *im)
+{
+    const struct stored_lookup stored = {look_up, im};
+    const struct slice text = {im->document.text, im->document.len};
+
+    if (!notes_file_init(&im->source.rows, &im->options, text, &stored, &im->refusal) ||
+        !plan_lines(im))
+        return false;
+    if (im->options.replace && im->why_kept == NULL && has_many_gaps(im))
+        im->why_kept =
+            "many rows lack a key or a valid value: if that is normal for this file, "
+            "set a limit with --max-delete";
+    im->deletes = im->options.replace && im->why_kept == NULL;
+    return key_check_finish(&im->keys, &im->source.rows, &im->findings, &im->refusal) &&
+           guards_check(im);
+}
+
+void importer_free(struct importer *im)
+{
+    plan_free(&im->plan);
+    document_free(&im->document);
+}

@@ -1,0 +1,56 @@
+/* common/import/options.h: The choices of an import, and the question that asks for one.
+ * They have the same names in tallyctl and in the console. No I/O. */
+#ifndef COMMON_IMPORT_OPTIONS_H
+#define COMMON_IMPORT_OPTIONS_H
+#include <stdbool.h>
+#include <stddef.h>
+#include <stdint.h>
+
+/* A column is given by its title, or by its number from 1. Commas separate several. */
+struct import_options {
+    const char *key;        /* key-column: several are the parts of one key */
+    const char *extra_keys; /* extra-keys: each of these columns holds a further key */
+    const char *value;      /* value-column: several are joined with spaces; or "none" */
+    const char *until;      /* expiry-column: one, or "none" */
+    const char *date_order; /* date-order: "dmy" or "mdy" */
+    const char *prepend;    /* prepend: "+", "0", "+49" or the like; or "none" */
+    const char *encoding;   /* encoding */
+    const char *sheet;      /* sheet: its name, or its number from 1 */
+    const char *max_delete; /* max-delete: "N" or "N%" */
+    bool prefixes, replace, utc;
+
+    /* The caller sets the remaining members directly. */
+    const char
+        *name; /* names the notes of a list, or selects those of an export; or NULL */
+    unsigned country; /* the node's country calling code, or 0 */
+    uint64_t now_ms;
+    bool interactive; /* ask about bare prefixes, where a scheduled job gets a warning */
+};
+
+extern const char import_unknown_option[];
+/* Sets an option by its name, without dashes. `value` is not copied, and a flag ignores it.
+ * Returns NULL, import_unknown_option, or a static phrase such as "expected dmy or mdy". */
+const char *import_option_set(struct import_options *options, const char *name,
+                              const char *value);
+
+/* Converts a value of max-delete to a number of notes. Returns false if it is invalid. */
+bool import_parse_limit(const char *text, uint64_t stored, uint64_t *limit);
+
+enum { IMPORT_PREPEND_MAX = 12, IMPORT_MESSAGE_SIZE = 512, IMPORT_ANSWERS = 2 };
+
+/* Why nothing can be imported. It is a question if `option` is set. */
+struct import_refusal {
+    char message[IMPORT_MESSAGE_SIZE]; /* may quote the file */
+    const char *option;                /* the name of the option that answers it */
+    char answer[IMPORT_ANSWERS]
+               [16]; /* its likeliest values; "" for a flag, or if unused */
+};
+
+/* Sets the message, and returns false. */
+__attribute__((format(printf, 2, 3))) bool import_refuse(struct import_refusal *refusal,
+                                                         const char *format, ...);
+/* Makes the refusal a question. Returns false. */
+bool import_ask(struct import_refusal *refusal, const char *option, const char *one,
+                const char *other);
+
+#endif
