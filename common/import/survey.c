@@ -121,8 +121,10 @@ static void count_cell(struct survey_column *column, struct slice cell, unsigned
         column->last_digitless = line;
     if (has_digit && key_shape_is_number(cell)) {
         column->numbers++;
-        column->ordinals += strtoul(cell.at, NULL, 10) == column->filled;
-        column->phones += key_shape_is_phone(cell);
+        if (key_shape_is_phone(cell))
+            column->phones++;
+        else
+            column->ordinals += strtoul(cell.at, NULL, 10) == column->filled;
         return;
     }
     column->names += key_shape_is_name(cell);
