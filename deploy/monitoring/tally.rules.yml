@@ -20,7 +20,7 @@ groups:
           summary: "{{ $labels.instance }} is not serving callers: {{ $labels.reason }}"
           todo: Run tallyctl status on the node, or read /healthz, for the cause and the remedy
 
-      # Stopping, joining and catching up are usually planned maintenance.
+      # Stopping and joining are usually planned maintenance. Only older nodes report catching-up here.
       - alert: TallyNotBack
         expr: tally_not_serving{reason=~"stopping|joining|catching-up"} == 1
         for: 15m
@@ -28,6 +28,14 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} has not served callers for 15 minutes: {{ $labels.reason }}"
           todo: Run tallyctl status on the node to see whether it is waiting for calls to end or for a peer
+
+      - alert: TallyCatchingUp
+        expr: tally_catching_up == 1
+        for: 15m
+        labels: {severity: ticket}
+        annotations:
+          summary: "{{ $labels.instance }} has served stale reads and refused conditional writes for 15 minutes"
+          todo: Run tallyctl status on the node, start any peer that is down, and check the link and the free disk space
 
       - alert: TallyAllCallersRefused
         expr: tally_not_serving{reason="refused"} == 1

@@ -73,8 +73,10 @@
     X(count_early, "a node that joins counts at once")                                   \
     X(forget_joining, "a node that joins counts at once behind a restart")               \
     X(join_incomplete, "join-wait ends a join although data is known to be missing")     \
-    X(read_behind, "a node serves reads while it lacks the backlog of its outage")       \
-    X(forget_backlog, "a restarted node serves reads when its transfer breaks off")      \
+    X(refuse_behind, "a node that is behind refuses reads")                              \
+    X(never_behind, "a node ignores that it lacks the backlog of its outage")            \
+    X(forget_backlog,                                                                    \
+      "a restarted node forgets its backlog when its transfer breaks off")               \
     X(join_empty, "a node has caught up with a peer that holds nothing")                 \
     X(name_unmet, "a node names a cluster though it has met none of its peers")          \
     X(adopt_bare, "another's checkpoint is taken over without the own blocks above it")  \

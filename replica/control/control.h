@@ -74,6 +74,7 @@
  *       a page has only the highest totals among the counters up to "last".
  *   {"do": "counters", "names": [NAME]}
  *       the same of these, at most CONTROL_NAMES_MAX, in their order; those that do not exist are left out
+ *       "catching_up": true is added while the node lacks writes that it missed during an outage.
  *       A counter that is retired has "retired": true, and is listed only where the request has "all": true. Where
  *       many are left out there may be more behind "last", for "after", though fewer than the limit are told.
  *   {"do": "retire", "name": NAME, "undo": BOOLEAN, "reason": TEXT}

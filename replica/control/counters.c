@@ -230,7 +230,8 @@ static json_t *counters_named(const struct control_view *view, const json_t *nam
         if (item != NULL && skip_unreadable(view, item) == item)
             json_array_append_new(list, json_counter(item));
     }
-    return json_pack("{s:o, s:b}", "counters", list, "more", 0);
+    return json_pack("{s:o, s:b, s:o*}", "counters", list, "more", 0, "catching_up",
+                     core_is_behind(view->core) ? json_true() : NULL);
 }
 
 static json_t *do_counters(const struct control_view *view, const json_t *json)

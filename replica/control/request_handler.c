@@ -60,7 +60,7 @@ json_t *control_begin_read(const struct control_view *view)
 {
     const struct control_ask *node = &view->about.ask;
 
-    if (!core_serves_reads(view->core))
+    if (!core_is_open(view->core))
         return json_pack("{s:s, s:s, s:b}", "status", status_name(STATUS_UNAVAILABLE),
                          "error", refusal_unavailable_text(REFUSAL_NOT_READY), "joining",
                          true);

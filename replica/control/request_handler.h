@@ -36,7 +36,7 @@ json_t *control_invalid(const char *text);
  * because no other node would receive them. */
 bool control_node_is_leaving(const struct control_view *view);
 /* Prepares a read, so that it sees the earlier writes of its connection. Returns NULL, or
- * the error response if the node knows that its data is incomplete. */
+ * the error response if the node is still joining its cluster. */
 json_t *control_begin_read(const struct control_view *view);
 /* Does the same for a recall, or for a listing of notes if `recall` is NULL. */
 json_t *control_begin_note_read(const struct control_view *view,

@@ -215,7 +215,7 @@ static int status_cluster(json_t *status, const struct control_view *view)
         "digest", json_digest(view->core), "numbers",
         status_name(core_number_status(view->core)), "giver",
         giver_row(core_giver(view->core))->name, "joining", !core_is_open(view->core),
-        "catching_up", !core_serves_reads(view->core), "peer_listen",
+        "catching_up", core_is_behind(view->core), "peer_listen",
         listen == NULL || *listen == '\0' ? json_null() : json_string(listen), "peers",
         status_peers(view->about.network), "copies", status_copies(view), "etcd",
         status_etcd(view), "archive", status_archive(), "lost_zone",

@@ -106,9 +106,9 @@ void core_set_behind(struct core *core, bool behind)
     core->behind = behind;
 }
 
-bool core_serves_reads(const struct core *core)
+bool core_is_behind(const struct core *core)
 {
-    return core_is_open(core) && !core->behind;
+    return !core_is_open(core) || core->behind;
 }
 
 bool core_was_joining(const struct core *core)

@@ -82,9 +82,9 @@ void core_open(struct core *core);
 bool core_is_open(const struct core *core);
 /* Sets whether the node lacks writes that it missed during an outage. */
 void core_set_behind(struct core *core, bool behind);
-/* Returns false if the node knows that its data is incomplete, because it is joining or
- * behind. Reads then get STATUS_UNAVAILABLE. */
-bool core_serves_reads(const struct core *core);
+/* Returns true if the node is joining, or lacks such writes. It then refuses conditional
+ * writes. Only a joining node refuses reads too. */
+bool core_is_behind(const struct core *core);
 /* Returns true if the node has finished joining its cluster: it was marked ready by
  * core_open(), or has written a log block. Unlike for core_is_open(), having no peers is
  * not enough: the node may still get peers, and must then join. */

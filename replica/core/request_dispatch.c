@@ -6,6 +6,7 @@
 #include <stdlib.h>
 
 #include "common/request/refusal.h"
+#include "replica/block/mutant.h"
 #include "replica/core/parts.h"
 #include "replica/core/request_key.h"
 
@@ -31,8 +32,9 @@ void core_read(const struct core *core, const struct msg_request *request,
 
     component->read(core, request_key_resolve(core, component, request, &key), response);
     /* Renewals and watchers concern only this node's own calls, which it always knows. */
-    if (!core_serves_reads(core) && response->status != STATUS_ERROR &&
-        request->verb != VERB_RENEW && request->verb != VERB_WATCH) {
+    if ((MUTANT(refuse_behind) ? core_is_behind(core) : !core_is_open(core)) &&
+        response->status != STATUS_ERROR && request->verb != VERB_RENEW &&
+        request->verb != VERB_WATCH) {
         *response = (struct msg_response){.id = request->id};
         refusal_set(response, REFUSAL_NOT_READY, 0);
     }

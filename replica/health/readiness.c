@@ -44,7 +44,6 @@ void readiness_read(const json_t *status, struct readiness_facts *facts)
         .removed = is_true(json_object_get(status, "nodes"), "removed"),
         .full = is_true(status, "full"),
         .joining = is_true(status, "joining"),
-        .catching_up = is_true(status, "catching_up") && !is_true(status, "joining"),
         .alone = number(json_object_get(status, "peers"), "connected") == 0,
         .copies_missing = json_is_false(json_object_get(copies, "to_be_had")),
         .copies = number(copies, "wanted"),
@@ -68,7 +67,6 @@ static enum readiness_reason reason_of(const struct readiness_facts *f)
         [READINESS_FULL] = f->full,
         [READINESS_JOINING] = f->joining,
         [READINESS_COPIES] = f->copies_missing,
-        [READINESS_CATCHING_UP] = f->catching_up,
         [READINESS_WORKERS] =
             f->workers > 0 && f->accepting + f->busy + f->exhausted == 0,
         [READINESS_DESCRIPTORS] = f->exhausted > 0 && f->accepting == 0,
@@ -104,9 +102,6 @@ static const struct {
         {"the disk is full: new counts are refused, or soon will be",
          "free up space on the state directory's file system; counting resumes "
          "automatically. If there is free space, check tallyd's log for the cause"},
-    [READINESS_CATCHING_UP] =
-        {"reads are refused: this node lacks writes that it missed during an outage",
-         "wait, and start any peer that is down; tallyctl peers there shows the progress. If no peer can return, restart tallyd to serve the incomplete data"},
     [READINESS_WORKERS] =
         {"no worker is running, so no calls are accepted",
          "wait a moment. If this persists, check tallyd's log for why workers exit: "

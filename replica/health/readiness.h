@@ -21,7 +21,6 @@
     X(FULL, "disk-full")                                                         \
     X(JOINING, "joining")         /* the node must first catch up with a peer */ \
     X(COPIES, "copies")           /* too few nodes for the `copies` setting */   \
-    X(CATCHING_UP, "catching-up") /* reads are refused after an outage */        \
     X(WORKERS, "no-worker")       /* no worker accepts calls */                  \
     X(DESCRIPTORS, "descriptors") /* workers are out of descriptors or memory */ \
     X(REFUSED, "refused")         /* the allow list has refused every call */
@@ -37,7 +36,7 @@ enum readiness_reason {
 struct readiness_facts {
     bool stopping, down, hung;
     bool removed, full;
-    bool joining, catching_up, alone; /* alone: no peer is connected */
+    bool joining, alone; /* alone: no peer is connected */
     /* new counts are refused: fewer nodes are reachable than the `copies` setting
      * requires */
     bool copies_missing;

@@ -150,6 +150,16 @@ static void check_capacity(struct verdict *v, const json_t *status)
     }
 }
 
+static void check_catching_up(struct verdict *v, const json_t *status)
+{
+    if (json_get_true(status, "catching_up") && !json_get_true(status, "joining"))
+        add_problem(v, VERDICT_ATTENTION,
+                    "this node is catching up after an outage: reads may be stale, and "
+                    "conditional writes (vouchers) are refused\n"
+                    "wait, and start any peer that is down; tallyctl peers there shows "
+                    "the progress. If no peer can return, restart tallyd");
+}
+
 /* Warns before the keys that await garbage collection reach their limit. */
 static void check_retained(struct verdict *v, const json_t *status)
 {
@@ -750,6 +760,7 @@ enum verdict_word verdict_of(const json_t *status, const json_t *peers,
     readiness_read(status, &facts);
     readiness_evaluate(&facts, &readiness);
     check_readiness(&v, &readiness);
+    check_catching_up(&v, status);
     check_disk(&v, status, around);
     check_settings(&v, status);
     check_capacity(&v, status);

@@ -34,7 +34,7 @@ static bool lacks_backlog(const struct core *core, const struct peer *peer)
 }
 
 /* Returns true if this node has rejected the peer's blocks, or a checkpoint. They may belong
- * to another cluster or a clone, which must not be able to stop this node's reads. Status
+ * to another cluster or a clone, which must not be able to stop this node's writes. Status
  * reports both cases. */
 static bool rejects_backlog(const struct peers *p, const struct peer *peer)
 {
@@ -91,12 +91,13 @@ static void update_states(const struct peers *p, uint64_t now_ms)
 static void set_behind(struct peers *p, const struct peer *source)
 {
     if (source != NULL && !p->behind)
-        log_info("catching up with %s after an outage: reads are refused meanwhile",
-                 source->config.name);
+        log_info(
+            "catching up with %s after an outage: reads may be stale, and conditional writes are refused",
+            source->config.name);
     if (source == NULL && p->behind)
-        log_info("no longer catching up: serving reads");
+        log_info("no longer catching up");
     p->behind = source != NULL;
-    core_set_behind(node_core(p->config.node), p->behind && !MUTANT(read_behind));
+    core_set_behind(node_core(p->config.node), p->behind && !MUTANT(never_behind));
 }
 
 uint64_t resync_turn(struct peers *p, uint64_t now_ms)

@@ -1,17 +1,17 @@
 /* replica/peers/resync.h: Detects that a node has returned from an outage and still lacks
- * the writes that it missed, so that it refuses reads (core_set_behind()).
+ * the writes that it missed, so that it refuses conditional writes (core_set_behind()). It
+ * keeps serving reads: regaining a peer must not make its answers worse.
  *
  * A node has had an outage if it was connected to no peer, as at startup. Each peer's next
  * HAVE then defines a backlog: the blocks that it lists and this node lacks. Later HAVEs do
- * not extend the backlog, so ordinary replication lag never stops reads.
+ * not extend the backlog, so ordinary replication lag does not count.
  *
  * Invariant: a known backlog ends only when its blocks have arrived, from whichever peer.
  * Being in sync with another peer proves nothing, because that peer may be equally stale.
  *
- * Reads are refused while a backlog's source is connected. Losing the source never makes a
- * node serve data that it was not serving before: a node that learned of the backlog as it
- * started keeps refusing. One that was already serving alone, like the survivor of a pair,
- * resumes until the source returns.
+ * A node is behind while a backlog's source is connected. If it learned of the backlog as it
+ * started, it stays behind after losing the source. One that was already serving alone, like
+ * the survivor of a pair, accepts conditional writes again until the source returns.
  *
  * The outage ends when the node has been in sync with a member, and the other peers have had
  * PEERS_SILENT_MS to connect. A peer that returns later defines no backlog. */
@@ -23,9 +23,9 @@
 struct peer;
 struct peers;
 
-/* Reads wait this long for a backlog (peers_await_backlog()) before they are refused.
- * Otherwise every restart in a busy cluster would fail some reads. */
-enum { RESYNC_GRACE_MS = 2000 };
+/* Reads and conditional writes wait this long for a backlog (peers_await_backlog()), and at
+ * startup for a peer's handshake. A caller whom they hold for 5 s passes a blacklist. */
+enum { RESYNC_GRACE_MS = 2000, RESYNC_HANDSHAKE_MS = 3000 };
 
 /* The state for one peer. Zero-initialized, it describes a node that has just started. */
 struct resync {

@@ -54,6 +54,7 @@ static void view_of(struct node *node, const struct network *network,
 
     node_figures(node, &f);
     *v = (struct gauges_view){.joining = !core_is_open(node_core(node)),
+                              .behind = core_is_behind(node_core(node)),
                               .provisional = core_number_status(node_core(node)) ==
                                              STATUS_PROVISIONAL,
                               .full = f.full,

@@ -46,6 +46,7 @@ struct gauges_totals {
 
 struct gauges_view {
     bool joining;     /* no number is said yet: it is to catch up with a peer first */
+    bool behind;      /* see core_is_behind() */
     bool provisional; /* what numbers are, or FINAL */
     bool full;        /* for want of room no new count is taken, or soon will not be */
     uint64_t counters, streams, forks;

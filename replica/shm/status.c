@@ -110,7 +110,7 @@ json_t *shm_status_counters(const struct control_view *view, const struct conf_w
     json_t *list = json_array();
 
     *more = false;
-    if (!core_serves_reads(view->core))
+    if (!core_is_open(view->core))
         return list;
     for (size_t i = 0; i < web->count; i++) {
         const char *pattern = web->counters[i].pattern;

@@ -69,7 +69,7 @@ void shm_pages_publish(struct shm_pages *shm, struct node *node,
 {
     static struct shm_pages_totals totals;
 
-    if (!core_serves_reads(node_core(node)))
+    if (!core_is_open(node_core(node)))
         return;
     collect_totals(node, patterns, local, &totals);
     SHMEM_PUBLISH(shm->totals, &totals, used_size(&totals));

@@ -74,13 +74,13 @@ static bool awaits_backlog_report(const struct state *s, uint64_t now_ms)
     return now_ms < s->handshakes_due_ms && now_ms < backlog_report_due(s);
 }
 
-/* The write_queue.awaits_backlog callback. The wait for a reported backlog ends when the
- * node begins to refuse reads. */
+/* The write_queue.awaits_backlog callback. The wait for a reported backlog ends after
+ * RESYNC_GRACE_MS, when the node counts as behind. */
 static bool awaits_backlog(const void *arg, uint64_t now_ms)
 {
     const struct state *s = arg;
 
-    return s->network != NULL && core_serves_reads(node_core(s->node)) &&
+    return s->network != NULL && !core_is_behind(node_core(s->node)) &&
            (network_awaits_backlog(s->network) || awaits_backlog_report(s, now_ms));
 }
 

@@ -1,6 +1,7 @@
 /* replica/state/state.c: Starts the state process (key, cluster, recovery of the node),
  * runs its event loop (loop.c), and shuts it down. */
 #include "replica/output/json_arena.h"
+#include "replica/peers/resync.h"
 #include "replica/state/capacity_warning.h"
 #include "replica/state/internal.h"
 #include "replica/state/verified_log_end.h"
@@ -198,7 +199,7 @@ static enum err open_node(struct state *s)
     }
     s->peers_due_ms = clock_mono_ms() + s->conf->copies_wait_ms;
     s->members_due_ms = clock_mono_ms() + MEMBERS_MS;
-    s->handshakes_due_ms = clock_mono_ms() + PEERS_SILENT_MS;
+    s->handshakes_due_ms = clock_mono_ms() + RESYNC_HANDSHAKE_MS;
     s->etcd_due_ms = clock_mono_ms() + min_u64(s->conf->etcd.wait_ms, ETCD_MS);
     if (err == ERR_OK && !cluster_join_is_staged())
         err = state_set_peers(s);

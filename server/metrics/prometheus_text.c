@@ -190,6 +190,9 @@ static void put_state(FILE *to, const struct gauges_view *v)
     put_metric(to, "joining", "gauge",
                "1 while the node must catch up with a peer before issuing numbers.",
                v->joining);
+    put_metric(to, "catching_up", "gauge",
+               "1 while the node lacks writes that it missed during an outage.",
+               v->behind && !v->joining);
     put_metric(to, "numbers_provisional", "gauge",
                "1 while numbers are PROVISIONAL (another node may issue the same one); 0 "
                "if FINAL.",
@@ -250,6 +253,8 @@ static void put_readiness(FILE *to, const struct readiness *readiness)
          reason < READINESS_REASON_COUNT; reason++)
         fprintf(to, "tally_not_serving{reason=\"%s\"} %d\n", readiness_name(reason),
                 readiness->reason == reason);
+    /* Catching up does not stop a node from serving, but queries may name this series. */
+    fputs("tally_not_serving{reason=\"catching-up\"} 0\n", to);
 }
 
 /* Writes one metric with a sample per peer. */
@@ -265,28 +270,30 @@ static void put_peer_metric(FILE *to, const struct gauges_view *v, const char *n
     }
 }
 
-#define PEER_METRICS(X)                                                               \
-    X(connected, "gauge", "1 while the peer is connected.", peer->connected)          \
-    X(behind_blocks, "gauge",                                                         \
-      "Replication lag: blocks that the peer lacks, as of its last report.",          \
-      peer->lacks)                                                                    \
-    X(too_far, "gauge",                                                               \
-      "1 while the peer needs a checkpoint: the log no longer has what it lacks.",    \
-      peer->too_far)                                                                  \
-    X(differs, "gauge",                                                               \
-      "1 if the peer derived a different state from the same blocks; should be 0.",   \
-      peer->differs)                                                                  \
-    X(rivals, "gauge", "1 if two running processes use the peer's key; should be 0.", \
-      peer->rivals)                                                                   \
-    X(blocks_sent_total, "counter", "Blocks sent to the peer.", peer->sent)           \
-    X(blocks_received_total, "counter", "New blocks received from the peer.",         \
-      peer->received)                                                                 \
-    X(blocks_refused_total, "counter", "Blocks from the peer that were rejected.",    \
-      peer->refused)                                                                  \
-    X(messages_forged_total, "counter",                                               \
-      "Messages in the peer's name that failed authentication.", peer->forged)        \
-    X(messages_stale_total, "counter",                                                \
-      "Messages from the peer that were duplicated, reordered or from another run.",  \
+#define PEER_METRICS(X)                                                                \
+    X(connected, "gauge", "1 while the peer is connected.", peer->connected)           \
+    X(behind_blocks, "gauge",                                                          \
+      "Replication lag: blocks that the peer lacks, as of its last report.",           \
+      peer->lacks)                                                                     \
+    X(ahead_blocks, "gauge", "Blocks that the peer has reported and this node lacks.", \
+      peer->ahead)                                                                     \
+    X(too_far, "gauge",                                                                \
+      "1 while the peer needs a checkpoint: the log no longer has what it lacks.",     \
+      peer->too_far)                                                                   \
+    X(differs, "gauge",                                                                \
+      "1 if the peer derived a different state from the same blocks; should be 0.",    \
+      peer->differs)                                                                   \
+    X(rivals, "gauge", "1 if two running processes use the peer's key; should be 0.",  \
+      peer->rivals)                                                                    \
+    X(blocks_sent_total, "counter", "Blocks sent to the peer.", peer->sent)            \
+    X(blocks_received_total, "counter", "New blocks received from the peer.",          \
+      peer->received)                                                                  \
+    X(blocks_refused_total, "counter", "Blocks from the peer that were rejected.",     \
+      peer->refused)                                                                   \
+    X(messages_forged_total, "counter",                                                \
+      "Messages in the peer's name that failed authentication.", peer->forged)         \
+    X(messages_stale_total, "counter",                                                 \
+      "Messages from the peer that were duplicated, reordered or from another run.",   \
       peer->stale)
 #define PEER_VALUE(name, type, help, expression)                 \
     static uint64_t peer_##name(const struct peer_figures *peer) \

@@ -73,6 +73,7 @@ tests:
       - {series: 'tally_etcd_epoch_open{instance="c"}', values: '0x1600'}
       - {series: 'tally_etcd_epoch_doubted{instance="c"}', values: '0x1600'}
       - {series: 'tally_etcd_troubled{instance="c"}', values: '0x1600'}
+      - {series: 'tally_catching_up{instance="c"}', values: '1x1600'}
       - {series: 'tally_etcd_advised{instance="c"}', values: '1x1600'}
       - {series: 'tally_etcd_epoch_open{instance="d"}', values: '0x1600'}
       - {series: 'tally_etcd_epoch_doubted{instance="d"}', values: '1x1600'}
@@ -89,6 +90,7 @@ tests:
         exp_samples:
           - {labels: '{alertname="TallyDown"}', value: 1}
           - {labels: '{alertname="TallyCountsNothing"}', value: 2}
+          - {labels: '{alertname="TallyCatchingUp"}', value: 1}
           - {labels: '{alertname="TallyNotBack"}', value: 1}
           - {labels: '{alertname="TallyAllCallersRefused"}', value: 1}
           - {labels: '{alertname="TallyStateRestarts"}', value: 1}

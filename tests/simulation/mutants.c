@@ -85,6 +85,7 @@ static const uint64_t noticed_by[MUTANT_COUNT] = {
     [MUTANT_ignore_released] = 3524,
     [MUTANT_quota_sum_on_top] = 14303,
     [MUTANT_forget_backlog] = 80,
+    [MUTANT_refuse_behind] = 80,
     [MUTANT_retain_unbounded] = 86,
     [MUTANT_end_first] = 8,
     [MUTANT_claim_out_of_turn] = 20,

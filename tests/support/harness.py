@@ -397,7 +397,7 @@ class Node:
         return run(os.path.join(self.programs, "tallyctl"), "-d", self.state, *words, check=check)
 
     def read(self, *words):
-        """Run a tallyctl command that reads data, retrying while the node is catching up. Return the process."""
+        """Run a tallyctl command that reads data, retrying while the node is joining. Return the process."""
         def attempt():
             done = self.ctl(*words, check=False)
             return "has not yet caught up" not in done.stderr and done

@@ -309,7 +309,7 @@ static enum core_verdict refuse(const struct attempt *a)
                 (struct msg_response){.id = response->id, .status = STATUS_UNKNOWN};
     }
     response->text =
-        core_serves_reads(a->core) ? current_value(a) : (struct msg_text){.len = 0};
+        core_is_open(a->core) ? current_value(a) : (struct msg_text){.len = 0};
     return MUTANT(refuse_early) ? CORE_RESPONDED
                                 : core_respond_when_durable(a->core, a->request,
                                                             a->completion_id, response);
@@ -442,7 +442,7 @@ static enum core_verdict write_conditionally(const struct attempt *a)
     const struct note_key receipt_key = note_receipt_key(&a->key, &a->request->id);
     struct entry entry;
 
-    if (!core_serves_reads(a->core))
+    if (core_is_behind(a->core))
         return refuse_for(a, REFUSAL_NOT_READY, 0);
     if (legacy_claims_find_undecided(a->core, note_durable(a->core, &a->key), &entry))
         return write_under_lock(a, true);

@@ -205,8 +205,10 @@ static enum ctl_exit set_run(struct ctl *ctl)
         ctl_complain("cannot set the total: the node is not running");
         return CTL_UNREACHABLE;
     }
-    code = state.quota != NULL ? quota_target_read(&quota, &state.old_total)
-                               : correction_read_total(ctl, state.name, &state.old_total);
+    /* For a quota, the first read only checks that the node has caught up. */
+    code = correction_read_total(ctl, state.name, &state.old_total);
+    if (code == CTL_OK && state.quota != NULL)
+        code = quota_target_read(&quota, &state.old_total);
     if (code == CTL_OK && state.old_total == 0 && state.quota == NULL)
         state.lookup = unknown_name_check(&ctl->node, state.name);
     if (code == CTL_OK && state.target != state.old_total)

@@ -2,6 +2,7 @@
 
 import json
 from concurrent.futures import ThreadPoolExecutor
+from pathlib import Path
 
 from support.cluster import Cluster
 from support.harness import call, eventually
@@ -69,6 +70,7 @@ class SlowLinks(Cluster):
     def finish_transfer(self):
         self.shape()
         self.wait_health(200, "ok")
+        eventually(lambda: not self.late.status()["catching_up"], 60, "the node has caught up")
         self.assertEqual(self.ask("recall", "dnc")["dnc"], "1")
 
     def test_join_wait_does_not_end_a_join_that_is_known_to_be_incomplete(self):
@@ -85,22 +87,33 @@ class SlowLinks(Cluster):
         self.source.launch()
         self.finish_transfer()
 
-    def test_a_returning_node_refuses_reads_until_it_has_the_writes_that_it_missed(self):
+    def test_a_returning_node_serves_what_it_has_and_refuses_only_writes_that_depend_on_it(self):
+        self.ask("remember", "blacklist=spam")
         self.late.stop()
         self.start_slow_transfer()
         self.wait_for_backlog()
-        with ThreadPoolExecutor() as pool:  # These requests arrive before the node begins to refuse reads.
-            calls = [pool.submit(self.ask, *request) for request in (("recall", "dnc"), ("remember", "dnc=2", "if="))]
-            self.assertIn("has not yet caught up", unwrap(self.late.ctl("recall", "dnc", check=False).stderr))
-            self.assertEqual([done.result()["TALLY_STATUS"] for done in calls], 2 * ["UNAVAILABLE"])
-        self.assert_refuses_reads("catching-up")
+        for _ in range(2):  # The first requests arrive while the node still waits for its backlog.
+            with ThreadPoolExecutor() as pool:
+                read = pool.submit(self.ask, "recall", "blacklist")
+                write = pool.submit(self.ask, "remember", "dnc=2", "if=")
+                self.assertIn("has not yet caught up", unwrap(self.late.ctl("set", "hits", "0", check=False).stderr))
+            self.assertEqual((read.result()["TALLY_STATUS"], read.result()["blacklist"]), ("PROVISIONAL", "spam"))
+            self.assertEqual(write.result()["TALLY_STATUS"], "UNAVAILABLE")
+        Path(self.folder, "totals").write_text("hits,9", encoding="utf-8")
+        self.assertEqual(self.late.ctl("import", f"{self.folder}/totals", "--yes", check=False).returncode, 3)
+        self.assertEqual(self.late.ctl("get", "hits").stdout.strip(), "2")
+        self.assertIn("spam", self.late.ctl("notes", "blacklist").stdout)
+        self.assertIn("reads may be stale", json.dumps(self.late.status()["problems"]))
+        eventually(lambda: "tally_catching_up 1" in self.late.get(self.late.metrics_port, "/metrics")[1].splitlines(),
+                   20, "the metrics report the lag")
+        self.wait_health(200, "ok")
         self.assertEqual(self.late.count("hits")["TALLY_STATUS"], "PROVISIONAL")
         self.finish_transfer()
 
     def test_a_restarted_node_waits_for_a_distant_peer_before_it_answers_reads(self):
         self.late.stop()
         self.source.ctl("remember", "dnc=1", "--of", NUMBERS[-1])
-        self.shape(latency_s=0.4)
+        self.shape(latency_s=0.3)
         self.late.launch()
         self.late.wait_serving()
         answer = eventually(lambda: (got := self.ask("recall", "dnc"))["TALLY_STATUS"] != "UNAVAILABLE" and got,

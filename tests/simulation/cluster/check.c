@@ -349,7 +349,7 @@ void check_number(struct member *m, const struct ask *ask, const struct msg_resp
 void check_got(struct member *m, const struct msg_request *req,
                const struct msg_response *rep)
 {
-    if (rep->status == STATUS_UNAVAILABLE && !core_serves_reads(node_core(m->process)))
+    if (rep->status == STATUS_UNAVAILABLE && !core_is_open(node_core(m->process)))
         return;
     if (!status_has_number(rep->status))
         broken("a get is answered with status %d", (int)rep->status);
@@ -692,7 +692,7 @@ static bool holds_reference(const struct cluster *c, const struct held *h)
 static bool is_settled(const struct cluster *c, const struct member *m)
 {
     if (!member_runs(m) || m->stopping ||
-        (!core_serves_reads(node_core(m->process)) && !is_stuck(m)) ||
+        (core_is_behind(node_core(m->process)) && !is_stuck(m)) ||
         m->queue.count + m->taken.count + m->lost.count > 0 ||
         core_has_unwritten(node_core(m->process)))
         return false;

@@ -53,9 +53,12 @@ void outage_backlog_check(struct member *m, uint64_t now_ms)
             continue;
         if (peer.refused > 0 || node_refusals(m->process) > 0)
             continue;
+        if (!core_is_behind(node_core(m->process)))
+            broken("the node ignores that the backlog of node %u is missing", from);
         node_get(m->process, &get, &response);
-        if (response.status != STATUS_UNAVAILABLE)
-            broken("a read is served although the backlog of node %u is missing", from);
+        if (core_is_open(node_core(m->process)) && response.status != STATUS_PROVISIONAL)
+            broken("a node that is behind answers a read with %s",
+                   status_name(response.status));
     }
 }
 

@@ -1,5 +1,5 @@
-/* tests/simulation/cluster/outage_backlog.h: Checks that a restarted node serves no reads
- * while it lacks blocks that a connected peer listed in its first HAVE. */
+/* tests/simulation/cluster/outage_backlog.h: Checks that a restarted node counts as behind,
+ * but serves reads, while it lacks blocks that a connected peer listed in its first HAVE. */
 #ifndef TESTS_SIMULATION_CLUSTER_OUTAGE_BACKLOG_H
 #define TESTS_SIMULATION_CLUSTER_OUTAGE_BACKLOG_H
 #include <stdint.h>

@@ -115,7 +115,7 @@ static enum ctl_exit require_add_or_drop(struct join *j)
     struct ctl_cluster_totals totals = {0};
     char counted[96] = "on its own";
 
-    /* A node that is catching up does not report its totals. */
+    /* A node that is catching up has incomplete totals. */
     if (!json_get_true(j->status, "catching_up")) {
         if (ctl_cluster_sum_totals(j->ctl, &totals) != CTL_OK)
             return CTL_FAILED;

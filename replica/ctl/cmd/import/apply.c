@@ -45,9 +45,7 @@ static enum ctl_exit read_totals(struct ctl *ctl, const struct batch *b)
 
     for (size_t i = 0; i < b->count; i++)
         json_array_append_new(names, json_string(b->entry[i]->name));
-    code = ctl_request(
-        ctl, json_pack("{s:s, s:o, s:b}", "do", "counters", "names", names, "all", 1),
-        &response);
+    code = correction_read_totals(ctl, names, &response);
     if (code != CTL_OK)
         return code;
     for (size_t i = 0; i < b->count; i++) {

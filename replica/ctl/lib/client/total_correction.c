@@ -61,12 +61,24 @@ const char *correction_strerror(const struct msg_request *request,
     return refusal_format(&wording, request, response, text);
 }
 
+enum ctl_exit correction_read_totals(struct ctl *ctl, json_t *names, json_t **response)
+{
+    const enum ctl_exit code = ctl_request(
+        ctl, json_pack("{s:s, s:o, s:b}", "do", "counters", "names", names, "all", 1),
+        response);
+
+    if (code != CTL_OK || !json_get_true(*response, "catching_up"))
+        return code;
+    json_decref(*response);
+    ctl_complain("%s, so its totals may be too low: try later, or on another node",
+                 refusal_unavailable_text(REFUSAL_NOT_READY));
+    return CTL_UNREACHABLE;
+}
+
 enum ctl_exit correction_read_total(struct ctl *ctl, const char *name, int64_t *total)
 {
     json_t *response;
-    enum ctl_exit code = ctl_request(
-        ctl, json_pack("{s:s, s:[s], s:b}", "do", "counters", "names", name, "all", 1),
-        &response);
+    enum ctl_exit code = correction_read_totals(ctl, json_pack("[s]", name), &response);
 
     if (code != CTL_OK)
         return code;

@@ -27,9 +27,13 @@ enum ctl_exit correction_submit(const struct msg_request *request,
 const char *correction_strerror(const struct msg_request *request,
                                 const struct msg_response *response);
 
+/* Reads the counters from which corrections will be computed. Consumes the array `names`.
+ * The caller frees *response.
+ * Errors: as ctl_request(), and CTL_UNREACHABLE if the node is catching up */
+enum ctl_exit correction_read_totals(struct ctl *ctl, json_t *names, json_t **response);
 /* Reads a counter's total, which is 0 if the counter does not exist. If the node is not
  * running, the total comes from its files.
- * Errors: as ctl_request() */
+ * Errors: as correction_read_totals() */
 enum ctl_exit correction_read_total(struct ctl *ctl, const char *name, int64_t *total);
 
 #endif

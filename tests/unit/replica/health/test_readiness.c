@@ -100,7 +100,6 @@ Test(readiness, each_reason_has_a_name_and_untruncated_problem_and_remedy_texts)
         [READINESS_FULL] = {.full = true},
         [READINESS_JOINING] = {.joining = true, .alone = true},
         [READINESS_COPIES] = {.copies_missing = true, .copies = 100, .nodes = 99},
-        [READINESS_CATCHING_UP] = {.catching_up = true},
         [READINESS_WORKERS] = {.workers = 1},
         [READINESS_DESCRIPTORS] = {.workers = 1, .exhausted = 1},
         [READINESS_REFUSED] = {.refused_from =

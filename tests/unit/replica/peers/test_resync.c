@@ -1,12 +1,14 @@
-/* A node that knows that its data is incomplete refuses reads. */
+/* A node that returns from an outage knows that it is behind, and keeps serving reads. */
 #include <criterion/criterion.h>
 
+#include "replica/core/peer_rules.h"
 #include "replica/peers/resync.h"
 #include "tests/lib/cluster.h"
 
 enum { SOURCE = 0, LATE = 1, THIRD = 2, BLOCKS = 12, LONG_MS = 30000 };
 
-static bool serves_reads(struct cluster *c, size_t node)
+/* Also asserts that the node serves reads. */
+static bool is_behind(struct cluster *c, size_t node)
 {
     struct msg_request request = {.verb = VERB_GET, .name = "hits", .name_len = 4};
     struct msg_response get, recall;
@@ -14,8 +16,9 @@ static bool serves_reads(struct cluster *c, size_t node)
     node_get(cluster_node(c, node), &request, &get);
     request.verb = VERB_RECALL;
     node_get(cluster_node(c, node), &request, &recall);
-    cr_assert_eq(get.status, recall.status);
-    return get.status != STATUS_UNAVAILABLE;
+    cr_assert_eq(get.status, STATUS_PROVISIONAL);
+    cr_assert_eq(recall.status, STATUS_PROVISIONAL);
+    return core_is_behind(node_core(cluster_node(c, node)));
 }
 
 static void cut(struct cluster *c, size_t a, size_t b, bool is_cut)
@@ -74,48 +77,48 @@ static void isolate_source_with_writes(struct cluster *c)
     cluster_fill(c, SOURCE, "hits", false, BLOCKS);
 }
 
-static void expect_reads_when_source_returns(struct cluster *c)
+static void expect_no_backlog_when_source_returns(struct cluster *c)
 {
     cluster_run(c, LONG_MS);
     cut(c, SOURCE, LATE, false);
     run_into_transfer(c);
-    cr_assert(serves_reads(c, LATE));
+    cr_assert_not(is_behind(c, LATE));
     finish_transfer(c);
 }
 
-Test(resync, a_restarted_node_counts_but_refuses_reads_until_it_has_its_backlog)
+Test(resync, a_restarted_node_counts_but_is_behind_until_it_has_its_backlog)
 {
     struct cluster *c = slow_cluster(2);
 
     restart_with_backlog(c);
-    cr_assert_not(serves_reads(c, LATE));
-    cr_assert(serves_reads(c, SOURCE));
+    cr_assert(is_behind(c, LATE));
+    cr_assert_not(is_behind(c, SOURCE));
     cr_assert_eq(cluster_count(c, LATE, "other").status, STATUS_PROVISIONAL);
     finish_transfer(c);
 }
 
-Test(resync, a_node_that_was_cut_off_refuses_reads_until_it_has_its_backlog)
+Test(resync, a_node_that_was_cut_off_is_behind_until_it_has_its_backlog)
 {
     struct cluster *c = slow_cluster(2);
 
     cut(c, SOURCE, LATE, true);
     cluster_fill(c, SOURCE, "hits", false, BLOCKS);
     cluster_run(c, LONG_MS);
-    cr_assert(serves_reads(c, LATE), "it knows of no missing data");
+    cr_assert_not(is_behind(c, LATE), "it knows of no missing data");
     cut(c, SOURCE, LATE, false);
     run_into_transfer(c);
-    cr_assert_not(serves_reads(c, LATE));
+    cr_assert(is_behind(c, LATE));
     finish_transfer(c);
 }
 
-Test(resync, a_restarted_node_keeps_refusing_reads_if_its_transfer_breaks_off)
+Test(resync, a_restarted_node_stays_behind_if_its_transfer_breaks_off)
 {
     struct cluster *c = slow_cluster(2);
 
     restart_with_backlog(c);
     cut(c, SOURCE, LATE, true);
     cluster_run(c, LONG_MS);
-    cr_assert_not(serves_reads(c, LATE));
+    cr_assert(is_behind(c, LATE));
     cut(c, SOURCE, LATE, false);
     finish_transfer(c);
 }
@@ -131,7 +134,7 @@ Test(resync, a_node_that_was_serving_alone_resumes_if_the_source_fails)
     run_into_transfer(c);
     cluster_crash(c, SOURCE);
     cluster_run(c, LONG_MS);
-    cr_assert(serves_reads(c, LATE));
+    cr_assert_not(is_behind(c, LATE));
     cr_assert_not(peers_await_backlog(cluster_peers(c, LATE)));
     cluster_free(c);
 }
@@ -144,20 +147,20 @@ Test(resync,
     isolate_source_with_writes(c);
     cluster_crash(c, LATE);
     cluster_start(c, LATE);
-    expect_reads_when_source_returns(c);
+    expect_no_backlog_when_source_returns(c);
 }
 
-Test(resync, a_restarted_node_serves_reads_once_another_peer_has_delivered_its_backlog)
+Test(resync, a_restarted_node_has_caught_up_once_another_peer_has_delivered_its_backlog)
 {
     struct cluster *c = slow_cluster(3);
 
     cluster_delay(c, SOURCE, THIRD, 1);
     cluster_delay(c, THIRD, LATE, 900);
     restart_with_backlog(c);
-    cr_assert_not(serves_reads(c, LATE));
+    cr_assert(is_behind(c, LATE));
     cluster_crash(c, SOURCE);
     cluster_run(c, LONG_MS);
-    cr_assert(serves_reads(c, LATE));
+    cr_assert_not(is_behind(c, LATE));
     finish_transfer(c);
 }
 
@@ -171,12 +174,12 @@ Test(resync, a_peer_that_is_equally_stale_does_not_end_the_wait_for_a_backlog)
     cut(c, SOURCE, LATE, true);
     cut(c, SOURCE, THIRD, true);
     cluster_run(c, LONG_MS);
-    cr_assert_not(serves_reads(c, LATE));
+    cr_assert(is_behind(c, LATE));
     cut(c, SOURCE, LATE, false);
     finish_transfer(c);
 }
 
-Test(resync, a_node_that_resumed_serving_refuses_again_when_its_transfer_continues)
+Test(resync, a_node_that_resumed_serving_is_behind_again_when_its_transfer_continues)
 {
     struct cluster *c = slow_cluster(3);
 
@@ -188,11 +191,11 @@ Test(resync, a_node_that_resumed_serving_refuses_again_when_its_transfer_continu
     run_into_transfer(c);
     cut(c, SOURCE, LATE, true);
     cluster_run(c, LONG_MS);
-    cr_assert(serves_reads(c, LATE));
+    cr_assert_not(is_behind(c, LATE));
     cut(c, SOURCE, LATE, false);
     cluster_run(c, UINT64_C(2) * RESYNC_GRACE_MS);
     cr_assert_lt(cluster_total(c, LATE, "hits"), (int64_t)BLOCKS * CLUSTER_BLOCK);
-    cr_assert_not(serves_reads(c, LATE));
+    cr_assert(is_behind(c, LATE));
     finish_transfer(c);
 }
 
@@ -201,10 +204,10 @@ Test(resync, the_backlog_of_a_returning_peer_does_not_stop_nodes_that_stayed_con
     struct cluster *c = slow_cluster(3);
 
     isolate_source_with_writes(c);
-    expect_reads_when_source_returns(c);
+    expect_no_backlog_when_source_returns(c);
 }
 
-Test(resync, a_node_that_gave_up_joining_refuses_reads_once_it_learns_of_data)
+Test(resync, a_node_that_gave_up_joining_is_behind_once_it_learns_of_data)
 {
     struct cluster *c = slow_cluster(2);
 
@@ -214,9 +217,9 @@ Test(resync, a_node_that_gave_up_joining_refuses_reads_once_it_learns_of_data)
     cluster_fill(c, SOURCE, "hits", false, BLOCKS);
     cluster_start(c, LATE);
     cluster_run(c, LONG_MS);
-    cr_assert(serves_reads(c, LATE));
+    cr_assert_not(is_behind(c, LATE));
     cut(c, SOURCE, LATE, false);
     run_into_transfer(c);
-    cr_assert_not(serves_reads(c, LATE));
+    cr_assert(is_behind(c, LATE));
     finish_transfer(c);
 }
