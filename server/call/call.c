@@ -4,6 +4,7 @@
 #include <limits.h>
 #include <stdlib.h>
 
+#include "common/agi/subroutine_env.h"
 #include "common/request/option_warnings.h"
 #include "server/call/agi_command.h"
 #include "server/call/agi_result.h"
@@ -33,6 +34,7 @@ void call_free(struct call *call)
         return;
     free(call->variables);
     free(call->pending);
+    free(call->greeting);
     free(call->long_line);
     free(call->error);
     free(call->origin);
@@ -447,8 +449,8 @@ static void on_step_response(struct call *call, const struct agi_response *r,
 
 /* ---- input from Asterisk ---- */
 
-/* Parses the AGI environment and, once it is complete, selects the script. Until then,
- * *used is 0. */
+/* Parses the AGI environment and, once it is complete, selects the script or keeps the
+ * environment for on_subroutine_env(). Until then, *used is 0. */
 static enum err parse_greeting(struct call *call, const char *bytes, size_t len,
                                size_t *used)
 {
@@ -461,7 +463,46 @@ static enum err parse_greeting(struct call *call, const char *bytes, size_t len,
         return err;
     if (*used > call->limits->greeting_bytes)
         return ERR_TOO_LONG;
-    return select_script_for_call(call, &env) == ERR_OK ? ERR_OK : ERR_MEMORY;
+    if (subroutine_env_is_used(&env)) {
+        call->greeting = strndup(bytes, *used);
+        return call->greeting != NULL ? ERR_OK : ERR_MEMORY;
+    }
+    return select_script_for_call(call, &env, &env.value[AGI_EXTENSION]) == ERR_OK
+               ? ERR_OK
+               : ERR_MEMORY;
+}
+
+static void query_subroutine_env(struct call *call, struct call_todo *todo)
+{
+    static const char line[] = SUBROUTINE_ENV_QUERY;
+
+    begin_internal_command(call, &(struct agi_text){line, sizeof line - 1}, todo);
+}
+
+/* Starts the script with the environment that AGI() would have sent from the calling line. */
+static void on_subroutine_env(struct call *call, const struct agi_response *r,
+                              int64_t unix_s, struct call_todo *todo)
+{
+    struct agi_env env;
+    struct agi_text variant;
+    size_t scanned = 0, used;
+    enum err err =
+        agi_env_parse(call->greeting, strlen(call->greeting), &scanned, &env, &used);
+
+    if (err != ERR_OK) {
+        close_call(call, CALL_END_NOT_AGI, todo);
+        return;
+    }
+    /* The subroutine's own extension is named after the request. */
+    variant = env.value[AGI_EXTENSION];
+    subroutine_env_restore(&env, &r->value);
+    err = select_script_for_call(call, &env, &variant);
+    free(call->greeting);
+    call->greeting = NULL;
+    if (err == ERR_OK)
+        on_internal_response(call, r, unix_s, todo);
+    else
+        close_out_of_memory(call, todo);
 }
 
 /* Processes all input that has not been consumed yet. Sets *used to the number of bytes
@@ -484,8 +525,12 @@ static enum err process_input(struct call *call, const char *bytes, size_t len,
     /* A watcher's commands also work on a channel that was hung up. */
     if (lines.hangup && !call_is_watcher(call))
         close_call(call, CALL_END_HANGUP, todo);
+    else if (starting && call->greeting != NULL)
+        query_subroutine_env(call, todo);
     else if (starting)
         advance(call, unix_s, todo);
+    else if (lines.has_response && call->greeting != NULL)
+        on_subroutine_env(call, &lines.response, unix_s, todo);
     else if (lines.has_response && busy_watcher(call) != NULL)
         on_watcher_response(call, &lines.response, unix_s, todo);
     else if (lines.has_response && call->internal_command)

@@ -38,6 +38,7 @@ struct call {
     struct call_variable *variables;
     char *pending; /* incomplete input from Asterisk; usually NULL */
     size_t pending_len, pending_size;
+    char *greeting; /* the AGI environment, while SUBROUTINE_ENV_QUERY is outstanding */
     size_t scanned; /* offset at which agi_env_parse() resumes */
     /* heap buffer for the outstanding command if it is not in out.line, or NULL */
     char *long_line;

@@ -91,7 +91,9 @@ enum err limit_step_begin_watcher(struct call *call, const struct agi_env *env,
     if (limit == NULL ||
         (limit->watcher = watcher_new(&limit->link, call->limits->node_mark)) == NULL)
         return ERR_MEMORY;
-    if (!text_equals(&env->value[AGI_TYPE], "UnicastRTP") ||
+    /* Older servers and include files start watchers as UnicastRTP. */
+    if (!(text_equals(&env->value[AGI_TYPE], "MulticastRTP") ||
+          text_equals(&env->value[AGI_TYPE], "UnicastRTP")) ||
         !watcher_set_tag(limit->watcher, tag))
         return ERR_MALFORMED;
     watcher_begin_watching(limit->watcher);

@@ -131,7 +131,8 @@ static enum err select_watcher(struct call *call, const struct agi_env *env,
 }
 
 /* Sets call->origin, or leaves it NULL if out of memory. */
-static void record_origin(struct call *call, const struct agi_env *env)
+static void record_origin(struct call *call, const struct agi_env *env,
+                          const struct agi_text *variant)
 {
     const struct agi_text *value = env->value;
     struct agi_text script = value[AGI_NETWORK_SCRIPT];
@@ -143,11 +144,12 @@ static void record_origin(struct call *call, const struct agi_env *env)
     if (asprintf(&call->origin, "script '%.*s' in context [%.*s] at priority %.*s%c%.*s",
                  CALL_ERROR_QUOTE(&script), CALL_ERROR_QUOTE(&value[AGI_CONTEXT]),
                  CALL_ERROR_QUOTE(&value[AGI_PRIORITY]), '\0',
-                 CALL_ERROR_QUOTE(&value[AGI_EXTENSION])) < 0)
+                 CALL_ERROR_QUOTE(variant)) < 0)
         call->origin = NULL;
 }
 
-enum err select_script_for_call(struct call *call, const struct agi_env *env)
+enum err select_script_for_call(struct call *call, const struct agi_env *env,
+                                const struct agi_text *variant)
 {
     enum err err = ERR_MALFORMED;
     struct agi_text tag;
@@ -155,7 +157,7 @@ enum err select_script_for_call(struct call *call, const struct agi_env *env)
     call->command_max = (uint16_t)agi_command_max(&env->value[AGI_VERSION]);
     call->say_max = agi_say_most(&env->value[AGI_LANGUAGE]);
     call->caller_at_fault = env->forged;
-    record_origin(call, env);
+    record_origin(call, env, variant);
     if (env->forged)
         call_error_set(call,
                        "the AGI environment is out of order: a value contains a newline");

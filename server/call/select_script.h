@@ -5,9 +5,11 @@
 #include "server/call/internal.h"
 
 /* Selects the script named in the AGI environment. If the URL, arguments or environment
- * are invalid, selects the script "refused" and sets ${error}.
+ * are invalid, selects the script "refused" and sets ${error}. `variant` tells apart
+ * requests from the same context and priority, and becomes call_outcome's `extension`.
  * Errors: ERR_MEMORY */
-enum err select_script_for_call(struct call *call, const struct agi_env *env);
+enum err select_script_for_call(struct call *call, const struct agi_env *env,
+                                const struct agi_text *variant);
 
 /* Switches the call to the script "refused", which prints ${error} on Asterisk's console.
  * Errors: ERR_MEMORY */

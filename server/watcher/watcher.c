@@ -10,8 +10,11 @@
 #include "common/request/warning.h"
 #include "replica/block/mutant.h"
 
-/* The dial string of a watcher. Its channel's name continues with "-". */
-#define WATCHER_CHANNEL "UnicastRTP/127.0.0.1:9"
+/* The dial string of a watcher. server/FASTAGI.md gives the reasons for each part. */
+#define WATCHER_CHANNEL "MulticastRTP/basic/127.0.0.1:9//c(ulaw)"
+/* Matches the channel names of all watchers. On older Asterisks, whose MulticastRTP names
+ * have no address, it also matches paging channels; those have no tag. */
+#define WATCHER_NAMES   "castRTP/127.0.0.1:9-|^MulticastRTP/0x"
 /* A watcher that finds no holders on arrival leaves its tag and the node's mark in this
  * global variable. The call that waits for it can then tell that it reached another node. */
 #define STRAY_GLOBAL    "TALLY_STRAY_WATCHER"
@@ -236,7 +239,7 @@ static int format_command(struct watcher *w)
 
     switch (w->stage) {
     case FIND_WATCHERS:
-        return FORMAT("GET FULL VARIABLE \"${CHANNELS(^" WATCHER_CHANNEL "-)}\"\n");
+        return FORMAT("GET FULL VARIABLE \"${CHANNELS(" WATCHER_NAMES ")}\"\n");
     case READ_TAGS:
         return (int)strlen(w->buffer);
     case STORE_TAG:
@@ -251,10 +254,10 @@ static int format_command(struct watcher *w)
     case SAVE_STATUS:
         return FORMAT("GET VARIABLE ORIGINATE_STATUS\n");
     case ORIGINATE:
-        /* UnicastRTP answers by itself, and the watcher gives it no audio to send. Dial()
+        /* The channel answers by itself, and the watcher gives it no audio to send. Dial()
          * has nothing to dial, but its option B runs the context without a PBX, so the
          * channel does not count toward maxcalls. */
-        return FORMAT("EXEC Originate \"" WATCHER_CHANNEL "/c(ulaw),app,Dial,"
+        return FORMAT("EXEC Originate \"" WATCHER_CHANNEL ",app,Dial,"
                       "\\\"&,,B(tally-watch^s^1(agi://%s/" WATCHER_PATH "%s))\\\",,1\"\n",
                       w->link->host, w->tag_text);
     case RESTORE_STATUS:

@@ -7,7 +7,7 @@ import shlex
 
 import pytest
 
-from support.asterisk.dialplans import code_blocks, recipe_dialplan
+from support.asterisk.dialplans import code_blocks, recipe_dialplan, route_with
 from support.asterisk.pbx import BASE_INCLUDE, FREEPBX_INCLUDE, PbxTest, read
 from support.harness import ROOT, avoid_midnight, eventually
 from support.limit_callers import in_use
@@ -40,6 +40,16 @@ class Trunks(PbxTest):
         self.call("0304").talks_to("trunk1")
         second.legs[0].hang_up()
         self.expect_slots(trunk1=1)
+
+    def test_trunks_destination_shares_the_limit_and_stays_in_the_trunks_group(self):
+        self.use(f"[from-pstn-custom]\nexten => 5551,1,Gosub({target('trunk-destination')})\n"
+                 " same => n,Set(OUTBOUND_GROUP=OUT_1)\n same => n,Dial(PJSIP/0301@trunk1)\n", TALLY_LIMIT_1="c=1")
+        forwarded = self.call_in("5551").talks_to("trunk1")
+        self.assertEqual(self.ami.get(forwarded.channel, "GROUP_COUNT(OUT_1)"), "1")
+        self.assertEqual(self.call_in("5551").status(), 503)
+        self.call("0302").talks_to("trunk2")
+        forwarded.hang_up()
+        self.call_in("5551").rings("trunk1")
 
     def test_a_quoted_maximum_is_applied(self):
         self.use(TALLY_MAX_1='"1"')
@@ -407,8 +417,8 @@ class Recipes(PbxTest):
 
     def test_outbound_recipes_limit_calls_and_count_minutes(self):
         self.add_scripts()
-        routes = "".join(f"exten => _{digit}XXX,1,Goto({name}-out,${{EXTEN}},1)\n"
-                         for digit, name in ((4, "trunk1"), (5, "customer"), (6, "sim7")))
+        routes = "".join(route_with(f"_{digit}XXX", text)
+                         for digit, text in ((4, "trunk1=30"), (5, "customer=2"), (6, "get,sim7")))
         self.use(recipe_dialplan("from-internal-custom") + "[from-internal-custom]\n" + routes)
         sim = self.call("6301").talks_to("sim7")
         for number in "4301", "5301", "5302":
@@ -416,7 +426,7 @@ class Recipes(PbxTest):
         self.assertEqual(self.call("5303").status(), 486)
         self.assertEqual(in_use(self.node_, "trunk1"), 1)
         eventually(lambda: self.ami.get(sim.channel, "CDR(billsec)") not in ("0", "1"), 30, "a second is billed")
-        sim.hang_up()
+        self.assertEqual(sim.hang_up().seen(), ["h internal"])
         self.ami.wait(lambda: self.ami.find("VarSet", sim.start, Variable="TALLY_TOTAL", Value="1"), "a minute counts")
 
     def test_last_agent_recipe_rings_the_member_who_answered_before(self):

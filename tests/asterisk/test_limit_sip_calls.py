@@ -6,6 +6,7 @@ import re
 
 import pytest
 
+from support.asterisk.dialplans import example
 from support.asterisk.pbx import BASE_INCLUDE, Manager, PbxTest
 from support.harness import alive, eventually
 from support.page import blocks_of
@@ -56,7 +57,7 @@ class SameAsWithoutLimit(LimitTest):
         """Returns all that the caller, the dialplan and the call records show of a call."""
         start = len(self.ami.events)
         call = play().ends()
-        self.ami.wait(lambda: all(name.startswith("UnicastRTP/") for name in self.pbx.channels()), "all legs end")
+        self.ami.wait(lambda: all(name.startswith("MulticastRTP/") for name in self.pbx.channels()), "all legs end")
         records = sorted([record[field] for field in self.FIELDS] for record in self.pbx.flush_records(start))
         return {"status": call.status(), "seen": call.seen(), "records": records, "tally": call.statuses()}
 
@@ -258,8 +259,7 @@ class Failures(LimitTest):
         call.gets_bye()
 
     def test_monthly_quota_example_dials_while_the_node_is_frozen(self):
-        block, = (block.text for block in blocks_of("deploy/docs/call-limits.md") if "[monthly-out]" in block.text)
-        self.use("[from-internal-custom]\nexten => 0301,1,Goto(monthly-out,${EXTEN},1)\n" + block, TALLY_TIMEOUT=0.5)
+        self.use("[from-internal-custom]\n" + example("call-limits.md", "per=month"), TALLY_TIMEOUT=0.5)
         self.freeze_node()
         self.call("0301").rings("trunk1")
 
@@ -296,7 +296,7 @@ class Failures(LimitTest):
         call.transfer("64", replaces=second)
         second.ends()
         eventually(lambda: self.ami.get("", "SYSINFO(numcalls)") == "0", 30, "only the called parties remain")
-        watcher, = eventually(lambda: len(found := self.ami.get("", "CHANNELS(^UnicastRTP/)").split()) == 1 and found,
+        watcher, = eventually(lambda: len(found := self.ami.get("", "CHANNELS(^MulticastRTP/)").split()) == 1 and found,
                               30, "one watcher runs")
         start = len(self.ami.events)
         watcher, = self.fail_watcher(watcher, retries=100)

@@ -6,7 +6,7 @@ import re
 import shlex
 import subprocess
 
-from support.asterisk.dialplans import code_blocks, recipe_dialplan
+from support.asterisk.dialplans import code_blocks, example, recipe_dialplan, route_with
 from support.asterisk.one_asterisk import AsteriskTest
 from support.harness import BIN, avoid_midnight, call, eventually, free_port
 from support.joined_cluster import JoinTest
@@ -15,14 +15,10 @@ from support.page import blocks_of
 
 SORRY = ["please-try-call-later"]
 ROUTES = """[tally]
-exten => _0X.,1,Goto(trunk1-out,${EXTEN:1},1)
-exten => _8X.,1,Goto(customer-out,${EXTEN:1},1)
-exten => _7X.,1,Goto(sim7-out,${EXTEN:1},1)
 exten => _6X.,1,Set(CALLERID(name)=${URIDECODE(x%0Aagi_arg_1: y)})
- same => n,Goto(sim7-out,${EXTEN:1},1)
-exten => _2XX,1,Goto(ring-phone,${EXTEN},1)
-""" + "".join(f"[{context}]\ninclude => default\n"  # for the rig's extension h
-              for context in ("trunk1-out", "customer-out", "sim7-out", "ring-phone"))
+ same => n,Goto(7${EXTEN:1},1)
+""" + "".join(route_with(pattern, text) for pattern, text in (
+    ("_0X.", "trunk1=30"), ("_8X.", "customer=2"), ("_7X.", "get,sim7"), ("_2XX", "recall,dnd")))
 
 
 class Recipes(AsteriskTest):
@@ -72,8 +68,7 @@ class Recipes(AsteriskTest):
         self.assertEqual(self.heard(31417, CALL_DTMF="wwww48151" + 24 * "w"), [["agent-pass", *SORRY, "vm-goodbye"]])
 
     def test_monthly_quota_of_the_call_limits_page_blocks_only_the_phone_that_used_it_up(self):
-        quota, = (block.text for block in blocks_of("deploy/docs/call-limits.md") if "[monthly-out]" in block.text)
-        self.use("[tally]\nexten => _0X.,1,Goto(monthly-out,${EXTEN},1)\n" + quota + "include => default\n")
+        self.use("[tally]\n" + example("call-limits.md", "per=month"))
         self.node_.ctl("count", "outbound", "--of", "201", "--per", "month", "--by", "99")
         self.assertEqual([self.dialled("0301", CALL_ID=f'"A" <{phone}>') for phone in (201, 201, 202)],
                          [["PJSIP/0301@trunk1"], [], ["PJSIP/0301@trunk1"]])
@@ -84,7 +79,7 @@ class Recipes(AsteriskTest):
             holders = [LimitCall(self.node_, *arguments) for _ in range(slots)]
             self.assertEqual(self.dialled(extension, **phone), [])
             holders.pop().end()
-            self.assertEqual(self.dialled(extension, **phone), ["PJSIP/301@trunk1"])
+            self.assertEqual(self.dialled(extension, **phone), [f"PJSIP/{extension}@trunk1"])
             for holder in holders:
                 holder.end()
 
@@ -95,7 +90,7 @@ class Recipes(AsteriskTest):
 
     def test_sim_card_is_used_until_its_minutes_run_out_and_partial_minutes_round_up(self):
         card = f"sim7-{datetime.date.today():%Y%m}"
-        self.use(ROUTES + recipe_dialplan("tally").replace("PJSIP/${EXTEN}@${via}", "Local/${via}@answers/n") +
+        self.use(ROUTES.replace("PJSIP/${EXTEN}@${via}", "Local/${via}@answers/n") + recipe_dialplan("tally") +
                  "\n[answers]\nexten => sim7,1,Answer()\n same => n,Wait(2.1)\nexten => trunk1,1,Hangup()\n")
         call(self.node_, "count", [card, "by=2999"])
         self.assertEqual(self.dialled(7301, CALL_ID='"x,by=1" <201>'), ["Local/sim7@answers/n"])

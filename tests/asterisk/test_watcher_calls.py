@@ -57,7 +57,7 @@ class WatcherCalls(LimitCallTest):
                 for row in json.loads(self.node_.ctl("--json", "status", check=False).stdout)["asterisks"]]
 
     def watchers(self):
-        return re.findall(r"(?m)^UnicastRTP/[^!]+", self.rig("cli", "core show channels concise"))
+        return re.findall(r"(?m)^MulticastRTP/[^!]+", self.rig("cli", "core show channels concise"))
 
     def test_one_quiet_watcher_holds_the_slots_of_simultaneous_calls_and_ends_with_the_last(self):
         for _ in range(20):
@@ -93,7 +93,7 @@ class WatcherCalls(LimitCallTest):
         self.rig("cli", "dialplan reload")
         eventually(lambda: tag in self.rig("cli", "dialplan show globals"), 10, "the tag is restored")
         # A watcher that was hung up keeps checking.
-        self.hang_up("UnicastRTP/.*")
+        self.hang_up("MulticastRTP/.*")
         self.hang_up(r"Local/frees@.*;1")
         self.expect_slots(trunk=1)
         with open(os.path.join(self.rig_folder(), "pid"), encoding="ascii") as file:

@@ -126,7 +126,7 @@ class Asterisk:
         """Wait until a second watcher, which a slow start can cause, has ended, and until the log is written."""
         ami = Manager(int(self.env["AMI_PORT"]))
         ami.action("Events", EventMask="off")
-        eventually(lambda: len(ami.get("", "CHANNELS(^UnicastRTP/)").split()) == 1, 30, "one watcher runs")
+        eventually(lambda: len(ami.get("", "CHANNELS(^MulticastRTP/)").split()) == 1, 30, "one watcher runs")
         ami.cli("dialplan set global LOG_MARK settled")
         eventually(lambda: re.search(r"LOG_MARK.*\n", self.log()), 30, "the log is written")
 

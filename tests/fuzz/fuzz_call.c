@@ -87,6 +87,8 @@ static const char *const canned[] = {
     "agi_network: yes\nagi_network_script: @watch/0123456789ab\nagi_type: UnicastRTP\n\n",
     "agi_network: yes\nagi_network_script: limit\nagi_request: agi://h/\nagi_uniqueid: 1\nagi_arg_1: t=2\n\n",
     "200 result=1 (||||||||yes||0123456789ab)\n",
+    "agi_network: yes\nagi_network_script: count\nagi_context: tally-send\nagi_extension: to_a\n\n",
+    "200 result=1 (PJSIP,en,0,0,0,0,1.2,PJSIP/a-1|from-internal,1,2,3)\n",
 };
 
 struct run {

@@ -82,7 +82,7 @@ class ScriptedAsterisk:
 
     def _run(self, channel, words):
         if words[:3] == ["GET", "FULL", "VARIABLE"]:
-            self.rounds += channel.name.startswith("UnicastRTP/") and "IMPORT(" in words[3]
+            self.rounds += channel.name in self.watcher_channels and "IMPORT(" in words[3]
             return f"200 result=1 ({self._expand(channel, words[3])})"
         if words[:2] == ["GET", "VARIABLE"]:
             return f"200 result=1 ({channel.variables[words[2]]})" if words[2] in channel.variables else "200 result=0"
@@ -91,12 +91,13 @@ class ScriptedAsterisk:
         elif words[:2] == ["EXEC", "Originate"]:
             channel.variables["ORIGINATE_STATUS"] = "SUCCESS"
             path = re.search(rf"B\(tally-watch\^s\^1\({re.escape(self.node.url())}(.*?)\)\)", words[2])[1]
-            self.watchers.append(threading.Thread(target=self._watch, args=(path,), daemon=True))
+            channel_type = words[2].partition("/")[0]
+            self.watchers.append(threading.Thread(target=self._watch, args=(channel_type, path), daemon=True))
             self.watchers[-1].start()
         return "200 result=1"
 
-    def _watch(self, path):
-        channel = Channel(f"UnicastRTP/127.0.0.1:9-{next(_unique_ids):#x}")
+    def _watch(self, channel_type, path):
+        channel = Channel(f"{channel_type}/127.0.0.1:9-{next(_unique_ids):#x}")
         self.watcher_channels[channel.name] = channel
         while self.originates and not self.killed and not channel.status:
             try:

@@ -11,9 +11,23 @@ def code_blocks(kind):
 
 
 def recipe_dialplan(context):
-    """Returns the recipes as the page says to arrange them: in the phones' context, followed by their own contexts."""
-    blocks = [block.text for block in blocks_of("deploy/docs/recipes.md") if block.kind == "dialplan"]
+    """Returns the recipes as the page says to arrange them: in the phones' context, followed by their own contexts.
+    Those that belong in an existing extension are left to route_with()."""
+    blocks = [block.text for block in blocks_of("deploy/docs/recipes.md")
+              if block.kind == "dialplan" and not block.text.lstrip().startswith("same")]
     return f"[{context}]\n" + "".join(sorted(blocks, key=lambda text: text.startswith("[")))
+
+
+def example(page, text):
+    """Returns the only dialplan of a page in deploy/docs that contains the text."""
+    found, = (block.text for block in blocks_of(f"deploy/docs/{page}")
+              if block.kind == "dialplan" and text in block.text)
+    return found
+
+
+def route_with(pattern, text):
+    """Returns a route whose Dial() is replaced by the recipe that contains the text."""
+    return f"exten => {pattern},1,NoOp()\n{example('recipes.md', text)} same => n,Hangup()\n"
 
 
 def include_file():

@@ -124,6 +124,7 @@ class Pbx:
         os.makedirs(TMP, exist_ok=True)
         self.release, self.chroot, self.folder = release, os.environ[variable], tempfile.mkdtemp(prefix="pbx-", dir=TMP)
         self.ami_port, self.sip_port, rtp_port = free_port(), free_port(), free_port(80)
+        self.rtp_ports = range(rtp_port, rtp_port + 80)
         self.root = os.path.join(self.chroot, "srv", f"rig-{self.ami_port}")
         self.callees = sip.Sipp(os.path.join(self.folder, "callees"), sip.callee_scenario(self.sip_port))
         self.own_agi = socketserver.TCPServer(("127.0.0.1", 0), RingGroupAgi)

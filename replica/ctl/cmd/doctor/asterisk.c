@@ -19,11 +19,9 @@
 enum { EXIT_TIMED_OUT = 124, EXIT_NOT_FOUND = 127, EXIT_KILLED = 137 };
 
 static const char *const watcher_modules[] = {
-    "app_dial",   "app_originate",    "app_stack",
-    "chan_rtp",   "res_rtp_asterisk", "res_rtp_multicast",
-    "func_cdr",   "func_channel",     "func_global",
-    "func_logic", "func_sysinfo",     "func_timeout",
-    NULL};
+    "app_dial",          "app_originate", "app_stack",    "chan_rtp",
+    "res_rtp_multicast", "func_cdr",      "func_channel", "func_global",
+    "func_logic",        "func_sysinfo",  "func_timeout", NULL};
 
 /* Further modules for tally-request and tally-outbound. */
 static const char *const subroutine_modules[] = {
@@ -258,6 +256,12 @@ static void check_dialplan(struct doctor *d, const char *modules, const char *gl
     }
     check_url(d, p.url);
     check_limits(d, &p);
+    if (p.has_context && strstr(context, "MulticastRTP") == NULL)
+        doctor_say(
+            d, "asterisk",
+            "replace " INCLUDE_FILE
+            " with the current version, keep your TALLY= line" THEN_RELOAD,
+            "the include file is from an older release, and can crash Asterisk when no RTP port is free");
     check_subroutines(d, modules);
     doctor_trunks(d, globals, show_context);
 }

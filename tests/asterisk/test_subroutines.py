@@ -1,0 +1,155 @@
+"""tally-request and tally-outbound change neither the request nor the route that calls them."""
+
+import os
+
+import pytest
+
+from support.asterisk.dialplans import example
+from support.asterisk.pbx import BASE_INCLUDE, FREEPBX_INCLUDE, PbxTest
+from support.harness import ROOT, eventually
+from support.releases import WITH_LATE_FAIL, programs_of
+
+CUSTOM = "[from-internal-custom]\n"
+RELEASED_BASE, RELEASED_FREEPBX = (os.path.join(ROOT, "tests", "released", "asterisk-ce8e617", name)
+                                   for name in (BASE_INCLUDE, FREEPBX_INCLUDE))
+VARIABLES = ("channel language type uniqueid callerid calleridname callingpres callingani2 callington callingtns "
+             "dnid rdnis context extension priority accountcode").split()
+ECHO_SCRIPT = "[script echo]\n" + "".join(f"step = set-variable ECHO {name}=${{{name}}}\n" for name in VARIABLES)
+# The same line runs once in the call, and once in its hangup handler.
+ECHO = CUSTOM + """exten => 71,1,MSet(CHANNEL(accountcode)=sales,CHANNEL(language)=de,CALLERID(rdnis)=4711)
+ same => n,MSet(CALLERID(pres)=prohib,CALLERID(ani2)=27,CALLERID(ton)=17)
+ same => n,Set(CALLERID(name)=Doe, Jo | Sales)
+ same => n,Set(CHANNEL(hangup_handler_push)=echo,+49|1,1)
+ same => n,Gosub(echo,+49|1,1)
+ same => n,Hangup()
+[echo]
+exten => _+4.,1,NoOp()
+ same => n,REQUEST
+ same => n,Return()
+"""
+PER_DESTINATION = CUSTOM + """exten => _0X.,1,REQUEST
+ same => n,ExecIf($["${TALLY_STATUS}" = "DENIED"]?Hangup(17))
+ same => n,Dial(PJSIP/${EXTEN}@trunk1)
+ same => n,Hangup()
+"""
+TIMED = """[timed]
+exten => s,1,Set(TIMEOUT(absolute)=${OWN_TIMEOUT})
+ same => n,Gosub(tally-outbound,s,1(t=1))
+ same => n,UserEvent(Seen,What: left ${TIMEOUT(absolute)})
+ same => n,Wait(600)
+exten => T,1,UserEvent(Seen,What: timed out)
+ same => n,Hangup()
+[from-internal-custom]
+exten => 71,1,Goto(timed,s,1)
+"""
+COUNTED_AT_HANGUP = CUSTOM + """exten => 71,1,Set(CHANNEL(hangup_handler_push)=ended,s,1)
+ same => n,Hangup()
+[ended]
+exten => s,1,Gosub(tally-request,s,1("count,ended"))
+ same => n,Return()
+"""
+
+
+class Subroutines(PbxTest):
+    def echoed(self, request):
+        self.use(ECHO.replace("REQUEST", request))
+        call = self.call("71").ends()
+        self.ami.wait(lambda: not self.pbx.channels(), "the request after the hangup ends")
+        return [event["Value"].replace(call.channel, "CHANNEL").replace(call.unique_id, "ID")
+                for event in self.ami.find("VarSet", call.start, Variable="ECHO")]
+
+    def test_agi_variables_are_those_of_the_calling_line_also_after_a_hangup(self):
+        self.node_.stop()
+        self.node_.write_conf(scripts=ECHO_SCRIPT)
+        self.node_.start()
+        expected = self.echoed("AGI(${TALLY}/echo)")
+        self.assertEqual(len(expected), 2 * len(VARIABLES))
+        self.assertEqual(self.echoed('Gosub(tally-request,s,1("echo"))'), expected)
+
+    def test_each_destination_has_its_own_quota_or_limit(self):
+        for request in ('tally-request,s,1("count,a,of=agi_extension,max=1")', "tally-limit,s,1(b=1,of=agi_extension)",
+                        "tally-outbound,s,1(c=1,of=agi_extension)"):
+            self.use(PER_DESTINATION.replace("REQUEST", f"Gosub({request})"))
+            for number in "0301", "0302":
+                self.call(number).rings("trunk1")
+            self.assertEqual(self.call("0301").status(), 486)
+
+    def test_a_warning_names_the_calling_line(self):
+        self.use(PER_DESTINATION.replace("REQUEST", 'NoOp()\n same => n,Gosub(tally-request,s,1("count,a,max="))'))
+        self.call("0301").rings("trunk1")
+        eventually(lambda: "[from-internal] at priority 2" in self.node_.ctl("status", check=False).stdout, 20,
+                   "status names the line")
+
+    def test_extension_h_runs_if_the_caller_hangs_up_during_a_request(self):
+        self.freeze_node()
+        for request in 'tally-request,s,1("get,a")', "tally-outbound,s,1(t=1)", "tally-blacklist,s,1":
+            self.use(PER_DESTINATION.replace("REQUEST", f"Gosub({request})"))
+            call = self.call("0301")
+            self.ami.wait(lambda: call.events("Newexten", Application="AGI"), "the request begins")
+            self.ami.action("Hangup", Channel=call.channel)
+            self.assertEqual(call.ends().seen(), ["h internal"])
+            record, = self.pbx.flush_records(call.start)
+            self.assertEqual((record["Destination"], record["DestinationContext"]), ("0301", "from-internal"))
+
+    def test_the_dialplans_own_timeout_keeps_running_during_a_request(self):
+        self.freeze_node()
+        self.use(TIMED, OWN_TIMEOUT=900, TALLY_TIMEOUT=1)
+        self.assertTrue(800 < float(self.call("71").reaches("left").split()[1]) <= 899)
+        self.use(TIMED, OWN_TIMEOUT=1)
+        self.call("71").reaches("timed out")
+
+    def test_the_manuals_route_keeps_its_own_cap(self):
+        self.use(CUSTOM + example("call-limits.md", "OUTBOUND_GROUP").replace(">= 4", ">= 1"))
+        self.call("0301").rings("trunk1")
+        self.assertEqual(self.call("0302").status(), 503)
+        self.expect_slots(trunk1=1)
+
+    def test_the_manuals_retry_loop_holds_a_slot_in_a_later_attempt(self):
+        self.use(CUSTOM + example("call-limits.md", "attempts").replace("=30", "=1").replace("Wait(5)", "NoOp()"))
+        call = self.call("0301")
+        call.rings("trunk1").reject()
+        call.talks_to("trunk1")
+        denied = self.call("0302")
+        self.assertEqual((denied.status(), denied.statuses()), (503, 3 * ["DENIED"]))
+
+    def test_requests_after_a_hangup_leave_no_device_names_and_no_call_records_behind(self):
+        self.use(COUNTED_AT_HANGUP)
+        calls = [self.call("71").ends() for _ in range(3)]
+        self.ami.wait(lambda: not self.pbx.channels(), "the requests end")
+        self.assertEqual(self.node_.total("ended"), 3)
+        self.assertEqual([event for event in self.ami.find("Newchannel", calls[1].start) if "/0x" in event["Channel"]],
+                         [])
+        self.assertEqual({record["Channel"] for record in self.pbx.flush_records(calls[0].start)},
+                         {call.channel for call in calls})
+
+    def assert_limit_survives_its_watcher(self, includes):
+        """Returns the types of the first watcher and of its replacement."""
+        self.use(COUNTED_AT_HANGUP, includes, TALLY_MAX_1=1)
+        call = self.call("0301").talks_to("trunk1")
+        first, = (name for name in self.pbx.channels() if "castRTP/" in name)
+        self.node_.kill()
+        self.ami.action("Hangup", Channel=first)
+        self.ami.wait(lambda: self.ami.find("Hangup", call.start, Channel=first), "the watcher ends")
+        second, = (name for name in self.pbx.channels() if "castRTP/" in name)
+        self.node_.start()
+        self.call("0302").talks_to("trunk2").hang_up()
+        call.hang_up()
+        self.expect_slots()
+        self.call("71").ends()
+        eventually(lambda: self.node_.total("ended") == 1, 20, "the hangup handler counts")
+        return [name.partition("/")[0] for name in (first, second)]
+
+    def test_the_last_releases_include_file_works_and_doctor_reports_it(self):
+        self.assert_limit_survives_its_watcher((RELEASED_BASE, FREEPBX_INCLUDE))
+        self.assertIn("FAIL the include file is from an older release", self.doctor("asterisk"))
+
+    def test_a_released_server_works_and_keeps_its_type_of_watcher(self):
+        self.node_ = self.node("released", scripts="", workers=1)
+        self.node_.programs = programs_of(WITH_LATE_FAIL)
+        self.node_.start()
+        self.assertEqual(self.assert_limit_survives_its_watcher((BASE_INCLUDE, RELEASED_FREEPBX)), 2 * ["UnicastRTP"])
+
+
+@pytest.mark.long
+class SubroutinesOn16(Subroutines):
+    release = 16
