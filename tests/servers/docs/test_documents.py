@@ -56,7 +56,7 @@ class Pages(unittest.TestCase):
     def test_the_guarantees_name_tests_that_exist(self):
         tests = set(re.findall(r"\btest_\w+\.py", text_of("deploy", "docs", "guarantees.md")))
         self.assertGreater(len(tests), 8)
-        self.assertLessEqual(tests, {os.path.basename(path) for path in files("tests/servers/*/test_*.py")})
+        self.assertLessEqual(tests, {os.path.basename(path) for path in files("tests/**/test_*.py")})
 
     def test_the_promises_name_tests_and_parts_that_exist(self):
         text = text_of("tests", "README.md").partition("\n## What else the tests show\n")[2]
