@@ -232,6 +232,7 @@ tier_rest() {
     part_unit
     part_sanitized
     part_bench
+    part_previous
     server_tests faults "$few_jobs" 'faults or breakage'
     for name in asterisk package monitoring; do background 0 "$name"; done
     wait
