@@ -1,4 +1,4 @@
-"""Benchmarks for large lists: a nightly --replace beside another build, and the cost of a list ten times as long."""
+"""Benchmarks for large lists: an import and a nightly --replace beside another build, and a list ten times as long."""
 
 import collections
 import contextlib
@@ -85,12 +85,16 @@ def replace(report, settings) -> None:
         for build, programs in settings.builds:
             report.say(f"--replace of {count:,} lines, {build} build")
             with Tally(counters=2 * count, programs=programs) as node:
-                import_list(node, count, False)
-                for what, value in import_list(node, count, True).items():
-                    series[build, what].add(value)
-    for what, unit, goal in (("CPU time", "s", "0.33"), ("log", "MiB", "0.03")):
-        report.row("replace", f"`--replace` of {count:,} lines, 1 % changed: {what}", series["own", what],
-                   series["baseline", what], "other build", f"{goal} of version 0.2.0 or less", unit)
+                for step in ("import", "replace"):
+                    for what, value in import_list(node, count, changed=step == "replace").items():
+                        series[build, step, what].add(value)
+    for what in ("CPU time", "peak memory"):
+        report.row("replace", f"import of {count:,} lines, node and tallyctl: {what}", series["own", "import", what],
+                   series["baseline", "import", what], "other build", "1.00 of ce8e617 or less", UNITS[what])
+    for what, unit, goal in (("CPU time", "s", "0.33 of version 0.2.0"), ("peak memory", "MiB", "1.00 of ce8e617"),
+                             ("log", "MiB", "0.03 of version 0.2.0")):
+        report.row("replace", f"`--replace` of {count:,} lines, 1 % changed: {what}", series["own", "replace", what],
+                   series["baseline", "replace", what], "other build", f"{goal} or less", unit)
 
 
 @contextlib.contextmanager

@@ -30,7 +30,7 @@
 #                      http       durable counts over HTTP against the UNIX socket; calls beside 1,000 slow HTTP clients
 #                      consoles   ten open consoles on 100,000 counters and 100,000 quota keys: the node's CPU
 #                      contention eight clients of three nodes increment one note by compare-and-set
-#                      replace    --replace of a million lines of which 1 % have changed: CPU time and log
+#                      replace    import a million lines, then --replace with 1 % changed: CPU time, peak memory and log
 #                      lists      import, replace, export and delete ten million numbers against one million, during
 #                                 calls; needs 4 GiB of memory, and runs only if it is named
 #                      state      a million notes beside Redis: CPU time and memory of import, checkpoint, restart, backup
