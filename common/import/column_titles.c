@@ -139,8 +139,8 @@ bool column_titles_is_about_note(struct slice cell, const char *name,
 {
     enum { PARTICLE_MAX = 2 }; /* "at", "on", "de", but not the "CC" of "CC expiry" */
     static const char words[] =
-        "valid* g\303\274ltig activ* aktiv block* banned sperre gesperrt forward* "
-        "end dat* fecha time* utc";
+        "valid* g\303\274ltig activ* aktiv block* ban banned sperre gesperrt forward* "
+        "listed blacklist* whitelist* allowed dnc vip away end dat* fecha time* utc";
     const char *start = cell.at;
 
     for (struct slice word; (word = take_word(&cell)).len > 0;) {

@@ -313,12 +313,12 @@ static bool choose_value(const struct chooser *c)
 
 /* ---- expiry times ---- */
 
-static bool is_future(const struct chooser *c, struct slice cell)
+static bool is_future(const struct chooser *c, struct slice cell, enum date_order order)
 {
     uint64_t ms;
 
-    return datetime_parse_absolute(cell.at, DATE_NO_SLASHES, c->options->utc,
-                                   c->options->now_ms, &ms) == NULL &&
+    return datetime_parse_absolute(cell.at, order, c->options->utc, c->options->now_ms,
+                                   &ms) == NULL &&
            ms > c->options->now_ms;
 }
 
@@ -331,7 +331,7 @@ static bool has_future_time(const struct chooser *c, size_t column)
         c->survey.column[column].title == TITLE_ADDED)
         return false;
     while (survey_next(&c->survey, &lines, &row))
-        if (is_future(c, csv_cell(&row, column)))
+        if (is_future(c, csv_cell(&row, column), DATE_NO_SLASHES))
             return true;
     return false;
 }
@@ -351,31 +351,68 @@ static int rank_as_expiry(const struct chooser *c, size_t i)
     return is_about_note(c, i) ? EXPIRY_OF_NOTE : EXPIRY_OF_OTHER;
 }
 
-/* "key,value,time" sets expiry times if the stored notes have them. Without a header, it
- * also does if no time has passed, since no note is then lost. */
-static bool choose_untitled_until(const struct chooser *c, size_t column)
+struct time_counts {
+    size_t future;           /* cells that may be a time in the future */
+    size_t stored, expiring; /* notes of a sample of those rows */
+};
+
+static struct time_counts count_times(const struct chooser *c, size_t column)
 {
-    size_t dated = 0, future = 0, stored = 0, expiring = 0;
+    struct time_counts counts = {0};
     struct lines lines = c->survey.data;
     struct csv_row row;
 
     while (survey_next(&c->survey, &lines, &row)) {
-        dated += csv_cell(&row, column).len > 0;
-        if (is_future(c, csv_cell(&row, column)) && future++ < LOOKUPS_MAX) {
+        const struct slice cell = csv_cell(&row, column);
+
+        if ((is_future(c, cell, DATE_DAY_FIRST) ||
+             is_future(c, cell, DATE_MONTH_FIRST)) &&
+            counts.future++ < LOOKUPS_MAX) {
             const struct stored_note note =
                 c->stored->find(c->stored->arg, csv_cell(&row, c->out->key.at[0]));
 
-            stored += note.value.len > 0;
-            expiring += note.expires;
+            counts.stored += note.value.len > 0;
+            counts.expiring += note.expires;
         }
     }
-    if (survey_is_most(expiring, stored) ||
-        (c->survey.header.count == 0 && future == dated))
-        c->out->until = column;
-    else if (stored == 0 || c->survey.header.count == 0)
-        return survey_ask(c->refusal, "expiry-column", "expiry times", column,
-                          COLUMNS_NONE);
+    return counts;
+}
+
+static bool ask_until(const struct chooser *c, size_t column)
+{
+    return survey_ask(c->refusal, "expiry-column", "expiry times", column, COLUMNS_NONE);
+}
+
+/* "key,value,time" sets expiry times if the stored notes have them. Without a header, or
+ * for new notes under a title such as "End date", it also does if no time has passed,
+ * since no note is then lost. */
+static bool choose_untitled_until(const struct chooser *c, size_t column)
+{
+    const struct csv_row *header = &c->survey.header;
+    const struct time_counts counts = count_times(c, column);
+
+    if (!survey_is_most(counts.expiring, counts.stored)) {
+        if (counts.stored > 0 && header->count > 0)
+            return true;
+        if (counts.future < c->survey.column[column].filled ||
+            (header->count > 0 &&
+             !column_titles_has_word(csv_cell(header, column), "end to")))
+            return ask_until(c, column);
+    }
+    c->out->until = column;
     return true;
+}
+
+/* If the stored notes expire, an earlier import may have used this column. Ignoring it
+ * would then make them permanent, and bring back those that have expired. */
+static bool check_unused_until(const struct chooser *c, size_t column)
+{
+    struct time_counts counts;
+
+    if (column == COLUMNS_NONE || !is_free(c->out, column))
+        return true;
+    counts = count_times(c, column);
+    return !survey_is_most(counts.expiring, counts.stored) || ask_until(c, column);
 }
 
 /* On entry, out->other_until is the third column if that has a time in the future. */
@@ -402,7 +439,7 @@ static bool choose_until(const struct chooser *c)
     if (third == COLUMNS_NONE || key > third || !is_free(out, third) ||
         !is_about_note(c, third) ||
         (c->options->value != NULL && csv_cell(&s->header, third).len > 0))
-        return true;
+        return check_unused_until(c, titled.count > 0 ? titled.at[0] : third);
     return choose_untitled_until(c, third);
 }
 

@@ -361,6 +361,16 @@ static bool is_heading(const struct csv_row *row)
            !key_shape_is_number((struct slice){text.at, slice_find(text, "#")});
 }
 
+/* Returns true for a row whose first cell stands for a number, although it has no digit. */
+static bool has_digitless_key(const struct csv_row *row)
+{
+    const struct slice text = first_text(row);
+
+    /* The prefixes * and +* count, but a line of just one star may be decoration. */
+    return key_shape_is_error_value(text) || slice_equals(text, "anonymous") ||
+           (key_shape_of(text, 0) == KEY_SHAPE_PREFIX && slice_trim(row->raw).len > 1);
+}
+
 /* Skips the headings above a list of numbers. Above keys that all contain a digit, a row
  * without any is their header, whatever its language. A wide table of phone numbers may have a few other keys. */
 static void find_untitled_header(struct survey *s, const char *key)
@@ -374,10 +384,7 @@ static void find_untitled_header(struct survey *s, const char *key)
     struct csv_row row;
 
     for (size_t i = 0; i <= HEADINGS_MAX && survey_next(s, &lines, &row); i++) {
-        /* The prefixes * and +* have no digit. A line of just one star may be decoration. */
-        if (key_shape_is_error_value(first_text(&row)) ||
-            (key_shape_of(first_text(&row), 0) == KEY_SHAPE_PREFIX &&
-             slice_trim(row.raw).len > 1))
+        if (has_digitless_key(&row))
             return;
         if (!slice_has_any(row.raw, SLICE_DIGITS) && keys->with_digit > 0 &&
             (keys->last_digitless <= row.line ||

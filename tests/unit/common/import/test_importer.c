@@ -142,6 +142,44 @@ Test(importer, a_title_about_something_else_expires_no_note)
     expect("code,name,Card expiry\n201,a,2027-06-30\n", "201=a @1814313600");
 }
 
+Test(importer, a_title_about_the_listing_sets_the_expiry_time)
+{
+    static const char *const titles[] = {
+        "blacklisted until", "listed until", "VIP until", "ban expiry",
+        "DNC expiry",        "away until",   "end date",  "valid_to"};
+    char text[100];
+
+    for (size_t i = 0; i < sizeof titles / sizeof *titles; i++) {
+        const bool is_certain = strstr(titles[i], "until") || strstr(titles[i], "expiry");
+
+        snprintf(text, sizeof text, "code,name,%s\n201,a,2027-06-30\n", titles[i]);
+        expect(text,
+               is_certain ? "201=a @1814313600" : "201=a @1814313600 !assumed_expiry");
+    }
+    expect("code,name,end date\n201,a,2027-06-30\n202,b,2020-01-01\n", "?expiry-column");
+    expect("code,name,date\n201,a,2027-06-30\n", "?expiry-column");
+}
+
+Test(importer, an_ignored_column_does_not_make_expiring_notes_permanent)
+{
+    static const char text[] =
+        "code,name,Holiday ends\n201,a,6/30/2027\n202,b,1/1/2020\n";
+
+    stored[0] = "201";
+    expect(text, "201=a 202=b !unused_date");
+    stored_ends_ms = options.now_ms + 1;
+    expect(text, "?expiry-column");
+    expect("code,name,Paused to\n201,a,2027-06-30\n", "?expiry-column");
+    options.until = "none";
+    expect(text, "201=a 202=b");
+}
+
+Test(importer, a_withheld_number_in_the_first_line_is_not_a_header)
+{
+    expect("anonymous,c\n" GOOD, "anonymous=c 12125550101=a 12125550102=b");
+    expect("Anonymous\n2125550101\n", "Anonymous=1 12125550101=1");
+}
+
 Test(importer, a_column_shows_the_order_of_day_and_month)
 {
     expect("key,until\n1,7/1/2027\n2,6/30/27 12:01 AM\n",
