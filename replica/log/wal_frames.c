@@ -161,6 +161,9 @@ bool wal_segment_follows(const uint8_t bytes[WAL_SEGMENT_BEGIN], uint64_t *check
     return is_frame;
 }
 
+/* The first frame is always read, even if it is larger than WAL_LOOK. */
+enum { LOOK_MAX = WAL_SEGMENT_BEGIN + BLOCK_MAX };
+
 /* fn gets the frames at the segment's beginning. */
 static enum err look_at(struct disk_file *file, const struct wal_segment *segment,
                         uint8_t *bytes, wal_look_fn *fn, void *arg)
@@ -170,6 +173,8 @@ static enum err look_at(struct disk_file *file, const struct wal_segment *segmen
     struct header h;
     enum err err = wal_read_patiently(file, 0, bytes, WAL_LOOK, &got);
 
+    if (err == ERR_OK && got == WAL_LOOK && at + frame_bytes(bytes + at) > got)
+        err = wal_read_patiently(file, 0, bytes, LOOK_MAX, &got);
     while (err == ERR_OK && at < got &&
            wal_frame_good(bytes + at, got - at, segment->base + at, &h)) {
         const struct wal_frame frame = {.lsn = segment->base + at,
@@ -206,7 +211,7 @@ static enum err look_at_all(struct disk *disk, const struct segments *all, uint8
 enum err wal_look(struct disk *disk, wal_look_fn *fn, void *arg, struct wal_end *end)
 {
     struct segments all = {0};
-    uint8_t *bytes = malloc(WAL_LOOK);
+    uint8_t *bytes = malloc(LOOK_MAX);
     enum err err = bytes == NULL ? ERR_MEMORY : ERR_OK;
 
     memset(end, 0, sizeof *end);

@@ -6,7 +6,7 @@
 #include <stddef.h>
 #include <stdint.h>
 
-#include "replica/ctl/lib/history/count_record.h"
+#include "replica/history/count_record.h"
 
 enum sums_dimension { SUMS_HOUR, SUMS_DAY, SUMS_COUNTER, SUMS_NODE, SUMS_DIMENSIONS };
 /* each dimension's name in --by, such as "hour" */

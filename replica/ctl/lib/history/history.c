@@ -10,11 +10,11 @@
 
 #include "common/base/clock.h"
 #include "replica/ctl/lib/history/archived_segments.h"
-#include "replica/ctl/lib/history/final_number_lookup.h"
-#include "replica/ctl/lib/history/seek.h"
 #include "replica/ctl/lib/interrupt.h"
 #include "replica/dir/key.h"
 #include "replica/disk/dir_snapshot.h"
+#include "replica/history/final_number_lookup.h"
+#include "replica/history/seek.h"
 #include "replica/log/read_with_archive.h"
 #include "replica/node/checkpoint.h"
 
@@ -91,6 +91,7 @@ enum ctl_exit history_open(struct history *h)
     struct disk *disk;
     enum err err = disk_snapshot_open("log", &disk);
 
+    h->coverage.until_ms = h->filter.has_until ? h->filter.until_ms : UINT64_MAX;
     if (err != ERR_OK)
         return CTL_FAILED;
     err = load_streams(disk, &h->streams, &h->streams_lsn);
@@ -125,6 +126,7 @@ static void close_files(struct history *h)
 void history_close(struct history *h)
 {
     close_files(h);
+    coverage_clear(&h->coverage);
     streams_clear(&h->streams);
 }
 
@@ -321,6 +323,8 @@ static enum err read_frame(void *arg, const struct wal_frame *frame)
     bool block = frame->len == 0 || frame->bytes[0] < BLOCK_OTHER_RECORDS;
     enum err err = ERR_OK;
 
+    if (!coverage_add(&r->history->coverage, frame->bytes, frame->len))
+        return ERR_MEMORY;
     if (block && !can_skip(r, frame))
         err = r->history->finals ? buffer_block(r, frame, &after)
                                  : read_block(r, frame, &after);
@@ -542,20 +546,30 @@ static enum ctl_exit report_position(const struct history *h,
 
 /* ---- start position ---- */
 
-/* If the requested range may reach back before the oldest segment, prints the time from
- * which the output is complete. */
-static void report_missing(struct history *h, const struct history_seek_segment *first)
+/* Blocks up to the time `ms` are missing. If the requested range may include any, prints the
+ * time from which the output is complete. */
+static void report_gap(struct history *h, uint64_t ms)
 {
     char when[CTL_TIME_SIZE];
-    uint64_t ms = written_ms(first);
 
-    if (first->mark.lsn <= WAL_SEGMENT_HEADER ||
-        (h->filter.has_since && ms < h->filter.since_ms))
+    if (ms <= h->reported_gap_ms || (h->filter.has_since && ms < h->filter.since_ms))
         return;
+    h->reported_gap_ms = ms;
     ctl_format_clock(ms + 1, when);
     ctl_complain("output is complete from %s onward: the log no longer has all older %s",
                  when, h->filter.notes != NULL ? "changes" : "counts");
     h->incomplete = h->incomplete || h->filter.has_since;
+}
+
+/* Reports the gap before the oldest segment, if there is one. */
+static void report_missing(struct history *h, const struct history_seek_index *index)
+{
+    const uint64_t lsn =
+        index->count > 0 ? index->segments[0].mark.lsn : first_open_lsn(h);
+    const uint64_t ms = index->count > 0 ? written_ms(&index->segments[0]) : 0;
+
+    if (lsn > WAL_SEGMENT_HEADER)
+        report_gap(h, ms != 0 ? ms : clock_wall_ms());
 }
 
 /* Builds the index of log segments, adding old ones (.old files and the archive) if the
@@ -572,9 +586,9 @@ static enum ctl_exit index_for_query(struct history *h, struct history_seek_inde
         HISTORY_ARCHIVE_COMPLETE)
         h->incomplete = true;
     code = read_index(h, index);
-    if (code == CTL_OK && index->count > 0 && !h->missing_reported &&
+    if (code == CTL_OK && !h->missing_reported &&
         (h->filter.has_since || h->max_segments == 0))
-        report_missing(h, &index->segments[0]);
+        report_missing(h, index);
     h->missing_reported = true;
     return code;
 }
@@ -588,6 +602,7 @@ static enum ctl_exit seek_start(struct history *h, uint64_t limit)
     size_t first, last, end, i;
 
     h->has_older = false;
+    coverage_clear(&h->coverage);
     if (code == CTL_OK && index.count > 0) {
         first = h->filter.has_since ? history_seek_since(&index, h->filter.since_ms) : 0;
         last = last_safe_start(h, &index, limit - 1);
@@ -599,6 +614,7 @@ static enum ctl_exit seek_start(struct history *h, uint64_t limit)
         if (i > last)
             i = last;
         h->has_older = i > first;
+        h->coverage.from_start = index.segments[i].mark.lsn <= WAL_SEGMENT_HEADER;
         end = h->filter.has_until ? history_seek_until(&index, h->filter.until_ms)
                                   : index.count;
         h->until_lsn = end < index.count && end > i ? index.segments[end].mark.lsn : 0;
@@ -631,6 +647,7 @@ static bool skip_damaged_segment(struct history_scan *r, const struct wal_end *e
                      ": later counts in this file are missing",
                      dir, file, end->offset);
         h->incomplete = true;
+        coverage_clear(&h->coverage);
         r->read = *from = index.segments[next].mark;
     }
     next = next < index.count ? next : 0;
@@ -672,6 +689,11 @@ static enum ctl_exit read_files(struct history_scan *r, uint64_t first)
     h->validated = true;
     code = scan_all(r, h->has_position ? &from : NULL);
     deliver_buffered(r, true);
+    if (code == CTL_OK && h->use_archive) {
+        if (r->read.lsn >= h->streams_lsn)
+            coverage_check_ends(&h->coverage, &h->streams, clock_wall_ms());
+        report_gap(h, h->coverage.gap_end_ms);
+    }
     h->finals_pending = !r->stopped && r->lookup.first != NULL &&
                         r->lookup.first->after.lsn <= r->deliver_limit;
     /* Advance past any skipped blocks and non-block records after the last delivered

@@ -8,9 +8,10 @@
 #include "replica/block/block.h"
 #include "replica/block/streams.h"
 #include "replica/ctl/lib/ctl.h"
-#include "replica/ctl/lib/history/count_record.h"
 #include "replica/ctl/lib/history/filter.h"
 #include "replica/disk/disk.h"
+#include "replica/history/count_record.h"
+#include "replica/history/coverage.h"
 #include "replica/log/wal.h"
 
 /* Called for each count that matches the filter. Returns false to stop reading. */
@@ -35,6 +36,9 @@ struct history {
     bool incomplete;
     /* Private: the check for missing counts has run, so do not warn again. */
     bool missing_reported;
+    /* Private: the gaps among the blocks read, and the end of the last one reported. */
+    struct coverage coverage;
+    uint64_t reported_gap_ms;
     /* Private: the last read held back counts whose numbers from etcd are not in the log
      * yet. */
     bool finals_pending;

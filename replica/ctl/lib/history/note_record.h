@@ -2,7 +2,7 @@
  * note, as selected by note_filter.h. */
 #ifndef REPLICA_CTL_LIB_HISTORY_NOTE_RECORD_H
 #define REPLICA_CTL_LIB_HISTORY_NOTE_RECORD_H
-#include "replica/ctl/lib/history/count_record.h"
+#include "replica/history/count_record.h"
 
 void note_record_print_header(void);
 void note_record_print(const struct history_count *change);

@@ -1,8 +1,8 @@
-/* replica/ctl/lib/history/seek.h: An index of where and when each log segment starts,
+/* replica/history/seek.h: An index of where and when each log segment starts,
  * used to find a point in time or the most recent counts without reading the whole log.
  * Read-only. */
-#ifndef REPLICA_CTL_LIB_HISTORY_SEEK_H
-#define REPLICA_CTL_LIB_HISTORY_SEEK_H
+#ifndef REPLICA_HISTORY_SEEK_H
+#define REPLICA_HISTORY_SEEK_H
 #include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>

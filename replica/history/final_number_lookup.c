@@ -1,4 +1,4 @@
-#include "replica/ctl/lib/history/final_number_lookup.h"
+#include "replica/history/final_number_lookup.h"
 
 #include <stdlib.h>
 #include <string.h>

@@ -1,4 +1,4 @@
-#include "replica/ctl/lib/history/seek.h"
+#include "replica/history/seek.h"
 
 #include <assert.h>
 #include <stdlib.h>
@@ -94,8 +94,8 @@ static bool is_before(const struct history_seek_segment *segment, uint64_t since
 
 bool history_seek_covers(const struct history_seek_index *index, uint64_t since_ms)
 {
-    return index->count == 0 || index->segments[0].mark.lsn <= WAL_SEGMENT_HEADER ||
-           is_before(&index->segments[0], since_ms);
+    return index->count > 0 && (index->segments[0].mark.lsn <= WAL_SEGMENT_HEADER ||
+                                is_before(&index->segments[0], since_ms));
 }
 
 /* The search stops at the first segment that is not older than since_ms. A later segment

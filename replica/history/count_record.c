@@ -1,4 +1,4 @@
-#include "replica/ctl/lib/history/count_record.h"
+#include "replica/history/count_record.h"
 
 #include <sodium.h>
 #include <string.h>

@@ -1,12 +1,12 @@
-/* replica/ctl/lib/history/final_number_lookup.h: Matches the counts in a log with their FINAL
+/* replica/history/final_number_lookup.h: Matches the counts in a log with their FINAL
  * numbers, the cluster-wide unique counter values from etcd. No I/O.
  *
  * A log block does not contain the FINAL numbers of its counts: a record in a later block
  * of the same node does (an assignment, see number_assignments.h). Blocks are therefore
  * buffered here, in log order, until those records have been read. Memory is bounded: at
  * the limit, the oldest block is released without the missing numbers. */
-#ifndef REPLICA_CTL_LIB_HISTORY_FINAL_NUMBER_LOOKUP_H
-#define REPLICA_CTL_LIB_HISTORY_FINAL_NUMBER_LOOKUP_H
+#ifndef REPLICA_HISTORY_FINAL_NUMBER_LOOKUP_H
+#define REPLICA_HISTORY_FINAL_NUMBER_LOOKUP_H
 #include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>

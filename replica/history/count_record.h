@@ -1,7 +1,7 @@
-/* replica/ctl/lib/history/count_record.h: One count read from the log, and its text and JSON
+/* replica/history/count_record.h: One count read from the log, and its text and JSON
  * representations. */
-#ifndef REPLICA_CTL_LIB_HISTORY_COUNT_RECORD_H
-#define REPLICA_CTL_LIB_HISTORY_COUNT_RECORD_H
+#ifndef REPLICA_HISTORY_COUNT_RECORD_H
+#define REPLICA_HISTORY_COUNT_RECORD_H
 #include <jansson.h>
 #include <stdbool.h>
 #include <stdint.h>

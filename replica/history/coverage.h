@@ -1,0 +1,30 @@
+/* replica/history/coverage.h: Finds the blocks that a scan of the log lacks, from the block
+ * numbers of each stream. A node that adopts a peer's checkpoint has such gaps even though
+ * none of its segments is missing. No I/O. */
+#ifndef REPLICA_HISTORY_COVERAGE_H
+#define REPLICA_HISTORY_COVERAGE_H
+#include "replica/block/streams.h"
+
+/* Must be zero-initialized. Times are in milliseconds since 1970. */
+struct coverage {
+    /* Input: the scan began with the first record that this log ever had. */
+    bool from_start;
+    uint64_t until_ms; /* Input: gaps that begin at or after this time are ignored. */
+    /* Output: no block after this time is missing. 0 if there is no gap. */
+    uint64_t gap_end_ms;
+
+    struct covered_stream *streams;
+    bool adopted;        /* the scan has passed the adoption of a checkpoint */
+    uint64_t resumed_ms; /* when the first block after that was written; 0 if none was */
+    uint64_t newest_ms;  /* the latest timestamp of any block */
+};
+
+/* Adds a record of the log, in log order. Returns false if out of memory. */
+bool coverage_add(struct coverage *c, const uint8_t *record, size_t len);
+/* Checks the ends of the streams against a checkpoint that the scan has passed. */
+void coverage_check_ends(struct coverage *c, const struct streams *checkpoint,
+                         uint64_t now_ms);
+/* Starts over for a scan from another position. Only until_ms is kept. */
+void coverage_clear(struct coverage *c);
+
+#endif
