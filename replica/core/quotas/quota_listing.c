@@ -2,9 +2,9 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "common/conf/value.h"
 #include "replica/core/internal.h"
 #include "replica/core/quotas/quota_internal.h"
+#include "replica/core/quotas/quota_period.h"
 #include "replica/core/quotas/quotas.h"
 
 /* The items of a listing are periods rather than records, so their keys are not the
@@ -42,18 +42,9 @@ static bool find_period(const struct quota *quota, uint64_t wall_ms, uint64_t *p
 
 static struct msg_text format_period(struct quota_index *index, uint64_t period)
 {
-    char duration[VALUE_NUMBER_SIZE];
     char *text = index->listed_period;
-    const size_t size = sizeof index->listed_period;
 
-    if (period >= QUOTA_DURATION) {
-        value_number_format(period - QUOTA_DURATION, value_period, duration);
-        snprintf(text, size, "for=%s", duration);
-    } else if (period - QUOTA_CALENDAR < CALENDAR_UNITS) {
-        snprintf(text, size, "per=%s", verb_calendar_units[period - QUOTA_CALENDAR]);
-    } else {
-        snprintf(text, size, "%s", period == QUOTA_ENDLESS ? "none" : "unknown");
-    }
+    quota_period_format(period, text);
     return (struct msg_text){text, (uint8_t)strlen(text)};
 }
 

@@ -1,8 +1,12 @@
 /* replica/core/quotas/quota_period.c: The length and precision of periods. */
 #include "replica/core/quotas/quota_internal.h"
 
+#include <stdio.h>
+
 #include "common/base/minmax.h"
+#include "common/conf/value.h"
 #include "replica/block/mutant.h"
+#include "replica/core/quotas/quota_period.h"
 
 uint64_t quota_period_length_ms(uint64_t period)
 {
@@ -35,4 +39,20 @@ uint64_t quota_tolerance_ms(uint64_t a_ms, uint64_t b_ms)
     /* One hour is for daylight saving time. The rest is for rounding, or for a value that
      * was computed when the call began and is counted at hangup. */
     return QUOTA_HOUR_MS + max_u64(unit_ms, QUOTA_HOUR_MS);
+}
+
+void quota_period_format(uint64_t period, char text[QUOTA_PERIOD_SIZE])
+{
+    char duration[VALUE_NUMBER_SIZE];
+
+    if (period >= QUOTA_DURATION) {
+        value_number_format(period - QUOTA_DURATION, value_period, duration);
+        snprintf(text, QUOTA_PERIOD_SIZE, "for=%s", duration);
+    } else if (period - QUOTA_CALENDAR < CALENDAR_UNITS) {
+        snprintf(text, QUOTA_PERIOD_SIZE, "per=%s",
+                 verb_calendar_units[period - QUOTA_CALENDAR]);
+    } else {
+        snprintf(text, QUOTA_PERIOD_SIZE, "%s",
+                 period == QUOTA_ENDLESS ? "none" : "unknown");
+    }
 }

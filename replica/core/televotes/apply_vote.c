@@ -34,18 +34,15 @@ static bool adjust_total(struct core *core, const struct vote *vote, bool subtra
     return vote->key == NULL || counters_apply(core_counters(core), &op, false) != NULL;
 }
 
-static bool update_voters(struct core *core, const struct op *op, const struct vote *vote,
-                          struct vote_change *change)
+bool voters_apply(struct voters *v, const struct op *op, const struct vote *vote,
+                  struct vote_change *change)
 {
-    struct voters *v = core_voters(core);
     struct vote_text text = {0};
 
     if (op->kind == OP_VOTE)
         return voters_add(v, vote, change);
     /* The text was validated when the block was decoded. */
     (void)vote_text_read(op->text, op->text_len, &text);
-    /* Callers at this node may be waiting for this vote's FINAL number. */
-    core_mark_numbers_changed(core);
     if (op->kind == OP_VOTED)
         return voters_set_number(v, &op->id, text.origin, op->value, change);
     if (op->value != 0)
@@ -74,7 +71,10 @@ static bool apply_vote(struct core *core, const struct op *op, const struct orig
      * being a duplicate, and stays in the total. */
     if (core_vote_is_forgotten(core, &op->id))
         return true;
-    return update_voters(core, op, &vote, &change) &&
+    /* Callers at this node may be waiting for this vote's FINAL number. */
+    if (op->kind != OP_VOTE)
+        core_mark_numbers_changed(core);
+    return voters_apply(core_voters(core), op, &vote, &change) &&
            (MUTANT(count_votes_twice) || (adjust_total(core, &change.revoked, true) &&
                                           adjust_total(core, &change.restored, false)));
 }

@@ -70,6 +70,10 @@ bool voters_supersede(struct voters *v, const struct id *voter, uint64_t origin,
  * `origin`. Returns false if out of memory. */
 bool voters_set_number(struct voters *v, const struct id *voter, uint64_t origin,
                        int64_t number, struct vote_change *change);
+/* Calls whichever of the three functions above applies to an op with a voter's id. `vote`
+ * describes an OP_VOTE. */
+bool voters_apply(struct voters *v, const struct op *op, const struct vote *vote,
+                  struct vote_change *change);
 
 /* Returns true if some voter's id ends in `suffix`, the bytes that identify a vote.
  * Examines at most `limit` voters. */

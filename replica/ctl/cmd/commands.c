@@ -171,7 +171,7 @@ static const struct {
 } groups[] = {
     {"Inspect",
      {"status", "top", "doctor", "get", "counters", "watch", "when", "log", "export",
-      "config", "version", "help"}},
+      "report", "config", "version", "help"}},
     {"Count and correct", {"count", "add", "set", "import", "retire", "close"}},
     {"Notes and limits", {"recall", "remember", "forget", "limits", "quotas", "notes"}},
     {"Back up and restore", {"backup", "restore", "checkpoint", "verify", "fsck"}},

@@ -21,6 +21,7 @@
     X(verify)                \
     X(fsck)                  \
     X(export)                \
+    X(report)                \
     X(checkpoint)            \
     X(backup)                \
     X(restore)               \

@@ -6,8 +6,9 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "replica/ctl/lib/history/event_list.h"
 #include "replica/ctl/lib/history/history.h"
-#include "replica/ctl/lib/history/note_filter.h"
+#include "replica/ctl/lib/history/note_options.h"
 #include "replica/ctl/lib/history/note_record.h"
 #include "replica/ctl/lib/interrupt.h"
 
@@ -230,8 +231,9 @@ static enum ctl_exit select_notes(struct ctl *ctl, struct history_filter *filter
     const char *const *option = ctl->cmdline->option;
 
     if (option[CTL_OPT_NOTES] == NULL)
-        return option[CTL_OPT_OF] != NULL ? ctl_usage_error("--of requires --notes")
-                                          : CTL_OK;
+        return option[CTL_OPT_OF] != NULL
+                   ? ctl_usage_error("--of requires --notes or --all")
+                   : CTL_OK;
     if (filter->counter != NULL || filter->tag != NULL)
         return ctl_usage_error("--notes cannot be combined with --counter or --tag");
     filter->notes = notes;
@@ -247,6 +249,8 @@ static enum ctl_exit log_run(struct ctl *ctl)
     uint64_t limit;
     enum ctl_exit code;
 
+    if (event_list_is_requested(ctl))
+        return event_list_run(ctl, ctl->format);
     if (!ctl_parse_limit(ctl, &limit) || !history_filter_parse(ctl, &history.filter))
         return CTL_USAGE;
     if (following && history.filter.has_until)
@@ -269,7 +273,7 @@ static enum ctl_exit log_run(struct ctl *ctl)
 
 const struct ctl_command ctl_log_command = {
     .name = "log",
-    .summary = "list counts, or changes of notes, with time and node",
+    .summary = "list counts, or other changes, with time and node",
     .description =
         "Numbers are FINAL or PROV. (PROVISIONAL: other nodes may have issued the same\n"
         "number). TIME is 2026-11-23T15:04:05Z, '2026-11-23 15:04', 15:04, or 10m for\n"
@@ -292,6 +296,9 @@ const struct ctl_command ctl_log_command = {
                {CTL_OPT_FROM, "resume from POSITION"},
                {CTL_OPT_FORMAT, CTL_FORMAT_HELP},
                {CTL_OPT_NOTES, "list changes of all notes, or of NOTE, instead"},
-               {CTL_OPT_OF, "with --notes: only changes of this key"}},
+               {CTL_OPT_ALL, "list changes of every kind of data"},
+               {CTL_OPT_KIND, "like --all, for one kind, such as quota or limit"},
+               {CTL_OPT_NAME, "like --all, for matching names"},
+               {CTL_OPT_OF, "with --notes or --all: only this key"}},
     .run = log_run,
 };

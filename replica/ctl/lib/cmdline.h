@@ -22,59 +22,61 @@ struct ctl_option_row {
 /* The options that commands read themselves. The first column is the suffix of the
  * CTL_OPT_ constant; the others initialize a struct ctl_option_row. An option that is only
  * passed on to a verb needs no row, because the parser finds it in verb_options[]. */
-#define CTL_OPTION_ROWS(X)                               \
-    X(CONF, "conf", 'c', "FILE", NULL)                   \
-    X(DIR, "dir", 'd', "DIR", NULL)                      \
-    X(JSON, "json", 0, NULL, NULL)                       \
-    X(UTC, "utc", 0, NULL, NULL)                         \
-    X(COLOR, "color", 0, "WHEN", "auto always never")    \
-    X(HELP, "help", 'h', NULL, NULL)                     \
-    X(VERSION, "version", 'V', NULL, NULL)               \
-    X(VERBOSE, "verbose", 0, NULL, NULL)                 \
-    X(SORT, "sort", 0, "BY", "name total")               \
-    X(REVERSE, "reverse", 0, NULL, NULL)                 \
-    X(LIMIT, "limit", 0, "N", NULL)                      \
-    X(FINGERPRINT, "fingerprint", 0, NULL, NULL)         \
-    X(COUNTER, "counter", 0, "PATTERN", NULL)            \
-    X(NODE, "node", 0, "PATTERN", NULL)                  \
-    X(TAG, "tag", 0, "TEXT", NULL)                       \
-    X(SINCE, "since", 0, "TIME", NULL)                   \
-    X(UNTIL, "until", 0, "TIME", NULL)                   \
-    X(FOLLOW, "follow", 'f', NULL, NULL)                 \
-    X(FROM, "from", 0, "POSITION", NULL)                 \
-    X(FORMAT, "format", 0, "FORMAT", "csv excel json")   \
-    X(REASON, "reason", 0, "TEXT", NULL)                 \
-    X(ID, "id", 0, "ID", NULL)                           \
-    X(EVENTS, "events", 0, NULL, NULL)                   \
-    X(WITH_KEY, "with-key", 0, NULL, NULL)               \
-    X(KEY, "key", 0, "FILE", NULL)                       \
-    X(NEW_KEY, "new-key", 0, NULL, NULL)                 \
-    X(SKIP, "skip", 0, "N", NULL)                        \
-    X(ALL, "all", 0, NULL, NULL)                         \
-    X(FORGET, "forget", 0, NULL, NULL)                   \
-    X(UNDO, "undo", 0, NULL, NULL)                       \
-    X(BY, "by", 0, "N", NULL)                            \
-    X(OF, "of", 0, "KEY", NULL)                          \
-    X(FOR, "for", 0, "DURATION", NULL)                   \
-    X(PER, "per", 0, "UNIT", "hour day week month")      \
-    X(QUOTA, "quota", 0, NULL, NULL)                     \
-    X(IMPORT, "import", 0, "FILE", NULL)                 \
-    X(REPLACE, "replace", 0, NULL, NULL)                 \
-    X(KEY_COLUMN, "key-column", 0, "COLUMN", NULL)       \
-    X(VALUE_COLUMN, "value-column", 0, "COLUMN", NULL)   \
-    X(EXPIRY_COLUMN, "expiry-column", 0, "COLUMN", NULL) \
-    X(EXTRA_KEYS, "extra-keys", 0, "COLUMNS", NULL)      \
-    X(DATE_ORDER, "date-order", 0, "ORDER", "dmy mdy")   \
-    X(PREPEND, "prepend", 0, "DIGITS", NULL)             \
-    X(MAX_DELETE, "max-delete", 0, "N", NULL)            \
-    X(PREFIXES, "prefixes", 0, NULL, NULL)               \
-    X(NOTES, "notes", 0, "[NOTE]", NULL)                 \
-    X(RUN, "run", 0, "COMMAND", NULL)                    \
-    X(YES, "yes", 0, NULL, NULL)                         \
-    X(ADDRESS, "address", 0, "HOST", NULL)               \
-    X(ADD, "add", 0, NULL, NULL)                         \
-    X(DROP, "drop", 0, NULL, NULL)                       \
-    X(FORCE, "force", 0, NULL, NULL)                     \
+#define CTL_OPTION_ROWS(X)                                      \
+    X(CONF, "conf", 'c', "FILE", NULL)                          \
+    X(DIR, "dir", 'd', "DIR", NULL)                             \
+    X(JSON, "json", 0, NULL, NULL)                              \
+    X(UTC, "utc", 0, NULL, NULL)                                \
+    X(COLOR, "color", 0, "WHEN", "auto always never")           \
+    X(HELP, "help", 'h', NULL, NULL)                            \
+    X(VERSION, "version", 'V', NULL, NULL)                      \
+    X(VERBOSE, "verbose", 0, NULL, NULL)                        \
+    X(SORT, "sort", 0, "BY", "name total")                      \
+    X(REVERSE, "reverse", 0, NULL, NULL)                        \
+    X(LIMIT, "limit", 0, "N", NULL)                             \
+    X(FINGERPRINT, "fingerprint", 0, NULL, NULL)                \
+    X(COUNTER, "counter", 0, "PATTERN", NULL)                   \
+    X(KIND, "kind", 0, "KIND", "counter quota limit note vote") \
+    X(NAME, "name", 0, "PATTERN", NULL)                         \
+    X(NODE, "node", 0, "PATTERN", NULL)                         \
+    X(TAG, "tag", 0, "TEXT", NULL)                              \
+    X(SINCE, "since", 0, "TIME", NULL)                          \
+    X(UNTIL, "until", 0, "TIME", NULL)                          \
+    X(FOLLOW, "follow", 'f', NULL, NULL)                        \
+    X(FROM, "from", 0, "POSITION", NULL)                        \
+    X(FORMAT, "format", 0, "FORMAT", "csv excel json")          \
+    X(REASON, "reason", 0, "TEXT", NULL)                        \
+    X(ID, "id", 0, "ID", NULL)                                  \
+    X(EVENTS, "events", 0, NULL, NULL)                          \
+    X(WITH_KEY, "with-key", 0, NULL, NULL)                      \
+    X(KEY, "key", 0, "FILE", NULL)                              \
+    X(NEW_KEY, "new-key", 0, NULL, NULL)                        \
+    X(SKIP, "skip", 0, "N", NULL)                               \
+    X(ALL, "all", 0, NULL, NULL)                                \
+    X(FORGET, "forget", 0, NULL, NULL)                          \
+    X(UNDO, "undo", 0, NULL, NULL)                              \
+    X(BY, "by", 0, "N", NULL)                                   \
+    X(OF, "of", 0, "KEY", NULL)                                 \
+    X(FOR, "for", 0, "DURATION", NULL)                          \
+    X(PER, "per", 0, "UNIT", "hour day week month")             \
+    X(QUOTA, "quota", 0, NULL, NULL)                            \
+    X(IMPORT, "import", 0, "FILE", NULL)                        \
+    X(REPLACE, "replace", 0, NULL, NULL)                        \
+    X(KEY_COLUMN, "key-column", 0, "COLUMN", NULL)              \
+    X(VALUE_COLUMN, "value-column", 0, "COLUMN", NULL)          \
+    X(EXPIRY_COLUMN, "expiry-column", 0, "COLUMN", NULL)        \
+    X(EXTRA_KEYS, "extra-keys", 0, "COLUMNS", NULL)             \
+    X(DATE_ORDER, "date-order", 0, "ORDER", "dmy mdy")          \
+    X(PREPEND, "prepend", 0, "DIGITS", NULL)                    \
+    X(MAX_DELETE, "max-delete", 0, "N", NULL)                   \
+    X(PREFIXES, "prefixes", 0, NULL, NULL)                      \
+    X(NOTES, "notes", 0, "[NOTE]", NULL)                        \
+    X(RUN, "run", 0, "COMMAND", NULL)                           \
+    X(YES, "yes", 0, NULL, NULL)                                \
+    X(ADDRESS, "address", 0, "HOST", NULL)                      \
+    X(ADD, "add", 0, NULL, NULL)                                \
+    X(DROP, "drop", 0, NULL, NULL)                              \
+    X(FORCE, "force", 0, NULL, NULL)                            \
     X(NO_INSTALL, "no-install", 0, NULL, NULL)
 #define CTL_OPTION_NUMBER(number, name, letter, value, values) CTL_OPT_##number,
 enum ctl_option { CTL_OPTION_ROWS(CTL_OPTION_NUMBER) CTL_OPTIONS };

@@ -263,9 +263,10 @@ OTHER_COMMAND_OPTIONS = {
     "backup": "with-key", "checkpoint": "", "close": "forget",
     "cluster": "address add drop force no-install format",
     "config": "", "counters": "sort reverse format limit all", "doctor": "", "epoch": "", "etcd": "",
-    "export": "format by node tag since until", "fsck": "", "help": "", "key": "fingerprint",
+    "export": "format by node tag since until all kind name of", "fsck": "", "help": "", "key": "fingerprint",
     "import": "key-column value-column yes",
-    "log": "node tag since until limit follow from format", "limits": "format", "quotas": "format",
+    "log": "node tag since until limit follow from format all kind name", "limits": "format", "quotas": "format",
+    "report": "by of per for kind since until format",
     "notes": "format import key-column value-column expiry-column prefixes replace yes "
              "extra-keys date-order prepend max-delete",
     "peers": "format", "restore": "key new-key skip counter", "retire": "undo reason", "set": "reason",

@@ -216,7 +216,7 @@ def members(value: object, name: str = "") -> Iterator[tuple[str, object]]:
 
 
 Table = dict[str, tuple[str, str]]  # of each member, its type and its meaning
-KINDS = {"string": str, "boolean": bool, "object": dict, "array": list,
+KINDS = {"string": str, "number": float, "boolean": bool, "object": dict, "array": list,
          "integer": int, "time": int, "ms": int, "us": int, "bytes": int}
 
 
@@ -324,6 +324,9 @@ class Json(Cluster):
         self.ask("count", node, "count", "monthly", "--for", "1M")  # adds a warning to the status
         self.ask("limits", node, "limits")
         self.ask("quotas", node, "quotas")
+        self.ask("log --all", node, "log", "--all")
+        self.ask("report", node, "report", "tries")
+        self.ask("report", node, "report", "trunk")
         self.ask("get", node, "get", "hits")
         self.ask("counters", node, "counters", "--all")
         self.ask("log, export --format json", node, "export", "--format", "json")

@@ -213,6 +213,19 @@ class ReleasedNotesAndQuotas(ServerTest):
         node = restore_backup(self.released_node("e9fd1fd")).start()
         self.assertEqual((notes_of(node), node.total("tickets")), (self.BACKED_UP, 4990))
 
+    def test_released_logs_are_reported(self):
+        for release, node, name, code, expected in (
+                ("e9fd1fd", "one", "faxes", 4, [("for=36500d", 1, 0)]),
+                ("e9fd1fd", "one", "credit", 4, [("none", 0, -7)]),
+                ("ce8e617", "calendar", "calls", 0,
+                 [("per=hour", 2, 0), ("per=day", 4, 0), ("per=week", 6, 0), ("per=month", 8, -1)])):
+            folder = os.path.join(self.folder, name)
+            unpack(f"state-{release}.tar.xz", folder)
+            done = run(TALLYCTL, "-d", os.path.join(folder, node, "state"), "--json", "report", name, check=False)
+            rows = [(row["period"], row["amount"], row["corrections"])
+                    for row in map(json.loads, done.stdout.splitlines())]
+            self.assertEqual((done.returncode, rows), (code, expected))
+
     def test_the_log_of_notes_omits_the_undo_entries_of_0_2_0(self):
         unpack("cluster-e9fd1fd.tar.xz", self.folder)
         changes = run(TALLYCTL, "-d", os.path.join(self.folder, "node-1", "state"), "--json", "log", "--notes",

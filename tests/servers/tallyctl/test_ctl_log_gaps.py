@@ -26,6 +26,7 @@ class Gaps(Cluster):
         self.retire_first_segment(node)
         done = node.ctl("export", "--counter", "tickets", "--since", "1h")
         self.assertEqual((done.stdout.count(",tickets,"), done.stderr), (1, ""))
+        self.assertIn(",1,0\n", node.ctl("report", "tickets", "--format", "csv").stdout)
 
     def test_a_node_that_adopted_a_checkpoint_reports_the_gap(self) -> None:
         a, b = self.member("n1", log="segment-size = 1m\nkeep-size = 0"), self.member("n2")
@@ -38,6 +39,7 @@ class Gaps(Cluster):
         self.wait_same([a, b])
         b.count("filler")
         for node in a, b:
+            self.assertEqual(node.ctl("report", "tickets", check=False).returncode, 4)
             done = node.ctl("log", "--counter", "tickets", "--since", "1h", check=False)
             self.assertEqual((done.returncode, done.stdout), (4, ""))
             self.assertIn("output is complete from", done.stderr)

@@ -7,6 +7,7 @@
 
 #include "common/text/csv_escape.h"
 #include "replica/ctl/cmd/export/sums_print.h"
+#include "replica/ctl/lib/history/event_list.h"
 #include "replica/ctl/lib/history/history.h"
 #include "replica/output/csv_print.h"
 #include "replica/output/spreadsheet.h"
@@ -117,6 +118,10 @@ static enum ctl_exit export_run(struct ctl *ctl)
     struct history history = {.ctl = ctl, .use_archive = true};
     enum ctl_exit code;
 
+    if (event_list_is_requested(ctl))
+        return event_list_run(ctl, table_is_text(ctl->format) ? TABLE_CSV : ctl->format);
+    if (ctl->cmdline->option[CTL_OPT_OF] != NULL)
+        return ctl_usage_error("--of requires --all");
     if (!history_filter_parse(ctl, &history.filter))
         return CTL_USAGE;
     if (by != NULL && !sums_parse_by(by, &e.sums))
@@ -159,7 +164,11 @@ const struct ctl_command ctl_export_command = {
                {CTL_OPT_NODE, "only counts taken by matching nodes"},
                {CTL_OPT_TAG, "only counts with TEXT in the tag"},
                {CTL_OPT_SINCE, "only counts at or after TIME"},
-               {CTL_OPT_UNTIL, "only counts before TIME"}},
+               {CTL_OPT_UNTIL, "only counts before TIME"},
+               {CTL_OPT_ALL, "list changes of every kind of data"},
+               {CTL_OPT_KIND, "like --all, for one kind, such as quota or limit"},
+               {CTL_OPT_NAME, "like --all, for matching names"},
+               {CTL_OPT_OF, "with --all: only this key"}},
     .value_name = {[CTL_OPT_BY] = "WHAT"},
     .run = export_run,
 };

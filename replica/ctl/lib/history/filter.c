@@ -5,8 +5,8 @@
 
 #include "common/base/clock.h"
 #include "common/import/datetime.h"
-#include "replica/ctl/lib/history/note_filter.h"
 #include "replica/history/count_record.h"
+#include "replica/history/note_filter.h"
 
 static bool parse_time_option(const struct ctl *ctl, enum ctl_option option, bool *given,
                               uint64_t *ms)

@@ -220,8 +220,10 @@ static void deliver_block(struct history_scan *r, struct history_count *count,
     struct history *h = r->history;
 
     count->stream = streams_find(&h->streams, &count->block->stream);
-    if (history_filter_matches_block(&h->filter, count->block, count->stream) &&
-        !deliver_counts(r, count, numbers)) {
+    if (h->all_blocks) {
+        r->stopped = !r->fn(r->arg, count);
+    } else if (history_filter_matches_block(&h->filter, count->block, count->stream) &&
+               !deliver_counts(r, count, numbers)) {
         r->stopped = true;
         r->mid_block = !count->last;
     }
@@ -309,7 +311,7 @@ static bool can_skip(const struct history_scan *r, const struct wal_frame *frame
     const struct history_filter *f = &r->history->filter;
     struct block_head head;
 
-    return (f->has_since || f->has_until) &&
+    return !r->history->all_blocks && (f->has_since || f->has_until) &&
            block_peek_head(frame->bytes, frame->len, &head) && head.position.number > 1 &&
            (head.epoch == 0 || !r->history->finals) &&
            !history_filter_matches_time(f, head.stamp_ms);
@@ -557,7 +559,7 @@ static void report_gap(struct history *h, uint64_t ms)
     h->reported_gap_ms = ms;
     ctl_format_clock(ms + 1, when);
     ctl_complain("output is complete from %s onward: the log no longer has all older %s",
-                 when, h->filter.notes != NULL ? "changes" : "counts");
+                 when, h->all_blocks || h->filter.notes != NULL ? "changes" : "counts");
     h->incomplete = h->incomplete || h->filter.has_since;
 }
 
@@ -572,6 +574,12 @@ static void report_missing(struct history *h, const struct history_seek_index *i
         report_gap(h, ms != 0 ? ms : clock_wall_ms());
 }
 
+/* Returns the time of the oldest blocks that must be read. */
+static uint64_t seek_ms(const struct history *h)
+{
+    return h->filter.has_since && !h->all_blocks ? h->filter.since_ms : 0;
+}
+
 /* Builds the index of log segments, adding old ones (.old files and the archive) if the
  * live log does not reach back far enough for the query. */
 static enum ctl_exit index_for_query(struct history *h, struct history_seek_index *index)
@@ -580,7 +588,7 @@ static enum ctl_exit index_for_query(struct history *h, struct history_seek_inde
 
     if (code != CTL_OK || !h->use_archive ||
         (h->max_segments > 0 && h->max_segments < index->count) ||
-        history_seek_covers(index, h->filter.has_since ? h->filter.since_ms : 0))
+        history_seek_covers(index, seek_ms(h)))
         return code;
     if (history_archive_add(h->ctl, h->disk, h->missing_reported) !=
         HISTORY_ARCHIVE_COMPLETE)
@@ -604,7 +612,7 @@ static enum ctl_exit seek_start(struct history *h, uint64_t limit)
     h->has_older = false;
     coverage_clear(&h->coverage);
     if (code == CTL_OK && index.count > 0) {
-        first = h->filter.has_since ? history_seek_since(&index, h->filter.since_ms) : 0;
+        first = history_seek_since(&index, seek_ms(h));
         last = last_safe_start(h, &index, limit - 1);
         i = h->max_segments > 0 && h->max_segments < index.count
                 ? index.count - h->max_segments
@@ -615,8 +623,9 @@ static enum ctl_exit seek_start(struct history *h, uint64_t limit)
             i = last;
         h->has_older = i > first;
         h->coverage.from_start = index.segments[i].mark.lsn <= WAL_SEGMENT_HEADER;
-        end = h->filter.has_until ? history_seek_until(&index, h->filter.until_ms)
-                                  : index.count;
+        end = h->filter.has_until && !h->all_blocks
+                  ? history_seek_until(&index, h->filter.until_ms)
+                  : index.count;
         h->until_lsn = end < index.count && end > i ? index.segments[end].mark.lsn : 0;
         if (i > 0) {
             h->at = index.segments[i].mark;

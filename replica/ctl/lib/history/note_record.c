@@ -3,8 +3,9 @@
 #include <sodium.h>
 #include <stdio.h>
 
-#include "replica/ctl/lib/history/note_filter.h"
+#include "replica/history/note_filter.h"
 #include "replica/output/json_text.h"
+#include "replica/output/out.h"
 
 enum { KEY_COLUMNS = 20 };
 

@@ -1,10 +1,9 @@
-/* replica/ctl/lib/history/note_filter.h: Selects the log operations that store or delete a
+/* replica/history/note_filter.h: Selects the log operations that store or delete a
  * note, for tallyctl log --notes. */
-#ifndef REPLICA_CTL_LIB_HISTORY_NOTE_FILTER_H
-#define REPLICA_CTL_LIB_HISTORY_NOTE_FILTER_H
+#ifndef REPLICA_HISTORY_NOTE_FILTER_H
+#define REPLICA_HISTORY_NOTE_FILTER_H
 #include "common/request/key.h"
 #include "replica/block/block.h"
-#include "replica/ctl/lib/ctl.h"
 
 struct note_filter {
     const char *name; /* NULL matches any name */
@@ -12,8 +11,9 @@ struct note_filter {
     struct key_spellings keys;
 };
 
-/* Parses --notes and --of, and prints any error. */
-enum ctl_exit note_filter_parse(struct ctl *ctl, struct note_filter *filter);
+/* Returns true if the name and key of the entry with this id match. */
+bool note_filter_selects(const struct note_filter *filter, struct msg_text name,
+                         struct msg_text key, const struct id *id);
 /* Returns true if the op changes a matching note. `rest` has the block's remaining ops. */
 bool note_filter_matches(const struct note_filter *filter, const struct op *op,
                          const struct block_cursor *rest);

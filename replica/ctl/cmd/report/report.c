@@ -1,0 +1,150 @@
+/* replica/ctl/cmd/report/report.c: The command tallyctl report, which shows the usage of a
+ * counter, quota or limit over time. */
+#include <stdlib.h>
+#include <string.h>
+#include <time.h>
+
+#include "common/base/clock.h"
+#include "common/base/minmax.h"
+#include "common/conf/value.h"
+#include "replica/ctl/cmd/report/report_print.h"
+#include "replica/ctl/lib/history/event_query.h"
+
+struct reporting {
+    struct event_query query;
+    struct report report;
+    uint64_t period; /* from --per or --for; 0 selects all events */
+    bool out_of_memory;
+};
+
+/* Returns CALENDAR_UNITS if the word is not a unit. */
+static enum calendar_unit parse_unit(const char *word)
+{
+    enum calendar_unit unit = CALENDAR_HOUR;
+
+    while (unit < CALENDAR_UNITS && strcmp(word, verb_calendar_units[unit]) != 0)
+        unit++;
+    return unit;
+}
+
+static enum ctl_exit parse_options(const char *const *option, struct reporting *r)
+{
+    const char *by = option[CTL_OPT_BY], *per = option[CTL_OPT_PER],
+               *duration = option[CTL_OPT_FOR], *kind = option[CTL_OPT_KIND];
+    uint64_t ms;
+
+    if (by != NULL && !ctl_is_one_of(by, "hour day month"))
+        return ctl_usage_error("--by %.64s: expected hour, day or month", by);
+    r->report.by = by != NULL ? parse_unit(by) : CALENDAR_DAY;
+    if (kind != NULL && !ctl_is_one_of(kind, "counter quota limit"))
+        return ctl_usage_error("--kind %s: expected counter, quota or limit", kind);
+    if (per != NULL && duration != NULL)
+        return ctl_usage_error("--per and --for are mutually exclusive");
+    if (per != NULL)
+        r->period = event_period_per(parse_unit(per));
+    if (duration == NULL)
+        return CTL_OK;
+    if (value_duration_parse(duration, &ms) != ERR_OK || ms == 0 || ms > INT64_MAX)
+        return ctl_usage_error("--for %.64s: expected a duration such as 24h", duration);
+    r->period = event_period_for(ms);
+    return CTL_OK;
+}
+
+static bool add_event(void *arg, const struct event *event)
+{
+    struct reporting *r = arg;
+
+    if (r->period == 0 || event->period == r->period)
+        r->out_of_memory = !report_add(&r->report, event);
+    return !r->out_of_memory;
+}
+
+static enum ctl_exit compute(const struct ctl *ctl, struct reporting *r)
+{
+    struct history_filter *filter = &r->query.history.filter;
+    enum ctl_exit code;
+
+    /* Without --since the range is all time: a partial first row must not pass unnoticed. */
+    filter->has_since = true;
+    r->report.since_ms = filter->since_ms;
+    r->report.until_ms = filter->has_until ? filter->until_ms : UINT64_MAX;
+    r->query.decoder.filter.name = ctl->cmdline->arg[0];
+    code = event_query_read(&r->query);
+    if (code != CTL_OK)
+        return code;
+    if (!r->out_of_memory &&
+        report_finish(&r->report, r->query.first_ms,
+                      max_u64(r->query.last_ms, ctl->node.running ? clock_wall_ms() : 0)))
+        return CTL_OK;
+    ctl_complain("out of memory");
+    return CTL_FAILED;
+}
+
+static enum ctl_exit print(const struct ctl *ctl, const struct report *report)
+{
+    const char *name = ctl->cmdline->arg[0];
+    const struct report_row *first = report->rows, *last = first;
+
+    if (first == NULL) {
+        ctl_complain("the log has no matching counts or calls for %s", name);
+        report_print(report, report->slots != NULL, ctl->format);
+        return CTL_OK;
+    }
+    while (last->hh.next != NULL)
+        last = last->hh.next;
+    if (last->key.kind == EVENT_LIMIT && first->key.kind != EVENT_LIMIT)
+        return ctl_usage_error("%s is both a %s and a limit: choose one with --kind",
+                               name, event_kind_names[first->key.kind]);
+    if (first->key.kind != last->key.kind || first->key.period != last->key.period)
+        ctl_complain(
+            "%s has several periods, which may count the same calls: before you add up rows, select one with --per, --for or --kind",
+            name);
+    report_print(report, first->key.kind == EVENT_LIMIT, ctl->format);
+    return CTL_OK;
+}
+
+static enum ctl_exit report_run(struct ctl *ctl)
+{
+    struct reporting r = {0};
+    enum ctl_exit code;
+
+    if (!ctl_check_names(ctl->cmdline->arg, 1) ||
+        parse_options(ctl->cmdline->option, &r) != CTL_OK)
+        return CTL_USAGE;
+    if (ctl->cmdline->option[CTL_OPT_UTC] != NULL) {
+        setenv("TZ", "UTC0", 1); /* calendar_at() uses the local time zone. */
+        tzset();
+    }
+    code = event_query_open(&r.query, ctl, add_event, &r);
+    if (code == CTL_OK)
+        code = compute(ctl, &r);
+    if (code == CTL_OK)
+        code = print(ctl, &r.report);
+    report_clear(&r.report);
+    return event_query_close(&r.query, code);
+}
+
+const struct ctl_command ctl_report_command = {
+    .name = "report",
+    .args = "NAME",
+    .min_args = 1,
+    .max_args = 1,
+    .summary = "show the usage of a counter, quota or limit over time",
+    .description =
+        "Covers all nodes. TIME is as for log. If the log does not cover the range, it\n"
+        "reports the time from which it does and exits with status 4.\n\n"
+        "Example: what each phone used, by month\n"
+        "  tallyctl report outbound --per month --by month --since 2026-11-01\n"
+        "Example: how full a trunk was\n"
+        "  tallyctl report trunk --by hour --since yesterday\n",
+    .option = {{CTL_OPT_BY, "one row per hour, day (the default) or month"},
+               {CTL_OPT_OF, "only this key"},
+               {CTL_OPT_PER, "only the quota that is counted with this per="},
+               {CTL_OPT_FOR, "only the quota that is counted with this for="},
+               {CTL_OPT_KIND, "counter, quota or limit, if they share NAME"},
+               {CTL_OPT_SINCE, "only usage at or after TIME"},
+               {CTL_OPT_UNTIL, "only usage before TIME"},
+               {CTL_OPT_FORMAT, CTL_FORMAT_HELP}},
+    .value_name = {[CTL_OPT_BY] = "UNIT"},
+    .run = report_run,
+};

@@ -1,0 +1,26 @@
+/* replica/history/decoder.h: Turns the blocks of a log into events. What a record means can
+ * depend on earlier ones, so a decoder needs all blocks, in log order. No I/O. */
+#ifndef REPLICA_HISTORY_DECODER_H
+#define REPLICA_HISTORY_DECODER_H
+#include "replica/history/event.h"
+#include "replica/history/note_filter.h"
+
+/* Zero-initialize it, and set the first four members. */
+struct decoder {
+    event_fn *fn;
+    void *arg;
+    unsigned kinds;            /* a bit for each event_kind to select; 0 selects all */
+    struct note_filter filter; /* selects names and keys, of any kind */
+
+    enum err err; /* ERR_AGAIN if `fn` has asked to stop, or ERR_MEMORY */
+    struct voters *voters;
+    struct logged_quota *quotas;
+};
+
+/* Passes the block's selected events to d->fn. `stream` may be NULL. Returns false once
+ * d->err is set. */
+bool decoder_read(struct decoder *d, const struct block *block,
+                  const struct stream *stream);
+void decoder_clear(struct decoder *d);
+
+#endif

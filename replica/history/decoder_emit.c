@@ -1,0 +1,14 @@
+/* replica/history/decoder_emit.c: Filters and delivers decoded events. */
+#include "replica/history/decoder_internal.h"
+
+bool decoder_selects(const struct decoder *d, const struct event *event)
+{
+    return (d->kinds == 0 || (d->kinds & 1U << event->kind) != 0) &&
+           note_filter_selects(&d->filter, event->name, event->of, &event->id);
+}
+
+void decoder_emit(struct decoder *d, const struct event *event)
+{
+    if (d->err == ERR_OK && decoder_selects(d, event) && !d->fn(d->arg, event))
+        d->err = ERR_AGAIN;
+}

@@ -1,0 +1,67 @@
+/* replica/history/event.h: One change to a counter, quota, limit, note or vote, as read
+ * from the log. No I/O. */
+#ifndef REPLICA_HISTORY_EVENT_H
+#define REPLICA_HISTORY_EVENT_H
+#include <jansson.h>
+
+#include "common/base/calendar.h"
+#include "common/request/msg.h"
+#include "replica/block/streams.h"
+
+enum event_kind {
+    EVENT_COUNTER,
+    EVENT_QUOTA,
+    EVENT_LIMIT,
+    EVENT_NOTE,
+    EVENT_VOTE,
+    EVENT_KINDS
+};
+extern const char *const event_kind_names[EVENT_KINDS];
+
+enum event_change {
+    EVENT_COUNT,
+    EVENT_CORRECT,
+    EVENT_WITHDRAW, /* reverses a count that was a duplicate or was denied */
+    EVENT_RESET,
+    EVENT_RETIRE,
+    EVENT_SHOW,
+    EVENT_ACQUIRE,
+    EVENT_RELEASE,
+    EVENT_REMEMBER,
+    EVENT_FORGET,
+    EVENT_CLOSE,
+};
+
+/* The pointers are valid only during the callback that receives the event. */
+struct event {
+    const struct block *block;
+    const struct stream *stream; /* names the block's node; NULL if unknown */
+    enum event_kind kind;
+    enum event_change change;
+    struct id id;
+    struct msg_text name, of;
+    struct msg_text text; /* a tag, a reason, a channel or a note's value */
+    int64_t amount;       /* what the event adds to a counter or quota */
+    int64_t max;          /* the request's maximum; 0 if none */
+    uint64_t period;      /* of a quota, as in quota_record.h */
+    uint64_t ends_ms;     /* expiry time; 0 if none */
+    /* The time to which `amount` belongs. For a withdrawal, that is the time of the count
+     * if the log identifies it. */
+    uint64_t counted_ms;
+    struct position acquired; /* the block that acquired a slot */
+};
+
+/* Receives an event. Returns false to stop reading. */
+typedef bool event_fn(void *arg, const struct event *event);
+
+/* Returns a new JSON object (see deploy/man/tallyctl-json.5), or NULL if out of memory. */
+json_t *event_json(const struct event *event);
+/* Returns a key as listings show it, or NULL if it is empty. */
+json_t *event_key_json(struct msg_text of);
+/* Returns a quota's period as listings show it, such as "per=day". */
+json_t *event_period_json(uint64_t period);
+/* Return the period of a quota that is counted with per= or with for=. */
+uint64_t event_period_per(enum calendar_unit unit);
+uint64_t event_period_for(uint64_t duration_ms);
+
+#endif

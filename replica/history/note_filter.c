@@ -1,0 +1,82 @@
+#include "replica/history/note_filter.h"
+
+#include <fnmatch.h>
+#include <string.h>
+
+#include "replica/block/component.h"
+
+struct msg_text note_op_name(const struct op *op)
+{
+    return (struct msg_text){op->key, (uint8_t)strnlen(op->key, op->key_len)};
+}
+
+struct msg_text note_op_key(const struct op *op)
+{
+    const size_t name_len = note_op_name(op).len,
+                 start = name_len + (name_len < op->key_len);
+
+    return (struct msg_text){op->key + start, (uint8_t)(op->key_len - start)};
+}
+
+static bool equals(struct msg_text text, const char *bytes, size_t len)
+{
+    return text.len == len && memcmp(text.bytes, bytes, len) == 0;
+}
+
+/* Locks and receipts are stored under the note's key, followed by a NUL (FORMAT.md). */
+static bool is_internal(struct msg_text key)
+{
+    return key.len > OF_MAX_BYTES || memchr(key.bytes, '\0', key.len) != NULL;
+}
+
+/* Version 0.2.0 logged a copy of the old value directly before a write with late=fail.
+ * Its id begins with the complement of the write's id (FORMAT.md). */
+static bool is_undo_entry(const struct op *op, struct block_cursor rest)
+{
+    enum { UNDO_ID_BYTES = 12 };
+    struct op claim;
+    bool is_undo = block_next_op(&rest, &claim) && claim.kind == OP_CLAIM;
+
+    for (size_t i = 0; is_undo && i < UNDO_ID_BYTES; i++)
+        is_undo = (op->id.byte[i] ^ claim.id.byte[i]) == UINT8_MAX;
+    return is_undo;
+}
+
+static bool matches_key(const struct key_spellings *keys, struct msg_text key,
+                        const struct id *id)
+{
+    /* A marked entry under 192168111 was not written for 192.168.1.11. */
+    for (size_t i = 0; i < keys->count; i++)
+        if (equals(key, keys->key[i].bytes, keys->key[i].len))
+            return !keys->released_is_lossy || i == keys->canonical ||
+                   !key_id_is_marked(id);
+    return keys->count == 0;
+}
+
+static bool matches_name(const char *pattern, struct msg_text name)
+{
+    char text[UINT8_MAX + 1];
+
+    memcpy(text, name.bytes, name.len);
+    text[name.len] = '\0';
+    return fnmatch(pattern, text, 0) == 0;
+}
+
+bool note_filter_selects(const struct note_filter *filter, struct msg_text name,
+                         struct msg_text key, const struct id *id)
+{
+    return (filter->name == NULL || matches_name(filter->name, name)) &&
+           matches_key(&filter->keys, key, id);
+}
+
+/* Every change puts an entry, which is empty for a deletion. Drops only remove entries
+ * that were replaced or have expired. */
+bool note_filter_matches(const struct note_filter *filter, const struct op *op,
+                         const struct block_cursor *rest)
+{
+    return op->component == COMPONENT_NOTES &&
+           (op->kind == OP_PUT || op->kind == OP_CLAIM) &&
+           !is_internal(note_op_key(op)) &&
+           note_filter_selects(filter, note_op_name(op), note_op_key(op), &op->id) &&
+           !is_undo_entry(op, *rest);
+}

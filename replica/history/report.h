@@ -1,0 +1,45 @@
+/* replica/history/report.h: Aggregates the events of one name by hour, day or month. The rows
+ * do not depend on the order of the events. No I/O except for loading the time zone. */
+#ifndef REPLICA_HISTORY_REPORT_H
+#define REPLICA_HISTORY_REPORT_H
+#include "common/base/calendar.h"
+#include "replica/history/event.h"
+
+/* It has no padding, and unused bytes are zero, so that it can be hashed. */
+struct report_key {
+    uint64_t start_ms;
+    uint64_t kind;   /* an enum event_kind */
+    uint64_t period; /* of a quota */
+    char of[OF_MAX_BYTES];
+};
+
+struct report_row {
+    struct report_key key;
+    uint64_t end_ms;
+    int64_t amount, corrections; /* of a counter or quota */
+    /* Of a limit: */
+    int64_t calls, peak, max;
+    uint64_t full_ms, call_ms;
+    bool approximate;
+    UT_hash_handle hh;
+};
+
+/* Zero-initialize it, and set the first three members. */
+struct report {
+    enum calendar_unit by;       /* not CALENDAR_WEEK */
+    uint64_t since_ms, until_ms; /* the range, which excludes until_ms */
+
+    struct report_row *rows; /* a hash table; after report_finish(), sorted by key */
+    struct slot_series *slots;
+    uint64_t start_ms, end_ms; /* the hour, day or month that was looked up last */
+};
+
+/* These return false if out of memory. Add all events, including those outside the range.
+ * Then finish the report with the times at which the log begins and ends. */
+bool report_add(struct report *r, const struct event *event);
+bool report_finish(struct report *r, uint64_t first_ms, uint64_t last_ms);
+/* Returns a new JSON object (see deploy/man/tallyctl-json.5), or NULL if out of memory. */
+json_t *report_row_json(const struct report *r, const struct report_row *row);
+void report_clear(struct report *r);
+
+#endif

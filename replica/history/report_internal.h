@@ -1,0 +1,15 @@
+/* replica/history/report_internal.h: What the parts of a report share. */
+#ifndef REPLICA_HISTORY_REPORT_INTERNAL_H
+#define REPLICA_HISTORY_REPORT_INTERNAL_H
+#include "replica/history/report.h"
+
+/* Finds or adds the key's row for the time `ms`. Returns NULL if out of memory. */
+struct report_row *report_row_at(struct report *r, struct report_key key, uint64_t ms);
+
+/* The parts of report_add(), report_finish() and report_clear() that handle limits. */
+bool report_slots_add(struct report *r, const struct report_key *key,
+                      const struct event *event);
+bool report_slots_finish(struct report *r, uint64_t first_ms);
+void report_slots_clear(struct report *r);
+
+#endif
