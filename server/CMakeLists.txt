@@ -14,7 +14,7 @@ add_custom_command(OUTPUT web_files.c
 file(GLOB sources CONFIGURE_DEPENDS process/*.c metrics/*.c web/*.c listen/*.c worker/*.c api/*.c master/*.c)
 list(FILTER sources EXCLUDE REGEX "/master/master\\.c$")
 add_library(tally_server STATIC ${sources} ${CMAKE_CURRENT_BINARY_DIR}/web_files.c)
-target_link_libraries(tally_server PUBLIC tally_agi tally_warden tally_replica
+target_link_libraries(tally_server PUBLIC tally_agi tally_import tally_warden tally_replica
     PRIVATE PkgConfig::SECCOMP PkgConfig::MICROHTTPD PkgConfig::SYSTEMD PkgConfig::BSD nng::nng Threads::Threads)
 
 add_executable(tallyd master/master.c)

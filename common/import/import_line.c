@@ -44,7 +44,7 @@ static bool make_request(const struct import_source *source, struct import_line 
     l->given = (struct verb_args){.name = text_of(source, l->row.name),
                                   .value = text_of(source, l->row.value)};
     l->given.option[VERB_OPTION_OF] = text_of(source, l->row.of);
-    if (source->rows.format == NOTES_FILE_EXPORT)
+    if (source->rows.format == NOTES_FILE_EXPORT && !source->rows.options->over_http)
         l->given.option[VERB_OPTION_OF].from = VOTER_FROM_LISTING;
     if (verb_parse_request(&verb_specs[VERB_REMEMBER], VERB_IN_CTL, &l->given,
                            &l->request, l->error))

@@ -197,7 +197,7 @@ static void reject_key(struct notes_file_row *row, const char *why)
 }
 
 /* Removes the comment from "0305550101 # lottery". */
-static void strip_comment(struct notes_file_row *row)
+static void strip_comment(struct notes_file_row *row, struct slice value)
 {
     const size_t hash = slice_find(row->of, "#");
     const struct slice key = slice_trim((struct slice){row->of.at, hash});
@@ -206,7 +206,7 @@ static void strip_comment(struct notes_file_row *row)
         return;
     row->cells.text[key.at + key.len - row->cells.text] = '\0';
     row->of = key;
-    row->value = one;
+    row->value = value;
     row->until = empty;
     row->error = NULL;
 }
@@ -333,18 +333,22 @@ static unsigned find_part(const struct columns *columns, const struct csv_row *c
 static void parse_list_row(struct notes_file *r, struct notes_file_row *row)
 {
     const struct columns *columns = &r->columns;
+    const char *given = r->options->default_value;
+    const struct slice fallback =
+        given != NULL ? (struct slice){given, strlen(given)} : one;
 
     row->name = (struct slice){r->options->name, strlen(r->options->name)};
     row->part = find_part(columns, &row->cells, r->part);
     r->part = row->error == NULL ? find_part(columns, &row->cells, row->part + 1) : 0;
     if (columns->value.count > 1)
         join_value(columns, row);
-    if (row->value.len == 0 && (columns->value_optional || row->cells.count == 1))
-        row->value = one;
+    if (row->value.len == 0 &&
+        (given != NULL || columns->value_optional || row->cells.count == 1))
+        row->value = fallback;
     if (row->part > 0)
         row->of = row->cells.cell[columns->extra_keys.at[row->part - 1]];
     else if (columns->key.at[0] == 0 && columns->key.count == 1 && !row->cells.quoted[0])
-        strip_comment(row);
+        strip_comment(row, fallback);
     row->of = key_shape_clean(row->of, row->key);
     if (row->part == 0 && columns->key.count > 1)
         join_key(r, row);

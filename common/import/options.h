@@ -22,8 +22,10 @@ struct import_options {
     /* The caller sets the remaining members directly. */
     const char
         *name; /* names the notes of a list, or selects those of an export; or NULL */
-    unsigned country; /* the node's country calling code, or 0 */
+    const char *default_value; /* stands for the missing values of a list; or NULL */
+    unsigned country;          /* the node's country calling code, or 0 */
     uint64_t now_ms;
+    bool over_http;   /* the node will read the keys of an export like any client's */
     bool interactive; /* ask about bare prefixes, where a scheduled job gets a warning */
 };
 

@@ -17,6 +17,7 @@
 #include "common/ipc/shmem.h"
 #include "replica/health/status_listeners.h"
 #include "server/api/audit.h"
+#include "server/api/imports.h"
 #include "server/api/response.h"
 #include "server/api/state_client.h"
 #include "server/process/http_connections.h"
@@ -54,6 +55,7 @@ enum { DISCARD_MAX = 16 * API_BODY_MAX };
 struct api_server {
     const struct conf *conf;
     struct http_connections connections;
+    struct imports imports;
     char policy[WEB_POLICY_MAX]; /* Content-Security-Policy */
     unsigned in_progress;        /* exchanges whose headers have arrived */
     bool draining;               /* responses close their connections */
@@ -70,6 +72,8 @@ struct exchange {
     struct api_request request;
     json_t *results; /* NULL until the request is passed to the state process */
     size_t awaited;
+    bool is_import;
+    struct import_upload import;
     char target[];
 };
 
@@ -110,6 +114,7 @@ static void exchange_end(void *arg, struct MHD_Connection *connection, void **co
     x->server->in_progress -= x->has_headers;
     json_decref(x->request.calls);
     json_decref(x->results);
+    imports_release(&x->import);
     free(x->body);
     free(x);
     *context = NULL;
@@ -261,7 +266,8 @@ static const struct web_file *find_file(const char *method, const char *url)
     return NULL;
 }
 
-static enum MHD_Result handle(struct exchange *x, const char *method, const char *url)
+/* Returns 0, or the status code that goes with x->request.error. */
+static unsigned parse(struct exchange *x, const char *method)
 {
     const struct api_http http = {.method = method,
                                   .target = origin_form(x->target),
@@ -274,6 +280,24 @@ static enum MHD_Result handle(struct exchange *x, const char *method, const char
                                   .preconditions = preconditions(x),
                                   .body = x->body != NULL ? x->body : "",
                                   .body_len = x->body_len};
+    const unsigned code = api_request_parse(&http, &x->request);
+
+    if (code != 0)
+        return code;
+    read_client_address(x);
+    /* This lookup grants nothing. It exempts valid tokens from the limits, so that a client
+     * at the same address, such as behind a proxy, cannot lock them out. */
+    if (conf_token_find(&x->server->conf->tokens, x->request.secret) != NULL) {
+        http_connections_touch(x->connection);
+    } else if (!count_failed_login(x)) {
+        x->request.error = "too many failed logins from this address: check the token";
+        return 429;
+    }
+    return 0;
+}
+
+static enum MHD_Result handle(struct exchange *x, const char *method, const char *url)
+{
     const struct web_file *file = find_file(method, origin_form(url));
     unsigned code;
 
@@ -281,24 +305,52 @@ static enum MHD_Result handle(struct exchange *x, const char *method, const char
         return queue(x, 200,
                      web_response_new(x->server->policy, file->bytes, file->len,
                                       file->type, "no-cache"));
-    code = api_request_parse(&http, &x->request);
+    code = parse(x, method);
+    return code != 0 ? reject(x, code, x->request.error) : forward(x);
+}
+
+static size_t discard_max(const struct exchange *x)
+{
+    return (size_t)DISCARD_MAX + (x->import.authorized ? IMPORTS_BODY_MAX : 0);
+}
+
+static void admit_import(struct exchange *x, const char *method, uint64_t length)
+{
+    const unsigned code = parse(x, method);
+
+    x->is_import = true;
     if (code != 0)
-        return reject(x, code, x->request.error);
-    read_client_address(x);
-    /* This lookup grants nothing. It exempts valid tokens from the limits, so that a client
-     * at the same address, such as behind a proxy, cannot lock them out. */
-    if (conf_token_find(&x->server->conf->tokens, x->request.secret) != NULL)
-        http_connections_touch(x->connection);
-    else if (!count_failed_login(x))
-        return reject(x, 429,
-                      "too many failed logins from this address: check the token");
-    return forward(x);
+        imports_reject(&x->import, code, x->request.error);
+    else
+        imports_admit(&x->server->imports, &x->import, x->server->conf, &x->request,
+                      length);
+}
+
+static enum MHD_Result handle_import(struct exchange *x)
+{
+    struct import_upload *import = &x->import;
+    struct MHD_Response *response;
+
+    if (import->code == 0)
+        imports_start(&x->server->imports, import, x->connection);
+    if (import->code != 200)
+        return import->code == 0 ? MHD_YES : reject(x, import->code, import->error);
+    /* The body is too large to copy. It remains valid until exchange_end(). */
+    response = MHD_create_response_from_buffer(import->job.len, import->job.bytes,
+                                               MHD_RESPMEM_PERSISTENT);
+    if (response != NULL)
+        web_response_add_headers(response, x->server->policy, "application/json",
+                                 "no-store");
+    return queue(x, 200, response);
 }
 
 static bool append_body(struct exchange *x, const char *bytes, size_t len)
 {
     const size_t total = x->body_len + len;
 
+    if (x->is_import)
+        return imports_receive(&x->import, bytes, len) &&
+               x->import.received <= discard_max(x);
     if (total <= API_BODY_MAX) {
         char *body = realloc(x->body, total + 1);
 
@@ -327,11 +379,14 @@ static enum MHD_Result exchange_continue(void *arg, struct MHD_Connection *conne
     if (x == NULL)
         return MHD_NO;
     if (!x->has_headers) {
-        const char *length = header(x, "Content-Length");
+        const char *declared = header(x, "Content-Length");
+        const uint64_t length = declared != NULL ? strtoull(declared, NULL, 10) : 0;
 
         x->has_headers = true;
         x->server->in_progress++;
-        if (length == NULL || strtoull(length, NULL, 10) <= DISCARD_MAX)
+        if (api_request_is_import(method, origin_form(x->target)))
+            admit_import(x, method, length);
+        if (length <= discard_max(x))
             return MHD_YES;
         x->body_len = API_BODY_MAX + 1;
     } else if (uploaded > 0) {
@@ -339,7 +394,7 @@ static enum MHD_Result exchange_continue(void *arg, struct MHD_Connection *conne
     } else if (x->results != NULL) {
         return respond(x, api_response_build(&x->request, x->results));
     }
-    return handle(x, method, url);
+    return x->is_import ? handle_import(x) : handle(x, method, url);
 }
 
 /* ---- the process ---- */
@@ -404,7 +459,8 @@ enum err api_check_tls(const struct conf *conf, struct conf_error *error)
  * that its successor shares. */
 static int serve(struct api_server *server, struct MHD_Daemon *daemon, int term_fd)
 {
-    struct pollfd fds[] = {
+    enum { FIXED_FDS = 3 };
+    struct pollfd fds[FIXED_FDS + IMPORTS_MAX] = {
         {.fd = term_fd, .events = POLLIN},
         {.fd = -1},
         {.fd = MHD_get_daemon_info(daemon, MHD_DAEMON_INFO_EPOLL_FD)->epoll_fd,
@@ -417,8 +473,10 @@ static int serve(struct api_server *server, struct MHD_Daemon *daemon, int term_
         MHD_UNSIGNED_LONG_LONG wait_ms;
 
         state_client_poll(now_ms >= give_up_ms);
-        if (!server->draining && (fds[0].revents != 0 || (!state_client_is_connected() &&
-                                                          now_ms >= connect_by_ms))) {
+        imports_poll(&server->imports, now_ms >= give_up_ms);
+        if (!server->draining &&
+            (fds[0].revents != 0 || server->imports.helper.lost ||
+             (!state_client_is_connected() && now_ms >= connect_by_ms))) {
             (void)MHD_quiesce_daemon(daemon);
             server->draining = true;
             fds[0].fd = -1;
@@ -427,6 +485,7 @@ static int serve(struct api_server *server, struct MHD_Daemon *daemon, int term_
         }
         (void)MHD_run(daemon);
         fds[1] = state_client_flush();
+        imports_pollfds(&server->imports, &fds[FIXED_FDS]);
         if (server->in_progress > 0 && busy_ms < give_up_ms)
             busy_ms = now_ms;
         if (server->draining &&
@@ -446,17 +505,21 @@ int api_main(const struct conf *conf, int listen_fd)
     static struct api_server server;
     static struct MHD_Daemon *daemon;
     const int term_fd = sandbox_demote();
+    int exit_code;
 
     server.conf = conf;
-    status_listeners_set_certificate(STATUS_CERTIFICATE_API, conf->api.cert);
     web_security_policy("", false, server.policy);
     json_object_seed(0); /* Seeding reads a file, so it must precede the sandbox. */
-    shmem_unmap_all();   /* The shared memory has totals and settings. */
+    /* The launcher is forked before the TLS key is read, and before any token arrives. */
+    if (sodium_init() < 0 || imports_open(&server.imports) != ERR_OK)
+        return 1;
+    status_listeners_set_certificate(STATUS_CERTIFICATE_API, conf->api.cert);
+    shmem_unmap_all(); /* The shared memory has totals and settings. */
     /* Eviction must begin before the descriptors run out, which stops accept(). */
     server.connections.connections_max =
         (unsigned)min_u64(WEB_CONNECTIONS_MAX, sandbox_descriptors(DESCRIPTORS) / 8 * 7);
     daemon = open_daemon(&server, listen_fd);
-    if (term_fd < 0 || daemon == NULL || sodium_init() < 0) {
+    if (term_fd < 0 || daemon == NULL) {
         log_error("cannot serve the HTTP API on %s: check the settings with tallyd -n",
                   conf->api.listen.text);
         return 1;
@@ -467,5 +530,7 @@ int api_main(const struct conf *conf, int listen_fd)
     if (state_client_is_connected())
         log_info("serving the HTTP API on http%s://%s/",
                  conf->api.cert[0] != '\0' ? "s" : "", conf->api.listen.text);
-    return serve(&server, daemon, term_fd);
+    exit_code = serve(&server, daemon, term_fd);
+    helper_close(&server.imports.helper);
+    return exit_code;
 }

@@ -22,7 +22,7 @@ static bool is_number_option(const char *name)
 }
 
 /* Python encodes a boolean as True or False, and PHP as 1 or 0. */
-static json_t *parse_flag(const char *text)
+json_t *api_options_parse_flag(const char *text)
 {
     if (strcasecmp(text, "true") == 0 || strcmp(text, "1") == 0)
         return json_true();
@@ -63,7 +63,7 @@ static const char *add_typed(json_t *call, const char *name, json_t *value)
         return "an option is given twice, or repeats a part of the path or a header";
     } else if (strcmp(name, "all") == 0 || strcmp(name, "distinct") == 0 ||
                strcmp(name, "exhausted") == 0) {
-        typed = parse_flag(text);
+        typed = api_options_parse_flag(text);
         if (typed == NULL)
             return "\"all\", \"distinct\" and \"exhausted\": expected true or false";
     } else if (strcmp(name, "names") == 0 && json_is_string(value)) {

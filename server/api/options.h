@@ -10,6 +10,8 @@
 
 /* Percent-decodes a part of a path into a JSON string. Returns NULL if it is malformed. */
 json_t *api_options_decode(const char *text, size_t len);
+/* Returns JSON true or false, which need no release, or NULL if the text is neither. */
+json_t *api_options_parse_flag(const char *text);
 /* Adds one option, and takes over `value`. NULL stands for undecodable text. */
 const char *api_options_add(json_t *call, const char *name, json_t *value);
 /* Adds the members of a JSON object. */

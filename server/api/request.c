@@ -31,6 +31,7 @@ static const struct route {
     {"POST", "/v1/notes", NAME, API_BATCH, "remember", VERB_REMEMBER, NULL},
     {"GET", "/v1/lists", NONE, API_LISTING, "lists", VERBS, NULL},
     {"POST", "/v1/keys", NONE, API_READ, "keys", VERBS, NULL},
+    {"POST", "/v1/imports", NAME, API_IMPORT, "import", VERB_RECALL, NULL},
     {"GET", "/v1/limits", NONE, API_LISTING, "limits", VERBS, "slots"},
     {"GET", "/v1/quotas", NONE, API_LISTING, "limits", VERBS, "quotas"},
     {"DELETE", "/v1/quotas", NAME_AND_KEY, API_WRITE, "reset", VERB_FORGET, NULL},
@@ -169,6 +170,15 @@ static const struct route *find_route(const struct api_http *http, char *allow)
                                  used > 0 ? ", " : "", r->method);
     }
     return NULL;
+}
+
+bool api_request_is_import(const char *method, const char *target)
+{
+    char allow[API_ALLOW_SIZE];
+    const struct route *route =
+        find_route(&(struct api_http){.method = method, .target = target}, allow);
+
+    return route != NULL && route->kind == API_IMPORT;
 }
 
 /* The key is the rest of the path, and may contain slashes. An empty key is passed on and

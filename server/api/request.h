@@ -35,7 +35,7 @@ struct api_http {
     size_t body_len;
 };
 
-enum api_kind { API_READ, API_LISTING, API_WRITE, API_BATCH };
+enum api_kind { API_READ, API_LISTING, API_WRITE, API_BATCH, API_IMPORT };
 
 struct api_request {
     enum api_kind kind;
@@ -49,6 +49,8 @@ struct api_request {
     const char *error;          /* static text: why the request was rejected */
 };
 
+/* Returns true if the body is a file (imports.h). Parse such a request without its body. */
+bool api_request_is_import(const char *method, const char *target);
 /* Fills in *request. Returns 0, or the HTTP status code with which to reject the request.
  * Either way, the caller releases request->calls. */
 unsigned api_request_parse(const struct api_http *http, struct api_request *request);

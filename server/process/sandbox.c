@@ -141,6 +141,12 @@ enum err sandbox_enter(size_t more_bytes)
     return ERR_OK;
 }
 
+enum err sandbox_enter_helper(size_t more_bytes)
+{
+    (void)more_bytes;
+    return ERR_OK;
+}
+
 #else
 
 /* What serving calls and figures takes, libmicrohttpd's thread and the C library included. */
@@ -161,6 +167,8 @@ static const int allowed[] = {
     /* Time and random numbers; the first three mostly stay in the vDSO. */
     SCMP_SYS(clock_gettime), SCMP_SYS(gettimeofday), SCMP_SYS(time), SCMP_SYS(nanosleep),
     SCMP_SYS(clock_nanosleep), SCMP_SYS(getrandom),
+    /* Reaping the launcher of helper processes. */
+    SCMP_SYS(wait4),
     /* Signals, and the end. */
     SCMP_SYS(rt_sigreturn), SCMP_SYS(rt_sigprocmask), SCMP_SYS(rt_sigaction),
     SCMP_SYS(rt_sigtimedwait), SCMP_SYS(restart_syscall), SCMP_SYS(getpid),
@@ -189,6 +197,11 @@ static int add_rules(scmp_filter_ctx filter)
         rv = seccomp_rule_add(filter, SCMP_ACT_ERRNO(EACCES), refused[i], 0);
     if (rv == 0)
         rv = seccomp_rule_add(filter, SCMP_ACT_ALLOW, SCMP_SYS(socket), 1, unix_only);
+    /* A job for a helper process needs a pair. Unlike datagram sockets, these cannot send
+     * to any other address. */
+    if (rv == 0)
+        rv = seccomp_rule_add(filter, SCMP_ACT_ALLOW, SCMP_SYS(socketpair), 2, unix_only,
+                              SCMP_A1(SCMP_CMP_EQ, SOCK_STREAM, 0));
     /* libmicrohttpd's thread names itself when it first runs, which may be as late as now. */
     if (rv == 0)
         rv = seccomp_rule_add(filter, SCMP_ACT_ALLOW, SCMP_SYS(prctl), 1, own_name);
@@ -196,6 +209,21 @@ static int add_rules(scmp_filter_ctx filter)
         rv = seccomp_rule_add(filter, SCMP_ACT_ALLOW, SCMP_SYS(mmap), 1, no_code);
     if (rv == 0)
         rv = seccomp_rule_add(filter, SCMP_ACT_ALLOW, SCMP_SYS(mprotect), 1, no_code);
+    return rv;
+}
+
+static int add_helper_rules(scmp_filter_ctx filter)
+{
+    static const int calls[] = {SCMP_SYS(recvfrom),  SCMP_SYS(write),
+                                SCMP_SYS(close),     SCMP_SYS(brk),
+                                SCMP_SYS(munmap),    SCMP_SYS(mremap),
+                                SCMP_SYS(futex),     SCMP_SYS(clock_gettime),
+                                SCMP_SYS(getrandom), SCMP_SYS(exit_group)};
+    int rv = seccomp_rule_add(filter, SCMP_ACT_ALLOW, SCMP_SYS(mmap), 1,
+                              SCMP_A2(SCMP_CMP_MASKED_EQ, PROT_EXEC, 0));
+
+    for (size_t i = 0; i < sizeof calls / sizeof *calls && rv == 0; i++)
+        rv = seccomp_rule_add(filter, SCMP_ACT_ALLOW, calls[i], 0);
     return rv;
 }
 
@@ -266,7 +294,7 @@ static size_t data_now(void)
     return pages * (size_t)sysconf(_SC_PAGESIZE);
 }
 
-enum err sandbox_enter(size_t more_bytes)
+static enum err limit_data(size_t more_bytes)
 {
     const size_t now = data_now();
     const struct rlimit data = {now + more_bytes, now + more_bytes};
@@ -275,6 +303,22 @@ enum err sandbox_enter(size_t more_bytes)
         log_warn("/proc is not available: continuing without a memory limit");
     else if (setrlimit(RLIMIT_DATA, &data) != 0)
         return err_errno("set", "RLIMIT_DATA");
+    return ERR_OK;
+}
+
+enum err sandbox_enter_helper(size_t more_bytes)
+{
+    const enum err err = limit_data(more_bytes);
+
+    return err != ERR_OK ? err : load_filter(SCMP_ACT_ERRNO(EACCES), add_helper_rules);
+}
+
+enum err sandbox_enter(size_t more_bytes)
+{
+    const enum err err = limit_data(more_bytes);
+
+    if (err != ERR_OK)
+        return err;
     /* Linux before 4.14 (API level 3) cannot kill the whole process. There the call is
      * denied with SIGSYS, whose default action does the same. */
     return load_filter(seccomp_api_get() >= 3 ? SCMP_ACT_KILL_PROCESS : SCMP_ACT_TRAP,

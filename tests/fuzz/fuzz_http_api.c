@@ -43,7 +43,7 @@ static void check_call(const struct api_http *http, const struct api_request *re
                         strcmp(name, "forget") == 0 || strcmp(name, "reset") == 0;
 
     require(writes == (request->kind == API_WRITE || request->kind == API_BATCH));
-    require(writes ==
+    require((writes || request->kind == API_IMPORT || strcmp(name, "keys") == 0) ==
             (strcmp(http->method, "GET") != 0 && strcmp(http->method, "HEAD") != 0));
     require(strcmp(json_get_text(call, "token", ""), request->secret) == 0);
 }

@@ -53,7 +53,7 @@ export async function request(method, path, query = {}, body = undefined, timeou
     const fields = Object.entries(query).filter(([, value]) => value)
         .map(([name, value]) => `${name}=${encodeURIComponent(String(value))}`);
     const headers = new Headers({Authorization: `Bearer ${session.secret}`});
-    const uncertain = method === "GET" || path === "keys" ? ""
+    const uncertain = method === "GET" || path === "keys" || path.startsWith("imports/") ? ""
         : " The change may or may not have been saved: check before you retry.";
     let response;
 
@@ -62,7 +62,8 @@ export async function request(method, path, query = {}, body = undefined, timeou
         headers.set("Idempotency-Key", crypto.getRandomValues(new Uint32Array(4)).join("-"));
     try {
         response = await fetch(`v1/${path}?${fields.join("&")}`,
-                               {method, headers, body: JSON.stringify(body), signal: AbortSignal.timeout(timeoutMs)});
+                               {method, headers, body: body instanceof Blob ? body : JSON.stringify(body),
+                                signal: AbortSignal.timeout(timeoutMs)});
     } catch (error) {
         throw new ApiError(`Tally does not respond. Check your connection.${uncertain}`);
     } finally {
@@ -73,6 +74,8 @@ export async function request(method, path, query = {}, body = undefined, timeou
     clockOffsetMs = Date.parse(response.headers.get("Date") || "") - Date.now() || 0;
     if (result && response.ok)
         return result;
+    if (!result && response.status === 413)
+        throw new ApiError("A proxy has refused the request as too large. In nginx, raise client_max_body_size.");
     if (!result || !result.detail)
         throw new ApiError(`The response is not from Tally (HTTP status ${response.status}).${uncertain}`);
     if (response.status === 401 || response.status === 429) {
@@ -111,7 +114,7 @@ export async function listAll(route, query, signal) {
 }
 
 /** @param {string} text */
-export const byteLength = text => new TextEncoder().encode(text).length;
+const byteLength = text => new TextEncoder().encode(text).length;
 
 /** Splits items into arrays that each fit into one request. @template T @param {T[]} items */
 export function* batches(items) {

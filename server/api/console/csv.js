@@ -50,25 +50,6 @@ export function spreadsheetCell(text) {
     return quote(isReformatted(cell) ? `'${cell}` : cell);
 }
 
-/**
- * Returns the text of an unquoted cell that the console or tallyctl has exported, or undefined if it is not UTF-8.
- * An apostrophe that neither of them would have added is part of the text.
- * @param {string} cell
- */
-export function unescapeCell(cell) {
-    if (!cell.startsWith("'"))
-        return cell;
-    let isUtf8 = true;
-    const text = cell.slice(1).replace(/\\(?:\\|x([\da-f]{2}))/g, (_, hex) => {
-        isUtf8 = isUtf8 && !(parseInt(hex, 16) >= 0x80);
-        return hex ? String.fromCharCode(parseInt(hex, 16)) : "\\";
-    });
-    // Only "tallyctl notes --format csv" escapes semicolons.
-    const isEscaped = isReformatted(text) || escapeCell(text) === cell || (text.includes(";") && !cell.includes(";"));
-
-    return !isUtf8 ? undefined : isEscaped ? text : cell;
-}
-
 /** Returns the cell for stored bytes that are not UTF-8. Valid characters among them are kept. @param {string} hex */
 export function spreadsheetCellOfBytes(hex) {
     const characters = hex.match(/[cd].[89ab].|e.([89ab].){2}|f.([89ab].){3}|../g) || [];

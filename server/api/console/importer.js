@@ -1,120 +1,163 @@
-// The dialog that previews a list and stores its notes in batches.
-import {batches, nodeTimeMs, request, sentence, writePath} from "./api.js";
-import {$, EXPIRIES, element, notifyWritten, openDialog, plural, setOptions, setText, showError} from "./dom.js";
-import {clearKeyCache} from "./keys.js";
-import {parseList} from "./list_parser.js";
-
-/** @typedef {import("./list_parser.js").ListedNote} ListedNote */
+// The dialog that imports a list. The node parses the list again whenever the user changes a choice.
+import {$, EXPIRIES, element, openDialog, setOptions, setText, showError} from "./dom.js";
+import {EMPTY_PLAN, applyPlan, fetchPlan, readStored} from "./import_plan.js";
+import {columnLabel, field, showPlan} from "./import_preview.js";
 
 const FILE_MIB = 32;
-const PREVIEW_LINES = 5;
-/** @type {import("./list_parser.js").Setting[]} Each setting depends on those before it. */
-const SETTINGS = ["encoding", "separator", "list", "header", "key", "value", "match"];
+const TYPING_MS = 200; // pause after which a change is previewed
+const COLUMN_OPTIONS = ["key-column", "extra-keys", "value-column", "expiry-column"];
+const FILE_OPTIONS = ["sheet", "from", "encoding", "date-order", "prepend"];
+const TEXT_OPTIONS = [...FILE_OPTIONS, "default-value", "max-delete"], FLAGS = ["prefixes", "replace", "utc"];
 
 const dialog = $("#importer");
-/** @param {string} name */
-const field = name => $(`#import-${name}`);
+const listName = () => field("name").value.trim();
 
 /** @type {string | Uint8Array} */
 let source = "";
-/** @type {import("./list_parser.js").Choices} */
-let choices = {};
-/** @type {ListedNote[]} */
-let notes = [];
+/** @type {Record<string, string>} The values of COLUMN_OPTIONS, such as "2,3". */
+let columns = {};
+let plan = EMPTY_PLAN;
 let previewing = new AbortController();
+let lastPreview = Promise.resolve();
 
-async function preview() {
+function readChoices() {
+    /** @type {import("./api.js").Query} */
+    const choices = {...columns};
+
+    for (const name of TEXT_OPTIONS)
+        choices[name] = field(name).parentElement.hidden ? "" : field(name).value.trim();
+    for (const name of FLAGS)
+        choices[name] = field(name).checked;
+    return choices;
+}
+
+/** @param {string} option @param {string} value */
+function choose(option, value) {
+    if (COLUMN_OPTIONS.includes(option))
+        columns[option] = value;
+    else
+        field(option).value = value;
+    if (option === "sheet")
+        columns = {};
+    preview();
+}
+
+/** Shows one menu for each chosen column, and another that adds a column. @param {string} option */
+function showColumnMenus(option) {
+    const group = field(option), chosen = columns[option] ? columns[option].split(",") : [];
+    const numbers = plan.columns.map((_, i) => `${i + 1}`), [role] = option.split("-");
+    const detected = numbers.filter((_, i) => chosen.length === 0 && (plan.columns[i].use || "").includes(role));
+    const automatic = role === "extra" ? "None"
+        : detected.length > 0 ? `${columnLabel(plan, detected[0])} (automatic)` : "Automatic";
+    const count = role === "expiry" || chosen[0] === "none" ? 1 : chosen.length + 1;
+    const onchange = () => choose(option, group.firstChild.value === "none" ? "none"
+        : [...group.children].map(menu => menu.value).filter(Boolean).join(","));
+
+    group.parentElement.hidden = numbers.length === 0 && chosen.length === 0;
+    while (group.children.length > count)
+        group.lastChild.remove();
+    while (group.children.length < count)
+        group.append(element("select", {onchange, ariaLabel: $("span", group.parentElement).textContent}));
+    [...group.children].forEach((menu, i) => {
+        const values = [...numbers, ...i === 0 && (role === "value" || role === "expiry") ? ["none"] : []];
+        setOptions(menu, [["", i === 0 ? automatic : "No further column"],
+                          ...values.map(value => [value, columnLabel(plan, value)])], chosen[i] || "");
+    });
+}
+
+/** @param {string} option @param {string[][]} items */
+function showMenu(option, items) {
+    field(option).parentElement.hidden = items.length === 0;
+    setOptions(field(option), [["", "Automatic"], ...items], field(option).value);
+}
+
+/** @param {import("./import_plan.js").Plan} next @param {boolean} isComplete All stored notes were compared. */
+function show(next, isComplete = false) {
+    plan = next;
+    COLUMN_OPTIONS.forEach(showColumnMenus);
+    showMenu("sheet", plan.sheets.map((name, i) => [`${i + 1}`, name]));
+    showMenu("from", plan.lists.map(name => [name, name]));
+    if (plan.refusal && plan.refusal.answers.length < 2 && plan.columns.length + plan.lists.length > 0)
+        field("options").open = true;
+    showPlan(plan, isComplete && !field("expiry").value, choose);
+}
+
+/** @param {AbortSignal} signal */
+async function loadPlan(signal) {
+    signal.throwIfAborted();
+    const name = listName(), choices = readChoices();
+    const stored = await readStored(name, field("replace").checked, signal);
+    let next = await fetchPlan(name, source, stored, choices);
+
+    // An export of a single list may be imported under another name.
+    if (!choices.from && next.lists.length === 1 && next.lists[0] !== name)
+        next = await fetchPlan(name, source, stored, {...choices, from: next.lists[0]});
+    else if (next.refusal && next.lists.length > 1 && !next.lists.includes(choices.from || name))
+        next.refusal = {message: "the file has several lists: choose one with --from", answers: []};
+    signal.throwIfAborted();
+    show(next, stored.complete);
+}
+
+/** Requests are sent one at a time, because the node accepts only a few at once. */
+function preview() {
     previewing.abort();
     previewing = new AbortController();
-    field("submit").disabled = true;
-    setText(field("summary"), source === "" ? "" : "Checking the list…");
     const {signal} = previewing;
-    const list = await parseList(source, {...choices, fallback: field("fallback").value,
-                                          textKeys: field("text-keys").checked}, signal);
-    if (!signal.aborted)
-        showPreview(list);
-}
 
-/** @param {import("./list_parser.js").ParsedList} list */
-function showPreview(list) {
-    const skips = field("skip").checked, hiddenErrors = list.invalid.length - PREVIEW_LINES;
-
-    notes = list.notes;
-    for (const name of SETTINGS) {
-        const setting = list.settings[name];
-        field(name).parentElement.hidden = !setting;
-        if (setting)
-            setOptions(field(name), [["", "Choose…"], ...setting.options], setting.value);
+    field("max-delete").parentElement.hidden = !field("replace").checked;
+    field("submit").disabled = true;
+    if (source === "" || listName() === "") {
+        show(EMPTY_PLAN);
+        setText(field("summary"), source === "" ? "" : "Enter the name of the list to see a preview.");
+        return;
     }
-    field("fallback").parentElement.hidden = list.error !== "" || Boolean(list.settings.list);
-    field("fallback").placeholder = list.fallback || "None";
-    field("text-keys").parentElement.hidden = !list.hasTextKeys;
-    field("skip").parentElement.hidden = list.invalid.length === 0;
-    showError(dialog, source === "" ? "" : list.error || list.invalid.slice(0, PREVIEW_LINES).join("\n") +
-        (hiddenErrors > 0 ? `\nAnd ${plural(hiddenErrors, "more invalid line")}.` : ""));
-    field("preview").hidden = notes.length === 0;
-    $("tbody", dialog).replaceChildren(...notes.slice(0, PREVIEW_LINES).map(note => element(
-        "tr", {}, ...[`${note.line}`, note.key, note.value].map(text => element("td", {}, element("bdi", {}, text))))));
-    setText(field("summary"), notes.length === 0 ? "" : [
-        ...list.remarks, "Notes with the same keys are overwritten. The rest of the list stays."].join(" "));
-    field("submit").disabled = notes.length === 0 || (list.invalid.length > 0 && !skips);
-    field("submit").textContent = notes.length > 0 ? `Import ${plural(notes.length, "note")}` : "Import";
+    setText(field("summary"), "Checking the list…");
+    setTimeout(() => {
+        lastPreview = lastPreview.then(() => loadPlan(signal)).catch(error => {
+            if (signal.aborted)
+                return;
+            showPlan(EMPTY_PLAN, false, choose);
+            showError(dialog, error);
+        });
+    }, TYPING_MS);
 }
 
-/** Choices that were made for one list do not carry over to the next. @param {string | Uint8Array} content */
+/** @param {string | Uint8Array} content */
 function setSource(content) {
     source = content;
-    choices = {};
-    field("skip").checked = field("text-keys").checked = false;
     preview();
+}
+
+/** Choices that were made for one file do not carry over to the next. */
+function clearSource() {
+    columns = {};
+    for (const name of FILE_OPTIONS)
+        field(name).value = "";
+    setSource("");
 }
 
 async function readFile() {
     const [file] = field("file").files;
 
     field("text").value = "";
-    setSource("");
+    if (source !== "")
+        clearSource();
     if (!file)
         return;
     if (file.size > FILE_MIB * 2 ** 20)
-        return showError(dialog, `${file.name} is larger than ${FILE_MIB} MiB. Import it with tallyctl notes --import.`);
+        return showError(dialog, `${file.name} is larger than ${FILE_MIB} MiB. Use tallyctl notes --import.`);
     const content = await file.arrayBuffer().catch(() => null);
     if (file !== field("file").files[0])
         return;
-    if (content)
-        setSource(new Uint8Array(content));
-    else
-        showError(dialog, `The browser cannot read ${file.name}. Choose it again.`);
+    if (!content)
+        return showError(dialog, `The browser cannot read ${file.name}. Choose it again.`);
+    setSource(new Uint8Array(content));
 }
 
-/** Stores the notes. Stops at the first batch that fails, or when the dialog is closed. */
-async function store() {
-    const name = field("name").value.trim(), path = writePath("notes", name), total = notes.length;
-    const duration = field("expiry").value || undefined;
-    let written = 0, status = "FINAL";
-    const progress = () => `Stored ${written.toLocaleString()} of ${plural(total, "note")}`;
-    /** @param {string} cause */
-    const stopped = cause => new Error(`${cause} ${progress()}. It is safe to import the list again.`);
-
-    for (const batch of batches(notes)) {
-        if (!dialog.open)
-            throw stopped("The import was cancelled.");
-        setText(field("summary"), `${progress()}…`);
-        const body = {notes: batch.map(({of, value, endsMs}) => ({
-            of, value, for: endsMs ? `${Math.max(1, Math.round((endsMs - nodeTimeMs()) / 1000))}s` : duration}))};
-        await request("POST", path, {}, body).then(result => {
-            status = result.status === "FINAL" ? status : result.status;
-            written += result.written;
-        }, (/** @type {import("./api.js").ApiError} */ error) => {
-            /** @type {{error?: string}[]} */
-            const results = error.problem.results || [];
-            const failed = results.findIndex(result => result.error);
-            written += error.problem.written || 0;
-            throw stopped(failed < 0 ? error.message
-                : `Line ${batch[failed].line}: ${sentence(results[failed].error || "")}`);
-        });
-    }
-    notifyWritten(`Imported ${plural(written, "note")} into ${name}.`, {status});
+/** @param {boolean} disabled */
+function setDisabled(disabled) {
+    for (const fieldset of dialog.querySelectorAll("fieldset"))
+        fieldset.disabled = disabled;
 }
 
 /** @param {string} name The list that is offered as the target. */
@@ -122,15 +165,18 @@ export function openImporter(name) {
     if ($("fieldset", dialog).disabled)
         return; // A cancelled import is still waiting for its last batch.
     $("form", dialog).reset();
-    clearKeyCache();
     field("name").value = name;
+    field("options").open = false;
     setOptions(field("expiry"), EXPIRIES, "");
-    setSource("");
+    clearSource();
     openDialog(dialog, () => {
-        $("fieldset", dialog).disabled = true;
+        setDisabled(true);
         field("summary").scrollIntoView({block: "nearest"});
-        return store().finally(() => {
-            $("fieldset", dialog).disabled = false;
+        return applyPlan(listName(), plan, field("expiry").value || undefined, progress => {
+            setText(field("summary"), progress);
+            return dialog.open;
+        }).finally(() => {
+            setDisabled(false);
             setText(field("summary"), "");
         });
     });
@@ -138,14 +184,11 @@ export function openImporter(name) {
 
 field("text").oninput = () => {
     field("file").value = "";
+    if (typeof source !== "string")
+        clearSource();
     setSource(field("text").value);
 };
 field("file").onchange = readFile;
-field("fallback").oninput = field("text-keys").onchange = field("skip").onchange = preview;
-SETTINGS.forEach((name, index) => {
-    field(name).onchange = () => {
-        SETTINGS.slice(index).forEach(later => delete choices[later]);
-        choices[name] = field(name).value;
-        preview();
-    };
-});
+for (const name of ["name", "expiry", ...TEXT_OPTIONS, ...FLAGS])
+    field(name)[field(name).type === "text" ? "oninput" : "onchange"] = preview;
+field("sheet").onchange = () => choose("sheet", field("sheet").value);

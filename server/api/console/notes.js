@@ -3,7 +3,6 @@ import {ApiError, listAll, may, nodeTimeMs, putNote, request, session, writePath
 import {$, EXPIRIES, confirmAction, describe, element, formatTime, notifyWritten, onClick, openDialog, plural, refresh,
         renderRows, rowButton, setOptions, setText, showError} from "./dom.js";
 import {openImporter} from "./importer.js";
-import {describeKeys} from "./keys.js";
 import {confirmDeleteList, confirmDeleteSelection, countNotes, exportNotes} from "./lists.js";
 import {SearchView, callerOf} from "./search.js";
 import {createCheckbox, selectedNotes, showSelection} from "./selection.js";
@@ -86,7 +85,7 @@ function openEditor(note) {
             throw new Error("The value is empty.");
         const item = target();
         if (!note && item.of) {
-            const {kind, problem} = (await describeKeys([item.of]))(item.of);
+            const [{kind, problem}] = (await request("POST", "keys", {}, {keys: [item.of]})).keys;
             if (problem && kind !== "invalid") // The write explains what is invalid.
                 throw new Error(`${item.of} ${problem}.`);
         }

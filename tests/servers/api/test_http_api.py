@@ -31,6 +31,7 @@ OPERATIONS = [
     ("GET", "/v1/status", None, None),
     ("GET", "/v1/token", None, None),
     ("POST", "/v1/keys", {"keys": ["+49 30 1234567", "_0900X.", ""]}, None),
+    ("POST", "/v1/imports/mine", "+49 30 1234567", "write"),
     ("POST", "/v1/counters/mine", None, "count"),
     ("GET", "/v1/counters/mine", None, "read"),
     ("GET", "/v1/counters", None, None),

@@ -271,7 +271,7 @@ OTHER_COMMAND_OPTIONS = {
              "extra-keys date-order prepend max-delete",
     "peers": "format", "restore": "key new-key skip counter", "retire": "undo reason", "set": "reason",
     "status": "verbose", "token": "", "top": "", "verify": "", "version": "", "watch": "from limit events run"}
-OTHER_ROUTES = {"POST /v1/keys", "GET /v1/status", "GET /v1/token", "GET /v1/openapi.json"}
+OTHER_ROUTES = {"POST /v1/keys", "POST /v1/imports/{name}", "GET /v1/status", "GET /v1/token", "GET /v1/openapi.json"}
 
 
 # ---- Checks. Each returns what is wrong with a cell, or None. ----

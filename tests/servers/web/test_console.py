@@ -1,12 +1,8 @@
 """Tests the console's editor, importer, switches and usage views in a real browser."""
 
-import csv
-import io
-import json
 import os
-import random
-import re
 import subprocess
+import time
 
 import pytest
 
@@ -18,80 +14,6 @@ from support.http_api import token, wait_serving
 from support.limit_callers import LimitCall
 
 A, B = "030 1234567", "+49 40 7654321"
-NAMES = [[A, "Müller"], [B, "Li"]]
-
-# Each case is (file content, the user's choices, the notes or a part of the message).
-LISTS = [
-    (f"{A}\r\n\r\n# spam\r\n{B}\r\n{A}\r\n0900*", {}, [[B, "1"], [A, "1"], ["0900*", "1"]]),
-    (f"{A}\r\u202a201\u202c\r", {"fallback": "yes"}, [[A, "yes"], ["201", "yes"]]),
-    (f"\ufeffTelefon;Name;;\r\n{A};Müller;;\r\n{B};Li;;\r\n;;;\r\n", {}, NAMES),
-    (f"Name\tPhone number\nMüller\t{A}\nLi\t{B}\n".encode("utf-16"), {}, NAMES),
-    (f"sep=;\n{A};a,b\n", {}, [[A, "a,b"]]),
-    (f'"{A}", "a; ""b"", c"\n{B},=1+1\n', {}, [[A, 'a; "b", c'], [B, "=1+1"]]),
-    (f"{A};Müller\n{B};Li".encode("cp1252"), {}, "In which encoding"),
-    (f"{A};Müller\n{B};Li".encode("cp1252"), {"encoding": "windows-1252"}, NAMES),
-    (f"{A};Li, Na\n", {}, "Which character separates"),
-    (f"{A};Li, Na\n", {"separator": ";"}, [[A, "Li, Na"]]),
-    (f"anonymous\n{A}\n", {}, "column titles or a note"),
-    (f"anonymous\n{A}\n", {"header": "note", "textKeys": True}, [["anonymous", "1"], [A, "1"]]),
-    (f"1,{A}\n2,{B}\n", {}, "Which column has the keys"),
-    (f"Number,Caller\n1,{A}\n2,{B}\n", {}, "Which column has the keys"),
-    (f"{A},{B}\n", {}, "Which column has the keys"),
-    (f"{A},Li,2026-01-01\n", {"key": "0"}, "Which column has the values"),
-    (f"Phone,Name\n{A},Li, Na\n", {}, "Line 2: there are more cells"),
-    (f'{A},"two\nlines"\n{B},\n', {}, "Line 1: a cell contains a line break"),
-    (f'{A},"two\nlines"\n{B},\n{A},201\n', {}, "Line 3: the value is empty"),
-    (f'{A},a\n{B},"b\n', {}, "Line 2: a quotation mark"),
-    *((f"{one},a\n{other},b\n", {}, [[other, "b"]])
-      for one, other in ((A, "+49 30 1234567"), ("004930 1234567", A), (B, "+49 (0)40 7654321"), (B, "49407654321"))),
-    (f"{A},a\n{A},b\n{A},c\n", {}, "Which column has the keys"),
-    (f"target,extension\n{A},201\n", {"header": "titles"}, "Which column has the keys"),
-    ("+53\n0900\n", {}, "prefixes of numbers, or whole keys"),
-    ("+53\n0900\n", {"match": "prefix"}, [["+53*", "1"], ["0900*", "1"]]),
-    ("note,of,value\na,201,x\nb,202,y\n", {}, "Which list"),
-    ("note,of,value\na,201,x\nb,202,y\n", {"list": "b"}, [["202", "y"]]),
-    ("note,of,value\na,201,'M\\xfcller\n", {}, "would alter it"),
-    (f"{B},a\n+31 40 7654321,b\n", {}, [[B, "a"], ["+31 40 7654321", "b"]]),
-    (f"{A},{'ü' * 128}\n", {}, "longer than 255 bytes"),
-    (f"{A};a\n4,93012E+11;b\n", {"textKeys": True}, "a spreadsheet has reformatted"),
-    (f"{A}\n4,93012E+11\n", {}, "a spreadsheet has reformatted"),
-    (f"{A}\n4930123456 201\n", {}, "is not a phone number"),
-    ("2026-01-01,201\n", {}, "Which column has the keys"),
-    ("Key\n10.1.1.11\n10.1.11.1\n", {"textKeys": True}, [["10.1.1.11", "1"], ["10.1.11.1", "1"]]),
-    (f"{A}\n4930123456.0\n", {}, "a spreadsheet has reformatted"),
-    (f"{A}\n#ERROR!\n", {"textKeys": True}, "error value"),
-    (f"{A}\n+44 020 7946 0104\n", {}, "0 after its country code"),
-    (f"Name,Phone\nLi,{A}\n#1 Pizza,{B}\n", {}, "Line 3: it may be a comment"),
-    (f'Name,Phone\nLi,{A}\n"#1 Pizza",{B}\n', {}, [[A, "Li"], [B, "#1 Pizza"]]),
-    (f"{A}\n0301000-0301999\n", {}, "is a range"),
-    (f"{A}\n{B} Li\n", {}, "is more than a number"),
-    (f"{A}\n030 1000 - 030 1999\n", {}, "is a range"),
-    (f"{A}\n200-299\n", {"textKeys": True}, "is a range"),
-    ("1-900-*\n555-555\n", {"textKeys": True}, [["1-900-*", "1"], ["555-555", "1"]]),
-    ("Key\n0900.1*\n2026-11*\n1.5\n15\n", {"textKeys": True},
-     [[key, "1"] for key in ("0900.1*", "2026-11*", "1.5", "15")]),
-    *((f"{A}\n{key}\n", {"textKeys": True}, "is a pattern") for key in ("_0900X.", "0900.*", "0900...", "0900%")),
-    *((f"{A}\n{mark} 0407654321\n", {}, "is not a phone number") for mark in ("//", "-", "2.", "2)")),
-    (f"{A} # lottery, twice\n{B}\n", {}, [[A, "1"], [B, "1"]]),
-    (f"Extension,Number\n201,{A}\n", {}, "Which column has the keys"),
-    (f"Name,Number\nSIP/201,{A}\n", {}, "Which column has the keys"),
-    (f"Number,Expires\n{A},2036-01-01\n", {}, "“Expires” will not make notes expire"),
-    (f"Number,Value,Valid until\n{A},a,2036-01-01\n", {}, "“Valid until” will not make notes expire"),
-    (f"Number,Value,Valid until\n{A},a,2036-01-01\n", {"value": "1"}, [[A, "a"]]),
-    (f"Key;Value\n{A};4,91712E+11\n", {}, "a spreadsheet has reformatted"),
-    (f"Key;Value\n{A};491712345678.0\n", {}, "a spreadsheet has reformatted"),
-    (f"=\"{A}\",'0171\n'{B},'t Hooft\n", {}, [[A, "0171"], [B, "'t Hooft"]]),
-    (f'{A}," a "\n', {}, [[A, " a "]]),
-    ("Phone\n", {}, "no notes"),
-    ("\n \n", {}, "empty"),
-    (b"PK\3\4\0\0", {}, "workbook"),
-    (b"\xd0\xcf\x11\xe0\0", {}, "workbook"),
-    (A.encode("utf-16-le"), {}, "byte order mark"),
-    (A.encode("utf-16")[:-1], {}, "cut off"),
-    ("<!DOCTYPE html><p>Sign in", {}, "web page"),
-    ('[{"number": "030"}]', {}, "JSON"),
-    ("/blacklist/0301234567          : 1\n1 results found.\n", {}, "database show"),
-]
 
 
 class Console(ConsoleTest):
@@ -103,13 +25,10 @@ class Console(ConsoleTest):
         self.fill("#import-name", name)
         self.window.act("#import-file", "value", text=path)
 
-    def parse(self, cases):
-        """Runs the list parser in the page on each (content, choices)."""
-        return json.loads(self.window.run(
-            "return import('./list_parser.js').then(({parseList}) => JSON.parse(arguments[0]).reduce("
-            "async (done, [bytes, choices]) => [...await done, await parseList(new Uint8Array(bytes), choices)], []))"
-            ".then(JSON.stringify)",
-            json.dumps([[list(each.encode() if isinstance(each, str) else each), choices] for each, choices in cases])))
+    def confirm_import(self, name, expected):
+        self.click("#import-submit:enabled")
+        self.wait_closed()
+        self.assertEqual(self.values(name), expected)
 
     def test_notes_are_edited_by_keyboard_and_stay_text(self):
         self.start()
@@ -178,19 +97,6 @@ class Console(ConsoleTest):
         self.assertEqual(self.values("agent"), {"a": "201", "1900*": "1"})
         self.fill("#notes-view input", "1-900-*" + ENTER)
         self.wait_keys("1900*")
-
-    def test_imported_numbers_match_callers_or_are_refused(self):
-        self.start()
-        self.open(PHONE)
-        self.sign_in()
-        matching = ("212-555-*", "(212) 555-*", "1 212-*", "1 (212) 555-*", "+1.212*", "1-212-555-0100")
-        for i, (key, result) in enumerate(zip(matching, self.parse((key, {}) for key in matching))):
-            self.assertEqual(result["invalid"], [])
-            self.put(f"list{i}", "1", of=result["notes"][0]["of"])
-            self.ask(200, "GET", f"/v1/notes/list{i}/{'+1' if key[0] in '+1' else ''}2125550100?match=prefix")
-        doubtful = ("900-*", "06-12*", "49-900*", "212.555*", "9123-4567", "44-20-7946-0000", "612.345.678")
-        for key, result in zip(doubtful, self.parse((f"{A}\n{key}", {}) for key in doubtful)):
-            self.assertIn(f"Line 2: “{key}” is not a phone number", "".join(result["invalid"]))
 
     def test_notes_are_found_as_people_type_them(self):
         self.start()
@@ -323,11 +229,10 @@ class Console(ConsoleTest):
         self.open(PHONE)
         self.sign_in()
         self.click("#import")
-        self.window.press("blacklist" + TAB + TAB + "+49 30 1234567;=1+1" + ENTER + "Total;1")
-        self.wait_text("#importer .error", "Line 2: “Total” is not a phone number")
-        self.wait_text("#import-submit:disabled", "Import 1 note")
+        self.window.press("blacklist" + TAB + TAB + "Phone;Name" + ENTER + "+49 30 1234567;=1+1" + ENTER + "Total;1")
+        self.wait_text("#import-findings", "Skipping 1 line with text in place of a number: line 3 (Total)")
+        self.wait_text("#import-submit:enabled", "Import 1 note")
         self.check_layout("import")
-        self.click("#import-skip")
         self.click("#import-submit:enabled")
         self.wait_keys("49301234567")
         self.assertEqual(self.values("blacklist"), {"49301234567": "=1+1"})
@@ -336,7 +241,8 @@ class Console(ConsoleTest):
         self.window.resize(*DESKTOP)
         notes = {f"{4940100000 + i}": f"{i} " + "ü" * 120 for i in range(300)}
         self.upload("crm", ("Name;Telefon\r\n" + "".join(f"{v};{k}\r\n" for k, v in notes.items())).encode("cp1252"))
-        self.wait_text("#importer .error", "In which encoding")
+        self.wait("#importer .error, #import-findings", any)
+        self.window.run("document.querySelector('#import-options').open = true")
         self.window.act('#import-encoding [value="windows-1252"]', "click")
         self.check_layout("import")
         self.click("#import-submit:enabled")
@@ -346,7 +252,10 @@ class Console(ConsoleTest):
         self.click("#notes-view .more")
         self.wait_keys("49301234567", *list(notes)[:99])
 
-        self.upload("EXTEN", A.encode())
+        # The preview succeeds, but the node refuses the write.
+        self.window.run("const send = fetch;"
+                        "window.fetch = (url, options) => send(url.replace('notes/refused', 'notes/EXTEN'), options)")
+        self.upload("refused", A.encode())
         self.click("#import-submit:enabled")
         self.wait("#importer .error", lambda texts: texts and "Line 1: " in texts[0] and "Stored 0 of 1" in texts[0])
         for style in ("excel", "csv"):
@@ -360,55 +269,54 @@ class Console(ConsoleTest):
             self.put("blacklist/0900*", "007", **{"for": "30d"})
         self.assertAlmostEqual(*(self.notes(name)["0900*"]["ends_ms"] for name in ("csv", "blacklist")), delta=600_000)
 
-    def test_tallyctl_and_the_console_store_what_a_list_means_or_ask(self):
-        node = self.start(node=list_corpus.COUNTRY)
-        self.open(DESKTOP)
-        self.sign_in()
-        cases = list(list_corpus.corpus())
-        for i, (case, result) in enumerate(zip(cases, self.parse((case.content, {}) for case in cases))):
-            with self.subTest(case.label):
-                done = subprocess.run([TALLYCTL, "-c", node.conf, "notes", f"ctl{i}", "--import", "-", "--yes"],
-                                      input=case.content, capture_output=True, timeout=120, check=False)
-                if case.plain or done.returncode == 0:
-                    self.assertEqual((done.returncode, self.values(f"ctl{i}")), (0, case.notes), done.stderr)
-                else:
-                    self.assertEqual(done.returncode, 1)
-                    self.assertLessEqual(self.values(f"ctl{i}").items(), case.notes.items())
-                if case.plain or not (result["error"] or result["invalid"]):
-                    self.assertEqual({note["key"]: note["value"] for note in result["notes"]}, case.notes, result)
-                    self.ask(200, "POST", f"/v1/notes/web{i}",
-                             {"notes": [{"of": note["of"], "value": note["value"]} for note in result["notes"]]})
-                    self.assertEqual(self.values(f"web{i}"), case.notes)
-
-    def test_a_list_gives_the_right_notes_or_names_the_cause(self):
+    def test_an_import_asks_and_follows_the_choices(self):
         self.start(node=list_corpus.COUNTRY)
         self.open(DESKTOP)
         self.sign_in()
-        for (content, _, expected), result in zip(LISTS, self.parse(case[:2] for case in LISTS)):
-            messages = " ".join([result["error"], *result["invalid"]]).strip()
-            with self.subTest(content):
-                if isinstance(expected, str):
-                    self.assertIn(expected, messages)
-                else:
-                    self.assertEqual((messages, [[n["of"], n["value"]] for n in result["notes"]]), ("", expected))
+        self.upload("rates", b"212,Morocco\n44,UK\n")
+        self.click("#import-prefixes")
+        self.wait_text("#import-answers", "Country codes")
+        self.check_layout("import-question")
+        self.click("#import-answers button")
+        self.wait_text("#import-findings", "Keys by country code: +44 (1), +212 (1).")
+        self.confirm_import("rates", {"+212*": "Morocco", "+44*": "UK"})
 
-        # Fuzzing: what Python's CSV writer produces is read back exactly, and damaged copies raise no exception.
-        draw, cases, lists = random.Random(1), [], []
-        for _ in range(200):
-            rows = [[f"030123456{i}", "".join(draw.choices("a ü,;|\"'#=", k=6)).strip() or "x"] for i in range(4)]
-            rows = [[key, re.sub("^('=|=\")", "x", value)] for key, value in rows]  # These mark a cell as text.
-            text, separator = io.StringIO(), draw.choice(",;\t|")
-            quoting = draw.choice((csv.QUOTE_ALL, csv.QUOTE_MINIMAL))
-            csv.writer(text, delimiter=separator, quoting=quoting).writerows(rows)
-            cases.append((text.getvalue().encode(draw.choice(("utf-8", "utf-8-sig", "utf-16"))), {}))
-            lists.append(rows)
-        results = self.parse(cases)
-        self.assertGreater(sum(not result["error"] for result in results), 150)
-        for rows, result in zip(lists, results):
-            if "Which character separates" not in result["error"]:
-                self.assertEqual([[n["of"], n["value"]] for n in result["notes"]], rows, result)
-        self.parse((bytes(draw.choice(b'\n",;\xff') if draw.random() < 0.05 else byte for byte in content), {})
-                   for content, _ in cases)
+        year = time.gmtime().tm_year + 2
+        text = f"First;Last;Phone;Mobile;Card expiry\nИван;<b>;{A};{B};{year}-01-01\n;;0305550101;;\n"
+        self.upload("crm", text.encode("cp1251"))
+        self.click("#import-options summary")
+        self.wait_text("#import-key-column", "3: Phone")
+        self.fill("#import-default-value", "unknown")
+        for menu, value in (("encoding", "windows-1251"), ("key-column", 3), ("extra-keys", 4), ("value-column", 2),
+                            ("value-column select + select", 1), ("expiry-column", 5)):
+            self.wait(f"#import-{menu}", bool)
+            self.window.act(f'#import-{menu} [value="{value}"]', "click")
+        self.wait_text("#import-submit:enabled", "Import 3 notes")
+        self.wait_text("#import-preview", "<b> Иван")
+        self.check_layout("import-columns")
+        self.confirm_import("crm", {"49301234567": "<b> Иван", "49407654321": "<b> Иван", "49305550101": "unknown"})
+        self.assertIn("ends_ms", self.notes("crm")["49407654321"])
+
+        self.upload("copy", b"note,of,value\na,201,x\nb,202,y\n")
+        self.wait_text("#importer .error", "several lists")
+        self.window.act('#import-from [value="b"]', "click")
+        self.confirm_import("copy", {"202": "y"})
+
+    def test_an_import_replaces_a_list_within_its_limit(self):
+        self.start(node=list_corpus.COUNTRY)
+        for path in ("crm", "crm/0301234567", "crm/0305550101"):
+            self.put(path, "old")
+        self.open(PHONE)
+        self.sign_in()
+        self.upload("crm", f"{A};Li\n{B};Na\n".encode())
+        self.click("#import-replace")
+        self.fill("#import-max-delete", "1")
+        self.wait_text("#importer .error", "would delete 2 of 3 notes, but “Delete at most” is 1")
+        self.fill("#import-max-delete", "70%")
+        self.wait_text("#import-submit:enabled", "Import 2 notes, delete 2")
+        self.check_layout("import-replace")
+        self.put("crm/late", "kept")
+        self.confirm_import("crm", {"49301234567": "Li", "49407654321": "Na", "late": "kept"})
 
     @pytest.mark.long
     def test_100_000_notes_are_imported_and_searched(self):

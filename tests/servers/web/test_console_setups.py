@@ -78,6 +78,8 @@ class Setups(ConsoleTest):
         self.addCleanup(nginx.close)
         self.visit(f"http://127.0.0.1:{nginx.port}/tally")
         self.block_a_number()
+        large = "# This exceeds nginx's default limit.\n" * 50_000 + "0301234567\n"
+        self.assertEqual(request(nginx.port, "POST", "/tally/v1/imports/a", large, secret=self.secret).code, 200)
         self.server.stop()  # nginx now responds with its own error page.
         self.wait_text("#offline", "HTTP status 502")
 

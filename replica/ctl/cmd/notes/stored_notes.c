@@ -3,7 +3,7 @@
 #include <sodium.h>
 #include <string.h>
 
-#include "common/base/minmax.h"
+#include "common/import/listed_note.h"
 #include "common/request/key.h"
 #include "replica/ctl/lib/client/paged_entry_listing.h"
 #include "replica/ctl/lib/history/progress.h"
@@ -15,28 +15,12 @@ struct loader {
     bool out_of_memory;
 };
 
-static struct slice key_of(const json_t *note, char key[OF_MAX_BYTES + 1])
-{
-    const char *of = json_get_text(note, "of", "");
-
-    return (struct slice){key, min_u64(key_unescape(of, strlen(of), key), OF_MAX_BYTES)};
-}
-
 static bool add_note(void *arg, const json_t *note)
 {
     struct loader *loader = arg;
-    const char *hex = json_get_text(note, "value_hex", NULL);
-    struct slice value = {json_get_text(note, "value", ""), 0};
-    char key[OF_MAX_BYTES + 1], bytes[TEXT_MAX_BYTES];
 
-    if (hex != NULL && sodium_hex2bin((uint8_t *)bytes, sizeof bytes, hex, strlen(hex),
-                                      NULL, &value.len, NULL) == 0)
-        value.at = bytes;
-    else
-        value.len = strnlen(value.at, TEXT_MAX_BYTES);
     loader->out_of_memory |=
-        !plan_add_stored(loader->plan, json_get_text(note, "name", ""), key_of(note, key),
-                         value, (uint64_t)json_get_number(note, "ends_ms"));
+        !listed_note_add(loader->plan, json_get_text(note, "name", ""), note);
     progress_advance(&loader->progress, 1);
     return !loader->out_of_memory && !interrupt_seen();
 }
@@ -90,7 +74,7 @@ enum ctl_exit stored_notes_find(struct ctl *ctl, const char *name, struct slice 
     if (code != CTL_OK)
         return code;
     first = json_array_get(json_object_get(page, "notes"), 0);
-    found = key_of(first, buffer);
+    found = listed_note_key(first, buffer);
     if (found.len == key.len && memcmp(found.at, key.at, key.len) == 0)
         *note = json_incref(first);
     json_decref(page);

@@ -1,0 +1,111 @@
+// Asks the node for the plan of an import, and carries the plan out in batches.
+import {batches, list, may, nodeTimeMs, request, sentence, writePath} from "./api.js";
+import {notifyWritten, plural} from "./dom.js";
+
+/**
+ * @typedef {{line: number, text: string}} Line
+ * @typedef {{line?: number, of?: string, key?: string, value: string, ends_ms?: number}} Change
+ * @typedef {{outcome: string, count: number, text: string, advice: string, examples: Line[]}} Finding
+ * @typedef {{lines: string[], complete: boolean}} Stored The stored notes of a list, as lines of JSON.
+ * @typedef {object} Plan ImportPlan in openapi.json.
+ * @property {{title: string, example: string, use?: string}[]} columns
+ * @property {string[]} lists
+ * @property {string[]} sheets
+ * @property {boolean} [assumed_encoding]
+ * @property {{message: string, option?: string, answers: string[]}} [refusal]
+ * @property {Finding[]} findings
+ * @property {{code: number, keys: number}[]} countries
+ * @property {Change[]} notes
+ * @property {Line[]} errors
+ * @property {Record<string, number>} counts
+ * @property {string[]} delete_before
+ * @property {string[]} delete_after
+ * @property {string} [why_kept]
+ */
+
+const BODY_MIB = 96, TIMEOUT_MS = 660000; // The API allows 10 minutes for the upload, and one for the plan.
+const STORED_SAMPLE = 10000; // Adding a few notes to a huge list must not download all of it.
+
+/** @type {Plan} */
+export const EMPTY_PLAN = {columns: [], lists: [], sheets: [], findings: [], countries: [], notes: [], errors: [],
+                           counts: {}, delete_before: [], delete_after: []};
+
+/** @param {Plan} plan */
+export const countDeletions = plan => plan.delete_before.length + plan.delete_after.length;
+
+/** @param {string} name @param {boolean} all @param {AbortSignal} signal @returns {Promise<Stored>} */
+export async function readStored(name, all, signal) {
+    const lines = /** @type {string[]} */ ([]);
+
+    writePath("imports", name);
+    if (!all && !may("read", name))
+        return {lines, complete: false};
+    for await (const note of list("notes", {name}, signal)) {
+        if (!all && lines.length === STORED_SAMPLE)
+            return {lines, complete: false};
+        lines.push(`${JSON.stringify(note, ["of", "value", "value_hex", "ends_ms"])}\n`);
+    }
+    return {lines, complete: true};
+}
+
+/**
+ * @param {string} name @param {string | Uint8Array} content @param {Stored} stored
+ * @param {import("./api.js").Query} choices @returns {Promise<Plan>}
+ */
+export async function fetchPlan(name, content, stored, choices) {
+    const query = {...choices, stored: stored.lines.length}, {encoding} = choices;
+
+    // The browser knows more encodings than the node.
+    if (encoding && encoding !== "utf-8" && typeof content !== "string") {
+        content = new TextDecoder(String(encoding)).decode(content);
+        Object.assign(query, {encoding: "utf-8"});
+    }
+    const body = new Blob([stored.lines.join(""), content]);
+    if (body.size > BODY_MIB * 2 ** 20)
+        throw new Error(`The file and the stored notes exceed ${BODY_MIB} MiB. Use tallyctl notes --import.`);
+    return {...EMPTY_PLAN, ...await request("POST", writePath("imports", name), query, body, TIMEOUT_MS)};
+}
+
+/**
+ * Stops at the first batch that fails.
+ * @param {string} name @param {Plan} plan @param {string | undefined} duration For notes without an expiry time.
+ * @param {(progress: string) => boolean} proceed Called before each batch. False cancels the import.
+ */
+export async function applyPlan(name, plan, duration, proceed) {
+    const done = {stored: 0, deleted: 0};
+    let status = "FINAL";
+    const deleted = () => done.deleted > 0 ? `, and deleted ${done.deleted.toLocaleString()}` : "";
+    const progress = () => `Stored ${done.stored.toLocaleString()} of ${plural(plan.notes.length, "note")}${deleted()}`;
+    /** @param {string} cause */
+    const stopped = cause => new Error(`${cause} ${progress()}. It is safe to import the list again.`);
+    /** @param {Change} change */
+    const lifetime = ({value, ends_ms: endsMs}) =>
+        endsMs ? `${Math.max(1, Math.round((endsMs - nodeTimeMs()) / 1000))}s` : value ? duration : undefined;
+    /** An empty value deletes a note. @param {string} key */
+    const deletion = key => ({of: key || undefined, value: ""});
+
+    /** @param {Change[]} changes @param {"stored" | "deleted"} counter */
+    async function write(changes, counter) {
+        for (const batch of batches(changes)) {
+            if (!proceed(`${progress()}…`))
+                throw stopped("The import was cancelled.");
+            const notes = batch.map(each => ({of: each.of, value: each.value, for: lifetime(each)}));
+            await request("POST", writePath("notes", name), {}, {notes}).then(result => {
+                status = result.status === "FINAL" ? status : result.status;
+                done[counter] += result.written;
+            }, (/** @type {import("./api.js").ApiError} */ error) => {
+                /** @type {{error?: string}[]} */
+                const results = error.problem.results || [];
+                const failed = results.findIndex(result => result.error);
+                done[counter] += error.problem.written || 0;
+                throw stopped(failed < 0 || !batch[failed].line ? error.message
+                    : `Line ${batch[failed].line}: ${sentence(results[failed].error || "")}`);
+            });
+        }
+    }
+
+    await write(plan.delete_before.map(deletion), "deleted");
+    await write(plan.notes, "stored");
+    await write(plan.delete_after.map(deletion), "deleted");
+    notifyWritten(`Imported ${plural(done.stored, "note")} into ${name}${deleted()}.`, {status});
+}

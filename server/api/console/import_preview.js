@@ -1,0 +1,109 @@
+// Shows the plan of an import: its question, or its notes and findings.
+import {sentence} from "./api.js";
+import {$, element, formatTime, plural, setText, showError} from "./dom.js";
+import {countDeletions} from "./import_plan.js";
+
+/** @typedef {import("./import_plan.js").Plan} Plan */
+
+const PREVIEW_LINES = 5, COUNTRIES_SHOWN = 8;
+/** @type {Record<string, string>} */
+const ANSWERS = {"+": "Country codes: prepend +", "0": "Area codes: prepend 0", none: "Prepend nothing",
+                 dmy: "Day first", mdy: "Month first"};
+
+/** @param {string} name */
+export const field = name => $(`#import-${name}`);
+
+/** Replaces the options of tallyctl in a message with the labels of their fields. @param {string} text */
+const withLabels = text => sentence(text.replace(/--([a-z-]+)/g, (option, name) =>
+    field(name) ? `“${$("span", field(name).parentElement).textContent}”` : option));
+
+/** @param {Plan} plan @param {string} number From 1, or "none". */
+export function columnLabel(plan, number) {
+    const column = plan.columns[Number(number) - 1];
+
+    return number === "none" ? "None" : column ? `${number}: ${column.title || column.example}` : `Column ${number}`;
+}
+
+/** @param {Plan} plan @param {(option: string, value: string) => void} choose */
+function answerButtons(plan, choose) {
+    const {option = "", answers = []} = plan.refusal || {};
+    /** @param {string} value */
+    const label = value => option.endsWith("-column")
+        ? value.split(",").map(number => columnLabel(plan, number)).join(" and ")
+        : option === "sheet" ? plan.sheets[Number(value) - 1] : ANSWERS[value] || value;
+
+    // A single answer only overrides a warning, which a button would seem to recommend.
+    if (answers.length < 2)
+        return [];
+    return (option === "sheet" ? plan.sheets.map((_, i) => `${i + 1}`) : answers).map(
+        value => element("button", {type: "button", onclick: () => choose(option, value)}, label(value)));
+}
+
+/** @param {import("./import_plan.js").Finding} finding */
+function findingRow({outcome, count, text, advice, examples}) {
+    const lines = examples.map(each => `line ${each.line}${each.text ? ` (${each.text})` : ""}`).join(", ");
+
+    return element("p", {}, element("strong", {}, outcome === "stored" ? "Check " : "Skipping "),
+                   `${plural(count, "line")} with ${text}: `, element("bdi", {}, lines),
+                   count > examples.length ? " and more. " : ". ", advice && withLabels(advice));
+}
+
+/** @param {Plan} plan */
+function remarks(plan) {
+    const countries = [...plan.countries].sort((a, b) => b.keys - a.keys), more = countries.length - COUNTRIES_SHOWN;
+    const shown = countries.slice(0, COUNTRIES_SHOWN).map(({code, keys}) => `+${code} (${keys.toLocaleString()})`);
+    const titles = plan.columns.map(column => column.title).filter(Boolean);
+
+    return [plan.why_kept ? withLabels(`no notes will be deleted, because ${plan.why_kept}`) : "",
+            plan.assumed_encoding ? "The file was read as Windows-1252. Check the accented letters." : "",
+            titles.length > 0 ? `Read as column titles: ${titles.join(", ")}.` : "",
+            shown.length > 0 ? `Keys by country code: ${shown.join(", ")}${more > 0 ? ` and ${more} more` : ""}.` : ""]
+        .filter(Boolean).map(text => element("p", {}, text));
+}
+
+/** @param {Plan} plan @param {boolean} isCompared The plan is based on all stored notes. */
+function summary(plan, isCompared) {
+    const deletions = countDeletions(plan);
+    const examples = plan.delete_before.concat(plan.delete_after).slice(0, 3)
+        .map(key => key || "the note without a key");
+    const counts = ["added", "changed", "unchanged"].map(kind => `${plan.counts[kind].toLocaleString()} ${kind}`);
+
+    return (isCompared ? `${counts.join(", ")}. ` : "Notes with the same keys are overwritten. ") +
+        (deletions === 0 ? "The rest of the list stays." : `${plural(deletions, "note")} will be deleted: ` +
+            `${examples.join(", ")}${deletions > examples.length ? " and more" : ""}.`);
+}
+
+/** @param {Plan} plan */
+function errorText({refusal, errors, counts}) {
+    const more = counts.refused - errors.length;
+
+    // Buttons take the place of the options that answer a question.
+    if (refusal)
+        return withLabels(refusal.answers.length < 2 ? refusal.message
+            : refusal.message.replace(/: (choose with|choose one with|use) --.*/, ". Choose one"));
+    return errors.map(({line, text}) => withLabels(`line ${line}: ${text}`)).join("\n") +
+        (more > 0 ? `\nAnd ${plural(more, "more invalid line")}.` : "");
+}
+
+/** @param {Plan} plan @param {boolean} isCompared @param {(option: string, value: string) => void} choose */
+export function showPlan(plan, isCompared, choose) {
+    const deletions = countDeletions(plan), isEmpty = plan.notes.length + deletions === 0;
+    const expires = plan.notes.some(note => note.ends_ms);
+
+    showError($("#importer"), errorText(plan));
+    field("answers").replaceChildren(...answerButtons(plan, choose));
+    field("findings").replaceChildren(...plan.findings.map(findingRow), ...remarks(plan));
+    field("preview").hidden = plan.notes.length === 0;
+    $("th:last-child", field("preview")).hidden = !expires;
+    $("tbody", field("preview")).replaceChildren(...plan.notes.slice(0, PREVIEW_LINES).map(note => {
+        const cells = [`${note.line}`, note.key || "", note.value];
+        if (expires)
+            cells.push(note.ends_ms ? formatTime(note.ends_ms) : "");
+        return element("tr", {}, ...cells.map(text => element("td", {}, element("bdi", {}, text))));
+    }));
+    setText(field("summary"), isEmpty ? "" : summary(plan, isCompared));
+    field("submit").disabled = isEmpty;
+    field("submit").classList.toggle("danger", deletions > 0);
+    field("submit").textContent = isEmpty ? "Import"
+        : `Import ${plural(plan.notes.length, "note")}${deletions > 0 ? `, delete ${deletions.toLocaleString()}` : ""}`;
+}

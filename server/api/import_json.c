@@ -1,0 +1,244 @@
+#include "server/api/import_json.h"
+
+#include <string.h>
+
+#include "common/base/minmax.h"
+#include "common/request/key.h"
+#include "common/text/utf8.h"
+#include "replica/output/json_text.h"
+
+enum { EXAMPLES = 5, LISTS_MAX = 1000, CELL_BYTES = 40 };
+
+struct json_stream {
+    FILE *file;
+    bool is_first; /* the current array or object is still empty */
+    bool failed;
+};
+
+/* ---- JSON ---- */
+
+/* Starts a member, or an element of an array if `name` is NULL. */
+static void start_item(struct json_stream *w, const char *name)
+{
+    if (!w->is_first)
+        fputc(',', w->file);
+    if (name != NULL)
+        fprintf(w->file, "\"%s\":", name);
+    w->is_first = false;
+}
+
+/* Takes over `value`. */
+static void put(struct json_stream *w, const char *name, json_t *value)
+{
+    start_item(w, name);
+    w->failed |= json_dumpf(value, w->file, JSON_COMPACT | JSON_ENCODE_ANY) != 0;
+    json_decref(value);
+}
+
+static void begin_array(struct json_stream *w, const char *name)
+{
+    start_item(w, name);
+    fputc('[', w->file);
+    w->is_first = true;
+}
+
+static void end_array(struct json_stream *w)
+{
+    fputc(']', w->file);
+    w->is_first = false;
+}
+
+/* Returns at most `max` bytes of a text that may not be UTF-8. */
+static json_t *excerpt(const char *text, size_t max)
+{
+    return *text != '\0' ? json_of_bytes(text, text_cut(text, strlen(text), max))
+                         : json_string("");
+}
+
+static json_t *listed_key(struct slice key)
+{
+    char text[KEY_ESCAPED_SIZE];
+
+    key_escape(key.at, key.len, text);
+    return json_string(text);
+}
+
+/* ---- the file ---- */
+
+static void put_columns(struct json_stream *w, const struct notes_file *rows,
+                        bool planned)
+{
+    const struct columns *columns = &rows->columns;
+    struct lines lines = rows->lines;
+    struct csv_row header, row = {.count = 0};
+
+    columns_header(columns, &header);
+    while (columns->used > 0 && csv_next(&lines, columns->separator, &row))
+        if (row.line >= columns->data_line && row.line > columns->header_line)
+            break;
+    begin_array(w, "columns");
+    for (size_t i = 0; i < columns->used; i++)
+        put(w, NULL,
+            json_pack("{s:o, s:o, s:s*}", "title",
+                      excerpt(csv_cell(&header, i).at, CELL_BYTES), "example",
+                      excerpt(csv_cell(&row, i).at, CELL_BYTES), "use",
+                      planned ? columns_use(columns, i) : NULL));
+    end_array(w);
+}
+
+/* Writes the names of the notes in an export, or of the families in AstDB. */
+static void put_lists(struct json_stream *w, const struct importer *im)
+{
+    struct import_options all = im->options;
+    struct notes_file rows = im->source.rows;
+    struct notes_file_row row;
+    json_t *seen = json_object();
+
+    all.name = NULL;
+    rows.options = &all;
+    begin_array(w, "lists");
+    while (rows.format != NOTES_FILE_LIST && json_object_size(seen) < LISTS_MAX &&
+           notes_file_next(&rows, &row))
+        if (name_valid(row.name.at, row.name.len) &&
+            json_object_get(seen, row.name.at) == NULL) {
+            json_object_set_new(seen, row.name.at, json_true());
+            put(w, NULL, json_string(row.name.at));
+        }
+    end_array(w);
+    json_decref(seen);
+}
+
+static void put_refusal(struct json_stream *w, const struct import_refusal *refusal)
+{
+    json_t *answers = json_array();
+
+    for (size_t i = 0; i < IMPORT_ANSWERS; i++)
+        if (refusal->answer[i][0] != '\0')
+            json_array_append_new(answers, excerpt(refusal->answer[i], CELL_BYTES));
+    put(w, "refusal",
+        json_pack("{s:o, s:s*, s:o}", "message",
+                  excerpt(refusal->message, IMPORT_MESSAGE_SIZE), "option",
+                  refusal->option, "answers", answers));
+}
+
+static json_t *finding_json(enum finding_kind kind, const struct finding *finding)
+{
+    json_t *examples = json_array();
+
+    for (size_t i = 0; i < min_u64(finding->count, FINDING_EXAMPLES); i++)
+        json_array_append_new(
+            examples, json_pack("{s:i, s:o}", "line", (int)finding->example[i].line,
+                                "text", excerpt(finding->example[i].text, CELL_BYTES)));
+    return json_pack("{s:s, s:s, s:I, s:s, s:s, s:o}", "kind", finding_name(kind),
+                     "outcome",
+                     finding_is_stored(kind)    ? "stored"
+                     : finding_is_refused(kind) ? "refused"
+                                                : "skipped",
+                     "count", (json_int_t)finding->count, "text", finding_text(kind),
+                     "advice", finding_advice(kind), "examples", examples);
+}
+
+static void put_findings(struct json_stream *w, const struct findings *findings)
+{
+    begin_array(w, "findings");
+    for (enum finding_kind kind = FINDING_NONE; kind < FINDING_KINDS; kind++)
+        if (findings->kind[kind].count > 0)
+            put(w, NULL, finding_json(kind, &findings->kind[kind]));
+    end_array(w);
+    begin_array(w, "countries");
+    for (int code = 1; code < FINDING_COUNTRIES; code++)
+        if (findings->by_country[code] > 0)
+            put(w, NULL,
+                json_pack("{s:i, s:I}", "code", code, "keys",
+                          (json_int_t)findings->by_country[code]));
+    end_array(w);
+}
+
+/* ---- the changes ---- */
+
+static void put_note(struct json_stream *w, const struct import_line *line,
+                     struct slice stored_key)
+{
+    const struct slice key = {line->request.of.bytes, line->request.of.len};
+    json_t *note =
+        json_pack("{s:i, s:s}", "line", (int)line->row.line, "value", line->row.value.at);
+
+    if (key.len > 0)
+        w->failed |= json_object_set_new(note, "of", listed_key(key)) != 0;
+    if (stored_key.len > 0)
+        w->failed |= json_object_set_new(note, "key", listed_key(stored_key)) != 0;
+    if (line->ends_ms != 0)
+        w->failed |= json_object_set_new(note, "ends_ms",
+                                         json_integer((json_int_t)line->ends_ms)) != 0;
+    put(w, NULL, note);
+}
+
+/* Unchanged notes are included, because the client's copy of the list may be out of date. */
+static void put_notes(struct json_stream *w, const struct importer *im)
+{
+    const struct plan *plan = &im->plan;
+    struct import_source source = im->source;
+    struct import_line line;
+    json_t *errors = json_array();
+    size_t accepted = 0, notes = 0, refused = 0;
+
+    begin_array(w, "notes");
+    while (!w->failed && import_line_next(&source, &line)) {
+        const struct plan_line *planned = line.accepted ? &plan->lines[accepted++] : NULL;
+        const char *error = line.error;
+
+        if (planned != NULL && !utf8_valid(line.row.value.at))
+            error = "the value is not UTF-8: import it with tallyctl";
+        else if (planned != NULL && (plan_writes(plan, planned) ||
+                                     plan_change_of(plan, planned) == PLAN_UNCHANGED))
+            put_note(w, &line,
+                     notes++ < EXAMPLES ? plan_key(plan, &plan->notes[planned->note])
+                                        : (struct slice){"", 0});
+        if (*error != '\0' && refused++ < EXAMPLES)
+            json_array_append_new(errors,
+                                  json_pack("{s:i, s:o}", "line", (int)line.row.line,
+                                            "text", excerpt(error, VERB_ERROR_SIZE)));
+    }
+    end_array(w);
+    put(w, "errors", errors);
+    put(w, "counts",
+        json_pack(
+            "{s:I, s:I, s:I, s:I, s:I}", "added", (json_int_t)plan->changes[PLAN_ADDED],
+            "changed", (json_int_t)plan->changes[PLAN_CHANGED], "unchanged",
+            (json_int_t)plan->changes[PLAN_UNCHANGED], "repeated",
+            (json_int_t)plan->changes[PLAN_REPEATED], "refused", (json_int_t)refused));
+}
+
+/* The node may write a key under its lossy spelling (key.h), so those are deleted first. */
+static void put_deletions(struct json_stream *w, const struct importer *im, bool lossy)
+{
+    begin_array(w, lossy ? "delete_before" : "delete_after");
+    for (size_t i = 0; im->deletes && i < im->plan.count; i++) {
+        const struct plan_note *note = &im->plan.notes[i];
+
+        if (plan_is_obsolete(note) && (note->lossy_of != 0) == lossy)
+            put(w, NULL, listed_key(plan_key(&im->plan, note)));
+    }
+    end_array(w);
+}
+
+bool import_json_write(const struct importer *im, bool planned, FILE *file)
+{
+    struct json_stream w = {.file = file, .is_first = true};
+
+    fputc('{', file);
+    put_columns(&w, &im->source.rows, planned);
+    put_lists(&w, im);
+    if (planned) {
+        put_findings(&w, &im->findings);
+        put_notes(&w, im);
+        put_deletions(&w, im, true);
+        put_deletions(&w, im, false);
+        if (im->why_kept != NULL)
+            put(&w, "why_kept", json_string(im->why_kept));
+    } else {
+        put_refusal(&w, &im->refusal);
+    }
+    fputc('}', file);
+    return !w.failed;
+}
