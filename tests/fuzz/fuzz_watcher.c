@@ -20,7 +20,7 @@ static void check_command(const struct agi_text *command)
                                         "${IF(",
                                         "${TALLY_PBX_",
                                         "${ORIGINATE_STATUS}",
-                                        "${CHANNELS(^",
+                                        "${CHANNELS(castRTP/",
                                         "${TALLY_STRAY_WATCHER}"};
     enum { KNOWN = sizeof known / sizeof *known };
 
