@@ -22,6 +22,8 @@ MOVED = "5e975539801c93ce1cd49b098689788d1d3cb53c"
 # Limit clang's static analyzer to 10,000 steps per function. The default of 225,000 takes 20 s on uthash macros, and
 # finds no more.
 LESS = [f"--extra-arg={word}" for word in ("-Xclang", "-analyzer-config", "-Xclang", "max-nodes=10000")]
+# The compile commands are gcc's, and may have warning options that clang lacks.
+GCC_OPTIONS = "--extra-arg=-Wno-unknown-warning-option"
 # Extra clang-tidy arguments per file. The example component needs a stand-in for COMPONENT_NAMES, which exists only
 # after tests/component/add.sh has added it to the table of components.
 MORE = {"tests/component/example_component.c": ["--extra-arg=-DCOMPONENT_NAMES=COMPONENT_END"]}
@@ -119,7 +121,7 @@ def findings(names: list[str], folder: str, pool: ThreadPoolExecutor) -> str:
     said = ""
     units = translation_units(of_kind.get(".c", []), of_kind.get(".h", []))
     said += "".join(pool.map(
-        lambda name: run("clang-tidy", "--quiet", *LESS, *MORE.get(name, ()), "-p", folder, name), units))
+        lambda name: run("clang-tidy", "--quiet", GCC_OPTIONS, *LESS, *MORE.get(name, ()), "-p", folder, name), units))
     if of_kind.get(".js"):
         said += run("eslint", "--no-eslintrc", "--config=tests/eslint.json", "--format=unix", *of_kind[".js"])
     if of_kind.get(".sh"):
