@@ -26,7 +26,8 @@ static void add_node(const char *name, const char *address)
 static void add_endpoint(const char *url)
 {
     conf.etcd.line = 20;
-    SET(conf.etcd.endpoints[conf.etcd.endpoint_count++].url, url);
+    SET(conf.etcd.endpoints[conf.etcd.endpoint_count].url, url);
+    conf.etcd.endpoint_count++;
 }
 
 static void set_up_three_nodes(void)
