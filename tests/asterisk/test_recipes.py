@@ -85,7 +85,7 @@ class Recipes(AsteriskTest):
 
     def test_the_fourth_call_of_a_caller_in_one_day_is_refused(self):
         call(self.node_, "count", ["hotline", "of=4930123", "by=2", "max=3", "per=day"])
-        self.assertEqual([self.dialled(31420, CALL_ID=f'"A" <{number}>') for number in (4930123, 4930123, 4930124)],
+        self.assertEqual([self.dialled(31421, CALL_ID=f'"A" <{number}>') for number in (4930123, 4930123, 4930124)],
                          [["PJSIP/201"], [], ["PJSIP/201"]])
 
     def test_sim_card_is_used_until_its_minutes_run_out_and_partial_minutes_round_up(self):

@@ -1,0 +1,104 @@
+"""The recipes for outbound routes keep the bounds that deploy/docs/recipes.md states, also for parallel calls."""
+
+import collections
+import json
+import re
+import subprocess
+
+from support.asterisk.dialplans import example, route_with
+from support.asterisk.one_asterisk import AsteriskTest
+from support.harness import eventually
+from support.limit_callers import in_use
+from support.page import blocks_of
+from support.stopped_clock import StoppedClock
+
+HOUR, DAY = 3600, 86400
+
+
+class OutboundRecipes(AsteriskTest):
+    def use_route(self, text, carrier=" same => n,Hangup()\n", more=""):
+        """Routes numbers that begin with 0 through a recipe, to a stand-in for the carrier."""
+        route = route_with("_0X.", text).replace("PJSIP/${EXTEN}@trunk1", "Local/${EXTEN}@carrier/n")
+        self.use(f"[tally]\n{route}[carrier]\nexten => _0X.,1,NoOp(arrived from ${{CALLERID(num)}})\n{carrier}{more}")
+
+    def arrivals(self, number, calls=1, **env):
+        """Places parallel calls, and returns the caller IDs of those that reached the carrier."""
+        offset = len(self.log())
+        self.rig("call", number, calls, calls, **env)
+        return re.findall(r'"arrived from (\w*)"', self.log()[offset:])
+
+    def test_a_burst_of_calls_is_spread_out_to_five_a_second(self):
+        self.use_route("trunk1-rate")
+        self.assertEqual(len(self.arrivals("0301", 8)), 8)
+        events = map(json.loads, self.node_.ctl("--json", "log", "--kind", "quota").stdout.splitlines())
+        admitted = [event["time_ms"] for event in events]
+        self.assertEqual(len(admitted), 8)
+        self.assertGreaterEqual(min(later - earlier for earlier, later in zip(admitted, admitted[1:])), 200)
+
+    def test_a_number_is_dialed_once_in_24_hours_and_never_while_tally_is_down(self):
+        self.node_.stop()
+        clock = StoppedClock(self.node_, 1_800_000_000)
+        self.node_.start()
+        self.use_route("count,attempts")
+        self.assertEqual([len(self.arrivals(number, 4)) for number in ("0301234567", "0301234568")], [1, 1])
+        clock.set(clock.now + DAY - 1)
+        self.assertEqual(self.arrivals("0301234567"), [])
+        clock.set(clock.now + 2)
+        self.assertEqual(len(self.arrivals("0301234567", 4)), 1)
+        self.node_.stop()
+        self.assertEqual(self.arrivals("0301234569"), [])
+
+    def test_a_fixed_window_of_seven_days_admits_thirteen_attempts_in_one_day(self):
+        self.node_.stop()
+        clock = StoppedClock(self.node_, 1_800_000_000)
+        self.node_.start()
+
+        def admitted(attempts):
+            return sum(self.node_.ctl("count", "weekly", "--of", "0301234567", "--max", "7", "--for", "7d",
+                                      check=False).returncode == 0 for _ in range(attempts))
+        admitted(1)
+        clock.set(clock.now + 7 * DAY - HOUR)
+        self.assertEqual(admitted(8), 6)
+        clock.set(clock.now + 2 * HOUR)
+        self.assertEqual(admitted(8), 7)
+
+    def test_caller_ids_are_used_equally_and_the_first_while_tally_is_down(self):
+        self.use_route("count,rotation")
+        self.assertEqual(collections.Counter(self.arrivals("0301", 12)),
+                         {"12125550101": 4, "12125550102": 4, "12125550103": 4})
+        self.node_.stop()
+        self.assertEqual(self.arrivals("0301"), ["12125550101"])
+
+    def wait_for_free_slot(self):
+        eventually(lambda: in_use(self.node_, ("prepaid-calls", "201")) == 0, 20, "the phone's slot is free")
+
+    def test_prepaid_calls_last_no_longer_than_the_credit(self):
+        script, = (block.text for block in blocks_of("deploy/docs/recipes.md") if "[script prepaid]" in block.text)
+        self.node_.write_conf(scripts=script)
+        self.node_.stop()
+        self.node_.start()
+        self.use_route("get,prepaid", " same => n,Answer()\n same => n,Wait(300)\n",
+                       example("recipes.md", "[prepaid-minutes]"))
+        phone = {"CALL_ID": '"Anna" <201>'}
+        self.assertEqual(self.arrivals("0301", **phone), [])
+        self.wait_for_free_slot()
+
+        self.node_.ctl("add", "prepaid", "-1", "--of", "201", "--reason", "payment")
+        first = subprocess.Popen(self.command("call", "0301"), env=self.env | phone, stdin=subprocess.DEVNULL,
+                                 stdout=subprocess.DEVNULL)
+        self.addCleanup(first.kill)
+        carrier = eventually(lambda: re.search(r"(Local/0301@carrier\S+) answered", self.log()), 30, "an answer")[1]
+        self.assertIn('"Local/0301@carrier/n,60,S(60)"', self.log())
+        self.assertEqual(self.arrivals("0302", 3, **phone), [])
+        eventually(lambda: re.search(r"Elapsed Time: 0h0m([3-9]|\d\d)s",
+                                     self.rig("cli", f"core show channel {carrier}")), 30, "the call can be charged")
+        self.rig("cli", f"channel request hangup {carrier}")
+        self.assertEqual(first.wait(60), 0)
+        self.wait_for_free_slot()
+        self.assertEqual(self.arrivals("0301", **phone), [])
+        self.wait_for_free_slot()
+
+        self.node_.ctl("add", "prepaid", "-5", "--of", "201", "--reason", "payment")
+        self.assertEqual(self.arrivals("0303", CALL_ID='"Anna" <anonymous>'), [])
+        self.assertEqual(self.arrivals("0303", CALL_STAYS="1", **phone), ["201"])
+        self.assertIn('"Local/0303@carrier/n,60,S(300)"', self.log())
