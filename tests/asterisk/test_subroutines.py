@@ -42,6 +42,17 @@ exten => T,1,UserEvent(Seen,What: timed out)
 [from-internal-custom]
 exten => 71,1,Goto(timed,s,1)
 """
+# A customer's limit spans two trunks, each of which has a cap of its own.
+OVERFLOW = CUSTOM + "exten => _0X.,1,NoOp()\n" + "".join(f""" same => n({trunk}),Set(OUTBOUND_GROUP={trunk}-cap)
+ same => n,GotoIf($[${{GROUP_COUNT({trunk}-cap)}} >= {cap}]?{otherwise})
+ same => n,Gosub(tally-outbound,s,1(customer=1,of=agi_extension))
+ same => n,ExecIf($["${{TALLY_STATUS}}" = "DENIED"]?Hangup(17))
+ same => n,Gosub(tally-outbound,s,1({trunk}={slots}))
+ same => n,GotoIf($["${{TALLY_STATUS}}" = "DENIED"]?{otherwise})
+ same => n,Dial(PJSIP/${{EXTEN}}@{trunk})
+""" for trunk, cap, slots, otherwise in [("trunk1", 9, 1, "trunk2"), ("trunk2", 1, 9, "full")]) + """\
+ same => n(full),Hangup(34)
+"""
 COUNTED_AT_HANGUP = CUSTOM + """exten => 71,1,Set(CHANNEL(hangup_handler_push)=ended,s,1)
  same => n,Hangup()
 [ended]
@@ -103,6 +114,13 @@ class Subroutines(PbxTest):
         self.call("0301").rings("trunk1")
         self.assertEqual(self.call("0302").status(), 503)
         self.expect_slots(trunk1=1)
+
+    def test_a_call_that_overflows_from_a_full_trunk_joins_the_next_trunks_group(self):
+        self.use(OVERFLOW)
+        self.call("0301").rings("trunk1")
+        leg = self.call("0302").rings("trunk2")
+        self.assertRegex(self.ami.get(leg.channel, "GROUP_LIST()"), "^trunk2-cap@")
+        self.assertEqual([self.call(number).status() for number in ("0303", "0302")], [503, 486])
 
     def test_the_manuals_retry_loop_holds_a_slot_in_a_later_attempt(self):
         self.use(CUSTOM + example("call-limits.md", "attempts").replace("=30", "=1").replace("Wait(5)", "NoOp()"))
