@@ -79,6 +79,8 @@ require(JANSSON jansson>=2.11)            # json_sprintf()
 require(CURL libcurl>=7.61)
 require(SECCOMP libseccomp>=2.5)          # SCMP_FLTATR_CTL_OPTIMIZE
 require(MICROHTTPD libmicrohttpd>=0.9.59)
+require(ZIP libzip>=1.0)                  # zip_open_from_source()
+require(EXPAT expat)
 require(SYSTEMD libsystemd)
 require(BSD libbsd)
 require(NCURSES ncursesw)

@@ -9,4 +9,4 @@ target_link_libraries(tally_script PUBLIC tally_common)
 
 file(GLOB_RECURSE sources CONFIGURE_DEPENDS import/*.c)
 add_library(tally_import STATIC ${sources})
-target_link_libraries(tally_import PUBLIC tally_script PkgConfig::JANSSON)
+target_link_libraries(tally_import PUBLIC tally_script PkgConfig::JANSSON PRIVATE PkgConfig::ZIP PkgConfig::EXPAT)

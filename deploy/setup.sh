@@ -21,7 +21,7 @@ set -eu
 # CMakeLists.txt has the oldest usable version of each library.
 build_packages="gcc libc6-dev cmake ninja-build libnng-dev libsodium-dev libuv1-dev
     libjansson-dev libcurl4-openssl-dev libssl-dev libseccomp-dev libbsd-dev
-    libmicrohttpd-dev libncurses-dev libsystemd-dev uthash-dev"
+    libmicrohttpd-dev libncurses-dev libsystemd-dev uthash-dev libzip-dev libexpat1-dev"
 # On Ubuntu 22.04, installing pkgconf would remove pkg-config.
 command -v pkg-config >/dev/null || build_packages="$build_packages pkgconf"
 # Beyond them, what makes a Debian package.
@@ -41,7 +41,7 @@ release_libraries="libinih-dev"
 test_packages="$quick_packages git $release_libraries $redis_libraries $php_libraries $sipp_libraries
     clang libclang-rt-dev lld llvm
     clang-format clang-tidy shellcheck python3-flake8 eslint
-    python3-hypothesis python3-phonenumbers tmux nng-utils etcd-client openssl curl libjson-validator-perl
+    python3-hypothesis python3-phonenumbers python3-openpyxl tmux nng-utils etcd-client openssl curl libjson-validator-perl
     iproute2 nftables procps btrfs-progs
     dbus-x11 chromium chromium-driver
     mmdebstrap debian-archive-keyring libsystemd-shared
@@ -88,10 +88,10 @@ other_system() {
     fi
     query='rpm -q --whatprovides' note=
     packages='gcc cmake libsodium-devel libuv-devel libcurl-devel libseccomp-devel libbsd-devel libmicrohttpd-devel
-        ncurses-devel systemd-devel uthash-devel'
+        ncurses-devel systemd-devel uthash-devel libzip-devel'
     if command -v dnf >/dev/null; then
         install='dnf install'
-        packages="$packages ninja-build pkgconf-pkg-config jansson-devel openssl-devel"
+        packages="$packages ninja-build pkgconf-pkg-config jansson-devel openssl-devel expat-devel"
         if [ -z "$(rpm -E '%{?rhel}')" ]; then
             packages="$packages nng-devel"
         else
@@ -100,12 +100,12 @@ other_system() {
         fi
     elif command -v zypper >/dev/null; then
         install='zypper install'
-        packages="$packages ninja pkg-config libjansson-devel libopenssl-devel nng-devel"
+        packages="$packages ninja pkg-config libjansson-devel libopenssl-devel nng-devel libexpat-devel"
         note='Leap 15 needs gcc 8 or later, which is not its default. The portable build needs none of this.'
     elif command -v pacman >/dev/null; then
         install='pacman -S' query='pacman -T'
         packages='gcc cmake ninja pkgconf nng libsodium libuv jansson curl openssl libseccomp libbsd libmicrohttpd
-            ncurses systemd-libs uthash'
+            ncurses systemd-libs uthash libzip expat'
     else
         say "found none of apt-get, dnf, zypper and pacman. Install your system's counterparts of these Debian packages:"
         say "    $one_line"

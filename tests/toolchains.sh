@@ -27,7 +27,7 @@ build_old() {
     install_tools old-libraries libcurl=7.64 openssl=1.1.1 libuv=1.41 || return
     mkdir -p "$headers"
     for header in bsd jansson.h jansson_config.h microhttpd.h nng seccomp.h seccomp-syscalls.h sodium sodium.h \
-        systemd uthash.h utlist.h; do
+        systemd uthash.h utlist.h zip.h zipconf.h expat.h expat_external.h; do
         ln -sfn "/usr/include/$header" "$headers/$header"
     done
     # Debian's libbsd.so is a linker script, whose absolute paths would be looked up in the sysroot.

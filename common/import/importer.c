@@ -1,8 +1,13 @@
 #include "common/import/importer.h"
 
+#include <assert.h>
 #include <string.h>
 
 #include "common/import/guards.h"
+
+static_assert(TEXT_BUFFER_CELL_MAX == CSV_ROW_MAX + 1 &&
+                  (int)TEXT_BUFFER_COLUMNS_MAX == (int)CSV_COLUMNS_MAX,
+              "a row that a decoder has shortened must be refused");
 
 /* ---- stored notes ---- */
 
@@ -117,7 +122,8 @@ static bool has_many_gaps(const struct importer *im)
 
 bool importer_open(struct importer *im, char *bytes, size_t len)
 {
-    const char *what = document_open(&im->document, bytes, len);
+    const char *what =
+        document_open(&im->document, bytes, len, im->options.sheet, im->options.encoding);
 
     return what == NULL || import_refuse(&im->refusal, "the file is %s", what);
 }

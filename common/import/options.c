@@ -3,6 +3,7 @@
 #include <stdarg.h>
 #include <stdio.h>
 #include <string.h>
+#include <strings.h>
 
 #include "common/text/decimal.h"
 #include "common/text/slice.h"
@@ -36,6 +37,13 @@ static const char *check_date_order(const char *text)
                                                                 : "expected dmy or mdy";
 }
 
+static const char *check_encoding(const char *text)
+{
+    return strcasecmp(text, "utf-8") == 0 || strcasecmp(text, "windows-1252") == 0
+               ? NULL
+               : "expected utf-8 or windows-1252; convert other encodings with iconv";
+}
+
 static const char *check_prepend(const char *text)
 {
     const size_t len = strlen(text), plus = text[0] == '+';
@@ -62,7 +70,7 @@ const char *import_option_set(struct import_options *options, const char *name,
         {"expiry-column", .text = &options->until},
         {"date-order", .text = &options->date_order, .check = check_date_order},
         {"prepend", .text = &options->prepend, .check = check_prepend},
-        {"encoding", .text = &options->encoding},
+        {"encoding", .text = &options->encoding, .check = check_encoding},
         {"sheet", .text = &options->sheet},
         {"max-delete", .text = &options->max_delete, .check = check_limit},
         {"prefixes", .flag = &options->prefixes},

@@ -14,7 +14,7 @@ struct import_options {
     const char *until;      /* expiry-column: one, or "none" */
     const char *date_order; /* date-order: "dmy" or "mdy" */
     const char *prepend;    /* prepend: "+", "0", "+49" or the like; or "none" */
-    const char *encoding;   /* encoding */
+    const char *encoding;   /* encoding: "utf-8" or "windows-1252" */
     const char *sheet;      /* sheet: its name, or its number from 1 */
     const char *max_delete; /* max-delete: "N" or "N%" */
     bool prefixes, replace, utc;

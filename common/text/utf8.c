@@ -37,3 +37,14 @@ bool utf8_valid(const char *text)
     }
     return true;
 }
+
+size_t utf8_encode(uint32_t c, char *out)
+{
+    static const uint8_t lead[] = {0x00, 0xc0, 0xe0, 0xf0};
+    const size_t last = c < 0x80 ? 0 : c < 0x800 ? 1 : c < 0x10000 ? 2 : 3;
+
+    for (size_t i = last; i > 0; i--, c >>= 6)
+        out[i] = (char)(0x80 | (c & 0x3f));
+    out[0] = (char)(lead[last] | c);
+    return last + 1;
+}

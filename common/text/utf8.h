@@ -11,4 +11,8 @@
 size_t utf8_decode(const char *text, uint32_t *c);
 bool utf8_valid(const char *text);
 
+enum { UTF8_BYTES_MAX = 4 };
+/* Writes the code point `c`, without a NUL, and returns the number of bytes. */
+size_t utf8_encode(uint32_t c, char *out);
+
 #endif

@@ -108,6 +108,19 @@ static void put_lists(struct json_stream *w, const struct importer *im)
     json_decref(seen);
 }
 
+static void put_document(struct json_stream *w, const struct document *document)
+{
+    const struct xlsx_sheets *sheets = &document->sheets;
+
+    begin_array(w, "sheets");
+    for (size_t i = 0; i < sheets->count; i++)
+        put(w, NULL, excerpt(sheets->at[i].name, XLSX_NAME_SIZE));
+    end_array(w);
+    if (sheets->count > 0)
+        put(w, "sheet", json_integer((json_int_t)sheets->chosen + 1));
+    put(w, "assumed_encoding", json_boolean(document->assumed_encoding));
+}
+
 static void put_refusal(struct json_stream *w, const struct import_refusal *refusal)
 {
     json_t *answers = json_array();
@@ -229,6 +242,7 @@ bool import_json_write(const struct importer *im, bool planned, FILE *file)
     fputc('{', file);
     put_columns(&w, &im->source.rows, planned);
     put_lists(&w, im);
+    put_document(&w, &im->document);
     if (planned) {
         put_findings(&w, &im->findings);
         put_notes(&w, im);

@@ -6,8 +6,8 @@
 #include "common/text/slice.h"
 
 static const char workbook[] =
-    "a workbook or an archive: save the sheet as CSV, or unpack "
-    "the archive, and import that",
+    "a workbook in the old .xls format, or one with a password: save "
+    "it as .xlsx without a password, or as CSV",
                   compressed[] = "compressed: decompress it first",
                   query[] = "an SQL dump or a formatted query result: export the rows as "
                             "CSV, with sqlite3 -csv or mysql --batch",
@@ -17,9 +17,8 @@ static const char workbook[] =
 static const struct {
     const char *prefix, *what;
 } signatures[] = {
-    {"PK\3\4", workbook},           /* .xlsx, .ods, .zip */
-    {"\xd0\xcf\x11\xe0", workbook}, /* .xls */
-    {"\x1f\x8b", compressed},       /* gzip */
+    {"\xd0\xcf\x11\xe0", workbook},
+    {"\x1f\x8b", compressed}, /* gzip */
     {"\xfd\x37zXZ", compressed},
     {"\x28\xb5\x2f\xfd", compressed}, /* zstd */
     {"SQLite format 3",
@@ -27,7 +26,6 @@ static const struct {
      "astdb.sqlite3 'SELECT key, value FROM astdb'"},
     {"%PDF-", "a PDF document: import a CSV file"},
     {"{\\rtf", "an RTF document: save it as plain text"},
-    {"BEGIN:VCARD", "a vCard file: export the contacts as CSV"},
     {"HTTP/1.", "an HTTP response with its headers: download only the body"},
     {"HTTP/2 ", "an HTTP response with its headers: download only the body"},
     {"<!", download},

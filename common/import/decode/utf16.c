@@ -4,23 +4,13 @@
 #include <stdint.h>
 #include <stdlib.h>
 
+#include "common/text/utf8.h"
+
 enum { HIGH_SURROGATE = 0xd800, LOW_SURROGATE = 0xdc00, SURROGATE_MASK = 0xfc00 };
 
 static uint32_t unit_at(const char *at, bool big_endian)
 {
     return (uint32_t)(uint8_t)at[!big_endian] << 8 | (uint8_t)at[big_endian];
-}
-
-/* Writes the code point `c` as UTF-8, and returns the number of bytes. */
-static size_t encode(uint32_t c, char *out)
-{
-    static const uint8_t lead[] = {0x00, 0xc0, 0xe0, 0xf0};
-    const size_t last = c < 0x80 ? 0 : c < 0x800 ? 1 : c < 0x10000 ? 2 : 3;
-
-    for (size_t i = last; i > 0; i--, c >>= 6)
-        out[i] = (char)(0x80 | (c & 0x3f));
-    out[0] = (char)(lead[last] | c);
-    return last + 1;
 }
 
 char *utf16_to_utf8(const char *text, size_t len, size_t *utf8_len)
@@ -44,7 +34,7 @@ char *utf16_to_utf8(const char *text, size_t len, size_t *utf8_len)
             free(utf8);
             return NULL;
         }
-        *utf8_len += encode(c, utf8 + *utf8_len);
+        *utf8_len += utf8_encode(c, utf8 + *utf8_len);
     }
     return utf8;
 }

@@ -67,6 +67,8 @@ struct ctl_option_row {
     X(EXPIRY_COLUMN, "expiry-column", 0, "COLUMN", NULL)        \
     X(EXTRA_KEYS, "extra-keys", 0, "COLUMNS", NULL)             \
     X(DATE_ORDER, "date-order", 0, "ORDER", "dmy mdy")          \
+    X(SHEET, "sheet", 0, "SHEET", NULL)                         \
+    X(ENCODING, "encoding", 0, "NAME", NULL)                    \
     X(PREPEND, "prepend", 0, "DIGITS", NULL)                    \
     X(MAX_DELETE, "max-delete", 0, "N", NULL)                   \
     X(PREFIXES, "prefixes", 0, NULL, NULL)                      \

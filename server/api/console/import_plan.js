@@ -11,6 +11,7 @@ import {notifyWritten, plural} from "./dom.js";
  * @property {{title: string, example: string, use?: string}[]} columns
  * @property {string[]} lists
  * @property {string[]} sheets
+ * @property {number} [sheet]
  * @property {boolean} [assumed_encoding]
  * @property {{message: string, option?: string, answers: string[]}} [refusal]
  * @property {Finding[]} findings
@@ -32,6 +33,9 @@ export const EMPTY_PLAN = {columns: [], lists: [], sheets: [], findings: [], cou
 
 /** @param {Plan} plan */
 export const countDeletions = plan => plan.delete_before.length + plan.delete_after.length;
+
+/** @param {Uint8Array} bytes */
+const isWorkbook = bytes => String.fromCharCode(...bytes.subarray(0, 4)) === "PK\x03\x04";
 
 /** @param {string} name @param {boolean} all @param {AbortSignal} signal @returns {Promise<Stored>} */
 export async function readStored(name, all, signal) {
@@ -55,8 +59,10 @@ export async function readStored(name, all, signal) {
 export async function fetchPlan(name, content, stored, choices) {
     const query = {...choices, stored: stored.lines.length}, {encoding} = choices;
 
-    // The browser knows more encodings than the node.
-    if (encoding && encoding !== "utf-8" && typeof content !== "string") {
+    // The browser knows more encodings than the node. Pasted text and workbooks are in Unicode.
+    if (encoding && (typeof content === "string" || isWorkbook(content))) {
+        Object.assign(query, {encoding: "utf-8"});
+    } else if (encoding && encoding !== "utf-8" && encoding !== "windows-1252") {
         content = new TextDecoder(String(encoding)).decode(content);
         Object.assign(query, {encoding: "utf-8"});
     }

@@ -77,7 +77,8 @@ function show(next, isComplete = false) {
     COLUMN_OPTIONS.forEach(showColumnMenus);
     showMenu("sheet", plan.sheets.map((name, i) => [`${i + 1}`, name]));
     showMenu("from", plan.lists.map(name => [name, name]));
-    if (plan.refusal && plan.refusal.answers.length < 2 && plan.columns.length + plan.lists.length > 0)
+    if (plan.sheets.length > 1 ||
+        (plan.refusal && plan.refusal.answers.length < 2 && plan.columns.length + plan.lists.length > 0))
         field("options").open = true;
     showPlan(plan, isComplete && !field("expiry").value, choose);
 }

@@ -264,11 +264,11 @@ OTHER_COMMAND_OPTIONS = {
     "cluster": "address add drop force no-install format",
     "config": "", "counters": "sort reverse format limit all", "doctor": "", "epoch": "", "etcd": "",
     "export": "format by node tag since until all kind name of", "fsck": "", "help": "", "key": "fingerprint",
-    "import": "key-column value-column yes",
+    "import": "key-column value-column sheet yes",
     "log": "node tag since until limit follow from format all kind name", "limits": "format", "quotas": "format",
     "report": "by of per for kind since until format",
     "notes": "format import key-column value-column expiry-column prefixes replace yes "
-             "extra-keys date-order prepend max-delete",
+             "extra-keys date-order prepend max-delete sheet encoding",
     "peers": "format", "restore": "key new-key skip counter", "retire": "undo reason", "set": "reason",
     "status": "verbose", "token": "", "top": "", "verify": "", "version": "", "watch": "from limit events run"}
 OTHER_ROUTES = {"POST /v1/keys", "POST /v1/imports/{name}", "GET /v1/status", "GET /v1/token", "GET /v1/openapi.json"}

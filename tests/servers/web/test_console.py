@@ -6,7 +6,7 @@ import time
 
 import pytest
 
-from support import list_corpus
+from support import list_corpus, list_files
 from support.browser import DESKTOP, HOSTILE, PHONE
 from support.console import ENTER, ESCAPE, TAB, ConsoleTest
 from support.harness import TALLYCTL, eventually
@@ -301,6 +301,12 @@ class Console(ConsoleTest):
         self.wait_text("#importer .error", "several lists")
         self.window.act('#import-from [value="b"]', "click")
         self.confirm_import("copy", {"202": "y"})
+
+        self.upload("book", list_files.workbook({"Old": [[A, "x"]], "New": [[B, "y"]]}))
+        self.wait_text("#import-findings", 'Only the sheet "Old"')
+        self.window.act('#import-sheet [value="2"]', "click")
+        self.wait_text("#import-findings", 'Only the sheet "New"')
+        self.confirm_import("book", {"49407654321": "y"})
 
     def test_an_import_replaces_a_list_within_its_limit(self):
         self.start(node=list_corpus.COUNTRY)

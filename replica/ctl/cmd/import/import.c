@@ -275,16 +275,16 @@ const struct ctl_command ctl_import_command = {
     .max_args = 1,
     .summary = "raise counters to the totals in a file",
     .description =
-        "FILE is CSV with a name and a total on each line, or the output of Asterisk's\n"
-        "\"database show\"; - is standard input. Without --yes this is a dry run. A "
-        "counter\n"
-        "that is already higher is left unchanged, so it is safe to import a file again.\n"
-        "See migration.md for commands that produce such a file.\n\n"
+        "FILE is CSV or .xlsx with a name and a total in each row, or the output of\n"
+        "Asterisk's \"database show\"; - is standard input. Without --yes this is a dry\n"
+        "run. A counter that is already higher is left unchanged, so it is safe to import\n"
+        "a file again. See migration.md for commands that produce such a file.\n\n"
         "Example: preview, then apply\n"
         "  tallyctl import counters.csv\n"
         "  tallyctl import counters.csv --yes\n",
     .option = {{CTL_OPT_KEY_COLUMN, "title or number of the column of names"},
                {CTL_OPT_VALUE_COLUMN, "the same for totals"},
+               {CTL_OPT_SHEET, "name or number of a workbook's sheet"},
                {CTL_OPT_YES, "apply the changes instead of previewing them"}},
     .run = import_run,
 };

@@ -75,9 +75,9 @@ static enum ctl_exit list_notes(struct ctl *ctl, const char *name)
 static enum ctl_exit notes_run(struct ctl *ctl)
 {
     static const enum ctl_option import_options[] = {
-        CTL_OPT_YES,          CTL_OPT_REPLACE,       CTL_OPT_KEY_COLUMN,
-        CTL_OPT_VALUE_COLUMN, CTL_OPT_EXPIRY_COLUMN, CTL_OPT_PREFIXES,
-        CTL_OPT_EXTRA_KEYS,   CTL_OPT_DATE_ORDER,    CTL_OPT_PREPEND};
+        CTL_OPT_YES,           CTL_OPT_REPLACE,  CTL_OPT_KEY_COLUMN, CTL_OPT_VALUE_COLUMN,
+        CTL_OPT_EXPIRY_COLUMN, CTL_OPT_PREFIXES, CTL_OPT_EXTRA_KEYS, CTL_OPT_DATE_ORDER,
+        CTL_OPT_PREPEND,       CTL_OPT_SHEET,    CTL_OPT_ENCODING};
     const char *name = ctl->cmdline->arg_count > 0 ? ctl->cmdline->arg[0] : NULL;
     const char *format = ctl->cmdline->option[CTL_OPT_FORMAT];
     const char *file = ctl->cmdline->option[CTL_OPT_IMPORT];
@@ -121,6 +121,8 @@ const struct ctl_command ctl_notes_command = {
                {CTL_OPT_VALUE_COLUMN, "the same for values; none stores 1"},
                {CTL_OPT_EXPIRY_COLUMN, "the same for expiry times, or none"},
                {CTL_OPT_EXTRA_KEYS, "columns with further keys, such as Mobile,Fax"},
+               {CTL_OPT_SHEET, "name or number of a workbook's sheet"},
+               {CTL_OPT_ENCODING, "utf-8 or windows-1252, if the detected one is wrong"},
                {CTL_OPT_DATE_ORDER, "dmy or mdy, for dates such as 6/7/2027"},
                {CTL_OPT_PREPEND, "complete bare digits with +, 0 or +49; or none"},
                {CTL_OPT_PREFIXES, "store each key as a prefix, such as 0900*"},

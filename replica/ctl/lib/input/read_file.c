@@ -65,6 +65,21 @@ static bool read_argument(const struct ctl *ctl, const char *arg, char **text,
     return err == ERR_OK;
 }
 
+static void report_assumptions(const struct importer *im)
+{
+    const struct xlsx_sheets *sheets = &im->document.sheets;
+    char names[XLSX_LIST_SIZE];
+
+    if (im->document.assumed_encoding)
+        ctl_complain("the file is not UTF-8, and is read as Windows-1252: check the "
+                     "accented letters");
+    if (sheets->count > 1 && im->options.sheet == NULL) {
+        xlsx_list_sheets(sheets, names, sizeof names);
+        ctl_complain("reading only the sheet \"%s\". --sheet chooses among %s",
+                     sheets->at[sheets->chosen].name, names);
+    }
+}
+
 enum ctl_exit read_file_open(const struct ctl *ctl, const char *arg, struct importer *im)
 {
     char *bytes = NULL;
@@ -82,8 +97,10 @@ enum ctl_exit read_file_open(const struct ctl *ctl, const char *arg, struct impo
         free(bytes);
         return CTL_FAILED;
     }
-    if (importer_open(im, bytes, len))
+    if (importer_open(im, bytes, len)) {
+        report_assumptions(im);
         return CTL_OK;
+    }
     ctl_complain("%s: %s", strcmp(arg, "-") == 0 ? "standard input" : arg,
                  im->refusal.message);
     return CTL_FAILED;

@@ -8,7 +8,6 @@
 Test(file_type, a_file_that_is_not_a_list_is_named_for_what_it_is)
 {
     static const char *const cases[][2] = {
-        {"PK\3\4\x14", "workbook"},
         {"\xd0\xcf\x11\xe0\xa1", "workbook"},
         {"SQLite format 3", "sqlite3 -csv"},
         {"\x1f\x8b\x08", "compressed"},

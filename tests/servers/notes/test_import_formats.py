@@ -1,0 +1,156 @@
+"""Imports workbooks, vCard files and Windows-1252 with tallyctl, and through the console's route."""
+
+import calendar
+import datetime
+import json
+import pathlib
+import struct
+import subprocess
+import urllib.parse
+
+from support.harness import TALLYCTL, seconds
+from support.http_api import ApiTest
+from support.list_corpus import COUNTRY
+from support.list_files import SHEET, Formatted, with_part, workbook
+
+SEEDS = pathlib.Path(__file__).parents[2] / "fuzz/corpus"
+A, B, C, D, E = (f"4930555010{i}" for i in range(1, 6))
+# LibreOffice has converted these rows to the file SEEDS/xlsx/libreoffice.xlsx.
+CUSTOMERS = [["Phone", "Name", "Valid until"],
+             ["030 5550101", "Müller; Jörg", Formatted(datetime.date(2098, 6, 7), "mm-dd-yy")],
+             [49305550102, 'Li "Na" & <Co>', Formatted(datetime.datetime(2098, 6, 7, 15, 30), "dd/mm/yyyy hh:mm")],
+             [],
+             [Formatted(305550103, "0000000000"), "Two\nlines"],
+             [Formatted(49305550104, '"+"0'), 201],
+             [Formatted(305550105, r"\0##\ #######"), 0.1]]
+CUSTOMER_NOTES = {A: "Müller; Jörg", B: 'Li "Na" & <Co>', C: "Two lines", D: "201", E: "0.1"}
+
+
+class FormatTest(ApiTest):
+    def setUp(self):
+        super().setUp()
+        self.start(node=COUNTRY)
+
+    def ctl(self, *words, content):
+        done = subprocess.run([TALLYCTL, "-c", self.server.conf, *words], input=content, capture_output=True,
+                              timeout=seconds(120), check=False)
+        return done.returncode, (done.stdout + done.stderr).decode()
+
+    def notes(self, name, member="value"):
+        listed = map(json.loads, self.server.ctl("notes", name, "--json", check=False).stdout.splitlines())
+        return {note["of"]: note[member] for note in listed if note.get(member)}
+
+    def check(self, content, expected, code=0, says="", **options):
+        """Imports the file both ways into empty lists, and returns the console's plan."""
+        for name in ("ctl", "web"):
+            self.server.ctl("forget", name, "--all", "--yes", check=False)
+        result, output = self.ctl("notes", "ctl", "--import", "-", "--yes", "--utc",
+                                  *(f"--{name}={value}" for name, value in options.items()), content=content)
+        self.assertEqual((result, self.notes("ctl")), (code, expected), output)
+        self.assertIn(says, output)
+        plan = self.ask(200, "POST", f"/v1/imports/web?utc=true&{urllib.parse.urlencode(options)}", content).json
+        if expected:
+            self.ask(200, "POST", "/v1/notes/web",
+                     {"notes": [{"of": note["of"], "value": note["value"]} for note in plan["notes"]]})
+        else:
+            self.assertIn(says, json.dumps(plan.get("errors") or plan["refusal"]["message"]).replace('\\"', '"'))
+        self.assertEqual(self.notes("web"), expected)
+        return plan
+
+
+class Workbooks(FormatTest):
+    def test_numbers_dates_and_leading_zeros_are_read_as_the_spreadsheet_shows_them(self):
+        ends = [1000 * calendar.timegm((2098, 6, 7, *time, 0)) for time in ((0, 0), (15, 30))]
+        for label, content in (("openpyxl", workbook({"List": CUSTOMERS})),
+                               ("1904", workbook({"List": CUSTOMERS}, from_1904=True)),
+                               ("LibreOffice", (SEEDS / "xlsx/libreoffice.xlsx").read_bytes())):
+            with self.subTest(label):
+                plan = self.check(content, CUSTOMER_NOTES)
+                self.assertEqual([(note["line"], note.get("ends_ms")) for note in plan["notes"]],
+                                 [(2, ends[0]), (3, ends[1]), (5, None), (6, None), (7, None)])
+                self.assertEqual(self.notes("ctl", "ends_ms").keys(), {A, B})
+
+    def test_the_first_visible_sheet_with_cells_is_read_unless_another_is_chosen(self):
+        book = workbook({"Empty": [], "Old": [[A, "a"]], "Blocked": [[B, "b"]], "2098": [[C, "c"]]}, hidden=["Old"])
+        plan = self.check(book, {B: "b"}, says='reading only the sheet "Blocked"')
+        self.assertEqual((plan["sheets"], plan["sheet"]), (["Empty", "Old", "Blocked", "2098"], 3))
+        self.check(book, {A: "a"}, sheet="old")
+        self.check(book, {C: "c"}, sheet="4")
+        self.check(book, {C: "c"}, sheet="2098")
+        self.check(book, {}, 1, 'sheet "1" is empty', sheet="1")
+        self.check(book, {}, 1, 'does not exist. It has 1 "Empty", 2 "Old"', sheet="New")
+        self.check(A.encode(), {}, 1, "not a workbook", sheet="1")
+
+    def test_counters_are_read_from_a_sheet(self):
+        book = workbook({"Notes": [["none"]], "Totals": [["Name", "Total"], ["tickets", Formatted(1042, "#,##0.00")]]})
+        code, output = self.ctl("import", "-", "--sheet", "Totals", "--yes", content=book)
+        self.assertEqual(code, 0, output)
+        self.assertRegex(self.server.ctl("counters").stdout, r"tickets\s+1042")
+
+    def test_a_cell_that_has_lost_its_number_costs_its_row_and_stops_deletions(self):
+        for lost in (4930555010212345678, "=A2+1", "#REF!"):
+            with self.subTest(lost):
+                book = workbook({"List": [["Phone", "Name"], [A, "a"], [lost, "b"], [C, "c"]]})
+                self.check(book, {A: "a", C: "c"}, 1, "line 3")
+                self.server.ctl("remember", "ctl=b", "--of", B)
+                self.ctl("notes", "ctl", "--import", "-", "--replace", "--yes", content=book)
+                self.assertIn(B, self.notes("ctl"))
+
+    def test_rich_text_prefixes_and_cells_without_references_are_read(self):
+        sheet = ('<x:worksheet xmlns:x="urn:x"><x:sheetData><x:row><x:c><x:v>4.9305550101E10</x:v></x:c>'
+                 '<x:c t="inlineStr"><x:is><x:r><x:t>A_x000D_\n</x:t></x:r> <x:r><x:t>B_x005F_x0041_</x:t></x:r>'
+                 '<x:rPh><x:t>C</x:t></x:rPh></x:is></x:c></x:row></x:sheetData></x:worksheet>')
+        self.check(with_part(workbook({"List": []}), SHEET, [sheet.encode()]), {A: "A B_x0041_"})
+
+    def test_damaged_workbooks_and_other_archives_are_refused(self):
+        book = workbook({"List": [[A]]})
+        self.check(book[:-100], {}, 1, "truncated")
+        self.check(with_part(book, "_rels/.rels", [b"<none/>"]), {}, 1, "save it as .xlsx")
+        for chunks in ([b'<w><row><c><v>201</v></c></row>'], [b'<w><row><c t="s"><v>7</v></c></row></w>'],
+                       [b'<!DOCTYPE w [<!ENTITY a "201">]><w><row><c><v>&a;</v></c></row></w>']):
+            self.check(with_part(book, SHEET, chunks), {}, 1, "damaged")
+
+    def test_a_workbook_that_exceeds_the_limit_for_its_size_or_for_the_parser_is_refused(self):
+        book = workbook({"List": [[A]]})
+        large = with_part(book, SHEET, [b"<w>", *256 * [b" " * 2 ** 20], b"</w>"])
+        size = struct.pack("<I", 2 ** 28 + len("<w></w>"))
+        self.assertEqual(large.count(size), 2)
+        understated = large.replace(size, struct.pack("<I", 1000))
+        nested = with_part(book, SHEET, [b"<w><row><c><v>201</v></c></row>", b"<a>" * 2 ** 20, b"</a>" * 2 ** 20,
+                                         b"</w>"])
+        for content, cause in ((large, "256 MiB"), (understated, "damaged"), (nested, "damaged")):
+            self.check(content, {}, 1, cause)
+
+
+class VCards(FormatTest):
+    def test_each_number_gets_the_name_of_its_contact(self):
+        for name, expected in (
+                ("android-2.1", {A: "Jörg Müller", B: "Jörg Müller", C: "Bakery"}),
+                ("outlook-2.1", {A: "Jörg Müller", B: "Anna Maria Berger"}),
+                ("apple-3.0", {A: "Berger, Anna", B: "Berger, Anna", C: "Smith; Sons"}),
+                ("uri-4.0", {A: "Zoë with a folded name", B: "Zoë with a folded name"})):
+            with self.subTest(name):
+                self.check((SEEDS / "vcard" / name).read_bytes(), expected)
+
+    def test_lines_are_numbered_as_in_the_file(self):
+        cards = f"BEGIN:VCARD\nFN:a\nTEL:+{A}\nEND:VCARD\nBEGIN:VCARD\nTEL:4.93E+11\nFN:b\nEND:VCARD\n"
+        self.check(cards.encode("utf-16"), {A: "a"}, 1, "line 6")
+
+    def test_a_file_that_is_truncated_or_has_no_number_is_refused(self):
+        self.check(f"BEGIN:VCARD\nFN:a\nTEL:+{A}".encode(), {}, 1, "truncated")
+        self.check(b"BEGIN:VCARD\nFN:a\nEND:VCARD\n", {}, 1, "no contact has a phone number")
+
+
+class Encodings(FormatTest):
+    def test_windows_1252_is_assumed_and_reported(self):
+        value = "Größe „Œuvre“ – 5 €"
+        content = f"{A};{value}\n{B};Café\n".encode("cp1252") + f"{C};Köln\n".encode()
+        plan = self.check(content, {A: value, B: "Café", C: "Köln"}, says="read as Windows-1252")
+        self.assertTrue(plan["assumed_encoding"])
+        self.check(content, {C: "Köln"}, 1, "not UTF-8", encoding="utf-8")
+        self.check(content, {A: value, B: "Café", C: "KÃ¶ln"}, encoding="Windows-1252")
+        self.assertEqual(self.ctl("notes", "ctl", "--import", "-", "--encoding=koi8-r", content=content)[0], 2)
+
+    def test_damaged_utf_8_and_other_alphabets_are_not_taken_for_it(self):
+        self.check(f"{A};Köln\n{B};Kö".encode()[:-1], {A: "Köln"}, 1, "not UTF-8")
+        self.check(f"{A};Ivan\n{B};Иван\n".encode("cp1251"), {A: "Ivan"}, 1, "not UTF-8")
