@@ -354,6 +354,7 @@ static int rank_as_expiry(const struct chooser *c, size_t i)
 struct time_counts {
     size_t future;           /* cells that may be a time in the future */
     size_t stored, expiring; /* notes of a sample of those rows */
+    size_t permanent;        /* notes without expiry, of a sample of the other rows */
 };
 
 static struct time_counts count_times(const struct chooser *c, size_t column)
@@ -361,18 +362,22 @@ static struct time_counts count_times(const struct chooser *c, size_t column)
     struct time_counts counts = {0};
     struct lines lines = c->survey.data;
     struct csv_row row;
+    size_t others = 0;
 
     while (survey_next(&c->survey, &lines, &row)) {
         const struct slice cell = csv_cell(&row, column);
+        const bool future =
+            is_future(c, cell, DATE_DAY_FIRST) || is_future(c, cell, DATE_MONTH_FIRST);
+        struct stored_note note;
 
-        if ((is_future(c, cell, DATE_DAY_FIRST) ||
-             is_future(c, cell, DATE_MONTH_FIRST)) &&
-            counts.future++ < LOOKUPS_MAX) {
-            const struct stored_note note =
-                c->stored->find(c->stored->arg, csv_cell(&row, c->out->key.at[0]));
-
+        if (cell.len == 0 || (future ? counts.future++ : others++) >= LOOKUPS_MAX)
+            continue;
+        note = c->stored->find(c->stored->arg, csv_cell(&row, c->out->key.at[0]));
+        if (future) {
             counts.stored += note.value.len > 0;
             counts.expiring += note.expires;
+        } else {
+            counts.permanent += note.value.len > 0 && !note.expires;
         }
     }
     return counts;
@@ -385,18 +390,21 @@ static bool ask_until(const struct chooser *c, size_t column)
 
 /* "key,value,time" sets expiry times if the stored notes have them. Without a header, or
  * for new notes under a title such as "End date", it also does if no time has passed,
- * since no note is then lost. */
+ * or if most times are in the future and none of the notes is stored without one. */
 static bool choose_untitled_until(const struct chooser *c, size_t column)
 {
     const struct csv_row *header = &c->survey.header;
     const struct time_counts counts = count_times(c, column);
+    const size_t filled = c->survey.column[column].filled;
+    const bool is_harmless =
+        counts.future == filled ||
+        (survey_is_most(counts.future, filled) && counts.stored + counts.permanent == 0);
 
     if (!survey_is_most(counts.expiring, counts.stored)) {
         if (counts.stored > 0 && header->count > 0)
             return true;
-        if (counts.future < c->survey.column[column].filled ||
-            (header->count > 0 &&
-             !column_titles_has_word(csv_cell(header, column), "end to")))
+        if (!is_harmless || (header->count > 0 &&
+                             !column_titles_has_word(csv_cell(header, column), "end to")))
             return ask_until(c, column);
     }
     c->out->until = column;

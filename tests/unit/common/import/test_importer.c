@@ -111,7 +111,10 @@ Test(importer, stored_notes_answer_questions)
 
     expect("201,5550101\n", "?key-column");
     expect("201,x,old\n", "?value-column");
+    expect(dates, "201=a @1814313600 !expired !assumed_expiry");
+    stored[0] = "202";
     expect(dates, "?expiry-column");
+    stored[0] = NULL;
     expect("extension,pin\n201,4821300\n", "201=4821300");
     stored[0] = "201";
     expect("201,5550101\n", "201=5550101 !split");
@@ -156,7 +159,9 @@ Test(importer, a_title_about_the_listing_sets_the_expiry_time)
         expect(text,
                is_certain ? "201=a @1814313600" : "201=a @1814313600 !assumed_expiry");
     }
-    expect("code,name,end date\n201,a,2027-06-30\n202,b,2020-01-01\n", "?expiry-column");
+    expect("code,name,end date\n201,a,2027-06-30\n202,b,2020-01-01\n",
+           "201=a @1814313600 !expired !assumed_expiry");
+    expect("201,a,2027-06-30\n202,b,2020-01-01\n203,c,2020-01-01\n", "?expiry-column");
     expect("code,name,date\n201,a,2027-06-30\n", "?expiry-column");
 }
 

@@ -323,7 +323,8 @@ Test(notes_file, swapped_columns_are_refused)
 
 Test(notes_file, a_third_column_is_the_expiry_time_unless_it_is_doubtful)
 {
-    expect_error("n", "201,a,2020-01-01\n202,b,2030-01-01\n", "--expiry-column 3");
+    expect_error("n", "201,a,2020-01-01\n202,b,2030-01-01\n203,c,2020-01-01\n",
+                 "--expiry-column 3");
     options.value = "2";
     expect_rows("n", "201,a,2030-01-01\n", "1 n/201=a 2030-01-01|");
     expect_rows("n", "number,name,visit\n201,a,2030-01-01\n", "2 n/201=a|");
