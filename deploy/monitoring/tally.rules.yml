@@ -77,6 +77,14 @@ groups:
           summary: The state directory's file system on {{ $labels.instance }} has {{ $value | humanize1024 }}B left
           todo: Free space, or move archived segments (archive= in tally.conf)
 
+      - alert: TallyBackupOld
+        expr: time() - tally_backup_timestamp_seconds > 2 * 86400 or tally_backup_timestamp_seconds == 0
+        for: 1h
+        labels: {severity: ticket}
+        annotations:
+          summary: No nightly backup of {{ $labels.instance }} has succeeded in the last two days
+          todo: Run journalctl -u 'tally-backup*' for the cause, and systemctl list-timers to check the schedule
+
       - alert: TallyNoCheckpoint
         expr: changes(tally_checkpoint_number[6h]) == 0 and increase(tally_log_written_bytes_total[6h]) > 2e8
         for: 15m

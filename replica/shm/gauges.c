@@ -76,6 +76,7 @@ static void view_of(struct node *node, const struct network *network,
         v->disk = (uint64_t)fs.f_blocks * fs.f_frsize;
         v->disk_free = (uint64_t)fs.f_bavail * fs.f_frsize;
     }
+    v->backup = last_backup_read();
     for (enum capacity_kind kind = 0; kind < CAPACITY_KINDS; kind++)
         v->capacity[kind] = capacity_of(node_core(node), kind);
     v->retained = capacity_retained(node_core(node));

@@ -10,6 +10,7 @@
 #include "common/conf/conf.h"
 #include "replica/cluster/final_numbers_etcd_io.h"
 #include "replica/core/capacity.h"
+#include "replica/dir/last_backup.h"
 #include "replica/net/network.h"
 #include "replica/node/node.h"
 #include "replica/shm/status.h"
@@ -55,6 +56,7 @@ struct gauges_view {
     uint64_t copies, nodes, waiting, late; /* as in core_stats */
     uint64_t disk,
         disk_free; /* bytes of the state directory's file system, and for this node; 0, 0: not known */
+    struct last_backup backup;
     uint64_t checkpoint;    /* number of the last; 0: none */
     uint64_t checkpoint_ms; /* wall clock of its making; 0: before the process began */
     struct capacity capacity[CAPACITY_KINDS];

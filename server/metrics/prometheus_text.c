@@ -207,6 +207,10 @@ static void put_state(FILE *to, const struct gauges_view *v)
         put_metric(to, "disk_free_bytes", "gauge",
                    "Free space available to the node on that file system.", v->disk_free);
     }
+    if (v->backup.attempted)
+        put_metric(to, "backup_timestamp_seconds", "gauge",
+                   "Unix time of the last nightly backup; 0 if none has succeeded.",
+                   v->backup.made_ms / 1000);
     put_metric(to, "forked_streams", "gauge",
                "Streams frozen because they forked; should be 0.", v->forks);
     put_metric(to, "counters", "gauge", "Number of counters.", v->counters);

@@ -55,6 +55,7 @@ tests:
       - {series: 'tally_process_starts_total{process="worker", instance="a"}', values: '2+3x1600'}
       - {series: 'tally_disk_free_bytes{instance="a"}', values: '1.2e10-6e6x1600'}
       - {series: 'tally_disk_bytes{instance="a"}', values: '1e11x1600'}
+      - {series: 'tally_backup_timestamp_seconds{instance="a"}', values: '0x1600'}
       - {series: 'tally_peers{instance="a"}', values: '1x1600'}
       - {series: 'tally_peer_connected{instance="a", peer="b"}', values: '0x1600'}
       - {series: 'tally_peer_connected{instance="c", peer="b"}', values: '1x1600'}
@@ -97,6 +98,7 @@ tests:
           - {labels: '{alertname="TallyWorkersRestart"}', value: 1}
           - {labels: '{alertname="TallyDiskFull"}', value: 1}
           - {labels: '{alertname="TallyDiskFilling"}', value: 1}
+          - {labels: '{alertname="TallyBackupOld"}', value: 1}
           - {labels: '{alertname="TallyNoCheckpoint"}', value: 1}
           - {labels: '{alertname="TallyKeysFull"}', value: 1}
           - {labels: '{alertname="TallyRetainedKeys"}', value: 1}
@@ -115,6 +117,19 @@ tests:
           - {labels: '{alertname="TallyNumbersNotFinal"}', value: 1}
           - {labels: '{alertname="TallySlow"}', value: 1}
           - {labels: '{alertname="TallyStrangers"}', value: 1}
+
+  # The clock starts at 0, so a backup at -150000 is 41 hours and 40 minutes old.
+  - name: one missed backup raises no alert, but two do
+    interval: 1m
+    input_series:
+      - {series: 'tally_backup_timestamp_seconds{instance="stopped"}', values: '-150000x480'}
+      - {series: 'tally_backup_timestamp_seconds{instance="resumed"}', values: '-150000x360 21600x120'}
+      - {series: 'tally_backup_timestamp_seconds{instance="first"}', values: '0x10 600x470'}
+    promql_expr_test:
+      - {expr: 'count(ALERTS) or vector(0)', eval_time: 6h, exp_samples: [{labels: '{}', value: 0}]}
+      - expr: 'count by (alertname, instance) (ALERTS{alertstate="firing"})'
+        eval_time: 7h30m
+        exp_samples: [{labels: '{alertname="TallyBackupOld", instance="stopped"}', value: 1}]
 
   # The state process tells the time of a checkpoint only if it has made it, so no rule may need that time.
   - name: no checkpoint is made by a node that is killed again and again, nor by one that never made any

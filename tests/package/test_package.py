@@ -180,6 +180,29 @@ class Package(unittest.TestCase):
         self.assertEqual(numbers(), [2, 2])
         self.machine.sh(restore.replace("2026-12-24", "*"))
         self.assertEqual(numbers(), [502, 2], "tickets skip numbers, and votes do not")
+        self.restore_the_timers_backup(restore)
+        self.assertEqual(numbers(), [1003, 3])
+
+    def run_backup_timer(self, unit, folder):
+        """Enables the timer with an immediate trigger, and returns the backup that it makes."""
+        self.machine.sh(f"""
+            mkdir /run/systemd/system/{unit}.timer.d
+            printf '[Timer]\\nOnActiveSec=0\\nRandomizedDelaySec=0\\nAccuracySec=1ms\\n' >/run/systemd/system/{unit}.timer.d/now.conf
+            systemctl daemon-reload
+            systemctl enable --now {unit}.timer""")
+        eventually(lambda: self.property("ExecMainExitTimestampMonotonic", unit) != "0", 60, "the backup has ended")
+        self.assertEqual(self.property("Result", unit), "success", self.machine.run("journalctl", "-u", unit).stdout)
+        return self.machine.sh(f"ls -d {folder}/tally-* | tail -n 1").strip()
+
+    def restore_the_timers_backup(self, restore):
+        machine = self.machine
+        self.assertEqual(machine.run("systemctl", "is-enabled", "tally-backup.timer", check=False).stdout, "disabled\n")
+        self.assertEqual(self.property("ActiveState", "tally-backup.timer"), "inactive")
+        self.assertIn("tally-backup.timer", machine.run("tallyctl", "doctor", check=False).stdout)
+        backup = self.run_backup_timer("tally-backup", "/var/backups/tally")
+        self.assertEqual(machine.run("stat", "-c", "%U %a", "/var/backups/tally").stdout, "tally 700\n")
+        self.assertRegex(machine.run("tallyctl", "status").stdout, r"(?m)^backup +last made")
+        machine.sh("rm -r /var/lib/tally.old\n" + restore.replace("/var/backups/tally-2026-12-24", backup))
 
     def test_an_upgrade_lets_calls_finish_and_keeps_counts_key_and_configuration(self):
         machine = self.machine
@@ -273,6 +296,11 @@ class Package(unittest.TestCase):
         machine.write("/etc/tally/east.conf", "[node]\nname = east\nstate = /var/lib/tally-east\n"
                                               "[fastagi]\nlisten = 127.0.0.1:4601\n")
         machine.run("systemctl", "enable", "--now", "tally@east")
+        machine.run("agicall", "agi://127.0.0.1:4601/count,east")
+        self.assertIn("tally-backup@east.timer",
+                      machine.run("tallyctl", "-c", "/etc/tally/east.conf", "doctor", check=False).stdout)
+        backup = self.run_backup_timer("tally-backup@east", "/var/backups/tally-east")
+        machine.run("systemctl", "enable", "--now", "tally-backup.timer")
         # What an admin keeps beside a state directory, and in it; the copy of tally.conf names the state of today.
         self.assertEqual(self.number(), 1)
         eventually(lambda: os.path.exists(machine.path("/var/lib/tally/log/0000000000000002.log")), 30,
@@ -298,6 +326,8 @@ class Package(unittest.TestCase):
         self.assertEqual(machine.sh("cd /var/lib && find tally tally-* -type f | sort"), kept)
         self.assertIn("/etc/tally stays: there are files in it that the package did not bring.", said)
         self.assertEqual(machine.sh("find /etc/systemd /var/lib/systemd -name 'tally*'"), "")
+        self.assertEqual(machine.sh("systemctl list-units --no-legend --state=active 'tally*.timer'"), "")
+        self.assertTrue(os.path.exists(machine.path(f"{backup}/node.key")))
 
     def test_the_witness_of_the_shipped_file_is_one_once_its_lines_are_uncommented(self):
         machine = self.machine
@@ -325,6 +355,8 @@ class Package(unittest.TestCase):
     def test_the_units_are_sound_give_away_little_and_have_room_for_twenty_thousand_calls(self):
         machine = self.machine
         self.install()
+        self.assertEqual(machine.run("systemd-analyze", "verify", "--man=no", "tally-backup.timer", "tally-backup.service",
+                                     "tally-backup@east.timer", "tally-backup@east.service").stderr, "")
         for unit in ("tally.service", "tally@east.service"):
             self.assertEqual(machine.run("systemd-analyze", "verify", "--man=no", unit).stderr, "")
             said = machine.run("systemd-analyze", "security", "--no-pager", unit).stdout

@@ -14,10 +14,12 @@
 #include "replica/ctl/lib/backup/backup_member_list.h"
 #include "replica/ctl/lib/backup/copy.h"
 #include "replica/ctl/lib/backup/manifest.h"
+#include "replica/ctl/lib/backup/rotation.h"
 #include "replica/ctl/lib/history/history.h"
 #include "replica/ctl/lib/history/verify_report.h"
 #include "replica/ctl/lib/interrupt.h"
 #include "replica/dir/key.h"
+#include "replica/dir/last_backup.h"
 
 enum {
     OPEN_TRIES = 20
@@ -33,6 +35,10 @@ struct backup {
     struct place place;
     struct verify_report report;
     json_t *manifest;
+    bool is_empty;           /* the node has nothing to back up */
+    unsigned long long keep; /* 0 without --keep */
+    struct rotation rotation;
+    json_t *deleted; /* paths of the old backups that --keep has deleted */
 };
 
 /* ---- what is to be copied, and up to where ---- */
@@ -67,6 +73,7 @@ static enum ctl_exit choose_end(struct backup *b)
         if (err == ERR_OK && json_is_null(json_object_get(b->status, "position")) &&
             json_get_number(b->status, "streams") == 0) {
             ctl_complain("nothing to back up: this node has not counted anything yet");
+            b->is_empty = true;
             return CTL_FAILED;
         }
         copy_close(&b->copy);
@@ -142,6 +149,11 @@ static enum err make_manifest(struct backup *b)
         (json_int_t)r->blocks, "streams", (json_int_t)r->streams, "checkpoints",
         (json_int_t)r->checkpoints, "bytes", (json_int_t)copy_bytes(&b->copy, b->end),
         "with_key", b->with_key, "nodes_hash", backup_roster_hash(b->beside));
+    if (b->keep > 0 &&
+        json_object_set_new(b->manifest, "rotation",
+                            json_pack("{s:s, s:I}", "name", b->rotation.name, "sequence",
+                                      (json_int_t)b->rotation.sequence)) != 0)
+        return ERR_MEMORY;
     return b->manifest != NULL ? ERR_OK : ERR_MEMORY;
 }
 
@@ -189,7 +201,11 @@ static enum ctl_exit make(struct backup *b)
         return CTL_FAILED;
     if (err != ERR_OK)
         return tell(b, err);
-    err = fill(b);
+    /* Opening has freed the space of an earlier attempt that was killed. */
+    if (b->keep > 0 && !rotation_has_space(&b->rotation, copy_bytes(&b->copy, b->end)))
+        err = ERR_REFUSED;
+    else
+        err = fill(b);
     if (err == ERR_OK)
         err = rename_whole(b);
     if (err == ERR_OK)
@@ -200,6 +216,47 @@ static enum ctl_exit make(struct backup *b)
     return err == ERR_OK ? CTL_OK : tell(b, err);
 }
 
+/* ---- rotation ---- */
+
+/* Records the first attempt, so that backups that never succeed raise the alert too. */
+static void record_attempt(const struct backup *b)
+{
+    if (!b->is_empty && !last_backup_read().attempted)
+        (void)last_backup_write(0);
+}
+
+/* Every attempt of a node uses the same temporary name, so killed ones do not pile up. */
+static enum ctl_exit choose_rotated_target(struct backup *b)
+{
+    struct rotation *r = &b->rotation;
+    enum err err;
+
+    r->key = json_get_text(b->status, "key", "");
+    memcpy(r->dir, b->target, sizeof r->dir);
+    err = rotation_begin(r);
+    if (err != ERR_OK)
+        return tell(b, err);
+    snprintf(b->target, sizeof b->target, "%.*s/%s", PATH_MAX - 64, r->dir, r->name);
+    snprintf(b->beside, sizeof b->beside, "%.*s/.tally-%.16s.new", PATH_MAX - 64, r->dir,
+             r->key);
+    return CTL_OK;
+}
+
+static enum ctl_exit finish_rotation(struct backup *b)
+{
+    const enum err recorded =
+        last_backup_write(json_get_unsigned(b->manifest, "made_ms"));
+
+    b->deleted = json_array();
+    if (rotation_prune(&b->rotation, b->keep, b->deleted) != ERR_OK)
+        ctl_complain("the backup was made, but an older one could not be deleted");
+    else if (recorded != ERR_OK)
+        ctl_complain("the backup was made, but status and metrics will not show it");
+    else
+        return CTL_OK;
+    return CTL_FAILED;
+}
+
 /* ---- the command ---- */
 
 static void print_json(const struct backup *b)
@@ -208,6 +265,8 @@ static void print_json(const struct backup *b)
 
     if (json != NULL)
         json_object_set_new(json, "backup", json_string(b->target));
+    if (b->deleted != NULL)
+        json_object_set(json, "deleted", b->deleted);
     ctl_print_json_new(json);
 }
 
@@ -234,23 +293,36 @@ static void print_text(const struct backup *b)
              ? "key          included: anyone with the backup can sign as this node"
              : "key          not included: keep a copy of " KEY_FILE
                " elsewhere, for tallyctl restore --key");
+    for (size_t i = 0; i < json_array_size(b->deleted); i++) {
+        const json_t *path = json_array_get(b->deleted, i);
+
+        fputs("deleted      ", stdout);
+        ctl_print_text(json_string_value(path), json_string_length(path));
+        putchar('\n');
+    }
 }
 
 static enum ctl_exit choose_target(struct backup *b)
 {
     const char *word = b->ctl->cmdline->arg[0];
+    const char *keep = b->ctl->cmdline->option[CTL_OPT_KEEP];
     struct stat st;
 
+    if (keep != NULL && (!ctl_parse_number(keep, &b->keep) || b->keep == 0))
+        return ctl_usage_error("--keep %.64s: expected a number of backups, at least 1",
+                               keep);
     if (!ctl_resolve_path(b->ctl, word, b->target))
         return CTL_USAGE;
-    if (strlen(b->target) + sizeof "/log/0000000000000000.checkpoint.new" > PATH_MAX)
+    if (strlen(b->target) + (keep != NULL ? ROTATION_NAME_SIZE : 0) +
+            sizeof "/log/0000000000000000.checkpoint.new" >
+        PATH_MAX)
         return ctl_usage_error("%.64s...: the path is too long", word);
     snprintf(b->beside, sizeof b->beside, "%.*s.new", PATH_MAX - 8, b->target);
     if (b->ctl->node.is_backup) {
         ctl_complain("this is already a backup: copy the directory instead");
         return CTL_FAILED;
     }
-    if (lstat(b->target, &st) != 0)
+    if (keep != NULL || lstat(b->target, &st) != 0)
         return CTL_OK;
     ctl_complain("%s already exists: choose another directory", b->target);
     return CTL_FAILED;
@@ -266,16 +338,26 @@ static enum ctl_exit backup_run(struct ctl *ctl)
     b.place = (struct place){.owner = (uid_t)-1, .group = (gid_t)-1};
     interrupt_catch();
     code = choose_target(&b);
-    if (code == CTL_OK)
-        code = choose_end(&b);
+    if (code != CTL_OK)
+        return code;
+    code = choose_end(&b);
+    if (b.keep > 0)
+        record_attempt(&b);
+    if (code == CTL_OK && b.keep > 0)
+        code = choose_rotated_target(&b);
     /* Verifying the copy loads the state again. */
     ctl_node_unload(&ctl->node);
     if (code == CTL_OK)
         code = make(&b);
-    if (code == CTL_OK && ctl->json)
-        print_json(&b);
-    else if (code == CTL_OK)
-        print_text(&b);
+    if (code == CTL_OK) {
+        if (b.keep > 0)
+            code = finish_rotation(&b);
+        if (ctl->json)
+            print_json(&b);
+        else
+            print_text(&b);
+    }
+    json_decref(b.deleted);
     copy_close(&b.copy);
     json_decref(b.status);
     json_decref(b.manifest);
@@ -293,8 +375,11 @@ const struct ctl_command ctl_backup_command = {
         "started, and every hash and signature is checked. Commands such as status, log\n"
         "and verify can read it with -d. The node's private key is included only with\n"
         "--with-key: anyone who has the key can sign as this node, so restrict access.\n\n"
-        "Example: a nightly backup\n"
+        "With --keep, DIR may exist, and gets a dated backup on each run. After a success,\n"
+        "all but the latest N of these are deleted. tally-backup.timer does this nightly.\n\n"
+        "Example: a backup before an upgrade\n"
         "  tallyctl backup /backup/tally-$(date +%F)\n",
-    .option = {{CTL_OPT_WITH_KEY, "include the node's private key"}},
+    .option = {{CTL_OPT_WITH_KEY, "include the node's private key"},
+               {CTL_OPT_KEEP, "add a backup to DIR, and keep only the latest N"}},
     .run = backup_run,
 };

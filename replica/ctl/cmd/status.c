@@ -6,6 +6,7 @@
 #include "common/base/clock.h"
 #include "common/conf/conf.h"
 #include "replica/ctl/cmd/limits.h"
+#include "replica/ctl/lib/backup/backup_age.h"
 #include "replica/ctl/lib/ctl.h"
 #include "replica/ctl/lib/disk_space.h"
 #include "replica/ctl/lib/processes.h"
@@ -124,6 +125,7 @@ static void print_counting(const json_t *status)
 
 struct health {
     struct disk_space space;
+    struct last_backup backup;
     struct processes processes;
     bool processes_known;
     enum verdict_word verdict;
@@ -133,6 +135,7 @@ struct health {
 static void inspect_host(struct health *h)
 {
     (void)disk_space_read(&h->space);
+    h->backup = last_backup_read();
     h->processes_known = processes_look(&h->processes);
 }
 
@@ -323,6 +326,13 @@ static void print_host(const struct health *h)
                h->processes.workers);
     disk_space_format(&h->space, text);
     printf("disk         %s\n", text);
+    if (h->backup.attempted) {
+        char age[BACKUP_AGE_SIZE];
+        const bool overdue = backup_age_format(h->backup, age);
+
+        printf("backup       %s%s%s\n", overdue ? ctl_color(CTL_WARN) : "", age,
+               overdue ? ctl_color(CTL_PLAIN) : "");
+    }
 }
 
 static void print_all_text(const struct ctl *ctl, const json_t *status,
@@ -355,6 +365,9 @@ static void print_all_json(const struct ctl *ctl, json_t *status, const struct h
     json_object_set_new(status, "disk",
                         json_pack("{s:I, s:I}", "free", (json_int_t)h->space.free, "size",
                                   (json_int_t)h->space.size));
+    if (h->backup.attempted)
+        json_object_set_new(status, "last_backup_ms",
+                            json_integer((json_int_t)h->backup.made_ms));
     if (h->processes_known)
         json_object_set_new(status, "processes",
                             json_pack("{s:i, s:i}", "master", (int)h->processes.master,

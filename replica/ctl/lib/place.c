@@ -91,7 +91,7 @@ static bool remove_one(void *arg, const char *name)
 /* What was put there, the file FORMAT last: as long as it stands, it is known whose the rest is. */
 static void clear(struct place *p)
 {
-    int log = openat(p->folder, "log", O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+    int log = openat(p->folder, "log", O_RDONLY | O_DIRECTORY | O_CLOEXEC | O_NOFOLLOW);
 
     if (log >= 0) {
         list(log, p->path, remove_one, &log);
@@ -289,6 +289,19 @@ void place_undo(struct place *p)
     clear(p);
     if (p->made && rmdir(p->path) != 0)
         log_warn("%s was left behind; you can remove it", p->path);
+}
+
+enum err place_remove(const char *path)
+{
+    struct place p = {.folder =
+                          open(path, O_RDONLY | O_DIRECTORY | O_CLOEXEC | O_NOFOLLOW)};
+
+    if (p.folder < 0)
+        return err_errno("open", path);
+    snprintf(p.path, sizeof p.path, "%s", path);
+    clear(&p);
+    close(p.folder);
+    return rmdir(path) == 0 ? ERR_OK : err_errno("delete", path);
 }
 
 void place_close(struct place *p)

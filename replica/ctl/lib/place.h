@@ -44,6 +44,9 @@ enum err place_settle(const struct place *p);
 enum err place_named(const struct place *p);
 /* Take away what was put there, and the folder where it was made here. */
 void place_undo(struct place *p);
+/* Deletes a backup. Files that no backup contains stay, and so does the directory then.
+ * Errors are logged. */
+enum err place_remove(const char *path);
 void place_close(struct place *p);
 
 /* fsync() of the folder that holds path. ERR_IO, logged. */

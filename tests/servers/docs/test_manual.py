@@ -338,6 +338,7 @@ class Json(Cluster):
         backup = os.path.join(self.folder, "backup")
         self.ask("checkpoint", node, "checkpoint")
         self.ask("backup", node, "backup", backup)
+        self.ask("backup", node, "backup", os.path.join(self.folder, "rotated"), "--keep", "1")
         self.take("restore", run(TALLYCTL, "--json", "-d", os.path.join(self.folder, "restored"), "restore", backup,
                                  "--new-key", "--skip", "0").stdout)
         self.ask("key", node, "key")

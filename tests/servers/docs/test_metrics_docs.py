@@ -60,7 +60,8 @@ class MetricsPage(JoinTest):
         node = self.start_node()
         node.hear()
         node.ctl("checkpoint")
-        self.assertEqual(exported(self.scrape("tally_checkpoint_timestamp_seconds")),
+        node.ctl("backup", "--keep", "1", os.path.join(self.folder, "backups"))
+        self.assertEqual(exported(self.scrape("tally_checkpoint_timestamp_seconds", "tally_backup_timestamp_seconds")),
                          documented(without=(*CLUSTER_SECTIONS, LISTED_SECTION)))
 
     def test_a_cluster_node_exports_exactly_the_documented_metrics(self):
@@ -70,8 +71,10 @@ class MetricsPage(JoinTest):
         call = eventually(lambda: (attempt := LimitCall(node, "trunk=1")).holds and attempt, 20, "a call holds a slot")
         self.addCleanup(call.end)
         node.ctl("checkpoint")
+        node.ctl("backup", "--keep", "1", os.path.join(self.folder, "backups"))
         eventually(lambda: node.hear() and "tally_peer_ack_seconds{" in self.scrape(), 20, "the latency is known")
-        text = self.scrape("tally_checkpoint_timestamp_seconds", "tally_totals", "tally_limit_max")
+        text = self.scrape("tally_checkpoint_timestamp_seconds", "tally_backup_timestamp_seconds", "tally_totals",
+                           "tally_limit_max")
         self.assertEqual(exported(text), documented())
 
     def test_the_label_values_are_documented(self):

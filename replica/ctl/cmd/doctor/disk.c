@@ -13,6 +13,7 @@
 
 #include "common/base/clock.h"
 #include "replica/ctl/cmd/doctor/doctor.h"
+#include "replica/ctl/lib/backup/backup_age.h"
 #include "replica/ctl/lib/disk_space.h"
 #include "replica/dir/key.h"
 
@@ -84,6 +85,30 @@ void doctor_room(struct doctor *d)
     if (room.inodes > 0 && room.inodes_free < 100)
         doctor_say(d, "room", "remove files on this file system",
                    "%" PRIu64 " inodes are free", room.inodes_free);
+}
+
+/* Only warns, because the machine may be backed up in another way. */
+void doctor_backup(struct doctor *d)
+{
+    const struct last_backup last = last_backup_read();
+    char age[BACKUP_AGE_SIZE], unit[DOCTOR_UNIT_SIZE];
+    const char *instance = unit + strlen("tally"); /* "@NAME.service" or ".service" */
+
+    if (d->state != DOCTOR_STATE_EXISTS || d->ctl->node.is_backup)
+        return;
+    if (last.attempted && backup_age_format(last, age))
+        doctor_warn(d, "backup", "%s", age);
+    else if (last.attempted)
+        doctor_say(d, "backup", NULL, "%s", age);
+    else if (doctor_find_unit(d->processes.master, unit) && strrchr(unit, '.') != NULL)
+        doctor_warn(d, "backup",
+                    "no nightly backup has run yet. To schedule it, run: systemctl "
+                    "enable --now tally-backup%.*s.timer",
+                    (int)(strrchr(unit, '.') - instance), instance);
+    else
+        doctor_warn(d, "backup",
+                    "no nightly backup has run yet. Enable tally-backup.timer, or "
+                    "schedule: tallyctl backup --keep 7 DIR");
 }
 
 /* ---- how long a sync takes ---- */

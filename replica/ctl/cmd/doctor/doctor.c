@@ -155,7 +155,8 @@ static void examine(struct doctor *d)
         check_serving,      doctor_directory,    doctor_key,         doctor_room,
         doctor_sync,        doctor_clock,        doctor_descriptors, doctor_ports,
         doctor_protections, check_counter_limit, check_keys,         doctor_etcd,
-        doctor_asterisk,    doctor_sounds,       doctor_listeners,   check_reload};
+        doctor_asterisk,    doctor_sounds,       doctor_listeners,   check_reload,
+        doctor_backup};
 
     if (d->state == DOCTOR_STATE_EXISTS)
         processes_look(&d->processes);

@@ -43,6 +43,7 @@ void doctor_directory(struct doctor *d);
 void doctor_key(struct doctor *d);
 void doctor_room(struct doctor *d);
 void doctor_sync(struct doctor *d);
+void doctor_backup(struct doctor *d);
 /* replica/ctl/cmd/doctor/host.c: the machine. */
 void doctor_clock(struct doctor *d);
 void doctor_descriptors(struct doctor *d);
@@ -51,6 +52,9 @@ void doctor_ports(struct doctor *d);
 void doctor_listeners(struct doctor *d);
 /* replica/ctl/cmd/doctor/protections.c: what needs a recent kernel or systemd. */
 void doctor_protections(struct doctor *d);
+enum { DOCTOR_UNIT_SIZE = 256 };
+/* Finds the packaged unit that runs the process. Returns false if there is none. */
+bool doctor_find_unit(pid_t pid, char unit[DOCTOR_UNIT_SIZE]);
 /* replica/ctl/cmd/doctor/etcd.c: etcd, if the node runs and asks one. */
 void doctor_etcd(struct doctor *d);
 /* replica/ctl/cmd/doctor/asterisk.c: the dialplan and modules of the local Asterisk. */

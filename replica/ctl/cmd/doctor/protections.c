@@ -7,7 +7,7 @@
 #include "common/base/small_file.h"
 #include "replica/ctl/cmd/doctor/doctor.h"
 
-enum { TEXT_MAX = 8192, UNIT_MAX = 256 };
+enum { TEXT_MAX = 8192 };
 
 /* Reads the start of /proc/PID/NAME. Returns false if the file is empty or unreadable. */
 static bool read_proc(pid_t pid, const char *name, char text[TEXT_MAX])
@@ -59,8 +59,7 @@ static void check_landlock(struct doctor *d)
                     "runtime that know its system calls");
 }
 
-/* Finds the packaged unit that runs the process. Returns false if there is none. */
-static bool find_unit(pid_t pid, char unit[UNIT_MAX])
+bool doctor_find_unit(pid_t pid, char unit[DOCTOR_UNIT_SIZE])
 {
     char groups[TEXT_MAX];
     const char *at;
@@ -80,9 +79,9 @@ static void check_systemd(struct doctor *d)
     static const char *const hardening[] = {
         "\nProtectClock=yes",      "\nProtectHostname=yes", "\nProtectKernelLogs=yes",
         "\nProtectProc=invisible", "\nProcSubset=pid",      "\nRestrictSUIDSGID=yes"};
-    char unit[UNIT_MAX], missing[256] = "", *shown;
+    char unit[DOCTOR_UNIT_SIZE], missing[256] = "", *shown;
 
-    if (!find_unit(d->processes.master, unit) ||
+    if (!doctor_find_unit(d->processes.master, unit) ||
         doctor_capture("exec systemctl show -- \"$0\" </dev/null 2>&1", unit, &shown) !=
             0)
         return;

@@ -1,0 +1,22 @@
+#include "replica/ctl/lib/backup/backup_age.h"
+
+#include <stdio.h>
+
+#include "common/base/clock.h"
+#include "replica/ctl/lib/backup/backup_policy.h"
+#include "replica/output/out.h"
+
+bool backup_age_format(struct last_backup last, char text[BACKUP_AGE_SIZE])
+{
+    const uint64_t now_ms = clock_wall_ms();
+    const bool overdue = backup_policy_is_overdue(last, now_ms);
+    const char *advice = overdue ? "; overdue: see journalctl -u 'tally-backup*'" : "";
+    char span[CTL_SPAN_SIZE];
+
+    ctl_format_span(now_ms > last.made_ms ? now_ms - last.made_ms : 0, span);
+    if (last.made_ms == 0)
+        snprintf(text, BACKUP_AGE_SIZE, "none has succeeded yet%s", advice);
+    else
+        snprintf(text, BACKUP_AGE_SIZE, "last made %s ago%s", span, advice);
+    return overdue;
+}

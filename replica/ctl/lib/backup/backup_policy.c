@@ -1,0 +1,29 @@
+#include "replica/ctl/lib/backup/backup_policy.h"
+
+#include <string.h>
+
+#include "common/base/minmax.h"
+#include "replica/output/json_get.h"
+
+enum { RESERVE_BYTES = 1 << 30, OVERDUE_MS = 48 * 60 * 60 * 1000 };
+
+uint64_t backup_policy_sequence(const json_t *manifest, const char *name, const char *key)
+{
+    const json_t *rotation = json_object_get(manifest, "rotation");
+    const json_int_t sequence = json_get_number(rotation, "sequence");
+
+    if (sequence <= 0 || strcmp(json_get_text(rotation, "name", ""), name) != 0 ||
+        strcmp(json_get_text(manifest, "key", ""), key) != 0)
+        return 0;
+    return (uint64_t)sequence;
+}
+
+uint64_t backup_policy_reserve(uint64_t bytes, uint64_t disk_bytes)
+{
+    return max_u64(bytes, min_u64(RESERVE_BYTES, disk_bytes / 10));
+}
+
+bool backup_policy_is_overdue(struct last_backup last, uint64_t now_ms)
+{
+    return last.attempted && now_ms > last.made_ms + OVERDUE_MS;
+}

@@ -1,0 +1,154 @@
+#include "replica/ctl/lib/backup/rotation.h"
+
+#include <dirent.h>
+#include <errno.h>
+#include <fnmatch.h>
+#include <inttypes.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/stat.h>
+#include <sys/statvfs.h>
+#include <time.h>
+
+#include "common/base/clock.h"
+#include "replica/ctl/lib/backup/backup_policy.h"
+#include "replica/ctl/lib/backup/manifest.h"
+#include "replica/output/out.h"
+
+enum { ENTRY_PATH_SIZE = PATH_MAX + ROTATION_NAME_SIZE };
+
+struct entry {
+    uint64_t sequence;
+    char name[ROTATION_NAME_SIZE];
+};
+
+static void path_of(const struct rotation *r, const char *name,
+                    char path[ENTRY_PATH_SIZE])
+{
+    snprintf(path, ENTRY_PATH_SIZE, "%s/%s", r->dir, name);
+}
+
+static int has_rotated_name(const struct dirent *entry)
+{
+    return strlen(entry->d_name) < ROTATION_NAME_SIZE &&
+           fnmatch("tally-[0-9]*-*-*.*[0-9]", entry->d_name, 0) == 0;
+}
+
+static uint64_t read_sequence(const struct rotation *r, const char *name)
+{
+    char path[ENTRY_PATH_SIZE];
+    json_t *manifest = NULL;
+    uint64_t sequence = 0;
+    struct stat st;
+
+    path_of(r, name, path);
+    if (lstat(path, &st) == 0 && S_ISDIR(st.st_mode) &&
+        manifest_read(path, &manifest) == ERR_OK)
+        sequence = backup_policy_sequence(manifest, name, r->key);
+    json_decref(manifest);
+    return sequence;
+}
+
+static int latest_first(const void *a, const void *b)
+{
+    const struct entry *x = a, *y = b;
+
+    return x->sequence > y->sequence ? -1 : x->sequence < y->sequence;
+}
+
+/* Lists the node's rotated backups, latest first. The caller frees *list. */
+static enum err list_own(const struct rotation *r, struct entry **list, size_t *count)
+{
+    struct dirent **names;
+    const int found = scandir(r->dir, &names, has_rotated_name, NULL);
+
+    *list = NULL;
+    *count = 0;
+    if (found < 0)
+        return err_errno("list", r->dir);
+    *list = calloc((size_t)found + 1, sizeof **list);
+    for (int i = 0; i < found; i++) {
+        if (*list != NULL) {
+            struct entry *entry = &(*list)[*count];
+
+            memccpy(entry->name, names[i]->d_name, '\0', sizeof entry->name);
+            entry->sequence = read_sequence(r, entry->name);
+            *count += entry->sequence != 0;
+        }
+        free(names[i]);
+    }
+    free(names);
+    if (*list == NULL)
+        return ERR_MEMORY;
+    qsort(*list, *count, sizeof **list, latest_first);
+    return ERR_OK;
+}
+
+enum err rotation_begin(struct rotation *r)
+{
+    const time_t now = (time_t)(clock_wall_ms() / 1000);
+    char date[16], path[ENTRY_PATH_SIZE];
+    struct entry *list;
+    struct stat st;
+    struct tm tm;
+    size_t count;
+    enum err err;
+
+    if (mkdir(r->dir, 0700) != 0 && errno != EEXIST)
+        return err_errno("create", r->dir);
+    err = list_own(r, &list, &count);
+    if (err != ERR_OK)
+        return err;
+    r->sequence = count > 0 ? list[0].sequence : 0;
+    free(list);
+    strftime(date, sizeof date, "%Y-%m-%d", localtime_r(&now, &tm));
+    do {
+        snprintf(r->name, sizeof r->name, "tally-%s.%" PRIu64, date, ++r->sequence);
+        path_of(r, r->name, path);
+    } while (lstat(path, &st) == 0);
+    return place_sync_parent(r->dir);
+}
+
+bool rotation_has_space(const struct rotation *r, uint64_t bytes)
+{
+    char needed[CTL_SIZE_SIZE], reserved[CTL_SIZE_SIZE], available[CTL_SIZE_SIZE];
+    uint64_t free_bytes, reserve;
+    struct statvfs fs;
+
+    /* Some network file systems report no size. */
+    if (statvfs(r->dir, &fs) != 0 || fs.f_blocks == 0)
+        return true;
+    free_bytes = (uint64_t)fs.f_bavail * fs.f_frsize;
+    reserve = backup_policy_reserve(bytes, (uint64_t)fs.f_blocks * fs.f_frsize);
+    if (free_bytes >= bytes + reserve)
+        return true;
+    ctl_format_size(bytes, needed);
+    ctl_format_size(reserve, reserved);
+    ctl_format_size(free_bytes, available);
+    ctl_complain("%s has %s free, but the backup needs %s and must leave %s. Free some "
+                 "space, or use another disk",
+                 r->dir, available, needed, reserved);
+    return false;
+}
+
+enum err rotation_prune(const struct rotation *r, uint64_t keep, json_t *deleted)
+{
+    struct entry *list;
+    size_t count;
+    enum err err = list_own(r, &list, &count);
+
+    for (; count > keep; count--) {
+        char path[ENTRY_PATH_SIZE];
+        enum err removal;
+
+        path_of(r, list[count - 1].name, path);
+        removal = place_remove(path);
+        if (removal == ERR_OK)
+            json_array_append_new(deleted, json_string(path));
+        else
+            err = removal;
+    }
+    free(list);
+    return err;
+}

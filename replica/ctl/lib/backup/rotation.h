@@ -1,0 +1,30 @@
+/* replica/ctl/lib/backup/rotation.h: A directory in which tallyctl backup --keep holds a
+ * node's latest backups, each named tally-DATE.SEQUENCE. It may hold anything else too. */
+#ifndef REPLICA_CTL_LIB_BACKUP_ROTATION_H
+#define REPLICA_CTL_LIB_BACKUP_ROTATION_H
+#include <jansson.h>
+#include <limits.h>
+#include <stdbool.h>
+#include <stdint.h>
+
+#include "common/base/err.h"
+
+enum { ROTATION_NAME_SIZE = 48 };
+
+struct rotation {
+    char dir[PATH_MAX];
+    const char *key; /* the node's public key, as in its status */
+    /* rotation_begin() sets these for the new backup. */
+    uint64_t sequence;
+    char name[ROTATION_NAME_SIZE];
+};
+
+/* Creates the directory if it is missing, and chooses an unused name. Errors are logged. */
+enum err rotation_begin(struct rotation *r);
+/* Returns false, after printing why, if a backup of `bytes` would leave too little space. */
+bool rotation_has_space(const struct rotation *r, uint64_t bytes);
+/* Deletes all of the node's rotated backups but the `keep` latest, and appends their paths
+ * to the array `deleted`. Continues after an error, which is logged. */
+enum err rotation_prune(const struct rotation *r, uint64_t keep, json_t *deleted);
+
+#endif
