@@ -359,6 +359,7 @@ static enum err prepare(struct master *m)
     m->pid = getpid();
     m->settings_fd = -1;
     m->watch_ms = service_watchdog_ms();
+    m->start_timeout_ms = service_start_timeout_ms();
     m->beat_ms = tree_beat_ms(m->watch_ms);
     m->served_ms = service_listens() ? 0 : UINT64_MAX;
     m->conf_path = strdup(conf->path);

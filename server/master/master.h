@@ -98,7 +98,9 @@ struct master {
     uint64_t recovery_us;
     bool
         recovery_stalled; /* that time did not increase between the last two heartbeats */
-    bool restarted;       /* this master has inherited its predecessor's sockets */
+    /* How long the start may last without progress (0: no limit), and how long it has. */
+    uint64_t start_timeout_ms, start_stalled_ms;
+    bool restarted; /* this master has inherited its predecessor's sockets */
 
     struct slot state, worker[CONF_WORKERS_MAX];
     struct site site[SITES];

@@ -16,7 +16,7 @@
 
 enum {
     RESPONSE_SIZE = 1024,
-    /* Both timeouts are below the unit's TimeoutStartSec=, which also bounds a reload. */
+    /* These bound `systemctl reload`, because the unit's TimeoutStartSec= is very long. */
     MASTER_TIMEOUT_MS = 90000,
     CLIENT_TIMEOUT_MS = 110000,
 };

@@ -78,6 +78,18 @@ uint64_t service_watchdog_ms(void)
     return result > 0 ? us / 1000 : 0;
 }
 
+uint64_t service_start_timeout_ms(void)
+{
+    const char *text = getenv("TALLY_START_TIMEOUT");
+
+    if (text == NULL)
+        return 0;
+    if (strlen(text) <= 9 && text[strspn(text, "0123456789")] == '\0')
+        return strtoull(text, NULL, 10) * 1000;
+    log_warn("ignoring TALLY_START_TIMEOUT=%.20s: expected a number of seconds", text);
+    return 0;
+}
+
 void service_alive(uint64_t more_ms)
 {
     if (more_ms > 0)

@@ -23,6 +23,9 @@ void service_stopping(void);
 
 /* How long tallyd may say nothing, in milliseconds (WatchdogSec=); 0: for ever. */
 uint64_t service_watchdog_ms(void);
+/* Returns how long a start may last without progress, in milliseconds; 0 for no limit. The
+ * unit sets it with TALLY_START_TIMEOUT. */
+uint64_t service_start_timeout_ms(void);
 /* tallyd lives: to be said more often than that. more_ms: how much longer a start or an end may take from now on; 0
  * asks for nothing. systemd ends tallyd after TimeoutStartSec= or TimeoutStopSec=, or when the last more_ms is over,
  * whichever is later. So a long start or end says this again and again, and one that hangs is ended. A reload needs no

@@ -358,12 +358,26 @@ uint64_t tree_beat_ms(uint64_t watch_ms)
     return watch_ms > 0 ? min_u64(watch_ms / BEATS, BEAT_MAX_MS) : BEAT_MAX_MS;
 }
 
+/* Counts heartbeats rather than time, which also passes while the machine is suspended. */
+static void check_start(struct master *m, uint64_t now)
+{
+    if (m->start_timeout_ms == 0 || m->phase != PHASE_RUN || m->ready_said)
+        return;
+    m->start_stalled_ms = needs_time(m, now) ? 0 : m->start_stalled_ms + m->beat_ms;
+    if (m->start_stalled_ms < m->start_timeout_ms)
+        return;
+    log_error("the start has made no progress for %" PRIu64 " s: giving up",
+              m->start_timeout_ms / 1000);
+    tree_kill(m, EXIT_FAILED);
+}
+
 void tree_watch(struct master *m, uint64_t now)
 {
     if (now < watch_due(m))
         return;
     m->ask_ms = now + m->beat_ms;
     check_recovery(m);
+    check_start(m, now);
     service_alive(needs_time(m, now) ? BEATS * m->beat_ms : 0);
     if (m->watch_ms > 0 && m->state.now.pid > 0 && m->state.now.ready)
         ask_state(m);

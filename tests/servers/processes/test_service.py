@@ -6,7 +6,7 @@ import socket
 import time
 
 from support.fake_systemd import Manager
-from support.harness import Caller, ServerTest, assert_latency, call, eventually, seconds
+from support.harness import ROOT, Caller, ServerTest, assert_latency, call, eventually, seconds
 
 
 class Service(ServerTest):
@@ -68,6 +68,19 @@ class Service(ServerTest):
         manager.alive()
         for _ in range(3):
             self.assertEqual(manager.heard(), {"WATCHDOG": "1"})
+
+    def test_a_start_without_progress_fails_after_the_start_timeout(self):
+        node, manager = self.managed(watchdog=1)
+        node.start().stop()
+        node.env = {**manager.env, "TALLY_START_TIMEOUT": "3"}
+        node.launch_stopped_before_recovery()
+        self.assertEqual(node.master.wait(seconds(30)), 1)
+        self.assertIn("the start has made no progress for 3 s", node.log())
+
+    def test_the_units_start_timeout_outlasts_any_recovery_without_the_extensions_that_daemon_reload_discards(self):
+        with open(os.path.join(ROOT, "deploy/systemd/tally.service.in"), encoding="utf-8") as file:
+            unit = file.read()
+        self.assertIn("\nEnvironment=TALLY_START_TIMEOUT=120\nTimeoutStartSec=25h\n", unit)
 
     def test_a_witness_is_ready_too(self):
         node, manager = self.managed(workers=0)

@@ -14,6 +14,8 @@
 #include <sys/ptrace.h>
 #include <sys/resource.h>
 #include <sys/socket.h>
+#include <sys/stat.h>
+#include <sys/syscall.h>
 #include <sys/wait.h>
 #include <unistd.h>
 
@@ -122,6 +124,24 @@ Test(sandbox, it_can_open_no_file)
     (void)open_file;
 #endif
 }
+
+#ifndef TALLY_SANITIZE
+static int inspect_files(void)
+{
+    struct stat st;
+
+#ifdef SYS_faccessat2
+    if (syscall(SYS_faccessat2, AT_FDCWD, "/", F_OK, 0) == 0 || errno != EACCES)
+        return 1;
+#endif
+    return syscall(SYS_fstat, STDERR_FILENO, &st) == 0 || errno != EACCES;
+}
+
+Test(sandbox, the_calls_with_which_newer_glibc_inspects_files_fail_without_killing)
+{
+    ends_with(inspect_files, 0);
+}
+#endif
 
 static int start_program(void)
 {
