@@ -253,6 +253,9 @@
     X(wait_for_lock, "an etcd member waits indefinitely for the restart lock")          \
     X(keep_remote_leader, "a voter that is far from the other two remains the leader")  \
     X(await_loading, "a small etcd without a leader gets as long as a large one")       \
+    X(probe_hastily, "a slow etcd member is restarted without a patient probe")         \
+    X(reset_slow, "a slow etcd is reset after a short outage")                          \
+    X(restart_eagerly, "an etcd member that hangs again is restarted without backoff")  \
     X(keep_hung, "an etcd member that hangs is not restarted")                          \
     X(keep_stuck, "an etcd member that does not follow the leader is not replaced")     \
     X(keep_stuck_learner, "a learner that never catches up stays for 15 minutes")       \

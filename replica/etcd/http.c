@@ -25,12 +25,18 @@ enum {
      * two for that of TLS, and one for the request. */
     ROUND_TRIPS = 4,
     RTT_MAX_MS = 1000,
+    /* Timeout of a warm-up request, and their maximum number per server. */
+    WARM_UP_MS = 15000,
+    WARM_UPS_MAX = 4,
+    /* By default libcurl keeps only four idle connections, and would close warmed-up ones. */
+    CONNECTIONS_MAX = 64,
 };
 
 struct server {
     struct server *next;
     uint64_t
         rtt_ms; /* round-trip time during the last request; 0 if it did not connect */
+    unsigned warm_ups; /* in flight */
     char endpoint[];
 };
 
@@ -55,6 +61,7 @@ struct transfer {
     etcd_http_done_fn *done; /* NULL once it has been called */
     void *arg;
     uint64_t started_us;
+    bool rewarm;            /* a timeout is followed by a warm-up request */
     unsigned send_attempts; /* how many times libcurl has started to send it */
     char message[CURL_ERROR_SIZE];
     char *response;
@@ -145,6 +152,26 @@ static void free_transfer(struct transfer *transfer)
     uv_close((uv_handle_t *)&transfer->deadline, on_closed);
 }
 
+static void on_warmed_up(void *arg, const struct etcd_http_response *response)
+{
+    struct server *server = arg;
+
+    (void)response;
+    server->warm_ups--;
+}
+
+/* A timeout closes the connection. A slow server could then never complete both a TLS
+ * handshake and a request in time, so a request that nobody waits for opens the next one. */
+static void warm_up(struct etcd_http *http, struct server *server)
+{
+    const struct etcd_http_request request = {
+        .endpoint = server->endpoint, .path = "/version", .timeout_ms = WARM_UP_MS};
+
+    if (server->warm_ups < WARM_UPS_MAX &&
+        etcd_http_send(http, &request, on_warmed_up, server) == ERR_OK)
+        server->warm_ups++;
+}
+
 static void report_result(struct transfer *transfer, CURLcode code)
 {
     struct etcd_http *http = transfer->http;
@@ -170,6 +197,8 @@ static void report_result(struct transfer *transfer, CURLcode code)
     transfer->done(transfer->arg, &response);
     http->in_callback = false;
     transfer->done = NULL;
+    if (code == CURLE_OPERATION_TIMEDOUT && transfer->rewarm)
+        warm_up(http, transfer->server);
 }
 
 #ifdef OLD_LIBCURL
@@ -414,6 +443,11 @@ static bool set_options(struct transfer *transfer,
     if (easy == NULL || transfer->server == NULL)
         return false;
     set_callbacks(transfer);
+    if (transfer->done == on_warmed_up)
+        curl_easy_setopt(easy, CURLOPT_FRESH_CONNECT, 1L);
+    else
+        transfer->rewarm =
+            request->ca == NULL && strncmp(request->endpoint, "https:", 6) == 0;
     curl_easy_setopt(easy, CURLOPT_NOSIGNAL, 1L);
     curl_easy_setopt(easy, CURLOPT_HTTP_VERSION, (long)CURL_HTTP_VERSION_1_1);
     curl_easy_setopt(easy, CURLOPT_TCP_KEEPALIVE, 1L);
@@ -580,6 +614,7 @@ struct etcd_http *etcd_http_new(uv_loop_t *loop, const struct etcd_http_config *
     http->config = config;
     uv_timer_init(loop, &http->timer);
     http->timer.data = http;
+    curl_multi_setopt(http->multi, CURLMOPT_MAXCONNECTS, (long)CONNECTIONS_MAX);
     curl_multi_setopt(http->multi, CURLMOPT_SOCKETFUNCTION, on_socket);
     curl_multi_setopt(http->multi, CURLMOPT_SOCKETDATA, http);
     curl_multi_setopt(http->multi, CURLMOPT_TIMERFUNCTION, on_set_timer);

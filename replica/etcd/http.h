@@ -1,6 +1,7 @@
 /* replica/etcd/http.h: An HTTP/1.1 client for a libuv loop, built on libcurl. Connections
  * are kept alive and reused. It never resends a POST, follows no redirects, and
- * ignores proxy settings in the environment. */
+ * ignores proxy settings in the environment. After a timeout it opens a new TLS connection
+ * in the background, with a long timeout, so that later requests need no handshake. */
 #ifndef REPLICA_ETCD_HTTP_H
 #define REPLICA_ETCD_HTTP_H
 #include <stdbool.h>

@@ -4,6 +4,7 @@
 #include <signal.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/stat.h>
 
 #include "common/base/clock.h"
 #include "common/base/log.h"
@@ -117,10 +118,20 @@ static void send_request(struct in_flight *pending)
         ERR_OK;
 }
 
+/* The roster file is replaced by renaming, so each version has another inode. */
+static ino_t roster_inode(void)
+{
+    struct stat st;
+
+    return stat(ROSTER_FILE, &st) == 0 ? st.st_ino : 0;
+}
+
 void warden_requests_send(struct warden_requests *r, struct member_request *list,
                           size_t count)
 {
     struct in_flight pending[WARDEN_REQUESTS_MAX];
+    const bool watches = count > 0 && list[0].until_new_roster;
+    const ino_t roster = watches ? roster_inode() : 0;
 
     assert(count <= WARDEN_REQUESTS_MAX);
     if (r->http == NULL)
@@ -135,7 +146,7 @@ void warden_requests_send(struct warden_requests *r, struct member_request *list
     while (r->outstanding > 0) {
         uv_run(&r->loop, UV_RUN_ONCE);
         warden_requests_heartbeat(r);
-        if (is_interrupted(r))
+        if (is_interrupted(r) || (watches && roster_inode() != roster))
             warden_requests_disconnect(r);
     }
 }

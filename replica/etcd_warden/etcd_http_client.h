@@ -38,7 +38,9 @@ struct member_request {
     const char *body;    /* POST body; NULL for a GET */
     json_t *response;    /* owned by the caller; NULL on timeout or error */
     uint64_t timeout_ms; /* 0 for WARDEN_REQUESTS_TIMEOUT_MS */
-    bool to_removed;     /* expect the certificate of a removed node */
+    /* Set on the first request of a batch: abandon the batch if the roster changes. */
+    bool until_new_roster;
+    bool to_removed; /* expect the certificate of a removed node */
 };
 void warden_requests_send(struct warden_requests *r, struct member_request *list,
                           size_t count);

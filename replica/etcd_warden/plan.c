@@ -303,8 +303,8 @@ static struct step plan_maintenance(const struct plan_view *v)
 /* Returns the reason for replacing this node's running voter, or NULL if it should stay. */
 static const char *replacement_reason(const struct plan_view *v)
 {
-    if (v->elapsed_ms[TIMER_STUCK] >=
-            PLAN_STUCK_MS + v->leader->db_bytes / PLAN_LOAD_BYTES_PER_MS &&
+    if (v->elapsed_ms[TIMER_STUCK] >= PLAN_STUCK_MS + v->backoff_ms +
+                                          v->leader->db_bytes / PLAN_LOAD_BYTES_PER_MS &&
         !MUTANT(keep_stuck))
         return "it runs, but does not follow the leader";
     /* A member that has missed its own promotion has a diverged log. Any other may be
@@ -320,8 +320,13 @@ static struct step plan_own_member(const struct plan_view *v, const struct membe
     const char *reason;
     struct step step;
 
-    if (v->elapsed_ms[TIMER_HUNG] >= PLAN_HUNG_MS && !MUTANT(keep_hung))
-        return restart_step(v, "because it had stopped responding");
+    /* A stale member gets no patient probes, because it has to restart anyway. */
+    if (v->elapsed_ms[TIMER_HUNG] >= PLAN_HUNG_MS + v->backoff_ms &&
+        (v->patient || v->stale || MUTANT(probe_hastily)) && !MUTANT(keep_hung)) {
+        step = restart_step(v, "because it had stopped responding");
+        step.hung = true;
+        return step;
+    }
     if (v->stale)
         return plan_restart(v, own);
     if (own == NULL || own->learner)
@@ -401,7 +406,10 @@ static struct step choose_step(const struct plan_view *v)
 void plan_member_started(struct plan_history *h, const struct step *step)
 {
     *h = (struct plan_history){.resumed = step->kind == STEP_RESUME ||
-                                          (step->kind == STEP_RESTART && h->resumed)};
+                                          (step->kind == STEP_RESTART && h->resumed),
+                               .slow_until_ms = step->hung ? h->observed_ms + PLAN_SLOW_MS
+                                                           : h->slow_until_ms,
+                               .hung_restarts = h->hung_restarts + step->hung};
 }
 
 struct step plan_next(const struct plan_view *v)

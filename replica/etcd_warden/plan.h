@@ -47,6 +47,7 @@ struct step {
         LOCK_REQUIRED, /* skip the step if another node holds the lock */
         LOCK_FORCED,   /* take the lock from its holder, and run even if that fails */
     } lock;
+    bool hung;          /* the step restarts a member that has stopped responding */
     bool isolate;       /* if the step starts the member, it must reject all peers */
     bool test_write;    /* first send the leader a write that changes nothing */
     const char *reason; /* reason for the log; a static string */

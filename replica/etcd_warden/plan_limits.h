@@ -17,8 +17,17 @@ enum {
     PLAN_STAGGER_MS = 5000,
     /* The member of a removed node stops after this long, even if etcd still lists it. */
     PLAN_LEAVE_MS = 60000,
-    /* A member that has stopped responding is restarted after this long. */
+    /* Once this node's member has missed all probes for PLAN_SILENT_MS, it gets *patient*
+     * ones, with a timeout of PLAN_PATIENT_MS. etcd allows a request 5 s plus two election
+     * timeouts. */
+    PLAN_SILENT_MS = 10000,
+    PLAN_PATIENT_MS = 10000,
+    /* A member that has stopped responding is restarted after this long. The time doubles
+     * with each such restart while the member is slow, at most PLAN_DOUBLINGS times. */
     PLAN_HUNG_MS = 20000,
+    PLAN_DOUBLINGS = 3,
+    /* A member is *slow* for this long after it needed a patient probe or such a restart. */
+    PLAN_SLOW_MS = 10 * 60 * 1000,
     /* A voter that does not follow the leader is replaced after PLAN_STUCK_MS, plus the
      * time to load the database. */
     PLAN_STUCK_MS = 30000,

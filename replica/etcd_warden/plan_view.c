@@ -204,6 +204,35 @@ static void observe_distance(struct plan_view *v, const struct member_status *st
         h->since_ms[TIMER_REMOTE_LEADER] = 0;
 }
 
+/* A stale member is about to restart anyway, and a long probe would delay that. */
+bool plan_needs_patience(const struct plan_history *h, uint64_t now_ms)
+{
+    const uint64_t silent_since_ms = h->since_ms[TIMER_SILENT];
+
+    return h->since_ms[TIMER_STALE] == 0 && !MUTANT(probe_hastily) &&
+           (h->slow_until_ms != 0 ||
+            (silent_since_ms != 0 && now_ms - silent_since_ms >= PLAN_SILENT_MS));
+}
+
+bool plan_is_slow(const struct plan_history *h)
+{
+    return h->slow_until_ms != 0 && !MUTANT(reset_slow);
+}
+
+static void observe_speed(struct plan_view *v, struct plan_history *h, uint64_t now_ms)
+{
+    if (v->patient && v->own->id != 0 && h->since_ms[TIMER_SILENT] != 0)
+        h->slow_until_ms = now_ms + PLAN_SLOW_MS;
+    if (now_ms >= h->slow_until_ms)
+        h->slow_until_ms = h->hung_restarts = 0;
+    track(v, h, TIMER_SILENT, v->running && v->own->id == 0, now_ms);
+    v->backoff_ms =
+        MUTANT(restart_eagerly)
+            ? 0
+            : ((uint64_t)PLAN_HUNG_MS << min_u64(h->hung_restarts, PLAN_DOUBLINGS)) -
+                  PLAN_HUNG_MS;
+}
+
 void plan_observe(struct plan_view *v, const struct member_status *status,
                   struct plan_history *h, uint64_t now_ms)
 {
@@ -220,6 +249,7 @@ void plan_observe(struct plan_view *v, const struct member_status *status,
     track(v, h, TIMER_STUCK,
           v->running && v->leader_reachable && v->own->leader != v->leader->id, now_ms);
     track(v, h, TIMER_REMOVED, v->self->removed, now_ms);
+    observe_speed(v, h, now_ms);
     observe_learner(v, h, now_ms);
     observe_commits(v, h, now_ms);
     observe_distance(v, status, h, now_ms);

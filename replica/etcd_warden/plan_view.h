@@ -11,6 +11,7 @@
 enum plan_timer {
     TIMER_STALE,
     TIMER_LEADERLESS, /* the member runs, and neither it nor another knows a leader */
+    TIMER_SILENT,     /* the member runs, but does not respond */
     TIMER_HUNG,       /* the member has responded since it started, but no longer does */
     TIMER_STUCK,      /* the member runs, but does not follow the reachable leader */
     TIMER_REMOVED,    /* this node was removed from the cluster */
@@ -33,8 +34,10 @@ struct plan_progress {
 struct plan_history {
     uint64_t since_ms[PLAN_TIMERS]; /* when each condition became true; 0 while false */
     bool responded;
-    uint64_t learner;      /* id of the learner that the timers refer to; 0 if none */
-    bool had_slow_learner; /* an earlier learner stayed for PLAN_LEARNER_FIRST_MS */
+    uint64_t slow_until_ms; /* see PLAN_SLOW_MS; 0 if the member is not slow */
+    unsigned hung_restarts; /* restarts for not responding, since it became slow */
+    uint64_t learner;       /* id of the learner that the timers refer to; 0 if none */
+    bool had_slow_learner;  /* an earlier learner stayed for PLAN_LEARNER_FIRST_MS */
     /* The member started on data that may be an old image, and has yet to lead without a
      * learner from that data. */
     bool resumed;
@@ -56,6 +59,7 @@ struct plan_view {
     bool blocked;
     bool stale;         /* certificates or binary changed since the member started */
     bool isolated;      /* the running member rejects all peers */
+    bool patient;       /* this node's member got a patient probe */
     bool data_unusable; /* the installed etcd must not be started on the member's data */
     /* The member's revisions are lower than another member's (etcd/revision_skew.h). */
     bool revision_lags;
@@ -85,6 +89,7 @@ struct plan_view {
     bool any_behind;    /* some follower is behind without progress */
     uint64_t behind_ms; /* how long this node's member has been behind without progress */
     uint64_t elapsed_ms[PLAN_TIMERS];
+    uint64_t backoff_ms; /* extends the deadlines for a member that does not respond */
     uint64_t learner_timeout_ms;
     bool learner_inherited; /* the learner may predate the start of this sole voter */
     /* How long this node's member has led several voters without a commit; 0 if it does
@@ -97,6 +102,11 @@ static_assert(ROSTER_MAX <= 64, "a set of nodes fits into 64 bits");
  * v->stale. `status` must outlive the view. */
 void plan_observe(struct plan_view *v, const struct member_status *status,
                   struct plan_history *history, uint64_t now_ms);
+/* Returns true if the next probe of this node's running member has to be patient. */
+bool plan_needs_patience(const struct plan_history *history, uint64_t now_ms);
+/* Returns true if this node's member may take minutes to regain a quorum, so that an outage
+ * is no reason yet to bootstrap etcd again. */
+bool plan_is_slow(const struct plan_history *history);
 /* Returns true if this node's member has to reject all peers (see plan.h). */
 bool plan_must_isolate(const struct plan_view *v);
 /* Returns etcd's learner if this node's member is the leader; otherwise NULL. */

@@ -2,6 +2,7 @@
 
 #include <string.h>
 
+#include "replica/etcd_warden/plan_limits.h"
 #include "replica/etcd_warden/port_check.h"
 
 json_t *warden_probe_request(struct warden_requests *requests,
@@ -61,6 +62,24 @@ void warden_probe_members(struct warden_requests *requests, const struct roster 
     }
     for (size_t i = 0; i < count; i++)
         json_decref(list[i].response);
+}
+
+void warden_probe_patiently(struct warden_requests *requests,
+                            const struct roster_node *node, struct member_status *status)
+{
+    struct member_request list[2] = {{.address = node->address,
+                                      .path = "/v3/maintenance/status",
+                                      .body = "{}",
+                                      .timeout_ms = PLAN_PATIENT_MS,
+                                      .until_new_roster = true}};
+
+    list[1] = list[0];
+    list[1].path = "/v3/cluster/member/list";
+    warden_requests_send(requests, list, 2);
+    memset(status, 0, sizeof *status);
+    member_status_parse(list[0].response, list[1].response, status);
+    json_decref(list[0].response);
+    json_decref(list[1].response);
 }
 
 void warden_probe_ports(struct warden_requests *requests, const struct roster *roster,

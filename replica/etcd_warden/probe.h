@@ -22,6 +22,11 @@ void warden_probe_members(struct warden_requests *requests, const struct roster 
                           const struct roster_node *self, uint64_t nodes,
                           struct warden_probe *probe);
 
+/* Probes one member with a timeout of PLAN_PATIENT_MS, but gives up if the roster file
+ * changes. */
+void warden_probe_patiently(struct warden_requests *requests,
+                            const struct roster_node *node, struct member_status *status);
+
 /* Connects to the etcd ports that this node needs on each node that should run a member,
  * and records the unreachable ones in *report. Stores the round-trip time to each node by
  * roster index, or 0 if it is unknown. */

@@ -49,6 +49,7 @@ struct loop_state {
     uint64_t next_full_check_ms;
     bool roots_known; /* w.current.roots belongs to w.roster */
     bool has_data, is_founder, revision_lags, stalled;
+    bool patient; /* this node's member gets a patient probe in this iteration */
     bool healthy;
 };
 
@@ -267,8 +268,9 @@ static uint64_t node_bit(const struct warden *w, const struct roster_node *node)
 }
 
 /* Of the removed nodes, only those are probed whose member etcd listed last time. */
-static void probe_members(struct warden *w)
+static void probe_members(struct warden *w, bool patient)
 {
+    static struct member_status own;
     const struct member_status *known = own_status(w);
     uint64_t nodes = node_bit(w, w->self);
 
@@ -276,7 +278,14 @@ static void probe_members(struct warden *w)
          n < w->roster.node + w->roster.count; n++)
         if (!n->removed || (!w->self->removed && member_status_find(known, n) != NULL))
             nodes |= node_bit(w, n);
+    /* The long probe comes first, so that the status of the others is recent. */
+    if (patient) {
+        warden_probe_patiently(w->requests, w->self, &own);
+        nodes &= ~node_bit(w, w->self);
+    }
     warden_probe_members(w->requests, &w->roster, w->self, nodes, &w->probe);
+    if (patient)
+        w->probe.status[w->self - w->roster.node] = own;
 }
 
 /* Returns true if this node's member reports the same leader and members as at the last
@@ -300,8 +309,9 @@ static void observe(struct loop_state *s, bool full_check)
     struct warden *w = &s->w;
     const struct member_status *own = own_status(w);
 
+    s->patient = w->pid != 0 && plan_needs_patience(&w->history, clock_mono_ms());
     if (w->era > 0 && has_or_needs_member(s))
-        probe_members(w);
+        probe_members(w, s->patient);
     else
         memset(&w->probe, 0, sizeof w->probe);
     if (w->era > 0 && (full_check || !s->healthy))
@@ -325,7 +335,8 @@ static void publish_status(struct loop_state *s, struct warden_status_shm *shm,
         s->changed_ms = now_ms;
     report->state = state;
     report->era = w->era;
-    report->small_database = warden_database_bytes(w) <= PLAN_SMALL_BYTES;
+    report->small_database =
+        warden_database_bytes(w) <= PLAN_SMALL_BYTES && !plan_is_slow(&w->history);
     report->version = (uint16_t)(w->binary.release / MEMBER_PATCHES);
     report->voters = s->is_founder ? 1 : s->has_data ? w->voters : 0;
     if (state != ETCD_WORKS && state != ETCD_RESTARTS)
@@ -378,6 +389,7 @@ static struct plan_view make_view(struct loop_state *s, uint64_t now_ms)
         .stale = !hash_equal(&w->loaded.roots, &w->current.roots) ||
                  w->loaded.binary_generation != w->current.binary_generation,
         .isolated = w->isolated,
+        .patient = s->patient,
         .data_unusable = !warden_settings_can_upgrade(w->release, w->binary.release),
         .failures = w->failures,
         .voters = w->pid != 0 || s->has_data ? w->voters : 0,
@@ -419,10 +431,13 @@ static bool is_settled(const struct loop_state *s, const struct plan_view *view)
 
 /* ---- main loop ---- */
 
-static bool is_same_file(const struct stat *a, const struct stat *b)
+static bool has_new_roster(const struct stat *known)
 {
-    return a->st_ino == b->st_ino && a->st_mtim.tv_sec == b->st_mtim.tv_sec &&
-           a->st_mtim.tv_nsec == b->st_mtim.tv_nsec;
+    struct stat now;
+
+    return stat(ROSTER_FILE, &now) == 0 &&
+           (now.st_ino != known->st_ino || now.st_mtim.tv_sec != known->st_mtim.tv_sec ||
+            now.st_mtim.tv_nsec != known->st_mtim.tv_nsec);
 }
 
 /* Sleeps until the next iteration is due, the roster file differs from `roster_stat`, the
@@ -436,7 +451,6 @@ static void sleep_until_due(struct loop_state *s, struct warden_status_shm *shm,
                                                                         : DEGRADED_MS;
     const struct timespec slice = {.tv_nsec = (s->healthy ? ROSTER_POLL_MS : FAST_MS) *
                                               1000000L};
-    struct stat current;
     sigset_t signals;
 
     sigemptyset(&signals);
@@ -452,7 +466,7 @@ static void sleep_until_due(struct loop_state *s, struct warden_status_shm *shm,
             raise(SIGTERM);
         if (signo == SIGCHLD)
             return;
-        if (stat(ROSTER_FILE, &current) == 0 && !is_same_file(roster_stat, &current)) {
+        if (has_new_roster(roster_stat)) {
             s->changed_ms = clock_mono_ms();
             s->healthy = false;
             return;
@@ -460,7 +474,8 @@ static void sleep_until_due(struct loop_state *s, struct warden_status_shm *shm,
     }
 }
 
-static void run_iteration(struct loop_state *s, struct warden_status_shm *shm)
+static void run_iteration(struct loop_state *s, struct warden_status_shm *shm,
+                          const struct stat *roster_stat)
 {
     const uint64_t now_ms = clock_mono_ms();
     const bool full_check = now_ms >= s->next_full_check_ms;
@@ -478,7 +493,9 @@ static void run_iteration(struct loop_state *s, struct warden_status_shm *shm)
     if (full_check)
         s->next_full_check_ms = now_ms + FULL_CHECK_MS;
     observe(s, full_check);
-    if (warden_requests_stopping(s->w.requests))
+    /* A probe that was cut short proves nothing. */
+    if (warden_requests_stopping(s->w.requests) ||
+        (s->patient && has_new_roster(roster_stat)))
         return;
     view = make_view(s, clock_mono_ms());
     if (view.running && view.own->leader != 0 && !view.own->learner)
@@ -510,7 +527,7 @@ int warden_main(const struct conf *conf, struct warden_status_shm *shm)
         struct stat roster_stat = {0};
 
         (void)stat(ROSTER_FILE, &roster_stat);
-        run_iteration(&loop, shm);
+        run_iteration(&loop, shm, &roster_stat);
         sleep_until_due(&loop, shm, &roster_stat);
     }
     warden_stop_member(w);

@@ -59,7 +59,8 @@ struct node_report {
      * or the machine is a clone or behind NAT. */
     bool address_missing;
     bool leads; /* the node's member takes itself for the leader of several voters */
-    /* The node's member has no database, or one that loads within seconds. */
+    /* The node's member has no database, or one that loads within seconds, and it has not
+     * been slow lately. */
     bool small_database;
     uint8_t unreachable_count;
     struct unreachable_ports unreachable[ROSTER_LIVE_MAX];

@@ -7,6 +7,7 @@ import subprocess
 
 from support.etcd import Certificates, Etcd, KvClient
 from support.harness import ServerTest, eventually
+from support.relay import Relay
 
 PUT_A = "txn then put 61 01 0 else"
 GET_A = "txn then get 61 0 else"
@@ -142,6 +143,16 @@ class Settings(RealEtcd):
         self.start_etcd(f"--cert-file={tls.server}.pem", f"--key-file={tls.server}.key", f"--trusted-ca-file={tls.ca}",
                         "--client-cert-auth", tls=tls)
         return tls
+
+    def test_a_server_too_slow_for_a_handshake_and_a_request_within_the_timeout_is_reached(self):
+        tls = self.start_etcd_with_tls()
+        relay = Relay(int(self.etcd.url.rpartition(":")[2]))
+        self.addCleanup(relay.close)
+        relay.latency_s = 0.3  # A request takes 0.6 s, and so does a handshake.
+        with KvClient("--timeout", "1100", "--ca", tls.ca, "--cert", f"{tls.client}.pem", "--key", f"{tls.client}.key",
+                      f"https://127.0.0.1:{relay.port}") as client:
+            self.assertIn(client.ask(GET_A), ("unknown", "refused"))
+            eventually(lambda: client.ask(GET_A).startswith("then"), 60, "a request succeeds")
 
     def test_certificates_are_checked_on_both_sides(self):
         tls = self.start_etcd_with_tls()

@@ -148,6 +148,12 @@ static void list_members(const struct machine *m, struct member_status *status)
 
 /* ---- what the warden sees ---- */
 
+/* A sole voter always wins its election. */
+static bool loses_elections(const struct machine *m)
+{
+    return m->world->leaderless && m->voters > 1;
+}
+
 static bool is_firewalled(const struct machine *m)
 {
     return m->world->now_ms < m->member.firewalled_until_ms && m->data->leader != m;
@@ -188,6 +194,8 @@ static void probe(struct machine *m, size_t index, struct plan_view *view,
         other->data->era != view->roster->era ||
         (other != m && !can_probe(m, other, node)))
         return;
+    if (m->world->starved && (other != m || !view->patient))
+        return;
     status->id = member_id(other);
     if (is_deposed(other) && is_trusted) {
         status->leader = status->id;
@@ -196,7 +204,7 @@ static void probe(struct machine *m, size_t index, struct plan_view *view,
         list_members(other, status);
         return;
     }
-    if (!follows(other, other->data->leader))
+    if (!follows(other, other->data->leader) || loses_elections(other))
         return;
     status->term = other->data->term;
     status->learner = other->member.diverged;
@@ -362,15 +370,16 @@ static void run_warden(struct machine *m)
 {
     static struct member_status status[JOINS_MACHINES];
     const struct roster *roster = &m->membership.roster;
-    struct plan_view view = {.roster = roster,
-                             .self = roster_find(roster, &m->key.public),
-                             .running = m->member.running,
-                             .has_data = m->data != NULL,
-                             .is_founder = m->bootstrap_era == roster->era,
-                             .stale = m->member.trusted != m->live ||
-                                      m->member.version != m->version,
-                             .isolated = m->member.isolated,
-                             .voters = m->data != NULL ? m->voters : 0};
+    struct plan_view view = {
+        .roster = roster,
+        .self = roster_find(roster, &m->key.public),
+        .running = m->member.running,
+        .has_data = m->data != NULL,
+        .is_founder = m->bootstrap_era == roster->era,
+        .stale = m->member.trusted != m->live || m->member.version != m->version,
+        .isolated = m->member.isolated,
+        .patient = plan_needs_patience(&m->member.history, joins_time(m).mono_ms),
+        .voters = m->data != NULL ? m->voters : 0};
     struct machine *leader;
     struct step step;
 
@@ -383,6 +392,9 @@ static void run_warden(struct machine *m)
     if (m->member.stalled && !can_commit(m))
         m->data->stalled = true;
     m->member.leads = plan_leads_others(&view);
+    if (m->world->starved && joins_is_node(m) && step.kind != STEP_NONE)
+        broken("machine %u repairs a member that is only slow: %s", m->number,
+               step.reason != NULL ? step.reason : "");
     if (step.test_write)
         commit(leader);
     if (!take_lock(leader, &step))
@@ -494,7 +506,8 @@ static void check_removals(struct machine *m)
 struct node_report joins_etcd_tick(struct machine *m)
 {
     struct joins *w = m->world;
-    struct node_report report = {.small_database = m->world->small_database,
+    struct node_report report = {.small_database = w->small_database &&
+                                                   !plan_is_slow(&m->member.history),
                                  .era = m->membership.roster.era,
                                  .version = m->version};
     const bool removed = (m->live & m->bit) == 0;
@@ -516,7 +529,7 @@ struct node_report joins_etcd_tick(struct machine *m)
         run_raft(m);
     if (report.era != 0 && (!removed || m->member.running) && rng_chance(&w->rng, 1, 3))
         run_warden(m);
-    if (m->data == NULL || !follows(m, m->data->leader))
+    if (m->data == NULL || !follows(m, m->data->leader) || loses_elections(m))
         report.state = m->data != NULL ? ETCD_STARTS : ETCD_WAITS;
     else if ((m->data->voters & m->bit) == 0)
         report.state = ETCD_LEARNS;

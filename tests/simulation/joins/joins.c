@@ -570,6 +570,14 @@ static bool is_operator_late(const struct joins *w, uint64_t calm_ms)
     return false;
 }
 
+static bool has_short_outage_limit(const struct joins *w)
+{
+    for (const struct machine *m = w->machine; m < joins_end(w); m++)
+        if (joins_is_node(m) && plan_is_slow(&m->member.history))
+            return false;
+    return w->small_database;
+}
+
 static void settle(struct joins *w)
 {
     const uint64_t calm_ms = w->now_ms;
@@ -588,8 +596,8 @@ static void settle(struct joins *w)
         }
         problem = joins_find_problem(w, &number);
         if (w->now_ms - calm_ms == SETTLE_MS && joins_etcd_has_stale_voters(w))
-            limit_ms += w->small_database ? ETCD_BOOTSTRAP_SHORT_OUTAGE_MS
-                                          : ETCD_BOOTSTRAP_OUTAGE_MS;
+            limit_ms += has_short_outage_limit(w) ? ETCD_BOOTSTRAP_SHORT_OUTAGE_MS
+                                                  : ETCD_BOOTSTRAP_OUTAGE_MS;
         if (problem != NULL && w->now_ms - calm_ms > limit_ms) {
             log_states(w);
             broken("long after the last fault, machine %u %s", number, problem);
@@ -600,6 +608,43 @@ static void settle(struct joins *w)
     w->stats[JOINS_SETTLE_MS] = last_problem_ms - calm_ms;
     w->stats[JOINS_HISTORIES] = 1;
     trace(TRACE_EQUAL, last_problem_ms - calm_ms, 0);
+}
+
+static void run_for(struct joins *w, uint64_t duration_ms)
+{
+    for (const uint64_t end_ms = w->now_ms + duration_ms; w->now_ms < end_ms;)
+        tick(w);
+}
+
+/* Overloads all members of a settled cluster, and then lets one of them hang twice. */
+static void overload(struct joins *w)
+{
+    struct machine *m = w->machine;
+    uint64_t era;
+
+    /* Members may still have to restart after the last change of the list. */
+    run_for(w, PLAN_RESTART_MS + ROSTER_ETCD_MEMBERS * PLAN_STAGGER_MS);
+    while (m < joins_end(w) &&
+           !(joins_is_node(m) && m->data != NULL && m->member.running))
+        m++;
+    if (m == joins_end(w))
+        return;
+    era = m->membership.roster.era;
+    w->starved = true;
+    run_for(w, 2 * (uint64_t)PLAN_HUNG_MS);
+    w->leaderless = true;
+    run_for(w, ETCD_BOOTSTRAP_SHORT_OUTAGE_MS + PLAN_HUNG_MS);
+    w->starved = w->leaderless = false;
+    for (unsigned hang = 0; hang < 2; hang++) {
+        run_for(w, PLAN_SILENT_MS);
+        if (m->membership.roster.era != era)
+            broken("etcd was bootstrapped again, although it was only slow");
+        m->member.hung = true;
+        run_for(w, PLAN_HUNG_MS + PLAN_SILENT_MS);
+        if (hang > 0 && !m->member.hung)
+            broken("machine %u restarts its member again without backoff", m->number);
+        settle(w);
+    }
 }
 
 static void run(const struct sim_options *options, struct sim_result *result)
@@ -626,6 +671,8 @@ static void run(const struct sim_options *options, struct sim_result *result)
     }
     end_faults(w);
     settle(w);
+    if (options->seed % 32 == 31)
+        overload(w);
     result->hash = trace_hash();
     result->simulated_ms = w->now_ms;
     for (size_t i = 0; i < w->in_flight_count; i++)

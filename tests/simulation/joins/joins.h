@@ -182,8 +182,11 @@ struct joins {
     uint64_t now_ms, skipped_s;
     uint64_t *stats;
     bool has[JOINS_FAULT_COUNT]; /* enabled faults; all false after the fault phase */
-    bool small_database;         /* what all nodes report */
-    bool has_remote_site;        /* see joins_is_remote() */
+    /* Overload, which follows some histories: members answer only the patient probes of
+     * their own warden. If `leaderless`, their elections fail too. */
+    bool starved, leaderless;
+    bool small_database;  /* what all nodes report, unless their member is slow */
+    bool has_remote_site; /* see joins_is_remote() */
     struct machine machine[JOINS_MACHINES];
     size_t invitation_count, etcd_count, in_flight_count;
     struct joins_invitation invitation[JOINS_INVITATIONS];

@@ -75,6 +75,7 @@ static struct step next_step(void)
 {
     struct plan_view observed = view;
 
+    observed.patient = plan_needs_patience(&history, now_ms);
     plan_observe(&observed, status, &history, now_ms);
     return plan_next(&observed);
 }
@@ -509,6 +510,48 @@ Test(warden_plan, a_member_that_stops_responding_is_restarted)
     EXPECT(STEP_NONE, 0);
     lose_leader();
     EXPECT_AFTER(PLAN_HUNG_MS, STEP_RESTART, 0);
+}
+
+Test(warden_plan, only_a_patient_probe_confirms_a_hang)
+{
+    set_up_view(1, "v---");
+    EXPECT(STEP_NONE, 0);
+    lose_leader();
+    EXPECT(STEP_NONE, 0);
+    cr_assert_not(plan_needs_patience(&history, now_ms + PLAN_SILENT_MS - 1));
+    now_ms += PLAN_HUNG_MS;
+    plan_observe(&view, status, &history, now_ms);
+    cr_assert_eq(plan_next(&view).kind, STEP_NONE);
+    cr_assert_not(plan_is_slow(&history));
+    set_members(1, "v---");
+    EXPECT(STEP_NONE, 0);
+    cr_assert(plan_is_slow(&history) && plan_needs_patience(&history, now_ms));
+    now_ms += PLAN_SLOW_MS;
+    EXPECT(STEP_NONE, 0);
+    cr_assert_not(plan_is_slow(&history) || plan_needs_patience(&history, now_ms));
+}
+
+static void expect_restart_after(uint64_t deadline_ms)
+{
+    struct step step;
+
+    set_members(1, "v---");
+    EXPECT(STEP_NONE, 0);
+    lose_leader();
+    EXPECT_AFTER(deadline_ms, STEP_RESTART, 0);
+    step = next_step();
+    plan_member_started(&history, &step);
+}
+
+Test(warden_plan, restarts_back_off_until_the_member_has_worked_for_a_while)
+{
+    static const uint64_t deadlines_ms[] = {20000, 40000, 80000, 160000, 160000};
+
+    set_up_view(1, "v---");
+    for (size_t i = 0; i < sizeof deadlines_ms / sizeof *deadlines_ms; i++)
+        expect_restart_after(deadlines_ms[i]);
+    now_ms += PLAN_SLOW_MS;
+    expect_restart_after(PLAN_HUNG_MS);
 }
 
 Test(warden_plan, a_member_that_never_follows_the_leader_is_replaced)
