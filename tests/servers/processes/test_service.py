@@ -74,7 +74,9 @@ class Service(ServerTest):
         node.start().stop()
         node.env = {**manager.env, "TALLY_START_TIMEOUT": "3"}
         node.launch_stopped_before_recovery()
-        self.assertEqual(node.master.wait(seconds(30)), 1)
+        # Notifications must be read, or the master blocks on a full socket.
+        eventually(lambda: manager.said() is None and node.master.poll() is not None, 30, "the master exits")
+        self.assertEqual(node.master.returncode, 1)
         self.assertIn("the start has made no progress for 3 s", node.log())
 
     def test_the_units_start_timeout_outlasts_any_recovery_without_the_extensions_that_daemon_reload_discards(self):

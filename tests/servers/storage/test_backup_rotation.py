@@ -28,7 +28,7 @@ class Rotation(ServerTest):
 
     def test_only_the_nodes_own_older_backups_are_deleted(self):
         node, other = self.counted(), self.counted("other")
-        kept = {self.rotate(other)["backup"], f"{self.backups}/tally-2001-01-01.1", f"{self.backups}/tally-2001-01-01.2"}
+        kept = {self.rotate(other)["backup"], *(f"{self.backups}/tally-2001-01-01.{number}" for number in (1, 2))}
         node.ctl("backup", f"{self.backups}/tally-2001-01-01.1")
         os.rename(self.rotate(node)["backup"], f"{self.backups}/tally-2001-01-01.2")
         made = [self.rotate(node) for _ in range(3)]
