@@ -100,6 +100,17 @@ static void set_behind(struct peers *p, const struct peer *source)
     core_set_behind(node_core(p->config.node), p->behind && !MUTANT(never_behind));
 }
 
+/* Returns the time at which requests stop waiting for the peer's backlog. */
+static uint64_t backlog_due_ms(const struct peers *p, const struct peer *peer)
+{
+    const uint64_t due_ms = peer->resync.since_ms + RESYNC_GRACE_MS;
+
+    /* Requests have already waited for this peer's handshake. */
+    if (peer->resync.since_ms <= p->begun_ms + RESYNC_HANDSHAKE_MS)
+        return min_u64(due_ms, p->begun_ms + RESYNC_STARTUP_MS);
+    return due_ms;
+}
+
 uint64_t resync_turn(struct peers *p, uint64_t now_ms)
 {
     const struct peer *source = NULL;
@@ -108,7 +119,7 @@ uint64_t resync_turn(struct peers *p, uint64_t now_ms)
     update_states(p, now_ms);
     for (size_t i = 0; i < p->count; i++) {
         const struct peer *peer = p->peer[i];
-        const uint64_t due_ms = peer->resync.since_ms + RESYNC_GRACE_MS;
+        const uint64_t due_ms = backlog_due_ms(p, peer);
 
         if (!is_source(p, peer))
             continue;

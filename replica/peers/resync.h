@@ -24,8 +24,9 @@ struct peer;
 struct peers;
 
 /* Reads and conditional writes wait this long for a backlog (peers_await_backlog()), and at
- * startup for a peer's handshake. A caller whom they hold for 5 s passes a blacklist. */
-enum { RESYNC_GRACE_MS = 2000, RESYNC_HANDSHAKE_MS = 3000 };
+ * startup for a peer's handshake. Both waits together end RESYNC_STARTUP_MS after the start,
+ * because a caller who is held for 5 s passes a blacklist. */
+enum { RESYNC_GRACE_MS = 2000, RESYNC_HANDSHAKE_MS = 3000, RESYNC_STARTUP_MS = 4000 };
 
 /* The state for one peer. Zero-initialized, it describes a node that has just started. */
 struct resync {

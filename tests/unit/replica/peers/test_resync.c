@@ -97,6 +97,28 @@ Test(resync, a_restarted_node_counts_but_is_behind_until_it_has_its_backlog)
     finish_transfer(c);
 }
 
+/* Otherwise the waits for the handshake and the backlog add up to the dialplan's timeout. */
+Test(resync, a_slow_handshake_shortens_the_wait_for_the_backlog_after_a_restart)
+{
+    struct cluster *c = slow_cluster(2);
+    uint64_t reported_ms = 0;
+
+    cluster_crash(c, LATE);
+    cluster_fill(c, SOURCE, "hits", false, BLOCKS);
+    cluster_delay(c, SOURCE, LATE, 1250);
+    cluster_start(c, LATE);
+    for (; !peers_await_backlog(cluster_peers(c, LATE)); reported_ms += 10) {
+        cr_assert_lt(reported_ms, RESYNC_HANDSHAKE_MS, "the link is too slow");
+        cluster_run(c, 10);
+    }
+    cr_assert_gt(reported_ms + RESYNC_GRACE_MS, RESYNC_STARTUP_MS + 100);
+    cluster_run(c, RESYNC_STARTUP_MS - 100 - reported_ms);
+    cr_assert_not(is_behind(c, LATE));
+    cluster_run(c, 200);
+    cr_assert(is_behind(c, LATE));
+    finish_transfer(c);
+}
+
 Test(resync, a_node_that_was_cut_off_is_behind_until_it_has_its_backlog)
 {
     struct cluster *c = slow_cluster(2);
