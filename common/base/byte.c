@@ -96,7 +96,7 @@ uint64_t read_u64(struct reader *r)
     return read_little(r, 8);
 }
 
-uint64_t read_varint(struct reader *r)
+static uint64_t read_varint_bytewise(struct reader *r)
 {
     uint64_t v = 0;
 
@@ -116,6 +116,23 @@ uint64_t read_varint(struct reader *r)
     }
     r->bad = true;
     return 0;
+}
+
+/* The loop handles a well-formed number of up to 63 bits that is all in the buffer. */
+uint64_t read_varint(struct reader *r)
+{
+    const size_t len = r->left < VARINT_MAX_BYTES ? r->left : VARINT_MAX_BYTES - 1;
+    uint64_t v = 0;
+
+    for (size_t i = 0; i < len && !r->bad && (i == 0 || r->at[i] != 0); i++) {
+        v |= (uint64_t)(r->at[i] & 0x7f) << (7 * i);
+        if ((r->at[i] & 0x80) == 0) {
+            r->at += i + 1;
+            r->left -= i + 1;
+            return v;
+        }
+    }
+    return read_varint_bytewise(r);
 }
 
 static uint64_t zigzag(int64_t v)
