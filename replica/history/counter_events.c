@@ -1,10 +1,79 @@
 /* replica/history/counter_events.c: Decodes the records of counters and votes. */
 #include "replica/history/decoder_internal.h"
 
+#include <stdlib.h>
 #include <string.h>
 
+#include "replica/core/core.h"
 #include "replica/core/televotes/voters.h"
 #include "replica/history/count_record.h"
+
+/* ---- retries ---- */
+
+/* A count whose request may also have reached another node. If etcd shows that it did, the
+ * count's node withdraws it, possibly after a long outage. */
+struct shared_count {
+    struct shared_key {
+        struct id request;
+        struct public_key node; /* zero if unknown */
+    } key;
+    uint64_t stamp_ms;
+    UT_hash_handle hh;
+};
+
+static struct shared_key shared_key_of(const struct event *event)
+{
+    struct shared_key key = {.request = event->id};
+
+    if (event->stream != NULL)
+        key.node = event->stream->key;
+    return key;
+}
+
+static struct shared_count *find_shared(const struct decoder *d,
+                                        const struct event *event)
+{
+    const struct shared_key key = shared_key_of(event);
+    struct shared_count *count;
+
+    HASH_FIND(hh, d->shared_counts, &key, sizeof key, count);
+    return count;
+}
+
+/* A node can withdraw only the counts that are still in its table of requests. */
+static void remember_shared(struct decoder *d, const struct event *event)
+{
+    struct shared_count *count = find_shared(d, event);
+
+    if (count == NULL && HASH_COUNT(d->shared_counts) >= CORE_REQUESTS)
+        count = d->shared_counts;
+    if (count != NULL)
+        HASH_DEL(d->shared_counts, count);
+    else
+        count = malloc(sizeof *count);
+    if (count != NULL) {
+        *count = (struct shared_count){.key = shared_key_of(event),
+                                       .stamp_ms = event->block->stamp_ms};
+        HASH_ADD(hh, d->shared_counts, key, sizeof count->key, count);
+        if (count->hh.tbl != NULL)
+            return;
+    }
+    free(count);
+    d->err = ERR_MEMORY;
+}
+
+static void track_retry(struct decoder *d, const struct op *op, struct event *event)
+{
+    if (op->kind == OP_ADD_SHARED) {
+        remember_shared(d, event);
+    } else if (op->kind == OP_REPEATED) {
+        const struct shared_count *count = find_shared(d, event);
+
+        event->counted_ms = count != NULL ? count->stamp_ms : 0;
+    }
+}
+
+/* ---- votes ---- */
 
 static void emit_vote(struct decoder *d, struct event event, const struct vote *vote,
                       enum event_change change)
@@ -41,6 +110,26 @@ static void track_voter(struct decoder *d, const struct op *op, const struct eve
     emit_vote(d, *event, &change.restored, EVENT_COUNT);
 }
 
+static bool ignore_vote(void *arg, const struct vote *vote)
+{
+    (void)arg;
+    (void)vote;
+    return true;
+}
+
+/* Deletes the voters of a closed vote when the nodes do. */
+static void forget_voters(struct decoder *d, const struct op *op)
+{
+    const struct id voter = id_of_voter(op->key, op->key_len, "", 0);
+
+    if (d->voters != NULL &&
+        !voters_forget(d->voters, voter.byte + ID_BYTES - ID_VOTE_BYTES, false,
+                       ignore_vote, NULL))
+        d->err = ERR_MEMORY;
+}
+
+/* ---- ops ---- */
+
 /* Closing a counter also closes a vote with an internal name (FORMAT.md). */
 static bool is_counter_marker(const struct op *op)
 {
@@ -75,8 +164,26 @@ static bool describe(const struct op *op, struct event *event)
 
 void counter_events_decode(struct decoder *d, const struct op *op, struct event *event)
 {
-    if (describe(op, event))
-        decoder_emit(d, event);
+    if (describe(op, event) && decoder_selects(d, event)) {
+        track_retry(d, op, event);
+        decoder_deliver(d, event);
+    }
     if (op_has_voter_id(op))
         track_voter(d, op, event);
+    else if (op->kind == OP_CLOSE && op->value != 0)
+        forget_voters(d, op);
+}
+
+void counter_events_clear(struct decoder *d)
+{
+    struct shared_count *count = d->shared_counts, *next;
+
+    HASH_CLEAR(hh, d->shared_counts);
+    for (; count != NULL; count = next) {
+        next = count->hh.next;
+        free(count);
+    }
+    if (d->voters != NULL)
+        voters_free(d->voters);
+    d->voters = NULL;
 }

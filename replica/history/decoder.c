@@ -4,7 +4,6 @@
 
 #include "replica/core/limits/limit_index.h"
 #include "replica/core/quotas/quota_record.h"
-#include "replica/core/televotes/voters.h"
 
 /* Returns the block that put the entry which `op` puts or drops. */
 static struct position entry_position(const struct block *block, const struct op *op)
@@ -33,8 +32,7 @@ static void decode_slot(struct decoder *d, const struct op *op, struct event *ev
 }
 
 /* The keys of slots and quotas end in a zero byte, their kind and an id (FORMAT.md). */
-static void decode_limits(struct decoder *d, const struct op *op,
-                          const struct block_cursor *rest, struct event *event)
+static void decode_limits(struct decoder *d, const struct op *op, struct event *event)
 {
     enum { TAIL_BYTES = 2 + ID_BYTES };
 
@@ -42,7 +40,7 @@ static void decode_limits(struct decoder *d, const struct op *op,
         return;
     event->of.len -= TAIL_BYTES;
     if (quota_is_key(op->key, op->key_len))
-        quota_events_decode(d, op, *rest, event);
+        quota_events_decode(d, op, event);
     else if (event->of.bytes[event->of.len + 1] == LEASE_SLOT)
         decode_slot(d, op, event);
 }
@@ -73,17 +71,16 @@ bool decoder_read(struct decoder *d, const struct block *block,
         if (op.component == COMPONENT_COUNTER || op.component == COMPONENT_VOTING)
             counter_events_decode(d, &op, &event);
         else if (op.component == COMPONENT_LIMITS)
-            decode_limits(d, &op, &cursor, &event);
+            decode_limits(d, &op, &event);
         else if (note_filter_matches(&d->filter, &op, &cursor))
             decode_note(d, &op, &event);
     }
+    quota_events_end_block(d);
     return d->err == ERR_OK;
 }
 
 void decoder_clear(struct decoder *d)
 {
     quota_events_clear(d);
-    if (d->voters != NULL)
-        voters_free(d->voters);
-    d->voters = NULL;
+    counter_events_clear(d);
 }

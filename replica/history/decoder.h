@@ -14,7 +14,11 @@ struct decoder {
 
     enum err err; /* ERR_AGAIN if `fn` has asked to stop, or ERR_MEMORY */
     struct voters *voters;
+    struct shared_count *shared_counts;
     struct logged_quota *quotas;
+    /* These two lists are empty between blocks. */
+    struct logged_quota *changed_quotas;
+    struct dropped_claim *dropped_claims;
 };
 
 /* Passes the block's selected events to d->fn. `stream` may be NULL. Returns false once

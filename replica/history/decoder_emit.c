@@ -7,8 +7,14 @@ bool decoder_selects(const struct decoder *d, const struct event *event)
            note_filter_selects(&d->filter, event->name, event->of, &event->id);
 }
 
+void decoder_deliver(struct decoder *d, const struct event *event)
+{
+    if (d->err == ERR_OK && !d->fn(d->arg, event))
+        d->err = ERR_AGAIN;
+}
+
 void decoder_emit(struct decoder *d, const struct event *event)
 {
-    if (d->err == ERR_OK && decoder_selects(d, event) && !d->fn(d->arg, event))
-        d->err = ERR_AGAIN;
+    if (decoder_selects(d, event))
+        decoder_deliver(d, event);
 }

@@ -45,8 +45,8 @@ struct event {
     int64_t max;          /* the request's maximum; 0 if none */
     uint64_t period;      /* of a quota, as in quota_record.h */
     uint64_t ends_ms;     /* expiry time; 0 if none */
-    /* The time to which `amount` belongs. For a withdrawal, that is the time of the count
-     * if the log identifies it. */
+    /* The time to which `amount` belongs. For a withdrawal, that is the time of the count,
+     * or 0 if the log lacks the count. */
     uint64_t counted_ms;
     struct position acquired; /* the block that acquired a slot */
 };

@@ -57,6 +57,9 @@ static bool matches_name(const char *pattern, struct msg_text name)
 {
     char text[UINT8_MAX + 1];
 
+    /* fnmatch() is slow in a multibyte locale. */
+    if (strpbrk(pattern, "*?[\\") == NULL)
+        return equals(name, pattern, strlen(pattern));
     memcpy(text, name.bytes, name.len);
     text[name.len] = '\0';
     return fnmatch(pattern, text, 0) == 0;

@@ -5,8 +5,10 @@
  * expiry or reset explains it. */
 #include "replica/history/decoder_internal.h"
 
+#include <assert.h>
 #include <stdlib.h>
 #include <string.h>
+#include <utlist.h>
 
 #include "common/base/minmax.h"
 #include "replica/core/core.h"
@@ -23,17 +25,32 @@ struct logged_record {
     uint64_t rank, stamp_ms, ends_ms;
     /* More than 1 if a retry reached another node, or while a sum is being rewritten. */
     size_t copies;
+    struct position put_at;
     UT_hash_handle hh;
 };
 
 struct logged_quota {
     struct logged_record *records;
     uint64_t reset_rank;
-    /* The unexplained_amount() that is left in the block `balanced_at`. */
-    int64_t unexplained;
-    struct position balanced_at;
+    /* What the current block has done to the quota: */
+    struct block_balance {
+        /* The part of the total that it dropped without moving it into a sum. It is in
+         * two's complement, so that faulty records cannot overflow it. */
+        uint64_t unexplained;
+        bool has_sum;
+        bool has_unknown; /* it dropped a record from before the start of the log */
+        bool listed;      /* the quota is in decoder.changed_quotas */
+    } balance;
+    struct logged_quota *next_changed;
     UT_hash_handle hh;
     char prefix[]; /* see struct quota_key */
+};
+
+/* The drop of a count that may have been denied. The end of the block decides that. */
+struct dropped_claim {
+    struct logged_quota *quota;
+    struct event withdrawal;
+    struct dropped_claim *prev, *next;
 };
 
 /* Returns NULL if out of memory. */
@@ -68,7 +85,7 @@ static struct logged_record *find_record(const struct logged_quota *quota,
 /* ---- puts ---- */
 
 static bool add_record(struct logged_quota *quota, const struct op *op,
-                       const struct quota_value *value, uint64_t stamp_ms)
+                       const struct quota_value *value, const struct block *block)
 {
     struct logged_record *record = malloc(sizeof *record);
 
@@ -77,9 +94,10 @@ static bool add_record(struct logged_quota *quota, const struct op *op,
     *record = (struct logged_record){.id = op->id,
                                      .value = *value,
                                      .rank = (uint64_t)op->before,
-                                     .stamp_ms = stamp_ms,
+                                     .stamp_ms = block->stamp_ms,
                                      .ends_ms = (uint64_t)op->value,
-                                     .copies = 1};
+                                     .copies = 1,
+                                     .put_at = {block->stream, block->number}};
     HASH_ADD(hh, quota->records, id, sizeof record->id, record);
     if (record->hh.tbl != NULL)
         return true;
@@ -104,14 +122,16 @@ static void emit_count(struct decoder *d, const struct op *op,
     char encoded[QUOTA_VALUE_MAX];
     const uint8_t len = quota_value_write(value, NULL, encoded);
 
-    event->change = is_correction(&op->id, value->type) ? EVENT_CORRECT : EVENT_COUNT;
+    /* A correction has no maximum, and checking that is cheaper than checking the id. */
+    event->change = value->max == 0 && is_correction(&op->id, value->type) ? EVENT_CORRECT
+                                                                           : EVENT_COUNT;
     event->amount = value->amount;
     event->max = value->max;
     event->period = value->type;
     event->ends_ms = (uint64_t)op->value;
     if (len < op->text_len)
         event->text = (struct msg_text){op->text + len, (uint8_t)(op->text_len - len)};
-    decoder_emit(d, event);
+    decoder_deliver(d, event);
 }
 
 static void decode_put(struct decoder *d, struct logged_quota *quota, const struct op *op,
@@ -120,16 +140,22 @@ static void decode_put(struct decoder *d, struct logged_quota *quota, const stru
     const struct quota_value value = quota_value_read(op->text, op->text_len);
     struct logged_record *record = find_record(quota, &op->id);
 
+    if (value.since_s == 0) {
+        quota->balance.has_sum = true;
+        quota->balance.unexplained -= (uint64_t)value.amount;
+    }
     if (record != NULL) {
         record->copies++;
-        if (value.since_s == 0)
+        if (value.since_s == 0) {
+            quota->balance.unexplained += (uint64_t)record->value.amount;
             record->value = value;
-    } else if (!add_record(quota, op, &value, event->block->stamp_ms)) {
+        }
+    } else if (!add_record(quota, op, &value, event->block)) {
         d->err = ERR_MEMORY;
     } else if (value.type == QUOTA_RESET) {
         quota->reset_rank = max_u64(quota->reset_rank, (uint64_t)op->before);
         event->change = EVENT_RESET;
-        decoder_emit(d, event);
+        decoder_deliver(d, event);
     } else if (!quota_is_marker(value.type) && value.since_s != 0) {
         emit_count(d, op, &value, event);
     }
@@ -137,93 +163,75 @@ static void decode_put(struct decoder *d, struct logged_quota *quota, const stru
 
 /* ---- drops ---- */
 
-static bool is_in_total(const struct logged_quota *quota,
-                        const struct logged_record *record, uint64_t now_ms)
+/* Returns true if neither expiry nor a reset explains a drop of the record. */
+static bool is_needed(const struct logged_quota *quota,
+                      const struct logged_record *record, uint64_t now_ms)
 {
+    const uint64_t grace_ms =
+        record->value.type != QUOTA_LEGACY ? QUOTA_EXPIRY_GRACE_MS : 0;
+
     return !quota_is_marker(record->value.type) && record->rank >= quota->reset_rank &&
-           (record->ends_ms == 0 || now_ms < record->ends_ms);
+           (record->ends_ms == 0 || now_ms < record->ends_ms + grace_ms);
 }
 
-/* Returns how much of the quota's total the block drops, from `op` on, without moving it
- * into a sum. Returns 0 if a sum may include records from before the start of the log. */
-static int64_t unexplained_amount(const struct logged_quota *quota, struct op op,
-                                  struct block_cursor rest, uint64_t now_ms)
-{
-    uint64_t amount = 0; /* two's complement, so that faulty records cannot overflow it */
-    const struct logged_record *previous = NULL;
-    bool has_sum = false, has_unknown = false;
-
-    do {
-        if (op.component != COMPONENT_LIMITS ||
-            op.key_len != quota->hh.keylen + ID_BYTES ||
-            memcmp(op.key, quota->prefix, quota->hh.keylen) != 0)
-            continue;
-        if (op.kind == OP_DROP) {
-            const struct logged_record *record = find_record(quota, &op.id);
-
-            has_unknown |= record == NULL;
-            /* The copies of a record are dropped one after another, and count once. */
-            if (record != NULL && record != previous &&
-                is_in_total(quota, record, now_ms))
-                amount += (uint64_t)record->value.amount;
-            previous = record;
-        } else {
-            const struct quota_value value = quota_value_read(op.text, op.text_len);
-
-            has_sum |= value.since_s == 0;
-            if (value.since_s == 0)
-                amount -= (uint64_t)value.amount;
-        }
-    } while (block_next_op(&rest, &op));
-    return has_sum && has_unknown ? 0 : (int64_t)amount;
-}
-
-/* Computes quota->unexplained at the block's first drop or sum. */
-static void balance_block(struct logged_quota *quota, const struct op *op,
-                          struct block_cursor rest, const struct block *block)
-{
-    if ((op->kind != OP_DROP && quota_value_read(op->text, op->text_len).since_s != 0) ||
-        (quota->balanced_at.number == block->number &&
-         id_equal(&quota->balanced_at.stream, &block->stream)))
-        return;
-    quota->balanced_at =
-        (struct position){.stream = block->stream, .number = block->number};
-    quota->unexplained = unexplained_amount(quota, *op, rest, block->stamp_ms);
-}
-
-/* A block drops denied counts before those that it merges, so the first ones that fit the
- * unexplained amount are the denied ones. */
-static bool was_denied(const struct logged_quota *quota,
-                       const struct logged_record *record, uint64_t now_ms)
+static bool may_be_denied(const struct logged_record *record, uint64_t now_ms)
 {
     const struct quota_value *value = &record->value;
 
     return value->since_s != 0 && value->max > 0 && value->amount > 0 &&
-           value->amount <= quota->unexplained && is_in_total(quota, record, now_ms) &&
            now_ms < record->stamp_ms + DENIAL_MAX_MS;
 }
 
+static void add_claim(struct decoder *d, struct logged_quota *quota,
+                      const struct logged_record *record, const struct event *event)
+{
+    struct dropped_claim *claim = malloc(sizeof *claim);
+
+    if (claim == NULL) {
+        d->err = ERR_MEMORY;
+        return;
+    }
+    *claim = (struct dropped_claim){.quota = quota, .withdrawal = *event};
+    claim->withdrawal.change = EVENT_WITHDRAW;
+    claim->withdrawal.amount = -record->value.amount;
+    claim->withdrawal.period = record->value.type;
+    claim->withdrawal.counted_ms = record->stamp_ms;
+    DL_APPEND(d->dropped_claims, claim);
+}
+
+/* Returns true if the block has put this sum over one from before the start of the log. */
+static bool replaces_unknown_sum(const struct logged_record *record,
+                                 const struct block *block)
+{
+    return record->value.since_s == 0 && record->copies == 1 &&
+           record->put_at.number == block->number &&
+           id_equal(&record->put_at.stream, &block->stream);
+}
+
 static void decode_drop(struct decoder *d, struct logged_quota *quota,
-                        struct event *event)
+                        const struct event *event)
 {
     struct logged_record *record = find_record(quota, &event->id);
+    const uint64_t now_ms = event->block->stamp_ms;
 
-    if (record == NULL || --record->copies > 0)
+    if (record == NULL || replaces_unknown_sum(record, event->block)) {
+        quota->balance.has_unknown = true;
         return;
-    if (was_denied(quota, record, event->block->stamp_ms)) {
-        quota->unexplained -= record->value.amount;
-        event->change = EVENT_WITHDRAW;
-        event->amount = -record->value.amount;
-        event->period = record->value.type;
-        event->counted_ms = record->stamp_ms;
-        decoder_emit(d, event);
+    }
+    if (--record->copies > 0)
+        return;
+    if (is_needed(quota, record, now_ms)) {
+        quota->balance.unexplained += (uint64_t)record->value.amount;
+        if (may_be_denied(record, now_ms))
+            add_claim(d, quota, record, event);
     }
     HASH_DEL(quota->records, record);
     free(record);
 }
 
-void quota_events_decode(struct decoder *d, const struct op *op, struct block_cursor rest,
-                         struct event *event)
+/* ---- blocks ---- */
+
+void quota_events_decode(struct decoder *d, const struct op *op, struct event *event)
 {
     struct logged_quota *quota;
 
@@ -235,11 +243,50 @@ void quota_events_decode(struct decoder *d, const struct op *op, struct block_cu
         d->err = ERR_MEMORY;
         return;
     }
-    balance_block(quota, op, rest, event->block);
+    if (!quota->balance.listed)
+        LL_PREPEND2(d->changed_quotas, quota, next_changed);
+    quota->balance.listed = true;
     if (op->kind == OP_DROP)
         decode_drop(d, quota, event);
     else
         decode_put(d, quota, op, event);
+}
+
+/* A block drops denied counts before those that it merges, so the first ones that fit the
+ * unexplained amount are the denied ones. If a sum includes unknown records, none is. */
+static void settle_claim(struct decoder *d, const struct dropped_claim *claim)
+{
+    struct block_balance *balance = &claim->quota->balance;
+    const int64_t amount = -claim->withdrawal.amount;
+
+    if ((balance->has_sum && balance->has_unknown) ||
+        amount > (int64_t)balance->unexplained)
+        return;
+    balance->unexplained -= (uint64_t)amount;
+    decoder_deliver(d, &claim->withdrawal);
+}
+
+void quota_events_end_block(struct decoder *d)
+{
+    struct dropped_claim *claim, *next_claim;
+    struct logged_quota *quota, *next;
+
+    for (claim = d->dropped_claims; claim != NULL; claim = next_claim) {
+        next_claim = claim->next;
+        settle_claim(d, claim);
+        free(claim);
+    }
+    for (quota = d->changed_quotas; quota != NULL; quota = next) {
+        next = quota->next_changed;
+        quota->balance = (struct block_balance){.listed = false};
+        if (quota->records != NULL)
+            continue;
+        assert(d->quotas != NULL);
+        HASH_DEL(d->quotas, quota);
+        free(quota);
+    }
+    d->dropped_claims = NULL;
+    d->changed_quotas = NULL;
 }
 
 static void free_quota(struct logged_quota *quota)

@@ -17,8 +17,8 @@ bool report_add(struct report *r, const struct event *event)
     memcpy(key.of, event->of.bytes, event->of.len);
     if (event->kind == EVENT_LIMIT)
         return report_slots_add(r, &key, event);
-    if (event->amount == 0 || event->counted_ms < r->since_ms ||
-        event->counted_ms >= r->until_ms)
+    if (r->rereading || event->amount == 0 || event->counted_ms == 0 ||
+        event->counted_ms < r->since_ms || event->counted_ms >= r->until_ms)
         return true;
     row = report_row_at(r, key, event->counted_ms);
     if (row == NULL)
@@ -41,13 +41,17 @@ static int compare_rows(const struct report_row *left, const struct report_row *
     return memcmp(a->of, b->of, sizeof a->of);
 }
 
-bool report_finish(struct report *r, uint64_t first_ms, uint64_t last_ms)
+enum err report_finish(struct report *r, uint64_t first_ms, uint64_t last_ms)
 {
-    r->until_ms = min_u64(r->until_ms, last_ms + 1);
-    if (!report_slots_finish(r, first_ms))
-        return false;
-    HASH_SORT(r->rows, compare_rows);
-    return true;
+    enum err err;
+
+    if (!r->rereading && last_ms < r->until_ms)
+        r->until_ms = last_ms + 1;
+    err = r->slots != NULL ? report_slots_finish(r, first_ms) : ERR_OK;
+    r->rereading = true;
+    if (err == ERR_OK)
+        HASH_SORT(r->rows, compare_rows);
+    return err;
 }
 
 static json_t *values_json(const struct report *r, const struct report_row *row)

@@ -29,15 +29,18 @@ struct report {
     enum calendar_unit by;       /* not CALENDAR_WEEK */
     uint64_t since_ms, until_ms; /* the range, which excludes until_ms */
 
-    struct report_row *rows; /* a hash table; after report_finish(), sorted by key */
-    struct slot_series *slots;
-    uint64_t start_ms, end_ms; /* the hour, day or month that was looked up last */
+    struct report_row *rows;    /* a hash table; after report_finish(), sorted by key */
+    struct slot_tracker *slots; /* NULL unless the name is a limit */
+    bool rereading;             /* report_finish() has asked for the events again */
+    uint64_t start_ms, end_ms;  /* the hour, day or month that was looked up last */
 };
 
-/* These return false if out of memory. Add all events, including those outside the range.
- * Then finish the report with the times at which the log begins and ends. */
+/* Add all events, including those outside the range. Returns false if out of memory. */
 bool report_add(struct report *r, const struct event *event);
-bool report_finish(struct report *r, uint64_t first_ms, uint64_t last_ms);
+/* Finishes the report of a log that begins and ends at these times.
+ * Errors: ERR_AGAIN   add the same events of limits in the same order, then call again
+ *         ERR_MEMORY */
+enum err report_finish(struct report *r, uint64_t first_ms, uint64_t last_ms);
 /* Returns a new JSON object (see deploy/man/tallyctl-json.5), or NULL if out of memory. */
 json_t *report_row_json(const struct report *r, const struct report_row *row);
 void report_clear(struct report *r);

@@ -2,6 +2,7 @@
 #ifndef REPLICA_HISTORY_REPORT_INTERNAL_H
 #define REPLICA_HISTORY_REPORT_INTERNAL_H
 #include "replica/history/report.h"
+#include "replica/history/table_hash.h"
 
 /* Finds or adds the key's row for the time `ms`. Returns NULL if out of memory. */
 struct report_row *report_row_at(struct report *r, struct report_key key, uint64_t ms);
@@ -9,7 +10,7 @@ struct report_row *report_row_at(struct report *r, struct report_key key, uint64
 /* The parts of report_add(), report_finish() and report_clear() that handle limits. */
 bool report_slots_add(struct report *r, const struct report_key *key,
                       const struct event *event);
-bool report_slots_finish(struct report *r, uint64_t first_ms);
+enum err report_slots_finish(struct report *r, uint64_t first_ms);
 void report_slots_clear(struct report *r);
 
 #endif

@@ -14,8 +14,6 @@ enum {
     /* Most records of each queue that one run handles. Requests wait meanwhile. */
     BATCH_MAX = 1024,
     SUMS_MAX = 128, /* most sums that one run rewrites */
-    /* An expired record is kept this long for counts that still await their peers. */
-    EXPIRY_GRACE_MS = 2000,
 };
 
 /* ---- ops ---- */
@@ -138,7 +136,7 @@ static bool is_obsolete(const struct core *core, const struct quota_record *reco
                !quota_shadows_counter(core, record->quota);
     return record->window == NULL || is_evicted(core, record) ||
            (quota_has_expired(record->ends_ms,
-                              wall_ms - min_u64(wall_ms, EXPIRY_GRACE_MS)) &&
+                              wall_ms - min_u64(wall_ms, QUOTA_EXPIRY_GRACE_MS)) &&
             !marks_recent_period(record, wall_ms));
 }
 

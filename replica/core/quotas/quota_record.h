@@ -42,6 +42,9 @@ struct quota_value {
     uint64_t stale_s;
 };
 
+/* An expired record is kept this long for counts that still await their peers. */
+enum { QUOTA_EXPIRY_GRACE_MS = 2000 };
+
 enum { QUOTA_VALUE_MAX = 6 * 10 + TAG_MAX_BYTES };
 /* Encodes the value and the reason for a correction, and returns the length. */
 uint8_t quota_value_write(const struct quota_value *value, const struct msg_text *reason,

@@ -1,8 +1,6 @@
 """tallyctl report, and --all of log and export."""
 
 import csv
-import json
-import os
 import random
 import subprocess
 from collections import Counter
@@ -13,17 +11,15 @@ from typing import Any
 from support.cluster import Cluster
 from support.harness import TALLYCTL, Node, call, eventually
 from support.limit_callers import LimitCall, wait_limits
+from support.reports import BERLIN, listing
 from support.stopped_clock import StoppedClock
 from support.terminal import run_on_terminal
 
-BERLIN = "CET-1CEST,M3.5.0,M10.5.0/3"
 WINTER_TIME = int(datetime(2037, 10, 25, 1, tzinfo=timezone.utc).timestamp())  # when clocks in Berlin go back
 
 
 def rows(node: Node, command: str, members: str) -> list[tuple[Any, ...]]:
-    output = subprocess.check_output([TALLYCTL, "-d", node.state, "--json", *command.split()],
-                                     env=dict(os.environ, TZ=BERLIN), timeout=60)
-    return [tuple(map(json.loads(line).get, members.split())) for line in output.splitlines()]
+    return [tuple(map(row.get, members.split())) for row in listing(node, command, BERLIN) or []]
 
 
 def row_start(now: int, unit: str) -> str:
@@ -137,3 +133,17 @@ class Reports(Cluster):
         def billed(member: Node) -> list[str]:
             return sorted(key for key, amount in rows(member, "report out", "of amount") for _ in range(amount))
         eventually(lambda: all(billed(member) == granted for member in members), 20, "the reports match the calls")
+
+    def test_a_report_that_may_lack_a_peers_calls_says_so(self) -> None:
+        a, b = self.cluster(2)
+        b.count("hits")
+        eventually(lambda: rows(a, "report hits", "amount") == [(1,)], 20, "the report covers both nodes")
+        b.stop()
+        eventually(lambda: listing(a, "report hits") is None, 20, "the report is incomplete")
+        done = a.ctl("report", "hits", "--format", "csv", check=False)
+        self.assertIn("n2 is not connected", done.stderr)
+        self.assertIn(",1,0\n", done.stdout)
+        self.assertEqual(listing(a, "report hits --until 1h"), [])
+        self.assertEqual(rows(b, "report hits", "amount"), [(1,)])
+        done = b.ctl("report", "hits", "--until", "2090-01-01", check=False)
+        self.assertEqual((done.returncode, "its log ends at" in done.stderr), (4, True))

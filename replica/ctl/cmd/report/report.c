@@ -7,6 +7,7 @@
 #include "common/base/clock.h"
 #include "common/base/minmax.h"
 #include "common/conf/value.h"
+#include "replica/ctl/cmd/report/report_end.h"
 #include "replica/ctl/cmd/report/report_print.h"
 #include "replica/ctl/lib/history/event_query.h"
 
@@ -59,9 +60,18 @@ static bool add_event(void *arg, const struct event *event)
     return !r->out_of_memory;
 }
 
+static enum err finish(struct reporting *r, uint64_t now_ms)
+{
+    return r->out_of_memory ? ERR_MEMORY
+                            : report_finish(&r->report, r->query.first_ms,
+                                            max_u64(r->query.last_ms, now_ms));
+}
+
 static enum ctl_exit compute(const struct ctl *ctl, struct reporting *r)
 {
     struct history_filter *filter = &r->query.history.filter;
+    const uint64_t now_ms = ctl->node.running ? clock_wall_ms() : 0;
+    enum err err = ERR_OK;
     enum ctl_exit code;
 
     /* Without --since the range is all time: a partial first row must not pass unnoticed. */
@@ -69,13 +79,13 @@ static enum ctl_exit compute(const struct ctl *ctl, struct reporting *r)
     r->report.since_ms = filter->since_ms;
     r->report.until_ms = filter->has_until ? filter->until_ms : UINT64_MAX;
     r->query.decoder.filter.name = ctl->cmdline->arg[0];
+    r->query.history.keep_files_open = true;
     code = event_query_read(&r->query);
-    if (code != CTL_OK)
+    r->query.decoder.kinds = 1U << EVENT_LIMIT;
+    while (code == CTL_OK && (err = finish(r, now_ms)) == ERR_AGAIN)
+        code = event_query_reread(&r->query);
+    if (err != ERR_MEMORY)
         return code;
-    if (!r->out_of_memory &&
-        report_finish(&r->report, r->query.first_ms,
-                      max_u64(r->query.last_ms, ctl->node.running ? clock_wall_ms() : 0)))
-        return CTL_OK;
     ctl_complain("out of memory");
     return CTL_FAILED;
 }
@@ -120,6 +130,8 @@ static enum ctl_exit report_run(struct ctl *ctl)
         code = compute(ctl, &r);
     if (code == CTL_OK)
         code = print(ctl, &r.report);
+    if (code == CTL_OK)
+        code = report_check_end(ctl, &r.query);
     report_clear(&r.report);
     return event_query_close(&r.query, code);
 }

@@ -34,14 +34,29 @@ static bool decode_block(void *arg, const struct history_count *at)
     return decoder_read(&q->decoder, at->block, at->stream);
 }
 
-enum ctl_exit event_query_read(struct event_query *q)
+static enum ctl_exit check_memory(const struct event_query *q, enum ctl_exit code)
 {
-    const enum ctl_exit code = history_read(&q->history, decode_block, q);
-
     if (q->decoder.err != ERR_MEMORY)
         return code;
     ctl_complain("out of memory");
     return CTL_FAILED;
+}
+
+enum ctl_exit event_query_read(struct event_query *q)
+{
+    return check_memory(q, history_read(&q->history, decode_block, q));
+}
+
+enum ctl_exit event_query_reread(struct event_query *q)
+{
+    struct history *h = &q->history;
+    const uint64_t end_lsn = h->at.lsn;
+
+    decoder_clear(&q->decoder);
+    h->at = (struct wal_mark){0};
+    h->has_position = h->validated = false;
+    h->keep_files_open = true;
+    return check_memory(q, history_read_to(h, 0, end_lsn, decode_block, q));
 }
 
 enum ctl_exit event_query_close(struct event_query *q, enum ctl_exit code)

@@ -17,6 +17,8 @@ enum ctl_exit event_query_open(struct event_query *q, struct ctl *ctl, event_fn 
                                void *arg);
 /* Reads to the current end of the log. Another call continues from there. */
 enum ctl_exit event_query_read(struct event_query *q);
+/* Reads the same blocks again. Set q->history.keep_files_open before the first read. */
+enum ctl_exit event_query_reread(struct event_query *q);
 /* Returns the command's exit code, as history_exit_code() does. */
 enum ctl_exit event_query_close(struct event_query *q, enum ctl_exit code);
 

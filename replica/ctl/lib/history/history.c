@@ -231,12 +231,24 @@ static void deliver_block(struct history_scan *r, struct history_count *count,
         set_position(h, &count->after);
 }
 
+static void skip_hash(struct hash *hash, const void *bytes, size_t len)
+{
+    (void)hash;
+    (void)bytes;
+    (void)len;
+}
+
+/* Events need no hashes of blocks, which would take most of the time of a report. */
+static const struct crypto without_hashes = {.hash = skip_hash};
+
 static enum err read_block(struct history_scan *r, const struct wal_frame *frame,
                            const struct wal_mark *after)
 {
     struct block block;
     struct history_count count = {.block = &block, .before = r->read, .after = *after};
-    enum err err = block_decode(frame->bytes, frame->len, &crypto_real, &block);
+    enum err err =
+        block_decode(frame->bytes, frame->len,
+                     r->history->all_blocks ? &without_hashes : &crypto_real, &block);
 
     if (err == ERR_OK && !register_stream(r->history, &block))
         err = ERR_MEMORY;

@@ -28,8 +28,8 @@ struct history {
     /* If true, also read old log segments (.old files and the archive), and warn if part
      * of the requested range is no longer available. */
     bool use_archive;
-    /* If true, the callback gets each block of the log once, without an op. The filter then
-     * only determines which gaps are reported. */
+    /* If true, the callback gets each block of the log once, without an op or hashes.
+     * The filter then only determines which gaps are reported. */
     bool all_blocks;
     /* A read without a start position covers only this many of the newest segments, or
      * all if 0. It sets `has_older` if this limit excluded any. */

@@ -19,9 +19,11 @@ static bool add_event(void *arg, const struct event *event)
 
 static struct report report = {.by = CALENDAR_HOUR, .until_ms = UINT64_MAX};
 static struct decoder decoder = {.fn = add_event, .arg = &report};
-static uint8_t bytes[4096];
+static uint8_t bytes[1 << 20];
 static struct writer ops;
 static uint64_t groups, blocks[3];
+static struct block sealed[8192];
+static size_t sealed_count, sealed_bytes;
 
 static void setup(void)
 {
@@ -81,17 +83,35 @@ static void acquire(uint8_t id, int64_t max)
     write_entry(LEASE_SLOT, id, OP_PUT, 0, text, lease_text_write(&lease, text));
 }
 
+static void release_from(uint8_t id, char node, uint64_t block)
+{
+    write_entry(LEASE_SLOT, id, OP_DROP, (int64_t)block, (char[ID_BYTES]){node},
+                ID_BYTES);
+}
+
 /* Releases a slot that the node acquired in its first block. */
 static void release(uint8_t id, char node)
 {
-    write_entry(LEASE_SLOT, id, OP_DROP, 1, (char[ID_BYTES]){node}, ID_BYTES);
+    release_from(id, node, 1);
+}
+
+static void counter_op(uint8_t kind)
+{
+    block_put_group(&ops, COMPONENT_COUNTER, "x", 1, 0, 1);
+    block_put_op(&ops, kind, &(struct id){{1}}, 1, "", 0);
+    groups++;
 }
 
 static void vote(void)
 {
-    block_put_group(&ops, COMPONENT_COUNTER, "x", 1, 0, 1);
-    block_put_op(&ops, OP_VOTE, &(struct id){{1}}, 1, "", 0);
-    groups++;
+    counter_op(OP_VOTE);
+}
+
+static void decode(const struct block *block)
+{
+    const struct stream stream = {.key = {{block->stream.byte[0]}}};
+
+    cr_assert(decoder_read(&decoder, block, &stream));
 }
 
 static void seal(uint8_t node, unsigned seconds)
@@ -101,17 +121,26 @@ static void seal(uint8_t node, unsigned seconds)
                                 .number = ++blocks[node],
                                 .stamp_ms = TIME_MS(seconds),
                                 .groups = groups,
-                                .ops = bytes,
+                                .ops = bytes + sealed_bytes,
                                 .ops_len = ops.len};
 
-    cr_assert(decoder_read(&decoder, &block, NULL));
-    ops = writer_of(bytes, sizeof bytes);
+    decode(&block);
+    sealed[sealed_count++] = block;
+    sealed_bytes += ops.len;
+    ops = writer_of(bytes + sealed_bytes, sizeof bytes - sealed_bytes);
     groups = 0;
 }
 
 static const struct report_row *finish(unsigned rows)
 {
-    cr_assert(report_finish(&report, TIME_MS(0), TIME_MS(EXPIRY_S)));
+    enum err err;
+
+    while ((err = report_finish(&report, TIME_MS(0), TIME_MS(EXPIRY_S))) == ERR_AGAIN) {
+        decoder_clear(&decoder);
+        for (size_t i = 0; i < sealed_count; i++)
+            decode(&sealed[i]);
+    }
+    cr_assert_eq(err, ERR_OK);
     cr_assert_eq(HASH_COUNT(report.rows), rows);
     return report.rows;
 }
@@ -240,4 +269,95 @@ Test(report, a_slot_from_before_the_log_is_approximate)
     seal(A, 60);
     row = finish(1);
     cr_assert(row->approximate && row->peak == 1 && row->calls == 0);
+}
+
+Test(report, a_count_that_is_denied_just_after_its_period_is_withdrawn)
+{
+    count(1, 5);
+    count(2, 7);
+    seal(A, EXPIRY_S - 1);
+    drop(2);
+    seal(A, EXPIRY_S);
+    cr_assert_eq(finish(1)->amount, 5);
+}
+
+Test(report, a_sum_from_before_the_log_withdraws_nothing)
+{
+    count(1, 5);
+    seal(A, 0);
+    drop(1);
+    sum(9, 3); /* The old sum was -2. */
+    drop(9);
+    seal(A, 1);
+    count(2, 7);
+    count(3, 1);
+    seal(A, 2);
+    drop(2);
+    drop(3);
+    sum(9, 4);
+    drop(9);
+    seal(A, 3);
+    cr_assert_eq(finish(1)->amount, 6);
+}
+
+Test(report, a_quota_without_records_takes_no_memory)
+{
+    count(1, 5);
+    seal(A, 0);
+    drop(1);
+    seal(A, EXPIRY_S + 2);
+    cr_assert_null(decoder.quotas);
+}
+
+Test(report, a_duplicate_count_is_withdrawn_from_its_own_row)
+{
+    const struct report_row *first, *second;
+
+    counter_op(OP_ADD_SHARED);
+    seal(B, HOUR_S - 1);
+    counter_op(OP_ADD_SHARED);
+    seal(A, HOUR_S);
+    counter_op(OP_REPEATED);
+    seal(B, 2 * HOUR_S);
+    first = finish(2);
+    second = first->hh.next;
+    cr_assert(first->amount == 0 && second->amount == 1);
+}
+
+Test(report, the_withdrawal_of_a_count_from_before_the_log_changes_no_row)
+{
+    counter_op(OP_REPEATED);
+    seal(A, 0);
+    finish(0);
+}
+
+Test(report, a_slot_that_two_nodes_release_is_one_call)
+{
+    const struct report_row *row;
+
+    acquire(1, 1);
+    seal(A, 10);
+    release(1, A);
+    seal(A, 60);
+    release(1, A);
+    seal(B, 50);
+    row = finish(1);
+    cr_assert(row->calls == 1 && row->peak == 1 && row->call_ms == 40000);
+}
+
+Test(report, a_backlog_of_thousands_of_calls_overlaps_the_calls_that_preceded_it)
+{
+    enum { CALLS = 1500 };
+    const struct report_row *row;
+
+    for (uint8_t node = A; node <= (uint8_t)B; node++)
+        for (unsigned i = 0; i < CALLS; i++) {
+            acquire(node, 2);
+            seal(node, 2 * i);
+            release_from(node, (char)node, blocks[node]);
+            seal(node, 2 * i + 1);
+        }
+    row = finish(1);
+    cr_assert(row->calls == 2 * (int64_t)CALLS && row->peak == 2 && !row->approximate);
+    cr_assert_eq(row->full_ms, UINT64_C(1000) * CALLS);
 }
