@@ -28,6 +28,7 @@ from export import past
 from quotas import quotas
 from recovery import recovery
 from replication import replication
+from reports import reports
 from rivals import BENCH, WORK, Redis
 from sizes import sizes
 from soak import soak
@@ -38,7 +39,7 @@ PARTS = {"calls": closed_loop, "arrivals": arrivals, "memory": memory, "counts":
          "recovery": recovery, "growth": growth, "past": past, "cluster": replication, "finals": finals,
          "notes": notes, "limits": limits, "quotas": quotas, "pages": viewers, "http": http_counts,
          "consoles": consoles, "contention": contention, "replace": replace, "lists": lists, "sizes": sizes,
-         "state": large_state, "lifecycle": lifecycle, "soak": soak}
+         "state": large_state, "lifecycle": lifecycle, "reports": reports, "soak": soak}
 
 
 class Settings:

@@ -4,9 +4,14 @@
  * would take a minute to compute.
  *
  *   bench_export TALLYCTL [SECONDS]
+ *   bench_export --write counter|quota|limit EVENTS
  *
  * SECONDS is the interval between calls (default 1). Prints one line of JSON with the
- * line count and export time for a day at the start, middle and end of the month. */
+ * line count and export time for a day at the start, middle and end of the month.
+ *
+ * With --write, it only makes the current directory the state directory of such a month.
+ * All events have the name "calls". A quota has 100 keys, and a call at a limit is two
+ * events. */
 #include <errno.h>
 #include <inttypes.h>
 #include <semaphore.h>
@@ -21,7 +26,13 @@
 #include "common/base/log.h"
 #include "replica/node/node.h"
 
-enum { DAYS = 31 };
+enum { DAYS = 31, QUOTA_KEYS = 100, CONCURRENT_CALLS = 5 };
+
+/* The requests of a month, evenly spaced. */
+struct month {
+    uint64_t start_ms, events;
+    void (*describe)(struct msg_request *request, uint64_t number);
+};
 
 static const uint64_t day_s = UINT64_C(24) * 3600;
 
@@ -102,22 +113,61 @@ static void finish_maintenance(struct node *node, struct node_time now)
     }
 }
 
-static void count_call(struct node *node, struct node_time now, uint64_t number)
+static void count_line(struct msg_request *request, uint64_t number)
 {
-    struct msg_request request = {
-        .verb = VERB_COUNT, .amount = 1, .tag_len = 11, .heard = node_position(node)};
+    request->name_len = (uint8_t)snprintf(request->name, sizeof request->name,
+                                          "line-%" PRIu64, number % 16);
+    request->tag_len = 11;
+    memcpy(request->tag, "03012345678", request->tag_len);
+}
+
+static void count_counter(struct msg_request *request, uint64_t number)
+{
+    (void)request;
+    (void)number;
+}
+
+static void count_quota(struct msg_request *request, uint64_t number)
+{
+    static char key[16];
+
+    snprintf(key, sizeof key, "%" PRIu64, 200 + number % QUOTA_KEYS);
+    request->of = (struct msg_text){key, (uint8_t)strlen(key)};
+    request->for_ms = day_s * 1000;
+    request->max = 1000000;
+}
+
+/* Calls take turns: one ends, and then another begins. */
+static void acquire_or_release(struct msg_request *request, uint64_t number)
+{
+    static struct id calls[CONCURRENT_CALLS];
+    struct id *call = &calls[number / 2 % CONCURRENT_CALLS];
+
+    if (number % 2 == 1 || id_is_zero(call))
+        *call = request->id;
+    request->id = *call;
+    request->verb = number % 2 == 1 ? VERB_LIMIT : VERB_FREE;
+    request->max = CONCURRENT_CALLS;
+}
+
+static void send_request(struct node *node, struct node_time now,
+                         const struct month *month, uint64_t number)
+{
+    struct msg_request request = {.verb = VERB_COUNT,
+                                  .amount = 1,
+                                  .name = "calls",
+                                  .name_len = 5,
+                                  .heard = node_position(node)};
 
     randombytes_buf(&request.id, sizeof request.id);
-    request.name_len = (uint8_t)snprintf(request.name, sizeof request.name,
-                                         "line-%" PRIu64, number % 16);
-    memcpy(request.tag, "03012345678", request.tag_len);
+    month->describe(&request, number);
     check(node_count(node, &request, 1, now), "count");
     check(node_commit(node, now), "commit");
     finish_maintenance(node, now);
 }
 
-static void fill_log(struct disk *disk, const struct key_pair *key, uint64_t start_ms,
-                     uint64_t interval_s)
+static void fill_log(struct disk *disk, const struct key_pair *key,
+                     const struct month *month)
 {
     static struct crypto crypto;
     struct node_config config = {.disk = disk,
@@ -126,7 +176,7 @@ static void fill_log(struct disk *disk, const struct key_pair *key, uint64_t sta
                                  .checkpoint_ms = UINT64_C(3600) * 1000,
                                  .keep = {.max_bytes = 1 << 30, .max_age_ms = UINT64_MAX},
                                  .reply = check_response};
-    struct node_time now = {start_ms, start_ms};
+    struct node_time now = {month->start_ms, month->start_ms};
     struct node *node;
 
     crypto = crypto_real;
@@ -140,9 +190,10 @@ static void fill_log(struct disk *disk, const struct key_pair *key, uint64_t sta
     randombytes_buf(&config.core.stream, sizeof config.core.stream);
     check(node_open(&config, now, &node), "open");
     finish_maintenance(node, now);
-    for (uint64_t s = 0; s < DAYS * day_s; s += interval_s) {
-        now.mono_ms = now.wall_ms = start_ms + s * 1000;
-        count_call(node, now, s);
+    for (uint64_t i = 0; i < month->events; i++) {
+        now.mono_ms = now.wall_ms =
+            month->start_ms + i * DAYS * day_s * 1000 / month->events;
+        send_request(node, now, month, i);
     }
     node_close(node);
 }
@@ -158,7 +209,7 @@ static void write_file(const char *name, const char *text)
         check(err_errno("write", name), "make the folder");
 }
 
-static void make_state_dir(uint64_t start_ms, uint64_t interval_s)
+static void make_state_dir(const struct month *month)
 {
     struct key_pair key;
     char hex[2 * crypto_sign_SEEDBYTES + 1], text[96];
@@ -177,7 +228,7 @@ static void make_state_dir(uint64_t start_ms, uint64_t interval_s)
     ops = *posix_ops;
     ops.open = open_without_sync;
     disk->ops = &ops;
-    fill_log(disk, &key, start_ms, interval_s);
+    fill_log(disk, &key, month);
     disk_posix_close(disk);
 }
 
@@ -202,6 +253,15 @@ static void measure(const char *tallyctl, const char *name, uint64_t from_ms)
            now_s() - start);
 }
 
+static int write_month(const char *kind, const char *events, uint64_t start_ms)
+{
+    make_state_dir(&(struct month){start_ms, strtoull(events, NULL, 10),
+                                   strcmp(kind, "quota") == 0   ? count_quota
+                                   : strcmp(kind, "limit") == 0 ? acquire_or_release
+                                                                : count_counter});
+    return 0;
+}
+
 int main(int argc, char **argv)
 {
     uint64_t interval_s = argc > 2 ? strtoull(argv[2], NULL, 10) : 1,
@@ -209,16 +269,19 @@ int main(int argc, char **argv)
              start_ms = ((uint64_t)time(NULL) - DAYS * day_s) * 1000;
     char path[] = "build/bench-past.XXXXXX", command[64], *tallyctl;
 
+    log_init("bench", LOG_LEVEL_WARN);
+    if (sodium_init() < 0 || sem_init(&disk_done, 0, 0) != 0)
+        return 1;
+    if (argc == 4 && strcmp(argv[1], "--write") == 0)
+        return write_month(argv[2], argv[3], start_ms);
     if (argc < 2 || interval_s == 0 || (tallyctl = realpath(argv[1], NULL)) == NULL) {
-        fputs("usage: bench_export TALLYCTL [SECONDS]\n", stderr);
+        fputs("usage: bench_export TALLYCTL [SECONDS] | --write KIND EVENTS\n", stderr);
         return 2;
     }
-    log_init("bench", LOG_LEVEL_WARN);
     mkdir("build", 0777);
-    if (sodium_init() < 0 || sem_init(&disk_done, 0, 0) != 0 || mkdtemp(path) == NULL ||
-        chdir(path) != 0)
+    if (mkdtemp(path) == NULL || chdir(path) != 0)
         return 1;
-    make_state_dir(start_ms, interval_s);
+    make_state_dir(&(struct month){start_ms, DAYS * day_s / interval_s, count_line});
     printf("{\"counts\": %" PRIu64, DAYS * day_s / interval_s);
     measure(tallyctl, "first", start_ms + day_ms);
     measure(tallyctl, "middle", start_ms + DAYS / 2 * day_ms);

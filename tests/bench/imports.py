@@ -35,8 +35,8 @@ def peak_mib(pids) -> float:
     return sum(memory_kib(pid, "VmHWM") for pid in pids) / 1024
 
 
-def run_tallyctl(node: Tally, *words: str) -> dict:
-    """Run tallyctl without a time limit, and return what it alone has used."""
+def run_tallyctl(node: Tally, *words: str, keep: bool = False) -> dict:
+    """Run tallyctl without a time limit, and return what it alone has used. With `keep`, also return its output."""
     peak = 0
 
     # The child's ru_maxrss would include this interpreter's memory, which it had until exec().
@@ -48,11 +48,13 @@ def run_tallyctl(node: Tally, *words: str) -> dict:
     with subprocess.Popen([os.path.join(node.programs, "tallyctl"), "-d", node.state, *words], stdin=subprocess.DEVNULL,
                           stdout=subprocess.PIPE, preexec_fn=die_with_parent) as process:
         with repeating(sample, SAMPLE_INTERVAL):
-            lines = sum(chunk.count(b"\n") for chunk in iter(lambda: process.stdout.read(1 << 20), b""))
+            output = process.stdout.read() if keep else b""
+            lines = output.count(b"\n")
+            lines += sum(chunk.count(b"\n") for chunk in iter(lambda: process.stdout.read(1 << 20), b""))
         _, status, usage = os.wait4(process.pid, 0)
     if status != 0:
         raise Failed(f"tallyctl {' '.join(words)}: exit code {os.waitstatus_to_exitcode(status)}")
-    return {"CPU time": usage.ru_utime + usage.ru_stime, "peak memory": peak, "lines": lines}
+    return {"CPU time": usage.ru_utime + usage.ru_stime, "peak memory": peak, "lines": lines, "output": output}
 
 
 def measure(node: Tally, *words: str) -> dict:

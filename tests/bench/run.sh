@@ -20,6 +20,8 @@
 #                      recovery   over the log's length
 #                      growth     a start, verify and fsck: ten times the counters
 #                      past       export of one day out of a month with a call a second
+#                      reports    a month of a million events of a counter, quota and limit against `export --by day`
+#                                 and against a tenth of the events: CPU time and peak memory
 #                      cluster    three nodes beside one: throughput, delay, catch-up, CPU at rest
 #                      finals     three nodes that get FINAL numbers from etcd, beside a client that only asks etcd
 #                      notes      a read beside one of a counter, a million of them, and how late another node has them
@@ -40,8 +42,9 @@
 #                                 is named
 #                      soak       10 minutes of calls; likewise
 #   --soak MINUTES   the soak besides, for so long
-#   --baseline DIR   the bin directory of another build, for the parts `calls`, `http`, `contention`, `replace` and `state`
-#   --lines N        length of the list in the parts `replace`, `lists`, `state` and `lifecycle`
+#   --baseline DIR   the bin directory of another build, for the parts `calls`, `http`, `contention`, `replace`, `reports`
+#                    and `state`
+#   --lines N        length of the list in the parts `replace`, `lists`, `state` and `lifecycle`; events in `reports`
 #   --no-build       use what is in the build folder (TALLY_BUILD, build/ unless set) as it is
 #   --no-install     install nothing; rows and pictures that lack something are left out, and named
 #
