@@ -14,6 +14,7 @@ from support.asterisk.pbx import Pbx, PbxTest
 from support.cluster import Cluster
 from support.harness import eventually
 from support.limit_callers import wait_limits
+from support.reports import listing
 
 
 class TrunkTest(PbxTest):
@@ -38,6 +39,19 @@ class TrunkTest(PbxTest):
     def expect_idle(self):
         eventually(lambda: self.carrier.counts()[-1] == 0, 30, "the carrier has no dialogs")
         self.expect_slots()
+
+    def assert_reported_peak(self, peak):
+        """Only a race between nodes can leave the report in doubt."""
+        def read():
+            ops = collections.Counter(event["op"] for event in listing(self.node_, "log --kind limit"))
+            return ops["acquire"] == ops["release"] and listing(self.node_, "report carrier --by hour")
+        rows = eventually(read, 30, "all releases are logged")
+        print(f"report: {rows}")
+        busiest = max(rows, key=lambda row: row["peak"])
+        if self.second_node is not self.node_ and busiest["approximate"]:
+            self.assertGreaterEqual(busiest["peak"], peak)
+        else:
+            self.assertEqual((busiest["peak"], busiest["approximate"]), (peak, False))
 
     def run_random_calls(self, calls, limit):
         def work(office, seed):
@@ -64,6 +78,7 @@ class TrunkTest(PbxTest):
               f"carrier, at most {max(counts)} at once ({counts.count(max(counts))} times): "
               f"{dict(collections.Counter(done))}")
         self.assertEqual(max(counts), limit)
+        self.assert_reported_peak(max(counts))
         self.assertNotRegex(self.node_.ctl("status", check=False).stdout, "GOSUB|conflicting|ignored")
 
 

@@ -226,6 +226,19 @@ class ReleasedNotesAndQuotas(ServerTest):
                     for row in map(json.loads, done.stdout.splitlines())]
             self.assertEqual((done.returncode, rows), (code, expected))
 
+    def test_released_slots_and_archives_are_reported(self):
+        def report(node, name, *columns):
+            done = run(TALLYCTL, "-c", node.conf, "--json", "report", name, "--by", "month", check=False)
+            return [tuple(map(json.loads(line).get, columns)) for line in done.stdout.splitlines()], done.returncode
+        node = self.released_node("e9fd1fd")
+        self.assertEqual(report(node, "watched", "calls", "peak", "max"), ([(3, 3, 3)], 4))
+        shutil.rmtree(node.state)
+        unpack("state-ce8e617.tar.xz", self.folder)
+        node.write_conf(log=f"archive = {node.folder}/archive")
+        self.assertEqual(report(node, "dialed", "calls", "peak", "max"), ([(2, 2, 2)], 0))
+        rows, code = report(node, "tickets", "amount", "corrections")
+        self.assertEqual((sum(map(sum, rows)), code), (4992, 0))
+
     def test_the_log_of_notes_omits_the_undo_entries_of_0_2_0(self):
         unpack("cluster-e9fd1fd.tar.xz", self.folder)
         changes = run(TALLYCTL, "-d", os.path.join(self.folder, "node-1", "state"), "--json", "log", "--notes",

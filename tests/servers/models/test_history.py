@@ -14,6 +14,7 @@ from support.harness import LONG, SEED, eventually
 from support.joined_cluster import JoinTest
 from support.models.history_checker import APPLIED
 from support.models.history_recorder import History
+from support.models.history_reports import verify_reports
 from support.models.history_workload import random_clients
 from support.netns import Net
 
@@ -110,7 +111,7 @@ class Histories(JoinTest):
             self.wait_final(history, FINAL_KINDS)
         print(f"{size} nodes, seed {seed}, {history.now():.0f} s, {faults.injected.total()} faults: "
               f"{dict(faults.injected)}\n{history.summary()}")
-        history.verify(self.folder)
+        verify_reports(history, history.verify(self.folder))
         history.verify_notes_are_writable()
         self.assertContended(history)
 

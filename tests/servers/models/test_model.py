@@ -12,4 +12,4 @@ class Model(ServerTest):
                           shrink=LONG)
 
     def test_quota_periods_agree_with_the_model_while_the_clock_moves(self):
-        History(self.node(), SEED).run(steps=2000 if LONG else 50)
+        History(self.node(log="keep-time = 500d"), SEED).run(steps=2000 if LONG else 50)

@@ -153,10 +153,12 @@ class History:
             time.sleep(0.2)
 
     def verify(self, folder):
-        """Asserts that the history has no violation; otherwise, saves it in `folder`. All faults must have ended."""
-        violations = check(self.operations, self._converged_states())
+        """Asserts that the history has no violation; otherwise, saves it in `folder`. All faults must have ended.
+        Returns the converged state."""
+        states = self._converged_states()
+        violations = check(self.operations, states)
         if not violations:
-            return
+            return states[self.nodes[0].name]
         path = os.path.join(folder, "history.txt")
         with open(path, "w", encoding="utf-8") as file:
             file.writelines(f"{line}\n" for line in [*violations, *self.events])

@@ -100,6 +100,9 @@ class Model:
         self.imported = set()  # (name, total)
         self.voters = {}  # (vote, voter) -> number
         self.slots = []  # (name, key) of each call that holds a slot
+        self.ledger = []  # (op, name, key, period or COUNTER, amount) of each count and correction
+        self.resets = set()  # (name, key) of the quotas that had a total when they were reset
+        self.acquired = []  # (name, key, slots then in use) of each call that got a slot
 
     def apply(self, request):
         if request.withheld and request.verb != "recall":
@@ -139,6 +142,7 @@ class Model:
         if r.max is not None and total + by > r.max:
             return {"status": "DENIED", "number": total if r.is_call else None}
         self.totals[index] = total = total + by
+        self.ledger.append(("count", *index, by))
         self.counted_last[index[:2]] = {index[2]}
         if voter:
             self.voters[voter] = total
@@ -172,6 +176,7 @@ class Model:
             index = *index[:2], *periods
         total = r.by + (self.totals.get(index, 0) if r.verb == "add" else 0)
         if total != self.totals.get(index, 0):
+            self.ledger.append(("correct", *index, total - self.totals.get(index, 0)))
             self.totals[index] = total
             # The manual says that a correction can change which total `get` reads, but not that it must.
             self.counted_last.setdefault(index[:2], set()).add(index[2])
@@ -188,7 +193,8 @@ class Model:
             raise Unspecified
         for index in [index for index in self.totals if index[0] == name and index[2] != COUNTER]:
             if every_key or index[1] == stored:
-                del self.totals[index]
+                if self.totals.pop(index):
+                    self.resets.add(index[:2])
                 self.counted_last[index[:2]] = {None, COUNTER}
 
     def import_total(self, name, total):
@@ -208,6 +214,7 @@ class Model:
         if used >= r.max:
             return {"status": "DENIED", "holds": False}
         self.slots.append(slot)
+        self.acquired.append((*slot, used + 1))
         return {"status": "FINAL", "number": used + 1, "holds": True}
 
     # Notes

@@ -10,6 +10,7 @@ import os
 import shutil
 import signal
 import subprocess
+import sys
 import time
 
 import hypothesis
@@ -18,7 +19,7 @@ from hypothesis import stateful, strategies as st
 from support.api_client import Program
 from support.harness import eventually, open_files
 from support.limit_callers import LimitCall, in_use
-from support.models import model_clients as clients
+from support.models import model_clients as clients, model_ledger
 from support.models.model import COUNTER, AnyOf, Model, Request, Unspecified, is_phone, listed
 
 # Each history uses one or two groups, so that its requests often collide. A group has keys that are easily confused.
@@ -52,7 +53,7 @@ class Scope:
     # The durations are too different to be values of one countdown. period_history.py covers those.
     periods: tuple = (None, "for=1h", "for=3h", "per=hour", "per=day", "per=week", "per=month")
     list_formats: tuple = ("numbers", "phone book", "columns")
-    # False leaves out what 0.1.0 lacks: max=0, match=, get with a period, --replace and `tallyctl quotas`.
+    # False leaves out what 0.1.0 lacks: max=0, match=, get with a period, --replace, `tallyctl quotas` and reports.
     current: bool = True
 
 
@@ -88,6 +89,13 @@ class Session(stateful.RuleBasedStateMachine):
         self.connect()
 
     def teardown(self):
+        try:
+            if self.model and self.scope.current and not sys.exception():
+                model_ledger.check(self.node, self.model)
+        finally:
+            self.remove_node()
+
+    def remove_node(self):
         for client in self.programs + [call.caller for call, *_ in self.calls]:
             client.close()
         self.node.close()

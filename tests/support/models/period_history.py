@@ -3,17 +3,35 @@
 import collections
 import os
 import random
+import re
 import uuid
+from datetime import datetime, timedelta, timezone
 
 from support.api_client import Program
 from support.models.period_model import DAY, HOUR, MINUTE, QuotaKey
+from support.reports import BERLIN, assert_same, listing, sums
 from support.stopped_clock import StoppedClock
 
-START = 24500 * DAY
+START = 24556 * DAY
+SUMMER = range(24559 * DAY + HOUR, 24769 * DAY + HOUR)  # daylight saving time in Berlin, in 2037
+ROW_STARTS = {"hour": "%Y-%m-%dT%H:00{zone}", "day": "%Y-%m-%d", "month": "%Y-%m"}
 STEPS = (7, MINUTE, 611, HOUR, HOUR, 2 * HOUR + 13, 5 * HOUR, 23 * HOUR)
 FIXED_PAIRS = ((HOUR, DAY), (7 * DAY, DAY), (2 * HOUR, HOUR), (150, HOUR), (36 * HOUR, 5 * HOUR), (2 * DAY, DAY))
 DAILY_MAX = 2
 ID_LIFETIME = 10 * MINUTE
+
+
+def row_start(now, unit):
+    hours = 2 if now in SUMMER else 1
+    return datetime.fromtimestamp(now, timezone(timedelta(hours=hours))).strftime(
+        ROW_STARTS[unit].format(zone=f"+0{hours}:00"))
+
+
+def period_of(row):
+    """Returns the period of an event or a report's row, in the model's terms."""
+    if duration := re.fullmatch(r"for=(\d+)([smhd])", row.get("period", "")):
+        return int(duration[1]) * {"s": 1, "m": MINUTE, "h": HOUR, "d": DAY}[duration[2]]
+    return {"per=day": "day", "none": None}[row.get("period", "none")]
 
 
 class History:
@@ -24,6 +42,7 @@ class History:
         self.warnings = collections.Counter()
         self.models = collections.defaultdict(QuotaKey)
         self.passed = collections.Counter()  # (key, day) -> calls that the countdown in seconds allowed
+        self.ledger = []  # (time, name, key, period) of each count that was not denied
 
     def start(self):
         self.node.start().read("counters")
@@ -35,6 +54,7 @@ class History:
         for offset in range(2, ID_LIFETIME + MINUTE, 2):
             self.clock.set_uptime_offset(offset)
             self.program.ask({"do": "count", "counter": "wake", "id": str(uuid.uuid4())})
+            self.ledger.append((self.clock.now, "wake", None, None))
 
     def restart(self):
         if self.random.random() < 0.7:
@@ -65,7 +85,23 @@ class History:
         response = self.program.ask(request)
         got = None if response.get("status") == "DENIED" else response["total"], name in self.new_warnings()
         assert got == expected, f"{request} at {now}: expected {expected}, got {got}; the key had {totals}"
+        if verb == "count" and got[0] is not None:
+            self.ledger.append((now, name, request["of"], next(reversed(model.totals))))
         return got[0]
+
+    def check_reports(self):
+        assert {now in SUMMER for now, *_ in self.ledger} == {False, True}, "the history crosses no change of clocks"
+        events = listing(self.node, "log --all")
+        assert {(event["op"], event["amount"]) for event in events} == {("count", 1)}
+        assert [(event["time_ms"] / 1000, event["name"], event.get("of"), period_of(event))
+                for event in events] == self.ledger, "log --all differs from the ledger"
+        for name in {name for _, name, *_ in self.ledger}:
+            for unit in ROW_STARTS:
+                rows = listing(self.node, f"report {name} --by {unit}", BERLIN)
+                assert_same(f"report {name} --by {unit}",
+                            {(row["start"], row.get("of"), period_of(row)): row["amount"] for row in rows},
+                            sums(((row_start(now, unit), key, period), 1)
+                                 for now, each, key, period in self.ledger if each == name))
 
     def until_midnight(self, unit=1):
         return -(-(DAY - self.clock.now % DAY) // unit) * unit
@@ -111,5 +147,6 @@ class History:
                                  self.mixed_lines):
                     for key in self.random.sample(range(len(FIXED_PAIRS)), 3):
                         dialplan(key)
+            self.check_reports()
         finally:
             self.program.close()
