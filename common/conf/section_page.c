@@ -183,16 +183,6 @@ static bool has_wildcard(const char *pattern)
     return pattern[0] != '\0' && pattern[strlen(pattern) - 1] == '*';
 }
 
-/* Validates a counter pattern by expanding it. Any time will do, because all conversions
- * have a fixed width. */
-static bool pattern_valid(const char *pattern)
-{
-    const struct tm local = {.tm_year = 100, .tm_mday = 1};
-    char name[CONF_PAGE_PATTERN_MAX + 1];
-
-    return conf_page_expand_pattern(pattern, &local, name);
-}
-
 /* Removes all layers of enclosing quotes, since users sometimes quote a text twice. */
 static void unquote(const char *from, value_text out)
 {
@@ -225,7 +215,7 @@ static enum err add_counter(struct conf_parse *p, struct conf_page *page,
     counter += pages->counter_count;
     if (len <= CONF_PAGE_PATTERN_MAX)
         memcpy(counter->pattern, value, len);
-    if (!pattern_valid(counter->pattern))
+    if (!conf_page_pattern_valid(counter->pattern))
         return conf_refuse(
             p, p->line, ERR_MALFORMED,
             "counter = %.*s: expected a counter name of at most %d letters, digits "

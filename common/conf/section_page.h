@@ -94,5 +94,7 @@ void conf_pages_patterns(const struct conf_pages *pages,
  * trailing '*'. */
 bool conf_page_expand_pattern(const char *pattern, const struct tm *local,
                               char out[CONF_PAGE_PATTERN_MAX + 1]);
+/* Returns true if conf_page_expand_pattern() accepts the pattern. */
+bool conf_page_pattern_valid(const char *pattern);
 
 #endif

@@ -10,7 +10,11 @@ static enum err parse_counters(struct conf_parse *p, void *field, const char *te
     size_t len;
 
     while ((word = conf_next_word(&text, &len)) != NULL) {
-        if (!value_shown_valid(word, len))
+        char pattern[CONF_PAGE_PATTERN_MAX + 1] = "";
+
+        if (len < sizeof pattern)
+            memcpy(pattern, word, len);
+        if (!conf_page_pattern_valid(pattern))
             return conf_refuse(p, p->line, ERR_MALFORMED, "counters = %.*s: expected %s",
                                (int)len, word, p->setting->type->expected);
         if (web->count == CONF_SHOWN_MAX)

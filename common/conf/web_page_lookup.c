@@ -118,3 +118,12 @@ bool conf_page_expand_pattern(const char *pattern, const struct tm *local,
     out[len] = '\0';
     return value_shown_valid(out, len);
 }
+
+/* Any time will do, because all conversions have a fixed width. */
+bool conf_page_pattern_valid(const char *pattern)
+{
+    const struct tm local = {.tm_year = 100, .tm_mday = 1};
+    char name[CONF_PAGE_PATTERN_MAX + 1];
+
+    return conf_page_expand_pattern(pattern, &local, name);
+}

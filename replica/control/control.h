@@ -202,6 +202,8 @@ struct control_about {
     struct control_close close;
     struct control_retire retire; /* run NULL: it cannot */
     const struct times *commits;  /* NULL: not known */
+    /* More counters match the list of [metrics] or [web] than are shown. */
+    bool metrics_left_out, web_left_out;
 };
 
 /* Answer one request; never fails but for memory (NULL): a request that makes no sense gets a reply

@@ -223,6 +223,10 @@ static int status_cluster(json_t *status, const struct control_view *view)
         control_status_nodes(view->about.cluster, view->about.now_ms));
     failed =
         json_object_update(status, more) |
+        json_object_set_new(status, "left_out",
+                            json_pack("{s:b, s:b}", "metrics",
+                                      view->about.metrics_left_out, "web",
+                                      view->about.web_left_out)) |
         json_object_set_new(status, "warnings", warning_table_json(view->about.now_ms));
     json_decref(more);
     return failed;

@@ -4,7 +4,6 @@
 #include <sodium.h>
 #include <stdio.h>
 #include <string.h>
-#include <time.h>
 #include <unistd.h>
 
 #include "common/base/log.h"
@@ -12,6 +11,7 @@
 #include "replica/ctl/cmd/commands.h"
 #include "replica/ctl/lib/client/command_warnings.h"
 #include "replica/ctl/lib/suggest.h"
+#include "replica/ctl/lib/time_codes.h"
 
 /* Changes into the node's state directory. If access is denied and the command allows it,
  * uses the node's API socket for local programs ([programs] in tally.conf) instead. */
@@ -69,25 +69,11 @@ static enum ctl_exit choose_format(struct ctl *ctl)
     return CTL_OK;
 }
 
-/* An argument that does not expand to a name is left for the command to reject. */
-static void expand_time_codes(const struct ctl_cmdline *cmdline)
-{
-    static char names[CTL_MANY_ARGS][CONF_PAGE_PATTERN_MAX + 1];
-    const time_t now = time(NULL);
-    struct tm tm;
-
-    if ((cmdline->option[CTL_OPT_UTC] != NULL ? gmtime_r(&now, &tm)
-                                              : localtime_r(&now, &tm)) == NULL)
-        return;
-    for (int i = 0; i < cmdline->arg_count; i++)
-        if (conf_page_expand_pattern(cmdline->arg[i], &tm, names[i]))
-            cmdline->arg[i] = names[i];
-}
-
 /* Opens the node, if the command needs one, and runs the command. */
 static enum ctl_exit execute(const struct ctl_cmdline *cmdline,
                              const struct ctl_command *command)
 {
+    static struct ctl_cmdline expanded;
     static struct ctl ctl;
     enum ctl_exit code;
 
@@ -99,8 +85,11 @@ static enum ctl_exit execute(const struct ctl_cmdline *cmdline,
         code = open_node(&ctl, can_use_api_socket(cmdline, command));
     if (code != CTL_OK)
         return code;
-    if (command->expands_time_codes)
-        expand_time_codes(cmdline);
+    if (command->time_codes != CTL_TIME_CODES_NONE) {
+        expanded = *cmdline;
+        time_codes_expand(&expanded, command);
+        ctl.cmdline = &expanded;
+    }
     command_warnings_check(&ctl, command);
     code = command->run(&ctl);
     ctl_node_close(&ctl.node);

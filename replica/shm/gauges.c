@@ -152,7 +152,7 @@ static void limits_of(const struct core *core, const struct conf_web *metrics,
     }
 }
 
-void gauges_publish_totals(struct gauges *gauges, struct node *node,
+bool gauges_publish_totals(struct gauges *gauges, struct node *node,
                            const struct conf_web *metrics)
 {
     struct gauges_view view = {0};
@@ -167,6 +167,7 @@ void gauges_publish_totals(struct gauges *gauges, struct node *node,
             "of tally.conf: list fewer to see the others",
             SHM_STATUS_COUNTERS_MAX);
     SHMEM_PUBLISH(gauges->view, &view, sizeof view);
+    return view.totals.left_out;
 }
 
 bool gauges_look(const struct gauges *gauges, struct gauges_view *view,

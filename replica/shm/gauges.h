@@ -86,8 +86,9 @@ void gauges_publish(struct gauges *gauges, struct node *node,
                     const struct network *network,
                     const struct final_numbers *final_numbers);
 /* Publish the totals of the counters that `metrics` lists; call gauges_publish() first. Logs a warning when more are listed
- * than fit. */
-void gauges_publish_totals(struct gauges *gauges, struct node *node,
+ * than fit.
+ * Returns true if more counters match than are exported. */
+bool gauges_publish_totals(struct gauges *gauges, struct node *node,
                            const struct conf_web *metrics);
 struct gauges_times *gauges_times(struct gauges *gauges);
 

@@ -11,6 +11,7 @@
 
 struct shm_status {
     _Atomic uint64_t heartbeat_ms;
+    bool left_out;
     /* empty until the current state process has published */
     SHMEM_BUFFER(sizeof(struct readiness_facts)) facts;
     SHMEM_BUFFER(SHM_STATUS_MAX) document; /* JSON text, including the NUL */
@@ -141,14 +142,13 @@ static json_t *disk_json(void)
 /* Returns the JSON document, which the caller frees, or NULL if out of memory. Takes
  * ownership of `status`. */
 static char *build_document(const struct control_view *view, const struct conf_web *web,
-                            json_t *status)
+                            json_t *status, bool *more)
 {
-    bool more;
-    json_t *list = shm_status_counters(view, web, &more);
+    json_t *list = shm_status_counters(view, web, more);
     json_t *document =
         json_pack("{s:o, s:o, s:o, s:o, s:b}", "status", status, "peers",
                   run_control_request(view, json_pack("{s:s}", "do", "peers")), "disk",
-                  disk_json(), "counters", list, "more", more);
+                  disk_json(), "counters", list, "more", *more);
     char *text = document != NULL ? json_dumps(document, JSON_COMPACT) : NULL;
 
     json_decref(document);
@@ -177,8 +177,9 @@ bool shm_status_publish(struct shm_status *shm_status, struct node *node,
     readiness_read(status, &facts);
     /* Warnings contain names that [web] may not list. */
     json_object_del(status, "warnings");
+    shm_status->left_out = false;
     if (web != NULL)
-        text = build_document(&view, web, status);
+        text = build_document(&view, web, status, &shm_status->left_out);
     else
         json_decref(status);
     /* Publish the JSON status document before the readiness facts: readers treat the
@@ -189,6 +190,11 @@ bool shm_status_publish(struct shm_status *shm_status, struct node *node,
     free(text);
     readiness_evaluate(&facts, &readiness);
     return readiness.reason == READINESS_YES;
+}
+
+bool shm_status_left_out(const struct shm_status *shm_status)
+{
+    return shm_status->left_out;
 }
 
 void shm_status_clear(struct shm_status *shm_status)

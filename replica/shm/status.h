@@ -48,6 +48,8 @@ struct json_t *shm_status_counters(const struct control_view *view,
  * the node is ready. */
 bool shm_status_publish(struct shm_status *shm_status, struct node *node,
                         const struct control_about *about, const struct conf_web *web);
+/* Returns true if the last document omits counters. For the state process only. */
+bool shm_status_left_out(const struct shm_status *shm_status);
 /* Marks the contents invalid. The master calls this after the state process has exited,
  * when there is no writer. */
 void shm_status_clear(struct shm_status *shm_status);

@@ -23,16 +23,44 @@ static bool is_to_show(uint64_t *shown_ms, uint64_t every_ms, uint64_t now_ms,
     return true;
 }
 
+/* Rereads the time zone, which may have changed. */
+static struct tm local_time(void)
+{
+    const time_t now = (time_t)(clock_wall_ms() / 1000);
+    struct tm local = {.tm_mday = 1};
+
+    tzset();
+    localtime_r(&now, &local);
+    return local;
+}
+
+/* Returns `listed` with its time codes expanded. The result is valid until the next call. */
+static const struct conf_web *with_current_names(const struct conf_web *listed)
+{
+    static struct conf_web current;
+    const struct tm local = local_time();
+
+    current = *listed;
+    /* The configuration parser has rejected the patterns that would fail. */
+    for (size_t i = 0; i < listed->count; i++)
+        (void)conf_page_expand_pattern(listed->counters[i].pattern, &local,
+                                       current.counters[i].pattern);
+    return &current;
+}
+
 /* Only if figures are served. *due_ms: when what happened since will be shown. */
 static void show(struct state *s, uint64_t now_ms, uint64_t *due_ms)
 {
     *due_ms = UINT64_MAX;
-    if (s->metrics.listen.len == 0)
+    if (s->metrics.listen.len == 0) {
+        s->about.metrics_left_out = false;
         return;
+    }
     if (is_to_show(&s->shown_ms, GAUGES_MS, now_ms, due_ms))
         gauges_publish(s->gauges, s->node, s->network, s->final_numbers);
     if (is_to_show(&s->totals_ms, SHM_STATUS_INTERVAL_MS, now_ms, due_ms))
-        gauges_publish_totals(s->gauges, s->node, &s->metrics);
+        s->about.metrics_left_out =
+            gauges_publish_totals(s->gauges, s->node, with_current_names(&s->metrics));
 }
 
 /* Whether the node serves, which the other processes tell, and what the page in the browser shows. */
@@ -45,8 +73,10 @@ static void show_status(struct state *s, uint64_t now_ms, uint64_t *due_ms)
                     due_ms))
         return;
     s->about.now_ms = now_ms;
-    s->serves = shm_status_publish(s->shm_status, s->node, &s->about,
-                                   s->web.listen.len > 0 ? &s->web : NULL);
+    s->serves =
+        shm_status_publish(s->shm_status, s->node, &s->about,
+                           s->web.listen.len > 0 ? with_current_names(&s->web) : NULL);
+    s->about.web_left_out = shm_status_left_out(s->shm_status);
     if (!s->serves)
         *due_ms = now_ms + SHM_STATUS_UNREADY_MS;
 }
@@ -54,15 +84,13 @@ static void show_status(struct state *s, uint64_t now_ms, uint64_t *due_ms)
 /* The counters of [page NAME]. A name may have the time in it, so the time zone is looked at again, too. */
 static void show_pages(struct state *s, uint64_t now_ms, uint64_t *due_ms)
 {
-    time_t now = (time_t)(clock_wall_ms() / 1000);
-    struct tm local = {.tm_mday = 1};
+    struct tm local;
 
     *due_ms = UINT64_MAX;
     if (s->pages.count == 0 || s->web.listen.len == 0 ||
         !is_to_show(&s->pages_ms, SHM_PAGES_INTERVAL_MS, now_ms, due_ms))
         return;
-    tzset();
-    localtime_r(&now, &local);
+    local = local_time();
     shm_pages_publish(s->shm_pages, s->node, &s->pages, &local);
 }
 

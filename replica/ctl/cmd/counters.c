@@ -152,5 +152,6 @@ const struct ctl_command ctl_counters_command = {
                {CTL_OPT_LIMIT, "print at most N counters"},
                {CTL_OPT_ALL, "include retired counters"}},
     .allows_api_socket = true,
+    .time_codes = CTL_TIME_CODES_ALL_ARGS,
     .run = counters_run,
 };

@@ -277,6 +277,7 @@ static const struct ctl_command limits_command = {
         "Example: the calls on a trunk\n"
         "  tallyctl limits trunk1\n",
     .option = {{CTL_OPT_FORMAT, CTL_FORMAT_HELP}},
+    .time_codes = CTL_TIME_CODES_ALL_ARGS,
     .run = limits_run,
 };
 

@@ -300,5 +300,6 @@ const struct ctl_command ctl_log_command = {
                {CTL_OPT_KIND, "like --all, for one kind, such as quota or limit"},
                {CTL_OPT_NAME, "like --all, for matching names"},
                {CTL_OPT_OF, "with --notes or --all: only this key"}},
+    .time_codes = CTL_TIME_CODES_ALL_ARGS,
     .run = log_run,
 };

@@ -242,5 +242,6 @@ const struct ctl_command ctl_quotas_command = {
         "Example:\n"
         "  tallyctl quotas faxes\n",
     .option = {{CTL_OPT_FORMAT, CTL_FORMAT_HELP}},
+    .time_codes = CTL_TIME_CODES_ALL_ARGS,
     .run = quotas_run,
 };

@@ -317,6 +317,14 @@ static void print_warnings(const json_t *status)
     }
 }
 
+static void print_left_out(const json_t *status, const char *section)
+{
+    if (json_get_true(json_object_get(status, "left_out"), section))
+        printf("%swarning%s      [%s] leaves out names, because more than 100 match its "
+               "counters: list fewer, or use time codes, as in tickets-%%Y%%m%%d\n",
+               ctl_color(CTL_WARN), ctl_color(CTL_PLAIN), section);
+}
+
 static void print_host(const struct health *h)
 {
     char text[DISK_SPACE_TEXT_SIZE];
@@ -343,6 +351,8 @@ static void print_all_text(const struct ctl *ctl, const json_t *status,
     print_old_workers(status);
     limits_print_status(status);
     print_warnings(status);
+    print_left_out(status, "metrics");
+    print_left_out(status, "web");
     print_counting(status);
     print_dropped(status);
     print_settings(status);

@@ -171,5 +171,6 @@ const struct ctl_command ctl_when_command = {
         "Example: send a notification after 1000 calls\n"
         "  tallyctl when hits 1000 -- curl -f https://radio.example.org/full\n",
     .allows_api_socket = true,
+    .time_codes = CTL_TIME_CODES_FIRST_ARG,
     .run = when_run,
 };

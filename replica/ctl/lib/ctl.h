@@ -79,8 +79,13 @@ struct ctl_command {
     /* True if members of the Unix group set under [programs] in tally.conf, who cannot
      * enter the state directory, can run the command through the node's API socket. */
     bool allows_api_socket;
-    /* True if time codes such as %Y in the arguments are expanded, as in a dialplan. */
-    bool expands_time_codes;
+    /* Where time codes such as %Y are expanded, as in a dialplan. Only commands that read
+     * do so. Each value but the first includes --counter, --name and --notes. */
+    enum {
+        CTL_TIME_CODES_NONE,
+        CTL_TIME_CODES_FIRST_ARG,
+        CTL_TIME_CODES_ALL_ARGS
+    } time_codes;
     /* Runs the command. The argument count and the set of options have already been
      * validated. */
     enum ctl_exit (*run)(struct ctl *ctl);

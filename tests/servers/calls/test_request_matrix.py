@@ -245,6 +245,8 @@ COMMANDS = table(command, [
 WAITING_COMMANDS = table(waiting_command, [
     ("when {} 5 -- printenv TALLY_TOTAL", plain(reads, COUNTER, QUOTA)), ("watch {} --json", plain(lists, COUNTER)),
     ("watch --notes {} --json", plain(lists, *NOTES))])
+READING_COMMANDS = [operation for title, operation in (COMMANDS | WAITING_COMMANDS).items() if title.split()[0] in
+                    "get recall counters notes quotas limits log export when watch".split()]
 CLIENT_REQUESTS = table(client_request, [
     ("count", with_wait(without(COUNT, "late"))), ("get", GET), ("recall", without(RECALL, "default")),
     ("remember", with_wait(REMEMBER), NEW), ("forget", with_wait(FORGET))])
@@ -314,6 +316,8 @@ def check_syntax(cell, argument, syntax):
     is_call = cell.operation in SCRIPTS.values()
     companion = {"vote": {"once": OPTIONS["once"]}}.get(argument, {})
     outcome = cell.send(**companion, **{argument: f"{cell.name}-{syntax}" if argument == "name" else syntax})
+    if (argument, syntax) == ("name", "y%Y") and cell.operation in READING_COMMANDS:
+        return f"not expanded: {cell.reports()}" if "literally" in cell.reports() or syntax in cell.reports() else None
     if not is_call or syntax != ("y%Y" if argument == "name" else "agi_callerid"):
         return expect_report(cell, "literally" if outcome.served else ".")
     if "literally" in cell.reports():

@@ -81,6 +81,20 @@ class Lists(LimitTest):
         self.assertEqual(self.shown("get", "tickets-%Y%m%d"), ["1"])
         self.assertEqual(self.ctl("get", "tickets-%", check=False).returncode, 2)
 
+    def test_all_commands_that_only_read_expand_time_codes_and_no_other_does(self):
+        avoid_midnight()
+        today = time.strftime("%Y%m%d")
+        self.ctl("count", f"tickets-{today}")
+        self.ctl("count", f"faxes-{today}", "--of", "a", "--max", "5")
+        self.ctl("remember", f"menu-{today}=soup")
+        for *words, shown in (("counters", "t*-%Y%m%d", f"tickets-{today}"), ("quotas", "faxes-%Y%m%d", f"faxes-{today}"),
+                              ("log", "--counter", "tickets-%Y%m%d", f"tickets-{today}"),
+                              ("export", "--name", "faxes-%Y%m%d", f"faxes-{today}"),
+                              ("report", "tickets-%Y%m%d", time.strftime("%Y-%m-%d")),
+                              ("notes", "menu-%Y%m%d", "soup"), ("recall", "menu-%Y%m%d", "soup")):
+            self.assertIn(shown, self.ctl(*words).stdout, words)
+        self.assertEqual(self.ctl("add", "tickets-%Y%m%d", "1", check=False).returncode, 2)
+
     def test_status_leads_with_health_and_calls_and_hides_identifiers_on_a_terminal(self):
         def labels(lines):
             return [line.split()[0] for line in lines if line]

@@ -170,5 +170,6 @@ const struct ctl_command ctl_export_command = {
                {CTL_OPT_NAME, "like --all, for matching names"},
                {CTL_OPT_OF, "with --all: only this key"}},
     .value_name = {[CTL_OPT_BY] = "WHAT"},
+    .time_codes = CTL_TIME_CODES_ALL_ARGS,
     .run = export_run,
 };

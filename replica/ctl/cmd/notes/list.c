@@ -130,5 +130,6 @@ const struct ctl_command ctl_notes_command = {
                {CTL_OPT_MAX_DELETE, "change nothing if that deletes over N, or N%"},
                {CTL_OPT_YES, "apply the changes instead of only showing them"}},
     .allows_api_socket = true,
+    .time_codes = CTL_TIME_CODES_ALL_ARGS,
     .run = notes_run,
 };

@@ -204,6 +204,7 @@ static const struct ctl_command recall_command = {
         "Example:\n"
         "  tallyctl recall agent --of '+49 30 123456'\n",
     .allows_api_socket = true,
+    .time_codes = CTL_TIME_CODES_ALL_ARGS,
     .run = recall_run,
 };
 static const struct ctl_command remember_command = {

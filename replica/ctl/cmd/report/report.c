@@ -158,5 +158,6 @@ const struct ctl_command ctl_report_command = {
                {CTL_OPT_UNTIL, "only usage before TIME"},
                {CTL_OPT_FORMAT, CTL_FORMAT_HELP}},
     .value_name = {[CTL_OPT_BY] = "UNIT"},
+    .time_codes = CTL_TIME_CODES_ALL_ARGS,
     .run = report_run,
 };

@@ -357,5 +357,6 @@ const struct ctl_command ctl_watch_command = {
                {CTL_OPT_NOTES, "watch the notes of this name instead of counters"},
                {CTL_OPT_RUN, "with --notes: run this for each change"}},
     .value_name = {[CTL_OPT_NOTES] = "NOTE"},
+    .time_codes = CTL_TIME_CODES_ALL_ARGS,
     .run = watch_run,
 };
