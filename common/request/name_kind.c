@@ -11,7 +11,7 @@ static const struct {
     {NAME_COUNTER, "counter",
      "read it with get without options, or change it with tallyctl set"},
     {NAME_QUOTA, "quota without keys",
-     "read it with get without of, or use tallyctl quotas, forget, or set with --for or --per"},
+     "read it with get without of, or use tallyctl quotas, add, set or forget"},
     {NAME_KEYED_QUOTA, "quota with keys",
      "read it with get and of, list it with tallyctl quotas, or give --of to tallyctl add, set or forget"},
     {NAME_LIMIT, "limit without keys",
@@ -30,9 +30,10 @@ void name_kind_warn(const char *name, size_t len, const char *operation, unsigne
     for (size_t i = 0; i < sizeof kinds / sizeof *kinds && (found & wanted) == 0; i++) {
         if ((found & kinds[i].kind) == 0)
             continue;
-        warning_report(WARNING_IGNORED, name, len,
-                       "the name belongs to a %s, which this '%s' does not apply to: %s",
-                       kinds[i].noun, operation, kinds[i].advice);
+        warning_report_missing(
+            WARNING_IGNORED, wanted, name, len,
+            "the name belongs to a %s, which this '%s' does not apply to: %s",
+            kinds[i].noun, operation, kinds[i].advice);
         return;
     }
 }
@@ -56,8 +57,8 @@ void name_period_warn(const char *name, size_t len, const char *operation,
 {
     if (wanted == 0 || (found & NAME_PERIOD_ANY) == 0 || (found & wanted) != 0)
         return;
-    warning_report(
-        WARNING_CONFLICTING, name, len,
+    warning_report_missing(
+        WARNING_CONFLICTING, name_uses(0, wanted), name, len,
         "the quota is counted with %s, but not with %s as in this '%s': each period has its own total, so give the period of the counts",
         period_text(found), period_text(wanted), operation);
 }

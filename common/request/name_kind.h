@@ -38,6 +38,12 @@ enum name_period {
     NAME_PERIOD_ANY = 2 * NAME_PERIOD_DURATION - 1,
 };
 
+/* Combines kinds and periods into one set, the uses of a name. */
+static inline unsigned name_uses(unsigned kinds, unsigned periods)
+{
+    return kinds | periods * 2 * NAME_VOTE;
+}
+
 /* Raises a warning if a quota is counted in the periods `found`, but not in the period
  * `wanted` that `operation` gives. Does nothing if either is 0. */
 void name_period_warn(const char *name, size_t len, const char *operation,

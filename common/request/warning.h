@@ -20,6 +20,8 @@ enum { WARNING_NAME_SIZE = 128, WARNING_ADVICE_SIZE = 320 };
 struct warning {
     enum warning_kind kind;
     const char *format; /* identifies the check that raised the warning */
+    /* Uses of the name (name_kind.h) that would show the request to be correct; or 0. */
+    unsigned missing;
     char name[WARNING_NAME_SIZE], advice[WARNING_ADVICE_SIZE];
 };
 
@@ -29,6 +31,12 @@ struct warning {
  * the same kind, name and format. */
 void warning_report(enum warning_kind kind, const char *name, size_t name_len,
                     const char *format, ...) __attribute__((format(printf, 4, 5)));
+
+/* Like warning_report(), for a request that found nothing. The warning is withdrawn once
+ * the name has one of the uses `missing` (name_kind.h). */
+void warning_report_missing(enum warning_kind kind, unsigned missing, const char *name,
+                            size_t name_len, const char *format, ...)
+    __attribute__((format(printf, 5, 6)));
 
 /* Sets the handler of this process. With NULL, the default, warnings are discarded. */
 void warning_set_handler(void (*handler)(const struct warning *warning));

@@ -210,6 +210,13 @@ groups:
           summary: "{{ $labels.instance }} is waiting for other nodes before it gives FINAL numbers"
           todo: Run tallyctl peers to find the node that is unreachable or outdated. If it is permanently lost, see tallyctl status
 
+      - alert: TallyQuotaNearlyUsed
+        expr: max by (quota, period) (tally_quota_used / tally_quota_max) >= 0.9
+        labels: {severity: ticket}
+        annotations:
+          summary: The quota {{ $labels.quota }} ({{ $labels.period }}) is {{ $value | humanizePercentage }} used
+          todo: See tallyctl quotas. To allow more, raise max= in the dialplan, or run tallyctl add with a negative amount
+
       - alert: TallySlow
         expr: histogram_quantile(0.99, rate(tally_count_seconds_bucket[5m])) > 0.25
         for: 10m

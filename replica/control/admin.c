@@ -1,5 +1,7 @@
-/* replica/control/admin.c: The administrative requests: "close" a vote, report the
- * "kinds" of a name, write a "checkpoint", and start a new "epoch". */
+/* replica/control/admin.c: The administrative requests: "close" a vote, list
+ * "voters" and "closed" votes, report the "kinds" of a name,
+ * write a "checkpoint", and start a new "epoch". */
+#include <sodium.h>
 #include <stdio.h>
 #include <string.h>
 
@@ -9,6 +11,8 @@
 #include "replica/core/closed_counters.h"
 #include "replica/core/final_numbers.h"
 #include "replica/core/name_kinds.h"
+#include "replica/core/vote_listing.h"
+#include "replica/output/json_get.h"
 
 /* Closes one vote, and sets *changed unless it already was in that state. */
 static enum status close_vote(const struct control_view *view, const char *name,
@@ -57,16 +61,104 @@ static json_t *do_close(const struct control_view *view, const json_t *json)
                      changed, "has_voters", has_voters);
 }
 
+/* API clients get only what "get" could also tell them. */
 static json_t *do_kinds(const struct control_view *view, const json_t *json)
 {
-    const char *name = json_string_value(json_object_get(json, "name"));
+    const char *name = json_get_text(json, "name", "");
+    const size_t len = strlen(name);
+    struct name_meaning meaning;
+    json_t *response;
 
-    if (name == NULL || !name_valid(name, strlen(name)))
+    if (!name_valid(name, len))
         return control_error("expected a name: 1 to 64 letters, digits and ._-");
-    return json_pack("{s:i, s:i}", "kinds",
-                     (int)core_name_kinds(view->core, name, (uint8_t)strlen(name)),
-                     "periods",
-                     (int)core_name_periods(view->core, name, (uint8_t)strlen(name)));
+    json_decref(control_begin_read(view));
+    meaning =
+        core_name_meaning(view->core, name, (uint8_t)len, NAME_COUNTER | NAME_QUOTA);
+    response = json_pack("{s:i, s:o*}", "means", (int)meaning.kind, "total",
+                         core_is_open(view->core) ? json_integer(meaning.total) : NULL);
+    if (view->about.for_group)
+        return response;
+    json_object_set_new(response, "kinds",
+                        json_integer(core_name_kinds(view->core, name, (uint8_t)len)));
+    json_object_set_new(response, "periods",
+                        json_integer(core_name_periods(view->core, name, (uint8_t)len)));
+    return response;
+}
+
+/* Maximum number of voters, and of rows, in a response: calls wait during the scan. */
+enum { VOTES_PAGE_VOTERS = 16 * 1024, VOTES_PAGE_ROWS = CONTROL_PAGE_MAX };
+
+struct votes_page {
+    json_t *votes; /* {HASH: {COUNTER: voters}} */
+    size_t voters, rows;
+    struct id last;
+    bool failed;
+};
+
+static bool add_voter(void *arg, const struct id *voter, const char *counter)
+{
+    struct votes_page *page = arg;
+    char hash[VOTE_HASH_SIZE];
+    json_t *counters, *voters;
+
+    vote_hash_of_voter(voter, hash);
+    if (json_object_get(page->votes, hash) == NULL)
+        json_object_set_new(page->votes, hash, json_object());
+    counters = json_object_get(page->votes, hash);
+    voters = json_object_get(counters, counter);
+    page->rows += voters == NULL;
+    page->failed =
+        (voters != NULL ? json_integer_set(voters, json_integer_value(voters) + 1)
+                        : json_object_set_new(counters, counter, json_integer(1))) != 0;
+    page->last = *voter;
+    return !page->failed && ++page->voters < VOTES_PAGE_VOTERS &&
+           page->rows < VOTES_PAGE_ROWS;
+}
+
+static json_t *do_voters(const struct control_view *view, const json_t *json)
+{
+    const char *after = json_get_text(json, "after", NULL);
+    struct votes_page page = {.votes = NULL};
+    json_t *unavailable = control_begin_read(view);
+    char last[ID_HEX + 1];
+    struct id from;
+    bool more;
+
+    if (unavailable != NULL)
+        return unavailable;
+    if (after != NULL &&
+        (strlen(after) != ID_HEX ||
+         sodium_hex2bin(from.byte, ID_BYTES, after, ID_HEX, NULL, NULL, NULL) != 0))
+        return control_error("\"after\": expected the \"last\" of the previous page");
+    page.votes = json_object();
+    more = !core_each_voter(view->core, after != NULL ? &from : NULL, add_voter, &page);
+    if (page.failed) {
+        json_decref(page.votes);
+        return NULL;
+    }
+    id_format(&page.last, last);
+    return json_pack("{s:o, s:b, s:s}", "votes", page.votes, "more", more, "last", last);
+}
+
+static json_t *do_closed(const struct control_view *view, const json_t *json)
+{
+    size_t index = (size_t)json_get_number(json, "after");
+    json_t *unavailable = control_begin_read(view), *votes;
+    struct closed_vote_info closed;
+    bool more = true;
+
+    if (unavailable != NULL)
+        return unavailable;
+    votes = json_object();
+    while (json_object_size(votes) < VOTES_PAGE_ROWS &&
+           (more = core_next_closed_vote(view->core, &index, &closed)))
+        if (json_object_set_new(votes, closed.name, json_boolean(closed.forgotten)) !=
+            0) {
+            json_decref(votes);
+            return NULL;
+        }
+    return json_pack("{s:o, s:b, s:I}", "votes", votes, "more", more, "last",
+                     (json_int_t)index);
 }
 
 static json_t *do_checkpoint(const struct control_view *view, const json_t *json)
@@ -117,7 +209,11 @@ static json_t *do_epoch(const struct control_view *view, const json_t *json)
 const struct control_request control_close_request = {
     .name = "close", .handler = do_close, .members = {"name", "forget", "all"}};
 const struct control_request control_kinds_request = {
-    .name = "kinds", .handler = do_kinds, .members = {"name"}};
+    .name = "kinds", .handler = do_kinds, .group_handler = do_kinds, .members = {"name"}};
+const struct control_request control_voters_request = {
+    .name = "voters", .handler = do_voters, .members = {"after"}};
+const struct control_request control_closed_request = {
+    .name = "closed", .handler = do_closed, .members = {"after"}};
 const struct control_request control_checkpoint_request = {.name = "checkpoint",
                                                            .handler = do_checkpoint};
 const struct control_request control_epoch_request = {.name = "epoch",

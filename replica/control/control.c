@@ -22,6 +22,8 @@
     X(counters)     \
     X(retire)       \
     X(close)        \
+    X(voters)       \
+    X(closed)       \
     X(kinds)        \
     X(checkpoint)   \
     X(epoch)        \

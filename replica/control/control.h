@@ -84,7 +84,12 @@
  *       close a vote, as core_close(), and with "all" the counter too. Both flags are optional.
  *       "name", "forgotten", "changed": false where it was so already. It is durable then. Only from a process.
  *   {"do": "kinds", "name": NAME}
- *       "kinds": the result of core_name_kinds().
+ *       "kinds", "periods": the results of core_name_kinds() and core_name_periods(); not for API clients.
+ *       "means", "total": core_name_meaning() among counters and quotas. A node that is joining omits "total".
+ *   {"do": "voters", "after": TEXT}
+ *       "votes": {HASH: {COUNTER: number of voters in this page}}. If "more" is true, "last" is the next "after".
+ *   {"do": "closed", "after": N}
+ *       "votes": {NAME: whether its voters are forgotten}, with "more" and "last" as above.
  *   {"do": "recall", "name": NAME, "of": KEY}
  *       "name", "value": null if nothing is stored. "of" may be left out, and then the note is everybody's
  *   {"do": "remember", "name": NAME, "value": TEXT, "of": KEY, "for": "24h", "if": TEXT, "late": "fail", "id": TEXT}

@@ -48,6 +48,12 @@ void failing_lines_record(struct failing_lines *lines, const char *line,
     entry->errors++;
 }
 
+void failing_lines_clear(struct failing_lines *lines)
+{
+    for (size_t i = 0; i < FAILING_LINES_MAX; i++)
+        lines->key[i] = lines->entry[i].errors = lines->entry[i].last_ms = 0;
+}
+
 json_t *failing_lines_json(const struct failing_lines *lines, uint64_t now_ms)
 {
     json_t *all = json_array();

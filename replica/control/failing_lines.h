@@ -37,6 +37,8 @@ struct failing_lines {
 void failing_lines_record(struct failing_lines *lines, const char *line,
                           const char *extension, const char *error, uint64_t now_ms);
 
+void failing_lines_clear(struct failing_lines *lines);
+
 /* Returns an array of {"line", "error", "errors", "last_ms"}; `lines` may be NULL. */
 json_t *failing_lines_json(const struct failing_lines *lines, uint64_t now_ms);
 

@@ -221,6 +221,7 @@ static int status_cluster(json_t *status, const struct control_view *view)
         status_etcd(view), "archive", status_archive(), "lost_zone",
         view->about.lost_zone, "programs_failed", view->about.programs_failed, "nodes",
         control_status_nodes(view->about.cluster, view->about.now_ms));
+    warning_table_withdraw(view->core);
     failed =
         json_object_update(status, more) |
         json_object_set_new(status, "left_out",

@@ -7,7 +7,7 @@
 #include "replica/control/count_request.h"
 #include "replica/control/request_handler.h"
 #include "replica/control/settings_shm.h"
-#include "replica/core/name_kinds.h"
+#include "replica/control/warning_table.h"
 
 /* Converts an option's JSON value to the text it would have on tallyctl's command line.
  * Returns false if the value has the wrong JSON type. */
@@ -98,5 +98,5 @@ void control_options_warn(const struct control_view *view,
         return;
     option_warn_args(&options->given);
     if (view->about.for_group)
-        core_check_name_kind(view->core, request);
+        warning_table_check_name(view->core, request);
 }

@@ -11,6 +11,7 @@
 
 #include "common/base/err.h"
 #include "common/request/warning.h"
+#include "replica/core/core.h"
 
 enum {
     /* Entries for each kind. A further warning replaces the least recent one. */
@@ -29,6 +30,16 @@ enum err warning_table_map(void);
 
 /* Records a warning at the monotonic time now_ms. Returns true if it should be logged. */
 bool warning_table_record(const struct warning *warning, uint64_t now_ms);
+
+/* Removes all warnings. */
+void warning_table_clear(void);
+
+/* Raises a warning if the request reads or removes a kind or period that its name has not
+ * had, while the name is in use otherwise. The state process calls this before it serves
+ * the request. */
+void warning_table_check_name(const struct core *core, const struct msg_request *request);
+/* Removes those of these warnings whose name now has the kind or period. */
+void warning_table_withdraw(const struct core *core);
 
 /* Returns an array of {"kind", "name", "advice", "count", "last_ms"}, which is empty if
  * the table is not mapped. */

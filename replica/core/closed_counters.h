@@ -14,6 +14,8 @@ enum { CLOSED_COUNTER_MARKER_SIZE = sizeof "counter." + ID_HEX };
 /* Writes the name of the counter's marker, with a NUL. */
 void closed_counter_marker(const char *name, uint8_t len,
                            char marker[CLOSED_COUNTER_MARKER_SIZE]);
+/* Returns true if the name of a closed vote has the form of such a marker. */
+bool closed_counter_is_marker(const char *name);
 
 /* Returns false if a member is known to run a version that would continue to count. */
 bool core_may_close_counters(const struct core *core);

@@ -208,13 +208,14 @@ static void check_failing_lines(struct verdict *v, const json_t *status)
 
     json_array_foreach(lines, i, line)
     {
-        add_problem(v, VERDICT_ATTENTION,
-                    "a dialplan line keeps ending in ERROR: %s, %" JSON_INTEGER_FORMAT
-                    " times, most recently with: %s\n"
-                    "correct that AGI() line. This warning ends when it succeeds, or 15 "
-                    "minutes after its last error",
-                    json_get_text(line, "line", "?"), json_get_number(line, "errors"),
-                    json_get_text(line, "error", "?"));
+        add_problem(
+            v, VERDICT_ATTENTION,
+            "a dialplan line keeps ending in ERROR: %s, %" JSON_INTEGER_FORMAT
+            " times, most recently with: %s\n"
+            "correct that AGI() line. This warning ends when it succeeds, when Tally is "
+            "reloaded, or 15 minutes after its last error",
+            json_get_text(line, "line", "?"), json_get_number(line, "errors"),
+            json_get_text(line, "error", "?"));
     }
 }
 

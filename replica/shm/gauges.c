@@ -129,6 +129,21 @@ static bool is_listed(const struct conf_web *metrics, const char *name)
     return false;
 }
 
+static void add_quota(const struct core *core, const char *name,
+                      struct gauges_totals *totals)
+{
+    struct quota_usage usage[GAUGES_QUOTA_PERIODS_MAX];
+    const size_t count = core_quota_usage(core, name, (uint8_t)strlen(name), usage,
+                                          GAUGES_QUOTA_PERIODS_MAX);
+
+    for (size_t i = 0; i < count && totals->quotas < GAUGES_QUOTAS_MAX; i++) {
+        struct gauges_quota *shown = &totals->quota[totals->quotas++];
+
+        memccpy(shown->name, name, '\0', sizeof shown->name);
+        shown->usage = usage[i];
+    }
+}
+
 static void limits_of(const struct core *core, const struct conf_web *metrics,
                       struct gauges_totals *totals)
 {
@@ -138,7 +153,7 @@ static void limits_of(const struct core *core, const struct conf_web *metrics,
     const size_t count =
         core_limits(core, limits, metrics->count > 0 ? CANDIDATES_MAX : 0);
 
-    totals->limits = 0;
+    totals->limits = totals->quotas = 0;
     for (const struct core_limit *limit = limits;
          limit < limits + count && totals->limits < CONTROL_LIMITS_MAX; limit++) {
         struct gauges_limit *shown = &totals->limit[totals->limits];
@@ -149,6 +164,8 @@ static void limits_of(const struct core *core, const struct conf_web *metrics,
         shown->figures = *limit;
         shown->figures.name = NULL;
         totals->limits++;
+        if (limit->is_quota)
+            add_quota(core, limit->name, totals);
     }
 }
 

@@ -10,6 +10,7 @@
 #include "common/conf/conf.h"
 #include "replica/cluster/final_numbers_etcd_io.h"
 #include "replica/core/capacity.h"
+#include "replica/core/name_kinds.h"
 #include "replica/dir/last_backup.h"
 #include "replica/net/network.h"
 #include "replica/node/node.h"
@@ -33,6 +34,13 @@ struct gauges_limit {
         figures; /* its name is NULL: the pointer is good in the state process alone */
 };
 
+/* One period of a quota without keys. */
+struct gauges_quota {
+    char name[NAME_MAX_BYTES + 1];
+    struct quota_usage usage;
+};
+enum { GAUGES_QUOTA_PERIODS_MAX = 8, GAUGES_QUOTAS_MAX = 2 * CONTROL_LIMITS_MAX };
+
 /* Of the counters and limits that [metrics] of tally.conf lists. */
 struct gauges_totals {
     size_t count;
@@ -43,6 +51,8 @@ struct gauges_totals {
     } counter[SHM_STATUS_COUNTERS_MAX];
     size_t limits;
     struct gauges_limit limit[CONTROL_LIMITS_MAX];
+    size_t quotas;
+    struct gauges_quota quota[GAUGES_QUOTAS_MAX];
 };
 
 struct gauges_view {

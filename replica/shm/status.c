@@ -7,6 +7,7 @@
 #include <sys/statvfs.h>
 
 #include "common/ipc/shmem.h"
+#include "replica/core/name_kinds.h"
 #include "replica/core/peer_rules.h"
 
 struct shm_status {
@@ -50,22 +51,19 @@ static bool contains_counter(const json_t *list, const char *name)
     return false;
 }
 
-/* Adds one counter to `list` by exact name. If it does not exist, its total is 0, since a
- * phone vote may be announced before anyone has called. If the name is that of a limit on
- * concurrent calls, the total is the number of slots in use. */
+/* Adds the total of a counter, limit or quota to `list`. An unknown name has the total 0,
+ * since a phone vote may be announced before anyone has called. */
 static void add_named(const struct control_view *view, const char *name, json_t *list)
 {
-    json_t *response = run_control_request(
-        view, json_pack("{s:s, s:[s]}", "do", "counters", "names", name));
-    json_t *counter = json_array_get(json_object_get(response, "counters"), 0);
+    const struct name_meaning meaning =
+        core_name_meaning(view->core, name, (uint8_t)strlen(name),
+                          NAME_COUNTER | NAME_ANY_LIMIT | NAME_QUOTA);
+    json_t *entry =
+        json_pack("{s:s, s:I}", "name", name, "total", (json_int_t)meaning.total);
 
-    if (counter != NULL)
-        json_array_append(list, counter);
-    else
-        json_array_append_new(
-            list, json_pack("{s:s, s:I}", "name", name, "total",
-                            (json_int_t)core_slots_used(view->core, name, strlen(name))));
-    json_decref(response);
+    if (meaning.is_retired)
+        json_object_set_new(entry, "retired", json_true());
+    json_array_append_new(list, entry);
 }
 
 /* Inserts the counter in natural order (song-2 before song-10) among those of the same

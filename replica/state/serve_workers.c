@@ -7,7 +7,7 @@
 #include "common/ipc/ipc.h"
 #include "common/ipc/nng_sp_framing.h"
 #include "common/request/msg.h"
-#include "replica/core/name_kinds.h"
+#include "replica/control/warning_table.h"
 #include "replica/node/node_time.h"
 #include "replica/state/doors.h"
 #include "replica/state/pending_worker_requests.h"
@@ -68,7 +68,7 @@ static bool submit(void *arg, const struct msg_request *request, uint64_t comple
                                                  request->compares,
                                 .unordered = is_read};
 
-    core_check_name_kind(node_core(w->node), request);
+    warning_table_check_name(node_core(w->node), request);
     w->err = write_queue_add(w->queue, &write, w->now);
     return w->err == ERR_OK;
 }

@@ -103,7 +103,8 @@ struct call_outcome {
 };
 
 /* Reports which dialplan line made the call and whether it ended in an error. Returns
- * false if the call has no status. */
+ * false if the call has no status, or if its error is due to the caller, as with a
+ * withheld number. */
 bool call_get_outcome(const struct call *call, struct call_outcome *outcome);
 
 /* Whether the environment is complete: until then the worker's greeting-time runs. */

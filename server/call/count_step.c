@@ -103,12 +103,13 @@ static bool expand_of(struct call *call, const struct script_text *of, int64_t u
         !call_voter_apply_of(call, &given, interpolate_source(call, of), request,
                              call->of_key))
         return false;
-    if (request->of.len == 0)
-        call_error_set_option(call, VERB_OPTION_OF, value, given.len,
-                              call->of_key != NULL
-                                  ? "a caller without a number has no quota"
-                                  : "out of memory");
-    return request->of.len > 0;
+    if (request->of.len > 0)
+        return true;
+    call_error_set_option(call, VERB_OPTION_OF, value, given.len,
+                          call->of_key != NULL ? "a caller without a number has no quota"
+                                               : "out of memory");
+    call->error_spares_line = call->key_is_callers_fault;
+    return false;
 }
 
 /* Expands the step's options, except for those that its builder handles by name. */

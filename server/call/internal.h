@@ -66,6 +66,11 @@ struct call {
     bool refused;
     /* the caller's own data made the current step invalid; see call_error_status() */
     bool caller_at_fault;
+    bool caller_is_anonymous; /* the caller has no number, or withholds it */
+    /* The last of= is empty or invalid because of this call's data, not the dialplan. */
+    bool key_is_callers_fault;
+    /* The same holds for the last error, so it says nothing about the dialplan line. */
+    bool error_spares_line;
     /* A get or recall has an argument that may be injected. It is DENIED, but still returns
      * stored data, or a caller could pass a check by naming themselves after it. */
     bool read_is_suspect;

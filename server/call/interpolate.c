@@ -104,6 +104,8 @@ enum err interpolate_init_variables(struct call *call, const struct agi_env *env
     size_t bytes = 0;
     uint32_t offset = 0;
 
+    if (env != NULL)
+        call->caller_is_anonymous = caller_is_anonymous(env);
     for (size_t i = 0; i < script->slots; i++) {
         enum err err = initial_value(call, &script->slot[i], env, &text[i]);
 

@@ -32,7 +32,7 @@ void call_error_set(struct call *call, const char *format, ...)
             *at = '?';
     }
     call->error_script = call->script != NULL ? call->script->name : "";
-    call->error_cleared = false;
+    call->error_cleared = call->error_spares_line = false;
     memcpy(log_text(call), call->error, strlen(call->error) + 1);
 }
 
@@ -91,7 +91,8 @@ const char *call_error_text(const struct call *call)
 
 bool call_get_outcome(const struct call *call, struct call_outcome *outcome)
 {
-    if (call->origin == NULL || call->status == 0)
+    if (call->origin == NULL || call->status == 0 ||
+        (call->status == STATUS_ERROR && call->error_spares_line))
         return false;
     *outcome = (struct call_outcome){
         .line = call->origin, .extension = call->origin + strlen(call->origin) + 1};

@@ -435,6 +435,7 @@ bool step_args_end(struct call *call)
     if (anonymous_write) {
         call->status = STATUS_ERROR;
         call_error_set(call, "of=: a caller without a number has no %ss", verb->noun);
+        call->error_spares_line = call->key_is_callers_fault;
     } else if (call->status == 0) {
         /* The step sent no request, so nothing has set a status. */
         call->status = STATUS_FINAL;

@@ -185,6 +185,9 @@ static bool expand_key(struct call *call, const struct key_scope *scope,
     if (*kind == VOTER_ANONYMOUS && scope->use == VOTER_ONCE) {
         call_error_set(call, "%s=%.*s: cannot identify a caller without a number",
                        scope->option, CALL_ERROR_QUOTE(&quoted));
+        /* An empty part of a longer value may be a variable that the dialplan never sets. */
+        call->error_spares_line =
+            call->caller_is_anonymous || !has_empty || text->count == 1;
         return false;
     }
     return true;
@@ -294,7 +297,12 @@ bool call_voter_apply_of(struct call *call, const struct agi_text *text,
              (request->verb == VERB_REMEMBER || request->verb == VERB_FORGET) &&
              request->of.len > 0 && buffer[request->of.len - 1] == '*')
         expected = "a caller's number cannot be used as a prefix";
-    if (expected != NULL)
-        call_error_set_option(call, VERB_OPTION_OF, text->at, text->len, expected);
-    return expected == NULL;
+    /* For an anonymous caller, of=${CALLERID(num)} looks like a variable that is not set. */
+    call->key_is_callers_fault = source != ARGUMENT_FROM_DIALPLAN ||
+                                 (expected == NULL && call->caller_is_anonymous);
+    if (expected == NULL)
+        return true;
+    call_error_set_option(call, VERB_OPTION_OF, text->at, text->len, expected);
+    call->error_spares_line = call->key_is_callers_fault;
+    return false;
 }

@@ -11,6 +11,7 @@
 #include "common/base/log.h"
 #include "replica/cluster/cluster_state_files.h"
 #include "replica/control/settings_shm.h"
+#include "replica/control/warning_table.h"
 #include "replica/dir/api_socket_dir.h"
 #include "replica/state/state.h"
 #include "replica/state/unix_group_socket.h"
@@ -345,6 +346,9 @@ static bool reload(struct master *m, struct conf_error *error)
     renews = needs_new_state(m->conf, conf);
     take_conf(m, conf, scripts, &listeners);
     tell_status(m, names);
+    /* The operator may have fixed their causes. The next such call reports the rest. */
+    warning_table_clear();
+    failing_lines_clear(figures_failing_lines(m->figures));
     if (renews)
         tree_renew_state(m);
     else

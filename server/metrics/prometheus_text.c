@@ -111,7 +111,7 @@ static void put_totals(FILE *to, const struct gauges_totals *totals)
     if (totals->count == 0)
         return;
     put_family(to, "totals", "gauge",
-               "Totals of the counters listed in [metrics] of tally.conf.");
+               "Totals of the names listed in [metrics] of tally.conf.");
     for (size_t i = 0; i < totals->count; i++) {
         fputs("tally_totals{counter=\"", to);
         put_label_value(to, totals->counter[i].name);
@@ -156,6 +156,25 @@ static int64_t max_of(const struct core_limit *limit)
 static int64_t refused_of(const struct core_limit *limit)
 {
     return (int64_t)limit->refused;
+}
+
+/* Writes the usage or the maximum of each quota and period. */
+static void put_quotas(FILE *to, const struct gauges_totals *v, const char *name,
+                       const char *help, bool is_max)
+{
+    bool wrote_family = false;
+
+    for (const struct gauges_quota *q = v->quota; q < v->quota + v->quotas; q++) {
+        if (is_max && q->usage.max == 0)
+            continue;
+        if (!wrote_family)
+            put_family(to, name, "gauge", help);
+        wrote_family = true;
+        fprintf(to, "tally_%s{quota=\"", name);
+        put_label_value(to, q->name);
+        fprintf(to, "\",period=\"%s\"} %" PRId64 "\n", q->usage.period,
+                is_max ? q->usage.max : q->usage.used);
+    }
 }
 
 static void put_capacity(FILE *to, const struct capacity capacity[CAPACITY_KINDS])
@@ -412,6 +431,10 @@ char *metrics_text(const char *node_name, const struct figures *figures,
                    "Most recently requested maximum of a limit without of=.", max_of);
         put_limits(to, &view.totals, "limit_refused_total", "counter",
                    "Callers denied by a limit or quota on this node.", refused_of);
+        put_quotas(to, &view.totals, "quota_used",
+                   "Usage of a quota without of= in its running period.", false);
+        put_quotas(to, &view.totals, "quota_max",
+                   "Maximum of a quota without of= in its running period.", true);
         put_histogram(to, "commit_seconds", "Write and sync latency of a commit.",
                       &times.commits);
         put_etcd(to, &view.etcd, &times.etcd);

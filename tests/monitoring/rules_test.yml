@@ -153,3 +153,20 @@ tests:
             exp_annotations:
               summary: No checkpoint for hours on new, so the log is growing and recovery will take longer
               todo: journalctl -u tally -p warning; tallyctl checkpoint
+
+  - name: a nearly used quota raises one alert for all nodes, until it is topped up
+    interval: 1m
+    input_series:
+      - {series: 'tally_quota_used{instance="a", quota="sim7", period="per=month"}', values: 2699 2700 2700 1700}
+      - {series: 'tally_quota_used{instance="b", quota="sim7", period="per=month"}', values: 2699 2699 2700 1700}
+      - {series: 'tally_quota_max{instance="a", quota="sim7", period="per=month"}', values: 3000x3}
+      - {series: 'tally_quota_max{instance="b", quota="sim7", period="per=month"}', values: 3000x3}
+      - {series: 'tally_quota_used{instance="a", quota="sim7", period="per=day"}', values: 500x3}
+    promql_expr_test:
+      - {expr: ALERTS, eval_time: 0m, exp_samples: []}
+      - expr: ALERTS
+        eval_time: 2m
+        exp_samples:
+          - labels: 'ALERTS{alertname="TallyQuotaNearlyUsed", alertstate="firing", period="per=month", quota="sim7", severity="ticket"}'
+            value: 1
+      - {expr: ALERTS, eval_time: 3m, exp_samples: []}

@@ -26,17 +26,20 @@ class Monitoring(Cluster):
     def exported(self):
         """What a node of a cluster serves that has counted and made a checkpoint. Its etcd does not run."""
         port = free_port()
-        node = self.member("n1", log=f"[metrics]\nlisten = 127.0.0.1:{port}\n"
+        node = self.member("n1", log=f"[metrics]\nlisten = 127.0.0.1:{port}\ncounters = sim7\n"
                                      f"[etcd]\nendpoint = http://127.0.0.1:{free_port()}")
         self.acquainted([node, self.member("n2")])
         call(node, "count", ["tickets"])
+        eventually(lambda: call(node, "count", ["sim7", "max=3000", "per=month"]).variables.get("TALLY_NUMBER"), 20,
+                   "the quota is counted")
         node.ctl("checkpoint")
 
         def figures():
             call(node, "count", ["tickets", "wait=0s"])  # The peer's latency is known only after several writes.
             with urllib.request.urlopen(f"http://127.0.0.1:{port}/metrics", timeout=seconds(10)) as answer:
                 text = answer.read().decode()
-            return text if "tally_checkpoint_timestamp_seconds " in text and "peer_ack_seconds{" in text else None
+            wanted = ("tally_checkpoint_timestamp_seconds ", "peer_ack_seconds{", "tally_quota_max{")
+            return text if all(part in text for part in wanted) else None
         return eventually(figures, 20, "the checkpoint and the peer's latency are shown")
 
     def test_promtool_finds_nothing_amiss_in_the_figures(self):

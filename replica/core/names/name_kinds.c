@@ -15,17 +15,20 @@ enum { VOTER_SAMPLE = 1024 };
 /* In the next three functions, `plain` is a request with the name and without a key. */
 static unsigned quota_kinds(const struct core *core, const struct msg_request *plain)
 {
-    const struct quota_index *index = quotas_index(core);
     const struct quota_name *name =
-        quota_index_find_name(index, plain->name, plain->name_len);
-    struct quota_key key;
+        quota_index_find_name(quotas_index(core), plain->name, plain->name_len);
+    const struct quota *unkeyed = quota_without_key(core, plain->name, plain->name_len);
+    unsigned kinds;
 
-    if (name == NULL)
+    /* A reset stores a record too, but does not make the name a quota. */
+    if (name == NULL || (name->periods == 0 && name->refused == 0))
         return 0;
-    key = quota_key_of(plain, &plain->id);
-    if (quota_index_find(index, key.bytes, key.prefix_len) != NULL)
-        return name->quotas > 1 ? NAME_ANY_QUOTA : NAME_QUOTA;
-    return name->quotas > 0 || name->keyed ? NAME_KEYED_QUOTA : NAME_QUOTA;
+    kinds = name->keyed ? NAME_KEYED_QUOTA : NAME_QUOTA;
+    if (unkeyed != NULL && unkeyed->windows != NULL)
+        kinds |= NAME_QUOTA;
+    if (name->keys > (unkeyed != NULL && unkeyed->uses_space ? 1U : 0U))
+        kinds |= NAME_KEYED_QUOTA;
+    return kinds;
 }
 
 static unsigned limit_kinds(const struct core *core, const struct msg_request *plain)
@@ -52,12 +55,19 @@ static unsigned note_kinds(const struct core *core, const struct msg_request *pl
                 : 0);
 }
 
-unsigned core_name_kinds(const struct core *core, const char *name, uint8_t len)
+static struct msg_request plain_request(const char *name, uint8_t len)
 {
     struct msg_request plain = {.verb = VERB_RECALL, .name_len = len};
-    unsigned kinds;
 
     memcpy(plain.name, name, len);
+    return plain;
+}
+
+unsigned core_name_kinds(const struct core *core, const char *name, uint8_t len)
+{
+    const struct msg_request plain = plain_request(name, len);
+    unsigned kinds;
+
     kinds =
         quota_kinds(core, &plain) | limit_kinds(core, &plain) | note_kinds(core, &plain);
     if (counters_find(core_counters(core), name, len) != NULL)
@@ -75,12 +85,32 @@ unsigned core_name_periods(const struct core *core, const char *name, uint8_t le
     return quota != NULL ? quota->periods : 0;
 }
 
-/* Returns the enum name_period that the request gives with for= or per=, or 0. */
-static unsigned wanted_period(const struct msg_request *request)
+static int64_t quota_used(const struct core *core, const char *name, uint8_t len)
 {
-    if (request->per >= PER_HOUR && request->per <= PER_MONTH)
-        return (unsigned)NAME_PERIOD_CALENDAR << (request->per - PER_HOUR);
-    return request->for_ms > 0 ? NAME_PERIOD_DURATION : 0;
+    const struct quota *quota = quota_without_key(core, name, len);
+    const uint64_t wall_ms = core_wall(core);
+
+    return quota_total(quota, quota_latest_period(quota, wall_ms).period, wall_ms).amount;
+}
+
+struct name_meaning core_name_meaning(const struct core *core, const char *name,
+                                      uint8_t len, unsigned accepted)
+{
+    const unsigned kinds = core_name_kinds(core, name, len) & accepted;
+    const struct item *counter = counters_find(core_counters(core), name, len);
+
+    if ((kinds & NAME_COUNTER) != 0 && ((kinds & (NAME_ANY_LIMIT | NAME_QUOTA)) == 0 ||
+                                        quota_has_rival_counter(core, name, len)))
+        return (struct name_meaning){.kind = NAME_COUNTER,
+                                     .total = counter->total,
+                                     .is_retired = item_is_hidden(counter)};
+    if ((kinds & NAME_ANY_LIMIT) != 0)
+        return (struct name_meaning){.kind = kinds & NAME_ANY_LIMIT,
+                                     .total = core_slots_used(core, name, len)};
+    if ((kinds & NAME_QUOTA) != 0)
+        return (struct name_meaning){.kind = NAME_QUOTA,
+                                     .total = quota_used(core, name, len)};
+    return (struct name_meaning){.kind = 0};
 }
 
 /* Returns true if the request's own key has slots. A limit may be used both with and
@@ -93,8 +123,6 @@ static bool has_slots(const struct core *core, const struct msg_request *request
         core, request_key_resolve(core, &limits_component, request, &key), false);
 }
 
-/* Returns the kinds that the request applies to, or 0 if it needs no check. A request
- * that creates what it names always takes effect. */
 static unsigned wanted_kinds(const struct core *core, const struct msg_request *request)
 {
     switch (request->verb) {
@@ -111,18 +139,10 @@ static unsigned wanted_kinds(const struct core *core, const struct msg_request *
     }
 }
 
-void core_check_name_kind(const struct core *core, const struct msg_request *request)
+unsigned core_request_kinds(const struct core *core, const struct msg_request *request)
 {
-    unsigned wanted;
-
     if (request->verb == VERB_COUNT || !name_valid(request->name, request->name_len))
-        return;
-    wanted =
-        wanted_kinds(core, request) & (request->of.len > 0 ? NAME_KEYED : NAME_UNKEYED);
-    if (wanted != 0)
-        name_kind_warn(request->name, request->name_len, verb_specs[request->verb].name,
-                       wanted, core_name_kinds(core, request->name, request->name_len));
-    if (request->verb == VERB_GET)
-        name_period_warn(request->name, request->name_len, "get", wanted_period(request),
-                         core_name_periods(core, request->name, request->name_len));
+        return 0;
+    return wanted_kinds(core, request) &
+           (request->of.len > 0 ? NAME_KEYED : NAME_UNKEYED);
 }

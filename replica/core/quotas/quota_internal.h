@@ -91,6 +91,12 @@ bool quota_is_live(const struct quota *quota, uint64_t wall_ms);
 /* Returns the time from which all of the quota's totals are stale (struct quota_value):
  * UINT64_MAX if one never will be, and 0 if it has none. */
 uint64_t quota_stale_s(const struct quota *quota, uint64_t wall_ms);
+/* Returns the records that `name` has without a key, or NULL. */
+const struct quota *quota_without_key(const struct core *core, const char *name,
+                                      uint8_t len);
+/* Returns true if a counter competes with a quota for `name`. One that is retired at 0 does
+ * not. */
+bool quota_has_rival_counter(const struct core *core, const char *name, uint8_t len);
 /* Returns true if the quota was counted after the counter of the same name. */
 bool quota_shadows_counter(const struct core *core, const struct quota *quota);
 

@@ -1,8 +1,10 @@
 /* replica/core/quotas/quota_listing.c: Lists quotas and their statistics. */
+#include <assert.h>
 #include <stdio.h>
 #include <string.h>
 
 #include "replica/core/internal.h"
+#include "replica/core/name_kinds.h"
 #include "replica/core/quotas/quota_internal.h"
 #include "replica/core/quotas/quota_period.h"
 #include "replica/core/quotas/quotas.h"
@@ -84,6 +86,24 @@ bool quotas_next(const struct core *core, const char *key, uint8_t key_len,
     item->ends_ms = total.ends_ms;
     item->period = format_period(index, period);
     return true;
+}
+
+size_t core_quota_usage(const struct core *core, const char *name, uint8_t len,
+                        struct quota_usage *usage, size_t size)
+{
+    const struct quota *quota = quota_without_key(core, name, len);
+    size_t count = 0;
+
+    static_assert(sizeof usage->period == QUOTA_PERIOD_SIZE, "it holds a period's text");
+    for (uint64_t period = 0;
+         quota != NULL && count < size && find_period(quota, core_wall(core), &period);
+         period++) {
+        const struct quota_total total = quota_total(quota, period, core_wall(core));
+
+        usage[count] = (struct quota_usage){.used = total.amount, .max = total.max};
+        quota_period_format(period, usage[count++].period);
+    }
+    return count;
 }
 
 size_t quotas_stats(const struct core *core, bool refused, uint64_t since_ms,

@@ -145,6 +145,24 @@ uint64_t quota_stale_s(const struct quota *quota, uint64_t wall_ms)
     return stale_s;
 }
 
+const struct quota *quota_without_key(const struct core *core, const char *name,
+                                      uint8_t len)
+{
+    struct msg_request plain = {.name_len = len};
+    struct quota_key key;
+
+    memcpy(plain.name, name, len);
+    key = quota_key_of(&plain, &plain.id);
+    return quota_index_find(quotas_index(core), key.bytes, key.prefix_len);
+}
+
+bool quota_has_rival_counter(const struct core *core, const char *name, uint8_t len)
+{
+    const struct item *counter = counters_find(core_counters(core), name, len);
+
+    return counter != NULL && (counter->total != 0 || !item_is_hidden(counter));
+}
+
 bool quota_shadows_counter(const struct core *core, const struct quota *quota)
 {
     return quota != NULL && quota->shadow != NULL &&

@@ -77,7 +77,7 @@ static void warn_of_shared_name(const struct msg_request *request)
 {
     warning_report(
         WARNING_AMBIGUOUS, request->name, request->name_len,
-        "the name is both a counter and a quota, and get reads whichever was counted last: give the quota a second name");
+        "the name is both a counter and a quota, and get reads whichever was counted last: give the quota a second name or, if the counter is a mistake, set it to 0 and retire it");
 }
 
 static void warn_of_period(const struct target *t, const struct msg_request *request)
@@ -103,7 +103,7 @@ static void warn_of_period(const struct target *t, const struct msg_request *req
 
 static bool has_counter(const struct core *core, const struct msg_request *request)
 {
-    return counters_find(core_counters(core), request->name, request->name_len) != NULL;
+    return quota_has_rival_counter(core, request->name, request->name_len);
 }
 
 static struct id id_of(const struct quota_key *key)
@@ -445,7 +445,9 @@ static void shadow_counter(struct core *core, const struct target *t,
     const int64_t total =
         counters_admitted_total(core_counters(core), request->name, request->name_len);
 
-    if ((total != 0 || has_counter(core, request)) &&
+    /* Older releases need the marker even if the counter is retired. */
+    if ((total != 0 ||
+         counters_find(core_counters(core), request->name, request->name_len) != NULL) &&
         !quota_shadows_counter(core, t->quota))
         put_marker(core, t, request, QUOTA_SHADOW, total);
 }

@@ -6,12 +6,22 @@
 #include "common/request/warning.h"
 #include "replica/core/televotes/internal.h"
 
+static const char marker_prefix[] = "counter.";
+
 void closed_counter_marker(const char *name, uint8_t len,
                            char marker[CLOSED_COUNTER_MARKER_SIZE])
 {
     const struct id hash = id_of_text(name, len, "", 0);
 
-    id_format(&hash, stpcpy(marker, "counter."));
+    id_format(&hash, stpcpy(marker, marker_prefix));
+}
+
+bool closed_counter_is_marker(const char *name)
+{
+    const size_t len = sizeof marker_prefix - 1;
+
+    return strlen(name) == len + ID_HEX && memcmp(name, marker_prefix, len) == 0 &&
+           strspn(name + len, "0123456789abcdef") == ID_HEX;
 }
 
 bool core_may_close_counters(const struct core *core)

@@ -665,6 +665,28 @@ bool voters_any(const struct voters *v, const uint8_t suffix[ID_VOTE_BYTES], siz
     return false;
 }
 
+bool voters_each(const struct voters *v, const struct id *after,
+                 bool (*fn)(void *arg, const struct id *voter, const char *counter),
+                 void *arg)
+{
+    size_t slot = after != NULL ? slot_of_voter(v, after) : 0;
+
+    for (slot -= slot % slots_of_page(v, slot); slot < (size_t)1 << v->bits;
+         slot += slots_of_page(v, slot)) {
+        const struct page *page = v->table[slot];
+
+        for (uint32_t i = 0; page != NULL && i < page->count; i++) {
+            const struct packed_vote *entry = &page->vote[i];
+
+            if ((after == NULL || memcmp(&entry->voter, after, sizeof *after) > 0) &&
+                find_valid_entry(page, &entry->voter) == entry &&
+                !fn(arg, &entry->voter, entry->choice->name))
+                return false;
+        }
+    }
+    return true;
+}
+
 bool voters_forget(struct voters *v, const uint8_t suffix[ID_VOTE_BYTES], bool dry_run,
                    voters_void_fn *fn, void *arg)
 {

@@ -80,6 +80,11 @@ bool voters_apply(struct voters *v, const struct op *op, const struct vote *vote
 bool voters_any(const struct voters *v, const uint8_t suffix[ID_VOTE_BYTES],
                 size_t limit);
 
+/* Implements core_each_voter(). */
+bool voters_each(const struct voters *v, const struct id *after,
+                 bool (*fn)(void *arg, const struct id *voter, const char *counter),
+                 void *arg);
+
 typedef bool voters_void_fn(void *arg, const struct vote *vote);
 
 /* Calls `fn` for each invalid vote whose voter id ends in `suffix`, and removes all

@@ -161,9 +161,10 @@ static enum ctl_exit print_result(struct ctl *ctl, const struct correction *c,
                status_name(c->response.status), id);
     if (lookup->is_new)
         warn_new_counter(c, lookup->suggestion);
-    if (quotas_options_given(ctl->cmdline) && c->request.amount < 0 &&
+    if (c->quota.applies && c->request.amount < 0 &&
         c->response.total == c->request.amount)
         quotas_warn_unused(ctl->cmdline->arg[0], &c->request);
+    quota_target_suggest_period(ctl, &c->quota, c->request.amount, lookup->is_new);
     return CTL_OK;
 }
 
@@ -173,7 +174,7 @@ static enum ctl_exit add_run(struct ctl *ctl)
     struct unknown_name lookup = {.is_new = false};
     enum ctl_exit code = parse_args(ctl, &correction.request);
 
-    if (code == CTL_OK && quotas_options_given(ctl->cmdline))
+    if (code == CTL_OK)
         code = quota_target_parse(ctl, ctl->cmdline->arg[0], &correction.quota);
     if (code != CTL_OK)
         return code;
@@ -181,7 +182,7 @@ static enum ctl_exit add_run(struct ctl *ctl)
         ctl_complain("cannot count: the node is not running");
         return CTL_UNREACHABLE;
     }
-    if (quotas_options_given(ctl->cmdline))
+    if (correction.quota.applies)
         quota_target_redirect(&correction.quota, &correction.request);
     else
         lookup = unknown_name_check(&ctl->node, ctl->cmdline->arg[0]);

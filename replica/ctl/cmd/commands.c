@@ -12,7 +12,8 @@ static const struct ctl_command *const first_commands[] = {CTL_FIRST_COMMANDS(AD
                                                                NULL};
 const struct ctl_command *const ctl_counters_commands[] = {CTL_COUNTERS_COMMANDS(ADDRESS)
                                                                NULL};
-const struct ctl_command *const ctl_voting_commands[] = {&ctl_close_command, NULL};
+const struct ctl_command *const ctl_voting_commands[] = {&ctl_close_command,
+                                                         &ctl_votes_command, NULL};
 static const struct ctl_command *const last_commands[] = {CTL_LAST_COMMANDS(ADDRESS)
                                                               NULL};
 
@@ -172,7 +173,7 @@ static const struct {
     {"Inspect",
      {"status", "top", "doctor", "get", "counters", "watch", "when", "log", "export",
       "report", "config", "version", "help"}},
-    {"Count and correct", {"count", "add", "set", "import", "retire", "close"}},
+    {"Count and correct", {"count", "add", "set", "import", "retire", "close", "votes"}},
     {"Notes and limits", {"recall", "remember", "forget", "limits", "quotas", "notes"}},
     {"Back up and restore", {"backup", "restore", "checkpoint", "verify", "fsck"}},
     {"Cluster", {"cluster", "peers", "key", "etcd", "epoch"}},

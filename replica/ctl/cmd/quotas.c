@@ -4,7 +4,9 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "common/request/name_kind.h"
 #include "common/request/refusal.h"
+#include "replica/ctl/lib/client/command_warnings.h"
 #include "replica/ctl/lib/client/component_verb_request.h"
 #include "replica/ctl/lib/client/paged_entry_listing.h"
 #include "replica/ctl/lib/client/total_correction.h"
@@ -69,14 +71,70 @@ static enum ctl_exit parse_target(struct ctl *ctl, const char *name,
 enum ctl_exit quota_target_parse(struct ctl *ctl, const char *name,
                                  struct quota_target *target)
 {
-    const enum ctl_exit code = parse_target(ctl, name, target);
+    struct command_name found = {.means = NAME_QUOTA};
+    enum ctl_exit code = CTL_OK;
 
-    if (code == CTL_OK && target->get.per == PER_ANY &&
-        !is_listed(ctl, "limits", name, "period"))
-        ctl_complain("the quota %s has no totals to take a period from: if it is counted "
-                     "with for= or per=, give the same --for or --per",
-                     name);
+    *target = (struct quota_target){.applies = false};
+    if (!quotas_options_given(ctl->cmdline) && !ctl->node.running)
+        return CTL_OK;
+    if (!quotas_options_given(ctl->cmdline))
+        code = command_name_lookup(ctl, name, &found);
+    if (code != CTL_OK || found.means != NAME_QUOTA)
+        return code;
+    target->applies = true;
+    code = parse_target(ctl, name, target);
+    target->period_unknown = code == CTL_OK && target->get.per == PER_ANY &&
+                             !is_listed(ctl, "limits", name, "period");
     return code;
+}
+
+enum { QUOTED_OPTION_SIZE = 32 + 4 * OF_MAX_BYTES };
+
+/* Formats an option for a shell, with a leading space. Returns "" if `value` is NULL. */
+static const char *quote_option(const char *option, const char *value,
+                                char text[QUOTED_OPTION_SIZE])
+{
+    char *end;
+
+    if (value == NULL)
+        return "";
+    end = text + snprintf(text, QUOTED_OPTION_SIZE, " --%s '", option);
+    /* Leave space for an escaped apostrophe, the closing one and the NUL. */
+    for (; *value != '\0' && end < text + QUOTED_OPTION_SIZE - 6; value++)
+        if (*value == '\'')
+            end = stpcpy(end, "'\\''");
+        else
+            *end++ = *value;
+    stpcpy(end, "'");
+    return text;
+}
+
+void quota_target_suggest_period(const struct ctl *ctl, const struct quota_target *target,
+                                 int64_t added, bool is_new_counter)
+{
+    const struct ctl_cmdline *cmdline = ctl->cmdline;
+    char of_text[QUOTED_OPTION_SIZE], reason_text[QUOTED_OPTION_SIZE];
+    const char *name = cmdline->arg[0],
+               *of = quote_option("of", cmdline->option[CTL_OPT_OF], of_text);
+
+    if (target->period_unknown && added != 0) {
+        ctl_complain("the quota %s had no totals to take a period from. If tallyctl "
+                     "quotas %s shows another period than your calls use, undo this and "
+                     "give the same --for or --per as they do, as in:",
+                     name, name);
+        ctl_complain("  tallyctl forget %s%s --quota", name, of);
+    } else if (is_new_counter && added < 0) {
+        ctl_complain("if %s is a quota that has no total yet, undo this and give its "
+                     "period, as in:",
+                     name);
+        ctl_complain("  tallyctl set %s 0 --reason mistake && tallyctl retire %s", name,
+                     name);
+    } else {
+        return;
+    }
+    ctl_complain("  tallyctl %s %s %s%s --per month%s", cmdline->command, name,
+                 cmdline->arg[1], of,
+                 quote_option("reason", cmdline->option[CTL_OPT_REASON], reason_text));
 }
 
 void quota_target_redirect(const struct quota_target *target,

@@ -14,18 +14,26 @@ bool quotas_options_given(const struct ctl_cmdline *cmdline);
 struct quota_target {
     struct verb_args given;
     struct msg_request get;
+    bool applies;        /* the command means a quota, and not a counter */
+    bool period_unknown; /* neither an option nor a stored total shows the period */
 };
-#define QUOTA_TARGET_OPTIONS                                                \
-    {CTL_OPT_OF, "correct this key's quota"},                               \
-        {CTL_OPT_FOR, "the quota's duration, if it has several or no key"}, \
-    {                                                                       \
-        CTL_OPT_PER, "or its calendar period: hour, day, week or month"     \
+#define QUOTA_TARGET_OPTIONS                                            \
+    {CTL_OPT_OF, "correct this key's quota"},                           \
+        {CTL_OPT_FOR, "the quota's duration, if it has several"},       \
+    {                                                                   \
+        CTL_OPT_PER, "or its calendar period: hour, day, week or month" \
     }
 
-/* Warns if the node may not know the period to correct.
+/* Finds out whether add or set means a quota: it does with --of, --for or --per, or if the
+ * node says so.
  * Errors: CTL_USAGE, and as ctl_request() */
 enum ctl_exit quota_target_parse(struct ctl *ctl, const char *name,
                                  struct quota_target *target);
+/* After add or set has changed a total that may not be the intended quota, prints the
+ * commands that undo it and repeat it with --per. `added` is the change, and is_new_counter
+ * is true if it created a counter. */
+void quota_target_suggest_period(const struct ctl *ctl, const struct quota_target *target,
+                                 int64_t added, bool is_new_counter);
 /* Turns a correction of a counter into one of the quota. */
 void quota_target_redirect(const struct quota_target *target,
                            struct msg_request *correction);

@@ -20,7 +20,7 @@ struct set_state {
     const char *name, *reason;
     int64_t target, old_total;
     struct unknown_name lookup;
-    const struct quota_target *quota; /* NULL for a counter */
+    struct quota_target quota;
     struct msg_request request;
     /* the node's response to the last request to adjust the total; valid only if target
      * != old_total */
@@ -128,8 +128,10 @@ static enum ctl_exit print_result(struct ctl *ctl, const struct set_state *s)
     }
     if (s->lookup.is_new)
         warn_new_counter(s);
-    if (s->quota != NULL && s->target <= 0 && s->old_total == 0)
-        quotas_warn_unused(s->name, &s->quota->get);
+    if (s->quota.applies && s->target <= 0 && s->old_total == 0)
+        quotas_warn_unused(s->name, &s->quota.get);
+    quota_target_suggest_period(ctl, &s->quota, s->target - s->old_total,
+                                s->lookup.is_new);
     /* tallyctl add requires --reason, but scripts rely on running tallyctl set without
      * it. So set only prints a reminder, and only on a terminal. */
     if (s->reason == NULL && s->target != s->old_total && isatty(STDERR_FILENO) == 1)
@@ -167,8 +169,8 @@ static enum ctl_exit submit_corrections(struct set_state *s, const char *reason)
     s->remaining = s->target - s->old_total;
     do {
         s->request = correction_request(s->name, next_amount(s->remaining), reason);
-        if (s->quota != NULL)
-            quota_target_redirect(s->quota, &s->request);
+        if (s->quota.applies)
+            quota_target_redirect(&s->quota, &s->request);
         code = correction_submit(&s->request, &s->response);
         s->remaining -= s->request.amount;
     } while (code == CTL_OK && status_has_number(s->response.status) &&
@@ -193,12 +195,9 @@ static enum ctl_exit set_run(struct ctl *ctl)
 {
     struct set_state state = {.name = NULL};
     enum ctl_exit code = parse_args(ctl->cmdline, &state);
-    struct quota_target quota;
 
-    if (code == CTL_OK && quotas_options_given(ctl->cmdline)) {
-        code = quota_target_parse(ctl, state.name, &quota);
-        state.quota = &quota;
-    }
+    if (code == CTL_OK)
+        code = quota_target_parse(ctl, state.name, &state.quota);
     if (code != CTL_OK)
         return code;
     if (!ctl->node.running) {
@@ -207,9 +206,9 @@ static enum ctl_exit set_run(struct ctl *ctl)
     }
     /* For a quota, the first read only checks that the node has caught up. */
     code = correction_read_total(ctl, state.name, &state.old_total);
-    if (code == CTL_OK && state.quota != NULL)
-        code = quota_target_read(&quota, &state.old_total);
-    if (code == CTL_OK && state.old_total == 0 && state.quota == NULL)
+    if (code == CTL_OK && state.quota.applies)
+        code = quota_target_read(&state.quota, &state.old_total);
+    if (code == CTL_OK && state.old_total == 0 && !state.quota.applies)
         state.lookup = unknown_name_check(&ctl->node, state.name);
     if (code == CTL_OK && state.target != state.old_total)
         code = add_difference(&state);

@@ -7,6 +7,8 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "replica/ctl/cmd/quotas.h"
+#include "replica/ctl/lib/client/component_verb_request.h"
 #include "replica/ctl/lib/client/live.h"
 #include "replica/ctl/lib/client/unknown_counter_name.h"
 #include "replica/ctl/lib/ctl.h"
@@ -24,9 +26,11 @@ enum {
 
 struct when {
     const char *name;
-    int64_t target;       /* the total to wait for */
-    char *const *command; /* NULL-terminated argv of the command */
-    const char *cwd;      /* the directory to run the command in; "" if unknown */
+    int64_t target;         /* the total to wait for */
+    char *const *command;   /* NULL-terminated argv of the command */
+    const char *cwd;        /* the directory to run the command in; "" if unknown */
+    struct verb_args given; /* the name and options, as arguments of a get */
+    bool quota_selected;    /* there is --of, --for or --per */
     struct live live;
     bool reported_lost;
 };
@@ -57,18 +61,18 @@ static void report_lost_node(struct when *w)
     w->reported_lost = true;
 }
 
-/* Returns the counter, which the caller releases, or NULL. "get" may prefer a quota of the
- * same name, so it is used only if there is no such counter. */
+/* Returns an object with the total, which the caller releases, or NULL. */
 static json_t *fetch_counter(struct when *w)
 {
-    json_t *list =
-        live_ask(&w->live, json_pack("{s:s, s:[s]}", "do", "counters", "names", w->name));
-    json_t *counter = json_incref(json_array_get(json_object_get(list, "counters"), 0));
+    if (!w->quota_selected) {
+        json_t *meaning =
+            live_ask(&w->live, json_pack("{s:s, s:s}", "do", "kinds", "name", w->name));
 
-    json_decref(list);
-    if (counter != NULL || w->live.lost)
-        return counter;
-    return live_ask(&w->live, json_pack("{s:s, s:s}", "do", "get", "name", w->name));
+        if (json_object_get(meaning, "means") != NULL || w->live.lost)
+            return meaning;
+        json_decref(meaning); /* The node runs an older release. */
+    }
+    return live_ask(&w->live, ctl_component_to_json(&verb_specs[VERB_GET], &w->given));
 }
 
 /* Returns the counter's current total, or 0 if it does not exist yet or the node does not
@@ -127,7 +131,7 @@ static enum ctl_exit wait_and_run(struct when *w)
 {
     int64_t total = poll_total(w);
 
-    if (total == 0 && !w->live.lost)
+    if (total == 0 && !w->live.lost && !w->quota_selected)
         warn_if_unknown(w);
     while (total < w->target) {
         sleep_ms(w->live.lost ? w->live.pause_ms : POLL_MS);
@@ -141,10 +145,12 @@ static enum ctl_exit wait_and_run(struct when *w)
 static enum ctl_exit when_run(struct ctl *ctl)
 {
     char *const *arg = ctl->cmdline->arg;
+    struct msg_request get;
     unsigned long long total;
     struct when w = {.name = arg[0],
                      .command = arg + 2,
                      .cwd = ctl->cwd,
+                     .quota_selected = quotas_options_given(ctl->cmdline),
                      .live = {.node = &ctl->node, .wait_ms = TIMEOUT_MS}};
 
     if (!ctl_check_names(arg, 1))
@@ -152,6 +158,9 @@ static enum ctl_exit when_run(struct ctl *ctl)
     if (!ctl_parse_number(arg[1], &total))
         return ctl_usage_error("%.64s: expected a total of at least 1, such as 1000",
                                arg[1]);
+    if (ctl_component_parse_options(ctl, &verb_specs[VERB_GET], w.name, &w.given, &get) !=
+        CTL_OK)
+        return CTL_USAGE;
     w.target = (int64_t)total;
     interrupt_catch();
     return wait_and_run(&w);
@@ -162,14 +171,17 @@ const struct ctl_command ctl_when_command = {
     .args = "NAME N -- COMMAND...",
     .min_args = 3,
     .max_args = CTL_MANY_ARGS,
-    .summary = "run a command once a counter has reached a total",
+    .summary = "run a command once a total is reached",
     .description =
-        "Waits, even across node restarts, until counter NAME reaches N. If the command\n"
+        "Waits, even across node restarts, until NAME's total reaches N. If the command\n"
         "fails, for example because a server is down, it is retried until it exits with\n"
         "status 0. The counter is passed in $TALLY_COUNTER and its total in "
         "$TALLY_TOTAL.\n\n"
         "Example: send a notification after 1000 calls\n"
         "  tallyctl when hits 1000 -- curl -f https://radio.example.org/full\n",
+    .option = {{CTL_OPT_OF, "wait for this key's quota"},
+               {CTL_OPT_FOR, "wait for the quota with this duration"},
+               {CTL_OPT_PER, "wait for the quota per hour, day, week or month"}},
     .allows_api_socket = true,
     .time_codes = CTL_TIME_CODES_FIRST_ARG,
     .run = when_run,

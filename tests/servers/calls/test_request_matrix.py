@@ -79,6 +79,13 @@ def adds(amount, requests=1):
     return probe
 
 
+def corrects(requests=1):
+    """The total rises from 5 to 7, and a quota gets no counter beside it."""
+    def probe(cell, option):
+        return adds(2 if cell.kind == COUNTER else 0, requests)(cell, option) and cell.ask("get")["total"] == 7
+    return probe
+
+
 def stops_at_max(cell, _):
     return adds(1, requests=2)(cell, {"max": cell.total() + 1})
 
@@ -111,9 +118,9 @@ def reads(cell, option):
 
 
 def reads_period(cell, option):
-    cell.control.count(cell.name, "probe-1", by=2, **option)
-    cell.control.count(cell.name, "probe-2", by=4, per="week")
-    return cell.send(**option).result == "2"
+    cell.control.count(cell.name, "probe-1", by=6, **option)
+    cell.control.count(cell.name, "probe-2", by=8, per="week")
+    return cell.send(**option).result == "6"
 
 
 def reads_default(cell, option):
@@ -233,9 +240,9 @@ COMMANDS = table(command, [
     ("count {}", without(COUNT, "wait", "late")), ("get {}", GET), ("recall {}", without(RECALL, "default")),
     ("remember {}", without(REMEMBER, "id"), NEW), ("forget {}", keyed(removes, NOTES, QUOTAS)),
     ("forget {} --quota", keyed(removes, QUOTAS)), ("forget {} --all --yes", plain(removes, *NOTES, *QUOTAS)),
-    ("add {} 2 --reason test", {**plain(adds(2), COUNTER), **CORRECT, "id": (
-        lambda cell, _: adds(2, requests=2)(cell, {"id": os.urandom(16).hex()}), [COUNTER])}),
-    ("set {} 7", {**plain(adds(2), COUNTER), **CORRECT}),
+    ("add {} 2 --reason test", {**plain(corrects(), COUNTER, QUOTA), **CORRECT, "id": (
+        lambda cell, _: corrects(requests=2)(cell, {"id": os.urandom(16).hex()}), [COUNTER, QUOTA])}),
+    ("set {} 7", {**plain(corrects(), COUNTER, QUOTA), **CORRECT}),
     ("retire {}", plain(lambda cell, _: cell.send().served and cell.ask("get")["retired"], COUNTER)),
     ("close {}", plain(closes, VOTE)), ("close {} --all", plain(closes, VOTE, COUNTER, UNKNOWN)),
     ("counters {}", plain(lists, COUNTER)), ("notes {}", plain(lists, *NOTES)),
@@ -243,7 +250,7 @@ COMMANDS = table(command, [
     ("log --counter {} --json", plain(lists, COUNTER)), ("export --counter {} --json", plain(lists, COUNTER)),
     ("log --notes {} --json", {**plain(lists, *NOTES), "of": (lists_key, NOTES)})])
 WAITING_COMMANDS = table(waiting_command, [
-    ("when {} 5 -- printenv TALLY_TOTAL", plain(reads, COUNTER, QUOTA)), ("watch {} --json", plain(lists, COUNTER)),
+    ("when {} 5 -- printenv TALLY_TOTAL", GET), ("watch {} --json", plain(lists, COUNTER)),
     ("watch --notes {} --json", plain(lists, *NOTES))])
 READING_COMMANDS = [operation for title, operation in (COMMANDS | WAITING_COMMANDS).items() if title.split()[0] in
                     "get recall counters notes quotas limits log export when watch".split()]
@@ -272,7 +279,8 @@ OTHER_COMMAND_OPTIONS = {
     "notes": "format import key-column value-column expiry-column prefixes replace yes "
              "extra-keys date-order prepend max-delete sheet encoding",
     "peers": "format", "restore": "key new-key skip counter", "retire": "undo reason", "set": "reason",
-    "status": "verbose", "token": "", "top": "", "verify": "", "version": "", "watch": "from limit events run"}
+    "status": "verbose", "token": "", "top": "", "verify": "", "version": "", "votes": "format",
+    "watch": "from limit events run"}
 OTHER_ROUTES = {"POST /v1/keys", "POST /v1/imports/{name}", "GET /v1/status", "GET /v1/token", "GET /v1/openapi.json"}
 
 
@@ -283,6 +291,14 @@ def expect_report(cell, pattern):
     if not reports:
         return "silent"
     return None if re.search(pattern, reports) else f"no advice: {reports}"
+
+
+def is_absent_note(cell):
+    """To the node, an unset note is no mistake, unless a forget may have been meant for a quota."""
+    return any(cell.operation is operations[title] for operations, reads, removes in (
+        (SCRIPTS, ["recall"], ["forget"]), (CLIENT_REQUESTS, ["recall"], ["forget"]),
+        (ROUTES, ["GET /v1/notes/{name}"], ["DELETE /v1/notes/{name}"]))
+        for title in reads + (removes if cell.kind not in QUOTAS else []))
 
 
 def check_supported(cell, option):
@@ -299,6 +315,8 @@ def check_supported(cell, option):
         return f"a call is refused: {outcome}"
     if cell.kind == UNKNOWN:
         return f"found something: {outcome}" if outcome.result == "5" else None
+    if cell.kind not in NOTES and is_absent_note(cell):
+        return f"spurious warning: {cell.warnings()}" if cell.warnings() else None
     if "there are notes with keys" in outcome.result:
         return None
     return expect_report(cell, cell.kind.split()[0])

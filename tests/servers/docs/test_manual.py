@@ -324,6 +324,9 @@ class Json(Cluster):
         self.ask("count", node, "count", "monthly", "--for", "1M")  # adds a warning to the status
         self.ask("limits", node, "limits")
         self.ask("quotas", node, "quotas")
+        self.ask("count", node, "count", "entry-1", "--once", "4930123456", "--vote", "entries")
+        self.ask("votes", node, "votes")
+        self.ask("votes", node, "votes", "entries")
         self.ask("log --all", node, "log", "--all")
         self.ask("report", node, "report", "tries")
         self.ask("report", node, "report", "trunk")

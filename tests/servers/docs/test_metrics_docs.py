@@ -65,16 +65,17 @@ class MetricsPage(JoinTest):
                          documented(without=(*CLUSTER_SECTIONS, LISTED_SECTION)))
 
     def test_a_cluster_node_exports_exactly_the_documented_metrics(self):
-        node = self.start_node("counters = hits, trunk\n")
+        node = self.start_node("counters = hits, trunk, sim7\n")
         self.join_all([node, self.machine(2)])
         node.hear()
         call = eventually(lambda: (attempt := LimitCall(node, "trunk=1")).holds and attempt, 20, "a call holds a slot")
         self.addCleanup(call.end)
+        node.ctl("count", "sim7", "--max", "3000", "--per", "month")
         node.ctl("checkpoint")
         node.ctl("backup", "--keep", "1", os.path.join(self.folder, "backups"))
         eventually(lambda: node.hear() and "tally_peer_ack_seconds{" in self.scrape(), 20, "the latency is known")
         text = self.scrape("tally_checkpoint_timestamp_seconds", "tally_backup_timestamp_seconds", "tally_totals",
-                           "tally_limit_max")
+                           "tally_limit_max", "tally_quota_max")
         self.assertEqual(exported(text), documented())
 
     def test_the_label_values_are_documented(self):

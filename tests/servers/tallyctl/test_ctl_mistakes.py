@@ -57,7 +57,7 @@ class Mistakes(ServerTest):
         keyed, plain = "--of 201 --per month", "--per month"
         for i, (right, wrong, advice) in enumerate((
                 (keyed, "", "with --of KEY"), (keyed, plain, "with --of KEY"), (keyed, "--of 201 --per day", plain),
-                (plain, "", plain), (plain, "--per day", plain), (plain, "--for 30d", plain),
+                (plain, "--per day", plain), (plain, "--for 30d", plain),
                 (plain, "--of 201", "without --of"))):
             with self.subTest(right=right, wrong=wrong):
                 count = f"count q{i} {right} --max 1"

@@ -34,7 +34,7 @@ class Usage(ServerTest):
     def test_nothing_unrelated_or_destructive_is_suggested(self):
         for word in ("start", "stop", "restart", "reload"):
             self.assertIn(f"systemctl {word} tally", self.error(word))
-        for word, advice in (("keys", "notes"), ("ls", "counters"), ("votes", "counters"), ("nodes", "cluster"),
+        for word, advice in (("keys", "notes"), ("ls", "counters"), ("vote", "counters"), ("nodes", "cluster"),
                              ("delete", "forget deletes a note"), ("quota", "quotas?"), ("remeber", "remember?")):
             self.assertIn(advice, self.error(word))
         for words in ("reset", "clone", "report", "pop", "restor", "cluster --forge"):

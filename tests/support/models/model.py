@@ -95,6 +95,7 @@ class Model:
         self.country = country
         self.notes = {}  # (name, key) -> (value, whether it expires)
         self.totals = {}  # (name, key, period or COUNTER) -> total
+        self.quotas_without_keys = set()  # their names, even if they were only denied or have been reset
         self.counted_last = {}  # (name, key) -> the periods that `get` may read
         self.ids = {}  # id -> (index into totals, by, number)
         self.imported = set()  # (name, total)
@@ -126,6 +127,8 @@ class Model:
             index = r.name, None, COUNTER
         else:
             index = r.name, self.resolve(self.totals, r.name, r.key), r.period
+            if r.key is None:
+                self.quotas_without_keys.add(r.name)
         by, total = r.by or 1, self.totals.get(index, 0)
         if r.id in self.ids:
             first_index, first_by, number = self.ids[r.id]
@@ -166,7 +169,9 @@ class Model:
         return {"total": AnyOf(totals)}
 
     def add(self, r):
-        index = r.name, self.resolve(self.totals, r.name, r.key), COUNTER if r.key is None else r.period
+        is_quota = r.name in self.quotas_without_keys and (r.name, None, COUNTER) not in self.totals
+        is_counter = r.key is None and not is_quota
+        index = r.name, self.resolve(self.totals, r.name, r.key), COUNTER if is_counter else r.period
         if index[2] is None:
             periods = {period: total for (*owner, period), total in self.totals.items() if tuple(owner) == index[:2]}
             if not periods or 0 in periods.values():

@@ -20,7 +20,7 @@ static const struct name_arguments {
     {"get", CTL_MANY_ARGS, NAME_COUNTER | NAME_QUOTA, NAME_ANY_QUOTA},
     {"add", 1, NAME_COUNTER, NAME_ANY_QUOTA},
     {"set", 1, NAME_COUNTER, NAME_ANY_QUOTA},
-    {"when", 1, NAME_COUNTER | NAME_QUOTA, 0},
+    {"when", 1, NAME_COUNTER | NAME_QUOTA, NAME_ANY_QUOTA},
     {"counters", 1, NAME_COUNTER, 0},
     {"watch", CTL_MANY_ARGS, NAME_COUNTER, 0},
     {"retire", CTL_MANY_ARGS, NAME_COUNTER, 0},
@@ -39,28 +39,49 @@ static void print_warning(const struct warning *warning)
     ctl_complain("warning: %s: %s", warning->name, warning->advice);
 }
 
-/* Like command_name_kinds(). On success, also sets *periods (enum name_period). */
-static int request_kinds(struct ctl *ctl, const char *name, unsigned *periods)
+/* Sends the request "kinds". Errors: as ctl_node_try_request() */
+static enum err request_name(struct ctl *ctl, const char *name, unsigned timeout_ms,
+                             struct command_name *found)
 {
     json_t *response;
-    int kinds;
+    const enum err err = ctl_node_try_request(
+        &ctl->node, json_pack("{s:s, s:s}", "do", "kinds", "name", name), timeout_ms,
+        &response);
 
-    if (!ctl->node.running || ctl->node.socket != NULL ||
-        ctl_node_try_request(&ctl->node,
-                             json_pack("{s:s, s:s}", "do", "kinds", "name", name),
-                             TIMEOUT_MS, &response) != ERR_OK)
-        return -1;
-    kinds = (int)json_get_number(response, "kinds");
-    *periods = (unsigned)json_get_number(response, "periods");
+    *found = (struct command_name){.kinds = -1};
+    if (err != ERR_OK)
+        return err;
+    found->kinds = (int)json_get_number(response, "kinds");
+    found->periods = (unsigned)json_get_number(response, "periods");
+    found->means = (unsigned)json_get_number(response, "means");
     json_decref(response);
-    return kinds;
+    return ERR_OK;
+}
+
+/* Looks up a name for a warning, which is not worth a long wait. */
+static struct command_name try_name(struct ctl *ctl, const char *name)
+{
+    struct command_name found = {.kinds = -1};
+
+    if (ctl->node.running && ctl->node.socket == NULL)
+        (void)request_name(ctl, name, TIMEOUT_MS, &found);
+    return found;
 }
 
 int command_name_kinds(struct ctl *ctl, const char *name)
 {
-    unsigned periods;
+    return try_name(ctl, name).kinds;
+}
 
-    return request_kinds(ctl, name, &periods);
+enum ctl_exit command_name_lookup(struct ctl *ctl, const char *name,
+                                  struct command_name *found)
+{
+    const enum err err = request_name(ctl, name, CTL_TIMEOUT_MS, found);
+
+    if (err == ERR_OK || err == ERR_REFUSED)
+        return CTL_OK;
+    ctl_complain("nothing was changed: the node does not respond");
+    return CTL_UNREACHABLE;
 }
 
 /* Returns the enum name_period that --for or --per gives, or 0. */
@@ -124,28 +145,33 @@ static unsigned other_periods(const struct ctl_cmdline *cmdline, unsigned period
 static bool check_name(struct ctl *ctl, const char *name, unsigned wanted)
 {
     const char *command = ctl->cmdline->command;
-    unsigned periods = 0;
-    int found;
+    struct command_name found;
 
     if (name == NULL)
         return true;
     option_warn_unexpanded(command, "name", name, strlen(name));
     if (!name_valid(name, strlen(name)))
         return true;
-    found = request_kinds(ctl, name, &periods);
-    if (found > 0 && (found & NAME_ANY_QUOTA) != 0 && ctl_is_one_of(command, "add set")) {
-        warn_other_totals(name, (unsigned)found & ~wanted,
-                          other_periods(ctl->cmdline, periods));
+    found = try_name(ctl, name);
+    if (found.kinds > 0 && (found.kinds & NAME_ANY_QUOTA) != 0 &&
+        ctl_is_one_of(command, "add set")) {
+        /* The name alone means the quota, and any counter of that name is retired. */
+        if (found.means == NAME_QUOTA && wanted == NAME_COUNTER)
+            return true;
+        if (found.means == NAME_QUOTA)
+            wanted |= NAME_COUNTER;
+        warn_other_totals(name, (unsigned)found.kinds & ~wanted,
+                          other_periods(ctl->cmdline, found.periods));
         return true;
     }
-    if (found > 0)
-        name_kind_warn(name, strlen(name), command, wanted, (unsigned)found);
-    else if (found == 0 && ctl->cmdline->option[CTL_OPT_QUOTA] != NULL)
+    if (found.kinds > 0)
+        name_kind_warn(name, strlen(name), command, wanted, (unsigned)found.kinds);
+    else if (found.kinds == 0 && ctl->cmdline->option[CTL_OPT_QUOTA] != NULL)
         ctl_complain("this node has no quota named %s: see tallyctl quotas", name);
     if ((wanted & NAME_ANY_QUOTA) != 0)
         name_period_warn(name, strlen(name), command, wanted_period(ctl->cmdline),
-                         periods);
-    return found >= 0;
+                         found.periods);
+    return found.kinds >= 0;
 }
 
 static void check_arguments(struct ctl *ctl, const struct name_arguments *row)

@@ -11,4 +11,15 @@ void command_warnings_check(struct ctl *ctl, const struct ctl_command *command);
  * is stopped, does not respond or is too old to report them. */
 int command_name_kinds(struct ctl *ctl, const char *name);
 
+/* What the node knows about a name; see replica/core/name_kinds.h. */
+struct command_name {
+    int kinds; /* as command_name_kinds() */
+    unsigned periods;
+    unsigned means; /* NAME_COUNTER, NAME_QUOTA or 0; always 0 from an older release */
+};
+/* Looks up a name at a running node, for a command whose effect depends on it.
+ * Errors: CTL_UNREACHABLE; the cause has been printed */
+enum ctl_exit command_name_lookup(struct ctl *ctl, const char *name,
+                                  struct command_name *found);
+
 #endif

@@ -1,0 +1,44 @@
+#include "replica/core/vote_listing.h"
+
+#include <string.h>
+
+#include "replica/core/closed_counters.h"
+#include "replica/core/televotes/internal.h"
+
+void vote_hash_of_voter(const struct id *voter, char hash[VOTE_HASH_SIZE])
+{
+    char hex[ID_HEX + 1];
+
+    id_format(voter, hex);
+    memcpy(hash, hex + sizeof hex - VOTE_HASH_SIZE, VOTE_HASH_SIZE);
+}
+
+void vote_hash_of_name(const char *name, char hash[VOTE_HASH_SIZE])
+{
+    const struct id voter = id_of_voter(name, (uint8_t)strlen(name), "", 0);
+
+    vote_hash_of_voter(&voter, hash);
+}
+
+bool core_each_voter(const struct core *core, const struct id *after, core_voter_fn *fn,
+                     void *arg)
+{
+    return voters_each(core_voters(core), after, fn, arg);
+}
+
+bool core_next_closed_vote(const struct core *core, size_t *index,
+                           struct closed_vote_info *info)
+{
+    const struct closed_votes *table = &core_voting(core)->closed;
+
+    while (*index < table->count) {
+        const struct closed_vote *closed = &table->list[(*index)++];
+
+        *info =
+            (struct closed_vote_info){.forgotten = !id_is_zero(&closed->forgotten_by)};
+        memcpy(info->name, closed->name, closed->len);
+        if (!closed_counter_is_marker(info->name))
+            return true;
+    }
+    return false;
+}
