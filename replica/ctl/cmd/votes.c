@@ -250,5 +250,6 @@ const struct ctl_command ctl_votes_command = {
         "  tallyctl votes\n"
         "  tallyctl votes final\n",
     .option = {{CTL_OPT_FORMAT, CTL_FORMAT_HELP}},
+    .time_codes = CTL_TIME_CODES_ALL_ARGS,
     .run = votes_run,
 };

@@ -87,7 +87,8 @@ class Lists(LimitTest):
         self.ctl("count", f"tickets-{today}")
         self.ctl("count", f"faxes-{today}", "--of", "a", "--max", "5")
         self.ctl("remember", f"menu-{today}=soup")
-        for *words, shown in (("counters", "t*-%Y%m%d", f"tickets-{today}"), ("quotas", "faxes-%Y%m%d", f"faxes-{today}"),
+        for *words, shown in (("counters", "t*-%Y%m%d", f"tickets-{today}"),
+                              ("quotas", "faxes-%Y%m%d", f"faxes-{today}"),
                               ("log", "--counter", "tickets-%Y%m%d", f"tickets-{today}"),
                               ("export", "--name", "faxes-%Y%m%d", f"faxes-{today}"),
                               ("report", "tickets-%Y%m%d", time.strftime("%Y-%m-%d")),
