@@ -1,5 +1,6 @@
 #include "common/base/byte.h"
 
+#include <endian.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -47,16 +48,15 @@ void read_copy(struct reader *r, void *to, size_t len)
         memset(to, 0, len);
 }
 
-static uint64_t read_little(struct reader *r, size_t len)
+static inline uint64_t read_little(struct reader *r, size_t len)
 {
     const uint8_t *from = read_bytes(r, len);
     uint64_t v = 0;
 
     if (from == NULL)
         return 0;
-    for (size_t i = 0; i < len; i++)
-        v |= (uint64_t)from[i] << (8 * i);
-    return v;
+    memcpy(&v, from, len);
+    return le64toh(v);
 }
 
 static inline uint8_t next_byte(struct reader *r)

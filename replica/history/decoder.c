@@ -39,7 +39,9 @@ static void decode_limits(struct decoder *d, const struct op *op, struct event *
     if (event->of.len < TAIL_BYTES || event->of.len > OF_MAX_BYTES + TAIL_BYTES)
         return;
     event->of.len -= TAIL_BYTES;
-    if (quota_is_key(op->key, op->key_len))
+    if (event->of.bytes[event->of.len] != '\0')
+        return;
+    if (event->of.bytes[event->of.len + 1] == QUOTA_KEY_KIND)
         quota_events_decode(d, op, event);
     else if (event->of.bytes[event->of.len + 1] == LEASE_SLOT)
         decode_slot(d, op, event);

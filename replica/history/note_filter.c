@@ -55,11 +55,12 @@ static bool matches_key(const struct key_spellings *keys, struct msg_text key,
 
 static bool matches_name(const char *pattern, struct msg_text name)
 {
+    const size_t literal_len = strcspn(pattern, "*?[\\");
     char text[UINT8_MAX + 1];
 
     /* fnmatch() is slow in a multibyte locale. */
-    if (strpbrk(pattern, "*?[\\") == NULL)
-        return equals(name, pattern, strlen(pattern));
+    if (pattern[literal_len] == '\0')
+        return equals(name, pattern, literal_len);
     memcpy(text, name.bytes, name.len);
     text[name.len] = '\0';
     return fnmatch(pattern, text, 0) == 0;

@@ -248,11 +248,14 @@ static enum err scan_frames(struct scan *s, wal_frame_fn *fn, void *arg)
     struct header h;
     bool witness;
     enum err err;
-    size_t at;
+    size_t at, named = SIZE_MAX; /* the segment whose name is in s->end */
     uint64_t offset;
 
     while ((err = scan_next(s, &h, &frame)) == ERR_OK) {
-        scan_place(s);
+        if (named != s->at)
+            scan_place(s);
+        named = s->at;
+        s->end->offset = s->offset;
         err = fn(arg, &frame);
         if (err != ERR_OK)
             return err;
