@@ -375,8 +375,9 @@ const struct ctl_command ctl_backup_command = {
         "started, and every hash and signature is checked. Commands such as status, log\n"
         "and verify can read it with -d. The node's private key is included only with\n"
         "--with-key: anyone who has the key can sign as this node, so restrict access.\n\n"
-        "With --keep, DIR may exist, and gets a dated backup on each run. After a success,\n"
-        "all but the latest N of these are deleted. tally-backup.timer does this nightly.\n\n"
+        "With --keep, DIR may exist, and gets a dated backup on each run. After a\n"
+        "success, all but the latest N of these are deleted. tally-backup.timer does\n"
+        "this nightly.\n\n"
         "Example: a backup before an upgrade\n"
         "  tallyctl backup /backup/tally-$(date +%F)\n",
     .option = {{CTL_OPT_WITH_KEY, "include the node's private key"},
