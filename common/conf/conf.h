@@ -236,6 +236,7 @@ struct conf {
     unsigned checkpoint_ms;  /* checkpoint-time: between two, where anything changed */
     uint64_t keep_ms;        /* keep-time: how long old log is kept for people */
     size_t keep_bytes;       /* keep-size: how much of it at most; 0: none */
+    bool erase_history;      /* erase-history: keep-time also applies to a quiet node */
     unsigned counters;       /* counters: names that this node may bring into being */
     char archive_dir[4096];  /* archive: for old segments, absolute; "": delete them */
     enum log_level level;    /* level: of this process's messages, not of the counts */

@@ -44,6 +44,7 @@ static const struct conf_setting settings[] = {
     {"log", "keep-time", &conf_type_long_duration, FIELD(keep_ms), HOUR,
      HOUR * 24 * 36500, "31d"},
     {"log", "keep-size", &conf_type_size, FIELD(keep_bytes), 0, TIB, "1g"},
+    {"log", "erase-history", &conf_type_switch, FIELD(erase_history), 0, 0, "no"},
     {"log", "counters", &conf_type_number, FIELD(counters), 1, 100000000, "1000000"},
     {"log", "archive", &type_archive, FIELD(archive_dir), 0, CONF_TEXT_SIZE - 1, ""},
     {"log", "level", &type_level, FIELD(level), 0, 0, "info"},

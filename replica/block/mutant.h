@@ -5,7 +5,7 @@
 #ifndef REPLICA_BLOCK_MUTANT_H
 #define REPLICA_BLOCK_MUTANT_H
 
-/* name, and what is done instead. The first are for a node alone, the others for a cluster, and the last for notes, limits and joins. */
+/* name, and what is done instead. The first are for a node alone, the others for a cluster, and the last for notes, limits, joins and a quiet node. */
 #define NODE_MUTANTS(X)                                                               \
     X(answer_before_sync, "counts are answered, and then synced")                     \
     X(retry_sync, "a sync that failed is tried again")                                \
@@ -277,8 +277,27 @@
     X(open_old_image, "a sole etcd voter accepts peers")                                \
     X(found_newer, "the node with the newer etcd begins")
 
-#define MUTANTS(X) \
-    NODE_MUTANTS(X) CLUSTER_MUTANTS(X) NOTES_MUTANTS(X) LIMITS_MUTANTS(X) JOINS_MUTANTS(X)
+#define QUIET_MUTANTS(X)                                                             \
+    X(drop_notes_by_wall, "expired notes are deleted by the wall clock")             \
+    X(drop_quotas_by_wall, "expired quotas are deleted by the wall clock")           \
+    X(drop_segments_by_wall, "retained segments are deleted by the wall clock")      \
+    X(trust_clock_at_start, "the wall clock is confirmed at every start")            \
+    X(confirm_latest_jump, "a second jump is confirmed together with the first")     \
+    X(never_confirm, "a jump or downtime is never confirmed")                        \
+    X(restart_hold, "a restart begins the hold again")                               \
+    X(hold_notes_when_full, "expired notes are held although writes are refused")    \
+    X(hold_quotas_when_full, "expired quotas are held without a bound")              \
+    X(stamp_by_wall, "a segment is dated by a wall clock that has gone back")        \
+    X(await_future_stamp, "a segment that was dated in the future stays until then") \
+    X(keep_segment_open, "erase-history does not end segments")                      \
+    X(keep_idle_checkpoint, "an idle node keeps an outdated checkpoint")             \
+    X(count_padding, "the unused part of a segment counts towards keep-size")        \
+    X(stop_at_padding, "a reader takes the unused part of a segment for damage")
+
+#define MUTANTS(X)     \
+    NODE_MUTANTS(X)    \
+    CLUSTER_MUTANTS(X) \
+    NOTES_MUTANTS(X) LIMITS_MUTANTS(X) JOINS_MUTANTS(X) QUIET_MUTANTS(X)
 
 #define MUTANT_NAME(name, text) MUTANT_##name,
 enum mutant { MUTANT_none, MUTANTS(MUTANT_NAME) MUTANT_COUNT };

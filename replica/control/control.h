@@ -30,6 +30,7 @@
  *       "stays": an old file in the folder log that cannot be removed, or null
  *       "full": new counts are refused for want of disk space; "busy": a file is being made
  *       "checkpoint_postponed": there is not enough memory to write a checkpoint
+ *       only from a process: "clock_jump_ms", "clock_jump_ago_ms": the latest jump; "erase_history": the setting
  *       only from a process: "digest": of the counters, equal where they are; "numbers": "FINAL", or "PROVISIONAL" in a cluster; "joining": none are said yet,
  *       because this node is to catch up first; "peer_listen": "host:port" or null; "peers": {"count",
  *       "connected", "rivals": peers with whose key more than one process is alive, "copied": peers say so of this node's key, "strangers": messages that no peer has sealed, "cut_off": connections closed}; "copies":

@@ -199,6 +199,16 @@ static json_t *json_retained(const struct core *core)
                      control_json_u64(retained.max));
 }
 
+static int status_clock(json_t *status, const struct clock_guard *guard)
+{
+    const uint64_t ago_ms = guard->mono_ms - guard->jumped_ms;
+
+    return json_object_set_new(status, "clock_jump_ms", json_integer(guard->jump_ms)) |
+           json_object_set_new(status, "clock_jump_ago_ms",
+                               guard->jump_ms != 0 ? control_json_u64(ago_ms)
+                                                   : json_null());
+}
+
 /* Adds the members that only a running state process can report. They are omitted when
  * the status is read from files. */
 static int status_cluster(json_t *status, const struct control_view *view)
@@ -223,7 +233,9 @@ static int status_cluster(json_t *status, const struct control_view *view)
         control_status_nodes(view->about.cluster, view->about.now_ms));
     warning_table_withdraw(view->core);
     failed =
-        json_object_update(status, more) |
+        json_object_update(status, more) | status_clock(status, &view->figures.clock) |
+        json_object_set_new(status, "erase_history",
+                            json_boolean(view->figures.erases_history)) |
         json_object_set_new(status, "left_out",
                             json_pack("{s:b, s:b}", "metrics",
                                       view->about.metrics_left_out, "web",

@@ -291,6 +291,7 @@ static void move_copies(struct core *core, struct core *old)
     core->nodes = old->nodes;
     core->now_ms = old->now_ms;
     core->wall_ms = old->wall_ms;
+    core->confirmed_ms = old->confirmed_ms;
     core->copies_wait_ms = old->copies_wait_ms;
     core->late = old->late;
     core->silent = old->silent;

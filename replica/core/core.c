@@ -19,6 +19,7 @@ struct core *core_new(const struct core_config *config)
     core->copies = core->nodes = 1;
     core->group_mark = 1;
     core->numbered_due_ms = UINT64_MAX;
+    core->confirmed_ms = UINT64_MAX;
     core->final = final_new();
     core->requests = requests_new(config->requests);
     core->known = requests_new(config->requests);

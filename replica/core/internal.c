@@ -60,6 +60,16 @@ void core_set_wall(struct core *core, uint64_t wall_ms)
     core->wall_ms = wall_ms;
 }
 
+void core_set_confirmed_time(struct core *core, uint64_t confirmed_ms)
+{
+    core->confirmed_ms = confirmed_ms;
+}
+
+uint64_t core_confirmed_wall(const struct core *core)
+{
+    return core->wall_ms < core->confirmed_ms ? core->wall_ms : core->confirmed_ms;
+}
+
 size_t core_names_max(const struct core *core)
 {
     return core->config.items_max;

@@ -20,6 +20,9 @@ bool core_own_key(const struct core *core, const struct public_key *key);
  * writes. */
 const struct id *core_current_stream(const struct core *core);
 uint64_t core_now(const struct core *core);
+/* Returns the wall clock, but at most the confirmed time. Expired data is deleted by this
+ * time, so that it reappears when a wrong clock is corrected. */
+uint64_t core_confirmed_wall(const struct core *core);
 /* Returns true if the membership is known and `key` does not belong to a current peer. */
 bool core_has_left(const struct core *core, const struct public_key *key);
 /* Returns true if this run has caught up with every member at least once; false if there

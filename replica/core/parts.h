@@ -142,7 +142,7 @@ struct core {
     struct waits unwritten_waits; /* for core_written() */
 
     unsigned copies, nodes; /* wanted; connected */
-    uint64_t now_ms, wall_ms, copies_wait_ms, late;
+    uint64_t now_ms, wall_ms, confirmed_ms, copies_wait_ms, late;
     /* Answers that are durable here and wait for copies. New counts stand in the order of their blocks, so a look at
      * the first tells whether any can be given. Repeats may wait for any block; all are looked at where something
      * has changed for one of them. */

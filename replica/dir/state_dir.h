@@ -4,6 +4,7 @@
  *     lock        locked by the master; contains its process id
  *     node.key    the node's key pair (key.h)
  *     restored    STATE_RESTORED: present after a restore
+ *     clock           the confirmed time (dir/clock_file.h)
  *     member-levels   the formats that the peers can read (dir/member_levels_file.h)
  *     last-backup     the time of the last rotated backup (dir/last_backup.h)
  *     nodes, admissions, invitations, etcd/   created by tallyctl cluster (cluster/cluster_state_files.h)

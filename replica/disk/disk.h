@@ -28,6 +28,9 @@ struct disk_file_ops {
     enum err (*sync)(struct disk_file *file);
     /* Drop the file's synced bytes from memory, so that the next reads ask the disk. */
     void (*forget)(struct disk_file *file);
+    /* Optional. Frees the disk space of a range that holds only zeros, if the file system
+     * can. The file's size and contents do not change. */
+    void (*deallocate)(struct disk_file *file, uint64_t offset, uint64_t len);
 };
 
 /* An open file. It carries its own operations, so a disk that wraps another can return the

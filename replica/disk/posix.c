@@ -151,6 +151,12 @@ static void posix_forget(struct disk_file *file)
     (void)posix_fadvise(posix_file(file)->fd, 0, 0, POSIX_FADV_DONTNEED);
 }
 
+static void posix_deallocate(struct disk_file *file, uint64_t offset, uint64_t len)
+{
+    (void)fallocate(posix_file(file)->fd, FALLOC_FL_PUNCH_HOLE | FALLOC_FL_KEEP_SIZE,
+                    (off_t)offset, (off_t)len);
+}
+
 static const struct disk_file_ops posix_file_ops = {
     .close = posix_close,
     .size = posix_size,
@@ -158,6 +164,7 @@ static const struct disk_file_ops posix_file_ops = {
     .write = posix_write,
     .sync = posix_sync,
     .forget = posix_forget,
+    .deallocate = posix_deallocate,
 };
 
 static const struct disk_file_ops read_only_file_ops = {

@@ -10,6 +10,7 @@
 #include "replica/core/peer_rules.h"
 #include "replica/health/certificate_validity.h"
 #include "replica/health/verdict_nodes.h"
+#include "replica/node/clock_guard.h"
 #include "replica/output/json_get.h"
 #include "replica/output/out.h"
 
@@ -21,6 +22,7 @@ enum {
     CALL_REFUSED_RECENT_MS = 5 * 60 * 1000,
     STALLED_MS = 30 * 1000,
     CLOCK_SKEW_WARN_MS = 10 * 1000,
+    CLOCK_SET_BACK_RECENT_MS = 3600 * 1000,
 };
 #define MIB              (UINT64_C(1) << 20)
 /* Minimum bytes of log retained for a disconnected peer to justify a warning. */
@@ -289,6 +291,36 @@ static void check_time(struct verdict *v, const json_t *status, uint64_t now_ms)
             "counter names use UTC\n"
             "correct it or install the tzdata package, then run: systemctl restart tally",
             zone);
+}
+
+/* A jump ahead is reported for as long as correcting it saves data. */
+static void check_clock_jump(struct verdict *v, const json_t *status)
+{
+    const json_int_t by_ms = json_get_number(status, "clock_jump_ms");
+    const uint64_t ago_ms = json_get_unsigned(status, "clock_jump_ago_ms");
+    char by[CTL_SPAN_SIZE], ago[CTL_SPAN_SIZE], left[CTL_SPAN_SIZE];
+
+    if (by_ms == 0 ||
+        ago_ms >= (by_ms > 0 ? CLOCK_GUARD_HOLD_MS : CLOCK_SET_BACK_RECENT_MS))
+        return;
+    ctl_format_span(by_ms > 0 ? (uint64_t)by_ms : -(uint64_t)by_ms, by);
+    ctl_format_span(ago_ms, ago);
+    ctl_format_span(CLOCK_GUARD_HOLD_MS - ago_ms, left);
+    if (by_ms > 0)
+        add_problem(
+            v, VERDICT_ATTENTION,
+            "the clock jumped ahead by %s, %s ago\n"
+            "check the time with timedatectl. If it is wrong, correct it within %s, "
+            "before notes, quotas and history that seem expired are deleted. If it is "
+            "right, this warning ends by then",
+            by, ago, left);
+    else
+        add_problem(
+            v, VERDICT_ATTENTION,
+            "the clock jumped back by %s, %s ago\n"
+            "check the time with timedatectl. Notes and counts that were written under "
+            "a wrong clock keep their wrong dates. This warning ends after an hour",
+            by, ago);
 }
 
 /* Warns of an unreadable part of the log. No data is lost: the state already includes
@@ -691,6 +723,24 @@ static void check_peer_clock(struct verdict *v, const json_t *peer, const char *
         name, span, skew_ms > 0 ? "ahead of" : "behind");
 }
 
+/* Deleted keys are collected, and segments released, only once every peer has them. */
+static void check_erasure(struct verdict *v, const json_t *status, const json_t *peers)
+{
+    const json_t *peer;
+    size_t i;
+
+    json_array_foreach(json_object_get(peers, "peers"), i, peer)
+    {
+        if (json_get_true(status, "erase_history") && !json_get_true(peer, "connected"))
+            add_problem(
+                v, VERDICT_ATTENTION,
+                "erasure of history is delayed while peer %s is disconnected\n"
+                "bring that peer back, or remove it if it is permanently lost. Until "
+                "then, deleted keys stay in this node's log and in new backups",
+                json_get_text(peer, "name", "?"));
+    }
+}
+
 /* Reports what callers lose while a peer does not acknowledge writes in time. Slots, quotas
  * and notes are FINAL only once every peer has acknowledged them. */
 static void check_agreement(struct verdict *v, const json_t *peers)
@@ -772,6 +822,7 @@ enum verdict_word verdict_of(const json_t *status, const json_t *peers,
     check_programs_socket(&v, status);
     check_listeners(&v, status, around->now_ms);
     check_time(&v, status, around->now_ms);
+    check_clock_jump(&v, status);
     check_log_damage(&v, status);
     check_archive(&v, status);
     check_undeletable_file(&v, status);
@@ -785,6 +836,7 @@ enum verdict_word verdict_of(const json_t *status, const json_t *peers,
     check_stuck(&v, status);
     check_restarts(&v, status, around->now_ms);
     check_peers(&v, peers, around);
+    check_erasure(&v, status, peers);
     json_array_extend(v.not_ok, v.attention);
     json_decref(v.attention);
     *problems = v.not_ok;

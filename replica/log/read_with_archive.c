@@ -10,6 +10,7 @@
 
 #include "common/base/array.h"
 #include "common/base/log.h"
+#include "common/base/minmax.h"
 #include "replica/disk/dir_snapshot.h"
 #include "replica/disk/segment_archive.h"
 #include "replica/disk/timeout.h"
@@ -223,22 +224,34 @@ static enum err read_start(struct disk_file *file, uint64_t number,
     return err;
 }
 
+/* Like wal_segment_used(), but needs only one read for a full segment, because reads from
+ * an archive may be slow. */
+static enum err find_used(struct disk_file *file, uint64_t size, uint64_t *used)
+{
+    *used = size;
+    return wal_is_zero_from(file, size - PAGE) ? wal_segment_used(file, size, used)
+                                               : ERR_OK;
+}
+
 /* Checks that the segment's last frame is the one that `next` links to, and returns
- * ERR_NOT_FOUND if not. Reads the last 4 KiB first, which usually contain that frame. */
+ * ERR_NOT_FOUND if not. Reads the last 4 KiB that are in use first, which usually contain
+ * that frame. */
 static enum err check_end(struct disk_file *file, const struct wal_segment *segment,
                           const struct segment_start *next)
 {
     static const size_t sizes[] = {4096, WAL_SEGMENT_END};
     uint8_t *bytes = malloc(WAL_SEGMENT_END);
     enum err err = bytes == NULL ? ERR_MEMORY : ERR_NOT_FOUND;
-    uint64_t check = 0;
+    uint64_t check = 0, used = 0;
 
+    if (err == ERR_NOT_FOUND && find_used(file, segment->size, &used) != ERR_OK)
+        err = ERR_IO;
     for (size_t i = 0; i < sizeof sizes / sizeof sizes[0] && err == ERR_NOT_FOUND; i++) {
-        uint64_t offset = segment->size - sizes[i];
+        const size_t len = (size_t)min_u64(sizes[i], used);
 
-        err = read_at(file, offset, bytes, sizes[i]);
+        err = read_at(file, used - len, bytes, len);
         if (err == ERR_OK)
-            err = wal_segment_end(bytes, sizes[i], segment->base + offset, &check);
+            err = wal_segment_end(bytes, len, segment->base + used - len, &check);
     }
     free(bytes);
     /* A completed segment must have a last frame. */

@@ -7,14 +7,15 @@
 #include <string.h>
 
 #include "common/base/array.h"
+#include "common/base/minmax.h"
 #include "replica/block/mutant.h"
 #include "replica/disk/listing.h"
 #include "replica/log/wal.h"
 
 enum {
     CHECK_INTERVAL_MS = 1000, /* interval between checks of the limits */
-    /* At most one segment per hour is removed for its age, so a temporarily wrong clock
-     * destroys little history. */
+    /* Without erase-history, at most one segment per hour is removed for its age. Even a
+     * wrong clock that lasts until it is confirmed then destroys little history. */
     EXPIRY_INTERVAL_MS = 3600 * 1000,
 };
 
@@ -31,6 +32,7 @@ struct retention {
     size_t count, capacity;
     uint64_t bytes; /* total size of the retained segments */
     uint64_t now_ms, checked_ms, expired_ms;
+    uint64_t confirmed_ms; /* UINT64_MAX until it is set */
     /* the last request to create a file, saved for a retry if the disk is full */
     struct disk_make make;
     bool closing;
@@ -128,30 +130,47 @@ static enum err retention_list(struct disk *disk,
     return inner->ops->list(inner, each, arg);
 }
 
-static uint64_t size_of(struct disk *disk, const char *name)
+/* Returns the bytes that a segment counts towards the size limit. With `trim`, also frees the
+ * disk space of the rest. */
+static uint64_t size_of(const struct retention *r, const char *name, bool trim)
 {
     struct disk_file *file;
-    uint64_t size;
+    uint64_t size, used;
 
-    if (disk->ops->open(disk, name, &file) != ERR_OK)
+    if (r->inner->ops->open(r->inner, name, &file) != ERR_OK)
         return 0;
     if (file->ops->size(file, &size) != ERR_OK)
         size = 0;
+    if (!r->limits.erase || MUTANT(count_padding) ||
+        wal_segment_used(file, size, &used) != ERR_OK)
+        used = size;
+    if (trim && used < size && file->ops->deallocate != NULL &&
+        wal_is_zero_from(file, used))
+        file->ops->deallocate(file, used, size - used);
     file->ops->close(file);
-    return size;
+    return used;
+}
+
+/* Returns the later of the wall clock and the confirmed time. A segment is dated with it, so
+ * that a clock that has gone back cannot make the segment look old. */
+static uint64_t latest_time(const struct retention *r)
+{
+    return r->confirmed_ms == UINT64_MAX || MUTANT(stamp_by_wall)
+               ? r->now_ms
+               : max_u64(r->now_ms, r->confirmed_ms);
 }
 
 static enum err retention_remove(struct disk *disk, const char *name, bool archive)
 {
     struct retention *r = retention_of(disk);
-    struct retained segment = {.seconds = r->now_ms / 1000};
+    struct retained segment = {.seconds = latest_time(r) / 1000};
     char to[DISK_NAME_MAX + 1];
     enum err err;
 
     if (!archive || r->limits.max_bytes == 0 ||
         !wal_segment_number(name, &segment.number))
         return r->inner->ops->remove(r->inner, name, archive);
-    segment.size = size_of(r->inner, name);
+    segment.size = size_of(r, name, true);
     format_name(&segment, to);
     err = r->inner->ops->rename(r->inner, name, to);
     return err == ERR_OK && !add_segment(r, &segment) ? ERR_MEMORY : err;
@@ -216,7 +235,7 @@ static enum err read_list(struct retention *r)
 
         if (!retention_name_parse(listing.names[i], &segment.number, &segment.seconds))
             continue;
-        segment.size = size_of(r->inner, listing.names[i]);
+        segment.size = size_of(r, listing.names[i], false);
         if (!add_segment(r, &segment))
             err = ERR_MEMORY;
     }
@@ -245,6 +264,7 @@ enum err retention_open(struct disk *disk, const struct retention_limits *limits
     r->inner = disk;
     r->limits = *limits;
     r->now_ms = wall_ms;
+    r->confirmed_ms = UINT64_MAX;
     err = limits->max_bytes > 0 || limits->min_free_bytes > 0 ? read_list(r) : ERR_OK;
     if (err != ERR_OK)
         retention_close(r);
@@ -264,6 +284,11 @@ void retention_set_limits(struct retention *r, const struct retention_limits *li
     r->checked_ms = 0;
 }
 
+void retention_set_confirmed_time(struct retention *r, uint64_t confirmed_ms)
+{
+    r->confirmed_ms = confirmed_ms;
+}
+
 /* Returns true if wait_ms have elapsed since then_ms, if then_ms is 0 (never), or if the
  * clock has gone backwards. */
 static bool has_elapsed(uint64_t then_ms, uint64_t wait_ms, uint64_t now_ms)
@@ -271,14 +296,30 @@ static bool has_elapsed(uint64_t then_ms, uint64_t wait_ms, uint64_t now_ms)
     return then_ms == 0 || now_ms < then_ms || now_ms - then_ms >= wait_ms;
 }
 
+/* Returns when the oldest segment was released. If a wrong clock dated it in the future, the
+ * next plausible date is an upper bound. */
+static uint64_t oldest_date_ms(const struct retention *r)
+{
+    size_t i = 0;
+
+    while (r->limits.erase && !MUTANT(await_future_stamp) && i + 1 < r->count &&
+           r->list[i].seconds > latest_time(r) / 1000)
+        i++;
+    return r->list[i].seconds * 1000;
+}
+
 /* Returns true if the oldest segment is past the age limit and may be removed now. A true
  * result starts the next EXPIRY_INTERVAL_MS. */
 static bool expiry_due(struct retention *r)
 {
+    const uint64_t now_ms =
+        MUTANT(drop_segments_by_wall) ? r->now_ms : min_u64(r->now_ms, r->confirmed_ms);
+    uint64_t date_ms;
+
     assert(r->count > 0);
-    if (r->now_ms / 1000 < r->list[0].seconds ||
-        r->now_ms - r->list[0].seconds * 1000 < r->limits.max_age_ms ||
-        !has_elapsed(r->expired_ms, EXPIRY_INTERVAL_MS, r->now_ms))
+    date_ms = oldest_date_ms(r);
+    if (now_ms < date_ms || now_ms - date_ms < r->limits.max_age_ms ||
+        (!r->limits.erase && !has_elapsed(r->expired_ms, EXPIRY_INTERVAL_MS, r->now_ms)))
         return false;
     r->expired_ms = r->now_ms;
     return true;

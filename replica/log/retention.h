@@ -21,6 +21,9 @@ struct retention_limits {
     uint64_t max_bytes;
     uint64_t max_age_ms;     /* maximum time that a segment is retained */
     uint64_t min_free_bytes; /* bytes to leave free for other users of the disk */
+    /* erase-history: max_age_ms is a deadline. The node ends segments early, and their
+     * unused part takes no disk space and does not count towards max_bytes. */
+    bool erase;
 };
 
 struct retention;
@@ -31,6 +34,9 @@ enum err retention_open(struct disk *disk, const struct retention_limits *limits
                         uint64_t wall_ms, struct retention **retention);
 struct disk *retention_disk(struct retention *r);
 void retention_set_limits(struct retention *r, const struct retention_limits *limits);
+/* Sets the time up to which the wall clock is known to be right (node/clock_guard.h). Until
+ * the first call, the wall clock is always right. */
+void retention_set_confirmed_time(struct retention *r, uint64_t confirmed_ms);
 /* Enforces the limits; call it regularly. Each call removes at most one file, because a
  * removal takes milliseconds.
  * Errors: ERR_IO from the wrapped disk's remove() */

@@ -97,8 +97,14 @@ enum err wal_sync(struct wal *w)
     return ERR_OK;
 }
 
-/* Go on in the next segment. The old one is synced first: a batch never stands in two. */
-static enum err wal_switch(struct wal *w)
+bool wal_can_end_segment(const struct wal *w)
+{
+    return w->file != NULL && next_ready(w) &&
+           w->appended.lsn > w->segments.list[w->current].base + WAL_SEGMENT_HEADER;
+}
+
+/* The old segment is synced first, because a batch never spans two. */
+enum err wal_end_segment(struct wal *w)
 {
     size_t next = w->file == NULL ? 0 : w->current + 1;
     enum err err = wal_sync(w);
@@ -128,7 +134,7 @@ enum err wal_append(struct wal *w, const void *bytes, size_t len)
 
     assert(!w->failed && len <= wal_room(w));
     if (frame > segment_left(w))
-        err = wal_switch(w);
+        err = wal_end_segment(w);
     else if (frame > sizeof w->batch - w->batch_bytes)
         err = wal_sync(w);
     if (err != ERR_OK)

@@ -55,6 +55,11 @@ enum {
 };
 bool wal_segment_follows(const uint8_t bytes[WAL_SEGMENT_BEGIN], uint64_t *check);
 enum err wal_segment_end(const uint8_t *bytes, size_t len, uint64_t lsn, uint64_t *check);
+/* Sets *used to the offset at which the unused end of a segment of `size` bytes begins,
+ * rounded up to a page. Reads only a few pages, so damage can mislead it. Errors: ERR_IO. */
+enum err wal_segment_used(struct disk_file *file, uint64_t size, uint64_t *used);
+/* Returns true if the file can be read from `offset` to its end, and has only zeros there. */
+bool wal_is_zero_from(struct disk_file *file, uint64_t offset);
 
 struct wal_frame {
     uint64_t lsn;
@@ -122,6 +127,10 @@ bool wal_nears_end(const struct wal *w);
  * Errors: ERR_IO. */
 enum err wal_append(struct wal *w, const void *bytes, size_t len);
 enum err wal_sync(struct wal *w);
+/* Continues in the next segment, although this one has space left. wal_can_end_segment()
+ * must be true: a segment is open and the next is ready. Errors: as wal_append(). */
+enum err wal_end_segment(struct wal *w);
+bool wal_can_end_segment(const struct wal *w);
 
 /* Returns true if every appended frame is durable. */
 bool wal_is_synced(const struct wal *w);

@@ -237,3 +237,37 @@ enum err wal_segment_end(const uint8_t *bytes, size_t len, uint64_t lsn, uint64_
     }
     return wal_zeros_at(bytes + at, len - at) == len - at ? ERR_OK : ERR_CORRUPT;
 }
+
+enum err wal_segment_used(struct disk_file *file, uint64_t size, uint64_t *used)
+{
+    uint8_t page[PAGE];
+    /* No frame contains a whole page of zeros, so a binary search finds the first. */
+    uint64_t low = 1, high = (size + PAGE - 1) / PAGE;
+
+    while (low < high) {
+        const uint64_t middle = low + (high - low) / 2;
+        size_t got;
+        const enum err err = file->ops->read(file, middle * PAGE, page, PAGE, &got);
+
+        if (err != ERR_OK)
+            return err;
+        if (wal_zeros_at(page, got) == got)
+            high = middle;
+        else
+            low = middle + 1;
+    }
+    *used = high * PAGE < size ? high * PAGE : size;
+    return ERR_OK;
+}
+
+bool wal_is_zero_from(struct disk_file *file, uint64_t offset)
+{
+    uint8_t bytes[STEP];
+    size_t got = sizeof bytes;
+
+    for (; got == sizeof bytes; offset += got)
+        if (file->ops->read(file, offset, bytes, sizeof bytes, &got) != ERR_OK ||
+            wal_zeros_at(bytes, got) < got)
+            return false;
+    return true;
+}

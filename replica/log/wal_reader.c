@@ -4,6 +4,8 @@
 
 #include <stdlib.h>
 
+#include "replica/block/mutant.h"
+
 struct wal_reader {
     const struct wal *wal;
     struct window window;
@@ -106,18 +108,52 @@ static enum err reader_frame(struct wal_reader *r, struct header *h,
     return ERR_OK;
 }
 
-/* Where no frame stands: had the next one no room in this segment? Then it ends in a few zeros. */
+/* Returns true if the next segment's first frame links to the frame that ends at next.lsn.
+ * This tells a segment that was ended early from one whose last frames were zeroed. */
+static bool next_segment_follows(struct wal_reader *r)
+{
+    const uint64_t offset = r->next.lsn - r->segment.base;
+    const size_t before = offset < FRAME_MAX ? (size_t)offset : FRAME_MAX;
+    uint8_t bytes[WAL_SEGMENT_BEGIN];
+    char name[DISK_NAME_MAX + 1];
+    struct disk_file *file;
+    uint64_t check, previous;
+    const uint8_t *at;
+    size_t len;
+    enum err err = wal_window_at(&r->window, offset - before, before, &at, &len);
+
+    if (err != ERR_OK || len < before ||
+        wal_segment_end(at, before, r->next.lsn - before, &check) != ERR_OK)
+        return false;
+    wal_segment_name(r->segment.number + 1, name);
+    if (r->wal->disk->ops->open(r->wal->disk, name, &file) != ERR_OK)
+        return false;
+    err = file->ops->read(file, 0, bytes, sizeof bytes, &len);
+    file->ops->close(file);
+    return err == ERR_OK && len == sizeof bytes &&
+           wal_segment_follows(bytes, &previous) && previous == check;
+}
+
+/* Call this where no frame begins. Sets *ends if the log continues in the next segment and the
+ * rest of this one is zero: the next frame did not fit, or the segment was ended early. */
 static enum err reader_ends(struct wal_reader *r, bool *ends)
 {
-    uint64_t end = r->segment.base + r->segment.size;
+    const uint64_t end = r->segment.base + r->segment.size,
+                   offset = r->next.lsn - r->segment.base;
     size_t left = (size_t)(end - r->next.lsn), len;
     const uint8_t *at;
     enum err err;
 
-    *ends = end <= r->wal->durable.lsn && left < FRAME_MAX;
+    *ends = end <= r->wal->durable.lsn;
     if (!*ends || left == 0)
         return ERR_OK;
-    err = wal_window_at(&r->window, r->next.lsn - r->segment.base, left, &at, &len);
+    if (left >= FRAME_MAX) {
+        err = wal_window_at(&r->window, offset, WAL_FRAME_HEADER, &at, &len);
+        *ends = err == ERR_OK && wal_zeros_at(at, len) == len &&
+                !MUTANT(stop_at_padding) && next_segment_follows(r);
+        return err;
+    }
+    err = wal_window_at(&r->window, offset, left, &at, &len);
     if (err == ERR_OK)
         *ends = len >= left && wal_zeros_at(at, left) == left;
     return err;

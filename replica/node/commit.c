@@ -69,7 +69,7 @@ enum err node_count(struct node *node, const struct msg_request *request,
     if (err != ERR_OK)
         return err;
     core_set_time(node->core, now.mono_ms);
-    core_set_wall(node->core, now.wall_ms);
+    node_set_wall(node, now);
     if (request->verb == VERB_COUNT && msg_names_quota(request))
         set_calendar(node, now.wall_ms);
     verdict =
@@ -278,7 +278,7 @@ static enum err commit(struct node *node, struct node_time now)
     size_t len;
     enum err err = ERR_OK;
 
-    core_set_wall(node->core, now.wall_ms);
+    node_set_wall(node, now);
     core_gather_unasked(node->core, writes_unasked(node) ? count_room(node) : 0);
     log_eviction(node);
     if (!core_gathered(node->core) && !node_must_seal(node)) {

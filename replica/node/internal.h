@@ -1,7 +1,8 @@
 /* replica/node/internal.h: Shared by the files that implement node.h, and by no others.
  *   node.c         opening and closing; settings and statistics
  *   commit.c       the path of a request or a peer's block to the log, and the response
- *   maintenance.c  background work between commits: segments, checkpoints, compaction */
+ *   maintenance.c  background work between commits: segments, checkpoints, compaction
+ *   erasure.c      ending segments early, for erase-history */
 #ifndef REPLICA_NODE_INTERNAL_H
 #define REPLICA_NODE_INTERNAL_H
 #include "common/base/calendar.h"
@@ -27,6 +28,8 @@ struct node {
     struct adoption adoption;
     struct rejected_checkpoints rejected;
     struct search search;
+    struct clock_guard clock;
+    uint64_t segment_ended_ms; /* see struct node_clock */
     /* When the last checkpoint was made. If that was before this run: when the run began, with wall_ms 0. */
     struct node_time made;
     /* The last commit, and where the log ended then. */
@@ -61,5 +64,13 @@ bool node_defers_sync(const struct node *node, uint64_t now_ms);
 bool node_must_seal(const struct node *node);
 /* Responds to the requests whose wait for peers or for etcd is over. */
 void node_respond(struct node *node, struct node_time now);
+/* Passes the wall clock and the confirmed time to everything that deletes by age. */
+void node_set_wall(struct node *node, struct node_time now);
+
+/* Ends the open segment if erase-history requires it. Errors: as node_commit(). */
+enum err node_end_old_segment(struct node *node, uint64_t wall_ms);
+/* Returns true if erase-history requires a checkpoint, because the older of the two still
+ * holds deleted keys or keeps a segment from being released. */
+bool node_erasure_wants_checkpoint(const struct node *node, uint64_t now_ms);
 
 #endif

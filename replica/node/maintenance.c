@@ -11,6 +11,8 @@
 #include "replica/core/final_numbers.h"
 #include "replica/core/peer_rules.h"
 
+enum { ERASURE_POLL_MS = 60 * 1000 };
+
 /* ---- checkpoints ---- */
 
 /* True if there is anything in the log that the last checkpoint has not. */
@@ -38,7 +40,8 @@ static uint64_t checkpoint_interval(const struct node *node)
 
 static bool checkpoint_due(const struct node *node, uint64_t now_ms)
 {
-    if (node->compaction.no_fallback || needs_hole(node))
+    if (node->compaction.no_fallback || needs_hole(node) ||
+        node_erasure_wants_checkpoint(node, now_ms))
         return true;
     return changed(node) && (node->preallocation.checkpoint_wanted ||
                              now_ms - node->made.mono_ms >= node->config.checkpoint_ms ||
@@ -319,6 +322,8 @@ static enum err maintain(struct node *node, struct node_time now)
     enum err err = end_make(node, now);
 
     if (err == ERR_OK)
+        err = node_end_old_segment(node, now.wall_ms);
+    if (err == ERR_OK)
         err = retention_enforce(node->retention, now.wall_ms);
     if (err == ERR_OK)
         preallocation_encode(&node->preallocation, slice(node));
@@ -369,6 +374,8 @@ static uint64_t next_turn(const struct node *node, uint64_t now_ms)
     next_ms = min_u64(next_ms, core_gather_due(node->core));
     next_ms = min_u64(next_ms, search_due(&node->search));
     next_ms = min_u64(next_ms, holes_due(&node->holes));
+    if (node->config.keep.erase)
+        next_ms = min_u64(next_ms, now_ms + ERASURE_POLL_MS);
     return core_has_unwritten(node->core)
                ? min_u64(next_ms, node->synced_ms + NODE_SHARE_MS)
                : next_ms;
@@ -380,6 +387,8 @@ enum err node_maintain(struct node *node, struct node_time now, uint64_t *next_m
     enum err err = ERR_OK;
 
     assert(!core_gathered(node->core));
+    if (node->config.clock_hold_ms > 0)
+        node_set_wall(node, now);
     if (flushes)
         err = node_flush(node, now);
     if (err == ERR_OK)

@@ -11,6 +11,33 @@
 #include "replica/core/peer_rules.h"
 #include "replica/node/recovery.h"
 
+/* A node without a log has nothing to lose, so it starts by trusting its clock. */
+static void start_clock(struct node *node, struct node_time now)
+{
+    struct node_clock saved = node->config.clock;
+
+    if (wal_mark(node->wal).check == 0)
+        saved = (struct node_clock){{now.wall_ms, now.wall_ms, 0}, now.wall_ms};
+    node->clock = clock_guard_start(node->config.clock_hold_ms, saved.guard, now.mono_ms,
+                                    now.wall_ms);
+    node->segment_ended_ms = saved.segment_ended_ms;
+}
+
+void node_set_wall(struct node *node, struct node_time now)
+{
+    core_set_wall(node->core, now.wall_ms);
+    if (node->config.clock_hold_ms == 0)
+        return;
+    clock_guard_update(&node->clock, now.mono_ms, now.wall_ms);
+    core_set_confirmed_time(node->core, node->clock.times.confirmed_ms);
+    retention_set_confirmed_time(node->retention, node->clock.times.confirmed_ms);
+}
+
+struct node_clock node_clock(const struct node *node)
+{
+    return (struct node_clock){node->clock.times, node->segment_ended_ms};
+}
+
 enum err node_open(const struct node_config *config, struct node_time now,
                    struct node **node)
 {
@@ -43,6 +70,7 @@ enum err node_open(const struct node_config *config, struct node_time now,
                        .recovered_blocks = found.blocks,
                        .made.mono_ms = now.mono_ms};
     assert(node_is_flushed(n));
+    start_clock(n, now);
     core_digest(n->core, &digest); /* Of all counters, before anybody waits for it. */
     core_stats(n->core, &figures);
     if (figures.streams > 0 && !config->rejoin &&
@@ -119,6 +147,7 @@ void node_end_earlier_calls(struct node *node)
 
 void node_set_keep(struct node *node, const struct retention_limits *keep)
 {
+    node->config.keep = *keep;
     retention_set_limits(node->retention, keep);
 }
 
@@ -143,6 +172,8 @@ void node_figures(const struct node *node, struct node_figures *figures)
     figures->checkpoint_postponed = node->preallocation.postponed_until_ms != 0;
     figures->recovered_blocks = node->recovered_blocks;
     figures->commits = node->commits;
+    figures->clock = node->clock;
+    figures->erases_history = node->config.keep.erase;
     memcpy(figures->stays, node->compaction.unremovable, sizeof figures->stays);
     figures->full = node->preallocation.failing;
     figures->stuck = node->rejected.stuck;

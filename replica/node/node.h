@@ -15,6 +15,7 @@
 #include "replica/log/retention.h"
 #include "replica/log/wal.h"
 #include "replica/node/checkpoint.h"
+#include "replica/node/clock_guard.h"
 
 enum {
     /* Who needs a checkpoint is offered one again within this time. */
@@ -31,6 +32,13 @@ struct node_time {
     uint64_t wall_ms; /* since 1970; for stamps */
 };
 
+/* What a node has to remember about time across restarts; all zero if nothing is known. */
+struct node_clock {
+    struct clock_guard_times guard;
+    uint64_t
+        segment_ended_ms; /* when erase-history last ended a segment, by the wall clock */
+};
+
 struct node_config {
     struct disk *disk;
     struct core_config core;
@@ -38,6 +46,8 @@ struct node_config {
     uint64_t checkpoint_bytes;    /* of log between two checkpoints */
     uint64_t checkpoint_ms;       /* between two checkpoints if anything changed */
     struct retention_limits keep; /* old log, for people; all zero: none is kept */
+    uint64_t clock_hold_ms;       /* CLOCK_GUARD_HOLD_MS; 0 trusts the wall clock */
+    struct node_clock clock;      /* from node_clock() of the previous run */
     size_t slice; /* items of a checkpoint encoded or decoded at a time; 0: NODE_SLICE */
     size_t piece_bytes; /* as in struct checkpoint_spec */
     bool
@@ -166,6 +176,9 @@ bool node_short(const struct node *node);
  * of their calls are released at once instead of after LEASE_TTL_MS. */
 void node_end_earlier_calls(struct node *node);
 
+/* Returns what to save for the next run's config.clock. */
+struct node_clock node_clock(const struct node *node);
+
 /* For workers to send as `heard`. */
 struct position node_position(const struct node *node);
 struct core *node_core(struct node *node);
@@ -178,8 +191,10 @@ struct node_figures {
     uint64_t checkpoint_lsn;
     uint64_t checkpoint_wall_ms; /* when it was made by this run; 0: before */
     bool checkpoint_postponed;   /* for lack of memory */
-    uint64_t recovered_blocks;   /* read from the log at the start */
-    uint64_t commits;            /* syncs of the log that had something to sync */
+    struct clock_guard clock;
+    bool erases_history;
+    uint64_t recovered_blocks; /* read from the log at the start */
+    uint64_t commits;          /* syncs of the log that had something to sync */
     /* Why the last checkpoint of a peer's was refused though this node needs one: people have to help. NODE_GOES_ON again
      * once one was taken, or none was refused for NODE_STUCK_MS. */
     enum node_stuck {

@@ -10,6 +10,7 @@
 #include "replica/cluster/cluster.h"
 #include "replica/cluster/final_numbers_etcd_io.h"
 #include "replica/control/control.h"
+#include "replica/dir/clock_file.h"
 #include "replica/dir/member_levels_file.h"
 #include "replica/disk/archiver.h"
 #include "replica/net/network.h"
@@ -70,6 +71,7 @@ struct state {
     struct group_socket *group;
     struct final_numbers *final_numbers;
     struct member_levels_file member_levels; /* as last saved */
+    uint64_t clock_save_ms;                  /* when the clock file is written next */
     bool stopping;
     uint64_t end_ms; /* see is_over(); 0: workers are still heard */
     bool restored;   /* STATE_RESTORED is there */
@@ -110,7 +112,7 @@ enum err state_follow_cluster(struct state *s, bool reloaded);
 enum err state_reload(struct state *s, const struct state_settings *new);
 /* With an archive, old log goes there at once: it may be the only copy on another machine. */
 struct retention_limits state_limits_of(const struct state *s, uint64_t age_ms,
-                                        size_t bytes);
+                                        size_t bytes, bool erase);
 
 /* ---- slot_recovery.c ---- */
 

@@ -183,6 +183,10 @@ void state_settle(struct state *s)
     workers_flush(s->workers); /* Some may have waited long enough. */
     if (err != ERR_OK)
         state_fail(err);
+    if (now.mono_ms >= s->clock_save_ms) {
+        clock_file_save(s->node);
+        s->clock_save_ms = now.mono_ms + CLOCK_FILE_INTERVAL_MS;
+    }
     if (is_over(s, now.mono_ms)) {
         uv_stop(&s->loop);
         return;

@@ -106,11 +106,12 @@ enum err state_follow_cluster(struct state *s, bool reloaded)
 }
 
 struct retention_limits state_limits_of(const struct state *s, uint64_t age_ms,
-                                        size_t bytes)
+                                        size_t bytes, bool erase)
 {
     return (struct retention_limits){.max_bytes = s->archive != NULL ? 0 : bytes,
                                      .max_age_ms = age_ms,
-                                     .min_free_bytes = LEFT_FREE};
+                                     .min_free_bytes = LEFT_FREE,
+                                     .erase = erase};
 }
 
 void state_take_written(struct state *s, unsigned copies, const struct conf_etcd *etcd,
@@ -135,7 +136,7 @@ enum err state_reload(struct state *s, const struct state_settings *new)
     s->copies_wait_ms = new->copies_wait_ms;
     state_take_written(s, new->copies, &new->etcd, new->peers, new->count);
     node_set_limits(s->node, new->counters, new->checkpoint_bytes, new->checkpoint_ms);
-    keep = state_limits_of(s, new->keep_ms, new->keep_bytes);
+    keep = state_limits_of(s, new->keep_ms, new->keep_bytes, new->erase_history);
     node_set_keep(s->node, &keep);
     node_set_format(s->node, (uint8_t) new->format);
     group_socket_configure(s->group, &new->programs);

@@ -136,7 +136,9 @@ static void configure(struct state *s, struct node_config *config)
         .segment_bytes = conf->segment_bytes,
         .checkpoint_bytes = conf->checkpoint_bytes,
         .checkpoint_ms = conf->checkpoint_ms,
-        .keep = state_limits_of(s, conf->keep_ms, conf->keep_bytes),
+        .keep = state_limits_of(s, conf->keep_ms, conf->keep_bytes, conf->erase_history),
+        .clock_hold_ms = CLOCK_GUARD_HOLD_MS,
+        .clock = clock_file_load(),
         .reply = on_response,
         .reply_arg = s,
         .random = randombytes_buf};
@@ -244,6 +246,7 @@ static int exit_code(enum err err)
 
 static void close_node(struct state *s)
 {
+    clock_file_save(s->node);
     node_close(s->node);
     if (s->archive != NULL)
         archiver_disk_close(s->archive);

@@ -43,6 +43,7 @@ struct state_settings {
     unsigned counters, checkpoint_ms;
     uint64_t keep_ms;
     size_t checkpoint_bytes, keep_bytes;
+    bool erase_history;
     struct conf_programs programs;
     struct conf_etcd etcd;
     struct conf_web metrics, web;

@@ -220,6 +220,7 @@ void reload_tell_state(struct master *m)
                                  .checkpoint_bytes = m->conf->checkpoint_bytes,
                                  .keep_ms = m->conf->keep_ms,
                                  .keep_bytes = m->conf->keep_bytes,
+                                 .erase_history = m->conf->erase_history,
                                  .programs = m->conf->programs,
                                  .etcd = m->conf->etcd,
                                  .metrics = m->conf->metrics,

@@ -3,7 +3,9 @@
  *   FAKE_CLOCK_OFFSET  advances the clock by this many seconds
  *   FAKE_CLOCK_FILE    stops the clock at the time in this file, which a test may change:
  *                      seconds since 1970, as a native int64_t. A second int64_t holds
- *                      seconds to add to the monotonic clock */
+ *                      seconds to add to the monotonic clock
+ *   FAKE_CLOCK_SHIFT_FILE  like FAKE_CLOCK_FILE, but the wall clock runs, and the first
+ *                      number is added to it */
 #include <dlfcn.h>
 #include <fcntl.h>
 #include <stdbool.h>
@@ -14,31 +16,43 @@
 #include <time.h>
 #include <unistd.h>
 
-static const volatile int64_t *stopped_at_s;
+static const volatile int64_t *stopped_at_s, *shift_s;
 
-/* The file is mapped at startup, because sandboxed processes cannot open it later. */
-__attribute__((constructor)) static void map_clock_file(void)
+static const volatile int64_t *map_file(const char *path)
 {
-    const char *path = getenv("FAKE_CLOCK_FILE");
+    void *seconds;
     int fd;
 
     if (path == NULL)
-        return;
+        return NULL;
     fd = open(path, O_RDONLY | O_CLOEXEC);
     if (fd < 0)
         abort();
-    stopped_at_s = mmap(NULL, 2 * sizeof *stopped_at_s, PROT_READ, MAP_SHARED, fd, 0);
-    if (stopped_at_s == MAP_FAILED)
+    seconds = mmap(NULL, 2 * sizeof(int64_t), PROT_READ, MAP_SHARED, fd, 0);
+    if (seconds == MAP_FAILED)
         abort();
     close(fd);
+    return seconds;
+}
+
+/* The files are mapped at startup, because sandboxed processes cannot open them later. */
+__attribute__((constructor)) static void map_clock_files(void)
+{
+    stopped_at_s = map_file(getenv("FAKE_CLOCK_FILE"));
+    shift_s = map_file(getenv("FAKE_CLOCK_SHIFT_FILE"));
 }
 
 /* Debian's libnng bases its timers on the wall clock, so it needs the kernel's time. */
 static bool is_in_libnng(const void *address)
 {
+    static _Thread_local const void *last; /* dladdr() is slow */
+    static _Thread_local bool found;
     Dl_info info;
 
-    return dladdr(address, &info) != 0 && strstr(info.dli_fname, "libnng") != NULL;
+    if (address != last)
+        found = dladdr(address, &info) != 0 && strstr(info.dli_fname, "libnng") != NULL;
+    last = address;
+    return found;
 }
 
 int clock_gettime(clockid_t clock_id, struct timespec *tp)
@@ -58,5 +72,10 @@ int clock_gettime(clockid_t clock_id, struct timespec *tp)
         tp->tv_sec += strtol(offset, NULL, 10);
     if (result == 0 && clock_id == CLOCK_MONOTONIC && stopped_at_s != NULL)
         tp->tv_sec += stopped_at_s[1];
+    if (result == 0 && clock_id == CLOCK_MONOTONIC && shift_s != NULL)
+        tp->tv_sec += shift_s[1];
+    if (result == 0 && clock_id == CLOCK_REALTIME && shift_s != NULL &&
+        !is_in_libnng(__builtin_return_address(0)))
+        tp->tv_sec += shift_s[0];
     return result;
 }

@@ -30,6 +30,7 @@ static const char usage[] =
     "  --notes         the same clusters, and callers who write notes there, too\n"
     "  --limits        the same clusters, and callers who take places and count against quotas\n"
     "  --joins         machines that invite, join and remove each other, and begin etcd anew\n"
+    "  --quiet         60 days of one quiet node with erase-history, downtime and wrong clocks\n"
     "Options:\n"
     "  --step N        take every Nth seed of the range. The clusters of 1, 4, 7 and so on have an\n"
     "                  etcd if they have several nodes: --seeds 1..30000 --step 3\n"
@@ -444,6 +445,7 @@ static void parse(struct options *o, int argc, char **argv)
                                           {"notes", no_argument, NULL, 'N'},
                                           {"limits", no_argument, NULL, 'L'},
                                           {"joins", no_argument, NULL, 'J'},
+                                          {"quiet", no_argument, NULL, 'q'},
                                           {"month", no_argument, NULL, 'a'},
                                           {"hours", required_argument, NULL, 'h'},
                                           {"minutes", required_argument, NULL, 'n'},
@@ -487,6 +489,9 @@ static void parse(struct options *o, int argc, char **argv)
             break;
         case 'J':
             o->sim.kind = &kind_joins;
+            break;
+        case 'q':
+            o->sim.kind = &kind_quiet;
             break;
         case 'a':
             o->sim.kind = &kind_month;

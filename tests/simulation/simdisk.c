@@ -47,7 +47,7 @@ struct simcopy {
     struct simfile *files;
 };
 
-/* A segment that the node has set aside: only its name and its size are of interest. */
+/* A segment that the node has set aside: only its name and its size are kept, unless keeps_renamed is set. */
 struct aside {
     struct simfile *file;
     struct aside *next;
@@ -56,6 +56,7 @@ struct aside {
 struct simdisk {
     struct disk disk; /* first */
     struct aside *aside;
+    bool keeps_renamed;
     struct rng rng;
     struct simdisk_watch watch;
     struct simdisk_rates rates;
@@ -761,14 +762,20 @@ static enum err sim_rename(struct disk *disk, const char *name, const char *to)
 {
     struct simdisk *d = sim(disk);
     const struct simfile *f = simdisk_find(d, name);
-    uint64_t size = f != NULL ? f->size : 0;
+    struct simfile *renamed = file_new(d, to, f != NULL ? f->size : 0, "", 0);
     struct aside *a;
-    enum err err = sim_remove(disk, name, false);
+    enum err err;
 
-    if (err != ERR_OK)
+    for (size_t i = 0; d->keeps_renamed && f != NULL && i < f->page_count; i++)
+        if (f->pages[i].data != NULL)
+            renamed->pages[i].data = memcpy(must(malloc(PAGE)), f->pages[i].data, PAGE);
+    err = sim_remove(disk, name, false);
+    if (err != ERR_OK) {
+        file_free(renamed);
         return err;
+    }
     a = must(calloc(1, sizeof *a));
-    a->file = file_new(d, to, size, "", 0);
+    a->file = renamed;
     a->next = d->aside;
     d->aside = a;
     return ERR_OK;
@@ -1220,6 +1227,39 @@ void simdisk_each(struct simdisk *d, void (*each)(void *arg, struct simfile *fil
     for (struct simfile *f = d->files; f != NULL; f = f->next)
         if (f->seen)
             each(arg, f);
+}
+
+void simdisk_keep_renamed(struct simdisk *d)
+{
+    d->keeps_renamed = true;
+}
+
+static bool file_contains(const struct simfile *f, const char *text)
+{
+    uint8_t bytes[2 * PAGE]; /* The text may span two pages. */
+
+    for (size_t i = 0; i < f->page_count; i++) {
+        const uint64_t offset = (uint64_t)i * PAGE, left = f->size - offset;
+        const size_t len = left < sizeof bytes ? (size_t)left : sizeof bytes;
+
+        if (f->pages[i].data == NULL)
+            continue;
+        simfile_read(f, offset, bytes, len);
+        if (memmem(bytes, len, text, strlen(text)) != NULL)
+            return true;
+    }
+    return false;
+}
+
+bool simdisk_contains(const struct simdisk *d, const char *text)
+{
+    for (const struct simfile *f = d->files; f != NULL; f = f->next)
+        if (f->seen && file_contains(f, text))
+            return true;
+    for (const struct aside *a = d->aside; a != NULL; a = a->next)
+        if (file_contains(a->file, text))
+            return true;
+    return false;
 }
 
 const char *simfile_name(const struct simfile *f)

@@ -120,6 +120,10 @@ uint64_t simdisk_hash(const struct simdisk *d);
 /* Calls each() for every file that is seen, in the order of their names. */
 void simdisk_each(struct simdisk *d, void (*each)(void *arg, struct simfile *file),
                   void *arg);
+/* From now on, a renamed file keeps its contents. By default it keeps only its size. */
+void simdisk_keep_renamed(struct simdisk *d);
+/* Returns true if any file, renamed or not, contains the text. */
+bool simdisk_contains(const struct simdisk *d, const char *text);
 /* NULL where there is none. */
 struct simfile *simdisk_find(struct simdisk *d, const char *name);
 const char *simfile_name(const struct simfile *file);

@@ -6,6 +6,7 @@
 
 #include "common/base/minmax.h"
 #include "replica/block/mutant.h"
+#include "replica/core/capacity.h"
 #include "replica/core/internal.h"
 #include "replica/core/notes/legacy_claims.h"
 
@@ -62,18 +63,23 @@ bool note_find(struct entries_cursor entries, const struct id *id, struct entry 
     return false;
 }
 
-static bool has_expired(const struct core *core, const struct entry *entry)
+static bool has_expired(const struct entry *entry, uint64_t now_ms)
 {
-    return entry->ends_ms != 0 && entry->ends_ms <= core_wall(core);
+    return entry->ends_ms != 0 && entry->ends_ms <= now_ms;
+}
+
+static struct msg_text value_at(struct entries_cursor entries, uint64_t now_ms)
+{
+    struct entry e;
+
+    return note_winner(entries, &e) && !has_expired(&e, now_ms)
+               ? (struct msg_text){e.text, e.text_len}
+               : (struct msg_text){.len = 0};
 }
 
 struct msg_text note_value(const struct core *core, struct entries_cursor entries)
 {
-    struct entry e;
-
-    return note_winner(entries, &e) && !has_expired(core, &e)
-               ? (struct msg_text){e.text, e.text_len}
-               : (struct msg_text){.len = 0};
+    return value_at(entries, core_wall(core));
 }
 
 void note_put(struct core *core, const struct note_key *key, const struct entry *entry)
@@ -159,6 +165,27 @@ bool note_is_stable(const struct core *core, const struct note_key *key)
 
 /* ---- garbage collection ---- */
 
+/* Returns true if keys that await collection could soon cause a write to be refused. */
+static bool is_near_capacity(const struct core *core)
+{
+    const struct retained_keys retained = capacity_retained(core);
+    const size_t keys = ordered_map_occupied(state_of(core)) +
+                        note_index_of(core)->filled_count,
+                 margin = keys / 8;
+
+    return entries_is_full(core, keys + margin, keys + margin) ||
+           retained.keys >= retained.max / 2;
+}
+
+/* Returns the time by which keys are collected. */
+static uint64_t collection_time(const struct core *core)
+{
+    return (is_near_capacity(core) && !MUTANT(hold_notes_when_full)) ||
+                   MUTANT(drop_notes_by_wall)
+               ? core_wall(core)
+               : core_confirmed_wall(core);
+}
+
 static uint64_t after(uint64_t time_ms, uint64_t wait_ms)
 {
     return min_u64(time_ms, INT64_MAX) + wait_ms;
@@ -177,14 +204,15 @@ struct visit {
     struct core *core;
     struct note_key key;
     size_t space;
-    uint64_t next_ms; /* wall-clock time of the next visit */
+    uint64_t now_ms;  /* from collection_time() */
+    uint64_t next_ms; /* time of the next visit */
 };
 
 /* Returns true if `due_ms` has passed. Plans another visit for that time, or else a retry,
  * with backoff, in case the work cannot be done now. */
 static bool is_due(struct visit *v, uint64_t due_ms)
 {
-    const uint64_t now_ms = core_wall(v->core);
+    const uint64_t now_ms = v->now_ms;
 
     if (due_ms > now_ms) {
         v->next_ms = min_u64(v->next_ms, due_ms);
@@ -209,7 +237,7 @@ static void drop_abandoned_locks(struct visit *v)
     struct entry lock;
 
     while (entries_next(&c, &lock))
-        if (is_due(v, core_wall(v->core)) && may_drop(v, &lock) &&
+        if (is_due(v, v->now_ms) && may_drop(v, &lock) &&
             !(id_equal(&lock.at.stream, core_current_stream(v->core)) &&
               core_is_held(v->core, &lock.id)) &&
             !MUTANT(keep_abandoned_lock))
@@ -234,7 +262,7 @@ static bool withdraw_legacy_claim(struct visit *v)
 
     if (!legacy_claims_find_undecided(v->core, note_durable(v->core, &v->key), &claim))
         return false;
-    if (is_due(v, core_wall(v->core)) && may_drop(v, &claim))
+    if (is_due(v, v->now_ms) && may_drop(v, &claim))
         note_drop(v->core, &v->key, &claim);
     return true;
 }
@@ -249,7 +277,7 @@ static void drop_obsolete(struct visit *v)
 
     if (!entries_next(&c, &winner))
         return;
-    if (winner.ends_ms != 0 && !has_expired(v->core, &winner))
+    if (winner.ends_ms != 0 && !has_expired(&winner, v->now_ms))
         is_due(v, winner.ends_ms);
     if (withdraw_legacy_claim(v))
         return;
@@ -280,7 +308,10 @@ static void collect_key(struct visit *v)
 
 static void visit(struct core *core, const struct ordered_map_cursor *at, size_t space)
 {
-    struct visit v = {.core = core, .space = space, .next_ms = UINT64_MAX};
+    struct visit v = {.core = core,
+                      .space = space,
+                      .now_ms = collection_time(core),
+                      .next_ms = UINT64_MAX};
 
     assert(at->key_len <= sizeof v.key.bytes);
     v.key.len = at->key_len;
@@ -289,7 +320,7 @@ static void visit(struct core *core, const struct ordered_map_cursor *at, size_t
     if (!note_is_staged(core, &v.key))
         collect_key(&v);
     ordered_map_schedule(state_of(core), v.key.bytes, v.key.len, v.next_ms,
-                         note_value(core, note_durable(core, &v.key)).len == 0);
+                         value_at(note_durable(core, &v.key), v.now_ms).len == 0);
 }
 
 void note_collect(struct core *core, size_t space)
@@ -298,7 +329,8 @@ void note_collect(struct core *core, size_t space)
     struct ordered_map_cursor at;
 
     for (size_t visits = 0;; visits++) {
-        index->behind = ordered_map_first_due(state_of(core), &at) <= core_wall(core);
+        index->behind =
+            ordered_map_first_due(state_of(core), &at) <= collection_time(core);
         if (!index->behind || visits == VISITS_MAX ||
             (space > 0 && core_gathered(core) && !entries_fit(core, 1, space)))
             return;
@@ -308,7 +340,7 @@ void note_collect(struct core *core, size_t space)
 
 uint64_t note_collect_due(const struct core *core)
 {
-    const uint64_t wall_ms = core_wall(core);
+    const uint64_t wall_ms = collection_time(core);
     struct ordered_map_cursor at;
     uint64_t due_ms = ordered_map_first_due(state_of(core), &at);
 

@@ -122,10 +122,22 @@ static bool marks_recent_period(const struct quota_record *record, uint64_t wall
            quota_recent_window(record->quota, window->period) == window;
 }
 
+/* Returns the time by which expired records are dropped. They use no key space, so only
+ * their memory limits how many can wait for a jump of the clock to be confirmed. */
+static uint64_t collection_time(const struct core *core)
+{
+    const bool is_full =
+        quotas_index(core)->queued[QUOTA_SETTLED] > 4 * core_names_max(core);
+
+    return (is_full && !MUTANT(hold_quotas_when_full)) || MUTANT(drop_quotas_by_wall)
+               ? core_wall(core)
+               : core_confirmed_wall(core);
+}
+
 /* Returns true if the record has no further effect, apart from its request id. */
 static bool is_obsolete(const struct core *core, const struct quota_record *record)
 {
-    const uint64_t wall_ms = core_wall(core);
+    const uint64_t now_ms = collection_time(core);
 
     /* A reset stays while a record that it cancels may exist on any node. */
     if (record->value.type == QUOTA_RESET)
@@ -136,8 +148,9 @@ static bool is_obsolete(const struct core *core, const struct quota_record *reco
                !quota_shadows_counter(core, record->quota);
     return record->window == NULL || is_evicted(core, record) ||
            (quota_has_expired(record->ends_ms,
-                              wall_ms - min_u64(wall_ms, QUOTA_EXPIRY_GRACE_MS)) &&
-            !marks_recent_period(record, wall_ms));
+                              now_ms - min_u64(now_ms, QUOTA_EXPIRY_GRACE_MS)) &&
+            !marks_recent_period(record, now_ms) &&
+            !marks_recent_period(record, core_wall(core)));
 }
 
 static bool should_drop(const struct core *core, const struct quota_record *record)

@@ -383,6 +383,7 @@ Test(conf, the_listing_has_what_is_in_force_and_the_line_that_says_so)
                                    "9 [log] checkpoint-time = 2h\n"
                                    "0 [log] keep-time = 31d\n"
                                    "0 [log] keep-size = 1g\n"
+                                   "0 [log] erase-history = no\n"
                                    "0 [log] counters = 1000000\n"
                                    "0 [log] archive = \n"
                                    "0 [log] level = info\n"

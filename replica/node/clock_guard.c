@@ -1,0 +1,75 @@
+#include "replica/node/clock_guard.h"
+
+#include "common/base/minmax.h"
+#include "replica/block/mutant.h"
+
+/* A start this long after the last confirmed time is reported as a jump. A shorter gap is
+ * held just the same, but is probably downtime. */
+#define DOWNTIME_MAX_MS (UINT64_C(366) * 24 * 3600 * 1000)
+
+static bool is_close(uint64_t a_ms, uint64_t b_ms)
+{
+    return max_u64(a_ms, b_ms) - min_u64(a_ms, b_ms) <= CLOCK_GUARD_STEP_MS;
+}
+
+static void record_jump(struct clock_guard *guard, uint64_t expected_ms)
+{
+    guard->jump_ms = (int64_t)(guard->wall_ms - expected_ms);
+    guard->jumped_ms = guard->mono_ms;
+}
+
+/* The candidate never exceeds the wall clock, so a time is confirmed only if the wall clock
+ * was at least that late throughout the hold. A further jump ahead waits for its own turn. */
+static void update_candidate(struct clock_guard_times *t, uint64_t elapsed_ms,
+                             uint64_t wall_ms)
+{
+    if (t->candidate_ms == t->confirmed_ms ||
+        (t->candidate_ms > t->confirmed_ms) != (wall_ms > t->confirmed_ms)) {
+        t->candidate_ms = wall_ms;
+        t->candidate_age_ms = 0;
+        return;
+    }
+    t->candidate_ms =
+        MUTANT(confirm_latest_jump) ? wall_ms : min_u64(t->candidate_ms, wall_ms);
+    t->candidate_age_ms += elapsed_ms;
+}
+
+void clock_guard_update(struct clock_guard *guard, uint64_t mono_ms, uint64_t wall_ms)
+{
+    struct clock_guard_times *t = &guard->times;
+    const uint64_t elapsed_ms = mono_ms - min_u64(guard->mono_ms, mono_ms),
+                   expected_ms = guard->wall_ms + elapsed_ms;
+
+    guard->mono_ms += elapsed_ms;
+    guard->wall_ms = wall_ms;
+    if (!is_close(wall_ms, expected_ms))
+        record_jump(guard, expected_ms);
+    if (t->confirmed_ms != 0)
+        t->confirmed_ms += elapsed_ms;
+    if (t->candidate_ms != 0)
+        t->candidate_ms += elapsed_ms;
+    update_candidate(t, elapsed_ms, wall_ms);
+    if (t->candidate_age_ms >= guard->hold_ms && !MUTANT(never_confirm))
+        *t = (struct clock_guard_times){t->candidate_ms, wall_ms, 0};
+    if (is_close(wall_ms, t->confirmed_ms))
+        *t = (struct clock_guard_times){wall_ms, wall_ms, 0};
+}
+
+struct clock_guard clock_guard_start(uint64_t hold_ms, struct clock_guard_times saved,
+                                     uint64_t mono_ms, uint64_t wall_ms)
+{
+    struct clock_guard guard = {
+        .hold_ms = hold_ms, .times = saved, .mono_ms = mono_ms, .wall_ms = wall_ms};
+
+    if (MUTANT(trust_clock_at_start))
+        guard.times = (struct clock_guard_times){wall_ms, wall_ms, 0};
+    if (MUTANT(restart_hold))
+        guard.times.candidate_age_ms = 0;
+    if (saved.confirmed_ms != 0 && (wall_ms > saved.confirmed_ms + DOWNTIME_MAX_MS ||
+                                    wall_ms + CLOCK_GUARD_STEP_MS < saved.confirmed_ms)) {
+        record_jump(&guard, saved.confirmed_ms);
+        guard.jumped_ms -= saved.candidate_age_ms; /* It may precede this run. */
+    }
+    clock_guard_update(&guard, mono_ms, wall_ms);
+    return guard;
+}

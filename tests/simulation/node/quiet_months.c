@@ -1,0 +1,355 @@
+/* tests/simulation/node/quiet_months.c: Simulates months of a quiet node (`sim --quiet`), an hour
+ * at a time. The node is restarted and switched off, and its clock is wrong for less than a
+ * day. It must lose nothing before its time, and with erase-history keep nothing long after. */
+#include <inttypes.h>
+#include <sodium.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "common/base/minmax.h"
+#include "replica/core/quotas/quota_internal.h"
+#include "replica/node/node.h"
+#include "tests/simulation/broken.h"
+#include "tests/simulation/fastcrypto.h"
+#include "tests/simulation/kind.h"
+#include "tests/simulation/must_alloc.h"
+#include "tests/simulation/rng.h"
+#include "tests/simulation/simdisk.h"
+#include "tests/simulation/trace.h"
+
+#define HOUR_MS  UINT64_C(3600000)
+#define DAY_MS   (24 * HOUR_MS)
+#define START_MS UINT64_C(1900000000000)
+#define KEEP_MS  (8 * DAY_MS)
+
+enum { KEYS_MAX = 256, KEY_SIZE = 16, ITEMS_MAX = 64 };
+
+/* A caller's note and quota, which expire together. Times are true ones. */
+struct key {
+    char of[KEY_SIZE];
+    uint64_t written_ms, ends_ms;
+    uint64_t down_ms; /* the node's total downtime when the key was written */
+    bool erased;
+};
+
+enum figure { KEYS, ERASED, JUMPS, RESTARTS };
+
+struct months {
+    struct rng rng;
+    struct simdisk *disk;
+    struct node_config config;
+    struct node *node;
+    uint64_t now_ms, booted_ms, down_ms;
+    int64_t error_ms; /* of the wall clock */
+    struct msg_response response;
+    struct key keys[KEYS_MAX];
+    uint64_t figure[FIGURES_MAX];
+};
+
+static struct rng random_source;
+
+static void random_bytes(void *to, size_t len)
+{
+    rng_bytes(&random_source, to, len);
+}
+
+static struct node_time now(const struct months *x)
+{
+    return (struct node_time){x->now_ms - x->booted_ms,
+                              START_MS + x->now_ms + (uint64_t)x->error_ms};
+}
+
+static void require_ok(enum err err, const char *what)
+{
+    if (err != ERR_OK)
+        broken("%s fails: %s", what, err_name(err));
+}
+
+/* ---- the node ---- */
+
+static void on_response(void *arg, uint64_t completion_id,
+                        const struct msg_response *response)
+{
+    (void)completion_id;
+    ((struct months *)arg)->response = *response;
+}
+
+static void settle(struct months *x)
+{
+    uint64_t next_ms;
+
+    do {
+        x->now_ms++;
+        simdisk_make_ends(x->disk);
+        require_ok(node_commit(x->node, now(x)), "a commit");
+        require_ok(node_maintain(x->node, now(x), &next_ms), "maintenance");
+    } while (node_busy(x->node) || node_has_slice(x->node));
+}
+
+static void run_hours(struct months *x, uint64_t hours)
+{
+    for (settle(x); hours > 0; hours--) {
+        x->now_ms += HOUR_MS;
+        settle(x);
+    }
+}
+
+static void start(struct months *x)
+{
+    x->booted_ms = x->now_ms;
+    random_bytes(&x->config.core.stream, sizeof x->config.core.stream);
+    simdisk_open(x->disk);
+    require_ok(node_open(&x->config, now(x), &x->node), "a start");
+    node_keep(x->node, UINT64_MAX);
+    settle(x);
+}
+
+static void stop(struct months *x)
+{
+    x->config.clock = node_clock(x->node);
+    simdisk_kill(x->disk);
+    simdisk_crash(x->disk, true);
+    node_close(x->node);
+}
+
+static void restart(struct months *x, uint64_t down_ms)
+{
+    stop(x);
+    x->now_ms += down_ms;
+    x->down_ms += down_ms;
+    x->figure[RESTARTS]++;
+    start(x);
+}
+
+static struct msg_response request(struct months *x, enum verb verb, const char *of,
+                                   uint64_t for_ms)
+{
+    const bool is_note = verb == VERB_REMEMBER || verb == VERB_RECALL;
+    struct msg_request r = {.verb = (uint8_t)verb,
+                            .heard = node_position(x->node),
+                            .amount = verb == VERB_COUNT,
+                            .for_ms = for_ms,
+                            .of = {of, (uint8_t)strlen(of)},
+                            .text = {"x", verb == VERB_REMEMBER},
+                            .name_len = 1,
+                            .name = {is_note ? 'n' : 'q'}};
+
+    random_bytes(&r.id, sizeof r.id);
+    if (core_is_read_only(r.verb)) {
+        node_get(x->node, &r, &x->response);
+    } else {
+        require_ok(node_count(x->node, &r, 0, now(x)), "a write");
+        settle(x);
+    }
+    if (x->response.status != STATUS_FINAL)
+        broken("a request for %s is %s", of, status_name(x->response.status));
+    return x->response;
+}
+
+/* Request ids of quotas age by at most two seconds in each commit. */
+static void run_seconds(struct months *x, unsigned seconds)
+{
+    for (; seconds > 0; seconds--) {
+        x->now_ms += 1000;
+        settle(x);
+    }
+}
+
+/* ---- checks ---- */
+
+static void check_key(struct months *x, struct key *key)
+{
+    const bool is_live = START_MS + x->now_ms < key->ends_ms;
+    /* Downtime can delay both the collection of the key and the deletion of its segment. */
+    const uint64_t deadline_ms = key->ends_ms + KEEP_MS + 4 * DAY_MS +
+                                 min_u64(x->down_ms - key->down_ms, 3 * DAY_MS);
+
+    if ((request(x, VERB_RECALL, key->of, 0).text.len > 0) != is_live)
+        broken("the note %s is %s", key->of, is_live ? "lost" : "read after its expiry");
+    if (request(x, VERB_GET, key->of, 0).total != is_live)
+        broken("the quota %s is %s", key->of, is_live ? "lost" : "read after its expiry");
+    if (START_MS + x->now_ms < key->written_ms + KEEP_MS &&
+        !simdisk_contains(x->disk, key->of))
+        broken("the history of %s is deleted before keep-time", key->of);
+    if (START_MS + x->now_ms < deadline_ms)
+        return;
+    if (simdisk_contains(x->disk, key->of))
+        broken("%s is still on the disk long after keep-time", key->of);
+    key->erased = true;
+    x->figure[ERASED]++;
+}
+
+/* Reads the log as a peer's feed would. */
+static void check_log(struct months *x)
+{
+    struct wal_reader *reader = must_alloc(wal_reader_new(node_wal(x->node), 0));
+    struct wal_frame frame;
+    enum err err;
+
+    while ((err = wal_reader_next(reader, &frame)) == ERR_OK)
+        ;
+    if (err != ERR_AGAIN)
+        broken("the log cannot be read to its end: %s", err_name(err));
+    wal_reader_free(reader);
+}
+
+/* ---- scenario ---- */
+
+/* Half of the callers have only a note and a quota that are gone within the hour, so that
+ * nothing but their history is left. */
+static void add_key(struct months *x)
+{
+    struct key *key = &x->keys[x->figure[KEYS]];
+    const uint64_t for_ms = rng_below(&x->rng, 2) == 0
+                                ? HOUR_MS / 2
+                                : rng_between(&x->rng, 2, 9) * DAY_MS + HOUR_MS / 2;
+
+    if (x->figure[KEYS] == KEYS_MAX)
+        return;
+    *key = (struct key){.written_ms = START_MS + x->now_ms,
+                        .ends_ms = START_MS + x->now_ms + for_ms,
+                        .down_ms = x->down_ms};
+    snprintf(key->of, sizeof key->of, "caller-%03u-x", (unsigned)x->figure[KEYS]++);
+    request(x, VERB_REMEMBER, key->of, for_ms);
+    request(x, VERB_COUNT, key->of, for_ms);
+    run_seconds(x, 3);
+}
+
+/* The wall clock is wrong by years for up to 23 hours, from a start or from a jump. */
+static void run_with_wrong_clock(struct months *x)
+{
+    const int64_t error_ms = (int64_t)(rng_between(&x->rng, 400, 4000) * DAY_MS);
+
+    x->figure[JUMPS]++;
+    x->error_ms = rng_below(&x->rng, 3) == 0 ? -error_ms : error_ms;
+    if (rng_below(&x->rng, 2) == 0)
+        restart(x, 0);
+    run_hours(x, rng_between(&x->rng, 1, 11));
+    if (rng_below(&x->rng, 2) == 0)
+        restart(x, 0);
+    run_hours(x, rng_between(&x->rng, 1, 12));
+    x->error_ms = 0;
+    run_hours(x, 1);
+}
+
+static void run_day(struct months *x, bool nightly_off)
+{
+    if (rng_below(&x->rng, 3) == 0)
+        add_key(x);
+    for (uint64_t hours = rng_between(&x->rng, 8, 16); hours > 0; hours--) {
+        run_hours(x, 1);
+        if (wal_has_old(node_wal(x->node)))
+            check_log(x);
+    }
+    if (rng_below(&x->rng, 6) == 0)
+        run_with_wrong_clock(x);
+    for (uint64_t i = 0; i < x->figure[KEYS]; i++)
+        if (!x->keys[i].erased)
+            check_key(x, &x->keys[i]);
+    if (nightly_off)
+        restart(x, 8 * HOUR_MS);
+    else
+        run_hours(x, 8);
+}
+
+/* While a jump is unconfirmed, expired keys must neither cause refusals nor pile up. */
+static void overfill_after_jump(struct months *x)
+{
+    char of[KEY_SIZE];
+
+    x->error_ms = (int64_t)(400 * DAY_MS);
+    for (unsigned i = 0; i < 6 * ITEMS_MAX; i++) {
+        snprintf(of, sizeof of, "burst-%u", i);
+        request(x, VERB_REMEMBER, of, 1000);
+        request(x, VERB_COUNT, of, 1000);
+        x->now_ms += 5000;
+        run_seconds(x, 1);
+    }
+    if (quotas_index(node_core(x->node))->queued[QUOTA_SETTLED] > (size_t)5 * ITEMS_MAX)
+        broken("expired quotas pile up");
+}
+
+static void ignore_write(void *arg, const struct simfile *file, uint64_t offset,
+                         const void *bytes, size_t len)
+{
+    (void)arg, (void)file, (void)offset, (void)bytes, (void)len;
+}
+
+static void ignore_file(void *arg, const struct simfile *file)
+{
+    (void)arg, (void)file;
+}
+
+static void ignore_make(void *arg, uint64_t takes_ms)
+{
+    (void)arg, (void)takes_ms;
+}
+
+static void set_up(struct months *x, const struct sim_options *options)
+{
+    static const struct simdisk_watch watch = {.writes = ignore_write,
+                                               .synced = ignore_file,
+                                               .removes = ignore_file,
+                                               .make_begins = ignore_make};
+    uint8_t seed[crypto_sign_SEEDBYTES];
+
+    trace_begin(options->seed, &x->now_ms, options->verbose);
+    mutants_set(options->mutant);
+    rng_seed(&x->rng, options->seed, 23);
+    rng_seed(&random_source, options->seed, 24);
+    x->disk = simdisk_new(options->seed, &watch);
+    simdisk_keep_renamed(x->disk);
+    x->config = (struct node_config){.disk = simdisk_interface(x->disk),
+                                     .core = {.crypto = &crypto_fast,
+                                              .node_name = "node",
+                                              .items_max = ITEMS_MAX,
+                                              .requests = 1024,
+                                              .quota_ids_ms = 1000,
+                                              .retained_min = 1},
+                                     .segment_bytes = WAL_SEGMENT_MIN,
+                                     .checkpoint_bytes = WAL_SEGMENT_MIN,
+                                     .checkpoint_ms = HOUR_MS,
+                                     .keep = {.max_bytes = UINT64_C(2) * WAL_SEGMENT_MIN,
+                                              .max_age_ms = KEEP_MS,
+                                              .erase = true},
+                                     .clock_hold_ms = CLOCK_GUARD_HOLD_MS,
+                                     .reply = on_response,
+                                     .reply_arg = x,
+                                     .random = random_bytes};
+    random_bytes(seed, sizeof seed);
+    crypto_sign_seed_keypair(x->config.core.key.public.byte, x->config.core.key.secret,
+                             seed);
+    random_bytes(&x->config.core.cluster, sizeof x->config.core.cluster);
+}
+
+static void run(const struct sim_options *options, struct sim_result *result)
+{
+    struct months x = {.now_ms = 1};
+
+    set_up(&x, options);
+    start(&x);
+    add_key(&x);
+    while (x.now_ms < options->length_ms)
+        run_day(&x, options->seed % 2 == 0);
+    overfill_after_jump(&x);
+    stop(&x);
+    simdisk_free(x.disk);
+    *result = (struct sim_result){.hash = trace_hash(), .simulated_ms = x.now_ms};
+    memcpy(result->figure, x.figure, sizeof x.figure);
+}
+
+static void print(const struct sim_result *sum)
+{
+    printf("keys         %" PRIu64 ", %" PRIu64 " erased\n", sum->figure[KEYS],
+           sum->figure[ERASED]);
+    printf("wrong clocks %" PRIu64 "\n", sum->figure[JUMPS]);
+    printf("restarts     %" PRIu64 "\n", sum->figure[RESTARTS]);
+}
+
+const struct kind kind_quiet = {.option = " --quiet",
+                                .length_ms = 60 * DAY_MS,
+                                .seconds_max = 600,
+                                .mutants = &mutants_of_quiet,
+                                .run = run,
+                                .print = print};
