@@ -117,7 +117,7 @@ void core_set_time(struct core *core, uint64_t now_ms);
  * block. */
 void core_set_wall(struct core *core, uint64_t wall_ms);
 uint64_t core_wall(const struct core *core);
-/* Sets the time up to which the wall clock is known to be right (node/clock_guard.h). Until
+/* Sets the time up to which the wall clock is known to be right (log/clock_guard.h). Until
  * the first call, the wall clock is always right. */
 void core_set_confirmed_time(struct core *core, uint64_t confirmed_ms);
 

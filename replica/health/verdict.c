@@ -10,7 +10,7 @@
 #include "replica/core/peer_rules.h"
 #include "replica/health/certificate_validity.h"
 #include "replica/health/verdict_nodes.h"
-#include "replica/node/clock_guard.h"
+#include "replica/log/clock_guard.h"
 #include "replica/output/json_get.h"
 #include "replica/output/out.h"
 

@@ -34,7 +34,7 @@ enum err retention_open(struct disk *disk, const struct retention_limits *limits
                         uint64_t wall_ms, struct retention **retention);
 struct disk *retention_disk(struct retention *r);
 void retention_set_limits(struct retention *r, const struct retention_limits *limits);
-/* Sets the time up to which the wall clock is known to be right (node/clock_guard.h). Until
+/* Sets the time up to which the wall clock is known to be right (log/clock_guard.h). Until
  * the first call, the wall clock is always right. */
 void retention_set_confirmed_time(struct retention *r, uint64_t confirmed_ms);
 /* Enforces the limits; call it regularly. Each call removes at most one file, because a

@@ -12,10 +12,10 @@
 #include "replica/core/etcd_kv.h"
 #include "replica/core/peer_rules.h"
 #include "replica/disk/disk.h"
+#include "replica/log/clock_guard.h"
 #include "replica/log/retention.h"
 #include "replica/log/wal.h"
 #include "replica/node/checkpoint.h"
-#include "replica/node/clock_guard.h"
 
 enum {
     /* Who needs a checkpoint is offered one again within this time. */

@@ -106,7 +106,8 @@ class Erasure(Cluster):
         self.run_days(clocks, 2)
         backup = os.path.join(self.folder, "backup")
         node.ctl("backup", backup)
-        self.assertEqual([files_with(folder, key) for folder in (node.state, backup) for key in (FORGOTTEN, EXPIRED)], [[]] * 4)
+        for folder in (node.state, backup):
+            self.assertEqual(files_with(folder, FORGOTTEN) + files_with(folder, EXPIRED), [])
         self.assertIn(RECENT, node.ctl("log", "--notes").stdout)
         self.assertGreater(len(glob.glob(node.state + "/log/*.old")), 1, "keep-size counts only the bytes in use")
         self.assertEqual(node.total("ticks"), 21)

@@ -1,4 +1,4 @@
-/* replica/node/clock_guard.h: Keeps a wrong wall clock from deleting data. No I/O.
+/* replica/log/clock_guard.h: Keeps a wrong wall clock from deleting data. No I/O.
  *
  * The guard maintains a confirmed time, which advances with the monotonic clock. It follows
  * a jump of the wall clock only after the jump has lasted for `hold_ms` of uptime. Notes,

@@ -1,4 +1,4 @@
-#include "replica/node/clock_guard.h"
+#include "replica/log/clock_guard.h"
 
 #include "common/base/minmax.h"
 #include "replica/block/mutant.h"
