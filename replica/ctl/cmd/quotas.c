@@ -79,6 +79,7 @@ enum ctl_exit quota_target_parse(struct ctl *ctl, const char *name,
         return CTL_OK;
     if (!quotas_options_given(ctl->cmdline))
         code = command_name_lookup(ctl, name, &found);
+    target->lacks_key = found.kinds > 0 && (found.kinds & NAME_KEYED_QUOTA) != 0;
     if (code != CTL_OK || found.means != NAME_QUOTA)
         return code;
     target->applies = true;
@@ -115,7 +116,8 @@ void quota_target_suggest_period(const struct ctl *ctl, const struct quota_targe
     const struct ctl_cmdline *cmdline = ctl->cmdline;
     char of_text[QUOTED_OPTION_SIZE], reason_text[QUOTED_OPTION_SIZE];
     const char *name = cmdline->arg[0],
-               *of = quote_option("of", cmdline->option[CTL_OPT_OF], of_text);
+               *of = quote_option("of", cmdline->option[CTL_OPT_OF], of_text),
+               *missing = "--per month";
 
     if (target->period_unknown && added != 0) {
         ctl_complain("the quota %s had no totals to take a period from. If tallyctl "
@@ -123,17 +125,22 @@ void quota_target_suggest_period(const struct ctl *ctl, const struct quota_targe
                      "give the same --for or --per as they do, as in:",
                      name, name);
         ctl_complain("  tallyctl forget %s%s --quota", name, of);
-    } else if (is_new_counter && added < 0) {
-        ctl_complain("if %s is a quota that has no total yet, undo this and give its "
-                     "period, as in:",
-                     name);
+    } else if (is_new_counter && (target->lacks_key ? added != 0 : added < 0)) {
+        if (target->lacks_key) {
+            ctl_complain("to correct the quota %s, undo this and give the key:", name);
+            missing = "--of KEY";
+        } else {
+            ctl_complain("if %s is a quota that has no total yet, undo this and give its "
+                         "period, as in:",
+                         name);
+        }
         ctl_complain("  tallyctl set %s 0 --reason mistake && tallyctl retire %s", name,
                      name);
     } else {
         return;
     }
-    ctl_complain("  tallyctl %s %s %s%s --per month%s", cmdline->command, name,
-                 cmdline->arg[1], of,
+    ctl_complain("  tallyctl %s %s %s%s %s%s", cmdline->command, name, cmdline->arg[1],
+                 of, missing,
                  quote_option("reason", cmdline->option[CTL_OPT_REASON], reason_text));
 }
 

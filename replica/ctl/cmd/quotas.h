@@ -16,6 +16,7 @@ struct quota_target {
     struct msg_request get;
     bool applies;        /* the command means a quota, and not a counter */
     bool period_unknown; /* neither an option nor a stored total shows the period */
+    bool lacks_key;      /* the name is a quota with keys, and no option was given */
 };
 #define QUOTA_TARGET_OPTIONS                                            \
     {CTL_OPT_OF, "correct this key's quota"},                           \
@@ -30,8 +31,8 @@ struct quota_target {
 enum ctl_exit quota_target_parse(struct ctl *ctl, const char *name,
                                  struct quota_target *target);
 /* After add or set has changed a total that may not be the intended quota, prints the
- * commands that undo it and repeat it with --per. `added` is the change, and is_new_counter
- * is true if it created a counter. */
+ * commands that undo it and repeat it with --per or --of. `added` is the change, and
+ * is_new_counter is true if it created a counter. */
 void quota_target_suggest_period(const struct ctl *ctl, const struct quota_target *target,
                                  int64_t added, bool is_new_counter);
 /* Turns a correction of a counter into one of the quota. */

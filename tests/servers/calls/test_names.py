@@ -127,6 +127,16 @@ class Corrections(NamesTest):
         self.request(self.OFFICE)
         self.assertEqual((self.ctl("get office").stdout, self.warned()), ("-19\n", []))
 
+    def test_the_commands_in_the_warning_repair_a_top_up_without_a_key(self):
+        self.start()
+        self.request("count,phones,of=201,by=3,max=3,per=day")
+        commands = re.findall(r"(?m)^tallyctl:   (.*)", self.ctl("add phones -1 --reason paid").stderr)
+        script = f'tallyctl() {{ "{TALLYCTL}" -d "{self.server.state}" "$@"; }}\n' + "\n".join(commands)
+        subprocess.run(["sh", "-ec", script.replace("KEY", "201")], check=True, capture_output=True)
+        self.assertEqual([(row.get("of"), row["period"], row["total"]) for row in self.rows("quotas")],
+                         [("201", "per=day", 2)])
+        self.assertEqual(self.request("count,phones,of=201,max=3,per=day"), "FINAL")
+
 
 class Votes(NamesTest):
     def votes(self, names=""):
