@@ -145,5 +145,6 @@ class Reports(Cluster):
         self.assertIn(",1,0\n", done.stdout)
         self.assertEqual(listing(a, "report hits --until 1h"), [])
         self.assertEqual(rows(b, "report hits", "amount"), [(1,)])
+        self.assertIn("its log ends at", b.ctl("report", "hits", "--since", "7d").stderr)
         done = b.ctl("report", "hits", "--until", "2090-01-01", check=False)
         self.assertEqual((done.returncode, "its log ends at" in done.stderr), (4, True))

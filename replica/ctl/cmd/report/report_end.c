@@ -14,17 +14,20 @@ static bool has_several_nodes(const struct streams *streams)
 }
 
 /* A node without peers has missed nothing while it was stopped. Its directory may still be
- * an old copy, so the end of the log is worth a warning. */
+ * an old copy, so the end of the log is worth a warning. Without --until, the range ends
+ * with the log, but a cluster may have counted on. */
 static enum ctl_exit check_stopped(const struct event_query *query)
 {
     const struct history_filter *filter = &query->history.filter;
+    const bool has_peers = has_several_nodes(&query->history.streams);
+    const bool past_end = filter->has_until && filter->until_ms > query->last_ms;
     char when[CTL_TIME_SIZE];
 
-    if (!filter->has_until || query->last_ms == 0 || filter->until_ms <= query->last_ms)
+    if (query->last_ms == 0 || !(filter->has_until ? past_end : has_peers))
         return CTL_OK;
     ctl_format_clock(query->last_ms, when);
     ctl_complain("the node is stopped, and its log ends at %s", when);
-    return has_several_nodes(&query->history.streams) ? CTL_INCOMPLETE : CTL_OK;
+    return has_peers && past_end ? CTL_INCOMPLETE : CTL_OK;
 }
 
 /* Returns true, after printing a warning, if the peer was cut off before until_ms. */
