@@ -8,6 +8,7 @@
 #include <unistd.h>
 
 #include "replica/ctl/cmd/quotas.h"
+#include "replica/ctl/lib/client/command_warnings.h"
 #include "replica/ctl/lib/client/component_verb_request.h"
 #include "replica/ctl/lib/client/live.h"
 #include "replica/ctl/lib/client/unknown_counter_name.h"
@@ -127,11 +128,12 @@ static enum ctl_exit run_until_success(const struct when *w, int64_t total)
 
 /* ---- main loop ---- */
 
-static enum ctl_exit wait_and_run(struct when *w)
+static enum ctl_exit wait_and_run(struct ctl *ctl, struct when *w)
 {
     int64_t total = poll_total(w);
 
-    if (total == 0 && !w->live.lost && !w->quota_selected)
+    if (total == 0 && !w->live.lost &&
+        (!w->quota_selected || command_name_kinds(ctl, w->name) == 0))
         warn_if_unknown(w);
     while (total < w->target) {
         sleep_ms(w->live.lost ? w->live.pause_ms : POLL_MS);
@@ -163,7 +165,7 @@ static enum ctl_exit when_run(struct ctl *ctl)
         return CTL_USAGE;
     w.target = (int64_t)total;
     interrupt_catch();
-    return wait_and_run(&w);
+    return wait_and_run(ctl, &w);
 }
 
 const struct ctl_command ctl_when_command = {

@@ -6,6 +6,7 @@ import re
 import signal
 import subprocess
 import urllib.request
+from pathlib import Path
 
 from support.api_client import Program
 from support.harness import TALLYCTL, ServerTest, avoid_midnight, call, eventually, free_port, seconds
@@ -77,6 +78,16 @@ class Usage(NamesTest):
         self.request("count,minutes,of=201,by=51,per=month")
         self.assertEqual(when.communicate(timeout=seconds(30))[0], "51\n")
         self.assertEqual(self.ctl("when minutes 1 --per year -- true", check=False).returncode, 2)
+
+    def test_when_reports_an_unknown_quota(self):
+        self.start()
+        with open(os.path.join(self.folder, "stderr"), "w", encoding="utf-8") as stderr:
+            when = subprocess.Popen([TALLYCTL, "-d", self.server.state, "when", "minuts", "50", "--of", "201", "--",
+                                     "true"], stderr=stderr)
+        self.addCleanup(when.wait)
+        self.addCleanup(when.kill)
+        eventually(lambda: "minuts has not been counted yet" in Path(stderr.name).read_text(encoding="utf-8"), 10,
+                   "the name is reported")
 
 
 class Corrections(NamesTest):
