@@ -96,6 +96,18 @@ bool column_titles_is_sum_label(struct slice cell)
 static const char expiry_words[] =
     "until till expir* ends ablauf* bis caducidad scadenza";
 
+/* Google Contacts calls its columns "Phone 1 - Value" and "E-mail 1 - Value". */
+static struct slice without_value_suffix(struct slice cell)
+{
+    static const char suffix[] = " - Value";
+    const size_t len = cell.len > strlen(suffix) ? cell.len - strlen(suffix) : 0;
+
+    if (len > 0 && is_digit(cell.at[len - 1]) &&
+        slice_equals(slice_from(cell, len), suffix))
+        cell.len = len;
+    return cell;
+}
+
 enum column_title column_titles_classify(struct slice cell)
 {
     /* The first match wins: "Caller name" is a name, and "Caller ID" a number. */
@@ -128,6 +140,7 @@ enum column_title column_titles_classify(struct slice cell)
         return TITLE_KEY;
     if (slice_equals(cell, "#") || slice_equals(cell, "no."))
         return TITLE_INDEX;
+    cell = without_value_suffix(cell);
     for (size_t i = 0; i < sizeof kinds / sizeof *kinds; i++)
         if (column_titles_has_word(cell, kinds[i].words))
             return kinds[i].title;

@@ -5,6 +5,7 @@
 #include <strings.h>
 
 #include "common/import/column_titles.h"
+#include "common/import/decode/xlsx_number.h"
 #include "common/request/key.h"
 #include "common/request/key_shape.h"
 #include "common/text/name.h"
@@ -212,13 +213,14 @@ static void strip_comment(struct notes_file_row *row, struct slice value)
 }
 
 /* Finds text that has strayed into a list of numbers, such as a subheading or a total. */
-static void check_among_numbers(const struct notes_file *r, struct notes_file_row *row)
+static void check_among_numbers(const struct notes_file *r, struct notes_file_row *row,
+                                bool is_main)
 {
     const struct slice key = row->of;
     const bool is_titled = r->columns.key_title == TITLE_NUMBER;
     bool is_label;
 
-    if (!r->columns.numbers || (r->options->key != NULL && row->part == 0) ||
+    if (!r->columns.numbers || (r->options->key != NULL && is_main) ||
         key_shape_is_number(key) || slice_equals(key, "*") ||
         key.at[key.len - 1] == '>' || key_shape_check(key) != NULL)
         return;
@@ -317,17 +319,69 @@ static void join_value(const struct columns *columns, struct notes_file_row *row
     row->value = (struct slice){row->joined, (size_t)(to - row->joined)};
 }
 
-/* Returns the first of a row's keys, from `part` on, that is not empty, or else 0. */
-static unsigned find_part(const struct columns *columns, const struct csv_row *cells,
-                          unsigned part)
+/* Google Contacts separates several numbers in one cell with this. */
+static const char number_separator[] = " ::: ";
+
+struct row_keys {
+    unsigned count;
+    bool has_main; /* key[0] is in the key columns, and not one of the extra keys */
+    struct slice key[NOTES_FILE_PARTS_MAX];
+};
+
+static void add_keys(struct row_keys *keys, struct slice cell)
 {
-    for (size_t i = 0; part == 0 && i < columns->key.count; i++)
+    /* Leave a place for each further column. A cell that is not split is rejected. */
+    while (keys->count + 1 + COLUMN_LIST_MAX < NOTES_FILE_PARTS_MAX) {
+        const char *colon = memchr(cell.at, ':', cell.len);
+        const size_t before = colon != NULL ? (size_t)(colon - cell.at) : 0;
+        const struct slice first = {cell.at, before > 0 ? before - 1 : 0};
+
+        if (first.len == 0 ||
+            !slice_starts_with(slice_from(cell, first.len), number_separator) ||
+            !slice_has_any(first, SLICE_DIGITS))
+            break;
+        keys->key[keys->count++] = first;
+        cell = slice_from(cell, first.len + strlen(number_separator));
+    }
+    if (cell.len > 0)
+        keys->key[keys->count++] = cell;
+}
+
+/* Lists the keys of a row that are not empty. A joined key is listed as its first cell. */
+static void find_keys(const struct columns *columns, const struct csv_row *cells,
+                      struct row_keys *keys)
+{
+    const struct slice first = csv_cell(cells, columns->key.at[0]);
+
+    keys->count = 0;
+    if (columns->key.count == 1)
+        add_keys(keys, first);
+    for (size_t i = 0; i < columns->key.count && keys->count == 0; i++)
         if (csv_cell(cells, columns->key.at[i]).len > 0)
-            return 0;
-    for (; part <= columns->extra_keys.count; part++)
-        if (part > 0 && csv_cell(cells, columns->extra_keys.at[part - 1]).len > 0)
-            return part;
-    return 0;
+            keys->key[keys->count++] = first;
+    keys->has_main = keys->count > 0;
+    for (size_t i = 0; i < columns->extra_keys.count; i++)
+        add_keys(keys, csv_cell(cells, columns->extra_keys.at[i]));
+}
+
+/* Removes the extension from "0305550101 x12" or "0305550101 ext. 12", since no caller ID
+ * contains it. */
+static struct slice without_extension(struct slice key)
+{
+    const struct slice number = {key.at, slice_find(key, "xXeE")};
+    struct slice rest = slice_from(key, number.len);
+
+    if (rest.len == 0 || number.len == 0 || number.at[number.len - 1] != ' ')
+        return key;
+    if (slice_starts_with(rest, "ext"))
+        rest = slice_from(rest, 3);
+    else if (slice_starts_with(rest, "x"))
+        rest = slice_from(rest, 1);
+    rest = slice_from(rest, slice_span(rest, ". "));
+    return rest.len > 0 && slice_span(rest, SLICE_DIGITS) == rest.len &&
+                   key_shape_is_phone(slice_trim(number))
+               ? slice_trim(number)
+               : key;
 }
 
 static void parse_list_row(struct notes_file *r, struct notes_file_row *row)
@@ -336,27 +390,36 @@ static void parse_list_row(struct notes_file *r, struct notes_file_row *row)
     const char *given = r->options->default_value;
     const struct slice fallback =
         given != NULL ? (struct slice){given, strlen(given)} : one;
+    struct row_keys keys;
+    bool is_main;
 
     row->name = (struct slice){r->options->name, strlen(r->options->name)};
-    row->part = find_part(columns, &row->cells, r->part);
-    r->part = row->error == NULL ? find_part(columns, &row->cells, row->part + 1) : 0;
+    find_keys(columns, &row->cells, &keys);
+    row->part = r->part;
+    r->part = row->error == NULL && row->part + 1 < keys.count ? row->part + 1 : 0;
+    is_main = row->part == 0 && keys.has_main;
     if (columns->value.count > 1)
         join_value(columns, row);
     if (row->value.len == 0 &&
         (given != NULL || columns->value_optional || row->cells.count == 1))
         row->value = fallback;
-    if (row->part > 0)
-        row->of = row->cells.cell[columns->extra_keys.at[row->part - 1]];
-    else if (columns->key.at[0] == 0 && columns->key.count == 1 && !row->cells.quoted[0])
+    if (row->part < keys.count && keys.key[row->part].len > 0) {
+        row->of = keys.key[row->part];
+        if (!is_main || columns->key.count == 1)
+            row->of = without_extension(row->of);
+        row->cells.text[row->of.at + row->of.len - row->cells.text] = '\0';
+    }
+    if (is_main && columns->key.at[0] == 0 && columns->key.count == 1 &&
+        !row->cells.quoted[0])
         strip_comment(row, fallback);
     row->of = key_shape_clean(row->of, row->key);
-    if (row->part == 0 && columns->key.count > 1)
+    if (is_main && columns->key.count > 1)
         join_key(r, row);
     if (row->error == NULL && row->of.len == 0) {
         row->skipped = "there is no key";
         row->finding = FINDING_NO_KEY;
     } else if (row->error == NULL) {
-        check_among_numbers(r, row);
+        check_among_numbers(r, row, is_main);
     }
 }
 
@@ -403,6 +466,10 @@ static void parse_table_row(struct notes_file *r, struct notes_file_row *row)
             reject(row, FINDING_DAMAGED, key_shape_mangled_error);
         else if (row->error == NULL && key_shape_is_mangled(row->value))
             reject(row, FINDING_NO_VALUE, key_shape_mangled_error);
+        else if (row->error == NULL && strstr(row->value.at, XLSX_NO_RESULT) != NULL)
+            reject(
+                row, FINDING_NO_VALUE,
+                "the value is a formula without a result: open the workbook in a spreadsheet, and save it");
     }
 }
 

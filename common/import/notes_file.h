@@ -10,6 +10,7 @@
 #include "common/import/findings.h"
 
 enum { NOTES_FILE_KEY_SIZE = IMPORT_PREPEND_MAX + CSV_ROW_MAX + sizeof "*" };
+enum { NOTES_FILE_PARTS_MAX = 16 }; /* keys of one line */
 
 enum notes_file_format {
     NOTES_FILE_LIST,
@@ -24,8 +25,7 @@ struct notes_file {
     const struct import_options *options; /* not copied */
     enum notes_file_format format;
     struct columns columns; /* all zero for "database show" */
-    unsigned
-        part; /* which key of the next row is due: 0, or 1 + an index of extra_keys */
+    unsigned part;          /* which of the next line's keys is due, counted from 0 */
     /* "database show": one more than lines.footers at the last entry; 0 before the first */
     unsigned listing;
 };

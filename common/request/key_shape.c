@@ -155,9 +155,10 @@ bool key_shape_is_mangled_key(struct slice text)
 
 bool key_shape_is_error_value(struct slice text)
 {
-    static const char *const values[] = {
-        "#DIV/0!", "#ERROR!", "#N/A",   "#NAME?", "#NULL!", "#NUM!", "#REF!",   "#VALUE!",
-        "#BEZUG!", "#NV",     "#WERT!", "#ZAHL!", "#N/D",   "#NOM?", "#VALEUR!"};
+    static const char *const values[] = {"#DIV/0!", "#ERROR!", "#N/A",     "#NAME?",
+                                         "#NULL!",  "#NUM!",   "#REF!",    "#VALUE!",
+                                         "#BEZUG!", "#NV",     "#WERT!",   "#ZAHL!",
+                                         "#N/D",    "#NOM?",   "#VALEUR!", "#CALC!"};
 
     if (text.len == 0 || text.at[0] != '#')
         return false;

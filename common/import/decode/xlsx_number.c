@@ -128,6 +128,19 @@ static void format_time(double days, bool has_date, bool from_1904,
         snprintf(text + len, XLSX_NUMBER_SIZE - (size_t)len, ":%02lld", seconds % 60);
 }
 
+/* Writes a rate such as 0.00005 without an exponent, which a dialplan could not read. */
+static void format_decimal(double number, char text[XLSX_NUMBER_SIZE])
+{
+    size_t len;
+
+    snprintf(text, XLSX_NUMBER_SIZE, "%.15g", number);
+    if (strstr(text, "e-0") == NULL)
+        return;
+    len = (size_t)snprintf(text, XLSX_NUMBER_SIZE, "%.19f", number);
+    while (text[len - 1] == '0')
+        text[--len] = '\0';
+}
+
 bool xlsx_number_format(const char *value, const char *format, bool from_1904,
                         char text[XLSX_NUMBER_SIZE])
 {
@@ -145,6 +158,6 @@ bool xlsx_number_format(const char *value, const char *format, bool from_1904,
     else if (number >= 0 && number <= (double)(uint64_t)number)
         format_integer((uint64_t)number, &f, text);
     else
-        snprintf(text, XLSX_NUMBER_SIZE, "%.15g", number);
+        format_decimal(number, text);
     return true;
 }

@@ -5,6 +5,8 @@
 #include <stdbool.h>
 
 enum { XLSX_NUMBER_SIZE = 64 };
+/* The error value that stands for a formula whose result was not saved. */
+#define XLSX_NO_RESULT "#CALC!"
 
 /* Returns a format code of the same kind as the built-in format `id`. */
 const char *xlsx_number_builtin_format(unsigned long id);

@@ -198,7 +198,7 @@ static const char *cell_value(struct xlsx_sheet_reader *r, char number[XLSX_NUMB
 
     /* A formula that was never calculated must not pass for an empty cell. */
     if (*text == '\0')
-        return cell->has_formula && cell->kind != CELL_TEXT ? "#N/A" : "";
+        return cell->has_formula && cell->kind != CELL_TEXT ? XLSX_NO_RESULT : "";
     if (cell->kind == CELL_SHARED)
         return string_at(&r->strings, strtoul(text, NULL, 10));
     if (cell->kind == CELL_BOOLEAN)

@@ -361,6 +361,30 @@ static bool is_plain(const struct survey *s)
     return s->column[1].numbers > 0 && column_titles_is_total(csv_cell(&s->header, 1));
 }
 
+/* Skips a few lines of one cell, such as a sheet's title, if a header follows them. */
+static void skip_headings(struct totals_file *t, struct survey *s)
+{
+    enum { HEADINGS_MAX = 3 };
+    struct lines lines = t->lines, before = lines;
+    size_t headings = 0;
+    struct csv_row row;
+    bool has_total = false;
+
+    for (;; before = lines) {
+        if (headings > HEADINGS_MAX || !survey_next(s, &lines, &row))
+            return;
+        if (row.filled > 1)
+            break;
+        headings++;
+    }
+    for (size_t i = 1; i < row.used; i++)
+        has_total |= column_titles_is_total(row.cell[i]);
+    if (headings > 0 && has_total && !slice_has_any(row.raw, SLICE_DIGITS)) {
+        t->lines = before;
+        survey_begin(s, before);
+    }
+}
+
 /* Leaves t->separator at 0 for the plain format: a name and then a total on each line. */
 static bool choose_columns(struct totals_file *t, const struct import_options *options,
                            struct import_refusal *refusal)
@@ -370,6 +394,7 @@ static bool choose_columns(struct totals_file *t, const struct import_options *o
     struct survey s;
 
     survey_begin(&s, t->lines);
+    skip_headings(t, &s);
     survey_take_header(&s);
     if (!survey_resolve(&s, "key-column", options->key, 1, &name, refusal) ||
         !survey_resolve(&s, "value-column", options->value, 1, &total, refusal))

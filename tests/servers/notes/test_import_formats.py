@@ -87,6 +87,21 @@ class Workbooks(FormatTest):
         self.assertEqual(code, 0, output)
         self.assertRegex(self.server.ctl("counters").stdout, r"tickets\s+1042")
 
+    def test_a_heading_above_the_counters_is_skipped(self):
+        for heading in ("Counters at year end", "Counters 2098"):
+            book = workbook({"Totals": [[heading], [], ["Counter", "Total"], ["tickets", 7], ["Total", 7]]})
+            code, output = self.ctl("import", "-", "--yes", content=book)
+            self.assertEqual(code, 0, output)
+            self.assertNotIn("Counters", output)
+            self.assertRegex(self.server.ctl("counters").stdout, r"tickets\s+7")
+
+    def test_a_small_rate_is_stored_without_an_exponent(self):
+        self.check(workbook({"List": [[A, 0.00005], [B, -0.0000125]]}), {A: "0.00005", B: "-0.0000125"})
+
+    def test_a_formula_that_was_never_calculated_is_not_stored_as_a_value(self):
+        book = workbook({"List": [["Phone", "Agent"], [A, "=200+1"], [B, 202]]})
+        self.check(book, {B: "202"}, 1, "formula without a result")
+
     def test_a_cell_that_has_lost_its_number_costs_its_row_and_stops_deletions(self):
         for lost in (4930555010212345678, "=A2+1", "#REF!"):
             with self.subTest(lost):
@@ -139,6 +154,24 @@ class VCards(FormatTest):
     def test_a_file_that_is_truncated_or_has_no_number_is_refused(self):
         self.check(f"BEGIN:VCARD\nFN:a\nTEL:+{A}".encode(), {}, 1, "truncated")
         self.check(b"BEGIN:VCARD\nFN:a\nEND:VCARD\n", {}, 1, "no contact has a phone number")
+
+
+class AddressBooks(FormatTest):
+    GOOGLE = ("First Name,Last Name,E-mail 1 - Value,Phone 1 - Label,Phone 1 - Value,Phone 2 - Value\n"
+              f"Anna,Berger,anna@example.org,Mobile,+{A} ::: 030 5550102,+{C} ::: +{D}\n"
+              f"Li,Na,,Work,,+{E}\n").encode()
+
+    def test_google_contacts_yield_every_number_and_no_note_for_the_header(self):
+        self.check(self.GOOGLE, {**dict.fromkeys((A, B, C, D), "Anna Berger"), E: "Li Na"},
+                   **{"key-column": "5", "extra-keys": "6", "value-column": "1,2"})
+
+    def test_an_email_address_is_not_taken_for_the_value(self):
+        self.check(f"Name,E-mail 1 - Value,Phone 1 - Value\nAnna,anna@example.org,+{A}\n".encode(), {A: "Anna"})
+
+    def test_an_extension_after_a_number_is_dropped(self):
+        rows = f"Name,Phone\na,+{A} x12\nb,(030) 5550102 Ext. 5\nc,+{C}\nd,+{D} x\ne,+{E}\n"
+        self.check(rows.encode(), {A: "a", B: "b", C: "c", E: "e"}, 1, "line 5")
+        self.check(f"BEGIN:VCARD\nFN:a\nTEL:+{A} x 12\nEND:VCARD\n".encode(), {A: "a"})
 
 
 class Encodings(FormatTest):
