@@ -259,7 +259,7 @@ class Failures(LimitTest):
         call.gets_bye()
 
     def test_monthly_quota_example_dials_while_the_node_is_frozen(self):
-        self.use("[from-internal-custom]\n" + example("call-limits.md", "per=month"), TALLY_TIMEOUT=0.5)
+        self.use("[from-internal-custom]\n" + example("quotas.md", "per=month"), TALLY_TIMEOUT=0.5)
         self.freeze_node()
         self.call("0301").rings("trunk1")
 

@@ -67,8 +67,8 @@ class Recipes(AsteriskTest):
         self.node_.stop()
         self.assertEqual(self.heard(31417, CALL_DTMF="wwww48151" + 24 * "w"), [["agent-pass", *SORRY, "vm-goodbye"]])
 
-    def test_monthly_quota_of_the_call_limits_page_blocks_only_the_phone_that_used_it_up(self):
-        self.use("[tally]\n" + example("call-limits.md", "per=month"))
+    def test_monthly_quota_of_the_quotas_page_blocks_only_the_phone_that_used_it_up(self):
+        self.use("[tally]\n" + example("quotas.md", "per=month"))
         self.node_.ctl("count", "outbound", "--of", "201", "--per", "month", "--by", "99")
         self.assertEqual([self.dialled("0301", CALL_ID=f'"A" <{phone}>') for phone in (201, 201, 202)],
                          [["PJSIP/0301@trunk1"], [], ["PJSIP/0301@trunk1"]])

@@ -30,7 +30,7 @@ DIALPLANS = {
     "trunk limit": ("README.md", "A trunk limit", "0301234"),
     "blacklist": ("README.md", "A blacklist", "31420"),
     "night mode": ("deploy/docs/recipes.md", "Night mode", "31416"),
-    "quota": ("deploy/docs/call-limits.md", "Quotas", "0301234"),
+    "quota": ("deploy/docs/quotas.md", "Cap the calls of each phone", "0301234"),
     "voucher": ("deploy/docs/recipes.md", "Single-use vouchers", "31417"),
 }
 

@@ -1,7 +1,7 @@
 /* replica/core/quotas/quota_countdown.c: Chooses the total for a request with for=, which
  * is either a fixed period or a countdown: the time left until a deadline such as midnight.
  * The choice depends only on the request, its time and the key's records. The rule is under
- * "Computed durations" in deploy/docs/call-limits.md. */
+ * "Computed durations" in deploy/docs/quotas.md. */
 #include "replica/core/quotas/quota_internal.h"
 
 #include "common/base/minmax.h"

@@ -1,6 +1,6 @@
 """A reference model of one node, for test_model.py. It follows the manual and must not be derived from the code.
 
-Sources: dialplan.md, call-limits.md and key-value.md in deploy/docs, tallyctl(8), and `country` in tally.conf(5).
+Sources: dialplan.md, call-limits.md, quotas.md and key-value.md, tallyctl(8), and `country` in tally.conf(5).
 Keys are strings, in which a byte that is not UTF-8 is a surrogate, as in os.fsdecode().
 """
 

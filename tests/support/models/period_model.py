@@ -1,4 +1,4 @@
-"""A reference model of the periods of one quota key, following "Quotas" and "Computed durations" in call-limits.md.
+"""A reference model of the periods of one quota key, following "Options" and "Computed durations" in quotas.md.
 
 Times are in seconds. A period is a duration, "day" for per=day in UTC, or None. The model has no notion of a restart.
 """
