@@ -69,7 +69,7 @@ find_version() {
 # write_changelog TREE VERSION DISTRIBUTION: dpkg-buildpackage takes the package's version and date from this file.
 write_changelog() {
     printf 'tally (%s) %s; urgency=medium\n\n  * %s\n\n -- %s  %s\n' "$2" "$3" \
-        'See upgrades.md for what each release adds.' "$(sed -n 's/^Maintainer: //p' "$1/debian/control")" \
+        'See upgrades.md for the steps of an upgrade.' "$(sed -n 's/^Maintainer: //p' "$1/debian/control")" \
         "$(date -u -R -d "@$changed")" >"$1/debian/changelog"
 }
 
