@@ -93,6 +93,6 @@ class Rotation(ServerTest):
         with open(os.path.join(ROOT, "deploy/docs/backup.md"), encoding="utf-8") as file:
             export, restore = re.findall(r"(?m)^    tallyctl (.*blocked\.csv.*)", file.read())
         export = re.sub(r"/var/backups/\S+", backup, export)
-        run("sh", "-ec", f'cd "$1"; "$0" {export}; "$0" -d "$2" {restore} --yes', TALLYCTL, self.folder, node.state)
+        run("sh", "-ec", f'cd "$1"; "$0" {export}; "$0" -d "$2" {restore}', TALLYCTL, self.folder, node.state)
         after = node.ctl("notes", "blocked", "--format", "csv").stdout
         self.assertEqual(*([line.split(",")[:2] for line in text.splitlines()] for text in (before, after)))
