@@ -293,15 +293,23 @@ static void check_time(struct verdict *v, const json_t *status, uint64_t now_ms)
             zone);
 }
 
-/* A jump ahead is reported for as long as correcting it saves data. */
+int64_t verdict_recent_clock_jump(const json_t *status)
+{
+    const int64_t by_ms = json_get_number(status, "clock_jump_ms");
+    const uint64_t ago_ms = json_get_unsigned(status, "clock_jump_ago_ms");
+
+    /* A jump ahead is reported for as long as correcting it saves data. */
+    return ago_ms < (by_ms > 0 ? CLOCK_GUARD_HOLD_MS : CLOCK_SET_BACK_RECENT_MS) ? by_ms
+                                                                                 : 0;
+}
+
 static void check_clock_jump(struct verdict *v, const json_t *status)
 {
-    const json_int_t by_ms = json_get_number(status, "clock_jump_ms");
+    const int64_t by_ms = verdict_recent_clock_jump(status);
     const uint64_t ago_ms = json_get_unsigned(status, "clock_jump_ago_ms");
     char by[CTL_SPAN_SIZE], ago[CTL_SPAN_SIZE], left[CTL_SPAN_SIZE];
 
-    if (by_ms == 0 ||
-        ago_ms >= (by_ms > 0 ? CLOCK_GUARD_HOLD_MS : CLOCK_SET_BACK_RECENT_MS))
+    if (imaxabs(by_ms) < VERDICT_CLOCK_JUMP_MS)
         return;
     ctl_format_span(by_ms > 0 ? (uint64_t)by_ms : -(uint64_t)by_ms, by);
     ctl_format_span(ago_ms, ago);

@@ -15,6 +15,8 @@ enum verdict_word {
 
 /* A clock that says less, the start of 2023, is wrong: Tally is younger. */
 #define VERDICT_CLOCK_MIN_MS UINT64_C(1672531200000)
+/* A smaller jump of the clock is usually a correction by NTP, and leaves the verdict OK. */
+enum { VERDICT_CLOCK_JUMP_MS = 24 * 3600 * 1000 };
 
 /* What is seen beside the answers. */
 struct verdict_around {
@@ -33,6 +35,9 @@ json_t *verdict_of_keys(const json_t *status, const json_t *peers);
 json_t *verdict_of_listeners(const json_t *status, uint64_t now_ms);
 /* Returns only the problem of a reload that has failed, like verdict_of_keys(). */
 json_t *verdict_of_reload(const json_t *status);
+/* Returns the latest jump of the clock in milliseconds, negative if backwards, or 0 if none
+ * is recent enough to report. */
+int64_t verdict_recent_clock_jump(const json_t *status);
 /* Are blocks of this peer's refused, as an answer to peers says? It sends them again every few seconds for as long as it is
  * so: what was long ago is over. */
 bool verdict_refuses(const json_t *peer);

@@ -12,9 +12,26 @@ static bool is_close(uint64_t a_ms, uint64_t b_ms)
     return max_u64(a_ms, b_ms) - min_u64(a_ms, b_ms) <= CLOCK_GUARD_STEP_MS;
 }
 
+/* Returns true if downtime can explain a gap between two times. */
+static bool may_be_downtime(uint64_t from_ms, uint64_t to_ms)
+{
+    return to_ms + CLOCK_GUARD_STEP_MS >= from_ms && to_ms <= from_ms + DOWNTIME_MAX_MS;
+}
+
+/* Returns true if the clock has returned from years in the past, as when NTP corrects a
+ * machine without a working hardware clock. */
+static bool has_recovered(const struct clock_guard *guard, uint64_t expected_ms)
+{
+    const uint64_t confirmed_ms = guard->times.confirmed_ms;
+
+    return expected_ms + DOWNTIME_MAX_MS < confirmed_ms &&
+           may_be_downtime(confirmed_ms, guard->wall_ms);
+}
+
 static void record_jump(struct clock_guard *guard, uint64_t expected_ms)
 {
-    guard->jump_ms = (int64_t)(guard->wall_ms - expected_ms);
+    guard->jump_ms =
+        has_recovered(guard, expected_ms) ? 0 : (int64_t)(guard->wall_ms - expected_ms);
     guard->jumped_ms = guard->mono_ms;
 }
 
@@ -65,10 +82,11 @@ struct clock_guard clock_guard_start(uint64_t hold_ms, struct clock_guard_times 
         guard.times = (struct clock_guard_times){wall_ms, wall_ms, 0};
     if (MUTANT(restart_hold))
         guard.times.candidate_age_ms = 0;
-    if (saved.confirmed_ms != 0 && (wall_ms > saved.confirmed_ms + DOWNTIME_MAX_MS ||
-                                    wall_ms + CLOCK_GUARD_STEP_MS < saved.confirmed_ms)) {
+    if (saved.confirmed_ms != 0 && !may_be_downtime(saved.confirmed_ms, wall_ms)) {
         record_jump(&guard, saved.confirmed_ms);
-        guard.jumped_ms -= saved.candidate_age_ms; /* It may precede this run. */
+        /* The jump may precede this run. */
+        if (may_be_downtime(saved.candidate_ms, wall_ms))
+            guard.jumped_ms -= saved.candidate_age_ms;
     }
     clock_guard_update(&guard, mono_ms, wall_ms);
     return guard;

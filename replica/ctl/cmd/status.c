@@ -1,5 +1,6 @@
 /* replica/ctl/cmd/status.c: The command tallyctl status, which prints the node's health
  * and statistics. */
+#include <inttypes.h>
 #include <stdio.h>
 #include <string.h>
 
@@ -325,6 +326,22 @@ static void print_left_out(const json_t *status, const char *section)
                ctl_color(CTL_WARN), ctl_color(CTL_PLAIN), section);
 }
 
+/* A larger jump is among the verdict's problems. */
+static void print_small_clock_jump(const json_t *status)
+{
+    const int64_t by_ms = verdict_recent_clock_jump(status);
+    char by[CTL_SPAN_SIZE], ago[CTL_SPAN_SIZE];
+
+    if (by_ms == 0 || imaxabs(by_ms) >= VERDICT_CLOCK_JUMP_MS)
+        return;
+    ctl_format_span((uint64_t)imaxabs(by_ms), by);
+    ctl_format_span(json_get_unsigned(status, "clock_jump_ago_ms"), ago);
+    printf("%swarning%s      the clock jumped %s by %s, %s ago: check the time with "
+           "timedatectl\n",
+           ctl_color(CTL_WARN), ctl_color(CTL_PLAIN), by_ms > 0 ? "ahead" : "back", by,
+           ago);
+}
+
 static void print_host(const struct health *h)
 {
     char text[DISK_SPACE_TEXT_SIZE];
@@ -353,6 +370,7 @@ static void print_all_text(const struct ctl *ctl, const json_t *status,
     print_warnings(status);
     print_left_out(status, "metrics");
     print_left_out(status, "web");
+    print_small_clock_jump(status);
     print_counting(status);
     print_dropped(status);
     print_settings(status);

@@ -64,6 +64,28 @@ class WrongClock(Cluster):
         clock.set(START + 50 * HOUR)
         self.assertEqual(read_ban(node)[0], "", "a jump that has lasted for a day is believed")
 
+    def test_status_succeeds_once_ntp_has_corrected_the_clock(self):
+        node = self.node(log="segment-size = 1m")
+        clock = ShiftedClock(node, START)
+        ban(node.start())
+        for step, text in ((90, "ahead by"), (-2 * HOUR, "back by")):
+            clock.set(clock.now() + step)
+            elapse({node: clock}, 0)
+            self.assertRegex(node.ctl("status").stdout, f"(?m)^warning +the clock jumped {text}")
+        elapse({node: clock}, 3 * HOUR)
+        self.assertNotIn("jumped", node.ctl("status").stdout)
+
+        # A machine with an empty clock battery starts in the past.
+        node.stop()
+        stopped = clock.now()
+        clock.set(START - YEARS)
+        node.start()
+        self.assertIn("the clock jumped back", problems(node))
+        clock.set(stopped + 3 * DAY)
+        elapse({node: clock}, 0)
+        self.assertNotIn("jumped", node.ctl("status").stdout)
+        self.assertEqual(read_ban(node), ("spam", "100"))
+
     def test_a_jump_on_one_node_deletes_nothing_on_its_peer(self):
         a, b = self.member("a"), self.member("b")
         clock, _ = ShiftedClock(a, START), ShiftedClock(b, START)
