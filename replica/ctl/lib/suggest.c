@@ -35,8 +35,7 @@ const char *suggest_for_command(const char *word)
         {"stop", "to stop the node, run systemctl stop tally"},
         {"restart", "to restart the node, run systemctl restart tally"},
         {"reload", "to reload tally.conf, run systemctl reload tally"},
-        {"vote",
-         "to list the totals of a vote's candidates, run tallyctl counters"},
+        {"vote", "to list the totals of a vote's candidates, run tallyctl counters"},
         {"tokens", "to list the tokens, run tallyctl config show"},
     };
 
