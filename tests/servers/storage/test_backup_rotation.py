@@ -70,7 +70,7 @@ class Rotation(ServerTest):
                 self.assertRegex(node.ctl("status", check=False).stdout, f"(?m)^backup +{text}")
 
         node.ctl("backup", os.path.join(self.folder, "one-off"))
-        expect(None, True, r"tally-backup\S*\.timer")
+        expect(None, False, r"tally-backup\S*\.timer")
         self.assertEqual(node.ctl("backup", f"{self.folder}/no/parent", "--keep", "2", check=False).returncode, 1)
         expect(0, True, "none has succeeded yet")
         expect(self.rotate(node)["made_ms"] // 1000, False, "last made .* ago$")

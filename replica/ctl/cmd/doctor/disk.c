@@ -87,7 +87,8 @@ void doctor_room(struct doctor *d)
                    "%" PRIu64 " inodes are free", room.inodes_free);
 }
 
-/* Only warns, because the machine may be backed up in another way. */
+/* Warns about nightly backups that are overdue. If there are none, it only suggests them,
+ * because the machine may be backed up in another way. */
 void doctor_backup(struct doctor *d)
 {
     const struct last_backup last = last_backup_read();
@@ -101,14 +102,14 @@ void doctor_backup(struct doctor *d)
     else if (last.attempted)
         doctor_say(d, "backup", NULL, "%s", age);
     else if (doctor_find_unit(d->processes.master, unit) && strrchr(unit, '.') != NULL)
-        doctor_warn(d, "backup",
-                    "no nightly backup has run yet. To schedule it, run: systemctl "
-                    "enable --now tally-backup%.*s.timer",
-                    (int)(strrchr(unit, '.') - instance), instance);
+        doctor_say(d, "backup", NULL,
+                   "no nightly backup has run yet. To schedule it, run: systemctl "
+                   "enable --now tally-backup%.*s.timer",
+                   (int)(strrchr(unit, '.') - instance), instance);
     else
-        doctor_warn(d, "backup",
-                    "no nightly backup has run yet. Enable tally-backup.timer, or "
-                    "schedule: tallyctl backup --keep 7 DIR");
+        doctor_say(d, "backup", NULL,
+                   "no nightly backup has run yet. Enable tally-backup.timer, or "
+                   "schedule: tallyctl backup --keep 7 DIR");
 }
 
 /* ---- how long a sync takes ---- */
