@@ -24,7 +24,7 @@ def promtool(*words, text=None):
 
 class Monitoring(Cluster):
     def exported(self):
-        """What a node of a cluster serves that has counted and made a checkpoint. Its etcd does not run."""
+        """What a node of a cluster serves that has counted and made a checkpoint and a backup. Its etcd is down."""
         port = free_port()
         node = self.member("n1", log=f"[metrics]\nlisten = 127.0.0.1:{port}\ncounters = sim7\n"
                                      f"[etcd]\nendpoint = http://127.0.0.1:{free_port()}")
@@ -33,12 +33,14 @@ class Monitoring(Cluster):
         eventually(lambda: call(node, "count", ["sim7", "max=3000", "per=month"]).variables.get("TALLY_NUMBER"), 20,
                    "the quota is counted")
         node.ctl("checkpoint")
+        node.ctl("backup", os.path.join(self.folder, "backups"), "--keep", "1")
 
         def figures():
             call(node, "count", ["tickets", "wait=0s"])  # The peer's latency is known only after several writes.
             with urllib.request.urlopen(f"http://127.0.0.1:{port}/metrics", timeout=seconds(10)) as answer:
                 text = answer.read().decode()
-            wanted = ("tally_checkpoint_timestamp_seconds ", "peer_ack_seconds{", "tally_quota_max{")
+            wanted = ("tally_checkpoint_timestamp_seconds ", "peer_ack_seconds{", "tally_quota_max{",
+                      "tally_backup_timestamp_seconds ")
             return text if all(part in text for part in wanted) else None
         return eventually(figures, 20, "the checkpoint and the peer's latency are shown")
 
