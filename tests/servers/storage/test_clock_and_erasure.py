@@ -4,8 +4,11 @@ import glob
 import json
 import os
 
+import pytest
+
 from support.cluster import Cluster
-from support.harness import call, eventually
+from support.harness import BIN, call, eventually
+from support.releases import WITH_NOTE_LOCKS, programs_of
 from support.shifted_clock import DAY, HOUR, ShiftedClock, files_with
 
 START = 2119600000  # March 2037
@@ -158,3 +161,29 @@ class Erasure(Cluster):
             return not files_with(a.state, FORGOTTEN) + files_with(b.state, FORGOTTEN)
 
         self.assertTrue(any(is_erased() for _ in range(3 * (3 + 3 + 7))), "downtime, keep-time and a week")
+
+
+class Upgrade(Cluster):
+    @pytest.mark.long
+    def test_a_year_of_history_that_the_last_release_wrote_is_kept(self):
+        node = self.node(scripts="")
+        node.programs = programs_of(WITH_NOTE_LOCKS)
+        clock = ShiftedClock(node, START)
+        node.start()
+        for day in range(365):
+            call(node, "count", ["tickets-%Y%m%d"])
+            call(node, "remember", ["ban=spam", f"of=caller-{day}", "for=90d"])
+            clock.elapse(DAY)
+
+        def export():
+            return node.ctl("export", "--counter", "tickets-*").stdout.splitlines()
+        before = export()
+        self.assertEqual(len(before), 1 + 365)
+        node.stop()
+        node.programs = BIN
+        node.start()
+        self.assertEqual(export(), before)
+        for _ in range(60):
+            elapse({node: clock}, DAY)
+            node.ctl("checkpoint")
+        self.assertEqual(export(), before)
