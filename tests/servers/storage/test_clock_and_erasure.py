@@ -7,8 +7,8 @@ import os
 import pytest
 
 from support.cluster import Cluster
-from support.harness import BIN, call, eventually
-from support.releases import WITH_NOTE_LOCKS, programs_of
+from support.harness import BIN, TALLYD, call, eventually, run
+from support.releases import WITH_LATE_FAIL, WITH_NOTE_LOCKS, programs_of
 from support.shifted_clock import DAY, HOUR, ShiftedClock, files_with
 
 START = 2119600000  # March 2037
@@ -163,7 +163,7 @@ class Erasure(Cluster):
         self.assertTrue(any(is_erased() for _ in range(3 * (3 + 3 + 7))), "downtime, keep-time and a week")
 
 
-class Upgrade(Cluster):
+class OlderReleases(Cluster):
     @pytest.mark.long
     def test_a_year_of_history_that_the_last_release_wrote_is_kept(self):
         node = self.node(scripts="")
@@ -187,3 +187,31 @@ class Upgrade(Cluster):
             elapse({node: clock}, DAY)
             node.ctl("checkpoint")
         self.assertEqual(export(), before)
+
+    @pytest.mark.long
+    def test_the_downgrade_steps_for_erase_history_leave_a_log_that_older_releases_accept(self):
+        for release in WITH_NOTE_LOCKS, WITH_LATE_FAIL:
+            node = self.node(release[:7], log="segment-size = 1m\nerase-history = yes")
+            clock = ShiftedClock(node, START)
+            ban(node.start())
+            for _ in range(5):
+                elapse({node: clock}, DAY)
+            self.assertTrue(glob.glob(node.state + "/log/*.old"), "segments have ended early")
+
+            node.write_conf(log="segment-size = 1m")
+            run(TALLYD, "-r", "-c", node.conf)
+            for _ in range(2):
+                call(node, "count", ["ticks"])
+                node.ctl("checkpoint")
+            eventually(lambda: not status(node)["busy"], 30, "the node is idle")
+            for path in glob.glob(node.state + "/log/*.old"):
+                os.remove(path)
+            ticks = node.total("ticks")
+            node.stop()
+
+            node.programs = programs_of(release)
+            node.start()
+            self.assertEqual(call(node, "count", ["ticks"]).number, ticks + 1)
+            self.assertEqual(read_ban(node)[0], "spam")
+            node.ctl("verify")
+            node.ctl("fsck")
