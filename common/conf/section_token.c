@@ -7,7 +7,8 @@
 #include "common/conf/parse.h"
 #include "common/text/lenient_conf_lexer.h"
 
-const char *const conf_right_names[CONF_RIGHTS] = {"count", "read", "write"};
+const char *const conf_right_names[CONF_RIGHTS] = {"count", "read", "write", "history",
+                                                   "correct"};
 
 /* ---- parsing ---- */
 
@@ -103,10 +104,10 @@ static enum err parse_line(struct conf_parse *p, const char *name, const char *t
     for (enum conf_right right = 0; right < CONF_RIGHTS; right++)
         if (strcmp(name, conf_right_names[right]) == 0)
             return parse_grants(p, token, right, value);
-    return conf_refuse(
-        p, p->line, ERR_MALFORMED,
-        "[%s] has no setting named '%s': expected hash, count, read, write or nodes",
-        p->section, name);
+    return conf_refuse(p, p->line, ERR_MALFORMED,
+                       "[%s] has no setting named '%s': expected hash, count, read, "
+                       "write, history, correct or nodes",
+                       p->section, name);
 }
 
 static void each_token(const struct conf *conf, conf_found *found, void *user)

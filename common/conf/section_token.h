@@ -16,7 +16,14 @@ enum {
 };
 
 /* No right implies another. */
-enum conf_right { CONF_RIGHT_COUNT, CONF_RIGHT_READ, CONF_RIGHT_WRITE, CONF_RIGHTS };
+enum conf_right {
+    CONF_RIGHT_COUNT,
+    CONF_RIGHT_READ,
+    CONF_RIGHT_WRITE,
+    CONF_RIGHT_HISTORY, /* takes effect only together with CONF_RIGHT_READ */
+    CONF_RIGHT_CORRECT,
+    CONF_RIGHTS
+};
 extern const char *const conf_right_names[CONF_RIGHTS];
 
 /* One right on one name, or on all names with a prefix. */

@@ -100,7 +100,7 @@
  *   {"do": "reset", "name": NAME, "of": KEY}
  *       resets a quota's key in all periods. The response is that of "forget".
  *   {"do": "token"}
- *       "name", the arrays "count", "read" and "write", and "nodes": the rights of the request's token (token_access.h)
+ *       "name", an array for each of conf_right_names, and "nodes": the rights of the request's token (token_access.h)
  *   {"do": "notes", "name": NAME, "after": TEXT, "limit": N, "search": TEXT, "distinct": BOOLEAN}
  *       "search" selects keys and values that contain the text, and "distinct" only the first note of each name.
  *       "notes": [{"name", "of", "value", "ends_ms": wall clock}], in the order of the names' bytes, then of the keys'. "of" and "ends_ms"

@@ -270,7 +270,8 @@ class Access(ApiTest):
         self.ask(403, "POST", "/v1/counters/mine", {"once": "anna", "vote": "theirs"}, secret="secret-of-count",
                  key="2")
         self.assertEqual(self.ask(200, "GET", "/v1/token", secret="secret-of-read").json,
-                         {"name": "read", "count": [], "read": ["mi*"], "write": [], "nodes": "no"})
+                         {"name": "read", "count": [], "read": ["mi*"], "write": [], "history": [], "correct": [],
+                          "nodes": "no"})
         self.assertNotIn("secret-of", node.log())
         self.assert_described()
 

@@ -17,7 +17,7 @@ pytestmark = [pytest.mark.cluster, pytest.mark.slow]
 
 PAGE = "deploy/docs/upgrades.md"
 INSTALL = "apt install --allow-downgrades ./tally_OLD.deb"
-TOKENS = token("monitor", nodes="read") + token("office", read="*", nodes="read")
+TOKENS = token("monitor", nodes="read") + token("office", read="*", history="*", correct="*", nodes="read")
 
 
 def heading_for(programs):
