@@ -151,6 +151,8 @@ static json_t *answer_row(const struct control_view *view,
     error = unknown_member(view, row, json);
     if (error == NULL)
         error = invalid_flag(json);
+    if (error == NULL && row->verb == NULL)
+        control_mark_slow(view);
     if (error == NULL)
         return answer(view, json);
     if (row->verb != NULL && row->verb->writes)

@@ -182,6 +182,8 @@ struct control_ask {
     void (*begin_read)(void *arg);
     /* Optional. Also called if the read is a recall, or with NULL if it is a listing. */
     void (*reads_notes)(void *arg, const struct msg_request *recall);
+    /* Optional. Set to true by a request that may take much longer than a lookup. */
+    bool *is_slow;
 };
 
 struct cluster;

@@ -41,6 +41,8 @@ static json_t *no_such_counter(const struct control_view *view, const char *name
     /* A suggestion could reveal a name that the token may not read. */
     if (view->token != NULL)
         item = NULL;
+    else
+        control_mark_slow(view);
     /* Look for a similar name only among the first counters: scanning a million names
      * would block calls. */
     for (size_t i = 0; item != NULL && i < CONTROL_PAGE_MAX; i++, item = next(item)) {

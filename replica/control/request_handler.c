@@ -56,6 +56,12 @@ json_t *control_refused(const struct control_view *view, enum status status)
                      REFUSAL_TYPE_UNAVAILABLE);
 }
 
+void control_mark_slow(const struct control_view *view)
+{
+    if (view->about.ask.is_slow != NULL)
+        *view->about.ask.is_slow = true;
+}
+
 json_t *control_begin_read(const struct control_view *view)
 {
     const struct control_ask *node = &view->about.ask;

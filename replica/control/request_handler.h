@@ -41,6 +41,9 @@ json_t *control_begin_read(const struct control_view *view);
 /* Does the same for a recall, or for a listing of notes if `recall` is NULL. */
 json_t *control_begin_note_read(const struct control_view *view,
                                 const struct msg_request *recall);
+/* Reports that the request scans data or changes the node, so that the state process serves
+ * callers before it takes another. Requests without a verb always count as slow. */
+void control_mark_slow(const struct control_view *view);
 /* Returns the error response for a change that the node refused, or whose outcome is
  * unknown. */
 json_t *control_refused(const struct control_view *view, enum status status);

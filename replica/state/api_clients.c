@@ -17,9 +17,9 @@
 #include "replica/state/note_scope.h"
 #include "replica/state/request_completion.h"
 
-/* Maximum requests per api_clients_receive() call, so that the next commit is not
- * delayed. */
-enum { BATCH_MAX = 64 };
+/* Limits of one api_clients_receive() call, so that the next commit is not delayed. Lookups
+ * do not count against the limit for writes, or they would reduce the writes per sync. */
+enum { BATCH_WRITES_MAX = 64, BATCH_REQUESTS_MAX = 256 };
 
 static const char read_timed_out[] =
     "{\"status\":\"UNAVAILABLE\",\"error\":\"an earlier write of this connection timed out\",\"type\":\"unavailable\"}";
@@ -61,6 +61,9 @@ struct api_clients {
     unsigned count;                   /* length of `requests` */
     unsigned blocked;                 /* number of blocked requests */
     uint64_t deadline_ms; /* No submitted or blocked request times out earlier. */
+
+    unsigned batch_writes; /* writes received in the current batch */
+    bool ends_batch;       /* a request of the current batch was slow */
 
     /* Context of the request being handled. */
     uint64_t client;
@@ -208,8 +211,10 @@ static void begin_read(void *arg)
     struct api_clients *p = arg;
 
     p->reads = true;
-    if (core_gathered(node_core(p->node)) && last_request(p, true) != NULL)
+    if (core_gathered(node_core(p->node)) && last_request(p, true) != NULL) {
         p->err = node_commit(p->node, p->now);
+        p->ends_batch = true;
+    }
 }
 
 static void send_reply(struct api_clients *p, const char *reply)
@@ -373,6 +378,7 @@ static void accept_request(void *arg, const struct msg_request *request, unsigne
     struct msg_request *copy = w != NULL ? msg_copy_request(request) : NULL;
 
     p->accepted = true;
+    p->batch_writes++;
     if (copy == NULL) {
         free(w);
         refuse(p, p->client, request,
@@ -435,8 +441,7 @@ uint64_t api_clients_expire(struct api_clients *p, uint64_t now_ms)
 
 /* ---- receiving ---- */
 
-/* Handles one message from a client. Returns false to end the batch: after a node error,
- * or after a request that was handled inline, since those can be slow. */
+/* Handles one message from a client. Returns false to end the batch. */
 static bool on_message(void *arg, uint64_t client, const uint8_t *bytes, size_t len)
 {
     struct api_clients *p = arg;
@@ -450,7 +455,7 @@ static bool on_message(void *arg, uint64_t client, const uint8_t *bytes, size_t 
     if (!p->accepted && !(p->reads && queue_read(p, bytes, len)))
         send_reply(p, reply);
     free(reply);
-    return p->accepted && p->err == ERR_OK;
+    return p->err == ERR_OK && !p->ends_batch && p->batch_writes < BATCH_WRITES_MAX;
 }
 
 enum err api_clients_receive(struct api_clients *p, struct node_time now)
@@ -461,10 +466,13 @@ enum err api_clients_receive(struct api_clients *p, struct node_time now)
     p->about.for_group = own.for_group;
     p->about.notes = own.notes;
     p->about.tokens = own.tokens;
-    p->about.ask = (struct control_ask){accept_request, p, begin_read, reads_notes};
+    p->about.ask =
+        (struct control_ask){accept_request, p, begin_read, reads_notes, &p->ends_batch};
     p->about.now_ms = now.mono_ms;
     p->now = now;
-    door_take(p->listener, BATCH_MAX, on_message, p);
+    p->batch_writes = 0;
+    p->ends_batch = false;
+    door_take(p->listener, BATCH_REQUESTS_MAX, on_message, p);
     return p->err;
 }
 

@@ -50,8 +50,8 @@ void api_clients_set_notes(struct api_clients *p, enum conf_notes notes);
 /* Returns a descriptor that is readable while api_clients_receive() has work to do. */
 int api_clients_fd(const struct api_clients *p);
 
-/* Handles incoming requests: a batch of counts, or a single other request, which may be
- * slow. Writes go through the write queue, and the caller must then commit them.
+/* Handles incoming requests: a batch of writes and lookups, which ends after any request
+ * that may be slow. Writes go through the write queue, and the caller must then commit them.
  * Errors: as node_count() */
 enum err api_clients_receive(struct api_clients *p, struct node_time now);
 /* Submits the pipelined requests that have waited for a held write. Call before each

@@ -154,6 +154,38 @@ Test(programs, a_count_completes_once_durable_and_a_retry_returns_the_original_n
     expect_response("{\"number\":1,\"total\":2,\"status\":\"FINAL\",\"repeat\":true}");
 }
 
+/* Returns how many of two counts share a commit if another client's request separates them. */
+static int64_t counts_in_batch_around(const char *request)
+{
+    static unsigned sequence;
+    const int64_t before = total();
+    char count[128];
+    int64_t counted;
+
+    for (int i = 0; i < 2; i++) {
+        snprintf(count, sizeof count, COUNT("%u"), ++sequence);
+        send_request(count);
+    }
+    send_from(&other_client, request);
+    cr_assert_eq(api_clients_receive(programs, now()), ERR_OK);
+    cr_assert_eq(node_commit(folder.node, now()), ERR_OK);
+    counted = total() - before;
+    run_loop(true);
+    cr_assert_eq(node_commit(folder.node, now()), ERR_OK);
+    return counted;
+}
+
+Test(programs, only_a_slow_request_ends_the_batch)
+{
+    node_ready = true;
+    cr_expect_eq(counts_in_batch_around("{\"do\": \"recall\", \"name\": \"n\"}"), 2);
+    cr_expect_eq(counts_in_batch_around("{\"do\": \"get\", \"name\": \"hits\"}"), 2);
+    cr_expect_eq(counts_in_batch_around("{\"do\": \"invalid\"}"), 2);
+    cr_expect_lt(counts_in_batch_around("{\"do\": \"counters\"}"), 2);
+    /* The error suggests a similar name, which takes a scan. */
+    cr_expect_lt(counts_in_batch_around("{\"do\": \"get\", \"name\": \"hit\"}"), 2);
+}
+
 Test(programs, counts_are_queued_while_the_node_is_not_ready_but_reads_are_served)
 {
     send_request(COUNT("a"));
