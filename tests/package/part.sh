@@ -70,19 +70,22 @@ test_release() {
         platform tests/package/test_cluster_page.py
 }
 
-# build_released DIRECTORY: builds the package of release 0.2.0 from the git history, unless it is there already.
+# build_released COMMIT DIRECTORY: builds the package of a release from the git history, unless it is there already.
 build_released() {
-    [ ! -e "$1/tally.deb" ] || return 0
-    commit=$(cd tests && /usr/bin/python3 -c 'from support.releases import WITH_LATE_FAIL; print(WITH_LATE_FAIL)') &&
-        mkdir -p "$1" && git archive "$commit" | tar -x -C "$1" &&
-        TALLY_BUILD=$1/build sh "$1/deploy/package.sh" --no-install && mv "$1"/build/tally_*.deb "$1/tally.deb"
+    [ ! -e "$2/tally.deb" ] || return 0
+    mkdir -p "$2" && git archive "$1" | tar -x -C "$2" &&
+        TALLY_BUILD=$2/build sh "$2/deploy/package.sh" --no-install && mv "$2"/build/tally_*.deb "$2/tally.deb"
 }
 
-test_upgrade_from_release() {
-    step package-released-build build_released "$packages/released" || return 0
-    export TALLY_RELEASED_DEB="$packages/released/tally.deb"
-    step package-released env TALLY_DEBIAN="$TALLY_BUILD/debian" TALLY_DEB="$deb" TALLY_NEWER_DEB="$deb" \
-        /usr/bin/python3 -m pytest --junit-xml="$TALLY_RESULTS/package-released.xml" -rP -m platform \
+# test_upgrade_from NAME MODULE CONSTANT: upgrades a released package during calls. The constant of that Python module
+# names the release's commit.
+test_upgrade_from() {
+    commit=$(cd tests && /usr/bin/python3 -c "from $2 import $3; print($3[:7])")
+    released=$packages/released-$commit
+    step "package-$1-build" build_released "$commit" "$released" || return 0
+    step "package-$1" env TALLY_DEBIAN="$TALLY_BUILD/debian" TALLY_DEB="$deb" TALLY_NEWER_DEB="$deb" \
+        TALLY_RELEASED_DEB="$released/tally.deb" \
+        /usr/bin/python3 -m pytest --junit-xml="$TALLY_RESULTS/package-$1.xml" -rP -m platform \
         tests/package/test_restarts.py || :
 }
 
@@ -164,7 +167,8 @@ test_packages() {
     test_machines package bookworm "$TALLY_BUILD/debian" "$deb" "$newer" "etcd-server etcd-client libinih1" \
         'not platform' tests/package
     [ "$TALLY_LONG" = 1 ] || return 0
-    test_upgrade_from_release
+    test_upgrade_from released previous.selection LAST_RELEASE
+    test_upgrade_from released-0.2.0 support.releases WITH_LATE_FAIL
     test_release trixie
     test_portable
     test_container

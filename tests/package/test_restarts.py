@@ -1,6 +1,7 @@
 """Tests upgrading and restarting a single node under a real systemd while calls are in progress."""
 
 import os
+import re
 import time
 
 import pytest
@@ -24,6 +25,14 @@ def conf(state="tally", more=""):
     """Return a tally.conf. A long run uses the default timeouts; a short run lowers them so that calls outlast them."""
     return (f"[node]\nstate = /var/lib/{state}\n[fastagi]\nlisten = 127.0.0.1:4573\nallow = 127.0.0.0/8\nworkers = 2\n"
             f"drain-time = {DRAIN}s\n{more}\n{SCRIPT}")
+
+
+def installed_release(machine):
+    return re.search(r"\d+\.\d+\.\d+", machine.sh("dpkg-query -W tally"))[0]
+
+
+def running_release(machine):
+    return re.match(r"\d+\.\d+\.\d+", node_status(machine)["version"])[0]
 
 
 class Restarts(RestartTest):
@@ -64,16 +73,18 @@ class Restarts(RestartTest):
 
     @pytest.mark.long
     @pytest.mark.platform
-    def test_calls_survive_the_upgrade_from_release_0_2_0(self):
+    def test_calls_survive_the_upgrade_from_a_released_package(self):
         machine = self.machine = self.switch_on("released").wait_up()
         install(machine, machine.put(os.environ["TALLY_RELEASED_DEB"]))
         self.configure(conf())
-        self.assertRegex(node_status(machine)["version"], r"^0\.2\.0")
+        released = installed_release(machine)
+        self.assertEqual(running_release(machine), released)
         self.create_counters(machine)
         new_calls = self.start_calls(machine, "come", RATE, 2)
         held = self.start_calls(machine, "hold", HELD_CALLS, HANGUP_SPREAD)
         self.run_event(machine, upgrade, HELD_CALLS)
-        self.assertNotRegex(node_status(machine)["version"], r"^0\.2\.0")
+        self.assertNotEqual(installed_release(machine), released)
+        self.assertEqual(running_release(machine), installed_release(machine))
         held_results, new_results = held.calls(), new_calls.calls()
         self.assertEqual(len(held_results), HELD_CALLS)
         self.assertCallsIntact(machine, held_results + new_results)
