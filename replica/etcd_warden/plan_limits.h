@@ -1,5 +1,5 @@
 /* replica/etcd_warden/plan_limits.h: The warden's deadlines and thresholds.
- * health/verdict_nodes.c and tallyd(8) state the deadlines to the operator. */
+ * health/verdict_nodes.c states the deadlines to the operator. */
 #ifndef REPLICA_ETCD_WARDEN_PLAN_LIMITS_H
 #define REPLICA_ETCD_WARDEN_PLAN_LIMITS_H
 
@@ -39,6 +39,7 @@ enum {
      * of its memory. Later attempts get PLAN_LEARNER_MS, in case the line is slow. */
     PLAN_LEARNER_UNREACHABLE_MS = 20000,
     PLAN_LEARNER_FIRST_MS = 60000,
+    /* A voter that accepts none of the leader's writes for this long is replaced too. */
     PLAN_LEARNER_MS = 15 * 60 * 1000,
     /* If a learner has not started after this long, voters that lag are removed. */
     PLAN_LEARNER_START_MS = 6000,

@@ -6,7 +6,7 @@ import re
 
 import pytest
 
-from support.asterisk.dialplans import example
+from support.asterisk.dialplans import route_with
 from support.asterisk.pbx import BASE_INCLUDE, Manager, PbxTest
 from support.harness import alive, eventually
 from support.page import blocks_of
@@ -180,7 +180,7 @@ class Slots(LimitTest):
         self.assertEqual(denied.statuses(), ["DENIED"])
 
     def test_failover_example_moves_the_slot_to_the_second_trunk(self):
-        block, = (block.text for block in blocks_of("deploy/docs/call-limits.md") if "trunk2=" in block.text)
+        block = route_with("_0X.", "trunk2=", "call-limits.md")
         self.use("[from-internal-custom]\n" + re.sub(r"(trunk\d)=\d+", r"\1=1", block))
         failed_over = self.call("0301")
         failed_over.rings("trunk1").reject()
@@ -259,7 +259,7 @@ class Failures(LimitTest):
         call.gets_bye()
 
     def test_monthly_quota_example_dials_while_the_node_is_frozen(self):
-        self.use("[from-internal-custom]\n" + example("quotas.md", "per=month"), TALLY_TIMEOUT=0.5)
+        self.use("[from-internal-custom]\n" + route_with("_0X.", "per=month", "quotas.md"), TALLY_TIMEOUT=0.5)
         self.freeze_node()
         self.call("0301").rings("trunk1")
 

@@ -6,7 +6,7 @@ import re
 import shlex
 import subprocess
 
-from support.asterisk.dialplans import code_blocks, example, recipe_dialplan, route_with
+from support.asterisk.dialplans import code_blocks, recipe_dialplan, route_with
 from support.asterisk.one_asterisk import AsteriskTest
 from support.harness import BIN, avoid_midnight, call, eventually, free_port
 from support.joined_cluster import JoinTest
@@ -68,7 +68,7 @@ class Recipes(AsteriskTest):
         self.assertEqual(self.heard(31417, CALL_DTMF="wwww48151" + 24 * "w"), [["agent-pass", *SORRY, "vm-goodbye"]])
 
     def test_monthly_quota_of_the_quotas_page_blocks_only_the_phone_that_used_it_up(self):
-        self.use("[tally]\n" + example("quotas.md", "per=month"))
+        self.use("[tally]\n" + route_with("_0X.", "per=month", "quotas.md"))
         self.node_.ctl("count", "outbound", "--of", "201", "--per", "month", "--by", "99")
         self.assertEqual([self.dialled("0301", CALL_ID=f'"A" <{phone}>') for phone in (201, 201, 202)],
                          [["PJSIP/0301@trunk1"], [], ["PJSIP/0301@trunk1"]])

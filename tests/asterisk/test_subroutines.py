@@ -4,7 +4,7 @@ import os
 
 import pytest
 
-from support.asterisk.dialplans import example
+from support.asterisk.dialplans import route_with
 from support.asterisk.pbx import BASE_INCLUDE, FREEPBX_INCLUDE, PbxTest
 from support.harness import ROOT, eventually
 from support.releases import WITH_LATE_FAIL, programs_of
@@ -110,7 +110,7 @@ class Subroutines(PbxTest):
         self.call("71").reaches("timed out")
 
     def test_the_manuals_route_keeps_its_own_cap(self):
-        self.use(CUSTOM + example("call-limits.md", "OUTBOUND_GROUP").replace(">= 4", ">= 1"))
+        self.use(CUSTOM + route_with("_0X.", "OUTBOUND_GROUP", "call-limits.md").replace(">= 4", ">= 1"))
         self.call("0301").rings("trunk1")
         self.assertEqual(self.call("0302").status(), 503)
         self.expect_slots(trunk1=1)
@@ -123,7 +123,8 @@ class Subroutines(PbxTest):
         self.assertEqual([self.call(number).status() for number in ("0303", "0302")], [503, 486])
 
     def test_the_manuals_retry_loop_holds_a_slot_in_a_later_attempt(self):
-        self.use(CUSTOM + example("call-limits.md", "attempts").replace("=30", "=1").replace("Wait(5)", "NoOp()"))
+        route = route_with("_0X.", "attempts", "call-limits.md")
+        self.use(CUSTOM + route.replace("=30", "=1").replace("Wait(5)", "NoOp()"))
         call = self.call("0301")
         call.rings("trunk1").reject()
         call.talks_to("trunk1")

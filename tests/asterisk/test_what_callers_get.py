@@ -15,6 +15,7 @@ import unittest
 import pytest
 
 from support.asterisk.branch_office import RTP_RANGE, BranchOfficeTest
+from support.asterisk.dialplans import as_route
 from support.asterisk.observed_calls import (ACCEPTED, CALLER_CONTEXT, CLOSED, CONNECTED, NEXT_NUMBER, NO_LINE,
                                              REJECTED, TRY_LATER, WAITING)
 from support.asterisk.pbx import BASE_INCLUDE
@@ -90,6 +91,8 @@ def context_of(name):
     caller = CALLERS[name]
     page, title, _ = DIALPLANS[caller.dialplan]
     text, = (block.text for block in blocks_of(page) if block.kind == "dialplan" and title in block.place)
+    if text.startswith(" same"):
+        text = as_route("_0X.", text)
     if caller.rename:
         assert caller.rename[0] in text, text
         text = text.replace(*caller.rename)

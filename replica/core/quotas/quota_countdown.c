@@ -1,7 +1,31 @@
 /* replica/core/quotas/quota_countdown.c: Chooses the total for a request with for=, which
  * is either a fixed period or a countdown: the time left until a deadline such as midnight.
- * The choice depends only on the request, its time and the key's records. The rule is under
- * "Computed durations" in deploy/docs/quotas.md. */
+ * The choice depends only on the request, its time and the key's records, so it is the same
+ * on every node and after a restart.
+ *
+ * A countdown sends a different duration with each call. So if the key has no running total
+ * for the request's duration, the request continues a total that *ends at about the same
+ * time*. It starts its own total instead in any of these cases:
+ *   - The key counts the two durations *side by side*.
+ *   - One of them is *round*, and the maximum has *changed*.
+ *   - Both are whole hours, and they begin in the same quarter of an hour on the clock.
+ *
+ * Round: whole days or hours, or fewer than 120 minutes or seconds. 3600s is the same as 1h.
+ * Changed: both give a maximum, and the two differ. A higher maximum with a shorter duration
+ *   is no change.
+ * Ends at about the same time: within two hours, which allows for daylight saving time and
+ *   for a value computed earlier in the call. Within 25 hours if both are whole days. Within
+ *   their common unit, plus a second, if both are round and at most 6h.
+ * Side by side: the duration is one of the key's last four periods, and was counted
+ *   separately after the other total began. Or that total began within the last second, and
+ *   the durations differ by a quarter or are both round numbers of minutes, hours or days.
+ *
+ * Unless the durations are counted side by side, the choice is reported as ambiguous if:
+ *   - They end at about the same time, and the maximum has changed, or both are round, or
+ *     one is round and they do not give the same maximum.
+ *   - They end at different times, and the new one is shorter but gives the same maximum.
+ * If a request could continue several totals, it prefers one that is not ambiguous, and then
+ * the largest. */
 #include "replica/core/quotas/quota_internal.h"
 
 #include "common/base/minmax.h"

@@ -10,6 +10,7 @@ from collections.abc import Callable
 from typing import NamedTuple
 
 from support.api_client import Program
+from support.documents import text_of
 from support.harness import ROOT, TALLYCTL, ServerTest, eventually, free_port, run
 from support.http_api import DESCRIPTION, api_settings, wait_serving
 from support.page import blocks_of
@@ -359,17 +360,16 @@ def cells_of(title, operation):
         yield from ((UNKNOWN, check_syntax, [argument, syntax]) for syntax in SYNTAXES)
 
 
-def built_in_scripts():
+def speaking_scripts():
     """Returns the listing in the manual, which a unit test compares with the program."""
-    return next(block.text for block in blocks_of("deploy/docs/dialplan.md") if "[script refused]" in block.text)
+    return next(block.text for block in blocks_of("deploy/docs/dialplan.md") if "[script hits]" in block.text)
 
 
 class Matrix(ServerTest):
     def check(self, operations):
         os.chmod(self.folder, 0o755)  # [programs] requires that its group can reach the socket.
         self.port, socket = free_port(), os.path.join(self.folder, "run", "clients")
-        without_pause = [text.replace("step = wait 1s\n", "") for text in built_in_scripts().split("\n\n")
-                         if "step = wait" in text]
+        without_pause = [text.replace("step = wait 1s\n", "") for text in speaking_scripts().split("\n\n")]
         self.server = self.node(workers=1, scripts="\n".join([
             *without_pause, api_settings(self.port),
             f"[programs]\nsocket = {socket}\ngroup = {grp.getgrgid(os.getgid()).gr_name}\nnotes = write\n"])).start()
@@ -406,7 +406,7 @@ class Completeness(ServerTest):
             self.assertCountEqual(re.findall(r"(?m)^ +verb_option_(\w+)", file.read().lower()), OPTIONS)
 
     def test_every_built_in_script_has_a_row(self):
-        self.assertCountEqual(re.findall(r"\[script (\w+)]", built_in_scripts()),
+        self.assertCountEqual(re.findall(r'"\[script (\w+)]\\n"', text_of("common", "script", "ready.c")),
                               ["refused", *(title.split("/")[0] for title in SCRIPTS)])
 
     def test_every_route_has_a_row(self):

@@ -53,13 +53,15 @@ class Pages(unittest.TestCase):
         self.assertTrue(sources)
         self.assertEqual([path for path in sources if not path.startswith(tuple(mapped))], [])
 
-    def test_the_guarantees_name_tests_that_exist(self):
-        tests = set(re.findall(r"\btest_\w+\.py", text_of("deploy", "docs", "guarantees.md")))
-        self.assertGreater(len(tests), 8)
-        self.assertLessEqual(tests, {os.path.basename(path) for path in files("tests/**/test_*.py")})
+    def test_each_failure_in_the_guarantees_has_tests(self):
+        def failures(*page):
+            tables = re.findall(r"(?m)^\| failure \|.*\n\|-.*\n((?:\|.*\n)+)", text_of(*page))
+            return re.findall(r"(?m)^\| (.*?) \|", re.sub(r"\[(.*?)\]\(.*?\)", r"\1", "".join(tables)))
+        self.assertGreater(len(failures("tests", "README.md")), 8)
+        self.assertEqual(failures("deploy", "docs", "guarantees.md"), failures("tests", "README.md"))
 
     def test_the_promises_name_tests_and_parts_that_exist(self):
-        text = text_of("tests", "README.md").partition("\n## What else the tests show\n")[2]
+        text = text_of("tests", "README.md").partition("\n## Tests of the guarantees\n")[2]
         tests = re.findall(r"(?<![\w/])test_\w+\.(?:py|c)", text)
         self.assertGreater(len(tests), 10)
         for name in tests:

@@ -25,9 +25,14 @@ def example(page, text):
     return found
 
 
-def route_with(pattern, text):
-    """Returns a route whose Dial() is replaced by the recipe that contains the text."""
-    return f"exten => {pattern},1,NoOp()\n{example('recipes.md', text)} same => n,Hangup()\n"
+def as_route(pattern, lines):
+    """Returns a route whose Dial() is replaced by the lines."""
+    return f"exten => {pattern},1,NoOp()\n{lines} same => n,Hangup()\n"
+
+
+def route_with(pattern, text, page="recipes.md"):
+    """Returns a route whose Dial() is replaced by the page's example that contains the text."""
+    return as_route(pattern, example(page, text))
 
 
 def include_file():

@@ -386,9 +386,10 @@ Test(script, a_script_with_sound_and_without_error_steps_gets_the_default_ones)
 }
 
 /* A reader who learns from the page must be told what is true. */
-Test(script, the_page_for_users_lists_the_ready_made_scripts_as_they_are)
+Test(script, the_manual_prints_hits_and_vote_as_they_are_built_in)
 {
-    char page[32768], scripts[8192] = "", text[SCRIPT_READY_TEXT_SIZE];
+    static const char *const headings[] = {"[script hits]", "[script vote]"};
+    char page[32768], text[SCRIPT_READY_TEXT_SIZE];
     FILE *f = fopen(TESTS_DIR "/../deploy/docs/dialplan.md", "r");
     size_t len;
 
@@ -396,16 +397,15 @@ Test(script, the_page_for_users_lists_the_ready_made_scripts_as_they_are)
     len = fread(page, 1, sizeof page - 1, f);
     fclose(f);
     page[len] = '\0';
-    /* The page omits the comment lines. */
-    for (const char *line = script_ready_made(text); *line != '\0'; line += len) {
-        len = strcspn(line, "\n");
-        len += line[len] == '\n';
-        cr_assert_lt(strlen(scripts) + len, sizeof scripts);
-        if (line[0] != ';')
-            strncat(scripts, line, len);
+    for (size_t i = 0; i < sizeof headings / sizeof *headings; i++) {
+        const char *built_in = strstr(script_ready_made(text), headings[i]);
+        const char *printed = strstr(page, headings[i]);
+
+        cr_assert(built_in != NULL && printed != NULL, "%s", headings[i]);
+        len = (size_t)(strstr(built_in, "\n\n") + 1 - built_in);
+        cr_assert_eq(strncmp(printed, built_in, len), 0, "%s", headings[i]);
+        cr_assert(printed[len] == '\n' || printed[len] == '`', "the page has more steps");
     }
-    cr_assert_not_null(strstr(scripts, "[script refused]"));
-    cr_assert_not_null(strstr(page, scripts));
 }
 
 Test(range, it_must_be_ascending_and_fit_the_number_of_digits)
