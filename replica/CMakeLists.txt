@@ -20,7 +20,7 @@ target_link_libraries(tally_warden PUBLIC tally_replica PRIVATE tally_etcd)
 # All of tallyctl but main(), so that tests reach it.
 file(GLOB_RECURSE sources CONFIGURE_DEPENDS ctl/lib/*.c ctl/cmd/*.c)
 add_library(tally_ctl STATIC ${sources})
-target_link_libraries(tally_ctl PUBLIC tally_replica tally_import PRIVATE PkgConfig::BSD PkgConfig::NCURSES m)
+target_link_libraries(tally_ctl PUBLIC tally_replica tally_import PRIVATE PkgConfig::BSD PkgConfig::CRYPTO PkgConfig::NCURSES m)
 
 add_executable(tallyctl ctl/main.c)
 target_link_libraries(tallyctl PRIVATE tally_ctl)

@@ -43,7 +43,7 @@ CORE_PLUGINS = under("replica/core", "final_numbers televotes entries notes limi
 NODE = under("replica", "disk log node link peers net membership etcd dir cluster output history health control")
 STATE = under("replica", "shm state")
 CTL = ("replica/ctl/lib", *under("replica/ctl/lib", "input client history backup"), "replica/ctl/cmd")
-COMMANDS = under("replica/ctl/cmd", "cluster doctor etcd export import notes report restore top verify watch")
+COMMANDS = under("replica/ctl/cmd", "cluster doctor etcd export import notes report restore token top verify watch")
 SERVER = under("server", "process metrics web listen worker api master")
 REPLICA = COMMON + CORE + NODE
 # For each directory, the other directories whose headers it may include.

@@ -58,8 +58,7 @@ static bool set_name(X509_NAME *name, const char *role, const struct public_key 
                                       (const unsigned char *)text, -1, -1, 0) == 1;
 }
 
-/* `value` has the syntax of x509v3_config(5). */
-static bool add_extension(X509 *cert, X509 *issuer, int nid, const char *value)
+bool certificate_add_extension(X509 *cert, X509 *issuer, int nid, const char *value)
 {
     X509V3_CTX context = {0};
     X509_EXTENSION *extension;
@@ -86,7 +85,7 @@ static bool set_fields(X509 *cert, bool is_root, const struct public_key *node,
            ASN1_TIME_set_string(X509_getm_notBefore(cert), "700101000000Z") == 1 &&
            ASN1_TIME_set_string(X509_getm_notAfter(cert), "99991231235959Z") == 1 &&
            X509_set_pubkey(cert, subject) == 1 &&
-           add_extension(cert, cert, NID_subject_key_identifier, "hash");
+           certificate_add_extension(cert, cert, NID_subject_key_identifier, "hash");
 }
 
 /* Returns the node's root certificate, or NULL on failure. Only the node could sign it,
@@ -100,8 +99,9 @@ static X509 *new_root(const struct public_key *node, uint64_t era)
     X509 *cert = X509_new();
 
     if (signer == NULL || !set_fields(cert, true, node, era, subject) ||
-        !add_extension(cert, cert, NID_basic_constraints, "critical,CA:TRUE,pathlen:0") ||
-        !add_extension(cert, cert, NID_key_usage, "critical,keyCertSign") ||
+        !certificate_add_extension(cert, cert, NID_basic_constraints,
+                                   "critical,CA:TRUE,pathlen:0") ||
+        !certificate_add_extension(cert, cert, NID_key_usage, "critical,keyCertSign") ||
         X509_sign(cert, signer, NULL) <= 0) {
         X509_free(cert);
         cert = NULL;
@@ -119,7 +119,7 @@ static bool add_host(X509 *cert, const char *host)
     char value[ROSTER_ADDRESS_SIZE + sizeof "DNS:"];
 
     snprintf(value, sizeof value, "%s:%s", is_ip ? "IP" : "DNS", host);
-    return add_extension(cert, cert, NID_subject_alt_name, value);
+    return certificate_add_extension(cert, cert, NID_subject_alt_name, value);
 }
 
 /* ---- PEM output ---- */
@@ -165,14 +165,16 @@ enum err certificate_write_own(const struct key_pair *node, uint64_t era,
     EVP_PKEY *signer = node_key(node), *subject = tls_key(node);
     X509 *root = new_root(&node->public, era), *cert = X509_new();
     BIO *pem = BIO_new(BIO_s_mem());
-    const bool written =
-        signer != NULL && root != NULL && pem != NULL &&
-        set_fields(cert, false, &node->public, era, subject) &&
-        add_extension(cert, root, NID_authority_key_identifier, "keyid:always") &&
-        add_extension(cert, root, NID_key_usage, "critical,digitalSignature") &&
-        add_extension(cert, root, NID_ext_key_usage, "serverAuth,clientAuth") &&
-        add_host(cert, host) && X509_sign(cert, signer, NULL) > 0 &&
-        PEM_write_bio_X509(pem, cert) == 1;
+    const bool written = signer != NULL && root != NULL && pem != NULL &&
+                         set_fields(cert, false, &node->public, era, subject) &&
+                         certificate_add_extension(
+                             cert, root, NID_authority_key_identifier, "keyid:always") &&
+                         certificate_add_extension(cert, root, NID_key_usage,
+                                                   "critical,digitalSignature") &&
+                         certificate_add_extension(cert, root, NID_ext_key_usage,
+                                                   "serverAuth,clientAuth") &&
+                         add_host(cert, host) && X509_sign(cert, signer, NULL) > 0 &&
+                         PEM_write_bio_X509(pem, cert) == 1;
 
     X509_free(cert);
     X509_free(root);

@@ -10,6 +10,8 @@
  * Sources: RFC 5280 (fields), RFC 8410 (Ed25519 in X.509), RFC 7468 (PEM). */
 #ifndef REPLICA_MEMBERSHIP_TLS_CERTIFICATE_H
 #define REPLICA_MEMBERSHIP_TLS_CERTIFICATE_H
+#include <openssl/ossl_typ.h>
+
 #include "replica/membership/roster.h"
 
 enum { CERTIFICATE_MAX = 1280 }; /* maximum bytes of one PEM certificate */
@@ -30,5 +32,9 @@ enum err certificate_write_own(const struct key_pair *node, uint64_t era,
 /* Writes this node's private TLS key as PEM. The key is derived from the node key by a
  * one-way hash, so it reveals nothing about the node key. */
 enum err certificate_write_key(const struct key_pair *node, struct writer *w);
+
+/* Adds an extension whose `value` has the syntax of x509v3_config(5). Returns false if
+ * libcrypto fails. */
+bool certificate_add_extension(X509 *cert, X509 *issuer, int nid, const char *value);
 
 #endif

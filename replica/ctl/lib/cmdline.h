@@ -77,6 +77,7 @@ struct ctl_option_row {
     X(RUN, "run", 0, "COMMAND", NULL)                           \
     X(YES, "yes", 0, NULL, NULL)                                \
     X(ADDRESS, "address", 0, "HOST", NULL)                      \
+    X(LAN, "lan", 0, NULL, NULL)                                \
     X(ADD, "add", 0, NULL, NULL)                                \
     X(DROP, "drop", 0, NULL, NULL)                              \
     X(FORCE, "force", 0, NULL, NULL)                            \

@@ -280,7 +280,7 @@ OTHER_COMMAND_OPTIONS = {
     "notes": "format import key-column value-column expiry-column prefixes replace yes "
              "extra-keys date-order prepend max-delete sheet encoding",
     "peers": "format", "restore": "key new-key skip counter", "retire": "undo reason", "set": "reason",
-    "status": "verbose", "token": "", "top": "", "verify": "", "version": "", "votes": "format",
+    "status": "verbose", "token": "lan address", "top": "", "verify": "", "version": "", "votes": "format",
     "watch": "from limit events run"}
 OTHER_ROUTES = {"POST /v1/keys", "POST /v1/imports/{name}", "GET /v1/status", "GET /v1/token", "GET /v1/openapi.json"}
 

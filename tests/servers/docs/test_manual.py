@@ -346,6 +346,7 @@ class Json(Cluster):
                                  "--new-key", "--skip", "0").stdout)
         self.ask("key", node, "key")
         self.ask("token", node, "token", "crm")
+        self.take("token", run(TALLYCTL, "--json", "-c", node.conf, "token", "crm", "--lan", "--address", "pbx").stdout)
         self.ask("version", node, "version")
         self.take("config check", run(TALLYCTL, "--json", "config", "check", node.conf).stdout)
         self.take("config show", run(TALLYCTL, "--json", "config", "show", node.conf).stdout)

@@ -1,11 +1,13 @@
-"""Follows the three setups of deploy/docs/console.md: on loopback, behind nginx, and with certbot's files."""
+"""Follows the setups of deploy/docs/console.md: for a LAN, on loopback, behind a proxy, and with certbot's files."""
 
 import grp
+import hashlib
 import os
 import re
 import ssl
 from pathlib import Path
 
+from support.apache import Apache
 from support.browser import DESKTOP
 from support.console import ENTER, TAB, ConsoleTest
 from support.harness import BIN, TALLYD, call, eventually, free_port, run
@@ -20,14 +22,15 @@ def blocks(heading):
 
 class Setups(ConsoleTest):
     def setUp(self):
-        """Follows the setup on loopback, on which the others build."""
         super().setUp()
-        command, settings = blocks("On loopback")
         self.port, self.server = free_port(), self.node(workers=1).start()
         systemctl = Path(self.folder, "systemctl")
         systemctl.write_text(f'#!/bin/sh\n[ "$*" = "reload tally" ] && {TALLYD} -n -c {self.server.conf} && '
                              f"{TALLYD} -r -c {self.server.conf}\n", "utf-8")
         systemctl.chmod(0o755)
+
+    def set_up_loopback(self):
+        command, settings = blocks("On loopback")
         printed = self.shell(command)
         self.secret = re.search(r"tally_\w+", printed.stderr)[0]
         self.settings = self.localize(settings).replace("hash = ...", re.search(r"hash = \w+", printed.stdout)[0])
@@ -68,11 +71,45 @@ class Setups(ConsoleTest):
         self.wait_text("li", "spam")
         self.assertEqual(call(self.server, "recall", ["blacklist", "of=0301234567"]).variables["blacklist"], "spam")
 
+    def test_for_a_lan(self):
+        commands, = blocks("Open the console")
+        # A test listens only on loopback.
+        commands = commands.replace("--lan", "--lan --address 127.0.0.1")
+        printed = self.shell(commands.replace("/etc/tally/tally.conf", self.server.conf), TALLY_CONF=self.server.conf)
+        url, port = re.search(r"https://127\.0\.0\.1:(\d+)/", printed.stderr).group(0, 1)
+        self.port, self.secret = int(port), re.search(r"tally_\w+", printed.stderr)[0]
+        self.wait_accepted(ssl.create_default_context(cafile=Path(self.server.conf).with_name("api.pem")))
+        # The user compares the fingerprint, and continues past the browser's warning.
+        self.window.devtools("Security.setIgnoreCertificateErrors", ignore=False)
+        self.window.open(url)
+        self.wait_text("#error-code", "ERR_CERT_AUTHORITY_INVALID")
+        self.click("#details-button")
+        self.click("#proceed-link")
+        self.visit(url)
+        served = ssl.PEM_cert_to_DER_cert(ssl.get_server_certificate(("127.0.0.1", self.port)))
+        self.assertIn(hashlib.sha256(served).digest().hex(":").upper(), printed.stderr)
+        self.block_a_number()
+
+    def test_behind_apache(self):
+        self.set_up_loopback()
+        settings, = blocks("Behind Apache")
+        apache = Apache(os.path.join(self.folder, "apache"), self.localize(settings))
+        self.addCleanup(apache.close)
+        self.window.devtools("Security.setIgnoreCertificateErrors", ignore=True)
+        self.visit(f"https://127.0.0.1:{apache.https_port}/tally")
+        self.block_a_number()
+        large = "# This is larger than any other request.\n" * 50_000 + "0301234567\n"
+        self.assertEqual(request(apache.https_port, "POST", "/tally/v1/imports/a", large, secret=self.secret,
+                                 tls=ssl.create_default_context(cafile=apache.cert)).code, 200)
+        self.assertEqual(request(apache.http_port, "GET", "/tally/", secret="").code, 403)
+
     def test_on_loopback(self):
+        self.set_up_loopback()
         self.visit(f"http://127.0.0.1:{self.port}/")
         self.block_a_number()
 
     def test_behind_nginx(self):
+        self.set_up_loopback()
         location, = blocks("Behind nginx")
         nginx = Nginx(os.path.join(self.folder, "nginx"), self.localize(location))
         self.addCleanup(nginx.close)
@@ -97,6 +134,7 @@ class Setups(ConsoleTest):
         return ssl.create_default_context(cafile=files[0])
 
     def test_with_a_certificate_that_is_renewed(self):
+        self.set_up_loopback()
         first = self.issue_certificate(1)
         listener = self.localize(blocks("With a certificate from certbot")[1])
         self.configure(listener + self.settings[self.settings.index("[token"):], first)
