@@ -11,7 +11,7 @@ add_custom_command(OUTPUT web_files.c
     DEPENDS web/files.cmake ${assets})
 
 # All of tallyd but main(), so that tests reach it.
-file(GLOB sources CONFIGURE_DEPENDS process/*.c metrics/*.c web/*.c listen/*.c worker/*.c api/*.c master/*.c)
+file(GLOB sources CONFIGURE_DEPENDS process/*.c metrics/*.c web/*.c listen/*.c worker/*.c history/*.c api/*.c master/*.c)
 list(FILTER sources EXCLUDE REGEX "/master/master\\.c$")
 add_library(tally_server STATIC ${sources} ${CMAKE_CURRENT_BINARY_DIR}/web_files.c)
 target_link_libraries(tally_server PUBLIC tally_agi tally_import tally_warden tally_replica

@@ -89,7 +89,8 @@ if(TALLY_FUZZ OR (TALLY_SANITIZE MATCHES address AND CMAKE_C_COMPILER_ID STREQUA
     endforeach()
     target_sources(fuzz_handover_msg PRIVATE ${CMAKE_SOURCE_DIR}/server/worker/master_handover_msg.c)
     target_sources(fuzz_http_api PRIVATE ${CMAKE_SOURCE_DIR}/server/api/request.c ${CMAKE_SOURCE_DIR}/server/api/options.c
-        ${CMAKE_SOURCE_DIR}/server/api/multipart.c ${CMAKE_SOURCE_DIR}/server/api/response.c)
+        ${CMAKE_SOURCE_DIR}/server/api/multipart.c ${CMAKE_SOURCE_DIR}/server/api/response.c
+        ${CMAKE_SOURCE_DIR}/server/history/query.c)
     target_link_libraries(fuzz_http_api PRIVATE PkgConfig::MICROHTTPD)
     target_link_libraries(fuzz_xlsx PRIVATE PkgConfig::ZIP)
 endif()

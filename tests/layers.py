@@ -40,11 +40,12 @@ COMMON = under("common", "base text conf request ipc")
 SCRIPT = under("common", "agi script import/decode import import/totals")
 CORE = under("replica", "block tables core")
 CORE_PLUGINS = under("replica/core", "final_numbers televotes entries notes limits quotas capacity names")
-NODE = under("replica", "disk log node link peers net membership etcd dir cluster output history health control")
+NODE = under("replica", "disk log node link peers net membership etcd dir cluster output history history/reader health "
+                        "control control/history")
 STATE = under("replica", "shm state")
 CTL = ("replica/ctl/lib", *under("replica/ctl/lib", "input client history backup"), "replica/ctl/cmd")
 COMMANDS = under("replica/ctl/cmd", "cluster doctor etcd export import notes report restore token top verify watch")
-SERVER = under("server", "process metrics web listen worker api master")
+SERVER = under("server", "process metrics web listen worker history api master")
 REPLICA = COMMON + CORE + NODE
 # For each directory, the other directories whose headers it may include.
 LAYERS = {

@@ -19,6 +19,7 @@
     X(token)        \
     X(keys)         \
     X(lists)        \
+    X(history)      \
     X(counters)     \
     X(retire)       \
     X(close)        \

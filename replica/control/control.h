@@ -99,6 +99,8 @@
  *       "value" are required. Only from a process.
  *   {"do": "reset", "name": NAME, "of": KEY}
  *       resets a quota's key in all periods. The response is that of "forget".
+ *   {"do": "history", "name": NAME}
+ *       authorizes a query of the log for a client with a token, and describes the log (history/authorize.c). "name" is optional.
  *   {"do": "token"}
  *       "name", an array for each of conf_right_names, and "nodes": the rights of the request's token (token_access.h)
  *   {"do": "notes", "name": NAME, "after": TEXT, "limit": N, "search": TEXT, "distinct": BOOLEAN}

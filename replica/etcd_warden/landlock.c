@@ -44,14 +44,41 @@ bool landlock_available(void)
     return syscall(SYS_landlock_create_ruleset, NULL, 0, CREATE_RULESET_VERSION) > 0;
 }
 
+/* Returns -1 on a kernel without Landlock. */
+static int create_ruleset(void)
+{
+    const uint64_t handled = ALL_RIGHTS; /* struct landlock_ruleset_attr */
+
+    return (int)syscall(SYS_landlock_create_ruleset, &handled, sizeof handled, 0);
+}
+
+/* Enforces the ruleset if it is complete, and closes it. */
+static bool enforce(int ruleset, bool is_complete)
+{
+    const bool ok = is_complete && syscall(SYS_landlock_restrict_self, ruleset, 0) == 0;
+
+    close(ruleset);
+    return ok;
+}
+
+bool landlock_enter_read_only(const char *const *dirs)
+{
+    const int ruleset = create_ruleset();
+    bool ok = true;
+
+    if (ruleset < 0)
+        return true;
+    for (; *dirs != NULL && ok; dirs++)
+        ok = allow(ruleset, *dirs, RIGHT_READ_FILE | RIGHT_READ_DIR);
+    return enforce(ruleset, ok);
+}
+
 bool landlock_enter(const char *program, const char *dir)
 {
     /* /run is included because /etc/resolv.conf may be a link into it. */
     static const char *const system_dirs[] = {"/usr", "/bin",  "/lib", "/lib64",
                                               "/etc", "/proc", "/sys", "/run"};
-    const uint64_t handled = ALL_RIGHTS; /* struct landlock_ruleset_attr */
-    const int ruleset =
-        (int)syscall(SYS_landlock_create_ruleset, &handled, sizeof handled, 0);
+    const int ruleset = create_ruleset();
     bool ok;
 
     if (ruleset < 0)
@@ -59,7 +86,5 @@ bool landlock_enter(const char *program, const char *dir)
     ok = allow(ruleset, program, FILE_RIGHTS) && allow(ruleset, dir, ALL_RIGHTS);
     for (size_t i = 0; i < sizeof system_dirs / sizeof *system_dirs && ok; i++)
         ok = allow(ruleset, system_dirs[i], FILE_RIGHTS | RIGHT_READ_DIR);
-    ok = ok && syscall(SYS_landlock_restrict_self, ruleset, 0) == 0;
-    close(ruleset);
-    return ok;
+    return enforce(ruleset, ok);
 }

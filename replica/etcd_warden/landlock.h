@@ -1,5 +1,5 @@
-/* replica/etcd_warden/landlock.h: Sandboxes etcd, which runs as the node's user, so that it
- * cannot access the node's key or log. Source: landlock(7). */
+/* replica/etcd_warden/landlock.h: Sandboxes etcd and the history process, which run as the
+ * node's user, so that they cannot read the node's key or change its log. Source: landlock(7). */
 #ifndef REPLICA_ETCD_WARDEN_LANDLOCK_H
 #define REPLICA_ETCD_WARDEN_LANDLOCK_H
 #include <stdbool.h>
@@ -9,6 +9,9 @@
  * on a kernel without Landlock. Returns false, with errno set, if the kernel has Landlock
  * but rejects the rules. */
 bool landlock_enter(const char *program, const char *dir);
+
+/* Like landlock_enter(), but allows nothing except reading beneath `dirs`, which ends in NULL. */
+bool landlock_enter_read_only(const char *const *dirs);
 
 /* Returns true if this process can use Landlock. A seccomp filter may hide it. */
 bool landlock_available(void);

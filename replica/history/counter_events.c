@@ -165,6 +165,7 @@ static bool describe(const struct op *op, struct event *event)
 void counter_events_decode(struct decoder *d, const struct op *op, struct event *event)
 {
     if (describe(op, event) && decoder_selects(d, event)) {
+        d->depends_on_past |= op_has_voter_id(op);
         track_retry(d, op, event);
         decoder_deliver(d, event);
     }

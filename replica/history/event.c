@@ -1,6 +1,10 @@
 #include "replica/history/event.h"
 
+#include <string.h>
+
+#include "common/conf/value.h"
 #include "common/request/key.h"
+#include "common/request/verb.h"
 #include "replica/core/quotas/quota_period.h"
 #include "replica/core/quotas/quota_record.h"
 #include "replica/output/json_text.h"
@@ -18,6 +22,14 @@ static const char *const change_names[] = {
     [EVENT_REMEMBER] = "remember", [EVENT_FORGET] = "forget",
     [EVENT_CLOSE] = "close",
 };
+
+unsigned event_kind_bit(const char *word)
+{
+    for (unsigned kind = 0; kind < EVENT_KINDS; kind++)
+        if (strcmp(word, event_kind_names[kind]) == 0)
+            return 1U << kind;
+    return 0;
+}
 
 json_t *event_key_json(struct msg_text of)
 {
@@ -37,14 +49,21 @@ json_t *event_period_json(uint64_t period)
     return json_string(text);
 }
 
-uint64_t event_period_per(enum calendar_unit unit)
+uint64_t event_period_per(const char *unit)
 {
-    return QUOTA_CALENDAR + (uint64_t)unit;
+    for (uint64_t i = 0; i < CALENDAR_UNITS; i++)
+        if (strcmp(unit, verb_calendar_units[i]) == 0)
+            return QUOTA_CALENDAR + i;
+    return 0;
 }
 
-uint64_t event_period_for(uint64_t duration_ms)
+uint64_t event_period_for(const char *duration)
 {
-    return QUOTA_DURATION + duration_ms;
+    uint64_t ms;
+
+    return value_duration_parse(duration, &ms) == ERR_OK && ms > 0 && ms <= INT64_MAX
+               ? QUOTA_DURATION + ms
+               : 0;
 }
 
 static json_t *unless_zero(int64_t number)

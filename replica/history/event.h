@@ -17,6 +17,8 @@ enum event_kind {
     EVENT_KINDS
 };
 extern const char *const event_kind_names[EVENT_KINDS];
+/* Returns 1 << kind for the name of a kind, or 0 for any other word. */
+unsigned event_kind_bit(const char *word);
 
 enum event_change {
     EVENT_COUNT,
@@ -60,8 +62,9 @@ json_t *event_json(const struct event *event);
 json_t *event_key_json(struct msg_text of);
 /* Returns a quota's period as listings show it, such as "per=day". */
 json_t *event_period_json(uint64_t period);
-/* Return the period of a quota that is counted with per= or with for=. */
-uint64_t event_period_per(enum calendar_unit unit);
-uint64_t event_period_for(uint64_t duration_ms);
+/* Return the period of a quota that is counted with this per= or for=, or 0 if the text is
+ * not a valid value. */
+uint64_t event_period_per(const char *unit);
+uint64_t event_period_for(const char *duration);
 
 #endif

@@ -75,7 +75,8 @@ static bool add_load(struct report *r, struct key_load *load, uint64_t to_ms)
             row->full_ms += length_ms;
         row->call_ms += (uint64_t)load->used * length_ms;
         /* A claim that loses a race exceeds the maximum until it is dropped. */
-        row->approximate |= load->uncertain > 0 || load->used > load->max;
+        row->approximate |=
+            load->uncertain > 0 || (load->max > 0 && load->used > load->max);
         ms += length_ms;
     }
     return true;

@@ -42,8 +42,8 @@ static bool is_undo_entry(const struct op *op, struct block_cursor rest)
     return is_undo;
 }
 
-static bool matches_key(const struct key_spellings *keys, struct msg_text key,
-                        const struct id *id)
+bool note_filter_matches_key(const struct key_spellings *keys, struct msg_text key,
+                             const struct id *id)
 {
     /* A marked entry under 192168111 was not written for 192.168.1.11. */
     for (size_t i = 0; i < keys->count; i++)
@@ -70,7 +70,7 @@ bool note_filter_selects(const struct note_filter *filter, struct msg_text name,
                          struct msg_text key, const struct id *id)
 {
     return (filter->name == NULL || matches_name(filter->name, name)) &&
-           matches_key(&filter->keys, key, id);
+           note_filter_matches_key(&filter->keys, key, id);
 }
 
 /* Every change puts an entry, which is empty for a deletion. Drops only remove entries

@@ -259,6 +259,7 @@ static void settle_claim(struct decoder *d, const struct dropped_claim *claim)
     struct block_balance *balance = &claim->quota->balance;
     const int64_t amount = -claim->withdrawal.amount;
 
+    d->depends_on_past |= balance->has_sum && balance->has_unknown;
     if ((balance->has_sum && balance->has_unknown) ||
         amount > (int64_t)balance->unexplained)
         return;

@@ -5,7 +5,16 @@
 #include <string.h>
 
 #include "common/base/minmax.h"
+#include "common/request/verb.h"
 #include "replica/output/out.h"
+
+bool report_parse_unit(const char *word, enum calendar_unit *unit)
+{
+    for (*unit = 0; *unit < CALENDAR_UNITS; ++*unit)
+        if (strcmp(word, verb_calendar_units[*unit]) == 0)
+            return *unit != CALENDAR_WEEK;
+    return false;
+}
 
 bool report_add(struct report *r, const struct event *event)
 {

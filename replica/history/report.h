@@ -35,8 +35,16 @@ struct report {
     uint64_t start_ms, end_ms;  /* the hour, day or month that was looked up last */
 };
 
+/* Parses "hour", "day" or "month". Returns false for any other word. */
+bool report_parse_unit(const char *word, enum calendar_unit *unit);
+/* Sets r->start_ms and r->end_ms to the hour, day or month that contains the time `ms`. */
+void report_find_period(struct report *r, uint64_t ms);
+
 /* Add all events, including those outside the range. Returns false if out of memory. */
 bool report_add(struct report *r, const struct event *event);
+/* Returns true if a slot was released in or after the range, but its acquisition has not
+ * been added. */
+bool report_lacks_acquisition(const struct report *r);
 /* Finishes the report of a log that begins and ends at these times.
  * Errors: ERR_AGAIN   add the same events of limits in the same order, then call again
  *         ERR_MEMORY */

@@ -9,7 +9,7 @@
 static_assert(OF_MAX_BYTES % sizeof(uint64_t) == 0, "struct report_key has no padding");
 
 /* Uses the calendar of quotas, so that rows end exactly where their periods do. */
-static void find_period(struct report *r, uint64_t ms)
+void report_find_period(struct report *r, uint64_t ms)
 {
     static const uint64_t longest_hours[CALENDAR_UNITS] = {
         [CALENDAR_HOUR] = 2, [CALENDAR_DAY] = 27, [CALENDAR_MONTH] = 31 * 24 + 3};
@@ -30,7 +30,7 @@ struct report_row *report_row_at(struct report *r, struct report_key key, uint64
 {
     struct report_row *row;
 
-    find_period(r, ms);
+    report_find_period(r, ms);
     key.start_ms = r->start_ms;
     HASH_FIND(hh, r->rows, &key, sizeof key, row);
     if (row != NULL)

@@ -160,6 +160,15 @@ bool report_slots_add(struct report *r, const struct report_key *key,
 
 /* ---- between passes ---- */
 
+bool report_lacks_acquisition(const struct report *r)
+{
+    for (const struct slot *slot = r->slots != NULL ? r->slots->slots : NULL;
+         slot != NULL; slot = slot->hh.next)
+        if (slot->start_ms == 0 && slot->end_ms >= r->since_ms)
+            return true;
+    return false;
+}
+
 static void remove_limit_rows(struct report *r)
 {
     struct report_row *row, *next;

@@ -17,6 +17,7 @@
 #include "common/ipc/shmem.h"
 #include "replica/health/status_listeners.h"
 #include "server/api/audit.h"
+#include "server/api/history_queue.h"
 #include "server/api/imports.h"
 #include "server/api/response.h"
 #include "server/api/state_client.h"
@@ -56,6 +57,7 @@ struct api_server {
     const struct conf *conf;
     struct http_connections connections;
     struct imports imports;
+    struct history_queue history;
     char policy[WEB_POLICY_MAX]; /* Content-Security-Policy */
     unsigned in_progress;        /* exchanges whose headers have arrived */
     bool draining;               /* responses close their connections */
@@ -74,6 +76,7 @@ struct exchange {
     size_t awaited;
     bool is_import;
     struct import_upload import;
+    struct history_request history;
     char target[];
 };
 
@@ -115,6 +118,7 @@ static void exchange_end(void *arg, struct MHD_Connection *connection, void **co
     json_decref(x->request.calls);
     json_decref(x->results);
     imports_release(&x->import);
+    history_queue_release(&x->history);
     free(x->body);
     free(x);
     *context = NULL;
@@ -169,6 +173,19 @@ static enum MHD_Result reject(const struct exchange *x, unsigned code, const cha
     return respond(x, api_problem(&x->request, code, error, NULL));
 }
 
+/* The body is too large to copy. It must remain valid until exchange_end(). */
+static enum MHD_Result respond_in_place(const struct exchange *x, const char *json,
+                                        size_t len)
+{
+    struct MHD_Response *response =
+        MHD_create_response_from_buffer(len, (void *)json, MHD_RESPMEM_PERSISTENT);
+
+    if (response != NULL)
+        web_response_add_headers(response, x->server->policy, "application/json",
+                                 "no-store");
+    return queue(x, 200, response);
+}
+
 /* ---- the state process ---- */
 
 static void read_client_address(struct exchange *x)
@@ -218,6 +235,19 @@ static void exchange_take_result(void *arg, size_t index, json_t *response)
     MHD_resume_connection(x->connection);
 }
 
+static bool send_call(struct exchange *x, size_t index)
+{
+    json_t *call = json_array_get(x->request.calls, index);
+    bool sent;
+
+    if (x->request.kind != API_HISTORY)
+        return state_client_send(call, x->request.kind == API_LISTING, x, index);
+    call = history_queue_authorization(call);
+    sent = state_client_send(call, true, x, index);
+    json_decref(call);
+    return sent;
+}
+
 static enum MHD_Result forward(struct exchange *x)
 {
     x->results = json_array();
@@ -225,8 +255,7 @@ static enum MHD_Result forward(struct exchange *x)
         if (json_array_append_new(x->results, json_false()) != 0)
             return MHD_NO;
     for (size_t i = 0; i < json_array_size(x->results); i++)
-        x->awaited += state_client_send(json_array_get(x->request.calls, i),
-                                        x->request.kind == API_LISTING, x, i);
+        x->awaited += send_call(x, i);
     if (x->awaited == 0)
         return respond(x, api_response_build(&x->request, x->results));
     MHD_suspend_connection(x->connection);
@@ -329,19 +358,30 @@ static void admit_import(struct exchange *x, const char *method, uint64_t length
 static enum MHD_Result handle_import(struct exchange *x)
 {
     struct import_upload *import = &x->import;
-    struct MHD_Response *response;
 
     if (import->code == 0)
         imports_start(&x->server->imports, import, x->connection);
     if (import->code != 200)
         return import->code == 0 ? MHD_YES : reject(x, import->code, import->error);
-    /* The body is too large to copy. It remains valid until exchange_end(). */
-    response = MHD_create_response_from_buffer(import->job.len, import->job.bytes,
-                                               MHD_RESPMEM_PERSISTENT);
-    if (response != NULL)
-        web_response_add_headers(response, x->server->policy, "application/json",
-                                 "no-store");
-    return queue(x, 200, response);
+    return respond_in_place(x, import->job.bytes, import->job.len);
+}
+
+/* Continues after the state process has responded. For a query of the history, that response
+ * is only the authorization. */
+static enum MHD_Result handle_results(struct exchange *x)
+{
+    struct history_request *history = &x->history;
+    json_t *node = json_array_get(x->results, 0);
+
+    if (x->request.kind != API_HISTORY || json_object_get(node, "log") == NULL ||
+        x->request.if_absent)
+        return respond(x, api_response_build(&x->request, x->results));
+    if (history->code == 0)
+        history_queue_start(&x->server->history, history,
+                            json_array_get(x->request.calls, 0), node, x->connection);
+    if (history->code != 200)
+        return history->code == 0 ? MHD_YES : reject(x, history->code, history->text);
+    return respond_in_place(x, history->text, strlen(history->text));
 }
 
 static bool append_body(struct exchange *x, const char *bytes, size_t len)
@@ -392,7 +432,7 @@ static enum MHD_Result exchange_continue(void *arg, struct MHD_Connection *conne
     } else if (uploaded > 0) {
         return append_body(x, upload, uploaded) ? MHD_YES : MHD_NO;
     } else if (x->results != NULL) {
-        return respond(x, api_response_build(&x->request, x->results));
+        return handle_results(x);
     }
     return x->is_import ? handle_import(x) : handle(x, method, url);
 }
@@ -459,8 +499,8 @@ enum err api_check_tls(const struct conf *conf, struct conf_error *error)
  * that its successor shares. */
 static int serve(struct api_server *server, struct MHD_Daemon *daemon, int term_fd)
 {
-    enum { FIXED_FDS = 3 };
-    struct pollfd fds[FIXED_FDS + IMPORTS_MAX] = {
+    enum { LAUNCHER_FD = 3, IMPORT_FDS, HISTORY_FDS = IMPORT_FDS + IMPORTS_MAX };
+    struct pollfd fds[HISTORY_FDS + HISTORY_QUEUE_MAX] = {
         {.fd = term_fd, .events = POLLIN},
         {.fd = -1},
         {.fd = MHD_get_daemon_info(daemon, MHD_DAEMON_INFO_EPOLL_FD)->epoll_fd,
@@ -474,8 +514,11 @@ static int serve(struct api_server *server, struct MHD_Daemon *daemon, int term_
 
         state_client_poll(now_ms >= give_up_ms);
         imports_poll(&server->imports, now_ms >= give_up_ms);
+        history_queue_poll(&server->history, now_ms >= give_up_ms);
+        server->history.helper.lost |= fds[LAUNCHER_FD].revents != 0;
         if (!server->draining &&
             (fds[0].revents != 0 || server->imports.helper.lost ||
+             server->history.helper.lost ||
              (!state_client_is_connected() && now_ms >= connect_by_ms))) {
             (void)MHD_quiesce_daemon(daemon);
             server->draining = true;
@@ -485,7 +528,9 @@ static int serve(struct api_server *server, struct MHD_Daemon *daemon, int term_
         }
         (void)MHD_run(daemon);
         fds[1] = state_client_flush();
-        imports_pollfds(&server->imports, &fds[FIXED_FDS]);
+        fds[LAUNCHER_FD] = helper_pollfd(&server->history.helper);
+        imports_pollfds(&server->imports, &fds[IMPORT_FDS]);
+        history_queue_pollfds(&server->history, &fds[HISTORY_FDS]);
         if (server->in_progress > 0 && busy_ms < give_up_ms)
             busy_ms = now_ms;
         if (server->draining &&
@@ -510,8 +555,9 @@ int api_main(const struct conf *conf, int listen_fd)
     server.conf = conf;
     web_security_policy("", false, server.policy);
     json_object_seed(0); /* Seeding reads a file, so it must precede the sandbox. */
-    /* The launcher is forked before the TLS key is read, and before any token arrives. */
-    if (sodium_init() < 0 || imports_open(&server.imports) != ERR_OK)
+    /* The launchers are forked before the TLS key is read, and before any token arrives. */
+    if (sodium_init() < 0 || imports_open(&server.imports) != ERR_OK ||
+        history_queue_open(&server.history, conf) != ERR_OK)
         return 1;
     status_listeners_set_certificate(STATUS_CERTIFICATE_API, conf->api.cert);
     shmem_unmap_all(); /* The shared memory has totals and settings. */
@@ -532,5 +578,6 @@ int api_main(const struct conf *conf, int listen_fd)
                  conf->api.cert[0] != '\0' ? "s" : "", conf->api.listen.text);
     exit_code = serve(&server, daemon, term_fd);
     helper_close(&server.imports.helper);
+    helper_close(&server.history.helper);
     return exit_code;
 }

@@ -105,7 +105,7 @@ static bool add_stored(struct importer *im, struct slice *rest, size_t count)
     return true;
 }
 
-bool import_job_run(char *input, size_t len, FILE *output)
+bool import_job_run(const void *unused, char *input, size_t len, FILE *output)
 {
     struct slice rest = {input, len};
     json_t *header = next_json(&rest);
@@ -120,6 +120,7 @@ bool import_job_run(char *input, size_t len, FILE *output)
         read_query(&settings, json_object_get(header, "query"), im.refusal.message);
     bool written;
 
+    (void)unused;
     im.options = settings.options;
     randombytes_buf(im.plan.seed, sizeof im.plan.seed);
     planned = planned && add_stored(&im, &rest, settings.stored);

@@ -13,6 +13,6 @@ bool import_job_check(json_t *query, char error[IMPORT_JOB_ERROR_SIZE]);
 /* Returns the first line of the input, without its line break, or NULL. The caller frees it. */
 char *import_job_header(const char *name, unsigned country, json_t *query);
 /* The `run` function of struct helper. */
-bool import_job_run(char *input, size_t len, FILE *output);
+bool import_job_run(const void *unused, char *input, size_t len, FILE *output);
 
 #endif

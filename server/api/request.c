@@ -32,6 +32,8 @@ static const struct route {
     {"GET", "/v1/lists", NONE, API_LISTING, "lists", VERBS, NULL},
     {"POST", "/v1/keys", NONE, API_READ, "keys", VERBS, NULL},
     {"POST", "/v1/imports", NAME, API_IMPORT, "import", VERB_RECALL, NULL},
+    {"GET", "/v1/reports", NAME, API_HISTORY, "report", VERB_RECALL, NULL},
+    {"GET", "/v1/events", NONE, API_HISTORY, "events", VERBS, NULL},
     {"GET", "/v1/limits", NONE, API_LISTING, "limits", VERBS, "slots"},
     {"GET", "/v1/quotas", NONE, API_LISTING, "limits", VERBS, "quotas"},
     {"DELETE", "/v1/quotas", NAME_AND_KEY, API_WRITE, "reset", VERB_FORGET, NULL},

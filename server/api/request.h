@@ -35,7 +35,7 @@ struct api_http {
     size_t body_len;
 };
 
-enum api_kind { API_READ, API_LISTING, API_WRITE, API_BATCH, API_IMPORT };
+enum api_kind { API_READ, API_LISTING, API_WRITE, API_BATCH, API_IMPORT, API_HISTORY };
 
 struct api_request {
     enum api_kind kind;

@@ -63,6 +63,13 @@ static void raise_oom_score(void)
     }
 }
 
+static enum err enter_sandbox(const struct helper *helper)
+{
+    return helper->readable[0] != NULL
+               ? sandbox_enter_reader(helper->memory_bytes, helper->readable)
+               : sandbox_enter_helper(helper->memory_bytes);
+}
+
 /* A final NUL distinguishes complete output from that of a helper that has died. */
 static bool run_job(const struct helper *helper, int fd)
 {
@@ -80,7 +87,7 @@ static bool run_job(const struct helper *helper, int fd)
     sigprocmask(SIG_SETMASK, &none, NULL);
     signal(SIGALRM, SIG_DFL);
     alarm(helper->seconds);
-    if (output == NULL || sandbox_enter_helper(helper->memory_bytes) != ERR_OK)
+    if (output == NULL || enter_sandbox(helper) != ERR_OK)
         return false;
     while (err == ERR_AGAIN)
         err = receive(&job, 0);
@@ -88,7 +95,7 @@ static bool run_job(const struct helper *helper, int fd)
         free(job.bytes);
         return false;
     }
-    return helper->run(job.bytes, job.len, output) && !ferror(output) &&
+    return helper->run(helper->arg, job.bytes, job.len, output) && !ferror(output) &&
            fputc('\0', output) != EOF && fclose(output) == 0;
 }
 
@@ -104,22 +111,46 @@ static pid_t fork_dependent(void)
     return child;
 }
 
-static void launch(const struct helper *helper, int fd)
+/* Waits for the helper, whose exit closes the pipe exit_fd. Kills it if the server closes the
+ * job's socket first. */
+static void supervise(pid_t child, int job_fd, int exit_fd)
 {
-    const pid_t child = fork_dependent();
+    struct pollfd fds[] = {{.fd = job_fd}, {.fd = exit_fd}};
     int status;
 
+    while (poll(fds, 2, -1) < 0 && errno == EINTR)
+        continue;
+    if (fds[0].revents != 0)
+        kill(child, SIGKILL);
+    if (waitpid(child, &status, 0) == child && WIFSIGNALED(status) && fds[0].revents == 0)
+        log_warn("a job was aborted: %s", WTERMSIG(status) == SIGALRM
+                                              ? "it exceeded its time limit"
+                                              : strsignal(WTERMSIG(status)));
+}
+
+static void launch(const struct helper *helper, int fd)
+{
+    int exit_pipe[2];
+    pid_t child;
+
+    /* The server may have given up on the job while it was queued. */
+    if (poll(&(struct pollfd){.fd = fd}, 1, 0) > 0)
+        return;
+    if (pipe(exit_pipe) != 0) {
+        err_errno("create", "a pipe");
+        return;
+    }
+    child = fork_dependent();
     if (child == 0) {
         close(STDIN_FILENO);
         exit(run_job(helper, fd) ? 0 : 1);
     }
     if (child < 0)
         err_errno("fork", "a helper process");
-    else if (waitpid(child, &status, 0) == child && WIFSIGNALED(status))
-        log_warn("a job was aborted: %s", WTERMSIG(status) == SIGALRM
-                                              ? "it exceeded its time limit"
-                                              : strsignal(WTERMSIG(status)));
-    close(fd);
+    close(exit_pipe[1]);
+    if (child > 0)
+        supervise(child, fd, exit_pipe[0]);
+    close(exit_pipe[0]);
 }
 
 static _Noreturn void run_launcher(const struct helper *helper, int server_fd)
@@ -130,6 +161,8 @@ static _Noreturn void run_launcher(const struct helper *helper, int server_fd)
         _exit(1);
     closefrom(STDERR_FILENO + 1);
     shmem_unmap_all();
+    /* The logger may have had a descriptor of its own, whose number a job would now reuse. */
+    log_never_wait();
     for (;;) {
         struct fd_message message;
         struct cmsghdr *control = fd_message_init(&message);
@@ -140,6 +173,7 @@ static _Noreturn void run_launcher(const struct helper *helper, int server_fd)
             _exit(0);
         memcpy(&fd, CMSG_DATA(control), sizeof fd);
         launch(helper, fd);
+        close(fd);
     }
 }
 
@@ -157,6 +191,11 @@ enum err helper_open(struct helper *helper)
         run_launcher(helper, ends[1]);
     close(ends[1]);
     return helper->launcher > 0 ? ERR_OK : err_errno("fork", "a launcher process");
+}
+
+struct pollfd helper_pollfd(const struct helper *helper)
+{
+    return (struct pollfd){.fd = helper->lost ? -1 : helper->fd};
 }
 
 void helper_close(const struct helper *helper)
@@ -190,6 +229,7 @@ bool helper_job_start(struct helper_job *job, struct helper *helper)
     struct fd_message message;
     struct cmsghdr *control = fd_message_init(&message);
     int ends[2];
+    bool sent;
 
     if (socketpair(AF_UNIX, SOCK_STREAM, 0, ends) != 0) {
         err_errno("create", "a socket pair");
@@ -199,13 +239,14 @@ bool helper_job_start(struct helper_job *job, struct helper *helper)
     control->cmsg_level = SOL_SOCKET;
     control->cmsg_type = SCM_RIGHTS;
     memcpy(CMSG_DATA(control), &ends[1], sizeof *ends);
-    if (sendmsg(helper->fd, &message.header, MSG_DONTWAIT | MSG_NOSIGNAL) < 0) {
+    sent = sendmsg(helper->fd, &message.header, MSG_DONTWAIT | MSG_NOSIGNAL) >= 0;
+    if (!sent) {
+        helper->lost |= errno != EAGAIN; /* Abandoned jobs can fill the queue. */
         err_errno("pass a job to", "the launcher process");
-        helper->lost = true;
     }
     close(ends[1]);
     job->fd = ends[0];
-    return !helper->lost;
+    return sent;
 }
 
 struct pollfd helper_job_pollfd(const struct helper_job *job)

@@ -2,7 +2,8 @@
  *
  * A sandboxed server cannot fork, so it starts a launcher first. For each job it passes one
  * end of a socket pair to the launcher, which forks a helper for it and never sees the data.
- * Jobs run one at a time, in order. The launcher and its helper die with the server. */
+ * Jobs run one at a time, in order. A job ends when the server frees it. The launcher and its
+ * helper die with the server. */
 #ifndef SERVER_PROCESS_HELPER_H
 #define SERVER_PROCESS_HELPER_H
 #include <poll.h>
@@ -12,13 +13,16 @@
 
 #include "common/base/err.h"
 
-/* The caller sets the first four members. */
+/* The caller sets the members up to `readable`. */
 struct helper {
     const char *role; /* for the log and the process title */
     /* Runs in the sandbox, and frees `input`. Its output is text without NUL. */
-    bool (*run)(char *input, size_t len, FILE *output);
+    bool (*run)(const void *arg, char *input, size_t len, FILE *output);
+    const void *arg;
     unsigned seconds;    /* wall-clock time for one job */
     size_t memory_bytes; /* what one job may allocate */
+    /* The directories that a job may read, up to a NULL. See sandbox_enter_reader(). */
+    const char *readable[3];
 
     pid_t launcher;
     int fd;
@@ -37,6 +41,8 @@ struct helper_job {
 /* Forks the launcher. Call it before starting threads or reading secrets.
  * Errors: ERR_IO, logged. */
 enum err helper_open(struct helper *helper);
+/* Returns a descriptor on which poll() reports an event once the launcher is gone. */
+struct pollfd helper_pollfd(const struct helper *helper);
 /* Kills the launcher, and with it the running job. */
 void helper_close(const struct helper *helper);
 

@@ -1,9 +1,11 @@
 #include "server/process/sandbox.h"
 
 #include <errno.h>
+#include <fcntl.h>
 #include <grp.h>
 #include <linux/capability.h>
 #include <pwd.h>
+#include <sched.h>
 #include <seccomp.h>
 #include <signal.h>
 #include <stdio.h>
@@ -18,6 +20,7 @@
 #include <unistd.h>
 
 #include "common/base/log.h"
+#include "replica/etcd_warden/landlock.h"
 
 static enum err folder_give(const char *folder, const struct passwd *to)
 {
@@ -127,6 +130,15 @@ size_t sandbox_descriptors(size_t wanted)
     return limit.rlim_cur;
 }
 
+/* SCHED_IDLE also selects the idle I/O class, unless ioprio_set() has chosen another. The
+ * systemd unit does not allow that call. */
+static enum err lower_priority(void)
+{
+    return sched_setscheduler(0, SCHED_IDLE, &(struct sched_param){0}) == 0
+               ? ERR_OK
+               : err_errno("lower", "the priority");
+}
+
 #ifdef TALLY_SANITIZE
 
 enum err sandbox_forbid_connections(void)
@@ -145,6 +157,13 @@ enum err sandbox_enter_helper(size_t more_bytes)
 {
     (void)more_bytes;
     return ERR_OK;
+}
+
+/* The sanitizers read /proc and the program's files, which Landlock would deny. */
+enum err sandbox_enter_reader(size_t more_bytes, const char *const *dirs)
+{
+    (void)more_bytes, (void)dirs;
+    return lower_priority();
 }
 
 #else
@@ -228,6 +247,46 @@ static int add_helper_rules(scmp_filter_ctx filter)
 
     for (size_t i = 0; i < sizeof calls / sizeof *calls && rv == 0; i++)
         rv = seccomp_rule_add(filter, SCMP_ACT_ALLOW, calls[i], 0);
+    return rv;
+}
+
+static int add_reader_rules(scmp_filter_ctx filter)
+{
+    static const int calls[] = {
+        /* Files and directories. */
+        SCMP_SYS(read), SCMP_SYS(pread64), SCMP_SYS(getdents64), SCMP_SYS(fstat),
+        SCMP_SYS(newfstatat), SCMP_SYS(statx), SCMP_SYS(access), SCMP_SYS(faccessat),
+        SCMP_SYS(readlink), SCMP_SYS(readlinkat),
+        /* The threads that put a timeout on the archive. */
+        SCMP_SYS(rt_sigprocmask), SCMP_SYS(rt_sigaction), SCMP_SYS(set_robust_list),
+        SCMP_SYS(rseq), SCMP_SYS(madvise), SCMP_SYS(exit),
+        /* Logging. */
+        SCMP_SYS(poll), SCMP_SYS(ppoll), SCMP_SYS(getpid)};
+    const struct {
+        int call;
+        struct scmp_arg_cmp condition;
+    } restricted[] = {
+        {SCMP_SYS(openat),
+         SCMP_A2(SCMP_CMP_MASKED_EQ, O_ACCMODE | O_CREAT | O_TRUNC, O_RDONLY)},
+        {SCMP_SYS(fcntl), SCMP_A1(SCMP_CMP_EQ, F_GETFL, 0)},
+        {SCMP_SYS(fcntl), SCMP_A1(SCMP_CMP_EQ, F_SETFD, 0)},
+        {SCMP_SYS(prlimit64), SCMP_A2(SCMP_CMP_EQ, 0, 0)},
+        {SCMP_SYS(mprotect), SCMP_A2(SCMP_CMP_MASKED_EQ, PROT_EXEC, 0)},
+        {SCMP_SYS(clone), SCMP_A0(SCMP_CMP_MASKED_EQ, CLONE_THREAD, CLONE_THREAD)},
+        {SCMP_SYS(sendto), SCMP_A4(SCMP_CMP_EQ, 0, 0)}, /* to the journal */
+    };
+    int rv = add_helper_rules(filter);
+
+    for (size_t i = 0; i < sizeof calls / sizeof *calls && rv == 0; i++)
+        rv = seccomp_rule_add(filter, SCMP_ACT_ALLOW, calls[i], 0);
+    for (size_t i = 0; i < sizeof restricted / sizeof *restricted && rv == 0; i++)
+        rv = seccomp_rule_add(filter, SCMP_ACT_ALLOW, restricted[i].call, 1,
+                              restricted[i].condition);
+#ifdef __NR_clone3
+    /* A filter cannot inspect its flags. On ENOSYS, the C library falls back on clone(). */
+    if (rv == 0)
+        rv = seccomp_rule_add(filter, SCMP_ACT_ERRNO(ENOSYS), SCMP_SYS(clone3), 0);
+#endif
     return rv;
 }
 
@@ -315,6 +374,17 @@ enum err sandbox_enter_helper(size_t more_bytes)
     const enum err err = limit_data(more_bytes);
 
     return err != ERR_OK ? err : load_filter(SCMP_ACT_ERRNO(EACCES), add_helper_rules);
+}
+
+enum err sandbox_enter_reader(size_t more_bytes, const char *const *dirs)
+{
+    enum err err = lower_priority();
+
+    if (err == ERR_OK)
+        err = limit_data(more_bytes);
+    if (err == ERR_OK && !landlock_enter_read_only(dirs))
+        err = err_errno("enter", "the Landlock sandbox");
+    return err != ERR_OK ? err : load_filter(SCMP_ACT_ERRNO(EACCES), add_reader_rules);
 }
 
 enum err sandbox_enter(size_t more_bytes)

@@ -42,5 +42,9 @@ enum err sandbox_enter(size_t more_bytes);
 /* Like sandbox_enter(), for a process that only computes (helper.h). It can use its open
  * descriptors, allocate memory and read the clock. Other system calls fail with EACCES. */
 enum err sandbox_enter_helper(size_t more_bytes);
+/* Like sandbox_enter_helper(), but the process can also start threads and open files for
+ * reading. Where the kernel has Landlock, it can read only beneath `dirs`, which ends in NULL.
+ * It uses only the CPU and disk time that other processes leave idle. */
+enum err sandbox_enter_reader(size_t more_bytes, const char *const *dirs);
 
 #endif

@@ -8,6 +8,7 @@
 
 #include "replica/output/json_get.h"
 #include "server/api/response.h"
+#include "server/history/query.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 
@@ -48,6 +49,23 @@ static void check_call(const struct api_http *http, const struct api_request *re
     require(strcmp(json_get_text(call, "token", ""), request->secret) == 0);
 }
 
+/* The history process parses the options of a query itself. */
+static void check_history_query(json_t *call)
+{
+    char error[HISTORY_ERROR_SIZE], cursor[HISTORY_CURSOR_SIZE];
+    struct history_query query;
+
+    json_object_del(call, "token");
+    if (!history_query_parse(&query, call, 49, UINT64_C(1800000000000), error))
+        return;
+    require(query.since_ms <= query.until_ms && query.by != CALENDAR_WEEK);
+    require(query.limit >= 1 && query.limit <= HISTORY_EVENTS_MAX);
+    /* The state process has authorized this name, so it must be the one that is read. */
+    require(query.name == json_get_text(call, "name", NULL));
+    require(query.name != NULL ? strpbrk(query.name, "*?[\\") == NULL : !query.is_report);
+    history_cursor_format(query.before, cursor);
+}
+
 static struct api_response respond(const struct api_http *http,
                                    const struct api_request *request, const char *result)
 {
@@ -64,6 +82,8 @@ static struct api_response respond(const struct api_http *http,
         json_array_append_new(results, parsed != NULL ? parsed : json_null());
     }
     response = api_response_build(request, results);
+    if (request->kind == API_HISTORY)
+        check_history_query(json_array_get(request->calls, 0));
     json_decref(results);
     return response;
 }

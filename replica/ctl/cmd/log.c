@@ -184,7 +184,7 @@ static enum ctl_exit follow(struct history *h, struct printing *p)
 {
     enum ctl_exit code = CTL_OK;
 
-    if (!h->ctl->node.running) {
+    if (!p->ctl->node.running) {
         ctl_complain("the node is not running, so --follow has nothing to wait for");
         code = CTL_UNREACHABLE;
     }
@@ -199,9 +199,10 @@ static enum ctl_exit follow(struct history *h, struct printing *p)
     return code;
 }
 
-static enum ctl_exit list(struct history *h, uint64_t limit, bool following)
+static enum ctl_exit list(const struct ctl *ctl, struct history *h, uint64_t limit,
+                          bool following)
 {
-    struct printing p = {.ctl = h->ctl,
+    struct printing p = {.ctl = ctl,
                          .notes = h->filter.notes != NULL,
                          .places = following,
                          .left = UINT64_MAX};
@@ -214,7 +215,7 @@ static enum ctl_exit list(struct history *h, uint64_t limit, bool following)
         p.left = limit;
     if (code != CTL_OK)
         return code;
-    table_begin(&p.table, p.notes ? &notes_layout : &counts_layout, h->ctl->format);
+    table_begin(&p.table, p.notes ? &notes_layout : &counts_layout, ctl->format);
     print_head(&p);
     h->finals = !p.notes;
     code = history_read(h, print_count, &p);
@@ -244,7 +245,7 @@ static enum ctl_exit log_run(struct ctl *ctl)
 {
     const char *from = ctl->cmdline->option[CTL_OPT_FROM];
     bool following = ctl->cmdline->option[CTL_OPT_FOLLOW] != NULL;
-    struct history history = {.ctl = ctl, .use_archive = true};
+    struct history history = {.host = history_host_of(ctl), .use_archive = true};
     struct note_filter notes;
     uint64_t limit;
     enum ctl_exit code;
@@ -266,7 +267,7 @@ static enum ctl_exit log_run(struct ctl *ctl)
         interrupt_catch_no_restart();
     code = history_open(&history);
     if (code == CTL_OK)
-        code = list(&history, limit, following);
+        code = list(ctl, &history, limit, following);
     history_close(&history);
     return history_exit_code(&history, code);
 }

@@ -26,7 +26,7 @@ from support.limit_callers import LimitCall
 from support.netns import Net
 from support.page import blocks_of, pattern
 
-# Each operation: method, path, body, and the right that it needs on the name "mine". None: any valid token will do.
+# Each operation: method, path, body, and the rights that it needs on the name "mine". None: any valid token will do.
 OPERATIONS = [
     ("GET", "/v1/status", None, None),
     ("GET", "/v1/token", None, None),
@@ -46,12 +46,14 @@ OPERATIONS = [
     ("GET", "/v1/notes?name=mine&of=key", None, "read"),
     ("GET", "/v1/lists?name=mine", None, "read"),
     ("GET", "/v1/quotas?name=mine&exhausted=true", None, "read"),
+    ("GET", "/v1/reports/mine", None, "history read"),
+    ("GET", "/v1/events?name=mine", None, "history read"),
     ("GET", "/v1/limits?name=mine", None, "read"),
     ("GET", "/v1/quotas?name=mine", None, "read"),
     ("DELETE", "/v1/quotas/mine", None, "write"),
     ("DELETE", "/v1/quotas/mine/key", None, "write"),
 ]
-RIGHTS = ("count", "read", "write")
+RIGHTS = ("count", "read", "write", "history", "correct")
 
 
 def description():
@@ -253,6 +255,7 @@ class Access(ApiTest):
         tokens = token("other", **dict.fromkeys(RIGHTS, "min mine-* mined"))
         for right in RIGHTS:
             tokens += token(right, **{right: "mi*"}) + token(f"no-{right}", **{r: "*" for r in RIGHTS if r != right})
+        tokens += token("history-read", history="mi*", read="mine")
         node = self.start(tokens + token("revoked", **dict.fromkeys(RIGHTS, "*")))
         self.ask(200, "GET", "/v1/status", secret="secret-of-revoked")
         self.reload(tokens)
@@ -261,11 +264,11 @@ class Access(ApiTest):
                 self.reload(tokens)  # A new API process has seen no failed logins.
             for secret in (None, "secret-of-nobody", "secret-of-revoked"):
                 self.assertIn("Bearer", str(self.ask(401, method, path, body, secret=secret, key="1").headers))
-            for name in ("other", f"no-{right}") if right else ():
+            for name in ("other", *(f"no-{each}" for each in right.split())) if right else ():
                 self.ask(403, method, path, body, secret=f"secret-of-{name}", key="1")
         self.assertEqual(node.ctl("--json", "log").stdout, "")
         for method, path, body, right in OPERATIONS:
-            self.ask(200, method, path, body, secret=f"secret-of-{right or 'other'}", key="1")
+            self.ask(200, method, path, body, secret=f"secret-of-{(right or 'other').replace(' ', '-')}", key="1")
         self.ask(403, "PUT", "/v1/notes/mine/key", {"value": "2", "if": "guess"}, secret="secret-of-write")
         self.ask(403, "POST", "/v1/counters/mine", {"once": "anna", "vote": "theirs"}, secret="secret-of-count",
                  key="2")

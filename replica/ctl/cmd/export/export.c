@@ -115,7 +115,7 @@ static enum ctl_exit export_run(struct ctl *ctl)
                              .json = ctl->json,
                              .excel = ctl->format == TABLE_EXCEL,
                              .terminal = isatty(STDOUT_FILENO) == 1};
-    struct history history = {.ctl = ctl, .use_archive = true};
+    struct history history = {.host = history_host_of(ctl), .use_archive = true};
     enum ctl_exit code;
 
     if (event_list_is_requested(ctl))

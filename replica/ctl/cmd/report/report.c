@@ -1,93 +1,46 @@
 /* replica/ctl/cmd/report/report.c: The command tallyctl report, which shows the usage of a
  * counter, quota or limit over time. */
 #include <stdlib.h>
-#include <string.h>
 #include <time.h>
 
 #include "common/base/clock.h"
-#include "common/base/minmax.h"
-#include "common/conf/value.h"
 #include "replica/ctl/cmd/report/report_end.h"
 #include "replica/ctl/cmd/report/report_print.h"
-#include "replica/ctl/lib/history/event_query.h"
+#include "replica/ctl/lib/history/event_options.h"
+#include "replica/history/reader/report_query.h"
 
-struct reporting {
-    struct event_query query;
-    struct report report;
-    uint64_t period; /* from --per or --for; 0 selects all events */
-    bool out_of_memory;
-};
-
-/* Returns CALENDAR_UNITS if the word is not a unit. */
-static enum calendar_unit parse_unit(const char *word)
-{
-    enum calendar_unit unit = CALENDAR_HOUR;
-
-    while (unit < CALENDAR_UNITS && strcmp(word, verb_calendar_units[unit]) != 0)
-        unit++;
-    return unit;
-}
-
-static enum ctl_exit parse_options(const char *const *option, struct reporting *r)
+static enum ctl_exit parse_options(const char *const *option, struct report_query *r)
 {
     const char *by = option[CTL_OPT_BY], *per = option[CTL_OPT_PER],
                *duration = option[CTL_OPT_FOR], *kind = option[CTL_OPT_KIND];
-    uint64_t ms;
 
-    if (by != NULL && !ctl_is_one_of(by, "hour day month"))
+    if (!report_parse_unit(by != NULL ? by : "day", &r->report.by))
         return ctl_usage_error("--by %.64s: expected hour, day or month", by);
-    r->report.by = by != NULL ? parse_unit(by) : CALENDAR_DAY;
     if (kind != NULL && !ctl_is_one_of(kind, "counter quota limit"))
         return ctl_usage_error("--kind %s: expected counter, quota or limit", kind);
     if (per != NULL && duration != NULL)
         return ctl_usage_error("--per and --for are mutually exclusive");
     if (per != NULL)
-        r->period = event_period_per(parse_unit(per));
+        r->period = event_period_per(per);
     if (duration == NULL)
         return CTL_OK;
-    if (value_duration_parse(duration, &ms) != ERR_OK || ms == 0 || ms > INT64_MAX)
+    r->period = event_period_for(duration);
+    if (r->period == 0)
         return ctl_usage_error("--for %.64s: expected a duration such as 24h", duration);
-    r->period = event_period_for(ms);
     return CTL_OK;
 }
 
-static bool add_event(void *arg, const struct event *event)
+static enum ctl_exit compute(struct ctl *ctl, struct report_query *r)
 {
-    struct reporting *r = arg;
-
-    if (r->period == 0 || event->period == r->period)
-        r->out_of_memory = !report_add(&r->report, event);
-    return !r->out_of_memory;
-}
-
-static enum err finish(struct reporting *r, uint64_t now_ms)
-{
-    return r->out_of_memory ? ERR_MEMORY
-                            : report_finish(&r->report, r->query.first_ms,
-                                            max_u64(r->query.last_ms, now_ms));
-}
-
-static enum ctl_exit compute(const struct ctl *ctl, struct reporting *r)
-{
-    struct history_filter *filter = &r->query.history.filter;
     const uint64_t now_ms = ctl->node.running ? clock_wall_ms() : 0;
-    enum err err = ERR_OK;
-    enum ctl_exit code;
+    struct history_range range = {0};
+    const enum ctl_exit code = history_lsn_range(ctl, &range.first, &range.limit);
 
-    /* Without --since the range is all time: a partial first row must not pass unnoticed. */
-    filter->has_since = true;
-    r->report.since_ms = filter->since_ms;
-    r->report.until_ms = filter->has_until ? filter->until_ms : UINT64_MAX;
-    r->query.decoder.filter.name = ctl->cmdline->arg[0];
-    r->query.history.keep_files_open = true;
-    code = event_query_read(&r->query);
-    r->query.decoder.kinds = 1U << EVENT_LIMIT;
-    while (code == CTL_OK && (err = finish(r, now_ms)) == ERR_AGAIN)
-        code = event_query_reread(&r->query);
-    if (err != ERR_MEMORY)
+    if (code != CTL_OK)
         return code;
-    ctl_complain("out of memory");
-    return CTL_FAILED;
+    return report_query_run(r, ctl->cmdline->arg[0], range, now_ms) == ERR_OK
+               ? CTL_OK
+               : CTL_FAILED;
 }
 
 static enum ctl_exit print(const struct ctl *ctl, const struct report *report)
@@ -115,7 +68,7 @@ static enum ctl_exit print(const struct ctl *ctl, const struct report *report)
 
 static enum ctl_exit report_run(struct ctl *ctl)
 {
-    struct reporting r = {0};
+    struct report_query r = {0};
     enum ctl_exit code;
 
     if (!ctl_check_names(ctl->cmdline->arg, 1) ||
@@ -125,15 +78,16 @@ static enum ctl_exit report_run(struct ctl *ctl)
         setenv("TZ", "UTC0", 1); /* calendar_at() uses the local time zone. */
         tzset();
     }
-    code = event_query_open(&r.query, ctl, add_event, &r);
+    code = event_options_open(&r.events, ctl, report_query_add, &r);
     if (code == CTL_OK)
         code = compute(ctl, &r);
     if (code == CTL_OK)
         code = print(ctl, &r.report);
     if (code == CTL_OK)
-        code = report_check_end(ctl, &r.query);
+        code = report_check_end(ctl, &r.events);
     report_clear(&r.report);
-    return event_query_close(&r.query, code);
+    event_query_close(&r.events);
+    return history_exit_code(&r.events.history, code);
 }
 
 const struct ctl_command ctl_report_command = {

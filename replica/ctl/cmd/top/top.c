@@ -393,7 +393,7 @@ static enum ctl_exit top_run(struct ctl *ctl)
     }
     t.ctl = ctl;
     t.live = (struct live){.node = &ctl->node, .wait_ms = WAIT_MS};
-    t.changes.history.ctl = ctl;
+    t.changes.history.host = history_host_of(ctl);
     t.view.utf8 = shows_blocks();
     t.due_ms = clock_mono_ms();
     t.stale = true;

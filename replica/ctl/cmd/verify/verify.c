@@ -229,7 +229,7 @@ static bool ignore_count(void *arg, const struct history_count *count)
  * number. The log and its checkpoint record which node wrote each chain of blocks. */
 static enum ctl_exit resolve_node_names(struct ctl *ctl, struct verify_result *v)
 {
-    struct history history = {.ctl = ctl};
+    struct history history = {.host = history_host_of(ctl)};
     enum ctl_exit code = history_open(&history);
 
     if (code == CTL_OK)

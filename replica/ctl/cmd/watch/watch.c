@@ -307,7 +307,7 @@ static enum ctl_exit watch_run(struct ctl *ctl)
     bool events = ctl->cmdline->option[CTL_OPT_EVENTS] != NULL;
     struct watch w = {.ctl = ctl,
                       .live = {.node = &ctl->node, .wait_ms = WAIT_MS},
-                      .changes = {.history = {.ctl = ctl},
+                      .changes = {.history = {.host = history_host_of(ctl)},
                                   .patterns = ctl->cmdline->arg,
                                   .count = ctl->cmdline->arg_count}};
     enum ctl_exit code;

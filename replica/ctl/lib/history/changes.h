@@ -19,7 +19,7 @@ struct change {
     UT_hash_handle hh;
 };
 
-/* Zero-initialised but for history.ctl, patterns and count. */
+/* Zero-initialised but for history.host, patterns and count. */
 struct changes {
     struct history history; /* .at: what stands before it is in the table, or was */
     char **patterns;      /* as in a shell; a counter that is like any of them is meant */

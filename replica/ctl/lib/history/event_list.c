@@ -5,7 +5,7 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "replica/ctl/lib/history/event_query.h"
+#include "replica/ctl/lib/history/event_options.h"
 #include "replica/ctl/lib/interrupt.h"
 
 enum { FOLLOW_POLL_MS = 200 };
@@ -98,11 +98,21 @@ static bool list_event(void *arg, const struct event *event)
     return !ctl_out_broken() && !interrupt_seen();
 }
 
-static enum ctl_exit follow(struct event_query *query)
+static enum ctl_exit read_new_events(struct ctl *ctl, struct event_query *query)
+{
+    struct history_range range = {0};
+    const enum ctl_exit code = history_lsn_range(ctl, &range.first, &range.limit);
+
+    if (code != CTL_OK)
+        return code;
+    return event_query_read(query, &range) == ERR_OK ? CTL_OK : CTL_FAILED;
+}
+
+static enum ctl_exit follow(struct ctl *ctl, struct event_query *query)
 {
     enum ctl_exit code = CTL_OK;
 
-    if (!query->history.ctl->node.running) {
+    if (!ctl->node.running) {
         ctl_complain("the node is not running, so --follow has nothing to wait for");
         return CTL_UNREACHABLE;
     }
@@ -110,7 +120,7 @@ static enum ctl_exit follow(struct event_query *query)
     while (code == CTL_OK && !interrupt_seen() && fflush(stdout) == 0 &&
            !ctl_out_broken()) {
         poll(NULL, 0, FOLLOW_POLL_MS);
-        code = event_query_read(query);
+        code = read_new_events(ctl, query);
     }
     return code;
 }
@@ -145,16 +155,17 @@ enum ctl_exit event_list_run(struct ctl *ctl, enum table_format format)
     if (check_options(ctl->cmdline->option) != CTL_OK ||
         !ctl_parse_limit(ctl, &list.limit))
         return CTL_USAGE;
-    code = event_query_open(&list.query, ctl, list_event, &list);
+    code = event_options_open(&list.query, ctl, list_event, &list);
     if (code == CTL_OK) {
         /* Aligned text buffers its rows, which would delay --follow. */
         table_begin(&list.table, &layout, table_is_text(format) ? TABLE_PLAIN : format);
         list.last = json_array();
-        code = event_query_read(&list.query);
+        code = read_new_events(ctl, &list.query);
         print_kept_rows(&list);
         if (code == CTL_OK && ctl->cmdline->option[CTL_OPT_FOLLOW] != NULL)
-            code = follow(&list.query);
+            code = follow(ctl, &list.query);
         table_end(&list.table);
     }
-    return event_query_close(&list.query, code);
+    event_query_close(&list.query);
+    return history_exit_code(&list.query.history, code);
 }

@@ -6,7 +6,7 @@
 #include <unistd.h>
 
 #include "common/base/clock.h"
-#include "replica/ctl/lib/history/archived_segments.h"
+#include "replica/ctl/lib/history/history.h"
 #include "replica/ctl/lib/interrupt.h"
 #include "replica/log/read_with_archive.h"
 #include "replica/node/checkpoint.h"
@@ -171,8 +171,11 @@ static enum err open_disk(struct progress_disk *p, const char *path, struct ctl 
 
     if (err != ERR_OK)
         return err;
-    if (ctl != NULL)
-        *past = history_archive_add(ctl, p->inner, quiet);
+    if (ctl != NULL) {
+        const struct history_host host = history_host_of(ctl);
+
+        *past = history_archive_add(&host, p->inner, quiet);
+    }
     if (p->progress.on_terminal)
         err = p->inner->ops->list(p->inner, add_size, p);
     if (err != ERR_OK)

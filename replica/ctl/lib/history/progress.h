@@ -6,8 +6,9 @@
 #include <stddef.h>
 #include <stdint.h>
 
-#include "replica/ctl/lib/history/archived_segments.h"
+#include "replica/ctl/lib/ctl.h"
 #include "replica/disk/disk.h"
+#include "replica/history/reader/archived_segments.h"
 
 struct progress {
     const char *what; /* the caller's */

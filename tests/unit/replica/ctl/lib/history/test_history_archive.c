@@ -151,7 +151,7 @@ static bool add_one(void *arg, const struct history_count *count)
 
 static uint64_t read_until(uint64_t until_ms)
 {
-    struct history history = {.ctl = &ctl,
+    struct history history = {.host = history_host_of(&ctl),
                               .use_archive = true,
                               .filter = {.has_until = true, .until_ms = until_ms}};
     uint64_t seen = 0;
@@ -167,7 +167,7 @@ static uint64_t read_until(uint64_t until_ms)
 static uint64_t read_since(uint64_t since_ms, enum ctl_exit expected)
 {
     struct history history = {
-        .ctl = &ctl,
+        .host = history_host_of(&ctl),
         .use_archive = true,
         .filter = {.has_since = since_ms > 0, .since_ms = since_ms}};
     uint64_t seen = 0;

@@ -60,7 +60,7 @@ static void set_up(void)
     cr_assert_not_null(mkdtemp(work_dir));
     cr_assert_eq(chdir(work_dir), 0);
     cr_assert_eq(symlink(folder.path, "log"), 0);
-    history = (struct history){.ctl = &ctl};
+    history = (struct history){.host = history_host_of(&ctl)};
     cr_assert_eq(history_open(&history), CTL_OK);
 }
 

@@ -1,13 +1,12 @@
-/* replica/ctl/lib/history/filter.h: Selects the counts in the log that a tallyctl command
- * reports on. */
-#ifndef REPLICA_CTL_LIB_HISTORY_FILTER_H
-#define REPLICA_CTL_LIB_HISTORY_FILTER_H
+/* replica/history/reader/filter.h: Selects the counts in the log that a reader
+ * passes on. */
+#ifndef REPLICA_HISTORY_READER_FILTER_H
+#define REPLICA_HISTORY_READER_FILTER_H
 #include <stdbool.h>
 #include <stdint.h>
 
 #include "replica/block/block.h"
 #include "replica/block/streams.h"
-#include "replica/ctl/lib/ctl.h"
 
 struct note_filter;
 
@@ -21,10 +20,6 @@ struct history_filter {
     /* If not NULL, these changes of notes are selected instead of counts. */
     const struct note_filter *notes;
 };
-
-/* Parses --counter, --node, --tag, --since and --until. Prints a usage error and returns
- * false if a value is invalid. */
-bool history_filter_parse(const struct ctl *ctl, struct history_filter *f);
 
 /* Returns true if the timestamp is within the filter's time range. */
 bool history_filter_matches_time(const struct history_filter *f, uint64_t ms);

@@ -1,43 +1,10 @@
-#include "replica/ctl/lib/history/filter.h"
+#include "replica/history/reader/filter.h"
 
 #include <fnmatch.h>
 #include <string.h>
 
-#include "common/base/clock.h"
-#include "common/import/datetime.h"
 #include "replica/history/count_record.h"
 #include "replica/history/note_filter.h"
-
-static bool parse_time_option(const struct ctl *ctl, enum ctl_option option, bool *given,
-                              uint64_t *ms)
-{
-    const char *text = ctl->cmdline->option[option], *error;
-
-    *given = text != NULL;
-    if (text == NULL)
-        return true;
-    error = datetime_parse(text, ctl->cmdline->option[CTL_OPT_UTC] != NULL,
-                           clock_wall_ms(), ms);
-    if (error != NULL)
-        ctl_usage_error("--%s %.64s: %s, or 10m for ten minutes ago",
-                        ctl_option_rows[option].name, text, error);
-    return error == NULL;
-}
-
-bool history_filter_parse(const struct ctl *ctl, struct history_filter *f)
-{
-    const struct ctl_cmdline *args = ctl->cmdline;
-
-    f->counter = args->option[CTL_OPT_COUNTER];
-    f->node = args->option[CTL_OPT_NODE];
-    f->tag = args->option[CTL_OPT_TAG];
-    if (!parse_time_option(ctl, CTL_OPT_SINCE, &f->has_since, &f->since_ms) ||
-        !parse_time_option(ctl, CTL_OPT_UNTIL, &f->has_until, &f->until_ms))
-        return false;
-    if (f->has_since && f->has_until && f->since_ms > f->until_ms)
-        ctl_complain("--since is later than --until, so the time range is empty");
-    return true;
-}
 
 bool history_filter_matches_time(const struct history_filter *f, uint64_t ms)
 {

@@ -1,12 +1,12 @@
-/* replica/ctl/lib/history/archived_segments.h: Gives tallyctl commands access to old log segments,
+/* replica/history/reader/archived_segments.h: Gives access to old log segments,
  * whether retained (kept in the log directory as .old files) or moved to the archive
  * directory. */
-#ifndef REPLICA_CTL_LIB_HISTORY_ARCHIVED_SEGMENTS_H
-#define REPLICA_CTL_LIB_HISTORY_ARCHIVED_SEGMENTS_H
+#ifndef REPLICA_HISTORY_READER_ARCHIVED_SEGMENTS_H
+#define REPLICA_HISTORY_READER_ARCHIVED_SEGMENTS_H
 #include <stdbool.h>
 
-#include "replica/ctl/lib/ctl.h"
 #include "replica/disk/disk.h"
+#include "replica/history/reader/host.h"
 
 enum history_archive_status {
     HISTORY_ARCHIVE_COMPLETE, /* Every archived segment was added, or there is no archive. */
@@ -17,9 +17,9 @@ enum history_archive_status {
 };
 
 /* Adds old log segments, both retained (.old files in the log directory) and archived, to
- * a view of the log opened by with_archive_open(). Prints any problem unless `quiet` is
+ * a view of the log opened by with_archive_open(). Reports any problem unless `quiet` is
  * set. */
-enum history_archive_status history_archive_add(struct ctl *ctl, struct disk *disk,
-                                                bool quiet);
+enum history_archive_status history_archive_add(const struct history_host *host,
+                                                struct disk *disk, bool quiet);
 
 #endif

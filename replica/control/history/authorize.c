@@ -1,0 +1,106 @@
+/* replica/control/history/authorize.c: The request "history". It authorizes a query of the HTTP API, and
+ * returns what the history process (server/history/job.h) needs to know to run it. It does
+ * not read the log. */
+#include <string.h>
+
+#include "common/base/clock.h"
+#include "common/base/minmax.h"
+#include "common/request/refusal.h"
+#include "replica/control/request_handler.h"
+#include "replica/control/settings_shm.h"
+#include "replica/core/peer_rules.h"
+#include "replica/dir/key.h"
+#include "replica/output/json_get.h"
+
+extern const struct control_request control_token_request;
+
+static bool has_history_right(const struct control_view *view, const char *name)
+{
+    const struct conf_tokens *tokens = view->about.tokens;
+
+    if (name != NULL)
+        return conf_token_allows(tokens, view->token, CONF_RIGHT_HISTORY, name,
+                                 strlen(name));
+    for (size_t i = view->token->first; i < view->token->end; i++)
+        if (tokens->grant[i].right == CONF_RIGHT_HISTORY)
+            return true;
+    return false;
+}
+
+/* Returns when the oldest slot in use was acquired: now_ms if the name has none, and 0 if
+ * that is unknown. */
+static uint64_t oldest_slot_ms(const struct control_view *view, const json_t *json,
+                               uint64_t now_ms)
+{
+    json_t *request =
+        json_pack("{s:s, s:s, s:O, s:O}", "do", "limits", "only", "slots", "name",
+                  json_object_get(json, "name"), "token", json_object_get(json, "token"));
+    json_t *listing = request != NULL ? control_do(view, request) : NULL;
+    uint64_t oldest_ms = json_is_false(json_object_get(listing, "more")) ? now_ms : 0;
+    const json_t *slot;
+    size_t i;
+
+    json_array_foreach(json_object_get(listing, "slots"), i, slot)
+    {
+        oldest_ms = min_u64(oldest_ms, json_get_unsigned(slot, "since_ms"));
+    }
+    json_decref(listing);
+    json_decref(request);
+    return oldest_ms;
+}
+
+/* Returns the earliest time at which a disconnected peer was last heard, or 0 if one never
+ * was. Returns NULL if all peers are connected. */
+static json_t *cut_off_json(const struct control_view *view, uint64_t now_ms)
+{
+    const struct network *network = view->about.network;
+    uint64_t earliest_ms = UINT64_MAX;
+
+    for (size_t i = 0; network != NULL && i < network_count(network); i++) {
+        struct network_peer peer;
+        uint64_t ago_ms;
+
+        network_peer(network, i, &peer);
+        ago_ms = peer.figures.heard_ms != 0 ? view->about.now_ms - peer.figures.heard_ms
+                                            : now_ms;
+        if (!peer.figures.connected)
+            earliest_ms = min_u64(earliest_ms, now_ms - min_u64(now_ms, ago_ms));
+    }
+    return earliest_ms != UINT64_MAX ? control_json_u64(earliest_ms) : NULL;
+}
+
+static json_t *do_history(const struct control_view *view, const json_t *json)
+{
+    const char *name = json_get_text(json, "name", NULL);
+    const uint64_t now_ms = clock_wall_ms();
+    struct control_settings settings = {.country = 0};
+    char key[KEY_HEX_SIZE], fingerprint[KEY_FINGERPRINT_SIZE];
+
+    if (view->token == NULL)
+        return control_error(
+            "this request is for the HTTP API: use tallyctl report or log");
+    if (json_object_get(json, "name") != NULL &&
+        (name == NULL || !name_valid(name, strlen(name))))
+        return control_invalid(
+            "a name has 1 to 64 letters, digits, dots, hyphens or underscores");
+    if (!has_history_right(view, name))
+        return json_pack(
+            "{s:s, s:o}", "type", REFUSAL_TYPE_FORBIDDEN, "error",
+            json_sprintf(
+                "the token may not see the history of %s: see history in [token %s] of tally.conf",
+                name != NULL ? name : "any name", view->token->name));
+    (void)control_settings_read(&settings);
+    key_format(&view->about.key, key, fingerprint);
+    return json_pack("{s:o, s:o, s:{s:o, s:o}, s:s, s:i, s:o, s:b, s:o*}", "rights",
+                     control_token_request.handler(view, NULL), "time_ms",
+                     control_json_u64(now_ms), "log", "first",
+                     control_json_u64(view->figures.first), "end",
+                     control_json_u64(view->figures.end.lsn), "key", key, "country",
+                     (int)settings.country, "oldest_slot_ms",
+                     control_json_u64(oldest_slot_ms(view, json, now_ms)), "catching_up",
+                     core_is_behind(view->core) || !core_is_open(view->core),
+                     "cut_off_ms", cut_off_json(view, now_ms));
+}
+
+const struct control_request control_history_request = {
+    .name = "history", .handler = do_history, .for_tokens = true, .members = {"name"}};

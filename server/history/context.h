@@ -1,0 +1,34 @@
+/* server/history/context.h: What reports and listings of events share while the history
+ * process runs a query. */
+#ifndef SERVER_HISTORY_CONTEXT_H
+#define SERVER_HISTORY_CONTEXT_H
+#include "replica/history/reader/event_query.h"
+#include "server/history/query.h"
+
+struct history_context {
+    struct history_query query;
+    const json_t *node;  /* the state process's response to "history" */
+    const char *archive; /* "" if there is none */
+
+    json_t *warnings; /* of the reader, as an array */
+    /* The HTTP status and the message if the query fails. */
+    unsigned code;
+    char error[HISTORY_ERROR_SIZE];
+};
+
+/* Records why the query fails, and returns NULL. */
+json_t *history_context_fail(struct history_context *c, unsigned code, const char *error);
+/* Initializes *events with the query's name, kind, key and times, and opens the log. Call
+ * event_query_close() in any case. */
+enum err history_context_open(struct history_context *c, struct event_query *events,
+                              event_fn *fn, void *arg);
+struct history_range history_context_range(const struct history_context *c);
+/* Returns the start of the range. By default, it is the start of the log that was read. */
+uint64_t history_context_since_ms(const struct history_context *c,
+                                  const struct event_query *events);
+/* Adds the range, its coverage and any warnings to a response, which it takes over. Returns
+ * the response, or NULL if that was NULL or memory has run out. */
+json_t *history_context_finish(struct history_context *c,
+                               const struct event_query *events, json_t *response);
+
+#endif

@@ -1,0 +1,187 @@
+#include "server/history/query.h"
+
+#include <inttypes.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "common/import/datetime.h"
+#include "common/request/verb.h"
+#include "replica/history/report.h"
+#include "replica/output/json_get.h"
+
+#define HEX_DIGITS "0123456789abcdef"
+
+/* The functions that parse an option return NULL, or what was expected. */
+struct parser {
+    struct history_query *query;
+    unsigned country;
+    uint64_t now_ms;
+};
+
+static bool parse_key(const char *text, unsigned country, struct key_spellings *keys)
+{
+    struct verb_args args = {.name = {.at = "any", .len = 3}};
+    struct msg_request request;
+    char error[VERB_ERROR_SIZE];
+
+    args.option[VERB_OPTION_OF] =
+        (struct voter_text){text, strlen(text), VOTER_FROM_USER, country};
+    if (!verb_parse_request(&verb_specs[VERB_RECALL], VERB_IN_API, &args, &request,
+                            error))
+        return false;
+    request.country = (uint16_t)country;
+    key_spellings(&request, keys);
+    return true;
+}
+
+static const char *parse_search(struct history_search *search, const char *text,
+                                unsigned country)
+{
+    size_t len = 0;
+
+    if (strlen(text) > HISTORY_SEARCH_MAX)
+        return "expected at most 255 bytes";
+    search->text = text;
+    (void)parse_key(text, country, &search->keys);
+    if (text[strspn(text, "0123456789+-/(). ")] != '\0')
+        return NULL;
+    for (; *text != '\0'; text++)
+        if (*text >= (len > 0 ? '0' : '1') && *text <= '9')
+            search->digits[len++] = *text;
+    return NULL;
+}
+
+static const char *parse_cursor(struct history_cursor *cursor, const char *text)
+{
+    const size_t lsn_len = strspn(text, HEX_DIGITS);
+    const char *index = text + lsn_len + (text[lsn_len] == '-');
+    const size_t index_len = strspn(index, HEX_DIGITS);
+
+    if (lsn_len == 0 || lsn_len > 16 || index_len == 0 || index_len > 16 ||
+        index[index_len] != '\0')
+        return "expected the member \"last\" of the previous page";
+    *cursor =
+        (struct history_cursor){strtoull(text, NULL, 16), strtoull(index, NULL, 16)};
+    return NULL;
+}
+
+void history_cursor_format(struct history_cursor cursor, char text[HISTORY_CURSOR_SIZE])
+{
+    snprintf(text, HISTORY_CURSOR_SIZE, "%" PRIx64 "-%" PRIx64, cursor.lsn, cursor.index);
+}
+
+static const char *parse_report_option(struct history_query *query, const char *name,
+                                       const json_t *value, const char *text)
+{
+    if (strcmp(name, "by") == 0)
+        return report_parse_unit(text, &query->by) ? NULL : "expected hour, day or month";
+    if (strcmp(name, "sum") == 0) {
+        query->sum = json_is_true(value);
+        return json_is_boolean(value) ? NULL : "expected true or false";
+    }
+    if (strcmp(name, "per") != 0 && strcmp(name, "for") != 0)
+        return "no such option: expected by, since, until, kind, of, per, for or sum";
+    if (query->period != 0)
+        return "\"per\" and \"for\" are mutually exclusive";
+    if (strcmp(name, "per") == 0) {
+        query->period = event_period_per(text);
+        return query->period != 0 ? NULL : "expected hour, day, week or month";
+    }
+    query->period = event_period_for(text);
+    return query->period != 0 ? NULL : "expected a duration such as 24h";
+}
+
+static const char *parse_events_option(const struct parser *p, const char *name,
+                                       const json_t *value, const char *text)
+{
+    struct history_query *query = p->query;
+
+    if (strcmp(name, "search") == 0)
+        return json_is_string(value) ? parse_search(&query->search, text, p->country)
+                                     : "expected text";
+    if (strcmp(name, "before") == 0)
+        return parse_cursor(&query->before, text);
+    if (strcmp(name, "changes") == 0) {
+        query->changes = json_is_true(value);
+        return json_is_boolean(value) ? NULL : "expected true or false";
+    }
+    if (strcmp(name, "limit") != 0)
+        return "no such option: expected name, kind, of, search, changes, since, until, limit or before";
+    if (json_integer_value(value) < 1 || json_integer_value(value) > HISTORY_EVENTS_MAX)
+        return "expected a number from 1 to 500";
+    query->limit = (size_t)json_integer_value(value);
+    return NULL;
+}
+
+static const char *parse_kind(struct history_query *query, const char *text)
+{
+    query->kinds = event_kind_bit(text);
+    if (!query->is_report)
+        return query->kinds != 0 ? NULL : "expected counter, quota, limit, note or vote";
+    return (query->kinds &
+            (1U << EVENT_COUNTER | 1U << EVENT_QUOTA | 1U << EVENT_LIMIT)) != 0
+               ? NULL
+               : "expected counter, quota or limit";
+}
+
+static const char *parse_option(const struct parser *p, const char *name,
+                                const json_t *value)
+{
+    struct history_query *query = p->query;
+    const char *text = json_is_string(value) ? json_string_value(value) : "";
+
+    if (strcmp(name, "do") == 0)
+        return NULL;
+    if (strcmp(name, "name") == 0) {
+        query->name = text;
+        return name_valid(text, strlen(text)) ? NULL : "expected a name";
+    }
+    if (strcmp(name, "kind") == 0)
+        return parse_kind(query, text);
+    if (strcmp(name, "of") == 0)
+        return parse_key(text, p->country, &query->keys)
+                   ? NULL
+                   : "expected a key, such as a caller's number";
+    if (strcmp(name, "since") == 0) {
+        query->has_since = true;
+        return datetime_parse(text, false, p->now_ms, &query->since_ms);
+    }
+    if (strcmp(name, "until") == 0) {
+        query->has_until = true;
+        return datetime_parse(text, false, p->now_ms, &query->until_ms);
+    }
+    return query->is_report ? parse_report_option(query, name, value, text)
+                            : parse_events_option(p, name, value, text);
+}
+
+bool history_query_parse(struct history_query *query, json_t *options, unsigned country,
+                         uint64_t now_ms, char error[HISTORY_ERROR_SIZE])
+{
+    const struct parser parser = {query, country, now_ms};
+    const char *name;
+    const json_t *value;
+
+    *query = (struct history_query){
+        .is_report = strcmp(json_get_text(options, "do", ""), "report") == 0,
+        .until_ms = now_ms + 1,
+        .by = CALENDAR_DAY,
+        .limit = HISTORY_EVENTS_MAX,
+        .before.lsn = UINT64_MAX};
+    json_object_foreach(options, name, value)
+    {
+        const char *expected = parse_option(&parser, name, value);
+
+        if (expected != NULL) {
+            snprintf(error, HISTORY_ERROR_SIZE, "\"%.*s\": %s",
+                     (int)text_cut(name, strlen(name), NAME_MAX_BYTES), name, expected);
+            return false;
+        }
+    }
+    if (!query->has_until && query->since_ms > query->until_ms)
+        query->until_ms = query->since_ms;
+    if (query->since_ms <= query->until_ms)
+        return true;
+    snprintf(error, HISTORY_ERROR_SIZE, "\"since\" is later than \"until\"");
+    return false;
+}

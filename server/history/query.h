@@ -1,0 +1,59 @@
+/* server/history/query.h: Parses the options of GET /v1/reports/NAME and GET /v1/events
+ * (server/api/openapi.json). No I/O except for loading the time zone. */
+#ifndef SERVER_HISTORY_QUERY_H
+#define SERVER_HISTORY_QUERY_H
+#include <jansson.h>
+
+#include "common/request/key.h"
+#include "replica/history/event.h"
+
+enum {
+    HISTORY_EVENTS_MAX = 500, /* in one page */
+    HISTORY_SEARCH_MAX = 255, /* bytes */
+    HISTORY_ERROR_SIZE = 1024,
+    HISTORY_CURSOR_SIZE = 2 * 16 + 2,
+};
+
+/* The position of an event in the log. */
+struct history_cursor {
+    uint64_t lsn;   /* the end of its block */
+    uint64_t index; /* among that block's events that the query selects */
+};
+
+struct history_search {
+    const char *text; /* NULL if there is no search */
+    /* If the text looks like a phone number or a part of one, its digits without leading
+     * zeros, and otherwise "". */
+    char digits[HISTORY_SEARCH_MAX + 1];
+    struct key_spellings keys; /* none if the text is not a valid key */
+};
+
+/* The strings point into the options. */
+struct history_query {
+    bool is_report;
+    const char *name; /* NULL selects all names */
+    unsigned kinds;   /* as in struct decoder */
+    struct key_spellings keys;
+    bool has_since, has_until;
+    uint64_t since_ms, until_ms;
+
+    /* For a report: */
+    enum calendar_unit by;
+    uint64_t period;
+    bool sum;
+
+    /* For events: */
+    struct history_search search;
+    bool changes;
+    size_t limit;
+    struct history_cursor before;
+};
+
+/* Parses a request as api_request_parse() builds it, but without its token. `country` is the
+ * node's setting. Returns false, with a message in `error`, if an option is invalid. */
+bool history_query_parse(struct history_query *query, json_t *options, unsigned country,
+                         uint64_t now_ms, char error[HISTORY_ERROR_SIZE]);
+/* Formats a cursor as the option "before" takes it. */
+void history_cursor_format(struct history_cursor cursor, char text[HISTORY_CURSOR_SIZE]);
+
+#endif

@@ -1,0 +1,112 @@
+#include "server/history/report_response.h"
+
+#include <stdlib.h>
+#include <string.h>
+#include <time.h>
+#include <unistd.h>
+
+#include "common/base/minmax.h"
+#include "replica/history/reader/report_query.h"
+#include "replica/output/json_get.h"
+#include "replica/output/json_text.h"
+
+enum { ROWS_MAX = 50000, INTERVALS_MAX = 10000 };
+
+/* Returns the zone's name, such as Europe/Berlin, or else its abbreviation. */
+static json_t *time_zone_json(void)
+{
+    static const char directory[] = "zoneinfo/";
+    const char *zone = getenv("TZ"), *name;
+    char target[PATH_MAX] = "";
+
+    zone = zone == NULL ? "/etc/localtime" : zone + (*zone == ':');
+    if (*zone == '/' && readlink(zone, target, sizeof target - 1) > 0)
+        zone = target;
+    name = strstr(zone, directory);
+    if (name != NULL)
+        name += strlen(directory);
+    else
+        name = *zone != '/' && strchr(zone, '/') != NULL && strchr(zone, ',') == NULL
+                   ? zone
+                   : tzname[0];
+    return *name != '\0' ? json_of_bytes(name, strlen(name)) : json_string("UTC");
+}
+
+/* Returns the boundaries of the hours, days or months that overlap the range. */
+static json_t *intervals_json(struct history_context *c, uint64_t since_ms)
+{
+    struct report calendar = {.by = c->query.by};
+    json_t *boundaries = json_array();
+    uint64_t ms;
+
+    report_find_period(&calendar, since_ms);
+    for (ms = calendar.start_ms; json_array_size(boundaries) <= INTERVALS_MAX;
+         ms = calendar.end_ms) {
+        if (json_array_append_new(boundaries, json_integer((json_int_t)ms)) != 0)
+            break;
+        if (ms >= c->query.until_ms)
+            return boundaries;
+        report_find_period(&calendar, ms);
+    }
+    json_decref(boundaries);
+    return history_context_fail(
+        c, 400,
+        "the range has more than 10,000 intervals: shorten it with \"since\" and \"until\", or choose a longer unit with \"by\"");
+}
+
+static json_t *rows_json(const struct report *report)
+{
+    json_t *rows = json_array();
+
+    for (const struct report_row *row = report->rows; row != NULL; row = row->hh.next)
+        if (json_array_append_new(rows, report_row_json(report, row)) != 0) {
+            json_decref(rows);
+            return NULL;
+        }
+    return rows;
+}
+
+/* Stops the scan as soon as the report has too many rows. */
+static bool add_event(void *arg, const struct event *event)
+{
+    struct report_query *q = arg;
+
+    return report_query_add(q, event) && HASH_COUNT(q->report.rows) <= ROWS_MAX;
+}
+
+static json_t *compute(struct history_context *c, struct report_query *q)
+{
+    json_t *intervals;
+
+    if (history_context_open(c, &q->events, add_event, q) != ERR_OK ||
+        report_query_run(q, c->query.name, history_context_range(c),
+                         json_get_unsigned(c->node, "time_ms")) != ERR_OK)
+        return NULL;
+    if (q->events.decoder.err != ERR_OK || HASH_COUNT(q->report.rows) > ROWS_MAX)
+        return history_context_fail(
+            c, 503,
+            "the report has more than 50,000 rows: shorten the range, add up the keys with sum=true, select one with \"of\", or use tallyctl report");
+    intervals = intervals_json(c, history_context_since_ms(c, &q->events));
+    if (intervals == NULL)
+        return NULL;
+    return history_context_finish(c, &q->events,
+                                  json_pack("{s:o, s:o, s:o}", "rows",
+                                            rows_json(&q->report), "intervals", intervals,
+                                            "time_zone", time_zone_json()));
+}
+
+json_t *history_report_response(struct history_context *c)
+{
+    const struct history_query *query = &c->query;
+    struct report_query q = {
+        .report.by = query->by,
+        .period = query->period,
+        .sums_keys = query->sum,
+        .needed_since_ms =
+            min_u64(query->since_ms, json_get_unsigned(c->node, "oldest_slot_ms"))};
+    json_t *response = compute(c, &q);
+
+    report_clear(&q.report);
+    event_query_close(&q.events);
+    return response;
+}

@@ -1,0 +1,9 @@
+/* server/history/report_response.h: Runs GET /v1/reports/NAME. */
+#ifndef SERVER_HISTORY_REPORT_RESPONSE_H
+#define SERVER_HISTORY_REPORT_RESPONSE_H
+#include "server/history/context.h"
+
+/* Returns the response, or NULL with the cause in *c. */
+json_t *history_report_response(struct history_context *c);
+
+#endif
