@@ -48,6 +48,15 @@
     X(queue_drain_unready, "queued writes reach a node that is not ready")            \
     X(queue_past_deadline, "a queued write does not time out")                        \
     X(queue_ignore_backlog, "a request does not wait for the backlog that it needs")  \
+    X(queue_overtake_deferred, "a write overtakes a deferred read of its connection") \
+    X(queue_read_before_queued, "a read overtakes a queued write of its connection")  \
+    X(queue_read_before_held, "a read overtakes a held write of its connection")      \
+    X(queue_read_before_commit, "a read does not commit its connection's writes")     \
+    X(queue_mix_connections, "a request waits for those of other connections")        \
+    X(queue_ignore_scope, "a request waits for those that concern other data")        \
+    X(queue_order_reads, "a read waits for another read")                             \
+    X(queue_stay_blocked, "a request still waits after its blocker has gone")         \
+    X(queue_never_overdue, "a submitted write does not time out")                     \
     X(need_removal, "an old file that cannot be removed ends the process")
 
 #define CLUSTER_MUTANTS(X)                                                               \

@@ -71,7 +71,10 @@ static json_t *do_kinds(const struct control_view *view, const json_t *json)
 
     if (!name_valid(name, len))
         return control_error("expected a name: 1 to 64 letters, digits and ._-");
-    json_decref(control_begin_read(view));
+    /* A node that is still joining responds too, but without the total. */
+    response = core_is_open(view->core) ? control_begin_read(view) : NULL;
+    if (response != NULL)
+        return response;
     meaning =
         core_name_meaning(view->core, name, (uint8_t)len, NAME_COUNTER | NAME_QUOTA);
     response = json_pack("{s:i, s:o*}", "means", (int)meaning.kind, "total",

@@ -231,7 +231,7 @@ char *control_answer(struct node *node, const struct control_about *about,
                      const char *request, size_t len)
 {
     json_t *json = with_error_type(answer(node, about, request, len));
-    char *reply = json != NULL ? json_dumps(json, JSON_COMPACT) : NULL;
+    char *reply = json_is_object(json) ? json_dumps(json, JSON_COMPACT) : NULL;
 
     json_decref(json);
     return reply;

@@ -180,8 +180,9 @@ struct control_close {
 struct control_ask {
     void (*run)(void *arg, const struct msg_request *request, unsigned wait_ms);
     void *arg;
-    /* Optional. Called before a read that must see its connection's earlier writes. */
-    void (*begin_read)(void *arg);
+    /* Optional. Called before a read that must see its connection's earlier writes.
+     * Returns false if the read is deferred, in which case it is not executed now. */
+    bool (*begin_read)(void *arg);
     /* Optional. Also called if the read is a recall, or with NULL if it is a listing. */
     void (*reads_notes)(void *arg, const struct msg_request *recall);
     /* Optional. Set to true by a request that may take much longer than a lookup. */

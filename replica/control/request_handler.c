@@ -70,8 +70,8 @@ json_t *control_begin_read(const struct control_view *view)
         return json_pack("{s:s, s:s, s:b}", "status", status_name(STATUS_UNAVAILABLE),
                          "error", refusal_unavailable_text(REFUSAL_NOT_READY), "joining",
                          true);
-    if (node->begin_read != NULL)
-        node->begin_read(node->arg);
+    if (node->begin_read != NULL && !node->begin_read(node->arg))
+        return json_null();
     core_set_wall(view->core, clock_wall_ms());
     return NULL;
 }

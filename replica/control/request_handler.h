@@ -35,8 +35,9 @@ json_t *control_invalid(const char *text);
 /* Returns true if this node was removed or is handing over. It must then refuse changes,
  * because no other node would receive them. */
 bool control_node_is_leaving(const struct control_view *view);
-/* Prepares a read, so that it sees the earlier writes of its connection. Returns NULL, or
- * the error response if the node is still joining its cluster. */
+/* Prepares a read, so that it sees the earlier writes of its connection. Returns NULL if
+ * the read may proceed. Otherwise returns the handler's result: an error if the node is still
+ * joining its cluster, or JSON null if the read is deferred. */
 json_t *control_begin_read(const struct control_view *view);
 /* Does the same for a recall, or for a listing of notes if `recall` is NULL. */
 json_t *control_begin_note_read(const struct control_view *view,

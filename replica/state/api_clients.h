@@ -15,8 +15,9 @@
 #include "replica/node/node_time.h"
 #include "replica/state/write_queue.h"
 
-/* Maximum outstanding counts per socket; further ones fail with UNAVAILABLE. The core can
- * hold many more, so waiting API clients never cause a phone call to be refused. */
+/* Maximum outstanding writes per socket; further ones fail with UNAVAILABLE. The core can
+ * hold many more, so waiting API clients never cause a phone call to be refused. Deferred
+ * reads have a separate limit of the same size, so that writes never make them fail. */
 enum { API_CLIENTS_COUNTS_MAX = 4096 };
 
 struct api_clients_config {
@@ -54,12 +55,5 @@ int api_clients_fd(const struct api_clients *p);
  * that may be slow. Writes go through the write queue, and the caller must then commit them.
  * Errors: as node_count() */
 enum err api_clients_receive(struct api_clients *p, struct node_time now);
-/* Submits the pipelined requests that have waited for a held write. Call before each
- * commit; api_clients_expire() returns the current time while there are any. */
-enum err api_clients_resume(struct api_clients *p, struct node_time now);
-
-/* Responds to the submitted requests that have timed out. Returns the time of the next
- * timeout (node_time.mono_ms), or UINT64_MAX if there is none. */
-uint64_t api_clients_expire(struct api_clients *p, uint64_t now_ms);
 
 #endif

@@ -446,9 +446,9 @@ void door_send(struct door *d, uint64_t guest, const void *message, size_t len)
     send_to(d, g, guest & SP_ID_MAX, message, len);
 }
 
-bool door_same_connection(uint64_t a, uint64_t b)
+uint64_t door_connection(const struct door *d, uint64_t guest)
 {
-    return a >> ID_BITS == b >> ID_BITS;
+    return guest >> ID_BITS << ID_BITS | (uint64_t)d->epoll;
 }
 
 /* ---- open and close ---- */

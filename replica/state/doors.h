@@ -54,7 +54,7 @@ void door_take(struct door *door, unsigned most, door_taken *taken, void *arg);
 
 /* Answer. What a guest does not get because it has gone, or is cut off, it asks for again. */
 void door_send(struct door *door, uint64_t guest, const void *message, size_t len);
-/* Returns true if two values of `guest` belong to the same connection. */
-bool door_same_connection(uint64_t a, uint64_t b);
+/* Returns the id of the connection to which `guest` belongs. It is never 0, and is unique among all open doors. */
+uint64_t door_connection(const struct door *door, uint64_t guest);
 
 #endif

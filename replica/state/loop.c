@@ -84,6 +84,13 @@ static bool awaits_backlog(const void *arg, uint64_t now_ms)
            (network_awaits_backlog(s->network) || awaits_backlog_report(s, now_ms));
 }
 
+static bool is_held(const void *arg, const struct id *id)
+{
+    const struct state *s = arg;
+
+    return core_is_held(node_core(s->node), id);
+}
+
 /* Callers wait for their answers as long as answer-time, peers send again, and a segment is made in much
  * less. */
 static void wait_before_counts(struct state *s, uint64_t now_ms)
@@ -116,13 +123,8 @@ static void watch_slices(struct state *s)
 /* When there is something to do for programs, or for counts that were kept, though nothing happens. */
 static uint64_t asked_due(struct state *s, uint64_t now_ms)
 {
-    struct api_clients *group = group_socket_programs(s->group);
-    uint64_t due_ms = min_u64(api_clients_expire(s->control, now_ms),
-                              api_clients_expire(s->http, now_ms));
+    uint64_t due_ms = write_queue_expire(&s->writes, now_ms);
 
-    if (group != NULL)
-        due_ms = min_u64(due_ms, api_clients_expire(group, now_ms));
-    due_ms = min_u64(due_ms, write_queue_expire(&s->writes, now_ms));
     if (write_queue_can_resume(&s->writes, now_ms))
         return now_ms;
     if (awaits_backlog_report(s, now_ms))
@@ -259,14 +261,8 @@ static void begin_to_stop(struct state *s)
 /* What was put off is made durable before peers are told what is held. */
 static void commit_and_settle(struct state *s)
 {
-    struct api_clients *group = group_socket_programs(s->group);
-    const struct node_time now = node_time_now();
-    enum err err = write_queue_drain(&s->writes, now);
+    enum err err = write_queue_drain(&s->writes, node_time_now());
 
-    if (err == ERR_OK)
-        err = api_clients_resume(s->control, now);
-    if (err == ERR_OK && group != NULL)
-        err = api_clients_resume(group, now);
     if (err == ERR_OK)
         err = commit(s);
     if (err == ERR_OK && cluster_has_changed(&s->cluster))
@@ -278,6 +274,14 @@ static void commit_and_settle(struct state *s)
     state_settle(s);
 }
 
+/* An administrative request reports a node error through `admin_error`. */
+static enum err receive(struct state *s, struct api_clients *clients)
+{
+    const enum err err = api_clients_receive(clients, node_time_now());
+
+    return err == ERR_OK ? s->admin_error : err;
+}
+
 /* Programs of the group share the commit with callers: one of their own would double the time that callers wait. */
 static void turn(void *arg)
 {
@@ -286,9 +290,9 @@ static void turn(void *arg)
     enum err err = s->end_ms == 0 ? workers_receive(s->workers) : ERR_OK;
 
     if (err == ERR_OK && group != NULL)
-        err = api_clients_receive(group, node_time_now());
+        err = receive(s, group);
     if (err == ERR_OK)
-        err = api_clients_receive(s->http, node_time_now());
+        err = receive(s, s->http);
     if (err == ERR_OK && s->network != NULL && !node_short(s->node))
         err = network_take(s->network);
     if (err != ERR_OK)
@@ -343,13 +347,10 @@ static void on_numbers(void *arg, enum err err)
 static void on_control_readable(uv_poll_t *poll, int status, int events)
 {
     struct state *s = poll->data;
-
-    enum err err = api_clients_receive(s->control, node_time_now());
+    const enum err err = receive(s, s->control);
 
     (void)status;
     (void)events;
-    if (err == ERR_OK)
-        err = s->admin_error;
     if (err != ERR_OK)
         state_fail(err);
     commit_and_settle(s);
@@ -429,6 +430,7 @@ enum err state_open_doors(struct state *s)
     s->writes = (struct write_queue){.node = s->node,
                                      .is_ready = is_ready,
                                      .awaits_backlog = awaits_backlog,
+                                     .is_held = is_held,
                                      .arg = s};
     err = workers_open(&s->writes, &s->workers);
     if (err == ERR_OK)

@@ -66,7 +66,7 @@ static bool submit(void *arg, const struct msg_request *request, uint64_t comple
                                 .needs_backlog = request->verb == VERB_GET ||
                                                  request->verb == VERB_RECALL ||
                                                  request->compares,
-                                .unordered = is_read};
+                                .is_read = is_read};
 
     warning_table_check_name(node_core(w->node), request);
     w->err = write_queue_add(w->queue, &write, w->now);

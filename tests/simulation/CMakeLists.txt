@@ -2,7 +2,7 @@
 # which are all off unless one is asked for.
 set(tested block/*.c tables/*.c core/*.c disk/listing.c log/clock_guard.c log/holes.c log/retention.c log/wal*.c node/*.c
     link/*.c peers/*.c membership/*.c etcd_warden/plan*.c etcd_warden/member_status.c
-    state/request_completion.c state/pending_worker_requests.c state/write_queue.c)
+    state/request_completion.c state/request_scope.c state/pending_worker_requests.c state/write_queue.c)
 list(TRANSFORM tested PREPEND ${CMAKE_SOURCE_DIR}/replica/)
 file(GLOB_RECURSE tested CONFIGURE_DEPENDS ${tested})
 list(FILTER tested EXCLUDE REGEX "/(node/look|membership/tls_certificate)\\.c$")

@@ -558,9 +558,8 @@ void process_turn(struct sim *s)
     s->process.queue_count -= taken;
     memmove(s->process.queue, s->process.queue + taken,
             s->process.queue_count * sizeof(void *));
-    write_queue_expire(&s->writes.queue, process_time(s).mono_ms);
-    if (err == ERR_OK)
-        err = write_queue_drain(&s->writes.queue, process_time(s));
+    if (err == ERR_OK && !simdisk_dead(s->disk))
+        err = writes_drain(s);
     if (err == ERR_OK && !simdisk_dead(s->disk))
         err = node_commit(s->process.node, process_time(s));
     s->process.gathered = 0;

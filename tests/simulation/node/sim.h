@@ -157,9 +157,8 @@ struct sim {
 
     struct {
         struct write_queue queue;
-        struct sim_write *expected[WRITE_PRIORITIES]; /* what the queue must hold */
-        uint64_t paused_until_ms; /* on the process's monotonic clock */
-        bool read_is_deferred;
+        struct sim_write *expected; /* what the queue must hold, in order of arrival */
+        uint64_t paused_until_ms;   /* on the process's monotonic clock */
         struct rng rng;
     } writes;
 
@@ -247,6 +246,8 @@ void check_made(const struct sim *s, const struct simfile *file);
 void writes_begin(struct sim *s);
 enum err writes_add(struct sim *s, const struct msg_request *request,
                     uint64_t completion_id);
+/* Expires and drains the queue. The caller must then commit. */
+enum err writes_drain(struct sim *s);
 /* Drops the queued writes of a process that has ended. */
 void writes_end(struct sim *s);
 

@@ -35,6 +35,13 @@ static bool is_ready(const void *arg, uint64_t now_ms)
     return node_ready;
 }
 
+static bool is_held(const void *arg, const struct id *id)
+{
+    (void)arg;
+    (void)id;
+    return false;
+}
+
 static struct node_time now(void)
 {
     return (struct node_time){folder.now_ms, folder.now_ms};
@@ -60,8 +67,10 @@ static void set_up(void)
     folder.config.reply = completion_deliver;
     node_folder_start(&folder);
     snprintf(path, sizeof path, "%s/socket", folder.path);
-    queue = (struct write_queue){
-        .node = folder.node, .is_ready = is_ready, .awaits_backlog = awaits_backlog};
+    queue = (struct write_queue){.node = folder.node,
+                                 .is_ready = is_ready,
+                                 .awaits_backlog = awaits_backlog,
+                                 .is_held = is_held};
     config.queue = &queue;
     cr_assert_eq(api_clients_open(&config, &programs), ERR_OK);
     init_client(&client);
@@ -270,7 +279,7 @@ Test(programs, a_timeout_gives_unavailable_if_queued_and_unknown_if_submitted)
     send_request(COUNT("a"));
     run_loop(true);
     folder.now_ms += 1000;
-    cr_expect_eq(api_clients_expire(programs, folder.now_ms), UINT64_MAX);
+    cr_expect_eq(write_queue_expire(&queue, folder.now_ms), UINT64_MAX);
     expect_response(
         "{\"status\":\"UNKNOWN\",\"error\":\"it is not yet known whether this was counted: retry with the same id, which counts at most once\",\"type\":\"unknown_outcome\"}");
     cr_assert_eq(node_commit(folder.node, now()), ERR_OK);
@@ -312,14 +321,42 @@ Test(programs, closing_the_socket_drops_its_queued_requests)
     cr_expect(write_queue_is_empty(&queue));
 }
 
-Test(programs, a_read_times_out_with_the_queued_write_before_it)
+Test(programs, a_read_is_served_once_the_queued_write_before_it_has_timed_out)
 {
     send_request(COUNT("a"));
     send_request("{\"do\": \"counters\"}");
     run_loop(false);
+    cr_assert_eq(write_queue_drain(&queue, now()), ERR_OK);
     expect_no_response();
     write_queue_expire(&queue, folder.now_ms + 1000);
+    cr_assert_eq(write_queue_drain(&queue, now()), ERR_OK);
     /* The client discards responses to all but its latest request. */
-    expect_response(
-        "{\"status\":\"UNAVAILABLE\",\"error\":\"an earlier write of this connection timed out\",\"type\":\"unavailable\"}");
+    expect_response("{\"counters\":[],\"more\":false}");
+}
+
+Test(programs, a_read_commits_only_the_writes_that_it_must_see)
+{
+    send_request(COUNT("a"));
+    send_request("{\"do\": \"recall\", \"name\": \"n\"}");
+    run_loop(true);
+    send_from(&other_client, "{\"do\": \"counters\"}");
+    run_loop(true);
+    expect_response_to(&other_client, "{\"counters\":[],\"more\":false}");
+    send_request("{\"do\": \"get\", \"name\": \"hits\"}");
+    run_loop(true);
+    expect_response("{\"name\":\"hits\",\"total\":1}");
+}
+
+Test(programs, the_limit_on_waiting_writes_does_not_refuse_a_read)
+{
+    for (int i = 0; i < API_CLIENTS_COUNTS_MAX; i++) {
+        send_request(COUNT("a"));
+        run_loop(false);
+    }
+    lacks_backlog = true;
+    send_from(&other_client, "{\"do\": \"counters\"}");
+    run_loop(false);
+    lacks_backlog = false;
+    cr_assert_eq(write_queue_drain(&queue, now()), ERR_OK);
+    expect_response_to(&other_client, "{\"counters\":[],\"more\":false}");
 }

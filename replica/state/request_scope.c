@@ -1,4 +1,4 @@
-#include "replica/state/note_scope.h"
+#include "replica/state/request_scope.h"
 
 #include <uthash.h>
 
@@ -12,27 +12,27 @@ static unsigned hash_of(const char *bytes, size_t len)
     return hash;
 }
 
-struct note_scope note_scope_of(const struct msg_request *request)
+struct request_scope request_scope_of(const struct msg_request *request)
 {
     struct key_spellings spellings;
     unsigned hash;
 
     if (request == NULL || request->match_prefix)
-        return (struct note_scope){.kind = NOTE_SCOPE_ALL};
+        return (struct request_scope){.kind = SCOPE_ALL_NOTES};
     if (request->verb == VERB_COUNT || request->per == PER_ANY)
-        return (struct note_scope){.kind = NOTE_SCOPE_NONE};
+        return (struct request_scope){.kind = SCOPE_TOTALS};
     hash = hash_of(request->name, request->name_len);
     if (request->of.len > 0) {
         key_spellings(request, &spellings);
         hash ^= hash_of(spellings.key[spellings.canonical].bytes,
                         spellings.key[spellings.canonical].len);
     }
-    return (struct note_scope){NOTE_SCOPE_KEY, hash};
+    return (struct request_scope){SCOPE_NOTE, hash};
 }
 
-bool note_scopes_overlap(struct note_scope a, struct note_scope b)
+bool request_scopes_overlap(struct request_scope a, struct request_scope b)
 {
-    if (a.kind == NOTE_SCOPE_NONE || b.kind == NOTE_SCOPE_NONE)
-        return false;
-    return a.kind == NOTE_SCOPE_ALL || b.kind == NOTE_SCOPE_ALL || a.hash == b.hash;
+    if (a.kind == SCOPE_TOTALS || b.kind == SCOPE_TOTALS)
+        return a.kind == b.kind;
+    return a.kind == SCOPE_ALL_NOTES || b.kind == SCOPE_ALL_NOTES || a.hash == b.hash;
 }
