@@ -17,7 +17,7 @@ from counters import counters
 from counts import durable
 from figures import Report
 from final_numbers import finals
-from http_counts import http_counts
+from http_counts import http_counts, http_mixed
 from imports import lists, replace
 from large_state import large_state
 from lifecycle import lifecycle
@@ -38,6 +38,7 @@ from page_viewers import viewers
 PARTS = {"calls": closed_loop, "arrivals": arrivals, "memory": memory, "counts": durable, "counters": counters,
          "recovery": recovery, "growth": growth, "past": past, "cluster": replication, "finals": finals,
          "notes": notes, "limits": limits, "quotas": quotas, "pages": viewers, "http": http_counts,
+         "mixed": http_mixed,
          "consoles": consoles, "contention": contention, "replace": replace, "lists": lists, "sizes": sizes,
          "state": large_state, "lifecycle": lifecycle, "reports": reports, "soak": soak}
 

@@ -2,7 +2,10 @@
  * outstanding, and prints their rate as JSON.
  *
  *   bench_api SECONDS CONNECTIONS SOCKET        the client API's UNIX socket
- *   bench_api SECONDS CONNECTIONS PORT SECRET   the HTTP API on 127.0.0.1 */
+ *   bench_api SECONDS CONNECTIONS PORT SECRET   the HTTP API on 127.0.0.1
+ *
+ * With "mixed" after SECRET, each connection alternates between counting and reading that
+ * counter, and the rate includes the reads. */
 #include <arpa/inet.h>
 #include <err.h>
 #include <poll.h>
@@ -62,8 +65,19 @@ static void send_count(int fd)
     write_all(fd, request, (size_t)len);
 }
 
+static void send_read(int fd)
+{
+    char request[512];
+    const int len = snprintf(request, sizeof request,
+                             "GET /v1/counters/load HTTP/1.1\r\nHost: localhost\r\n"
+                             "Authorization: Bearer %.255s\r\n\r\n",
+                             secret);
+
+    write_all(fd, request, (size_t)len);
+}
+
 /* Returns true at the end of a response, whose body is written in one piece. */
-static bool receive_count(int fd)
+static bool receive_response(int fd, const char *expected)
 {
     char response[2048];
     const ssize_t len = read(fd, response, sizeof response);
@@ -72,8 +86,8 @@ static bool receive_count(int fd)
         errx(1, "the node closed a connection");
     if (response[len - 1] != '}')
         return false;
-    if (memmem(response, (size_t)len, "\"FINAL\"}", 8) == NULL)
-        errx(1, "a count failed: %.*s", (int)len, response);
+    if (memmem(response, (size_t)len, expected, strlen(expected)) == NULL)
+        errx(1, "a request failed: %.*s", (int)len, response);
     return true;
 }
 
@@ -81,10 +95,12 @@ int main(int argc, char **argv)
 {
     const size_t count = argc > 3 ? strtoul(argv[2], NULL, 10) : 0;
     struct pollfd fds[CONNECTIONS_MAX];
-    double start, seconds, done = 0;
+    const bool mixed = argc > 5 && strcmp(argv[5], "mixed") == 0;
+    bool is_reading[CONNECTIONS_MAX] = {false};
+    double start, seconds, counts = 0, reads = 0;
 
-    if (count == 0 || count > CONNECTIONS_MAX)
-        errx(2, "usage: bench_api SECONDS CONNECTIONS {SOCKET | PORT SECRET}");
+    if (count == 0 || count > CONNECTIONS_MAX || (argc > 5 && !mixed))
+        errx(2, "usage: bench_api SECONDS CONNECTIONS {SOCKET | PORT SECRET [mixed]}");
     seconds = strtod(argv[1], NULL);
     secret = argv[4];
     for (size_t i = 0; i < count; i++)
@@ -92,16 +108,23 @@ int main(int argc, char **argv)
     start = samples_now();
     for (size_t i = 0; i < count; i++)
         send_count(fds[i].fd);
-    while (done == 0 || samples_now() < start + seconds) {
+    while (counts == 0 || samples_now() < start + seconds) {
         if (poll(fds, count, 60000) <= 0)
             errx(1, "the node does not respond");
         for (size_t i = 0; i < count; i++) {
-            if (fds[i].revents == 0 || !receive_count(fds[i].fd))
+            if (fds[i].revents == 0 ||
+                !receive_response(fds[i].fd, is_reading[i] ? "\"total\":" : "\"FINAL\"}"))
                 continue;
-            done++;
-            send_count(fds[i].fd);
+            reads += is_reading[i];
+            counts += !is_reading[i];
+            is_reading[i] = mixed && !is_reading[i];
+            if (is_reading[i])
+                send_read(fds[i].fd);
+            else
+                send_count(fds[i].fd);
         }
     }
-    printf("{\"counts\": %.0f, \"rate\": %.1f}\n", done, done / (samples_now() - start));
+    printf("{\"counts\": %.0f, \"rate\": %.1f}\n", counts,
+           (counts + reads) / (samples_now() - start));
     return 0;
 }

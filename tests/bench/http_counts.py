@@ -1,4 +1,5 @@
-"""Benchmark: durable counts over HTTP against the UNIX socket, and the latency of calls beside slow HTTP clients."""
+"""Benchmarks: durable counts over HTTP against the UNIX socket, the latency of calls beside slow HTTP clients, and HTTP
+requests with half reads against counts alone."""
 
 import collections
 import contextlib
@@ -10,15 +11,17 @@ from figures import Series
 from page_viewers import RATE, load
 from processes import begin, output
 from rivals import SCRIPTS, Tally, warm_up
+from support.faulty import FAULTY
 from support.harness import BIN, free_port
 from support.http_api import ADMIN, api_settings, wait_serving
 
 CONNECTIONS = 64
 SLOW_CLIENTS = 1000
+SYNC_MS = 5
 
 
 def count_rate(node, seconds, *where):
-    """Returns the counts per second, and the node's CPU time per count in microseconds."""
+    """Returns the requests per second, and the node's CPU time per count in microseconds."""
     before = node.cpu()
     # The path of a UNIX socket is short, so it is given relative to the state directory.
     result = output([begin(os.path.join(BIN, "bench_api"), seconds, CONNECTIONS, *where, cwd=node.state)])[0]
@@ -47,9 +50,11 @@ def slow_clients(port):
 
 
 @contextlib.contextmanager
-def http_node(programs: str = BIN):
-    """Yield a new node and the port of its HTTP API."""
+def http_node(programs: str = BIN, sync_ms: int = 0):
+    """Yield a new node and the port of its HTTP API. Each of its syncs takes `sync_ms` longer."""
     port, node = free_port(), Tally(programs=programs)
+    if sync_ms:
+        node.env = dict(os.environ, LD_PRELOAD=os.path.abspath(FAULTY), FAULTY_SYNC_MS=str(sync_ms))
     node.write_conf(scripts=SCRIPTS.format(wait_ms=0) + api_settings(port))
     with node:
         wait_serving(port)
@@ -89,3 +94,19 @@ def http_counts(report, settings):
             report.note(f"{failed} calls failed beside {SLOW_CLIENTS} slow HTTP clients")
     report.row("http", f"{SLOW_CLIENTS:,} slow or idle HTTP connections, {RATE:,} calls/s: p99 of a call", beside_slow,
                quiet, "none", "below 1.20", "ms")
+
+
+def http_mixed(report, settings) -> None:
+    """Measure whether reads defeat group commit. They read the counter that all connections count."""
+    for name, programs in settings.builds:
+        alone, mixed = Series(), Series()
+        with http_node(programs, SYNC_MS) as (node, port):
+            for number in range(settings.rounds):
+                report.say(f"counts and reads over HTTP, round {number + 1} of {settings.rounds}")
+                alone.add(count_rate(node, settings.seconds, port, ADMIN)[0])
+                mixed.add(count_rate(node, settings.seconds, port, ADMIN, "mixed")[0])
+        what = f"HTTP with half reads and a {SYNC_MS} ms sync, {CONNECTIONS} connections: requests/s"
+        if name == "own":
+            report.row("mixed", what, mixed, alone, "counts alone", "1.00 or more")
+        else:
+            report.row("mixed", f"{what} of the other build", mixed, alone, "counts alone")

@@ -30,6 +30,7 @@
 #                      quotas     one hot key against many: CPU time and memory; listing ten times the keys
 #                      pages      1,000 screens with a page of results while calls are counted: how late both are
 #                      http       durable counts over HTTP against the UNIX socket; calls beside 1,000 slow HTTP clients
+#                      mixed      HTTP requests with half reads against counts alone, on a disk whose sync takes 5 ms
 #                      consoles   ten open consoles on 100,000 counters and 100,000 quota keys: the node's CPU
 #                      contention eight clients of three nodes increment one note by compare-and-set
 #                      replace    import a million lines, then --replace with 1 % changed: CPU time, peak memory and log
@@ -42,8 +43,8 @@
 #                                 is named
 #                      soak       10 minutes of calls; likewise
 #   --soak MINUTES   the soak besides, for so long
-#   --baseline DIR   the bin directory of another build, for the parts `calls`, `http`, `contention`, `replace`, `reports`
-#                    and `state`
+#   --baseline DIR   the bin directory of another build, for the parts `calls`, `http`, `mixed`, `contention`, `replace`,
+#                    `reports` and `state`
 #   --lines N        length of the list in the parts `replace`, `lists`, `state` and `lifecycle`; events in `reports`
 #   --no-build       use what is in the build folder (TALLY_BUILD, build/ unless set) as it is
 #   --no-install     install nothing; rows and pictures that lack something are left out, and named
