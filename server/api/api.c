@@ -235,16 +235,23 @@ static void exchange_take_result(void *arg, size_t index, json_t *response)
     MHD_resume_connection(x->connection);
 }
 
-static bool send_call(struct exchange *x, size_t index)
+/* Returns the number of responses to wait for. */
+static size_t send_calls(struct exchange *x)
 {
-    json_t *call = json_array_get(x->request.calls, index);
-    bool sent;
+    const enum api_kind kind = x->request.kind;
+    json_t *calls;
+    size_t sent;
 
-    if (x->request.kind != API_HISTORY)
-        return state_client_send(call, x->request.kind == API_LISTING, x, index);
-    call = history_queue_authorization(call);
-    sent = state_client_send(call, true, x, index);
-    json_decref(call);
+    if (kind != API_HISTORY)
+        return state_client_send(x->request.calls,
+                                 kind == API_LISTING ? STATE_LANE_LISTING
+                                 : kind == API_BATCH ? STATE_LANE_BATCH
+                                                     : STATE_LANE_SINGLE,
+                                 x);
+    calls = json_pack("[o]",
+                      history_queue_authorization(json_array_get(x->request.calls, 0)));
+    sent = state_client_send(calls, STATE_LANE_LISTING, x);
+    json_decref(calls);
     return sent;
 }
 
@@ -254,8 +261,7 @@ static enum MHD_Result forward(struct exchange *x)
     while (json_array_size(x->results) < json_array_size(x->request.calls))
         if (json_array_append_new(x->results, json_false()) != 0)
             return MHD_NO;
-    for (size_t i = 0; i < json_array_size(x->results); i++)
-        x->awaited += send_call(x, i);
+    x->awaited = send_calls(x);
     if (x->awaited == 0)
         return respond(x, api_response_build(&x->request, x->results));
     MHD_suspend_connection(x->connection);

@@ -1,5 +1,6 @@
 #include "server/api/state_client.h"
 
+#include <assert.h>
 #include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
@@ -19,12 +20,32 @@ enum {
     OVERDUE_MS = 5000,
     RECONNECT_MS = 10,
     BUFFER_BYTES = 4 * CONTROL_REPLY_MAX, /* for each direction */
+    SINGLES_MAX = 2048,                   /* more than there are connections */
+    BATCHED_MAX = 100 * 500,              /* notes of all waiting batches */
+    BATCHED_SENT_MAX = 1024,
+    CALLS_MAX = 2 * SINGLES_MAX + BATCHED_MAX,
+};
+static_assert(SINGLES_MAX + 1 + BATCHED_SENT_MAX <= API_CLIENTS_COUNTS_MAX,
+              "the state process can hold all requests that are sent");
+
+/* How many calls a lane may have, and how many of them may be sent. Listings are sent one at
+ * a time, because they are large and delay calls. */
+static const struct {
+    size_t calls, sent;
+} lane_max[STATE_LANES] = {[STATE_LANE_SINGLE] = {SINGLES_MAX, SINGLES_MAX},
+                           [STATE_LANE_LISTING] = {SINGLES_MAX, 1},
+                           [STATE_LANE_BATCH] = {BATCHED_MAX, BATCHED_SENT_MAX}};
+
+struct lane {
+    struct call *queued;
+    size_t calls, sent; /* `calls` includes those that are sent */
 };
 
 /* One request in progress. Its index in client.calls is its request id. */
 struct call {
     char *text; /* the encoded request, until it is in the send buffer */
-    bool is_listing, is_sent;
+    struct lane *lane;
+    bool is_sent;
     uint64_t timeout_ms, sent_ms;
     void *arg;
     size_t index;
@@ -36,10 +57,10 @@ static struct {
     int fd;
     struct frames frames;
     state_client_done *done;
-    struct call *queued, *queued_listings, *sent, *unused;
-    bool listing_sent;
+    struct lane lanes[STATE_LANES];
+    struct call *sent, *unused;
     unsigned allocated;
-    struct call calls[API_CLIENTS_COUNTS_MAX];
+    struct call calls[CALLS_MAX];
 } client;
 
 /* ---- setup ---- */
@@ -90,36 +111,47 @@ static void move_call(struct call *call, struct call **from, struct call **to)
     DL_APPEND(*to, call);
 }
 
-bool state_client_send(const json_t *request, bool is_listing, void *arg, size_t index)
+/* Returns false if out of memory. */
+static bool queue_call(const json_t *request, struct lane *lane, void *arg, size_t index)
 {
     const uint64_t wait_ms = json_get_unsigned(request, "wait");
     struct call *call = client.unused;
 
-    if (call == NULL && client.allocated < API_CLIENTS_COUNTS_MAX) {
+    if (call == NULL) {
         call = &client.calls[client.allocated++];
         DL_APPEND(client.unused, call);
     }
-    if (!client.connected || call == NULL)
-        return false;
     call->text = json_dumps(request, JSON_COMPACT);
     if (call->text == NULL)
         return false;
-    call->is_listing = is_listing;
+    call->lane = lane;
     call->arg = arg;
     call->index = index;
     call->timeout_ms =
         (wait_ms > 0 ? min_u64(wait_ms, CONTROL_WAIT_MAX_MS) : CONTROL_WAIT_MS) +
         OVERDUE_MS;
-    move_call(call, &client.unused,
-              is_listing ? &client.queued_listings : &client.queued);
+    move_call(call, &client.unused, &lane->queued);
+    lane->calls++;
     return true;
 }
 
-/* Moves a queue's first call to the send buffer. Returns false if there is no call, or no
- * space for it. */
-static bool send_first(struct call **queue, uint64_t now_ms)
+size_t state_client_send(const json_t *requests, enum state_lane lane, void *arg)
 {
-    struct call *call = *queue;
+    const size_t count = json_array_size(requests);
+    size_t queued = 0;
+
+    if (!client.connected || client.lanes[lane].calls + count > lane_max[lane].calls)
+        return 0;
+    for (size_t i = 0; i < count; i++)
+        queued += queue_call(json_array_get(requests, i), &client.lanes[lane], arg, i);
+    return queued;
+}
+
+/* Moves a lane's first call to the send buffer. Returns false if there is no call, or no
+ * space for it. */
+static bool send_first(struct lane *lane, uint64_t now_ms)
+{
+    struct call *call = lane->queued;
 
     if (call == NULL || frames_queue(&client.frames, (uint32_t)(call - client.calls),
                                      call->text, strlen(call->text)) != ERR_OK)
@@ -128,7 +160,8 @@ static bool send_first(struct call **queue, uint64_t now_ms)
     call->text = NULL;
     call->is_sent = true;
     call->sent_ms = now_ms;
-    move_call(call, queue, &client.sent);
+    move_call(call, &lane->queued, &client.sent);
+    lane->sent++;
     return true;
 }
 
@@ -138,10 +171,10 @@ struct pollfd state_client_flush(void)
 
     if (!client.connected)
         return (struct pollfd){.fd = -1};
-    while (send_first(&client.queued, now_ms))
-        continue;
-    if (!client.listing_sent)
-        client.listing_sent = send_first(&client.queued_listings, now_ms);
+    for (enum state_lane l = 0; l < STATE_LANES; l++)
+        while (client.lanes[l].sent < lane_max[l].sent &&
+               send_first(&client.lanes[l], now_ms))
+            continue;
     /* If the connection is broken, state_client_poll() reads its last responses and fails. */
     return (struct pollfd){.fd = client.fd,
                            .events = frames_flush(&client.frames, client.fd) == ERR_AGAIN
@@ -165,7 +198,8 @@ static enum err deliver_next(void)
         return ERR_MALFORMED;
     call = &client.calls[frame.id];
     call->is_sent = false;
-    client.listing_sent &= !call->is_listing;
+    call->lane->sent--;
+    call->lane->calls--;
     move_call(call, &client.sent, &client.unused);
     response = json_loadb((const char *)frame.bytes, frame.len, 0, NULL);
     client.done(call->arg, call->index, response != NULL ? response : json_null());
@@ -211,6 +245,6 @@ void state_client_poll(bool give_up)
     client.connected = false;
     close(client.fd);
     abandon(client.sent);
-    abandon(client.queued);
-    abandon(client.queued_listings);
+    for (enum state_lane l = 0; l < STATE_LANES; l++)
+        abandon(client.lanes[l].queued);
 }

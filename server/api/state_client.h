@@ -20,10 +20,14 @@ typedef void state_client_done(void *arg, size_t index, json_t *response);
 void state_client_open(state_client_done *done, unsigned wait_ms);
 bool state_client_is_connected(void);
 
-/* Queues a request; `done` gets arg and index later, from state_client_poll(). Listings are
- * sent one at a time, because they are large and delay calls. Returns false if the client is
- * not connected, has too many requests in progress, or is out of memory. */
-bool state_client_send(const json_t *request, bool is_listing, void *arg, size_t index);
+/* Each lane has its own queue and its own share of the requests in progress, so that bulk work
+ * neither displaces nor delays single requests for long. */
+enum state_lane { STATE_LANE_SINGLE, STATE_LANE_LISTING, STATE_LANE_BATCH, STATE_LANES };
+
+/* Queues the array of requests, and returns how many it has queued. For each, `done` later gets
+ * arg and its index, from state_client_poll(). None is queued if the client is not connected,
+ * or the lane has no space for all. Only a lack of memory leaves out some. */
+size_t state_client_send(const json_t *requests, enum state_lane lane, void *arg);
 /* Sends the queued requests. Returns what to wait for before state_client_poll(). */
 struct pollfd state_client_flush(void);
 /* Delivers responses and checks deadlines. With `give_up`, the client fails at once. */
