@@ -21,6 +21,7 @@ enum {
 #define REFUSAL_TYPE_UNAUTHORIZED "unauthorized"
 #define REFUSAL_TYPE_FORBIDDEN    "forbidden"
 #define REFUSAL_TYPE_NOT_FOUND    "not_found"
+#define REFUSAL_TYPE_WITHHELD     "caller_withheld"
 #define REFUSAL_TYPE_TOO_LARGE    "too_large"
 #define REFUSAL_TYPE_ID_REUSED    "id_reused"
 #define REFUSAL_TYPE_MISMATCH     "value_mismatch"

@@ -29,6 +29,30 @@ static enum status close_vote(const struct control_view *view, const char *name,
     return status;
 }
 
+/* Closing is permanent, so an HTTP client may close only what exists. Returns the error
+ * response, or NULL. */
+static json_t *check_token_close(const struct control_view *view, const char *name,
+                                 bool all, bool has_voters)
+{
+    const uint8_t len = (uint8_t)strlen(name);
+    const struct id voter = id_of_voter(name, len, "", 0);
+    const bool is_counter = (core_name_kinds(view->core, name, len) & NAME_COUNTER) != 0;
+    struct closed_vote_info closed;
+
+    if (all ? is_counter
+            : has_voters || core_find_closed_vote(view->core, &voter, &closed))
+        return NULL;
+    return json_pack(
+        "{s:s, s:o}", "type", REFUSAL_TYPE_NOT_FOUND, "error",
+        json_sprintf(
+            all ? "nothing was closed: there is no counter named %s"
+            : is_counter
+                ? "nothing was closed: %s is a counter, but no vote has that name. "
+                  "Give the name in vote=, or add all=true to close the counter"
+                : "nothing was closed: no vote named %s has voters",
+            name));
+}
+
 static json_t *do_close(const struct control_view *view, const json_t *json)
 {
     const char *name = json_string_value(json_object_get(json, "name"));
@@ -37,9 +61,15 @@ static json_t *do_close(const struct control_view *view, const json_t *json)
     char marker[CLOSED_COUNTER_MARKER_SIZE];
     enum status status;
     bool changed = false, has_voters;
+    json_t *error;
 
     if (name == NULL || !name_valid(name, strlen(name)))
         return control_error("expected a vote name: 1 to 64 letters, digits and ._-");
+    if (view->token != NULL && forget)
+        return control_error(
+            "\"forget\": only tallyctl close can delete a vote's voters");
+    if (view->token != NULL && !core_is_open(view->core))
+        return control_joining();
     if (view->about.close.run == NULL)
         return control_error("the node is not running: nothing was changed");
     if (control_node_is_leaving(view))
@@ -50,6 +80,9 @@ static json_t *do_close(const struct control_view *view, const json_t *json)
             "would continue to count. Upgrade all nodes first");
     /* Check for voters before closing the vote, which may delete its list of voters. */
     has_voters = core_vote_has_voters(view->core, name, (uint8_t)strlen(name));
+    error = view->token != NULL ? check_token_close(view, name, all, has_voters) : NULL;
+    if (error != NULL)
+        return error;
     status = close_vote(view, name, forget, &changed);
     if (all && status_has_number(status)) {
         closed_counter_marker(name, (uint8_t)strlen(name), marker);
@@ -57,6 +90,9 @@ static json_t *do_close(const struct control_view *view, const json_t *json)
     }
     if (!status_has_number(status))
         return control_refused(view, status);
+    if (view->token != NULL)
+        return json_pack("{s:s, s:b, s:o*}", "status", status_name(status), "found", true,
+                         "repeat", changed ? NULL : json_true());
     return json_pack("{s:s, s:b, s:b, s:b}", "name", name, "forgotten", forget, "changed",
                      changed, "has_voters", has_voters);
 }
@@ -210,7 +246,11 @@ static json_t *do_epoch(const struct control_view *view, const json_t *json)
 }
 
 const struct control_request control_close_request = {
-    .name = "close", .handler = do_close, .members = {"name", "forget", "all"}};
+    .name = "close",
+    .handler = do_close,
+    .for_tokens = true,
+    .corrects = true,
+    .members = {"name", "forget", "all"}};
 const struct control_request control_kinds_request = {
     .name = "kinds", .handler = do_kinds, .group_handler = do_kinds, .members = {"name"}};
 const struct control_request control_voters_request = {

@@ -3,9 +3,12 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "common/base/clock.h"
 #include "common/request/refusal.h"
 #include "replica/control/key_listing.h"
+#include "replica/control/remarks.h"
 #include "replica/control/request_handler.h"
+#include "replica/control/token_access.h"
 #include "replica/control/verb_options.h"
 #include "replica/output/json_text.h"
 
@@ -108,6 +111,23 @@ static json_t *do_read(const struct control_view *view, const json_t *json)
     return json_response;
 }
 
+/* Reports whether there is something to delete or reset, if the token may know that. */
+static void remark_found(const struct control_view *view,
+                         const struct msg_request *deletion)
+{
+    struct msg_request read = *deletion;
+    struct msg_response response;
+    const char *next;
+
+    if (view->token == NULL || !token_may_list(view, read.name, read.name_len, &next))
+        return;
+    read.verb = read.per == PER_ANY ? VERB_GET : VERB_RECALL;
+    core_set_wall(view->core, clock_wall_ms());
+    core_read(view->core, &read, &response);
+    remarks_set_found(response.text.len > 0 || response.total != 0 ||
+                      response.refusal == REFUSAL_AMBIGUOUS_PERIOD);
+}
+
 static json_t *do_write(const struct control_view *view, const json_t *json)
 {
     const bool is_reset = strcmp(request_name(json), "reset") == 0;
@@ -127,6 +147,8 @@ static json_t *do_write(const struct control_view *view, const json_t *json)
     if (is_reset)
         request.per = PER_ANY;
     control_options_warn(view, &options, &request);
+    if (request.verb == VERB_FORGET)
+        remark_found(view, &request);
     node->run(node->arg, &request, options.wait_ms);
     return NULL;
 }

@@ -6,8 +6,10 @@
 #include "common/request/refusal.h"
 #include "common/text/nearest.h"
 #include "replica/control/component_verb_requests.h"
+#include "replica/control/remarks.h"
 #include "replica/control/request_handler.h"
 #include "replica/control/token_access.h"
+#include "replica/control/verb_options.h"
 #include "replica/output/json_get.h"
 
 #define REQUESTS(X) \
@@ -16,6 +18,9 @@
     X(peers)        \
     X(get)          \
     X(reset)        \
+    X(correct)      \
+    X(usage)        \
+    X(votes)        \
     X(token)        \
     X(keys)         \
     X(lists)        \
@@ -44,7 +49,7 @@ enum { REQUEST_COUNT = sizeof requests / sizeof *requests };
 /* The requests that API clients may make, for error messages. */
 #define GROUP_REQUESTS "count, get, counters, status, recall, remember, forget or notes"
 
-enum { MEMBERS_MAX = CONTROL_MEMBERS_MAX + 1 + VERB_OPTIONS };
+enum { MEMBERS_MAX = CONTROL_MEMBERS_MAX + 2 + VERB_OPTIONS };
 
 /* All members that the request may have beside "do". Returns how many. */
 static size_t list_members(const struct control_request *row,
@@ -62,6 +67,8 @@ static size_t list_members(const struct control_request *row,
     for (enum verb_option o = 0; o < VERB_OPTIONS; o++)
         if (verb_accepts(row->verb, VERB_IN_API, o))
             members[count++] = verb_options[o].name;
+    if (verb_accepts(row->verb, VERB_IN_API, VERB_OPTION_OF))
+        members[count++] = "caller";
     return count;
 }
 
@@ -133,6 +140,24 @@ static json_t *invalid_flag(const json_t *json)
     return NULL;
 }
 
+/* Runs the handler. The response to an HTTP client gets the remarks, unless it is an error. */
+static json_t *run_handler(const struct control_view *view,
+                           const struct control_request *row, control_handler_fn *handler,
+                           const json_t *json)
+{
+    const char *name = control_request_name(row, json);
+    json_t *remarks = NULL, *response;
+
+    if (view->token == NULL || name == NULL)
+        return handler(view, json);
+    remarks_begin(&remarks, name, strlen(name));
+    response = handler(view, json);
+    if (json_object_get(response, "error") == NULL)
+        json_object_update(response, remarks);
+    remarks_free(&remarks);
+    return response;
+}
+
 static json_t *answer_row(const struct control_view *view,
                           const struct control_request *row, const json_t *json)
 {
@@ -155,7 +180,9 @@ static json_t *answer_row(const struct control_view *view,
     if (error == NULL && row->verb == NULL)
         control_mark_slow(view);
     if (error == NULL)
-        return answer(view, json);
+        error = control_options_check_caller(json);
+    if (error == NULL)
+        return run_handler(view, row, answer, json);
     if (row->verb != NULL && row->verb->writes)
         json_object_set_new(error, "status", json_string(status_name(STATUS_ERROR)));
     return error;

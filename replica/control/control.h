@@ -101,6 +101,8 @@
  *       resets a quota's key in all periods. The response is that of "forget".
  *   {"do": "history", "name": NAME}
  *       authorizes a query of the log for a client with a token, and describes the log (history/authorize.c). "name" is optional.
+ *   {"do": "correct"}, {"do": "usage"}, {"do": "votes"}
+ *       are for the HTTP API, and described in server/api/openapi.json. So are "caller", and the remarks of remarks.h.
  *   {"do": "token"}
  *       "name", an array for each of conf_right_names, and "nodes": the rights of the request's token (token_access.h)
  *   {"do": "notes", "name": NAME, "after": TEXT, "limit": N, "search": TEXT, "distinct": BOOLEAN}

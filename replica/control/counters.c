@@ -8,6 +8,7 @@
 #include "replica/control/request_handler.h"
 #include "replica/control/token_access.h"
 #include "replica/control/verb_options.h"
+#include "replica/core/closed_counters.h"
 
 /* Returns the first counter whose name is >= `name`, or > `name` if `exclusive` is
  * true. */
@@ -22,13 +23,16 @@ static const struct item *next(const struct item *item)
     return counters_next(item);
 }
 
-static json_t *json_counter(const struct item *item)
+static json_t *json_counter(const struct control_view *view, const struct item *item)
 {
     json_t *counter = json_pack("{s:s%, s:o}", "name", item->key, (size_t)item->key_len,
                                 "total", json_integer(item->total));
 
     if (counter != NULL && item_is_hidden(item))
         json_object_set_new(counter, "retired", json_true());
+    if (view->token != NULL &&
+        core_counter_is_closed(view->core, item->key, item->key_len))
+        json_object_set_new(counter, "closed", json_true());
     return counter;
 }
 
@@ -102,6 +106,8 @@ static bool means_counter(const struct control_view *view, const json_t *json,
 {
     struct msg_request get = {.verb = VERB_GET, .name_len = (uint8_t)strlen(name)};
 
+    if (json_object_get(json, "caller") != NULL)
+        return false;
     for (enum verb_option o = 0; o < VERB_OPTIONS; o++)
         if (json_object_get(json, verb_options[o].name) != NULL)
             return false;
@@ -121,7 +127,7 @@ static json_t *do_get(const struct control_view *view, const json_t *json)
     if (unavailable != NULL)
         return unavailable;
     item = means_counter(view, json, name) ? find_item(view, name) : NULL;
-    return item != NULL ? json_counter(item) : get_quota(view, json);
+    return item != NULL ? json_counter(view, item) : get_quota(view, json);
 }
 
 /* Reads an optional string member into *text, which is "" if the member is absent.
@@ -206,7 +212,7 @@ static json_t *list_page(const struct control_view *view, const struct item *ite
             page_add(&page, p, item);
     }
     for (size_t i = 0; i < page.count; i++)
-        if (json_array_append_new(list, json_counter(page.item[i])) != 0) {
+        if (json_array_append_new(list, json_counter(view, page.item[i])) != 0) {
             json_decref(list);
             return NULL;
         }
@@ -230,7 +236,7 @@ static json_t *counters_named(const struct control_view *view, const json_t *nam
         const struct item *item = name == NULL ? NULL : find_item(view, name);
 
         if (item != NULL && skip_unreadable(view, item) == item)
-            json_array_append_new(list, json_counter(item));
+            json_array_append_new(list, json_counter(view, item));
     }
     return json_pack("{s:o, s:b, s:o*}", "counters", list, "more", 0, "catching_up",
                      core_is_behind(view->core) ? json_true() : NULL);

@@ -7,6 +7,12 @@
 #include "common/request/refusal.h"
 #include "replica/core/peer_rules.h"
 
+const char *control_request_name(const struct control_request *row, const json_t *json)
+{
+    return json_string_value(
+        json_object_get(json, row->verb != NULL ? row->verb->name_member : "name"));
+}
+
 json_t *control_error(const char *text)
 {
     return json_pack("{s:s}", "error", text);
@@ -62,14 +68,19 @@ void control_mark_slow(const struct control_view *view)
         *view->about.ask.is_slow = true;
 }
 
+json_t *control_joining(void)
+{
+    return json_pack("{s:s, s:s, s:b}", "status", status_name(STATUS_UNAVAILABLE),
+                     "error", refusal_unavailable_text(REFUSAL_NOT_READY), "joining",
+                     true);
+}
+
 json_t *control_begin_read(const struct control_view *view)
 {
     const struct control_ask *node = &view->about.ask;
 
     if (!core_is_open(view->core))
-        return json_pack("{s:s, s:s, s:b}", "status", status_name(STATUS_UNAVAILABLE),
-                         "error", refusal_unavailable_text(REFUSAL_NOT_READY), "joining",
-                         true);
+        return control_joining();
     if (node->begin_read != NULL && !node->begin_read(node->arg))
         return json_null();
     core_set_wall(view->core, clock_wall_ms());

@@ -22,12 +22,15 @@ struct control_request {
     control_handler_fn *handler, *group_handler;
     /* Clients with a token may use `handler`, although there is no `group_handler`. */
     bool for_tokens;
+    bool corrects; /* a token needs the right `correct`, whatever the verb */
     /* the verb whose options the request accepts, or NULL */
     const struct verb_spec *verb;
     /* JSON members accepted in addition to "do" and the verb's options. */
     const char *members[CONTROL_MEMBERS_MAX + 1];
 };
 
+/* Returns the name that a request refers to, unchecked, or NULL if it has none. */
+const char *control_request_name(const struct control_request *row, const json_t *json);
 /* Returns the response {"error": text}. */
 json_t *control_error(const char *text);
 /* Returns the response to an invalid request: {"status": "ERROR", "error": text}. */
@@ -35,6 +38,8 @@ json_t *control_invalid(const char *text);
 /* Returns true if this node was removed or is handing over. It must then refuse changes,
  * because no other node would receive them. */
 bool control_node_is_leaving(const struct control_view *view);
+/* Returns the error response of a node that is still joining its cluster. */
+json_t *control_joining(void);
 /* Prepares a read, so that it sees the earlier writes of its connection. Returns NULL if
  * the read may proceed. Otherwise returns the handler's result: an error if the node is still
  * joining its cluster, or JSON null if the read is deferred. */

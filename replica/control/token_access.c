@@ -40,9 +40,10 @@ bool token_authorize(const struct control_view *view, const struct control_reque
                      const json_t *json, json_t **refusal)
 {
     const struct verb_spec *verb = row->verb;
-    const char *name =
-        json_get_text(json, verb != NULL ? verb->name_member : "name", NULL);
+    const char *name = control_request_name(row, json);
 
+    if (row->corrects)
+        return has_right(view, CONF_RIGHT_CORRECT, name, refusal);
     if (verb == NULL || !verb->writes)
         return has_right(view, CONF_RIGHT_READ, name, refusal);
     /* A count uses up the voter's ballot in the vote that it names. */

@@ -4,7 +4,9 @@
 #include <stdio.h>
 
 #include "common/request/option_warnings.h"
+#include "common/request/refusal.h"
 #include "replica/control/count_request.h"
+#include "replica/control/remarks.h"
 #include "replica/control/request_handler.h"
 #include "replica/control/settings_shm.h"
 #include "replica/control/warning_table.h"
@@ -40,6 +42,38 @@ static struct voter_text string_member(const json_t *json, const char *member)
                                .len = json_string_length(value)};
 }
 
+static const json_t *option_member(const json_t *json, enum verb_option option)
+{
+    const json_t *caller =
+        option == VERB_OPTION_OF ? json_object_get(json, "caller") : NULL;
+
+    return caller != NULL ? caller : json_object_get(json, verb_options[option].name);
+}
+
+json_t *control_options_check_caller(const json_t *json)
+{
+    struct control_settings settings = {.country = 0};
+    struct voter_text caller = string_member(json, "caller");
+
+    if (json_object_get(json, "caller") == NULL)
+        return NULL;
+    if (caller.at == NULL || json_object_get(json, "of") != NULL)
+        return control_invalid(
+            "\"caller\": expected a string, in place of the key \"of\"");
+    (void)control_settings_read(&settings);
+    caller = voter_trim(caller);
+    caller.from = VOTER_FROM_CALLER;
+    caller.country = settings.country;
+    if (caller.len == 0 || voter_is_withheld(&caller))
+        return json_pack("{s:s, s:s, s:s}", "status", status_name(STATUS_ERROR), "type",
+                         REFUSAL_TYPE_WITHHELD, "error",
+                         "the caller's number is withheld: nothing was read or changed");
+    return caller.at[caller.len - 1] == '*'
+               ? control_invalid(
+                     "\"caller\": a caller's number cannot be used as a prefix")
+               : NULL;
+}
+
 static bool read_options(const json_t *json, const struct verb_spec *verb,
                          struct control_options *options, char error[VERB_ERROR_SIZE])
 {
@@ -57,7 +91,7 @@ static bool read_options(const json_t *json, const struct verb_spec *verb,
             continue;
         text->from = VOTER_FROM_USER;
         text->country = settings.country;
-        if (read_member(json_object_get(json, row->name), o, options, text))
+        if (read_member(option_member(json, o), o, options, text))
             continue;
         snprintf(error, VERB_ERROR_SIZE, "\"%s\": write %s quotation marks; %s",
                  row->name, row->is_number ? "a whole number, without" : "it in",
@@ -86,7 +120,7 @@ bool control_options_parse(const json_t *json, const struct verb_spec *verb,
                            char error[VERB_ERROR_SIZE])
 {
     return read_options(json, verb, options, error) &&
-           (!verb->writes || read_wait(json, &options->wait_ms, error)) &&
+           read_wait(json, &options->wait_ms, error) &&
            verb_parse_request(verb, VERB_IN_API, &options->given, request, error);
 }
 
@@ -97,6 +131,12 @@ void control_options_warn(const struct control_view *view,
     if (view->node == NULL)
         return;
     option_warn_args(&options->given);
+    if (view->token != NULL && request->verb == VERB_COUNT && request->of.len > 0 &&
+        voter_is_withheld(&options->given.option[VERB_OPTION_OF]))
+        remarks_warn(
+            WARNING_AMBIGUOUS,
+            "the key looks like a withheld number, and all such callers share its "
+            "total: pass a caller's number in \"caller\" instead of \"of\"");
     if (view->about.for_group)
         warning_table_check_name(view->core, request);
 }

@@ -10,7 +10,7 @@ struct control_options {
     /* its strings point into the JSON request or into `digits` */
     struct verb_args given;
     char digits[VERB_OPTIONS][24]; /* decimal text of the numeric options */
-    unsigned wait_ms;              /* the client's timeout; 0 if the verb only reads */
+    unsigned wait_ms;              /* the client's timeout for a write */
 };
 
 /* Parses a JSON request for `verb` into *request, except for request->heard. *request may
@@ -19,6 +19,10 @@ struct control_options {
 bool control_options_parse(const struct json_t *json, const struct verb_spec *verb,
                            struct control_options *options, struct msg_request *request,
                            char error[VERB_ERROR_SIZE]);
+
+/* The member "caller" is the option `of` for a number that may be withheld. Returns the error
+ * response if it is withheld or invalid, and otherwise NULL. */
+struct json_t *control_options_check_caller(const struct json_t *json);
 
 struct control_view;
 /* Raises the warnings (common/request/warning.h) for a parsed request. The kind of

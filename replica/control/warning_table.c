@@ -6,6 +6,7 @@
 #include "common/base/log.h"
 #include "common/ipc/shared_text.h"
 #include "common/ipc/shmem.h"
+#include "replica/control/remarks.h"
 #include "replica/core/name_kinds.h"
 
 struct warning_entry {
@@ -54,6 +55,7 @@ bool warning_table_record(const struct warning *warning, uint64_t now_ms)
 
 static void record_and_log(const struct warning *warning)
 {
+    remarks_add_warning(warning);
     if (warning_table_record(warning, clock_mono_ms()))
         log_warn("%s: %s: %s", warning->name, warning_kind_name(warning->kind),
                  warning->advice);

@@ -20,6 +20,7 @@ bool closed_counter_is_marker(const char *name);
 /* Returns false if a member is known to run a version that would continue to count. */
 bool core_may_close_counters(const struct core *core);
 
+bool core_counter_is_closed(const struct core *core, const char *name, uint8_t len);
 /* Returns true if a new count must be denied because its counter is closed. */
 bool core_counter_denies(const struct core *core, const struct msg_request *count);
 

@@ -263,6 +263,7 @@ struct core_limit {
     /* Number of requests that this node has refused since it started, and the wall-clock
      * time of the last refusal. */
     uint64_t refused, refused_ms;
+    uint64_t refused_today; /* those since local midnight */
 };
 /* Fills `limits` with up to `size` limits and quotas that are in use or were used
  * recently. Limits in use come first, oldest first, so that newer names never displace

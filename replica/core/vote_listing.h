@@ -21,6 +21,9 @@ struct closed_vote_info {
     char name[NAME_MAX_BYTES + 1];
     bool forgotten;
 };
+/* Finds the closed vote that `voter` belongs to. Returns false if that vote is open. */
+bool core_find_closed_vote(const struct core *core, const struct id *voter,
+                           struct closed_vote_info *info);
 /* Finds the first closed vote from position *index on, and advances *index past it. Returns
  * false if there is none. */
 bool core_next_closed_vote(const struct core *core, size_t *index,

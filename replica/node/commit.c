@@ -70,7 +70,8 @@ enum err node_count(struct node *node, const struct msg_request *request,
         return err;
     core_set_time(node->core, now.mono_ms);
     node_set_wall(node, now);
-    if (request->verb == VERB_COUNT && msg_names_quota(request))
+    if (request->verb == VERB_LIMIT ||
+        (request->verb == VERB_COUNT && msg_names_quota(request)))
         set_calendar(node, now.wall_ms);
     verdict =
         core_submit(node->core, request, completion_id, count_room(node), &response);

@@ -10,6 +10,7 @@
 #include "common/request/refusal.h"
 #include "replica/control/component_verb_requests.h"
 #include "replica/control/count_request.h"
+#include "replica/control/remarks.h"
 #include "replica/core/final_numbers.h"
 #include "replica/state/doors.h"
 #include "replica/state/request_completion.h"
@@ -32,6 +33,7 @@ struct waiting_request {
     bool submitted;              /* true once passed to node_count() */
     bool timed_out;              /* the client has been sent STATUS_UNKNOWN */
     struct msg_request *request; /* owned copy; NULL for a read */
+    json_t *remarks;
     struct waiting_request *prev, *next;
     size_t read_len;
     char read[]; /* the message of a read */
@@ -65,32 +67,37 @@ struct api_clients {
 
 /* ---- responses ---- */
 
-static void respond_component(struct api_clients *p, uint64_t client,
-                              const struct msg_request *request,
-                              const struct msg_response *response)
+static void send_response(struct api_clients *p, uint64_t client, const char *text,
+                          size_t len, json_t *remarks)
 {
-    char *text = control_component_format_response(request, response);
+    char *longer = remarks_append(text, len, remarks);
 
-    if (text != NULL)
-        door_send(p->listener, client, text, strlen(text));
+    if (longer != NULL)
+        door_send(p->listener, client, longer, strlen(longer));
     else
-        log_error("cannot respond to an API client: %s", err_name(ERR_MEMORY));
-    free(text);
+        door_send(p->listener, client, text, len);
+    free(longer);
 }
 
 static void respond(struct api_clients *p, uint64_t client,
                     const struct msg_request *request,
-                    const struct msg_response *response)
+                    const struct msg_response *response, json_t *remarks)
 {
-    char text[CONTROL_COUNT_RESPONSE_SIZE];
+    char count[CONTROL_COUNT_RESPONSE_SIZE], *text;
 
     if (p->listener == NULL)
         return;
-    if (request->verb == VERB_COUNT)
-        door_send(p->listener, client, text,
-                  control_count_format_response(request, response, text));
+    if (request->verb == VERB_COUNT) {
+        send_response(p, client, count,
+                      control_count_format_response(request, response, count), remarks);
+        return;
+    }
+    text = control_component_format_response(request, response);
+    if (text != NULL)
+        send_response(p, client, text, strlen(text), remarks);
     else
-        respond_component(p, client, request, response);
+        log_error("cannot respond to an API client: %s", err_name(ERR_MEMORY));
+    free(text);
 }
 
 static void refuse(struct api_clients *p, uint64_t client,
@@ -99,7 +106,7 @@ static void refuse(struct api_clients *p, uint64_t client,
     struct msg_response response = {0};
 
     refusal_set(&response, cause, 0);
-    respond(p, client, request, &response);
+    respond(p, client, request, &response, NULL);
 }
 
 /* ---- waiting requests ---- */
@@ -134,6 +141,7 @@ static void free_request(struct waiting_request *w)
 
     DL_DELETE(p->requests, w);
     --*count_of(p, w);
+    remarks_free(&w->remarks);
     free(w->request);
     free(w);
     if (p->listener == NULL && p->requests == NULL)
@@ -253,11 +261,16 @@ static enum err submit_write(struct node *node, struct msg_request *request,
 {
     struct waiting_request *w =
         (struct waiting_request *)completion_from_id(completion_id);
+    enum err err;
 
     w->submitted = true;
     limit_number_wait(w, now, request);
+    if (w->clients->about.tokens != NULL)
+        remarks_begin(&w->remarks, request->name, request->name_len);
     /* The last thing that node_count() does may be to complete and free w. */
-    return node_count(node, request, completion_id, now);
+    err = node_count(node, request, completion_id, now);
+    remarks_end();
+    return err;
 }
 
 static void on_write_overdue(uint64_t completion_id)
@@ -266,7 +279,7 @@ static void on_write_overdue(uint64_t completion_id)
         (struct waiting_request *)completion_from_id(completion_id);
 
     respond(w->clients, w->client, w->request,
-            &(struct msg_response){.status = STATUS_UNKNOWN});
+            &(struct msg_response){.status = STATUS_UNKNOWN}, NULL);
     w->timed_out = true;
 }
 
@@ -279,7 +292,7 @@ static void on_write_complete(struct completion *completion,
     if (p->listener != NULL && w->submitted)
         write_queue_complete(p->queue, completion_to_id(completion));
     if (!w->timed_out)
-        respond(p, w->client, w->request, response);
+        respond(p, w->client, w->request, response, w->remarks);
     free_request(w);
 }
 
@@ -310,7 +323,8 @@ static void accept_request(void *arg, const struct msg_request *request, unsigne
                                   .clients = p,
                                   .client = p->client,
                                   .deadline_ms = p->now.mono_ms + wait_ms,
-                                  .request = copy};
+                                  .request = copy,
+                                  .remarks = remarks_take()};
     add_request(p, w,
                 (struct write){.request = copy,
                                .deadline_ms = w->deadline_ms,

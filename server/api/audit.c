@@ -10,11 +10,16 @@
 /* Bytes of keys in one line. This fits any one key, and leaves space for the rest. */
 enum { KEYS_SIZE = 640 };
 
-enum change { NO_CHANGE, REMEMBER, FORGET, RESET, CHANGES };
-static const char *const change_names[CHANGES] = {
-    [REMEMBER] = "remember", [FORGET] = "forget", [RESET] = "reset quota"};
+enum change { NO_CHANGE, REMEMBER, FORGET, RESET, CORRECT, CLOSE, CHANGES };
+static const char *const change_names[CHANGES] = {[REMEMBER] = "remember",
+                                                  [FORGET] = "forget",
+                                                  [RESET] = "reset quota",
+                                                  [CORRECT] = "correct",
+                                                  [CLOSE] = "close"};
 
-enum outcome { NOT_DONE, DONE, UNKNOWN, OUTCOMES };
+enum outcome { NOT_DONE, DONE, NOT_FOUND, UNKNOWN, OUTCOMES };
+static const char *const outcome_notes[OUTCOMES] = {
+    [DONE] = "", [NOT_FOUND] = " (nothing found)", [UNKNOWN] = " (outcome unknown)"};
 
 /* The calls of one request that have the same kind of change and the same outcome. */
 struct line {
@@ -32,6 +37,10 @@ static enum change change_of(const json_t *call)
         return json_get_text(call, "value", "")[0] != '\0' ? REMEMBER : FORGET;
     if (strcmp(verb, "forget") == 0)
         return FORGET;
+    if (strcmp(verb, "correct") == 0)
+        return CORRECT;
+    if (strcmp(verb, "close") == 0)
+        return CLOSE;
     return strcmp(verb, "reset") == 0 ? RESET : NO_CHANGE;
 }
 
@@ -40,15 +49,17 @@ static enum outcome outcome_of(const json_t *result)
     if (json_is_null(result) ||
         strcmp(json_get_text(result, "status", ""), "UNKNOWN") == 0)
         return UNKNOWN;
-    return json_is_object(result) && json_object_get(result, "error") == NULL ? DONE
-                                                                              : NOT_DONE;
+    if (!json_is_object(result) || json_object_get(result, "error") != NULL)
+        return NOT_DONE;
+    return json_is_false(json_object_get(result, "found")) ? NOT_FOUND : DONE;
 }
 
 /* A key is written as a JSON string in ASCII, so that it can neither imitate the rest of
  * a line nor control a terminal. */
 static void add_call(struct line *line, const json_t *call)
 {
-    const json_t *of = json_object_get(call, "of");
+    const json_t *caller = json_object_get(call, "caller");
+    const json_t *of = caller != NULL ? caller : json_object_get(call, "of");
     const size_t used = strlen(line->keys);
     char *key = of != NULL ? json_dumps(of, JSON_ENCODE_ANY | JSON_ENSURE_ASCII)
                            : strdup("no key");
@@ -74,7 +85,7 @@ static void write_line(const struct line *line, const char *token, const char *a
     log_info("token %s from %s: %s %s%s%s%s%s", token, address, change_names[change],
              name_valid(line->name, strlen(line->name)) ? line->name : "(invalid name)",
              line->has_key ? " of " : "", line->has_key ? line->keys : "",
-             line->has_key ? more : "", outcome == UNKNOWN ? " (outcome unknown)" : "");
+             line->has_key ? more : "", outcome_notes[outcome]);
 }
 
 void api_audit(const struct api_request *request, const json_t *results,

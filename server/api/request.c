@@ -37,6 +37,10 @@ static const struct route {
     {"GET", "/v1/limits", NONE, API_LISTING, "limits", VERBS, "slots"},
     {"GET", "/v1/quotas", NONE, API_LISTING, "limits", VERBS, "quotas"},
     {"DELETE", "/v1/quotas", NAME_AND_KEY, API_WRITE, "reset", VERB_FORGET, NULL},
+    {"GET", "/v1/usage", NONE, API_LISTING, "usage", VERBS, NULL},
+    {"POST", "/v1/corrections", NAME, API_WRITE, "correct", VERB_GET, NULL},
+    {"GET", "/v1/votes", NONE, API_LISTING, "votes", VERBS, NULL},
+    {"DELETE", "/v1/votes", NAME, API_WRITE, "close", VERB_GET, NULL},
 };
 
 static unsigned reject(struct api_request *request, unsigned code, const char *error)
@@ -257,7 +261,8 @@ static unsigned build_calls(struct api_request *request, json_t *call,
     if (error == NULL)
         error = api_options_add_body(call, http->body, http->body_len);
     if (error == NULL && http->idempotency_key != NULL && route->operands != NONE &&
-        verb_accepts(verb, VERB_IN_API, VERB_OPTION_ID))
+        (verb_accepts(verb, VERB_IN_API, VERB_OPTION_ID) ||
+         strcmp(route->request, "correct") == 0))
         error = add_id(call, http->idempotency_key);
     request->plain_text |= json_object_del(call, "format") == 0;
     if (error != NULL)

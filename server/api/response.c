@@ -135,6 +135,20 @@ static struct api_response batch_problem(const struct api_request *request,
     return response;
 }
 
+/* Returns the warnings of the first note that has any, or NULL. */
+static json_t *first_warnings(const json_t *results)
+{
+    const json_t *result;
+    size_t i;
+
+    json_array_foreach(results, i, result)
+    {
+        if (json_object_get(result, "warnings") != NULL)
+            return json_object_get(result, "warnings");
+    }
+    return NULL;
+}
+
 /* A batch succeeds only if all its notes do. An unknown outcome takes precedence over other
  * failures, because the client has to retry. */
 static struct api_response batch_response(const struct api_request *request,
@@ -156,8 +170,8 @@ static struct api_response batch_response(const struct api_request *request,
     }
     if (failed != SIZE_MAX)
         return batch_problem(request, results, written, failed);
-    summary = json_pack("{s:s, s:I}", "status", status_name(status), "written",
-                        (json_int_t)written);
+    summary = json_pack("{s:s, s:I, s:O*}", "status", status_name(status), "written",
+                        (json_int_t)written, "warnings", first_warnings(results));
     response = success(request, summary);
     json_decref(summary);
     return response;

@@ -50,7 +50,9 @@ static void count(void *arg, const struct msg_request *req, unsigned wait_ms)
     if (!name_valid(req->name, req->name_len) || !tag_valid(req->tag, req->tag_len) ||
         wait_ms < CONTROL_WAIT_MIN_MS || wait_ms > CONTROL_WAIT_MAX_MS)
         abort();
-    if (req->verb == VERB_COUNT && (req->amount < 1 || id_is_zero(&req->id)))
+    if (req->verb == VERB_COUNT &&
+        (req->amount == 0 || (req->amount < 0 && !id_is_correction(&req->id)) ||
+         id_is_zero(&req->id)))
         abort();
     *(bool *)arg = true;
 }
@@ -76,12 +78,14 @@ static void ask(struct control_view *view, const json_t *request)
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
     static struct control_view view = {.about = {.node_name = "one"}};
-    static struct conf_tokens tokens = {.count = 1,
-                                        .token = {{.name = "some", .end = 4}},
-                                        .grant = {{"vote-1", true, CONF_RIGHT_READ, 0},
-                                                  {"a", false, CONF_RIGHT_READ, 0},
-                                                  {"hits", false, CONF_RIGHT_COUNT, 0},
-                                                  {"a", true, CONF_RIGHT_WRITE, 0}}};
+    static struct conf_tokens tokens = {
+        .count = 1,
+        .token = {{.name = "some", .end = 5}},
+        .grant = {{"vote-1", true, CONF_RIGHT_READ, 0},
+                  {"a", false, CONF_RIGHT_READ, 0},
+                  {"hits", false, CONF_RIGHT_COUNT, 0},
+                  {"a", true, CONF_RIGHT_WRITE, 0},
+                  {"hits", false, CONF_RIGHT_CORRECT, 0}}};
     json_t *request;
 
     if (view.core == NULL)

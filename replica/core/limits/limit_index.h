@@ -53,7 +53,7 @@ struct limit_name {
     bool keyed;  /* the newest lease or refused request had of=KEY */
     /* Number of requests that this node has refused, and the wall-clock time of the last
      * refusal. */
-    uint64_t refused, refused_ms;
+    struct denials denials;
     struct limit_name *prev, *next; /* links in limit_index.idle */
     UT_hash_handle hh;
     char key[]; /* the lease_kind, then the NUL-terminated name */

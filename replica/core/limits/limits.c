@@ -134,8 +134,7 @@ static void deny(const struct core *core, const struct msg_request *request,
     response->status = STATUS_DENIED;
     if (name == NULL)
         return;
-    name->refused++;
-    name->refused_ms = core_wall(core);
+    denials_add(core, &name->denials);
     name->max = request->max;
     name->keyed = request->of.len > 0;
 }
@@ -443,12 +442,12 @@ static bool next(const struct core *core, const char *key, uint8_t key_len,
 
 static struct core_limit stats_of(const struct core *core, const struct limit_name *name)
 {
-    return (struct core_limit){.name = name->key + 1,
-                               .keyed = name->keyed,
-                               .slots_used = sum_usage(core, name->sums).used,
-                               .max = name->max,
-                               .refused = name->refused,
-                               .refused_ms = name->refused_ms};
+    return denials_describe(
+        core, &name->denials,
+        (struct core_limit){.name = name->key + 1,
+                            .keyed = name->keyed,
+                            .slots_used = sum_usage(core, name->sums).used,
+                            .max = name->max});
 }
 
 /* Appends the names without leases that have, or have not, refused a caller after since_ms. The newest
@@ -462,7 +461,7 @@ static size_t list_idle(const struct core *core, bool refused, uint64_t since_ms
 
     for (size_t i = 0; i < index->idle_count && count < size; i++) {
         name = name->prev;
-        if ((name->refused_ms > since_ms) == refused)
+        if ((name->denials.last_ms > since_ms) == refused)
             limits[count++] = stats_of(core, name);
     }
     return count;

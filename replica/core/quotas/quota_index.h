@@ -10,6 +10,7 @@
 #include <uthash.h>
 
 #include "common/base/calendar.h"
+#include "replica/core/quotas/denials.h"
 #include "replica/core/quotas/quota_record.h"
 
 /* Every record is in one of these FIFO queues, which quota_compaction.c works through. */
@@ -64,7 +65,7 @@ struct quota_name {
     unsigned periods;
     /* Number of requests that this node has denied, and the wall-clock time of the last
      * one. */
-    uint64_t refused, refused_ms;
+    struct denials denials;
     struct quota_name *prev, *next; /* links in quota_index.idle */
     UT_hash_handle hh;
     char name[];

@@ -116,12 +116,11 @@ size_t quotas_stats(const struct core *core, bool refused, uint64_t since_ms,
     if (name != NULL)
         name = ELMT_FROM_HH(name->hh.tbl, name->hh.tbl->tail);
     for (; name != NULL && count < size; name = name->hh.prev)
-        if ((name->refused_ms > since_ms) == refused)
-            limits[count++] = (struct core_limit){.name = name->name,
-                                                  .is_quota = true,
-                                                  .keyed = name->keyed,
-                                                  .max = name->max,
-                                                  .refused = name->refused,
-                                                  .refused_ms = name->refused_ms};
+        if ((name->denials.last_ms > since_ms) == refused)
+            limits[count++] = denials_describe(core, &name->denials,
+                                               (struct core_limit){.name = name->name,
+                                                                   .is_quota = true,
+                                                                   .keyed = name->keyed,
+                                                                   .max = name->max});
     return count;
 }

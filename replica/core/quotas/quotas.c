@@ -387,8 +387,7 @@ static void deny(const struct core *core, const struct msg_request *request,
     response->number = response->total = total;
     if (name == NULL)
         return;
-    name->refused++;
-    name->refused_ms = core_wall(core);
+    denials_add(core, &name->denials);
     name->max = request->max;
     name->keyed = request->of.len > 0;
 }

@@ -36,16 +36,23 @@ static bool is_closed_vote(const struct core *core, const char *name, uint8_t le
     return core_vote_is_closed(core, &voter);
 }
 
-bool core_counter_denies(const struct core *core, const struct msg_request *count)
+bool core_counter_is_closed(const struct core *core, const char *name, uint8_t len)
 {
     char marker[CLOSED_COUNTER_MARKER_SIZE];
 
+    if (core_voting(core)->closed.count == 0 || !is_closed_vote(core, name, len))
+        return false;
+    closed_counter_marker(name, len, marker);
+    return is_closed_vote(core, marker, sizeof marker - 1);
+}
+
+bool core_counter_denies(const struct core *core, const struct msg_request *count)
+{
     if (core_voting(core)->closed.count == 0 ||
         !is_closed_vote(core, count->name, count->name_len) ||
         id_is_correction(&count->id))
         return false;
-    closed_counter_marker(count->name, count->name_len, marker);
-    if (is_closed_vote(core, marker, sizeof marker - 1))
+    if (core_counter_is_closed(core, count->name, count->name_len))
         return true;
     warning_report(WARNING_CONFLICTING, count->name, count->name_len,
                    "the vote of this name is closed, but counts without once or with "

@@ -26,17 +26,30 @@ bool core_each_voter(const struct core *core, const struct id *after, core_voter
     return voters_each(core_voters(core), after, fn, arg);
 }
 
+static void describe(const struct closed_vote *closed, struct closed_vote_info *info)
+{
+    *info = (struct closed_vote_info){.forgotten = !id_is_zero(&closed->forgotten_by)};
+    memcpy(info->name, closed->name, closed->len);
+}
+
+bool core_find_closed_vote(const struct core *core, const struct id *voter,
+                           struct closed_vote_info *info)
+{
+    const struct closed_vote *closed =
+        closed_votes_find(&core_voting(core)->closed, voter);
+
+    if (closed != NULL)
+        describe(closed, info);
+    return closed != NULL;
+}
+
 bool core_next_closed_vote(const struct core *core, size_t *index,
                            struct closed_vote_info *info)
 {
     const struct closed_votes *table = &core_voting(core)->closed;
 
     while (*index < table->count) {
-        const struct closed_vote *closed = &table->list[(*index)++];
-
-        *info =
-            (struct closed_vote_info){.forgotten = !id_is_zero(&closed->forgotten_by)};
-        memcpy(info->name, closed->name, closed->len);
+        describe(&table->list[(*index)++], info);
         if (!closed_counter_is_marker(info->name))
             return true;
     }

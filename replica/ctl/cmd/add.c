@@ -183,7 +183,7 @@ static enum ctl_exit add_run(struct ctl *ctl)
         return CTL_UNREACHABLE;
     }
     if (correction.quota.applies)
-        quota_target_redirect(&correction.quota, &correction.request);
+        correction_set_quota(&correction.request, &correction.quota.get);
     else
         lookup = unknown_name_check(&ctl->node, ctl->cmdline->arg[0]);
     code = correction_submit(&correction.request, &correction.response);

@@ -144,16 +144,6 @@ void quota_target_suggest_period(const struct ctl *ctl, const struct quota_targe
                  quote_option("reason", cmdline->option[CTL_OPT_REASON], reason_text));
 }
 
-void quota_target_redirect(const struct quota_target *target,
-                           struct msg_request *correction)
-{
-    correction->of = target->get.of;
-    correction->key_form = target->get.key_form;
-    correction->country = target->get.country;
-    correction->for_ms = target->get.for_ms;
-    correction->per = target->get.per;
-}
-
 static enum ctl_exit submit(const struct msg_request *request,
                             struct msg_response *response)
 {

@@ -35,9 +35,6 @@ enum ctl_exit quota_target_parse(struct ctl *ctl, const char *name,
  * is_new_counter is true if it created a counter. */
 void quota_target_suggest_period(const struct ctl *ctl, const struct quota_target *target,
                                  int64_t added, bool is_new_counter);
-/* Turns a correction of a counter into one of the quota. */
-void quota_target_redirect(const struct quota_target *target,
-                           struct msg_request *correction);
 /* Reads the total. Errors: CTL_FAILED, CTL_UNREACHABLE; the cause has been printed. */
 enum ctl_exit quota_target_read(const struct quota_target *target, int64_t *total);
 /* Warns that a command reduced or reset a total of 0, which suggests a mistyped key. */

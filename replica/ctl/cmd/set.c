@@ -170,7 +170,7 @@ static enum ctl_exit submit_corrections(struct set_state *s, const char *reason)
     do {
         s->request = correction_request(s->name, next_amount(s->remaining), reason);
         if (s->quota.applies)
-            quota_target_redirect(&s->quota, &s->request);
+            correction_set_quota(&s->request, &s->quota.get);
         code = correction_submit(&s->request, &s->response);
         s->remaining -= s->request.amount;
     } while (code == CTL_OK && status_has_number(s->response.status) &&

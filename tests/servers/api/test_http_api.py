@@ -52,6 +52,10 @@ OPERATIONS = [
     ("GET", "/v1/quotas?name=mine", None, "read"),
     ("DELETE", "/v1/quotas/mine", None, "write"),
     ("DELETE", "/v1/quotas/mine/key", None, "write"),
+    ("GET", "/v1/usage", None, None),
+    ("POST", "/v1/corrections/mine", {"by": -1}, "correct"),
+    ("GET", "/v1/votes?name=mine", None, "read"),
+    ("DELETE", "/v1/votes/mine?all=true", None, "correct"),
 ]
 RIGHTS = ("count", "read", "write", "history", "correct")
 
@@ -226,7 +230,7 @@ class Routes(ApiTest):
         self.start()
         schemas = description()["components"]["schemas"]
         options = {"by", "tag", "wait", "late", "once", "vote", "max", "of", "for", "per", "if", "default", "match",
-                   "value"}
+                   "value", "caller"}
         for method, path, schema in (("POST", "/v1/counters/n", "Count"), ("PUT", "/v1/notes/n", "NoteWrite")):
             accepted = {option for option in options
                         if "does not take" not in self.ask(400, method, path, {option: []}, key="1").json["detail"]}
@@ -317,8 +321,9 @@ class Access(ApiTest):
             self.assertEqual(client.count("n", "1", token=hashlib.sha256(ADMIN.encode()).hexdigest())["code"],
                              "unauthorized")
             self.assertEqual(client.count("n", "1", token="secret-of-old")["number"], 1)
-            for name in ("checkpoint", "invite", "peers", "retire", "epoch", "close"):
+            for name in ("checkpoint", "invite", "peers", "retire", "epoch"):
                 self.assertIn("not available", client.ask({"do": name, "token": ADMIN})["error"])
+            self.assertEqual(client.ask({"do": "close", "name": "n", "token": ADMIN})["type"], "forbidden")
             self.reload()
             self.assertEqual(client.count("n", "2", token="secret-of-old")["code"], "unauthorized")
 

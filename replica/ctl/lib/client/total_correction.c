@@ -1,41 +1,14 @@
 #include "replica/ctl/lib/client/total_correction.h"
 
-#include <sodium.h>
 #include <stdio.h>
 #include <string.h>
 
 #include "common/request/refusal.h"
 #include "replica/ctl/lib/client/batch.h"
 
-/* Maximum wait for etcd to confirm the counter's new value (a FINAL number). It is short
- * because a manual correction changes the total with or without that confirmation. */
-enum { FINAL_WAIT_MS = 1000 };
-
 void correction_skip_final_wait(struct msg_request *request)
 {
     request->wait_ms = 0;
-}
-
-struct msg_request correction_request(const char *name, int32_t amount,
-                                      const char *reason)
-{
-    struct msg_request request = {.verb = VERB_COUNT,
-                                  .max = -1,
-                                  .amount = amount,
-                                  .waits = true,
-                                  .wait_ms = FINAL_WAIT_MS,
-                                  /* If etcd does not confirm in time, accept the node's
-                                   * locally computed (PROVISIONAL) number, whatever
-                                   * tally.conf says for calls. */
-                                  .late_provisional = true,
-                                  .name_len = (uint8_t)strlen(name)};
-
-    randombytes_buf(&request.id, sizeof request.id);
-    id_mark_correction(&request.id);
-    randombytes_buf(&request.correlation_id, sizeof request.correlation_id);
-    memcpy(request.name, name, request.name_len);
-    request.tag_len = tag_write(reason, strlen(reason), request.tag);
-    return request;
 }
 
 enum ctl_exit correction_submit(const struct msg_request *request,

@@ -3,14 +3,9 @@
  * it is signed and durable in the log. A retry with the same id is counted only once. */
 #ifndef REPLICA_CTL_LIB_CLIENT_TOTAL_CORRECTION_H
 #define REPLICA_CTL_LIB_CLIENT_TOTAL_CORRECTION_H
-#include "common/request/msg.h"
+#include "common/request/correction.h"
 #include "replica/ctl/lib/ctl.h"
 
-/* Builds a request, with a random id, that adds `amount` to the counter `name`, which
- * must be a valid name. `reason` is logged as the request's free-text tag, truncated if
- * necessary. */
-struct msg_request correction_request(const char *name, int32_t amount,
-                                      const char *reason);
 /* Makes the node respond as soon as the change to the counter is durable. By default, a
  * node that uses etcd waits up to one second for etcd to confirm the new value (a FINAL
  * number). */

@@ -1,0 +1,121 @@
+/* replica/control/corrections.c: The request "correct", with which an HTTP client adds to the
+ * total of a counter or quota, as tallyctl add does. */
+#include <stdio.h>
+#include <string.h>
+
+#include "common/request/correction.h"
+#include "common/request/refusal.h"
+#include "replica/control/remarks.h"
+#include "replica/control/request_handler.h"
+#include "replica/control/verb_options.h"
+#include "replica/core/name_kinds.h"
+#include "replica/output/json_get.h"
+
+/* Returns NULL, or what is wrong with the members that "get" does not have. */
+static const char *check_members(const json_t *json)
+{
+    const json_int_t amount = json_get_number(json, "by");
+    const json_t *reason = json_object_get(json, "reason");
+
+    if (amount == 0 || amount < INT32_MIN || amount > INT32_MAX)
+        return "\"by\": expected the amount to add, a nonzero whole number from "
+               "-2147483648 to 2147483647";
+    if (json_string_length(json_object_get(json, "id")) == 0)
+        return "the header Idempotency-Key is missing: without it, a retry would correct "
+               "the total twice";
+    return reason == NULL || json_is_string(reason) ? NULL : "\"reason\": expected text";
+}
+
+/* Returns the kinds of name to which the request could apply. A correction creates no
+ * counter, and a quota only if the request gives its period: the name may be a typo. */
+static unsigned find_target(const struct core *core, const struct msg_request *get)
+{
+    const unsigned kinds = core_name_kinds(core, get->name, get->name_len);
+    const unsigned quota = get->of.len > 0 ? NAME_KEYED_QUOTA : NAME_QUOTA;
+
+    if (!msg_names_quota(get))
+        return core_name_meaning(core, get->name, get->name_len,
+                                 NAME_COUNTER | NAME_QUOTA)
+            .kind;
+    if (kinds == 0 && (get->for_ms > 0 || get->per != PER_NONE)) {
+        remarks_warn(WARNING_AMBIGUOUS,
+                     "this created the quota, because no call has used its name");
+        return quota;
+    }
+    return kinds & quota;
+}
+
+static json_t *not_found(const struct core *core, const struct msg_request *get)
+{
+    const unsigned kinds = core_name_kinds(core, get->name, get->name_len);
+    const char *cause =
+        get->of.len == 0 && (kinds & NAME_KEYED_QUOTA) != 0
+            ? "is a quota with keys: give the key in \"of\""
+        : (kinds & NAME_QUOTA) != 0 ? "is a quota without keys: leave out \"of\""
+        : (kinds & NAME_COUNTER) != 0
+            ? "is a counter: leave out \"of\", \"for\" and \"per\""
+        : kinds != 0 ? "is neither a counter nor a quota"
+                     : "has no total. For a quota that no call has used yet, give its "
+                       "period in \"per\" or \"for\"";
+
+    return json_pack(
+        "{s:s, s:o}", "type", REFUSAL_TYPE_NOT_FOUND, "error",
+        json_sprintf("nothing was changed: %.*s %s", get->name_len, get->name, cause));
+}
+
+static struct msg_request build_request(const struct control_view *view,
+                                        const json_t *json)
+{
+    const char *name = json_get_text(json, "name", ""),
+               *key = json_get_text(json, "id", ""),
+               *given = json_get_text(json, "reason", "");
+    char reason[2 * TAG_MAX_BYTES];
+    struct msg_request request;
+
+    if (snprintf(reason, sizeof reason, "%s%s%s", view->token->name,
+                 *given != '\0' ? ": " : "", given) > TAG_MAX_BYTES)
+        remarks_warn(WARNING_IGNORED, "the end of the reason was cut off: only 64 bytes "
+                                      "are stored, including the token's name");
+    request = correction_request(name, (int32_t)json_get_number(json, "by"), reason);
+    request.id = id_of_text(name, request.name_len, key, strlen(key));
+    id_mark_correction(&request.id);
+    return request;
+}
+
+static json_t *do_correct(const struct control_view *view, const json_t *json)
+{
+    const struct control_ask *node = &view->about.ask;
+    const char *invalid = check_members(json);
+    struct control_options options;
+    struct msg_request get, request;
+    char error[VERB_ERROR_SIZE];
+    unsigned target;
+
+    if (view->token == NULL || node->run == NULL)
+        return control_error(
+            "only clients of the HTTP API can do this: use tallyctl add");
+    if (!control_options_parse(json, &verb_specs[VERB_GET], &options, &get, error))
+        return control_invalid(error);
+    if (invalid != NULL)
+        return control_invalid(invalid);
+    if (!core_is_open(view->core))
+        return control_joining();
+    target = find_target(view->core, &get);
+    if (target == 0)
+        return not_found(view->core, &get);
+    request = build_request(view, json);
+    if (get.for_ms == 0 && get.per == PER_NONE)
+        get.per = PER_ANY;
+    if (target != NAME_COUNTER)
+        correction_set_quota(&request, &get);
+    node->run(node->arg, &request, options.wait_ms);
+    return NULL;
+}
+
+const struct control_request control_correct_request = {
+    .name = "correct",
+    .handler = do_correct,
+    .for_tokens = true,
+    .corrects = true,
+    .verb = &verb_specs[VERB_GET],
+    .members = {"by", "reason", "id", "wait"}};
