@@ -34,12 +34,14 @@ redis_libraries="libatomic1 libjemalloc2 liblzf1"
 php_libraries="libargon2-1 libedit2 libxml2 tzdata"
 apache_libraries="libapr1 libaprutil1"
 sipp_libraries="libgsl27 libpcap0.8 libsctp1"
+haproxy_libraries="liblua5.3-0 libopentracing-c-wrapper0"
 # Tests of upgrades build earlier releases, which need libraries that this one does not.
 release_libraries="libinih-dev"
 # Line by line: sanitizers and fuzzers; linters; clients and tools that tests drive; network namespaces and file systems;
 # the browser; chroots and booted machines; the package. Without dbus-x11, Chromium would pull in the system bus and
 # systemd, which add users.
 test_packages="$quick_packages git $release_libraries $redis_libraries $php_libraries $sipp_libraries $apache_libraries
+    $haproxy_libraries
     clang libclang-rt-dev lld llvm
     clang-format clang-tidy shellcheck python3-flake8 eslint
     python3-hypothesis python3-phonenumbers python3-openpyxl tmux nng-utils etcd-client openssl curl libjson-validator-perl
@@ -48,7 +50,7 @@ test_packages="$quick_packages git $release_libraries $redis_libraries $php_libr
     mmdebstrap debian-archive-keyring libsystemd-shared
     $package_packages lintian"
 # These are unpacked instead of installed. tests/support/harness.py puts them on PATH.
-test_servers="apache2-bin etcd-server nginx prometheus redis-tools php8.2-cli systemd-container sip-tester"
+test_servers="apache2-bin etcd-server nginx prometheus redis-tools php8.2-cli systemd-container sip-tester haproxy"
 
 # Containers with their network and DNS, a machine of another architecture, and the portable RPM.
 long_packages="podman podman-compose netavark aardvark-dns iptables runc qemu-system-arm cpio rpm rpmlint"

@@ -196,6 +196,14 @@ enum err agi_env_parse(const char *buf, size_t len, size_t *scanned, struct agi_
     return ERR_OK;
 }
 
+bool agi_env_is_complete(const struct agi_env *env)
+{
+    for (enum agi_name name = 0; name < AGI_NAME_COUNT; name++)
+        if (env->value[name].at == NULL && name != AGI_NETWORK_SCRIPT)
+            return false;
+    return true;
+}
+
 /* ---- responses ---- */
 
 /* The value ends at the line's last ")": it is not escaped and may hold ")" itself. Where

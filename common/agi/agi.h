@@ -91,6 +91,9 @@ const char *agi_env_end(const char *buf, size_t len, size_t *scanned);
 enum err agi_env_parse(const char *buf, size_t len, size_t *scanned, struct agi_env *env,
                        size_t *used);
 
+/* Returns true if the environment has every line that Asterisk always sends. */
+bool agi_env_is_complete(const struct agi_env *env);
+
 /* What a line is, after the environment. */
 enum agi_line {
     AGI_RESPONSE, /* the answer to the command that is under way */

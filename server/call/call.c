@@ -14,6 +14,7 @@
 #include "server/call/last_error_text.h"
 #include "server/call/line_reader.h"
 #include "server/call/note_step.h"
+#include "server/call/results.h"
 #include "server/call/select_script.h"
 
 struct call *call_new(const struct script_table *scripts,
@@ -284,27 +285,9 @@ static enum begin_result begin_step(struct call *call, const struct script_step 
 
 /* ---- running the script ---- */
 
-static const struct script_steps *current_steps(const struct call *call)
-{
-    return call->on_error ? &call->script->on_error : &call->script->steps;
-}
-
-/* Returns the step to run at position call->step. After a success, a step that sets
- * TALLY_STATUS runs after the results that directly follow it in the script. The call may
- * end between any two commands, and the dialplan must then find neither a success without
- * its number nor a number without its denial. */
 static const struct script_step *current_step(const struct call *call)
 {
-    const struct script_steps *steps = current_steps(call);
-    const struct script_step *step = &steps->step[call->step], *first = step;
-
-    while (first > steps->step && first->sets == SCRIPT_SETS_RESULT)
-        first--;
-    if (first->sets != SCRIPT_SETS_STATUS || !status_has_number(call->status))
-        return step;
-    if (step + 1 < steps->step + steps->count && step[1].sets == SCRIPT_SETS_RESULT)
-        return step + 1;
-    return first;
+    return results_step_at(call, call->step);
 }
 
 /* Switches to the on-error steps. If the script has none, or they are already running,
@@ -335,6 +318,28 @@ static bool begin_console_error(struct call *call, struct call_todo *todo)
     return true;
 }
 
+static enum call_end end_of_script(const struct call *call)
+{
+    return call->failed ? CALL_END_ERROR : CALL_END_DONE;
+}
+
+/* Ends the script with a batch of results. Returns false if the next step has to run alone. */
+static bool begin_batch(struct call *call, int64_t unix_s, struct call_todo *todo)
+{
+    struct agi_text batch;
+
+    call->unanswered = (uint8_t)results_build_batch(call, unix_s, &batch);
+    if (call->unanswered == 0)
+        return false;
+    call->state = CALL_STATE_DRAINING;
+    *todo = (struct call_todo){.what = CALL_SEND_LAST,
+                               .ms = call->limits->command_ms,
+                               .bytes = batch.at,
+                               .len = batch.len,
+                               .end = end_of_script(call)};
+    return true;
+}
+
 /* Runs steps until one has to wait for an event, or the script ends. */
 static void run_steps(struct call *call, int64_t unix_s, struct call_todo *todo)
 {
@@ -345,8 +350,10 @@ static void run_steps(struct call *call, int64_t unix_s, struct call_todo *todo)
         }
         if (call->error_to_console && begin_console_error(call, todo))
             return;
-        if (call->step >= current_steps(call)->count)
+        if (call->step >= call_running_steps(call)->count)
             break;
+        if (begin_batch(call, unix_s, todo))
+            return;
         switch (begin_step(call, current_step(call), unix_s, todo)) {
         case BEGIN_PENDING:
             return;
@@ -359,7 +366,7 @@ static void run_steps(struct call *call, int64_t unix_s, struct call_todo *todo)
         }
     }
     call->error_to_log |= call->error_unconfirmed;
-    close_call(call, call->failed ? CALL_END_ERROR : CALL_END_DONE, todo);
+    close_call(call, end_of_script(call), todo);
 }
 
 /* Continues the script. If an injected newline turns out to have ended the AGI
@@ -522,6 +529,12 @@ static enum err process_input(struct call *call, const char *bytes, size_t len,
     *used += line_reader_parse_lines(call, bytes + *used, len - *used, &lines);
     if (len - *used > AGI_LINE_MAX)
         return ERR_TOO_LONG;
+    if (call->state == CALL_STATE_DRAINING) {
+        if (call->unanswered == 0)
+            close_call(call, end_of_script(call), todo);
+        return ERR_OK;
+    }
+    call->has_responded |= lines.has_response;
     /* A watcher's commands also work on a channel that was hung up. */
     if (lines.hangup && !call_is_watcher(call))
         close_call(call, CALL_END_HANGUP, todo);
@@ -673,7 +686,7 @@ void call_timeout(struct call *call, int whole, int64_t unix_s, struct call_todo
     assert(call->state != CALL_STATE_CLOSED);
     *todo = (struct call_todo){.what = CALL_READ};
     if (whole || call->state == CALL_STATE_GREETING ||
-        call->state == CALL_STATE_COMMAND) {
+        call->state == CALL_STATE_COMMAND || call->state == CALL_STATE_DRAINING) {
         close_call(call, CALL_END_TIME, todo);
     } else if (call->state == CALL_STATE_WAIT) {
         if (busy_watcher(call) != NULL)

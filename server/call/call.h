@@ -3,9 +3,9 @@
  *
  * Each event function fills *todo with exactly one thing to do. Asterisk's rules that
  * hold here (each is recorded from a real Asterisk 22, see tests/transcripts): one
- * command at a time, never a second before the first is answered; HANGUP may come at any
- * time, glued to a response or between a command and its response; after a hangup the
- * server must close. */
+ * command at a time, never a second before the first is answered, unless end of file
+ * follows; HANGUP may come at any time, glued to a response or between a command and its
+ * response; after a hangup the server must close. */
 #ifndef SERVER_CALL_CALL_H
 #define SERVER_CALL_CALL_H
 #include <stdbool.h>
@@ -20,7 +20,11 @@
 enum call_do {
     CALL_READ, /* nothing: wait for bytes, within the limit already running */
     CALL_SEND, /* write todo->bytes in one write, then wait for bytes, at most todo->ms; UINT_MAX: no limit */
-    CALL_WAIT, /* wait todo->ms, then call_timeout(); bytes may come meanwhile */
+    /* Write todo->bytes, which may be several commands, and shut down the sending side. The call
+     * is over, and todo->end says how. Keep reading until CALL_CLOSE, at most todo->ms, because a
+     * reset could overtake these bytes; the `end` of that CALL_CLOSE means nothing. */
+    CALL_SEND_LAST,
+    CALL_WAIT,    /* wait todo->ms, then call_timeout(); bytes may come meanwhile */
     CALL_REQUEST, /* ask the state process, then call_answered() within todo->ms */
     CALL_CLOSE,   /* close the connection; the call is over, todo->end says how */
 };
@@ -59,7 +63,8 @@ struct call_limits {
 struct call_todo {
     enum call_do what;
     unsigned ms;
-    const char *bytes; /* CALL_SEND: good until the next event of this call */
+    const char
+        *bytes; /* CALL_SEND, CALL_SEND_LAST: good until the next event of this call */
     size_t len;
     /* CALL_REQUEST: the question. The worker fills in `heard`, and draws the id if that is zero. All
      * questions about places get the same id; once one has asked for a place, the worker keeps that id's places. Good until the next

@@ -115,13 +115,20 @@ static void saved_command_free(struct limit_step *limit)
     limit->command_len = 0;
 }
 
+bool dialplan_is_done(const struct call *call)
+{
+    const struct limit_step *limit = call->limit;
+
+    return limit == NULL || !limit->has_lease || limit->joined || limit->is_watched ||
+           limit->stage == DONE;
+}
+
 enum dialplan_next dialplan_next(struct call *call, struct agi_text *line)
 {
     struct limit_step *limit = call->limit;
     struct agi_command c;
 
-    if (limit == NULL || !limit->has_lease || limit->joined || limit->is_watched ||
-        limit->stage == DONE)
+    if (dialplan_is_done(call))
         return DIALPLAN_DONE;
     if (limit->stage == CALL_ENDED || !call_command_begin(call, &c))
         return DIALPLAN_CLOSE;

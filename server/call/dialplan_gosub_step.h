@@ -19,5 +19,7 @@ enum dialplan_next {
 };
 enum dialplan_next dialplan_next(struct call *call, struct agi_text *line);
 void dialplan_on_response(struct call *call, const struct agi_response *r);
+/* Returns true if the step has no command left to send. */
+bool dialplan_is_done(const struct call *call);
 
 #endif

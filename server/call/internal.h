@@ -16,6 +16,7 @@ enum call_state {
     CALL_STATE_COMMAND,  /* waiting for Asterisk's response to a command */
     CALL_STATE_WAIT,     /* in a wait step */
     CALL_STATE_REQUEST,  /* waiting for the state process's response */
+    CALL_STATE_DRAINING, /* reading the responses to the batch of results (results.h) */
     CALL_STATE_CLOSED,
 };
 
@@ -93,6 +94,10 @@ struct call {
     /* an "agi_..." header line arrived after the blank line that ends the AGI
      * environment, a sign of newline injection */
     bool env_injected;
+    /* the AGI environment has all of Asterisk's lines, unlike that of a simple probe */
+    bool env_is_complete;
+    bool has_responded; /* Asterisk has responded to a command */
+    uint8_t unanswered; /* commands of the batch of results that have no response yet */
     /* the outstanding command is a SAY NUMBER above AGI_SAY_EVERYWHERE */
     bool saying_billions;
     uint8_t retries;     /* how many times the current step has prompted again for keys */
@@ -106,5 +111,11 @@ struct call {
     } out;
 };
 static_assert(sizeof(struct call) <= 624, "10,000 calls wait at once");
+
+/* Returns the script's steps, or its on-error steps once those have started. */
+static inline const struct script_steps *call_running_steps(const struct call *call)
+{
+    return call->on_error ? &call->script->on_error : &call->script->steps;
+}
 
 #endif

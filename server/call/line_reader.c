@@ -19,6 +19,8 @@ size_t line_reader_parse_lines(struct call *call, const char *bytes, size_t len,
                 lines->has_response = true;
                 lines->response = response;
             }
+            if (call->unanswered > 0)
+                call->unanswered--;
             break;
         case AGI_HANGUP:
             lines->hangup = true;

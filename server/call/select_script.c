@@ -4,10 +4,10 @@
 #include <string.h>
 
 #include "common/script/call_inputs.h"
+#include "common/script/misspelled_args.h"
 #include "server/call/interpolate.h"
 #include "server/call/last_error_text.h"
 #include "server/call/limit_step.h"
-#include "server/call/misspelled_args.h"
 
 enum err select_script_refused(struct call *call)
 {
@@ -156,6 +156,7 @@ enum err select_script_for_call(struct call *call, const struct agi_env *env,
 
     call->command_max = (uint16_t)agi_command_max(&env->value[AGI_VERSION]);
     call->say_max = agi_say_most(&env->value[AGI_LANGUAGE]);
+    call->env_is_complete = agi_env_is_complete(env);
     call->caller_at_fault = env->forged;
     record_origin(call, env, variant);
     if (env->forged)

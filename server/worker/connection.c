@@ -92,6 +92,15 @@ static void conn_wait(struct conn *c, uint64_t until_ms, struct ask *ask)
     timers_set(c->worker->timers, &c->timer, min_u64(until_ms, c->whole_ms));
 }
 
+static void conn_end_leases(struct conn *c)
+{
+    struct worker *w = c->worker;
+
+    if (call_leaves_slots(c->call))
+        leases_remove(&w->leases, &c->leases);
+    leases_release(&w->leases, &c->leases, client_asks(w->client), w->now_ms);
+}
+
 void conn_close(struct conn *c)
 {
     struct worker *w = c->worker;
@@ -99,9 +108,7 @@ void conn_close(struct conn *c)
     close(c->watch.fd); /* The only descriptor of this socket, so epoll forgets it too. */
     c->watch.fd = -1;
     drop_question(c);
-    if (call_leaves_slots(c->call))
-        leases_remove(&w->leases, &c->leases);
-    leases_release(&w->leases, &c->leases, client_asks(w->client), w->now_ms);
+    conn_end_leases(c);
     timers_stop(w->timers, &c->timer);
     call_free(c->call);
     free(c->unsent);
@@ -111,7 +118,7 @@ void conn_close(struct conn *c)
     LL_PREPEND(w->dead, c); /* Events of this turn may still point to it. */
 }
 
-static void conn_ended(struct conn *c, enum call_end end)
+static void conn_record_end(struct conn *c, enum call_end end)
 {
     struct worker *w = c->worker;
     struct call_outcome outcome;
@@ -122,7 +129,6 @@ static void conn_ended(struct conn *c, enum call_end end)
     figures_add(&w->figures->ended[end], 1);
     worker_log_peer(&w->limit_end[end], w, ends[end].level, &c->peer, c->peer_port,
                     ends[end].text);
-    conn_close(c);
 }
 
 /* Keep what the socket did not take, until it does. False without memory. */
@@ -143,16 +149,22 @@ static bool conn_keep(struct conn *c, const char *bytes, size_t len)
            epoll_ctl(c->worker->epoll, EPOLL_CTL_MOD, c->watch.fd, &event) == 0;
 }
 
-/* A command is one write, since half a line makes Asterisk spin. False: the connection is
- * no more. */
+/* Sends end of file once the last commands are written. Returns false if the connection is lost. */
+static bool conn_shut_if_last(const struct conn *c)
+{
+    return !c->draining || shutdown(c->watch.fd, SHUT_WR) == 0;
+}
+
+/* A command is one write, since half a line makes Asterisk spin. MSG_MORE puts the last
+ * commands and the FIN into one segment. Returns false if the connection is lost. */
 static bool conn_write(struct conn *c, const char *bytes, size_t len)
 {
     ssize_t n = 0;
 
     if (c->unsent == NULL) {
-        n = send(c->watch.fd, bytes, len, MSG_NOSIGNAL);
+        n = send(c->watch.fd, bytes, len, MSG_NOSIGNAL | (c->draining ? MSG_MORE : 0));
         if (n == (ssize_t)len)
-            return true;
+            return conn_shut_if_last(c);
         if (n < 0 && errno != EAGAIN)
             return false;
         if (n < 0)
@@ -176,7 +188,8 @@ static bool conn_write_rest(struct conn *c)
         return true;
     free(unsent);
     c->unsent = NULL;
-    return epoll_ctl(c->worker->epoll, EPOLL_CTL_MOD, c->watch.fd, &event) == 0;
+    return conn_shut_if_last(c) &&
+           epoll_ctl(c->worker->epoll, EPOLL_CTL_MOD, c->watch.fd, &event) == 0;
 }
 
 /* Drawn many at a time: a system call each would be felt. */
@@ -301,13 +314,25 @@ static void conn_act(struct conn *c, struct call_todo *todo)
         case CALL_WAIT:
             conn_wait(c, todo->ms == UINT_MAX ? UINT64_MAX : w->now_ms + todo->ms, NULL);
             return;
+        case CALL_SEND_LAST:
+            /* The dialplan continues as soon as Asterisk has read these commands. */
+            conn_record_end(c, todo->end);
+            conn_end_leases(c);
+            c->draining = true;
+            if (conn_write(c, todo->bytes, todo->len))
+                conn_wait(c, w->now_ms + todo->ms, NULL);
+            else
+                conn_close(c);
+            return;
         case CALL_REQUEST:
             if (ask(c, todo->request))
                 return;
             call_answered(c->call, &none, w->unix_s, todo);
             break;
         case CALL_CLOSE:
-            conn_ended(c, todo->end);
+            if (!c->draining)
+                conn_record_end(c, todo->end);
+            conn_close(c);
             return;
         }
     }

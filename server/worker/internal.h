@@ -53,6 +53,7 @@ struct conn {
     struct in6_addr peer; /* IPv4 as ::ffff:a.b.c.d */
     uint16_t peer_port;
     bool greeted;
+    bool draining; /* the call has ended with CALL_SEND_LAST, and only responses remain */
 };
 
 struct worker {
@@ -111,8 +112,8 @@ static inline bool worker_watch(struct worker *w, struct watch *watch, uint32_t 
 
 /* NULL without memory. */
 struct conn *conn_new(struct worker *w, int fd, const struct sockaddr_storage *peer);
-/* No shutdown() before the close(): a call ends with its last command answered, so
- * nothing of ours is on its way that a reset could overtake. */
+/* A call normally ends with its last command answered, so nothing of ours is on its way that a
+ * reset could overtake. */
 void conn_close(struct conn *c);
 void conn_set_peer(struct conn *c, const struct sockaddr_storage *peer);
 /* These three handle input, an epoll event and an expired timer. Each may close c. */

@@ -1,7 +1,7 @@
 /* tests/fuzz/fuzz_call.c: any events, in any order, to a call. Whatever a stranger or a
  * broken Asterisk sends, what leaves for Asterisk is one whole line with exactly the
- * words that the step has, never a second one before something was answered; and what is
- * counted has a valid name, amount and tag. */
+ * words that the step has, never a second one before something was answered, except in the
+ * final batch of results; and what is counted has a valid name, amount and tag. */
 #include <assert.h>
 #include <stdlib.h>
 #include <string.h>
@@ -10,6 +10,7 @@
 #include "common/text/name.h"
 #include "server/agicall/fake_asterisk/words.h"
 #include "server/call/call.h"
+#include "server/call/results.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 
@@ -89,12 +90,17 @@ static const char *const canned[] = {
     "200 result=1 (||||||||yes||0123456789ab)\n",
     "agi_network: yes\nagi_network_script: count\nagi_context: tally-send\nagi_extension: to_a\n\n",
     "200 result=1 (PJSIP,en,0,0,0,0,1.2,PJSIP/a-1|from-internal,1,2,3)\n",
+    "agi_request: agi://h/\nagi_channel: A/b\nagi_language: en\nagi_type: A\nagi_uniqueid: 1\nagi_version: 16\n"
+    "agi_callerid: 1\nagi_calleridname: a\nagi_callingpres: 0\nagi_callingani2: 0\nagi_callington: 0\n"
+    "agi_callingtns: 0\nagi_dnid: 1\nagi_rdnis: 1\nagi_context: c\nagi_extension: 1\nagi_priority: 1\n"
+    "agi_enhanced: 0.0\nagi_accountcode: \nagi_threadid: 7\nagi_arg_1: a\n\n",
 };
 
 struct run {
     struct call *call;
     struct call_todo todo;
     bool outstanding; /* a command was sent, and no whole line came since */
+    bool half_closed; /* the batch of results was sent */
 };
 
 static const struct {
@@ -127,11 +133,31 @@ static void check_sent(const struct call_todo *todo)
     assert(count >= commands[i].least && count <= commands[i].most);
 }
 
+static void check_batch(const struct call_todo *todo)
+{
+    const char *end = todo->bytes + todo->len;
+    struct call_todo one = *todo;
+
+    assert(todo->len > 0 && todo->len <= RESULTS_BATCH_MAX_BYTES && end[-1] == '\n');
+    for (; one.bytes < end; one.bytes += one.len) {
+        one.len = (size_t)((const char *)rawmemchr(one.bytes, '\n') - one.bytes) + 1;
+        check_sent(&one);
+        assert(strncmp(one.bytes, "SET VARIABLE TALLY_", strlen("SET VARIABLE TALLY_")) ==
+               0);
+    }
+}
+
 static void check(struct run *run)
 {
     const struct call_todo *todo = &run->todo;
 
+    assert(!run->half_closed || todo->what == CALL_READ || todo->what == CALL_CLOSE);
     switch (todo->what) {
+    case CALL_SEND_LAST:
+        assert(!run->outstanding);
+        check_batch(todo);
+        run->half_closed = true;
+        break;
     case CALL_SEND:
         assert(!run->outstanding);
         check_sent(todo);

@@ -26,6 +26,17 @@ def programs_of(release):
         return build_release(release, os.path.join(releases, release[:7]))
 
 
+def program_of(release, name):
+    """Returns the path of a release's agicall or tally-agi, building it if needed."""
+    path = os.path.join(programs_of(release), name)
+    directory = os.path.join(ROOT, "build", "releases", release[:7])
+    with open(f"{directory}.lock", "w", encoding="utf-8") as lock:
+        fcntl.flock(lock, fcntl.LOCK_EX)
+        if not os.path.exists(path):
+            subprocess.run(["ninja", "-C", "build", name], cwd=directory, stdout=subprocess.DEVNULL, check=True)
+    return path
+
+
 def build_release(release, directory):
     programs = os.path.join(directory, "build", "bin")
     if os.path.exists(os.path.join(programs, "tallyctl")):

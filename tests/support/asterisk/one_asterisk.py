@@ -28,6 +28,23 @@ def doctor_findings(node, folder, chroot, ami_port, check):
                      for line in map(json.loads, done.stdout.splitlines()) if line["check"] == check)
 
 
+def install_tally_agi(program, chroot, rig_dir, nodes):
+    """Installs tally-agi and a configuration listing `nodes`. The dialplan runs it through the wrapper script `agi` in
+    the rig's directory, whose path in the chroot is returned. It brings its libraries, as the chroot may be older."""
+    libraries = re.findall(r"(/\S+) \(0x", run("ldd", program).stdout)
+    loader, = (os.path.basename(path) for path in libraries if "/ld-" in path)
+    for path in program, *libraries:
+        shutil.copy(path, rig_dir)
+    in_chroot = rig_dir.removeprefix(chroot.rstrip("/"))
+    with open(os.path.join(rig_dir, "agi"), "w", encoding="utf-8") as file:
+        file.write(f'#!/bin/sh\nexec {in_chroot}/{loader} --library-path {in_chroot} '
+                   f'{in_chroot}/tally-agi -c {in_chroot}/agi.conf "$@"\n')
+    os.chmod(os.path.join(rig_dir, "agi"), 0o755)
+    with open(os.path.join(rig_dir, "agi.conf"), "w", encoding="utf-8") as file:
+        file.write("[tally-agi]\n" + "".join(f"node = {node}\n" for node in nodes))
+    return f"{in_chroot}/agi"
+
+
 class AsteriskTest(ServerTest):
     def setUp(self):
         self.assertTrue(DIRECTORY, "ASTERISK_DIR is not set: use `sh tests/run.sh --only asterisk`")
@@ -122,17 +139,4 @@ class AsteriskTest(ServerTest):
         return list(callers.values())
 
     def put_tally_agi(self, *nodes):
-        """Install tally-agi, libsodium and a configuration listing `nodes` into Asterisk's chroot. The dialplan runs it
-        through the wrapper script `agi` in the rig's directory."""
-        rig_dir = self.rig_folder()
-        library, = re.findall(r"libsodium\S+ => (\S+)", subprocess.run(
-            ["ldd", os.path.join(BIN, "tally-agi")], capture_output=True, text=True, check=True).stdout)
-        shutil.copy(os.path.join(BIN, "tally-agi"), rig_dir)
-        shutil.copy(library, rig_dir)
-        in_chroot = rig_dir.removeprefix(DIRECTORY.rstrip("/"))
-        with open(os.path.join(rig_dir, "agi"), "w", encoding="utf-8") as file:
-            file.write(f'#!/bin/sh\nLD_LIBRARY_PATH={in_chroot} '
-                       f'exec {in_chroot}/tally-agi -c {in_chroot}/agi.conf "$@"\n')
-        os.chmod(os.path.join(rig_dir, "agi"), 0o755)
-        with open(os.path.join(rig_dir, "agi.conf"), "w", encoding="utf-8") as file:
-            file.write("[tally-agi]\n" + "".join(f"node = {node}\n" for node in nodes))
+        install_tally_agi(os.path.join(BIN, "tally-agi"), DIRECTORY, self.rig_folder(), nodes)

@@ -144,6 +144,7 @@ static const struct session sessions[] = {
     {.name = "missing-file-then-hangup"},
     {.name = "normal-call"},
     {.name = "pipeline-exec-playback"},
+    {.name = "pipeline-half-close"},
     {.name = "pipeline-one-write"},
     {.name = "pipeline-say-number"},
     {.name = "pipeline-stream-one-write"},

@@ -1,7 +1,7 @@
-/* server/call/misspelled_args.h: Detects AGI() arguments that look like misspelled count
+/* common/script/misspelled_args.h: Detects AGI() arguments that look like misspelled count
  * options, which the script would silently ignore. No I/O. */
-#ifndef SERVER_CALL_MISSPELLED_ARGS_H
-#define SERVER_CALL_MISSPELLED_ARGS_H
+#ifndef COMMON_SCRIPT_MISSPELLED_ARGS_H
+#define COMMON_SCRIPT_MISSPELLED_ARGS_H
 #include <stdbool.h>
 
 #include "common/agi/agi.h"

@@ -1,4 +1,4 @@
-#include "server/call/misspelled_args.h"
+#include "common/script/misspelled_args.h"
 
 #include <string.h>
 
