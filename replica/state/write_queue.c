@@ -149,11 +149,11 @@ static void enqueue(struct write_queue *q, struct queued_write **list,
 static void remove_entry(struct write_queue *q, struct queued_write **list,
                          struct queued_write *entry)
 {
+    DL_DELETE(*list, entry);
     if (entry->is_blocker && !MUTANT(queue_stay_blocked))
         for (struct queued_write *e = q->deferred; e != NULL; e = e->next)
             if (e->blocker == entry)
                 e->blocker = NULL;
-    DL_DELETE(*list, entry);
     free(entry->copy);
     free(entry);
 }

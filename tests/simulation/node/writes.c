@@ -91,6 +91,18 @@ static bool must_wait_for_connection(const struct sim_write *w)
     return false;
 }
 
+static bool is_uncommitted(const struct sim_write *w)
+{
+    const struct core *core = node_core(w->sim->process.node);
+    const struct id *id;
+    uint8_t kind;
+
+    for (size_t i = 0; (id = core_gathered_op(core, i, &kind)) != NULL; i++)
+        if (id_equal(id, &w->id))
+            return true;
+    return false;
+}
+
 static void check_read(const struct sim_write *w, uint64_t now_ms)
 {
     const struct sim *s = w->sim;
@@ -100,7 +112,7 @@ static void check_read(const struct sim_write *w, uint64_t now_ms)
     if (must_wait_for_connection(w))
         broken("a read overtakes a write of its connection");
     for (const struct sim_write *e = s->writes.expected; e != w; e = e->next)
-        if (conflict(e, w) && core_gathers(node_core(s->process.node), &e->id))
+        if (conflict(e, w) && is_uncommitted(e))
             broken("a read misses an uncommitted write of its connection");
 }
 
