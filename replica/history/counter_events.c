@@ -4,6 +4,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "common/base/minmax.h"
 #include "replica/core/core.h"
 #include "replica/core/televotes/voters.h"
 #include "replica/history/count_record.h"
@@ -165,10 +166,11 @@ static bool describe(const struct op *op, struct event *event)
 void counter_events_decode(struct decoder *d, const struct op *op, struct event *event)
 {
     if (describe(op, event) && decoder_selects(d, event)) {
-        d->depends_on_past |= op_has_voter_id(op);
         track_retry(d, op, event);
         decoder_deliver(d, event);
     }
+    if (op_has_voter_id(op) && decoder_selects(d, event))
+        d->doubtful_ms = max_u64(d->doubtful_ms, event->block->stamp_ms);
     if (op_has_voter_id(op))
         track_voter(d, op, event);
     else if (op->kind == OP_CLOSE && op->value != 0)

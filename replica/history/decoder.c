@@ -85,5 +85,5 @@ void decoder_clear(struct decoder *d)
 {
     quota_events_clear(d);
     counter_events_clear(d);
-    d->depends_on_past = false;
+    d->doubtful_ms = 0;
 }

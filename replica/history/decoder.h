@@ -13,9 +13,9 @@ struct decoder {
     struct note_filter filter; /* selects names and keys, of any kind */
 
     enum err err; /* ERR_AGAIN if `fn` has asked to stop, or ERR_MEMORY */
-    /* Blocks before the first one read might withdraw a selected count. The count is a vote,
-     * or it was dropped from a quota together with unknown records. */
-    bool depends_on_past;
+    /* The time of the latest count that blocks before the first one read might withdraw: a
+     * vote, or a quota's count that was dropped together with unknown records. 0 if none. */
+    uint64_t doubtful_ms;
     struct voters *voters;
     struct shared_count *shared_counts;
     struct logged_quota *quotas;

@@ -259,9 +259,11 @@ static void settle_claim(struct decoder *d, const struct dropped_claim *claim)
     struct block_balance *balance = &claim->quota->balance;
     const int64_t amount = -claim->withdrawal.amount;
 
-    d->depends_on_past |= balance->has_sum && balance->has_unknown;
-    if ((balance->has_sum && balance->has_unknown) ||
-        amount > (int64_t)balance->unexplained)
+    if (balance->has_sum && balance->has_unknown) {
+        d->doubtful_ms = max_u64(d->doubtful_ms, claim->withdrawal.block->stamp_ms);
+        return;
+    }
+    if (amount > (int64_t)balance->unexplained)
         return;
     balance->unexplained -= (uint64_t)amount;
     decoder_deliver(d, &claim->withdrawal);

@@ -16,6 +16,18 @@ json_t *history_context_fail(struct history_context *c, unsigned code, const cha
     return NULL;
 }
 
+json_t *history_context_read_failed(struct history_context *c, enum err err)
+{
+    if (err == ERR_MEMORY)
+        return history_context_fail(
+            c, 503,
+            "the query has exceeded its memory: shorten the range, select one name or key, or use tallyctl report or log");
+    if (c->code == 0)
+        return history_context_fail(
+            c, 503, "cannot read the log: see the node's messages for the cause");
+    return NULL;
+}
+
 /* A query may read the log several times, and so meet the same problem again. */
 static void add_warning(struct history_context *c, const char *type, const char *message)
 {
@@ -151,5 +163,5 @@ json_t *history_context_finish(struct history_context *c,
          json_object_set(response, "warnings", c->warnings) == 0))
         return response;
     json_decref(response);
-    return history_context_fail(c, 503, "out of memory");
+    return history_context_read_failed(c, ERR_MEMORY);
 }

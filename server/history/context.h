@@ -18,6 +18,8 @@ struct history_context {
 
 /* Records why the query fails, and returns NULL. */
 json_t *history_context_fail(struct history_context *c, unsigned code, const char *error);
+/* Does the same for an error of the reader. */
+json_t *history_context_read_failed(struct history_context *c, enum err err);
 /* Initializes *events with the query's name, kind, key and times, and opens the log. Call
  * event_query_close() in any case. */
 enum err history_context_open(struct history_context *c, struct event_query *events,

@@ -128,15 +128,28 @@ static bool keep_event(void *arg, const struct event *event)
     return true;
 }
 
+/* Returns the time of the oldest event that is kept, or the start of the range if the page
+ * reaches it. */
+static uint64_t page_start_ms(const struct page *page)
+{
+    uint64_t oldest_ms = UINT64_MAX;
+
+    if (page->seen <= page->query->limit)
+        return page->query->since_ms;
+    for (size_t i = 0; i <= page->query->limit; i++)
+        oldest_ms = min_u64(oldest_ms, page->kept[i].stamp_ms);
+    return oldest_ms;
+}
+
 /* The retry or denial of a quota's count is recognized only if the count itself was read, so
  * a full page must begin some time after the skipped segments. */
-static bool is_complete(struct page *page)
+static bool is_complete(const struct page *page)
 {
     const struct history *h = &page->events.history;
 
-    return !h->has_older || (page->seen > page->query->limit &&
-                             kept_at(page, page->seen)->stamp_ms >=
-                                 h->skipped_until_ms + CORE_QUOTA_IDS_MS);
+    return !h->has_older ||
+           (page->seen > page->query->limit &&
+            page_start_ms(page) >= h->skipped_until_ms + CORE_QUOTA_IDS_MS);
 }
 
 /* Reads the last max_segments segments of the range, or all of them if that is 0. */
@@ -162,7 +175,7 @@ static enum err fill(struct page *page, struct history_range range)
         err = read_segments(page, &range, h->max_segments * SEGMENTS_GROWTH);
     /* All that older segments can change is routine. */
     if (err != ERR_OK || page->query->changes ||
-        !event_query_lacks_context(&page->events))
+        !event_query_lacks_context(&page->events, page_start_ms(page)))
         return err;
     h->blocks_since_ms = 0;
     return read_segments(page, &range, 0);
@@ -193,16 +206,19 @@ static json_t *page_json(struct page *page)
 json_t *history_events_response(struct history_context *c)
 {
     struct page *page = calloc(1, sizeof *page);
-    json_t *response = NULL;
+    json_t *response;
+    enum err err;
 
     if (page == NULL)
-        return history_context_fail(c, 503, "out of memory");
+        return history_context_read_failed(c, ERR_MEMORY);
     page->query = &c->query;
     add_grants(&page->rights, json_object_get(c->node, "rights"), CONF_RIGHT_HISTORY);
     add_grants(&page->rights, json_object_get(c->node, "rights"), CONF_RIGHT_READ);
-    if (history_context_open(c, &page->events, keep_event, page) == ERR_OK &&
-        fill(page, history_context_range(c)) == ERR_OK)
-        response = history_context_finish(c, &page->events, page_json(page));
+    err = history_context_open(c, &page->events, keep_event, page);
+    if (err == ERR_OK)
+        err = fill(page, history_context_range(c));
+    response = err == ERR_OK ? history_context_finish(c, &page->events, page_json(page))
+                             : history_context_read_failed(c, err);
     event_query_close(&page->events);
     free(page);
     return response;

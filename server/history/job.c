@@ -16,8 +16,6 @@ static json_t *respond(struct history_context *c, json_t *options)
         c->code = 400;
         return NULL;
     }
-    history_context_fail(c, 503,
-                         "cannot read the log: see the node's messages for the cause");
     return c->query.is_report ? history_report_response(c) : history_events_response(c);
 }
 

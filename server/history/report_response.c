@@ -76,12 +76,14 @@ static bool add_event(void *arg, const struct event *event)
 
 static json_t *compute(struct history_context *c, struct report_query *q)
 {
+    enum err err = history_context_open(c, &q->events, add_event, q);
     json_t *intervals;
 
-    if (history_context_open(c, &q->events, add_event, q) != ERR_OK ||
-        report_query_run(q, c->query.name, history_context_range(c),
-                         json_get_unsigned(c->node, "time_ms")) != ERR_OK)
-        return NULL;
+    if (err == ERR_OK)
+        err = report_query_run(q, c->query.name, history_context_range(c),
+                               json_get_unsigned(c->node, "time_ms"));
+    if (err != ERR_OK)
+        return history_context_read_failed(c, err);
     if (q->events.decoder.err != ERR_OK || HASH_COUNT(q->report.rows) > ROWS_MAX)
         return history_context_fail(
             c, 503,
@@ -104,8 +106,17 @@ json_t *history_report_response(struct history_context *c)
         .sums_keys = query->sum,
         .needed_since_ms =
             min_u64(query->since_ms, json_get_unsigned(c->node, "oldest_slot_ms"))};
-    json_t *response = compute(c, &q);
+    json_t *response;
 
+    /* A range that is too long is refused before the scan. */
+    if (query->has_since) {
+        json_t *intervals = intervals_json(c, query->since_ms);
+
+        if (intervals == NULL)
+            return NULL;
+        json_decref(intervals);
+    }
+    response = compute(c, &q);
     report_clear(&q.report);
     event_query_close(&q.events);
     return response;

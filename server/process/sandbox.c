@@ -132,11 +132,11 @@ size_t sandbox_descriptors(size_t wanted)
 
 /* SCHED_IDLE also selects the idle I/O class, unless ioprio_set() has chosen another. The
  * systemd unit does not allow that call. */
-static enum err lower_priority(void)
+static void lower_priority(void)
 {
-    return sched_setscheduler(0, SCHED_IDLE, &(struct sched_param){0}) == 0
-               ? ERR_OK
-               : err_errno("lower", "the priority");
+    if (sched_setscheduler(0, SCHED_IDLE, &(struct sched_param){0}) != 0 &&
+        setpriority(PRIO_PROCESS, 0, PRIO_MAX - 1) != 0)
+        err_errno("lower", "the priority");
 }
 
 #ifdef TALLY_SANITIZE
@@ -163,7 +163,8 @@ enum err sandbox_enter_helper(size_t more_bytes)
 enum err sandbox_enter_reader(size_t more_bytes, const char *const *dirs)
 {
     (void)more_bytes, (void)dirs;
-    return lower_priority();
+    lower_priority();
+    return ERR_OK;
 }
 
 #else
@@ -254,9 +255,9 @@ static int add_reader_rules(scmp_filter_ctx filter)
 {
     static const int calls[] = {
         /* Files and directories. */
-        SCMP_SYS(read), SCMP_SYS(pread64), SCMP_SYS(getdents64), SCMP_SYS(fstat),
-        SCMP_SYS(newfstatat), SCMP_SYS(statx), SCMP_SYS(access), SCMP_SYS(faccessat),
-        SCMP_SYS(readlink), SCMP_SYS(readlinkat),
+        SCMP_SYS(read), SCMP_SYS(pread64), SCMP_SYS(getdents64), SCMP_SYS(getdents),
+        SCMP_SYS(getrlimit), SCMP_SYS(fstat), SCMP_SYS(newfstatat), SCMP_SYS(statx),
+        SCMP_SYS(access), SCMP_SYS(faccessat), SCMP_SYS(readlink), SCMP_SYS(readlinkat),
         /* The threads that put a timeout on the archive. */
         SCMP_SYS(rt_sigprocmask), SCMP_SYS(rt_sigaction), SCMP_SYS(set_robust_list),
         SCMP_SYS(rseq), SCMP_SYS(madvise), SCMP_SYS(exit),
@@ -268,6 +269,8 @@ static int add_reader_rules(scmp_filter_ctx filter)
     } restricted[] = {
         {SCMP_SYS(openat),
          SCMP_A2(SCMP_CMP_MASKED_EQ, O_ACCMODE | O_CREAT | O_TRUNC, O_RDONLY)},
+        {SCMP_SYS(open),
+         SCMP_A1(SCMP_CMP_MASKED_EQ, O_ACCMODE | O_CREAT | O_TRUNC, O_RDONLY)},
         {SCMP_SYS(fcntl), SCMP_A1(SCMP_CMP_EQ, F_GETFL, 0)},
         {SCMP_SYS(fcntl), SCMP_A1(SCMP_CMP_EQ, F_SETFD, 0)},
         {SCMP_SYS(prlimit64), SCMP_A2(SCMP_CMP_EQ, 0, 0)},
@@ -378,10 +381,9 @@ enum err sandbox_enter_helper(size_t more_bytes)
 
 enum err sandbox_enter_reader(size_t more_bytes, const char *const *dirs)
 {
-    enum err err = lower_priority();
+    enum err err = limit_data(more_bytes);
 
-    if (err == ERR_OK)
-        err = limit_data(more_bytes);
+    lower_priority();
     if (err == ERR_OK && !landlock_enter_read_only(dirs))
         err = err_errno("enter", "the Landlock sandbox");
     return err != ERR_OK ? err : load_filter(SCMP_ACT_ERRNO(EACCES), add_reader_rules);

@@ -11,7 +11,7 @@ import traceback
 
 import pictures
 from calls import arrivals, closed_loop, memory
-from consoles import consoles
+from consoles import consoles, history
 from contention import contention
 from counters import counters
 from counts import durable
@@ -40,7 +40,7 @@ PARTS = {"calls": closed_loop, "arrivals": arrivals, "memory": memory, "counts":
          "notes": notes, "limits": limits, "quotas": quotas, "pages": viewers, "http": http_counts,
          "mixed": http_mixed,
          "consoles": consoles, "contention": contention, "replace": replace, "lists": lists, "sizes": sizes,
-         "state": large_state, "lifecycle": lifecycle, "reports": reports, "soak": soak}
+         "state": large_state, "lifecycle": lifecycle, "reports": reports, "history": history, "soak": soak}
 
 
 class Settings:

@@ -1,14 +1,20 @@
-"""Benchmark: the node's CPU usage while ten consoles are open on 100,000 counters and 100,000 quota keys."""
+"""Benchmarks of ten consoles: the node's CPU usage while they are open on 100,000 counters and 100,000 quota keys, and
+the latency of calls while they request a month of history."""
 
 import contextlib
 import math
 import os
+import shutil
+import threading
 import time
+from concurrent.futures import ThreadPoolExecutor
 from urllib.parse import urlencode
 
 from counters import fill
-from figures import Series
+from figures import Report, Series
+from page_viewers import RATE, load
 from processes import Failed
+from reports import write_month
 from rivals import Tally
 from support.api_client import Program
 from support.harness import free_port
@@ -101,3 +107,49 @@ def consoles(report, settings) -> None:
     for view in ("overview", "counters"):
         report.row("consoles", f"{CONSOLES} consoles showing the {view}, {keys:,} counters and quota keys each: CPU",
                    usage[view], usage[""], "none", "below 5 %", "%")
+
+
+def request_months(port: int, calls: int, stop: threading.Event) -> list[float]:
+    """Requests the month's report until `stop` is set. Returns the duration of each request, in seconds."""
+    console, durations = Console(port), []
+    while not stop.is_set() or not durations:
+        started = time.monotonic()
+        rows = console.get("reports/calls", by="day", since="32d")["rows"]
+        durations.append(time.monotonic() - started)
+        if (total := sum(row["calls"] for row in rows)) != calls:
+            raise Failed(f"the report has {total} calls instead of {calls}")
+    console.connection.close()
+    return durations
+
+
+def p99_of_calls(node: Tally, seconds: float) -> float:
+    p99, failed = load(node, seconds)
+    if failed:
+        raise Failed(f"{failed} calls failed")
+    return p99
+
+
+def history(report: Report, settings) -> None:
+    """The events are those of a limit, whose report costs the most because it reads the log twice."""
+    events = settings.lines or (1000000 if settings.full else 2000)
+    alone, beside, waits = Series(), Series(), Series()
+    port, node = free_port(), Tally()
+    shutil.move(write_month("limit", events), node.state)
+    os.chmod(node.state, 0o700)
+    node.write_conf(scripts=api_settings(port, token("console", read="*", history="*")))
+    with node, ThreadPoolExecutor(CONSOLES) as pool:
+        wait_serving(port)
+        p99_of_calls(node, min(1, settings.seconds))  # Warm-up.
+        for number in range(settings.rounds):
+            report.say(f"{CONSOLES} consoles request a month, round {number + 1} of {settings.rounds}")
+            alone.add(p99_of_calls(node, settings.seconds))
+            stop = threading.Event()
+            clients = [pool.submit(request_months, port, events // 2, stop) for _ in range(CONSOLES)]
+            try:
+                beside.add(p99_of_calls(node, settings.seconds))
+            finally:
+                stop.set()
+            waits.add(max(max(client.result()) for client in clients))
+    what = f"{CONSOLES} consoles request a month of {events:,} events, {RATE:,} calls/s"
+    report.row("history", f"{what}: p99 of a call", beside, alone, "no console", "1.5 or less", "ms")
+    report.row("history", f"{what}: longest wait for a report", waits, unit="s")

@@ -32,6 +32,7 @@
 #                      http       durable counts over HTTP against the UNIX socket; calls beside 1,000 slow HTTP clients
 #                      mixed      HTTP requests with half reads against counts alone, on a disk whose sync takes 5 ms
 #                      consoles   ten open consoles on 100,000 counters and 100,000 quota keys: the node's CPU
+#                      history    calls while ten consoles request a month of a million events: p99
 #                      contention eight clients of three nodes increment one note by compare-and-set
 #                      replace    import a million lines, then --replace with 1 % changed: CPU time, peak memory and log
 #                      lists      import, replace, export and delete ten million numbers against one million, during
@@ -46,6 +47,7 @@
 #   --baseline DIR   the bin directory of another build, for the parts `calls`, `http`, `mixed`, `contention`, `replace`,
 #                    `reports` and `state`
 #   --lines N        length of the list in the parts `replace`, `lists`, `state` and `lifecycle`; events in `reports`
+#                    and `history`
 #   --no-build       use what is in the build folder (TALLY_BUILD, build/ unless set) as it is
 #   --no-install     install nothing; rows and pictures that lack something are left out, and named
 #

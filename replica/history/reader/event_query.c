@@ -42,10 +42,10 @@ void event_query_rewind(struct event_query *q)
 }
 
 /* A node without peers denies a count or a second vote before it logs them. */
-bool event_query_lacks_context(const struct event_query *q)
+bool event_query_lacks_context(const struct event_query *q, uint64_t since_ms)
 {
-    return q->history.skipped_until_ms != 0 && !q->history.single_node &&
-           q->decoder.depends_on_past;
+    return q->history.skipped_until_ms != 0 && q->decoder.doubtful_ms != 0 &&
+           q->decoder.doubtful_ms >= since_ms && history_has_several_nodes(&q->history);
 }
 
 void event_query_close(struct event_query *q)

@@ -20,9 +20,9 @@ enum err event_query_read(struct event_query *q, const struct history_range *ran
 /* Makes the next read start over, and keep its files open for yet another. To see the same
  * files in all reads, also call it before the first. */
 void event_query_rewind(struct event_query *q);
-/* Returns true if the last read has skipped older segments, without which its events may
- * lack a withdrawal. */
-bool event_query_lacks_context(const struct event_query *q);
+/* Returns true if the last read has skipped older segments, without which the events from
+ * since_ms on may lack a withdrawal. */
+bool event_query_lacks_context(const struct event_query *q, uint64_t since_ms);
 void event_query_close(struct event_query *q);
 
 #endif

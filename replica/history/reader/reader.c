@@ -84,6 +84,16 @@ static bool register_stream(struct history *h, const struct block *block)
            streams_add(&h->streams, &block->stream, &block->origin, false) != NULL;
 }
 
+bool history_has_several_nodes(const struct history *h)
+{
+    const struct stream *first = h->streams.table;
+
+    for (const struct stream *s = first; s != NULL; s = s->hh.next)
+        if (s->provisional || memcmp(&s->key, &first->key, sizeof s->key) != 0)
+            return true;
+    return false;
+}
+
 enum err history_load(struct history *h)
 {
     struct disk *disk;
@@ -600,6 +610,7 @@ static enum err seek_start(struct history *h, uint64_t limit)
     struct history_seek_index index = {0};
     enum err err = index_for_query(h, &index);
     size_t first, last, count, end, i;
+    bool skips;
 
     h->has_older = false;
     coverage_clear(&h->coverage);
@@ -614,9 +625,11 @@ static enum err seek_start(struct history *h, uint64_t limit)
             i = last;
         h->has_older = i > first;
         h->log_start_ms = written_ms(&index.segments[0]);
-        h->skipped_until_ms = i > 0 ? written_ms(&index.segments[i]) : 0;
-        h->single_node = index.single_node;
         h->coverage.from_start = index.segments[i].mark.lsn <= WAL_SEGMENT_HEADER;
+        /* If the live log covers the query, the index lacks the old segments. */
+        skips =
+            !h->coverage.from_start && (i > 0 || history_seek_covers(&index, seek_ms(h)));
+        h->skipped_until_ms = skips ? written_ms(&index.segments[i]) : 0;
         end = h->filter.has_until && !h->all_blocks
                   ? history_seek_until(&index, h->filter.until_ms)
                   : index.count;

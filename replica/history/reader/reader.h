@@ -36,10 +36,9 @@ struct history {
      * or all if 0. It sets `has_older` if this limit excluded any. */
     size_t max_segments;
     bool has_older;
-    /* Such a read also sets these three. The times are those at which the oldest segment
-     * and the first one read were begun. The second is 0 if no segment was skipped. */
+    /* Such a read also sets when the oldest segment that it found was begun, and when the
+     * first one that it read was. The second is 0 if no segment was skipped. */
     uint64_t log_start_ms, skipped_until_ms;
-    bool single_node; /* as in seek.h */
     /* Requested counts are missing, and a warning was reported. */
     bool incomplete;
     /* The end of the latest gap or damage found so far; 0 if there is none. */
@@ -91,6 +90,8 @@ void history_lsn_range_of(const json_t *status, uint64_t *first, uint64_t *limit
  * options. */
 enum err history_load(struct history *h);
 void history_close(struct history *h);
+/* Returns true if the log that has been read is that of a cluster. */
+bool history_has_several_nodes(const struct history *h);
 /* Calls fn for each matching count in the range. If fn stops at a block's last matching
  * count, the next read resumes after that block; if it stops earlier, the next read repeats
  * the whole block. */

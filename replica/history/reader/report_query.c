@@ -38,7 +38,7 @@ static enum err read_from(struct report_query *q, const struct history_range *ra
 /* Returns true if the segments that were skipped may change the rows. */
 static bool lacks_context(const struct report_query *q)
 {
-    return event_query_lacks_context(&q->events) ||
+    return event_query_lacks_context(&q->events, q->report.since_ms) ||
            (q->events.history.skipped_until_ms != 0 &&
             report_lacks_acquisition(&q->report));
 }

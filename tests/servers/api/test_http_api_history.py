@@ -195,14 +195,16 @@ class LongLogs(HistoryTest):
         def load():
             return {(row["peak"], row.get("max"), row["approximate"])
                     for row in self.get("reports/trunk", since="10m", by="day")["rows"]}
+        eventually(lambda: node.ctl("checkpoint") and not os.path.exists(f"{node.state}/log/{3:016}.log"), 30,
+                   "the segments of the first two days are retired")
         self.assertEqual(load(), {(1, 2, True)})
         held.end()
         eventually(lambda: len(listing(node, "log --name trunk")) == 2, what="the release is logged")
         self.assertEqual(load(), {(1, 2, False)})
 
     def test_a_report_with_too_many_rows_is_refused_unless_its_keys_are_summed(self):
-        node = self.start_with_clock(60)
-        calls = [LimitCall(node, "line=1", f"of=key{i}") for i in range(130)]
+        self.start_with_clock(60)
+        calls = [LimitCall(self.server, "line=1", f"of=key{i}") for i in range(130)]
         self.clock.set(self.clock.now() + 400 * HOUR)
         self.assertIn("sum=true", self.get("reports/line", 503, by="hour")["detail"])
         self.assertEqual({row["peak"] for row in self.get("reports/line", by="hour", sum="true")["rows"]}, {130})
@@ -213,10 +215,7 @@ class LongLogs(HistoryTest):
 class Peers(HistoryTest, Cluster):
     def test_a_disconnected_peer_is_a_warning_that_does_not_name_it(self):
         self.port, self.tls, self.responses = free_port(), None, []
-        a, b = self.cluster(2)
-        with open(a.conf, "a", encoding="utf-8") as file:
-            file.write(api_settings(self.port, TOKENS))
-        a.master.send_signal(signal.SIGHUP)
+        _, b = self.acquainted([self.member("n1", scripts=api_settings(self.port, TOKENS)), self.member("n2")])
         wait_serving(self.port)
         b.count("hits")
         eventually(lambda: (report := self.get("reports/hits"))["rows"] and "warnings" not in report, 20,
@@ -226,6 +225,30 @@ class Peers(HistoryTest, Cluster):
         self.assertEqual(warning["type"], "peer_disconnected")
         self.assertNotIn("n2", warning["message"])
         self.assertNotIn("warnings", self.get("reports/hits", until="1h"))
+
+    def test_a_vote_is_withdrawn_although_its_original_is_days_older_than_the_range(self):
+        self.port, self.tls, self.responses = free_port(), None, []
+        a = self.server = self.member("n1", log="segment-size = 1m", scripts=api_settings(self.port, TOKENS))
+        b = self.member("n2")
+        self.clock = ShiftedClock(a, int(time.time()) - 3 * DAY)
+        clock_of_b = ShiftedClock(b, self.clock.now())
+        self.acquainted([a, b])
+        wait_serving(self.port)
+        a.ctl("count", "song", "--once", "bert")
+        self.wait_same([a, b])
+        b.stop()
+        a.ctl("count", "song", "--once", "anna")
+        self.pass_days(3)
+        a.stop()
+        clock_of_b.set(self.clock.now())
+        b.launch()
+        self.wait_counting(b)
+        b.ctl("count", "song", "--once", "anna")
+        a.launch()
+        self.wait_same([a, b])
+        wait_serving(self.port)
+        self.assertEqual([row["amount"] for row in self.get("reports/song", since="1h")["rows"]], [0])
+        self.assertEqual(self.get("events", name="song", limit=1)["events"][0]["op"], "withdraw")
 
 
 @pytest.mark.sanitized
@@ -293,12 +316,22 @@ class Process(HistoryTest):
         for number, victim in enumerate(("job", "launcher"), 1):
             client, job, launcher = self.start_stalled_job()
             self.assertEqual(os.sched_getscheduler(job), os.SCHED_IDLE)
+            if "system call filter is disabled" not in node.log():
+                self.assertIn("Seccomp:\t2", Path(f"/proc/{job}/status").read_text(encoding="utf-8"))
             node.ctl("count", "hits")
             os.kill(job if victim == "job" else launcher, signal.SIGKILL)
             self.assertEqual(receive(client).code, 503)
             self.assertEqual(self.get("reports/hits", by="month")["rows"][0]["amount"], number)
         self.assertEqual(node.pids("state") + node.pids("worker"), others)
         self.assertEqual(len(self.ask(200, "GET", "/v1/limits").json["slots"]), 1)
+
+    @pytest.mark.long
+    def test_a_query_is_aborted_after_30_seconds(self):
+        node = self.start(TOKENS)
+        client, _, _ = self.start_stalled_job()
+        self.assertIn("exceeded its time", receive(client).json["detail"])
+        node.wait_log("exceeded its time limit")
+        self.get("events")
 
     def test_a_running_job_ends_when_its_client_leaves(self):
         node = self.start(TOKENS)

@@ -1,17 +1,7 @@
 #include "replica/ctl/cmd/report/report_end.h"
 
-#include <string.h>
-
 #include "common/base/clock.h"
 #include "common/base/minmax.h"
-
-static bool has_several_nodes(const struct streams *streams)
-{
-    for (const struct stream *s = streams->table; s != NULL; s = s->hh.next)
-        if (s->provisional || memcmp(&s->key, &streams->table->key, sizeof s->key) != 0)
-            return true;
-    return false;
-}
 
 /* A node without peers has missed nothing while it was stopped. Its directory may still be
  * an old copy, so the end of the log is worth a warning. Without --until, the range ends
@@ -19,7 +9,7 @@ static bool has_several_nodes(const struct streams *streams)
 static enum ctl_exit check_stopped(const struct event_query *query)
 {
     const struct history_filter *filter = &query->history.filter;
-    const bool has_peers = has_several_nodes(&query->history.streams);
+    const bool has_peers = history_has_several_nodes(&query->history);
     const bool past_end = filter->has_until && filter->until_ms > query->last_ms;
     char when[CTL_TIME_SIZE];
 

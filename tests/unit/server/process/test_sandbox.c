@@ -6,8 +6,10 @@
 #include <netinet/in.h>
 #include <poll.h>
 #include <pthread.h>
+#include <sched.h>
 #include <seccomp.h>
 #include <signal.h>
+#include <stdio.h>
 #include <stdlib.h>
 #include <sys/mman.h>
 #include <sys/prctl.h>
@@ -19,6 +21,7 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
+#include "replica/etcd_warden/landlock.h"
 #include "server/process/sandbox.h"
 #include "tests/lib/temp_dir.h"
 
@@ -350,3 +353,89 @@ Test(sandbox, a_thread_that_was_there_before_is_inside_too)
     (void)open_in_thread;
 #endif
 }
+
+#ifndef TALLY_SANITIZE
+
+/* Runs `act` as a reader of "log", in a directory that also has a key. Returns its exit code. */
+static int in_reader_sandbox(int (*act)(void))
+{
+    static const char *const dirs[] = {"log", NULL};
+    char dir[TEMP_DIR_MAX];
+    int status;
+    pid_t pid;
+
+    temp_dir_enter(dir);
+    cr_assert_eq(mkdir("log", 0700), 0);
+    temp_file_write("node.key", "key", 3, 0600);
+    temp_file_write("log/1.log", "log", 3, 0600);
+    pid = fork();
+    if (pid == 0)
+        _exit(sandbox_no_new_rights() == ERR_OK &&
+                      sandbox_enter_reader(16 * MIB, dirs) == ERR_OK
+                  ? act()
+                  : 99);
+    cr_assert_eq(waitpid(pid, &status, 0), pid);
+    temp_dir_remove(dir);
+    return WIFEXITED(status) ? WEXITSTATUS(status) : -1;
+}
+
+static bool is_denied(int result)
+{
+    return result < 0 && errno == EACCES;
+}
+
+static int change_log(void)
+{
+    return open("log/1.log", O_RDONLY) >= 0 && is_denied(open("log/1.log", O_WRONLY)) &&
+                   is_denied(open("log/1.log", O_RDWR)) &&
+                   is_denied(open("log/1.log", O_RDONLY | O_TRUNC)) &&
+                   is_denied(open("log/2.log", O_RDONLY | O_CREAT, 0600)) &&
+                   is_denied(truncate("log/1.log", 0)) &&
+                   is_denied(chmod("log/1.log", 0)) &&
+                   is_denied(rename("log/1.log", "log/2.log")) &&
+                   is_denied(unlink("log/1.log"))
+               ? 7
+               : 1;
+}
+
+Test(sandbox, a_reader_can_read_the_log_but_not_change_it)
+{
+    cr_assert_eq(in_reader_sandbox(change_log), 7);
+}
+
+static int read_key(void)
+{
+    return is_denied(open("node.key", O_RDONLY)) &&
+                   is_denied(open("log/../node.key", O_RDONLY))
+               ? 7
+               : 1;
+}
+
+Test(sandbox, a_reader_cannot_read_the_key)
+{
+    if (!landlock_available())
+        cr_skip_test("this kernel has no Landlock");
+    cr_assert_eq(in_reader_sandbox(read_key), 7);
+}
+
+static int reach_others(void)
+{
+    return is_denied(socket(AF_INET, SOCK_STREAM, 0)) &&
+                   is_denied(socket(AF_UNIX, SOCK_STREAM, 0)) && is_denied(fork()) &&
+                   is_denied(kill(getpid(), 0)) &&
+                   is_denied(sched_setscheduler(0, SCHED_OTHER, &(struct sched_param){0}))
+               ? 7
+               : 1;
+}
+
+Test(sandbox, a_reader_has_no_sockets_children_or_signals_and_keeps_its_priority)
+{
+    cr_assert_eq(in_reader_sandbox(reach_others), 7);
+}
+
+Test(sandbox, the_memory_of_a_reader_is_bounded)
+{
+    cr_assert_eq(in_reader_sandbox(take_memory), 7);
+}
+
+#endif
