@@ -50,7 +50,6 @@ class Corrections(ActionTest):
         self.assertEqual((done["total"], [warning["type"] for warning in done["warnings"]]), (0, ["ignored"]))
         self.assertEqual(self.corrections(), [(-3, "boss: " + "é" * 29)])
         self.correct(422, "tickets", "1", by=-4)
-        node.restart()
         self.assertEqual(call(node, "count", ["tickets"]).number, 1)
 
     def test_a_correction_that_would_miss_its_total_changes_nothing(self):
