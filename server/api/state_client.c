@@ -22,7 +22,7 @@ enum {
     BUFFER_BYTES = 4 * CONTROL_REPLY_MAX, /* for each direction */
     SINGLES_MAX = 2048,                   /* more than there are connections */
     BATCHED_MAX = 100 * 500,              /* notes of all waiting batches */
-    BATCHED_SENT_MAX = 1024,
+    BATCHED_SENT_MAX = 256, /* A lookup waits behind these, for a sync per 64. */
     CALLS_MAX = 2 * SINGLES_MAX + BATCHED_MAX,
 };
 static_assert(SINGLES_MAX + 1 + BATCHED_SENT_MAX <= API_CLIENTS_COUNTS_MAX,
