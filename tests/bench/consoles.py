@@ -130,7 +130,7 @@ def p99_of_calls(node: Tally, seconds: float) -> float:
 
 
 def history(report: Report, settings) -> None:
-    """The events are those of a limit, whose report costs the most because it reads the log twice."""
+    """The events are those of a limit, whose report reads the log twice."""
     events = settings.lines or (1000000 if settings.full else 2000)
     alone, beside, waits = Series(), Series(), Series()
     port, node = free_port(), Tally()
