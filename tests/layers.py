@@ -41,7 +41,7 @@ SCRIPT = under("common", "agi script import/decode import import/totals")
 CORE = under("replica", "block tables core")
 CORE_PLUGINS = under("replica/core", "final_numbers televotes entries notes limits quotas capacity names")
 NODE = under("replica", "disk log node link peers net membership etcd dir cluster output history history/reader health "
-                        "control control/history")
+                        "control control/requests")
 STATE = under("replica", "shm state")
 CTL = ("replica/ctl/lib", *under("replica/ctl/lib", "input client history backup"), "replica/ctl/cmd")
 COMMANDS = under("replica/ctl/cmd", "cluster doctor etcd export import notes report restore token top verify watch")

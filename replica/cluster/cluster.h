@@ -21,7 +21,7 @@ struct cluster_settings {
     struct conf_peer peers[CONF_MEMBERS_MAX];
 };
 
-/* The cluster state of the state process. control/cluster.c and control/status_nodes.c
+/* The cluster state of the state process. control/requests/cluster.c and control/status_nodes.c
  * also access its members. */
 struct cluster {
     struct key_pair key;

@@ -100,7 +100,7 @@
  *   {"do": "reset", "name": NAME, "of": KEY}
  *       resets a quota's key in all periods. The response is that of "forget".
  *   {"do": "history", "name": NAME}
- *       authorizes a query of the log for a client with a token, and describes the log (history/authorize.c). "name" is optional.
+ *       authorizes a query of the log for a client with a token, and describes the log (requests/history.c). "name" is optional.
  *   {"do": "correct"}, {"do": "usage"}, {"do": "votes"}
  *       are for the HTTP API, and described in server/api/openapi.json. So are "caller", and the remarks of remarks.h.
  *   {"do": "token"}

@@ -2,7 +2,7 @@
  * helper (server/process/helper.h) that may read the log and the archive.
  *
  * Its input is the JSON object {"options", "node"}: the request (query.h), and the state
- * process's response to "history" (replica/control/history/authorize.c), which has authorized it.
+ * process's response to "history" (replica/control/requests/history.c), which has authorized it.
  * Its output is an HTTP status of three digits, and then the response or an error message. */
 #ifndef SERVER_HISTORY_JOB_H
 #define SERVER_HISTORY_JOB_H

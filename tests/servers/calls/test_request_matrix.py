@@ -282,7 +282,8 @@ OTHER_COMMAND_OPTIONS = {
     "peers": "format", "restore": "key new-key skip counter", "retire": "undo reason", "set": "reason",
     "status": "verbose", "token": "lan address", "top": "", "verify": "", "version": "", "votes": "format",
     "watch": "from limit events run"}
-OTHER_ROUTES = {"GET /v1/reports/{name}", "GET /v1/events",
+OTHER_ROUTES = {"GET /v1/reports/{name}", "GET /v1/events", "GET /v1/usage", "POST /v1/corrections/{name}",
+                "GET /v1/votes", "DELETE /v1/votes/{name}",
                 "POST /v1/keys", "POST /v1/imports/{name}", "GET /v1/status", "GET /v1/token", "GET /v1/openapi.json"}
 
 

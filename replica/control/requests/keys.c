@@ -1,4 +1,4 @@
-/* replica/control/keys.c: The request "keys", which says how this node would read texts as
+/* replica/control/requests/keys.c: The request "keys", which says how this node would read texts as
  * keys. The console previews a list with it. It reads no stored data. */
 #include "common/request/key.h"
 #include "common/request/key_shape.h"

@@ -1,4 +1,4 @@
-/* replica/control/peers.c: The "peers" request: this node's view of the other nodes. */
+/* replica/control/requests/peers.c: The "peers" request: this node's view of the other nodes. */
 #include "replica/control/request_handler.h"
 
 /* `uses_etcd` is true if this node is configured to get FINAL numbers from etcd. */

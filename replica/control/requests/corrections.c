@@ -1,4 +1,4 @@
-/* replica/control/corrections.c: The request "correct", with which an HTTP client adds to the
+/* replica/control/requests/corrections.c: The request "correct", with which an HTTP client adds to the
  * total of a counter or quota, as tallyctl add does. */
 #include <stdio.h>
 #include <string.h>

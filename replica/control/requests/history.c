@@ -1,4 +1,4 @@
-/* replica/control/history/authorize.c: The request "history". It authorizes a query of the HTTP API, and
+/* replica/control/requests/history.c: The request "history". It authorizes a query of the HTTP API, and
  * returns what the history process (server/history/job.h) needs to know to run it. It does
  * not read the log. */
 #include <string.h>

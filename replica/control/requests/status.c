@@ -1,4 +1,4 @@
-/* replica/control/status.c: The "status" request: the node's identity, health and
+/* replica/control/requests/status.c: The "status" request: the node's identity, health and
  * statistics. */
 #include <inttypes.h>
 #include <sodium.h>

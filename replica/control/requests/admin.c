@@ -1,4 +1,4 @@
-/* replica/control/admin.c: The administrative requests: "close" a vote, list
+/* replica/control/requests/admin.c: The administrative requests: "close" a vote, list
  * "voters" and "closed" votes, report the "kinds" of a name,
  * write a "checkpoint", and start a new "epoch". */
 #include <sodium.h>

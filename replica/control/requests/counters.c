@@ -1,4 +1,4 @@
-/* replica/control/counters.c: The "get", "counters" and "retire" requests: read totals,
+/* replica/control/requests/counters.c: The "get", "counters" and "retire" requests: read totals,
  * list counters, and hide a counter from listings. */
 #include <string.h>
 

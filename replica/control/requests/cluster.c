@@ -1,4 +1,4 @@
-/* replica/control/cluster.c: The requests that tallyctl cluster sends to its node:
+/* replica/control/requests/cluster.c: The requests that tallyctl cluster sends to its node:
  * "invite", "apply", "enter", "handover", "remove" and "adopt". */
 #include <sodium.h>
 #include <stdio.h>

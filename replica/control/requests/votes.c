@@ -1,4 +1,4 @@
-/* replica/control/votes.c: The request "votes", which lists the votes that a token may see.
+/* replica/control/requests/votes.c: The request "votes", which lists the votes that a token may see.
  *
  * An open vote is known only through its voters, so the pages first walk the voters, and then
  * the closed votes. The cursor is a number. Below BUCKETS it is the first two bytes of a

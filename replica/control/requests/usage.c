@@ -1,4 +1,4 @@
-/* replica/control/usage.c: The request "usage", which lists the limits and quotas that this
+/* replica/control/requests/usage.c: The request "usage", which lists the limits and quotas that this
  * node has seen, with today's denials. Unlike the listing of slots, it has idle limits. */
 #include <stdlib.h>
 #include <string.h>
