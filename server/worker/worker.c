@@ -15,7 +15,6 @@
 #include "common/base/clock.h"
 #include "common/base/minmax.h"
 #include "server/process/sandbox.h"
-#include "server/worker/coalescing.h"
 
 enum {
     /* Of one listener per turn: while one worker takes these, another one that is idle
@@ -212,12 +211,6 @@ static int timeout_ms(const struct worker *w)
     return due < 60000 ? (int)due : 60000;
 }
 
-static void sleep_us(unsigned us)
-{
-    if (us > 0)
-        nanosleep(&(struct timespec){.tv_nsec = 1000L * us}, NULL);
-}
-
 /* epoll as it is, without libuv: libuv 1.44 never sets EPOLLEXCLUSIVE, and its uv_poll_t
  * and uv_timer_t would add 312 bytes and six system calls (strace: it probes, unregisters
  * and sets non-blocking by itself) to a call of `hits`, which makes about sixteen and
@@ -225,11 +218,9 @@ static void sleep_us(unsigned us)
 static int run(struct worker *w)
 {
     struct epoll_event events[EVENTS_PER_TURN];
-    struct coalescing coalescing = {0};
 
     while (!is_over(w)) {
         int n = epoll_wait(w->epoll, events, EVENTS_PER_TURN, timeout_ms(w));
-        const uint64_t begun_us = clock_mono_us();
 
         if (n < 0 && errno != EINTR) {
             err_errno("wait for", "events");
@@ -247,8 +238,6 @@ static int run(struct worker *w)
         free_dead(w);
         accept_if_room(w);
         report_client(w);
-        sleep_us(coalescing_pause_us(&coalescing, n, w->conn_count,
-                                     clock_mono_us() - begun_us));
     }
     return w->failed ? 1 : 0;
 }

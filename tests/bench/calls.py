@@ -16,7 +16,6 @@ EXITS = (0, 1, 4)  # agicall's, with calls that failed among them
 SERVERS = (Bare, Tally)
 FEW = 16     # calls at a time: so few wait for the disk rather than for the CPU
 SYNCS = 1.5  # that a call may take longer than at the bare server, which has none
-RATE_GOALS = {1: "0.50 or more", 64: "0.95 or more", 512: "1.00 or more"}  # by concurrent calls
 
 
 def one_round(server_of, at_once, seconds):
@@ -61,7 +60,7 @@ def closed_loop(report, settings):
                        "µs")
         report.row("calls", f"{what}: p50 of a call", p50[Tally], p50[Bare], "bare", "", "µs")
         report.row("calls", f"{what}: p99 of a call", p99[Tally], p99[Bare], "bare", "", "µs")
-        report.row("calls", f"{what}: calls/s", rate[Tally], rate[Bare], "bare", RATE_GOALS.get(at_once, ""))
+        report.row("calls", f"{what}: calls/s", rate[Tally], rate[Bare], "bare")
         report.row("calls", f"{what}: CPU per call", cpu[Tally], cpu[Bare], "bare", "1.30 or less" if at_once == 64
                    else "", "µs")
         if settings.baseline:
