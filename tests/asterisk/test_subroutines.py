@@ -85,6 +85,13 @@ class Subroutines(PbxTest):
                 self.call(number).rings("trunk1")
             self.assertEqual(self.call("0301").status(), 486)
 
+    def test_tally_outbound_ignores_the_arguments_of_an_enclosing_macro(self):
+        self.use(PER_DESTINATION.replace("REQUEST", "MSet(ARG2=b,ARG3=c)\n same => n,Gosub(tally-outbound,s,1(t=1))"))
+        call = self.call("0301")
+        call.rings("trunk1")
+        self.assertEqual([event["AppData"] for event in call.events("Newexten", Application="AGI")],
+                         [self.node_.url("limit,t=1,,")])
+
     def test_a_warning_names_the_calling_line(self):
         self.use(PER_DESTINATION.replace("REQUEST", 'NoOp()\n same => n,Gosub(tally-request,s,1("count,a,max="))'))
         self.call("0301").rings("trunk1")
