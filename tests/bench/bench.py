@@ -15,6 +15,7 @@ from consoles import consoles, history
 from contention import contention
 from counters import counters
 from counts import durable
+from dialplan_requests import dialplan_requests
 from figures import Report
 from final_numbers import finals
 from http_counts import http_counts, http_mixed
@@ -26,6 +27,7 @@ from limits import limits
 from notes import notes
 from export import past
 from quotas import quotas
+from realistic_load import realistic_load
 from recovery import recovery
 from replication import replication
 from reports import reports
@@ -40,7 +42,8 @@ PARTS = {"calls": closed_loop, "arrivals": arrivals, "memory": memory, "counts":
          "notes": notes, "limits": limits, "quotas": quotas, "pages": viewers, "http": http_counts,
          "mixed": http_mixed,
          "consoles": consoles, "contention": contention, "replace": replace, "lists": lists, "sizes": sizes,
-         "state": large_state, "lifecycle": lifecycle, "reports": reports, "history": history, "soak": soak}
+         "state": large_state, "lifecycle": lifecycle, "reports": reports, "history": history, "soak": soak,
+         "asterisk": dialplan_requests, "load": realistic_load}
 
 
 class Settings:

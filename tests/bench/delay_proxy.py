@@ -35,10 +35,13 @@ class DelayProxy:
             writer.close()
             return
         await asyncio.gather(self._relay(reader, far_writer), self._relay(far_reader, writer))
+        writer.close()
+        far_writer.close()
 
     async def _relay(self, reader: asyncio.StreamReader, writer: asyncio.StreamWriter) -> None:
         with contextlib.suppress(ConnectionError):
             while data := await reader.read(1 << 16):
                 self._loop.call_later(self._one_way_s, writer.write, data)
         await asyncio.sleep(self._one_way_s)
-        writer.close()
+        with contextlib.suppress(OSError):
+            writer.write_eof()  # As on a real link, the other direction stays open.

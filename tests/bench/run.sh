@@ -11,6 +11,10 @@
 #   --rounds N       rounds of each figure, 5 unless told otherwise, 3 at most of what takes long
 #   --seconds S      length of a round, 3
 #   --only PARTS     with commas between them:
+#                      asterisk   a request's CPU time in a real Asterisk, and its latency, beside DB(), CURL(), func_odbc and
+#                                 a mock server; needs root and the chroot of tests/asterisk/rig.sh (ASTERISK_DIR)
+#                      load       throughput with the generator on its own CPU, with callers that take 1 ms to respond,
+#                                 and with a real Asterisk
 #                      calls      `hits` without its wait, 1 to 512 at a time: latency, calls/s, CPU; a sync is
 #                                 one record at a time at the floor
 #                      arrivals   the highest rate at which calls may arrive that wait for a second
@@ -44,8 +48,8 @@
 #                                 is named
 #                      soak       10 minutes of calls; likewise
 #   --soak MINUTES   the soak besides, for so long
-#   --baseline DIR   the bin directory of another build, for the parts `calls`, `http`, `mixed`, `contention`, `replace`,
-#                    `reports` and `state`
+#   --baseline DIR   the bin directory of another build, for the parts `asterisk`, `load`, `calls`, `http`, `mixed`,
+#                    `contention`, `replace`, `reports` and `state`. `asterisk` also needs its source tree, in DIR/../..
 #   --lines N        length of the list in the parts `replace`, `lists`, `state` and `lifecycle`; events in `reports`
 #                    and `history`
 #   --no-build       use what is in the build folder (TALLY_BUILD, build/ unless set) as it is
