@@ -3,11 +3,12 @@
 /**
  * @typedef {{name: string, of?: string}} Item
  * @typedef {Item & {value: string, value_hex?: string, ends_ms?: number}} Note
- * @typedef {{name: string, read: string[], write: string[]}} Token
+ * @typedef {{name: string, read: string[], write: string[], history: string[], correct: string[]}} Token
  * @typedef {Record<string, string | number | boolean | undefined>} Query
  */
 
 const TIMEOUT_MS = 30000;
+export const HISTORY_TIMEOUT_MS = 90000; // The node gives up sooner, and says why.
 const BATCH_ITEMS = 500, BATCH_BYTES = 60000; // The API accepts 500 items in 64 KiB.
 let clockOffsetMs = 0;
 
@@ -17,7 +18,7 @@ export const nodeTimeMs = () => Date.now() + clockOffsetMs;
 export const session = {
     secret: "",
     /** @type {Token} */
-    token: {name: "", read: [], write: []},
+    token: {name: "", read: [], write: [], history: [], correct: []},
     /** @type {Set<string>} The lists that this page may have changed since it last counted their notes. */
     changed: new Set(),
     /** @type {(message: string) => void} Called when the node rejects the token. */
@@ -32,9 +33,14 @@ export class ApiError extends Error {
     }
 }
 
-/** @param {"read" | "write"} right @param {string} name */
+/** @param {"read" | "write" | "history" | "correct"} right @param {string} name */
 export const may = (right, name) =>
     session.token[right].some(each => each.endsWith("*") ? name.startsWith(each.slice(0, -1)) : each === name);
+
+/** @param {string} name */
+export const mayHistory = name => may("history", name) && may("read", name);
+
+export const newIdempotencyKey = () => `console:${crypto.getRandomValues(new Uint32Array(4)).join("-")}`;
 
 /** Turns an error of the API into a sentence. The option "of" is labelled Key in the console. @param {string} text */
 export const sentence = text => text.replace(/^"(\w+)":/, (_, option) => option === "of" ? "key:" : `${option}:`)
@@ -45,25 +51,32 @@ const parseJson = text => JSON.parse(text.replace(/,"total":(-?\d{16,})/g, ',"to
 
 /**
  * Sends a request and returns the body of the response.
- * @param {string} method @param {string} path @param {Query} query @param {object} [body] @param {number} timeoutMs
+ * @param {string} method @param {string} path @param {Query} query @param {object} [body]
+ * @param {{timeoutMs?: number, key?: string, signal?: AbortSignal}} options `key` is an idempotency key that the caller
+ *     keeps for a retry. `signal` closes the connection, which stops a query of the log.
  * @returns {Promise<any>}
  */
-export async function request(method, path, query = {}, body = undefined, timeoutMs = TIMEOUT_MS) {
+export async function request(method, path, query = {}, body = undefined,
+                              {timeoutMs = TIMEOUT_MS, key, signal} = {}) {
     // URLSearchParams would encode a leading space as +, which the API reads as a plus sign before a phone number.
     const fields = Object.entries(query).filter(([, value]) => value)
         .map(([name, value]) => `${name}=${encodeURIComponent(String(value))}`);
     const headers = new Headers({Authorization: `Bearer ${session.secret}`});
     const uncertain = method === "GET" || path === "keys" || path.startsWith("imports/") ? ""
-        : " The change may or may not have been saved: check before you retry.";
+        : ` The change may or may not have been saved: ${key ? "retry, which cannot apply it twice"
+            : "check before you retry"}.`;
+    const controller = new AbortController();
     let response;
 
+    for (const each of [AbortSignal.timeout(timeoutMs), ...signal ? [signal] : []])
+        each.addEventListener("abort", () => controller.abort());
     // The browser resends a request if an idle connection closes, which must not fail a compare-and-set.
-    if (method === "PUT")
-        headers.set("Idempotency-Key", crypto.getRandomValues(new Uint32Array(4)).join("-"));
+    if (key || method === "PUT")
+        headers.set("Idempotency-Key", key || newIdempotencyKey());
     try {
         response = await fetch(`v1/${path}?${fields.join("&")}`,
                                {method, headers, body: body instanceof Blob ? body : JSON.stringify(body),
-                                signal: AbortSignal.timeout(timeoutMs)});
+                                signal: controller.signal});
     } catch (error) {
         throw new ApiError(`Tally does not respond. Check your connection.${uncertain}`);
     } finally {
@@ -132,12 +145,15 @@ export function* batches(items) {
         yield batch;
 }
 
-/** Returns the path for writing to a name. @param {string} route @param {string} name */
-export function writePath(route, name) {
+/**
+ * Returns the path for writing to a name.
+ * @param {string} route @param {string} name @param {"write" | "correct"} right
+ */
+export function writePath(route, name, right = "write") {
     if (!/^[\w.-]{1,64}$/.test(name))
         throw new ApiError("A name has 1 to 64 letters (A to Z), digits, dots, hyphens or underscores.");
-    if (!may("write", name))
-        throw new ApiError(`Your token may not change ${name}, only: ${session.token.write.join(", ")}.`);
+    if (!may(right, name))
+        throw new ApiError(`Your token may not change ${name}, only: ${session.token[right].join(", ")}.`);
     return `${route}/${name}`;
 }
 

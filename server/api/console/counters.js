@@ -1,10 +1,12 @@
 // The view of counters. A search such as song-* compares the counters with that prefix as the candidates of a vote.
 /* global shares */
-import {list, listAll, request, session} from "./api.js";
+import {list, listAll, may, request, session} from "./api.js";
+import {openSetCounter} from "./corrections.js";
 import {download, escapeCell} from "./csv.js";
-import {$, element, notify, onClick, plural, renderRows, setText} from "./dom.js";
+import {$, element, historyLink, notify, onClick, plural, renderRows, rowButton, setText} from "./dom.js";
 import {SearchForm} from "./search.js";
 import {POLL_MS} from "./status.js";
+import {confirmCloseCounters, votesOf} from "./votes.js";
 
 /** @typedef {{name: string, total: number | string}} Counter A total that a number cannot hold is a string. */
 
@@ -75,14 +77,19 @@ function counterRow({name, isVote}) {
         $("h2", section).focus();
         form.restart();
     };
-
-    return element("li", {}, element(
+    const set = () => openSetCounter(name, BigInt(row.dataset.total));
+    const row = element("li", {}, element(
         "div", {},
-        element("p", {className: "usage"}, element("bdi", {className: "key"}, name),
+        element("p", {className: "usage"},
+                element("bdi", {className: "key"}, historyLink({kind: "counter", name}, name)),
                 element("span", {className: "total"}), isVote ? element("span", {className: "share"}) : ""),
         isVote ? element("progress", {ariaHidden: "true"}) : ""),
-        isVote ? "" : element("span", {className: "actions"}, prefix &&
-                              element("button", {onclick: compare, ariaLabel: `Compare ${prefix}*`}, "Compare")));
+        element("span", {className: "actions"},
+                isVote || !prefix ? ""
+                    : element("button", {onclick: compare, ariaLabel: `Compare ${prefix}*`}, "Compare"),
+                may("correct", name) ? rowButton("Set", {name}, set) : ""));
+
+    return row;
 }
 
 /** @param {Counter[]} all One more than are wanted, if there are more. @param {string} text The search. */
@@ -97,6 +104,7 @@ function showCounters(all, text) {
     renderRows(section, counters.map(({name}) => ({name, isVote})), counterRow);
     section.classList.toggle("vote", isVote);
     section.querySelectorAll("li").forEach((/** @type {HTMLElement} */ row, /** @type {number} */ i) => {
+        row.dataset.total = String(counters[i].total);
         setText($(".total", row), BigInt(counters[i].total).toLocaleString());
         if (isVote) {
             $("progress", row).value = totals[i] / highest;
@@ -113,12 +121,33 @@ function showCounters(all, text) {
           (isVote && isComplete ? `, ${sum.toLocaleString()} in total` : ""));
 }
 
+/**
+ * Marks closed votes. Finding them is costly, so it is done only for a comparison or an exact name.
+ * @param {Counter[]} counters @param {string} text The search. @param {AbortSignal} signal
+ */
+async function showVotes(counters, text, signal) {
+    const isVote = /.\*$/.test(text);
+    const names = counters.map(counter => counter.name).filter(name => isVote || name === text).sort();
+    const {closed, others} = await votesOf(names, signal);
+    const titles = closed.map(vote => vote.name || vote.counters[0]).join(", ");
+
+    signal.throwIfAborted();
+    section.classList.toggle("closed", closed.length > 0 && others.length === 0);
+    setText($("#counters-closed"), closed.length === 0 ? ""
+        : closed.length === 1 ? `The vote ${titles} is closed.` : `The votes ${titles} are closed.`);
+    $("#close-counters").hidden = !isVote || !form.more.hidden || others.length === 0 ||
+        !others.every(name => may("correct", name));
+    $("#close-counters").onclick = () => confirmCloseCounters(others);
+}
+
 /** @param {AbortSignal} signal */
 export async function loadCounters(signal) {
     const text = form.input.value.trim(), counters = await currentCounters(signal);
 
     signal.throwIfAborted();
     showCounters(counters, text);
+    section.classList.remove("stale");
+    await showVotes(counters, text, signal);
 }
 
 onClick($("#download"), async () => {

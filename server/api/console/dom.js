@@ -1,4 +1,5 @@
 // Elements, dialogs and messages that all views share. Data is inserted as text, never as markup.
+import {mayHistory, sentence} from "./api.js";
 
 const NOTICE_MS = 6000;
 let noticeTimer = 0;
@@ -25,8 +26,28 @@ export function setText(node, text) {
 /** @param {number} count @param {string} noun */
 export const plural = (count, noun) => `${count.toLocaleString()} ${noun}${count === 1 ? "" : "s"}`;
 
+/** @param {number} ms @param {"short" | "medium"} timeStyle With medium, the time has seconds. */
+export const formatTime = (ms, timeStyle = "short") =>
+    new Date(ms).toLocaleString([], {dateStyle: "medium", timeStyle});
+
 /** @param {number} ms */
-export const formatTime = ms => new Date(ms).toLocaleString([], {dateStyle: "medium", timeStyle: "short"});
+export function formatSpan(ms) {
+    const seconds = Math.round(ms / 1000);
+
+    return seconds < 120 ? plural(seconds, "second") : seconds < 7200 ? plural(Math.round(seconds / 60), "minute")
+        : plural(Math.round(seconds / 3600), "hour");
+}
+
+/** Puts a period such as per=day, for=90m or none into words. @param {string} period */
+export function periodText(period) {
+    /** @type {Record<string, string>} */
+    const units = {s: "second", m: "minute", h: "hour", d: "day"};
+    const [, count, unit] = /^for=(\d+)([smhd])$/.exec(period) || [];
+
+    if (unit)
+        return `in ${plural(Number(count), units[unit])}`;
+    return period === "none" ? "in total" : period.replace("=", " ");
+}
 
 /** @param {import("./api.js").Item} item */
 export const describe = item => item.of ? `${item.of} in ${item.name}` : item.name;
@@ -38,9 +59,39 @@ export function notify(text) {
     noticeTimer = setTimeout(() => $("#notice").replaceChildren(), NOTICE_MS);
 }
 
-/** Reports a successful write. @param {string} text @param {{status: string}} result */
-export const notifyWritten = (text, result) =>
-    notify(result.status === "FINAL" ? text : `${text} Not all nodes have confirmed this yet.`);
+/** Shows a message until it is dismissed, or until the next write succeeds. @param {string} text "" for none. */
+export function warn(text) {
+    $("#warning").hidden = text === "";
+    setText($("#warning p"), text);
+}
+
+/**
+ * Reports a successful write, with the node's warnings.
+ * @param {string} text @param {{status: string, found?: boolean, warnings?: {message: string}[]}} result
+ * @param {string} notFound Replaces `text` if a deletion found nothing.
+ */
+export function notifyWritten(text, {status, found, warnings = []}, notFound = "") {
+    const outcome = found === false ? notFound
+        : status === "FINAL" ? text : `${text} Not all nodes have confirmed this yet.`;
+    const needsAttention = found === false || warnings.length > 0;
+
+    notify(needsAttention ? "" : outcome);
+    warn(needsAttention ? [outcome, ...warnings.map(warning => sentence(warning.message))].join("\n") : "");
+}
+
+/** Returns the options in a URL such as #history?name=trunk. @returns {Record<string, string>} */
+export const urlOptions = () => Object.fromEntries(new URLSearchParams(location.hash.replace(/^[^?]*/, "")));
+
+/** @param {Record<string, string | number | undefined>} options */
+export const historyUrl = options => "#history?" + new URLSearchParams(
+    Object.entries(options).filter(([, value]) => value).map(([name, value]) => [name, String(value)]));
+
+/**
+ * Makes `content` a link to an item's history, if the token may see that.
+ * @param {import("./api.js").Item & {kind: string, period?: string}} item @param {Node | string} content
+ */
+export const historyLink = (item, content) => mayHistory(item.name)
+    ? element("a", {href: historyUrl(item), title: "Show history"}, content) : content;
 
 /** @param {Element} parent @param {unknown} error An Error, a message, or "" to clear it. */
 export const showError = (parent, error) =>
@@ -48,8 +99,9 @@ export const showError = (parent, error) =>
 
 /**
  * Runs `action` when the form is submitted, one at a time, and shows its error. An action may outlast its dialog.
- * It then leaves the form alone, which may already be in use for another item.
- * @param {HTMLFormElement} form @param {() => Promise<void>} action @param {() => void} onSuccess
+ * It then leaves the form alone, which may already be in use for another item. An action that returns false has not
+ * finished, because it has asked a question.
+ * @param {HTMLFormElement} form @param {() => Promise<void | false>} action @param {() => void} onSuccess
  */
 export function onSubmit(form, action, onSuccess = () => {}) {
     /** @param {Event} event */
@@ -60,8 +112,7 @@ export function onSubmit(form, action, onSuccess = () => {}) {
         form.setAttribute("aria-busy", "true");
         showError(form, "");
         try {
-            await action();
-            if (form.onsubmit === submit)
+            if (await action() !== false && form.onsubmit === submit)
                 onSuccess();
         } catch (error) {
             if (form.onsubmit === submit && form.offsetParent !== null) {
@@ -94,7 +145,7 @@ export function onClick(button, action) {
 
 /**
  * Opens a dialog, which closes when its action succeeds. The view is refreshed after any outcome.
- * @param {HTMLDialogElement} dialog @param {() => Promise<void>} action
+ * @param {HTMLDialogElement} dialog @param {() => Promise<void | false>} action
  */
 export function openDialog(dialog, action) {
     const opener = $(":focus");
@@ -110,6 +161,33 @@ export function openDialog(dialog, action) {
     $(".cancel", dialog).onclick = () => dialog.close();
     onSubmit($("form", dialog), () => action().finally(refresh), () => dialog.close());
     dialog.showModal();
+}
+
+/**
+ * Prepares a dialog for questions, and returns a function that asks one. That function returns true if there is no
+ * question, or if the user has seen it and submitted the unchanged form again.
+ * @param {HTMLDialogElement} dialog @param {string} verb The label of its button.
+ * @returns {(question: string) => boolean}
+ */
+export function questionsOf(dialog, verb) {
+    /** @param {string} question */
+    const show = question => {
+        setText($(".question", dialog), question);
+        setText($(".primary", dialog), question ? `${verb} anyway` : verb);
+    };
+    const clear = dialog.oninput = () => show("");
+
+    clear();
+    return question => {
+        const isAnswered = question === "" || question === $(".question", dialog).textContent;
+
+        // The dialog may have been opened for another item meanwhile.
+        if (!isAnswered && (dialog.oninput !== clear || !dialog.open))
+            throw new Error(`Not saved. ${question}`);
+        if (dialog.oninput === clear)
+            show(question);
+        return isAnswered;
+    };
 }
 
 /** Makes the current view load its data again. */

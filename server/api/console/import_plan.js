@@ -69,7 +69,7 @@ export async function fetchPlan(name, content, stored, choices) {
     const body = new Blob([stored.lines.join(""), content]);
     if (body.size > BODY_MIB * 2 ** 20)
         throw new Error(`The file and the stored notes exceed ${BODY_MIB} MiB. Use tallyctl notes --import.`);
-    return {...EMPTY_PLAN, ...await request("POST", writePath("imports", name), query, body, TIMEOUT_MS)};
+    return {...EMPTY_PLAN, ...await request("POST", writePath("imports", name), query, body, {timeoutMs: TIMEOUT_MS})};
 }
 
 /**

@@ -2,6 +2,7 @@
 import {$, EXPIRIES, element, openDialog, setOptions, setText, showError} from "./dom.js";
 import {EMPTY_PLAN, applyPlan, fetchPlan, readStored} from "./import_plan.js";
 import {columnLabel, field, showPlan} from "./import_preview.js";
+import {caseWarning, newListWarning} from "./note_checks.js";
 
 const FILE_MIB = 32;
 const TYPING_MS = 200; // pause after which a change is previewed
@@ -97,6 +98,8 @@ async function loadPlan(signal) {
         next.refusal = {message: "the file has several lists: choose one with --from", answers: []};
     signal.throwIfAborted();
     show(next, stored.complete);
+    setText($(".question", dialog),
+            stored.complete && stored.lines.length === 0 ? newListWarning(name) : caseWarning(name));
 }
 
 /** Requests are sent one at a time, because the node accepts only a few at once. */
@@ -107,6 +110,7 @@ function preview() {
 
     field("max-delete").parentElement.hidden = !field("replace").checked;
     field("submit").disabled = true;
+    setText($(".question", dialog), "");
     if (source === "" || listName() === "") {
         show(EMPTY_PLAN);
         setText(field("summary"), source === "" ? "" : "Enter the name of the list to see a preview.");

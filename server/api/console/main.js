@@ -1,26 +1,55 @@
 // The console's entry point: signing in and out, and keeping the current view up to date.
-import {request, session} from "./api.js";
+import {loadActivity} from "./activity.js";
+import {nodeTimeMs, request, session} from "./api.js";
 import {loadCounters} from "./counters.js";
-import {$, onSubmit, showError} from "./dom.js";
+import {$, formatTime, onSubmit, refresh, setText, showError, urlOptions, warn} from "./dom.js";
+import {loadHistory} from "./history.js";
 import {loadNotes, loadSwitches} from "./notes.js";
 import {loadOverview, showStatus} from "./overview.js";
 import {POLL_MS, watchStatus} from "./status.js";
 import {loadLimits, loadQuotas} from "./usage.js";
+import {loadVotes} from "./votes.js";
 
-const VIEWS = [{name: "overview", load: loadOverview, polls: true}, {name: "counters", load: loadCounters, polls: true},
-               {name: "notes", load: loadNotes, polls: false}, {name: "switches", load: loadSwitches, polls: true},
-               {name: "limits", load: loadLimits, polls: true}, {name: "quotas", load: loadQuotas, polls: false}];
+const SCAN_MS = 10000; // interval for the views that make the node scan a table
+const SCAN_PAUSE = 20; // After a slow scan, the pause is this many times as long as the scan.
+
+/**
+ * A view that is not live shows when it was loaded. One without `pollMs` reads the log, which is so costly that only
+ * the user reloads it.
+ * @type {{name: string, load: (signal: AbortSignal, isPoll: boolean) => Promise<void>, pollMs?: number}[]}
+ */
+const VIEWS = [
+    {name: "overview", load: loadOverview, pollMs: POLL_MS}, {name: "counters", load: loadCounters, pollMs: POLL_MS},
+    {name: "votes", load: loadVotes, pollMs: SCAN_MS}, {name: "notes", load: loadNotes, pollMs: SCAN_MS},
+    {name: "switches", load: loadSwitches, pollMs: POLL_MS}, {name: "limits", load: loadLimits, pollMs: POLL_MS},
+    {name: "quotas", load: loadQuotas, pollMs: SCAN_MS}, {name: "activity", load: loadActivity},
+    {name: "history", load: loadHistory}];
 
 let loading = new AbortController();
+let isWaiting = false; // The view has not been loaded, because the page is hidden.
 
-/** Shows and loads the view that the URL names. A view that fails to load is retried. */
-async function showView() {
-    const view = VIEWS.find(each => location.hash === `#${each.name}`) || VIEWS[0];
-    const section = $(`#${view.name}-view`);
+const currentView = () => VIEWS.find(each => location.hash.split("?")[0] === `#${each.name}`) || VIEWS[0];
+
+/** @param {number} delayMs @param {AbortSignal} signal */
+function schedulePoll(delayMs, signal) {
+    setTimeout(() => {
+        // A scan waits while a dialog is open, because it replaces the names that the dialog suggests.
+        if (!signal.aborted && currentView().pollMs === SCAN_MS && $("dialog[open]"))
+            schedulePoll(POLL_MS, signal);
+        else if (!signal.aborted)
+            showView(true);
+    }, delayMs);
+}
+
+/** Shows and loads the view that the URL names. A view that polls is retried if it fails. @param {boolean} isPoll */
+async function showView(isPoll = false) {
+    const view = currentView(), section = $(`#${view.name}-view`), beganMs = performance.now();
+    const tab = view.name === "history" ? `${urlOptions().kind}s` : view.name;
     let failed = false;
 
     loading.abort();
-    if ($("#console").hidden || document.hidden)
+    isWaiting = document.hidden;
+    if ($("#console").hidden || isWaiting)
         return;
     const {signal} = loading = new AbortController();
     for (const each of VIEWS) {
@@ -28,20 +57,25 @@ async function showView() {
         // A view keeps its old numbers until it has been loaded again.
         if (each !== view)
             $(`#${each.name}-view`).classList.add("stale");
-        $(`nav [href="#${each.name}"]`).ariaCurrent = each === view ? "page" : null;
     }
+    for (const link of document.querySelectorAll("header nav a"))
+        link.ariaCurrent = link.getAttribute("href") === `#${tab}` ? "page" : null;
     try {
-        await view.load(signal);
+        await view.load(signal, isPoll);
         showError(section, "");
     } catch (error) {
         failed = true;
         if (!signal.aborted && error instanceof Error)
-            showError(section, `${error.message} What you see may be out of date. Retrying…`);
+            showError(section, view.pollMs ? `${error.message} What you see may be out of date. Retrying…` : error);
     }
-    if (!signal.aborted)
-        section.classList.toggle("stale", failed);
-    if (view.polls || failed)
-        setTimeout(() => signal.aborted || showView(), POLL_MS);
+    if (signal.aborted)
+        return;
+    section.classList.toggle("stale", failed);
+    const tookMs = performance.now() - beganMs;
+    if (!failed && view.pollMs !== POLL_MS)
+        setText($(".loaded", section), `As of ${formatTime(nodeTimeMs() - tookMs, "medium")}`);
+    if (view.pollMs)
+        schedulePoll(failed || view.pollMs === POLL_MS ? POLL_MS : Math.max(SCAN_MS, SCAN_PAUSE * tookMs), signal);
 }
 
 /** @param {string} secret */
@@ -56,6 +90,9 @@ async function signIn(secret) {
     $("#identity").textContent = `${session.token.name} at ${node}`;
     for (const button of document.querySelectorAll(".writes"))
         button.toggleAttribute("hidden", session.token.write.length === 0);
+    for (const each of document.querySelectorAll(".needs-history"))
+        each.toggleAttribute("hidden", session.token.history.length === 0 || session.token.read.length === 0);
+    $("#console").classList.toggle("corrects", session.token.correct.length > 0);
     $("#sign-in").hidden = true;
     $("#console").hidden = false;
     session.onRejected = signOut;
@@ -95,8 +132,12 @@ function takeTokenFromUrl() {
 takeTokenFromUrl();
 // Opening such a link in a tab that shows the console changes only the fragment.
 addEventListener("hashchange", () => takeTokenFromUrl() && location.reload());
-for (const type of ["hashchange", "refresh", "visibilitychange"])
-    addEventListener(type, showView);
+for (const type of ["hashchange", "refresh"])
+    addEventListener(type, () => showView());
+addEventListener("visibilitychange", () => (currentView().pollMs || isWaiting) && showView());
+for (const button of document.querySelectorAll(".refresh"))
+    button.addEventListener("click", refresh);
+$("#warning button").onclick = () => warn("");
 addEventListener("hashchange", () => showError($("#switch-failure"), ""));
 onSubmit($("#sign-in form"), () => signIn($("#secret").value.trim()));
 $("#sign-out").onclick = () => signOut("");

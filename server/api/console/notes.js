@@ -1,9 +1,10 @@
 // The views of notes and switches. A switch is a note that has no key and the value on or off.
 import {ApiError, listAll, may, nodeTimeMs, putNote, request, session, writePath} from "./api.js";
-import {$, EXPIRIES, confirmAction, describe, element, formatTime, notifyWritten, onClick, openDialog, plural, refresh,
-        renderRows, rowButton, setOptions, setText, showError} from "./dom.js";
+import {$, EXPIRIES, confirmAction, describe, element, formatTime, notifyWritten, onClick, openDialog, plural,
+        questionsOf, refresh, renderRows, rowButton, setOptions, setText, showError} from "./dom.js";
 import {openImporter} from "./importer.js";
 import {confirmDeleteList, confirmDeleteSelection, countNotes, exportNotes} from "./lists.js";
+import {caseWarning, noteWarnings} from "./note_checks.js";
 import {SearchView, callerOf} from "./search.js";
 import {createCheckbox, selectedNotes, showSelection} from "./selection.js";
 
@@ -37,7 +38,8 @@ function confirmDelete(note) {
     confirmAction("Delete", "note", `${describe(note)} will be deleted on all nodes.`, async () => {
         const path = writePath("notes", note.name);
         $("#editor").close();
-        notifyWritten(`Deleted ${describe(note)}.`, await request("DELETE", path, {of: note.of}));
+        notifyWritten(`Deleted ${describe(note)}.`, await request("DELETE", path, {of: note.of}),
+                      `Nothing was deleted: there is no note ${describe(note)}.`);
     });
 }
 
@@ -53,6 +55,7 @@ function remaining(endsMs) {
 /** @param {Note} [note] The note to edit; without it, one is added. */
 function openEditor(note) {
     const [name, key, value, expiry] = ["name", "key", "value", "expiry"].map(id => $(`#note-${id}`));
+    const isConfirmed = questionsOf($("#editor"), "Save");
     const endsMs = note && note.ends_ms || 0;
     const target = () => note ? {name: note.name, of: note.of}
         : {name: name.value.trim(), of: key.value.trim() || undefined};
@@ -84,11 +87,9 @@ function openEditor(note) {
         if (text === "")
             throw new Error("The value is empty.");
         const item = target();
-        if (!note && item.of) {
-            const [{kind, problem}] = (await request("POST", "keys", {}, {keys: [item.of]})).keys;
-            if (problem && kind !== "invalid") // The write explains what is invalid.
-                throw new Error(`${item.of} ${problem}.`);
-        }
+        writePath("notes", item.name); // A name that cannot be written is an error, not a question.
+        if (!note && !isConfirmed(await noteWarnings(item)))
+            return false;
         notifyWritten(`Saved ${describe(item)}.`,
                       await putNote({...item, value: text, for: duration}, expected).catch(offerOverwrite));
     });
@@ -143,20 +144,18 @@ async function updateSizes(signal) {
     }
 }
 
-/** @param {AbortSignal} signal */
-export async function loadNotes(signal) {
-    const text = view.input.value.trim(), summary = $("#notes-view .summary");
+/** @param {AbortSignal} signal @param {boolean} isPoll */
+export async function loadNotes(signal, isPoll) {
+    const text = view.input.value.trim();
 
     session.changed.forEach(name => sizes.delete(name));
     session.changed.clear();
     suggestNames(await view.loadNames(signal));
     showLists();
-    const notes = await view.load(signal);
+    await view.load(signal, isPoll, notes => !callerOf(text) || notes.some(note => note.caller) ? ""
+        : `A call from this number finds no note in ${view.select.value || "the lists that you may see"}.`);
     showSelection();
     $("#notes-view").classList.remove("stale");
-    if (callerOf(text) && session.token.read.length > 0 && !notes.some(note => note.caller))
-        setText(summary, `${summary.textContent.replace(/\.?$/, ".")} A call from this number finds no note in ` +
-                         `${view.select.value || "the lists that you may see"}.`);
     await updateSizes(signal);
     showLists();
 }
@@ -207,11 +206,15 @@ onClick($("#export"), () => exportNotes(view.select.value));
 $("#delete-list").onclick = () => confirmDeleteList(view.select.value);
 $("#delete-selected").onclick = () => confirmDeleteSelection(selectedNotes());
 $("#add-switch").onclick = () => {
+    const isConfirmed = questionsOf($("#new-switch"), "Add");
+
     $("#switch-name").value = "";
     openDialog($("#new-switch"), async () => {
         const name = $("#switch-name").value.trim();
         if (may("write", name) && !may("read", name))
             throw new Error(`Your token may not read ${name}. To set it, use Add note with the value on or off.`);
+        if (!isConfirmed(caseWarning(name)))
+            return false;
         notifyWritten(`Added ${name}.`, await putNote({name, value: "off"}, ""));
     });
 };

@@ -1,8 +1,8 @@
 // The overview: the node's health, its calls, the nodes of its cluster, and the fullest limits.
 import {addCallSample} from "./call_chart.js";
-import {$, element, plural, renderRows, setText} from "./dom.js";
+import {$, element, formatSpan, plural, renderRows, setText} from "./dom.js";
 import {VERDICTS} from "./status.js";
-import {fetchLimits, limitRow} from "./usage.js";
+import {deniedRow, fetchLimits, limitRow} from "./usage.js";
 
 /** @typedef {import("./status.js").Status} Status @typedef {import("./status.js").ClusterNode} ClusterNode */
 
@@ -11,14 +11,6 @@ const LIMITS_SHOWN = 5;
 const STATES = {"serving": ["ok", "Serving"], "connected": ["ok", "Connected"],
                 "catching-up": ["attention", "Catching up"], "unreachable": ["not ok", "Unreachable"],
                 "unresponsive": ["not ok", "Not responding"]};
-
-/** @param {number} ms */
-function formatSpan(ms) {
-    const seconds = Math.round(ms / 1000);
-
-    return seconds < 120 ? plural(seconds, "second") : seconds < 7200 ? plural(Math.round(seconds / 60), "minute")
-        : plural(Math.round(seconds / 3600), "hour");
-}
 
 /** @param {ClusterNode} node */
 function lagText({self, state, behind, heard_ms: heardMs, ack_ms: ackMs}) {
@@ -73,11 +65,15 @@ export function showStatus({node, version, numbers, verdict, peers, problems, no
 
 /** @param {AbortSignal} signal */
 export async function loadOverview(signal) {
-    const limits = await fetchLimits(signal);
+    const {limits, denied} = await fetchLimits(signal);
     const fullness = (/** @type {import("./usage.js").Usage} */ limit) => limit.max ? limit.amount / limit.max : 0;
 
+    $("#denied").hidden = denied.length === 0;
+    renderRows($("#denied"), denied.slice(0, LIMITS_SHOWN), deniedRow);
+    setText($("#denied .hint"), denied.length <= LIMITS_SHOWN ? ""
+        : `${LIMITS_SHOWN} of ${denied.length.toLocaleString()} limits and quotas`);
     setText($("#slots"), limits.reduce((sum, limit) => sum + limit.amount, 0).toLocaleString());
     renderRows($("#fullest"), limits.sort((a, b) => fullness(b) - fullness(a)).slice(0, LIMITS_SHOWN), limitRow);
     setText($("#fullest .hint"), limits.length === 0 ? "No calls in the limits that you may see."
-        : limits.length > LIMITS_SHOWN ? `${LIMITS_SHOWN} of ${limits.length.toLocaleString()} limits in use` : "");
+        : limits.length > LIMITS_SHOWN ? `${LIMITS_SHOWN} of ${limits.length.toLocaleString()} limits` : "");
 }

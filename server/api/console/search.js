@@ -121,19 +121,24 @@ export class SearchView extends SearchForm {
         return [...found.values()];
     }
 
-    /** Shows the items, and returns them. @param {AbortSignal} signal */
-    async load(signal) {
+    /**
+     * Shows the items.
+     * @param {AbortSignal} signal @param {boolean} isPoll The user has not asked for this, so no progress is shown.
+     * @param {(items: any[]) => string} remarkOn Returns a sentence for the summary, or "".
+     */
+    async load(signal, isPoll, remarkOn = () => "") {
         const text = this.input.value.trim(), summary = $(".summary", this.section);
         const readable = session.token.read.length > 0;
 
         $("form", this.section).hidden = !readable;
-        setText(summary, text ? "Searching…" : "Loading…");
+        if (!isPoll)
+            setText(summary, text ? "Searching…" : "Loading…");
         const items = await this.find(text, signal), count = Math.min(items.length, this.wanted);
         renderRows(this.section, items.slice(0, count), this.createRow);
         this.more.hidden = items.length === count;
-        setText(summary, !readable ? `Your token may not read ${this.route}.`
-            : count === 0 ? (text ? `Nothing matches “${text}”.` : `There are no ${this.route}.`)
-            : (this.more.hidden ? "" : "The first ") + plural(count, this.route.slice(0, -1)));
-        return items;
+        const remark = remarkOn(items);
+        const found = count === 0 ? (text ? `Nothing matches “${text}”.` : `There are no ${this.route}.`)
+            : (this.more.hidden ? "" : "The first ") + plural(count, this.route.slice(0, -1)) + (remark && ".");
+        setText(summary, readable ? `${found} ${remark}`.trim() : `Your token may not read ${this.route}.`);
     }
 }

@@ -37,7 +37,7 @@ export function watchStatus(onStatus) {
             return;
         const {signal} = polling = new AbortController();
         /** @type {Status | Error} */
-        const status = await request("GET", "status", {}, undefined, LOST_MS).catch(error => error);
+        const status = await request("GET", "status", {}, undefined, {timeoutMs: LOST_MS}).catch(error => error);
 
         if (signal.aborted)
             return;

@@ -1,37 +1,58 @@
 // The views of call limits and quotas.
-import {listAll, may, request, writePath} from "./api.js";
-import {$, confirmAction, describe, element, formatTime, notifyWritten, plural, renderRows, rowButton,
-        setText} from "./dom.js";
+import {listAll, may, mayHistory, request, writePath} from "./api.js";
+import {openTopUp} from "./corrections.js";
+import {$, confirmAction, describe, element, formatTime, historyLink, notifyWritten, periodText, plural, renderRows,
+        rowButton, setText} from "./dom.js";
 import {SearchView, searchTerms} from "./search.js";
 
 /**
  * @typedef {import("./api.js").Item & {amount: number, max?: number}} Usage
  * @typedef {Usage & {period: string, ends_ms?: number}} Quota
+ * @typedef {{kind: string, name: string, denied_today: number, last_denied_ms?: number | null}} Denials
  */
+
+const QUOTA_NAMES_MAX = 20; // in a line of text
 
 const quotas = new SearchView("quotas", quotaRow,
                               text => [...searchTerms(text)].map(search => ({search, exhausted: true})));
 
-/** @param {Usage} usage @param {string[]} details */
-function usageRow({name, of, amount, max}, details) {
+/** @param {string} kind @param {Usage & {period?: string}} usage @param {string[]} details */
+function usageRow(kind, {name, of, period, amount, max}, details) {
     const full = max !== undefined && amount >= max;
     const text = amount.toLocaleString() + (max === undefined ? "" : ` of ${max.toLocaleString()}`);
 
     return element("li", {}, element(
         "div", {className: full ? "danger" : ""},
-        element("p", {className: "usage"}, element("bdi", {className: "key"}, of || name),
+        element("p", {className: "usage"},
+                element("bdi", {className: "key"}, historyLink({kind, name, of, period}, of || name)),
                 element("span", {}, full ? `Full: ${text}` : text)),
         max ? element("progress", {max, value: amount, ariaHidden: "true"}) : "",
         element("small", {}, details.filter(Boolean).join("\n"))));
 }
 
-/** @param {Usage} limit */
-export const limitRow = limit => usageRow(limit, [limit.of ? limit.name : ""]);
+/** @param {Usage & {denied?: number}} limit */
+export const limitRow = limit => usageRow("limit", limit, [
+    limit.of ? limit.name : "", limit.denied ? `${plural(limit.denied, "call")} denied today at this node` : ""]);
 
-/** Returns the limits in use, sorted by name and key. @param {AbortSignal} signal */
+/** @param {Denials} denials */
+export const deniedRow = ({kind, name, denied_today: count, last_denied_ms: lastMs}) => element("li", {}, element(
+    "div", {className: "danger"},
+    element("p", {className: "usage"}, element("bdi", {className: "key"}, historyLink({kind, name}, name)),
+            element("span", {}, `${count.toLocaleString()} denied`)),
+    element("small", {}, (kind === "limit" ? "Limit" : "Quota") +
+            (lastMs ? `, last at ${new Date(lastMs).toLocaleTimeString([], {timeStyle: "short"})}` : ""))));
+
+/** Returns those that have denied calls today. @param {string} kind @param {any[]} items */
+const denying = (kind, items) => items.filter(item => item.denied_today > 0)
+    .map(({name, denied_today, last_denied_ms}) => ({kind, name, denied_today, last_denied_ms}));
+/** @param {Denials} a @param {Denials} b */
+const mostFirst = (a, b) => b.denied_today - a.denied_today;
+
+/** Returns the limits, sorted by name and key, and today's denials by limits and quotas. @param {AbortSignal} signal */
 export async function fetchLimits(signal) {
-    const slots = await listAll("limits", {}, signal);
-    /** @type {Map<string, Usage>} */
+    const [slots, usage] = await Promise.all([listAll("limits", {}, signal), request("GET", "usage")]);
+    const inUse = new Set(slots.map(slot => slot.name));
+    /** @type {Map<string, Usage & {denied?: number}>} */
     const limits = new Map();
 
     // Each call brings its own maximum. The latest call's is the one that the dialplan now uses.
@@ -39,46 +60,59 @@ export async function fetchLimits(signal) {
         const id = `${name} ${of || ""}`, {amount} = limits.get(id) || {amount: 0};
         limits.set(id, {name, of, max, amount: amount + 1});
     }
-    return [...limits].sort(([a], [b]) => a < b ? -1 : 1).map(([, limit]) => limit);
+    // Denials are not counted by key, so a limit whose keys are in use shows them only in the overview.
+    for (const {name, max, denied_today: denied} of usage.limits)
+        if (!inUse.has(name) || limits.has(`${name} `))
+            limits.set(`${name} `, {name, max: max || undefined, amount: 0, ...limits.get(`${name} `), denied});
+    signal.throwIfAborted();
+    return {limits: [...limits].sort(([a], [b]) => a < b ? -1 : 1).map(([, limit]) => limit),
+            denied: [...denying("limit", usage.limits), ...denying("quota", usage.quotas)].sort(mostFirst)};
 }
 
 /** @param {AbortSignal} signal */
 export async function loadLimits(signal) {
-    const limits = await fetchLimits(signal);
+    const {limits} = await fetchLimits(signal);
 
     renderRows($("#limits-view"), limits, limitRow);
     setText($("#limits-view .summary"),
             limits.length > 0 ? "Calls in progress, updated automatically"
-                              : "No calls in the limits that you may see.");
-}
-
-/** Puts a period such as per=day, for=90m or none into words. @param {string} period */
-function periodText(period) {
-    /** @type {Record<string, string>} */
-    const units = {s: "second", m: "minute", h: "hour", d: "day"};
-    const [, count, unit] = /^for=(\d+)([smhd])$/.exec(period) || [];
-
-    if (unit)
-        return `in ${plural(Number(count), units[unit])}`;
-    return period === "none" ? "in total" : period.replace("=", " ");
+                              : "No calls in the limits that you may see since this node started.");
 }
 
 /** @param {Quota} quota */
 function quotaRow(quota) {
-    const row = usageRow(quota, [`${quota.name} ${periodText(quota.period)}`,
-                                 quota.ends_ms ? `Resets ${formatTime(quota.ends_ms)}` : ""]);
-    const reset = async () => notifyWritten(`Reset ${describe(quota)}.`,
-                                            await request("DELETE", writePath("quotas", quota.name), {of: quota.of}));
+    const row = usageRow("quota", quota, [`${quota.name} ${periodText(quota.period)}`,
+                                          quota.ends_ms ? `Resets ${formatTime(quota.ends_ms)}` : ""]);
+    const reset = async () => notifyWritten(
+        `Reset ${describe(quota)}.`, await request("DELETE", writePath("quotas", quota.name), {of: quota.of}),
+        `Nothing was reset: ${describe(quota)} has no total.`);
+    const confirmReset = () => confirmAction("Reset", "quota",
+                                             `The total of ${describe(quota)} will be 0 in all its periods.`, reset);
 
-    row.append(element("span", {className: "actions"}, !may("write", quota.name) ? "" : rowButton(
-        "Reset", quota, () => confirmAction("Reset", "quota",
-                                            `The total of ${describe(quota)} will be 0 in all its periods.`, reset))));
+    row.append(element(
+        "span", {className: "actions"},
+        may("correct", quota.name) ? rowButton("Top up", quota, () => openTopUp(quota, periodText(quota.period))) : "",
+        may("write", quota.name) ? rowButton("Reset", quota, confirmReset) : ""));
     return row;
 }
 
-/** @param {AbortSignal} signal */
-export async function loadQuotas(signal) {
-    await quotas.loadNames(signal);
+/** Links to the history of each whole quota, including those whose periods have ended. @param {string[]} names */
+function showQuotaLinks(names) {
+    const links = $("#quota-links"), shown = [...new Set(names)].filter(mayHistory).sort().slice(0, QUOTA_NAMES_MAX);
+
+    if (links.dataset.names !== shown.join())
+        links.replaceChildren(...shown.flatMap(name => [historyLink({kind: "quota", name}, name), ", "]));
+    links.dataset.names = shown.join();
+}
+
+/** @param {AbortSignal} signal @param {boolean} isPoll */
+export async function loadQuotas(signal, isPoll) {
+    const [names, usage] = await Promise.all([quotas.loadNames(signal), request("GET", "usage")]);
+    const denied = denying("quota", usage.quotas).sort(mostFirst).slice(0, QUOTA_NAMES_MAX)
+        .map(each => `${each.name} (${each.denied_today.toLocaleString()})`);
+
+    setText($("#quotas-denied"), denied.length > 0 ? `Calls denied today at this node: ${denied.join(", ")}` : "");
+    showQuotaLinks([...names, ...usage.quotas.map((/** @type {Denials} */ quota) => quota.name)]);
     quotas.showNames(name => name || "All quotas");
-    await quotas.load(signal);
+    await quotas.load(signal, isPoll);
 }

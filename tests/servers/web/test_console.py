@@ -9,7 +9,7 @@ import pytest
 from support import list_corpus, list_files
 from support.browser import DESKTOP, HOSTILE, PHONE
 from support.console import ENTER, ESCAPE, TAB, ConsoleTest
-from support.harness import TALLYCTL, eventually
+from support.harness import TALLYCTL, call, eventually
 from support.http_api import token, wait_serving
 from support.limit_callers import LimitCall
 
@@ -98,6 +98,59 @@ class Console(ConsoleTest):
         self.fill("#notes-view input", "1-900-*" + ENTER)
         self.wait_keys("1900*")
 
+    def test_the_editor_asks_before_it_stores_a_doubtful_key_or_creates_a_list(self):
+        node = self.start(node="country = 49")
+        self.put("blacklist/03023125001", "spam")
+        self.open(PHONE)
+        self.sign_in()
+        self.wait_keys("493023125001")
+        self.click("#add")
+        self.fill("#note-value", "spam")
+        for key, doubt in (("23125003", "lack its area code"), ("0900", "end it with *"), ("Miller", "not a phone"),
+                           ("+44 020 7946 0104", "Remove that 0"), ("anonymous", "withhold their number")):
+            self.fill("#note-key", key + ENTER)
+            self.wait_text(".question", doubt)
+        self.check_layout("question")
+        self.fill("#note-key", "030 23125002")
+        self.fill("#note-name", "Blacklist" + ENTER)
+        self.wait_text(".question", "Did you mean blacklist?")
+        self.assertEqual(self.ask(200, "GET", "/v1/lists").json["lists"], [{"name": "blacklist", "notes": 1}])
+        self.fill("#note-name", "vip" + ENTER)
+        self.wait_text(".question", "There is no list vip yet")
+        self.wait_text("#editor .primary", "Save anyway")
+        self.window.press(ENTER)
+        self.wait_keys("493023125001", "493023125002")
+        self.assertEqual(call(node, "recall", ["vip", "of=03023125002"]).variables["vip"], "spam")
+        self.upload("VIP", A.encode())
+        self.wait_text("#importer .question", "Did you mean vip?")
+
+    def test_open_pages_catch_up_and_a_reset_that_finds_nothing_says_so(self):
+        node = self.start()
+
+        def use(key):
+            return call(node, "count", ["hotline", f"of={key}", "max=1", "per=month"]).variables["TALLY_STATUS"]
+        use("anna")
+        self.open(DESKTOP, fragment="quotas")
+        # Timers run ten times as fast, so that the test need not wait for a poll.
+        self.window.run("const start = setTimeout; window.setTimeout = (action, ms) => start(action, ms / 10)")
+        self.sign_in()
+        self.wait_text(".loaded", "As of")
+        self.click('[aria-label="Reset anna in hotline"]')
+        self.ask(200, "DELETE", "/v1/quotas/hotline/anna")
+        self.click("#confirm-submit")
+        self.wait_text("#warning", "Nothing was reset: anna in hotline has no total.")
+        self.check_layout("warning")
+        self.wait_keys()
+        self.assertEqual([use("ben"), use("ben")], ["FINAL", "DENIED"])
+        self.wait_keys("ben")
+        self.wait_text("#quotas-denied", "hotline (1)")
+        self.click('[href="#overview"]')
+        self.wait_text("#denied li", "1 denied")
+        self.click('[href="#notes"]')
+        self.wait_text(".summary", "There are no notes")
+        self.put("agent/a", "201")
+        self.wait_keys("a")
+
     def test_notes_are_found_as_people_type_them(self):
         self.start()
         for path, value in (("night", "on"), ("crm/+49301234567", "Ayşe Özil"), ("crm/M%5Cxfcller", "MÜLLER")):
@@ -175,16 +228,19 @@ class Console(ConsoleTest):
         self.check_layout("switches")
 
         calls = [LimitCall(node, limit) for limit in ("support=1", "trunk=30", "trunk=30")]
-        for call in calls[1:]:
-            self.addCleanup(call.end)
+        for held in calls[1:]:
+            self.addCleanup(held.end)
         self.click('[href="#limits"]')
         self.wait(".usage span", lambda texts: texts == ["Full: 1 of 1", "2 of 30"])
         self.check_layout("limits")
+        self.assertEqual(LimitCall(node, "support=1").status, "DENIED")
         calls[0].end()
-        self.wait_keys("trunk")
+        self.wait("li", lambda texts: "0 of 1" in texts[0] and "1 call denied today" in texts[0])
 
         self.click('[href="#quotas"]')
         self.wait_keys("anna", "<script>")  # The exhausted quota comes first.
+        # This token has neither history nor correct.
+        self.assertEqual((self.texts("li button"), self.texts("main a, [href='#activity']")), (["Reset", "Reset"], []))
         self.wait_text("li small", "faxes in 1 day")
         self.check_layout("quotas")
         self.click('[aria-label="Reset anna in faxes"]')

@@ -68,6 +68,8 @@ class Setups(ConsoleTest):
         self.click('[href="#notes"]')
         self.click("#add")
         self.window.press("blacklist" + TAB + "0301234567" + TAB + "spam" + ENTER)
+        self.wait_text(".question", "There is no list blacklist yet")
+        self.window.press(ENTER)
         self.wait_text("li", "spam")
         self.assertEqual(call(self.server, "recall", ["blacklist", "of=0301234567"]).variables["blacklist"], "spam")
 

@@ -1,0 +1,123 @@
+// The dialog that tops up a quota or sets a counter. Both are corrections: additions with an idempotency key.
+import {ApiError, newIdempotencyKey, request, session} from "./api.js";
+import {$, describe, notify, notifyWritten, openDialog, setText} from "./dom.js";
+
+/**
+ * @typedef {{key: string, body: object, sentMs: number}} Attempt
+ * @typedef {object} Correction
+ * @property {string} name
+ * @property {Record<string, string | undefined>} target The options that select a quota's total.
+ * @property {string} title
+ * @property {string} label Of the field for the number.
+ * @property {string} verb
+ * @property {string} initial The field's first content.
+ * @property {(number: bigint | null) => string} consequence Describes the effect of the number that is typed.
+ * @property {(number: bigint) => Promise<bigint>} amount Returns what to add to the total.
+ * @property {(total: string) => string} success
+ */
+
+const AMOUNT_MAX = 2 ** 31 - 1;
+const RETRY_MS = 9 * 60000; // The node remembers the idempotency key of a quota for ten minutes.
+const REASON_BYTES = 64;
+
+const dialog = $("#correction"), numberField = $("#correction-number"), reasonField = $("#correction-reason");
+
+/** Returns the typed number, or null. Separators are refused, because 1.000 is one in some locales. */
+const typedNumber = () => /^-?\d{1,19}$/.test(numberField.value.trim()) ? BigInt(numberField.value.trim()) : null;
+
+/** @param {boolean} isLocked @param {string} verb */
+function lockFields(isLocked, verb) {
+    numberField.readOnly = reasonField.readOnly = isLocked;
+    setText($(".primary", dialog), isLocked ? "Retry" : verb);
+}
+
+/** @param {Correction} correction @returns {Promise<Attempt | null>} */
+async function prepare(correction) {
+    const number = typedNumber(), reason = reasonField.value.trim() || undefined;
+
+    if (number === null)
+        throw new Error("Enter a whole number, without separators.");
+    const by = Number(await correction.amount(number));
+    if (Math.abs(by) > AMOUNT_MAX)
+        throw new Error(`The console changes a total by at most ${AMOUNT_MAX.toLocaleString()} at a time.`);
+    return by === 0 ? null : {key: newIdempotencyKey(), body: {...correction.target, by, reason}, sentMs: Date.now()};
+}
+
+/** @param {Correction} correction */
+function openCorrection(correction) {
+    /** @type {Attempt | null} A request whose outcome is unknown. Only it may be sent again. */
+    let pending = null;
+    const showConsequence = () => setText($("#correction-text"), correction.consequence(typedNumber()));
+    /** @param {Attempt} attempt */
+    const keepForRetry = attempt => {
+        pending = attempt;
+        // The dialog may have been opened for another item meanwhile.
+        if (numberField.oninput === showConsequence)
+            lockFields(true, correction.verb);
+    };
+
+    setText($("h2", dialog), correction.title);
+    setText($("#correction-label"), correction.label);
+    numberField.value = correction.initial;
+    numberField.oninput = showConsequence;
+    Object.assign(reasonField, {value: "", maxLength: REASON_BYTES - `${session.token.name}: `.length});
+    lockFields(false, correction.verb);
+    showConsequence();
+    openDialog(dialog, async () => {
+        const attempt = pending || await prepare(correction);
+
+        if (!attempt)
+            return notify(`Nothing was changed: ${correction.name} already has this total.`);
+        if (Date.now() - attempt.sentMs > RETRY_MS)
+            throw new Error("It is too late to retry safely. Close this dialog, and check the total.");
+        try {
+            const {body, key} = attempt;
+            const result = await request("POST", `corrections/${correction.name}`, {}, body, {key});
+            notifyWritten(correction.success(BigInt(result.total).toLocaleString()), result);
+        } catch (error) {
+            const status = error instanceof ApiError && error.problem.tally_status;
+            if (!status || status === "UNKNOWN")
+                keepForRetry(attempt);
+            throw error;
+        }
+    });
+    numberField.select();
+}
+
+/** @param {import("./usage.js").Quota} quota @param {string} periodText */
+export function openTopUp(quota, periodText) {
+    const [option, value] = quota.period.split("=");
+    const used = (/** @type {string} */ amount) =>
+        amount + (quota.max === undefined ? "" : ` of ${quota.max.toLocaleString()}`);
+
+    openCorrection({
+        name: quota.name, target: {of: quota.of, ...value ? {[option]: value} : {}},
+        title: "Top up or refund", label: "Amount", verb: "Top up", initial: "",
+        consequence: number => `${describe(quota)} has used ${used(quota.amount.toLocaleString())} ${periodText}. ` +
+            (number !== null && number > 0 ? `This lowers that to ${(BigInt(quota.amount) - number).toLocaleString()}.`
+                : "The amount is subtracted from that.") + " The maximum stays the same.",
+        amount: async number => {
+            if (number <= 0)
+                throw new Error("Enter an amount above 0.");
+            return -number;
+        },
+        success: total => `${describe(quota)} has now used ${used(total)}.`,
+    });
+}
+
+/** @param {string} name @param {bigint} shown The total on the page. */
+export function openSetCounter(name, shown) {
+    openCorrection({
+        name, target: {}, title: `Set ${name}`, label: "New total", verb: "Set", initial: "0",
+        consequence: number => `The total is ${shown.toLocaleString()}. ` + (number === null ? ""
+            : `The next caller gets number ${(number + BigInt(1)).toLocaleString()}. `) +
+            (number === null || number < shown
+                ? "Numbers will repeat: callers get numbers that earlier callers already have."
+                : number > shown ? "The numbers in between are skipped." : ""),
+        amount: async number => {
+            const [counter] = (await request("GET", "counters", {names: name})).counters;
+            return number - BigInt(counter.total);
+        },
+        success: total => `${name} is now ${total}.`,
+    });
+}

@@ -1,0 +1,76 @@
+// Finds reasons to doubt that a call would ever find a new note.
+import {list, may, request, session} from "./api.js";
+import {$} from "./dom.js";
+
+const SAMPLE_KEYS = 20; // how many keys show whether a list holds phone numbers
+const WITHHELD = /^(anonymous|private|restricted|unavailable|unknown|withheld)$/i;
+/** @type {Record<string, string>} What is wrong with each kind of key that POST /v1/keys reports. */
+const DOUBTS = {
+    fragment: "is too short for a phone number. To match all numbers that start with it, end it with *.",
+    incomplete: "seems to lack its area code or leading 0, so it may match no caller.",
+    trunk_prefix: "has a 0 after its country code, so it matches no caller. Remove that 0.",
+    joined: "seems to be two fields, so it may match no caller.",
+    float: "looks like a number that a spreadsheet has rounded, so it matches no caller.",
+};
+
+/** @param {string[]} keys @returns {Promise<{kind: string, problem?: string}[]>} */
+const describeKeys = async keys => (await request("POST", "keys", {}, {keys})).keys;
+
+/** Returns the keys of a list's first notes, or null if the token may not read it. @param {string} name */
+async function sampleKeys(name) {
+    const keys = [];
+
+    if (!may("read", name))
+        return null;
+    for await (const note of list("notes", {name, limit: SAMPLE_KEYS}, new AbortController().signal))
+        if (keys.push(note.of || "") === SAMPLE_KEYS)
+            break;
+    return keys;
+}
+
+/** @param {string[]} keys */
+async function arePhoneNumbers(keys) {
+    const kinds = keys.some(Boolean) ? await describeKeys(keys.filter(Boolean)) : [];
+
+    return 2 * kinds.filter(({kind}) => kind === "number" || kind === "prefix").length > kinds.length;
+}
+
+/** Returns a warning if a known name differs from this one only in case, or "". @param {string} name */
+export function caseWarning(name) {
+    const known = [...$("#writable-names").options].map(option => option.value);
+    const other = !known.includes(name) && known.find(each => each.toLowerCase() === name.toLowerCase());
+
+    return other ? `Did you mean ${other}? To the dialplan, ${name} is a different name.` : "";
+}
+
+/** @param {string} name */
+export const newListWarning = name => caseWarning(name) ||
+    // An administrator who grants a name has chosen it.
+    (session.token.write.includes(name) ? ""
+        : `There is no list ${name} yet. A new list has no effect until the dialplan reads it.`);
+
+/** @param {string} key @param {string[]} sample */
+async function keyWarning(key, sample) {
+    const [{kind, problem}] = await describeKeys([key]);
+
+    if (problem && kind !== "invalid") // The write explains what is invalid.
+        throw new Error(`${key} ${problem}.`);
+    if (kind in DOUBTS)
+        return `${key} ${DOUBTS[kind]}`;
+    if (WITHHELD.test(key))
+        return `${key} does not match callers who withhold their number: they find no note. The dialplan must ` +
+            "handle them.";
+    return (kind === "word" || kind === "text") && await arePhoneNumbers(sample)
+        ? `${key} is not a phone number, unlike the other keys of this list, so it may match no caller.` : "";
+}
+
+/**
+ * Returns the warnings about a new note, one per line. Throws if its key can never match.
+ * @param {import("./api.js").Item} note
+ */
+export async function noteWarnings({name, of}) {
+    const sample = await sampleKeys(name);
+
+    return [sample === null ? caseWarning(name) : sample.length === 0 ? newListWarning(name) : "",
+            of ? await keyWarning(of, sample || []) : ""].filter(Boolean).join("\n");
+}

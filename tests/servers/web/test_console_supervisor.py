@@ -1,0 +1,219 @@
+"""Tests the console's history, activity and actions in a real browser, against a node that has run for two days."""
+
+import calendar
+
+from support.browser import DESKTOP, HOSTILE, PHONE
+from support.console import ENTER, TAB, ConsoleTest
+from support.harness import call, eventually, free_port
+from support.http_api import api_settings, token, wait_serving
+from support.limit_callers import LimitCall, in_use
+from support.shifted_clock import DAY, HOUR, ShiftedClock
+
+LEFT, HOME, END = "\ue012", "\ue011", "\ue010"
+MONDAY = calendar.timegm((2027, 3, 8, 0, 0, 0))
+TOKENS = (token("anna", read="*", write="*", history="*", correct="*") +
+          token("ben", read="*", history="tickets", correct="song"))
+CALLER = "030 1234567"
+
+
+class Supervisor(ConsoleTest):
+    def setUp(self):
+        super().setUp()
+        self.port, self.tls, self.responses = free_port(), None, []
+        self.server = self.node(workers=1, node="country = 49", scripts=api_settings(self.port, TOKENS))
+        self.clock = ShiftedClock(self.server, MONDAY + 9 * HOUR)
+        self.server.start()
+        wait_serving(self.port)
+
+    def dial(self, *args):
+        return call(self.server, "count", args).variables
+
+    def dial_out(self):
+        return self.dial("outbound", f"of={CALLER}", "max=2", "per=month")["TALLY_STATUS"]
+
+    def vote(self, counter, voter, vote="song"):
+        return self.dial(counter, f"once=0305550{voter}", f"vote={vote}")["TALLY_STATUS"]
+
+    def hold_trunk(self, calls, start, seconds):
+        self.clock.set(start)
+        held = [LimitCall(self.server, "trunk=3") for _ in range(calls)]
+        self.clock.set(start + seconds)
+        for each in held:
+            each.end()
+        eventually(lambda: in_use(self.server, "trunk") == 0, 20, "the slots are free")
+
+    def visit(self, page, size=DESKTOP, secret="secret-of-anna"):
+        self.open(size, fragment=page)
+        self.sign_in(secret)
+
+    def check_both_layouts(self, name):
+        for size, dark in ((PHONE, True), (DESKTOP, False)):
+            self.window.resize(*size, dark)
+            self.check_layout(name)
+
+    def test_five_tasks_need_no_shell(self):
+        self.hold_trunk(1, MONDAY + 10 * HOUR, 600)
+        self.hold_trunk(3, MONDAY + DAY + 14 * HOUR + 600, 1200)
+        self.clock.set(MONDAY + 2 * DAY + 11 * HOUR)
+        self.server.stop()  # The node forgets the idle trunk.
+        self.server.start()
+        wait_serving(self.port)
+        self.assertEqual([self.dial_out() for _ in range(3)], ["FINAL", "FINAL", "DENIED"])
+        self.assertEqual([self.vote("song-1", 101), self.vote("song-2", 102), self.vote("act-1", 103, "act")],
+                         ["FINAL"] * 3)
+        self.assertEqual(self.dial("tickets", "by=41")["TALLY_NUMBER"], "41")
+        self.visit("quotas")
+        self.top_up_a_quota()
+        self.end_a_vote()
+        self.reset_the_tickets()
+        self.see_what_changed()
+        self.see_that_the_trunk_was_full_yesterday()
+
+    def top_up_a_quota(self):
+        self.click('[aria-label="Top up 49301234567 in outbound"]')
+        self.window.press("1" + TAB + "paid for more")
+        self.wait_text("#correction-text", "has used 2 of 2 per month. This lowers that to 1.")
+        self.check_both_layouts("top-up")
+        self.window.press(ENTER)
+        self.wait_text("li", "1 of 2")
+        self.check_both_layouts("quotas")
+        self.assertEqual([self.dial_out(), self.dial_out()], ["FINAL", "DENIED"])
+
+    def end_a_vote(self):
+        self.click('[href="#votes"]')
+        self.click('[aria-label="Close Vote for song-*"]')
+        self.wait_text("#close-vote", "Closing is permanent")
+        for name, error in (("Song", "not the name of this vote"), ("act", "another vote")):
+            self.fill("#vote-name", name + ENTER)
+            self.wait_text("#close-vote .error", error)
+        self.check_both_layouts("close-vote")
+        self.fill("#vote-name", "song" + ENTER)
+        self.wait("li .tag", lambda texts: texts == ["Open", "Closed"])
+        self.check_both_layouts("votes")
+        self.assertEqual([self.vote("song-1", 104), self.vote("act-1", 104, "act")], ["DENIED", "FINAL"])
+        self.click('[aria-label="Results of song"]')
+        self.wait_text("#counters-closed", "The vote song is closed.")
+        self.check_both_layouts("closed-vote")
+
+    def reset_the_tickets(self):
+        self.fill("#counters-view input", ENTER)
+        self.click('[aria-label="Set tickets"]')
+        self.wait_text("#correction-text", "The total is 41. The next caller gets number 1. Numbers will repeat")
+        self.window.press(ENTER)
+        self.wait_text("#notice", "tickets is now 0")
+        self.check_both_layouts("counters-set")
+        self.assertEqual(self.dial("tickets")["TALLY_NUMBER"], "1")
+
+    def see_what_changed(self):
+        self.click('[href="#activity"]')
+        self.wait(".change", lambda texts: [text.split() for text in texts] == [
+            "Corrected by -41 anna".split(), ["Closed"], "Corrected by -1 anna: paid for more".split()])
+        self.wait_text(".summary", "The log has nothing before Mar 8, 2027")
+        self.check_both_layouts("activity")
+        self.window.act('[name="what"] [value="all"]', "click")
+        self.fill('[name="search"]', "+49 30 1234567" + ENTER)
+        self.wait_keys(*["outbound"] * 4)
+
+    def see_that_the_trunk_was_full_yesterday(self):
+        self.click('[href="#limits"]')
+        self.click('[href="#history?kind=limit"]')
+        self.wait_text("h2", "History of a limit")
+        self.fill('#history-view [name="name"]', "trunk" + ENTER)
+        self.click('[data-range="week"]')
+        self.wait_text("#history-headline", "Full for 20 minutes in the last 7 days")
+        self.check_both_layouts("history-week")
+        self.window.press(2 * TAB + END)
+        self.wait_text("#history-readout", "Wed, Mar 10 Peak 0, 0 calls")
+        self.window.press(HOME)
+        self.wait_text("#history-readout", "Thu, Mar 4 No data")
+        self.window.press(END + LEFT)
+        self.wait_text("#history-readout", "Tue, Mar 9 Peak 3 of 3, full for 20 minutes, 3 calls")
+        self.assertEqual([len(self.texts(f"#history-plot .{part}")) for part in ("gap", "bar", "full")], [5, 3, 1])
+        rows = [line.split(",") for line in self.download("#history-download").decode("ascii").splitlines()]
+        self.assertEqual([row[:4] + row[6:] for row in rows[:1] + rows[4:]], [
+            ["start", "calls", "peak", "max", "remark"], ["2027-03-07", "", "", "", "no data"],
+            ["2027-03-08", "1", "1", "3", "incomplete"], ["2027-03-09", "3", "3", "3", ""],
+            ["2027-03-10", "0", "0", "", ""]])
+
+        self.click("#history-readout a")
+        self.wait_text("#history-headline", "Full for 20 minutes on Tue, Mar 9")
+        self.click("#history-view summary")
+        self.assertEqual([row.split()[3:8] for row in self.texts("#history-view tbody tr") if "\t3\t" in row],
+                         [["2:00", "PM", "3", "3", "3"]])
+        self.check_both_layouts("history-day")
+
+    def test_a_vote_without_voters_is_closed_by_its_counters(self):
+        for name in ("poll-1", "poll-2", "polls"):
+            self.dial(name)
+        self.visit("counters", PHONE)
+        self.click('[aria-label="Compare poll-*"]')
+        self.click("#close-counters")
+        self.wait_text("#confirm-text", "Closing is permanent. poll-1, poll-2 will never count")
+        self.click("#confirm-submit")
+        self.wait_text("#counters-closed", "The votes poll-1, poll-2 are closed.")
+        self.assertEqual([self.dial(name)["TALLY_STATUS"] for name in ("poll-1", "poll-2", "polls")],
+                         ["DENIED", "DENIED", "FINAL"])
+
+    def test_a_lost_response_does_not_correct_twice_and_reasons_stay_text(self):
+        self.dial("tickets", "by=10")
+        self.put("agent/=2+2", "=1+1")
+        self.visit("counters", PHONE)
+        self.window.run("""const send = fetch;
+            window.fetch = (url, options) => send(url, options).then(response => {
+                if (options.method !== "POST")
+                    return response;
+                window.fetch = send;
+                throw new Error("lost");
+            });""")
+        self.click('[aria-label="Set tickets"]')
+        self.window.press("4" + TAB + HOSTILE + ENTER)
+        self.wait_text("#correction .error", "retry, which cannot apply it twice")
+        self.assertEqual(self.dial("tickets")["TALLY_NUMBER"], "5")
+        self.window.press("x" + ENTER)  # The fields are locked.
+        self.wait_text("#notice", "tickets is now 5")
+        self.assertEqual(self.dial("tickets", "tag=@SUM(A1)")["TALLY_NUMBER"], "6")
+
+        self.click('[href="#activity"]')
+        self.wait(".change bdi", lambda texts: texts == [f"anna: {HOSTILE}", "=1+1"])
+        self.window.act('[name="what"] [value="all"]', "click")
+        self.wait_text(".summary", "5 events")
+        rows = [line.split("\t") for line in self.download("#activity-download").decode("utf-16").splitlines()[1:]]
+        self.assertEqual([row[-1] for row in rows[:4]], ['"\'@SUM(A1)"', '""', f'"anna: {HOSTILE}"', '"\'=1+1"'])
+        self.assertEqual(rows[3][5], '"\'=2+2"')
+
+        self.click('[href="#counters"]')
+        self.click('[aria-label="Set tickets"]')
+        self.window.press(TAB + "ü" * 40 + ENTER)
+        self.wait_text("#warning", "tickets is now 0.\nThe end of the reason was cut off")
+
+    def test_charts_of_counters_and_quotas_are_read_once_and_follow_the_rights(self):
+        for period in ("per=day", "per=month"):
+            for key, amount in (("201", 2), ("202", 5)):
+                self.dial("outbound", f"of={key}", f"by={amount}", "max=9", period)
+        self.clock.set(MONDAY + 40 * DAY)
+        self.dial("tickets", "by=7")
+        self.vote("song-1", 101)
+        self.visit("history?kind=quota&name=outbound&range=day&" +
+                   f"since={1000 * MONDAY}&until={1000 * (MONDAY + DAY)}")
+        self.wait_text("#history-headline", "7 counted on Mon, Mar 8")  # The two periods count the same calls.
+        self.check_both_layouts("history-quota")
+        self.dial("outbound", "of=202", "by=3", "max=9", "per=day")
+        self.fill('#history-view [name="of"]', "202" + ENTER)
+        self.wait_text("#history-headline", "3 counted in the last 24 hours")
+
+        self.window.open(f"http://127.0.0.1:{self.port}/#token=secret-of-ben")
+        self.wait_text("#identity", "ben at")
+        self.click('[href="#counters"]')
+        self.wait_keys("tickets", "song-1")
+        self.assertEqual((self.texts("li a"), self.texts("li button")), (["tickets"], ["Compare"]))
+        self.click("li a")
+        self.click('[data-range="month"]')
+        self.wait_text("#history-headline", "7 counted in the last 30 days")
+        self.assertEqual(len(self.texts("#history-plot > div")), 30)
+        # The status is polled twice more, but the log is not read again.
+        self.window.run("performance.clearResourceTimings()")
+        names = "return performance.getEntriesByType('resource').map(entry => entry.name.split('/v1/')[1])"
+        eventually(lambda: len(self.window.run(names)) >= 2, 20, "the status is polled")
+        self.assertEqual(set(self.window.run(names)), {"status?"})
+        self.window.open(f"http://127.0.0.1:{self.port}/#history?kind=quota&name=outbound")
+        self.wait_text(".error", "may not see the history of outbound")
