@@ -8,7 +8,7 @@
 #   sh deploy/run.sh [--nodes N] [--demo] [--port N] [--dir DIR] [--once] [--no-install] [--no-build]
 #
 #   --nodes N      number of nodes, 1 to 5 (1)
-#   --demo         keep placing simulated calls for tickets, a vote and a trunk that fills up. The demo has
+#   --demo         keep placing simulated calls that fill every page of the console. The demo has
 #                  its own configuration and state, in DIR/demo
 #   --port N       serve FastAGI on 127.0.0.1:N. The default is 4573; if that is taken or FreePBX is installed, it is
 #                  the first free one of 4673, 4773 and so on. Each further node uses the next port. The nodes reach

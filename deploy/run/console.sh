@@ -58,6 +58,8 @@ hash = ${hash%%\"*}
 count = *
 read = *
 write = *
+history = *
+correct = *
 nodes = read
 CONF
     console_url="http://127.0.0.1:$api_port/#token=${secret%%\"*}"

@@ -1,5 +1,5 @@
 #!/bin/sh
-# Places simulated calls until SIGTERM, for run.sh --demo: tickets, a vote, and a trunk that fills up.
+# Places simulated calls until SIGTERM, for run.sh --demo: tickets, a vote, a trunk that fills up, a quota and notes.
 #
 #   setsid sh demo.sh AGICALL CONF...
 #
@@ -18,6 +18,9 @@ schedule() {
         BEGIN {
             nodes = split(confs, conf)
             srand()
+            call("/remember night=off")
+            call("/remember blacklist=robocalls of=+15555550100")
+            call("/remember blacklist=premium-rate of=+1900*")
             for (tick = 0; ; tick++) {
                 if (rand() < 0.6)
                     call("/count tickets")
@@ -28,6 +31,13 @@ schedule() {
                 # The trunk fills at once. After that, an average of six callers compete for its five slots.
                 if (tick < 6 || rand() < 0.2)
                     call(sprintf("--think %ds /limit trunk=5", 10 + random(10)))
+                # The first of four phones soon uses up its quota.
+                if (tick < 4 || rand() < 0.3)
+                    call(sprintf("--callerid %d /count,outbound,of=agi_callerid,max=10,per=hour",
+                        201 + int(4 * rand() ^ 2)))
+                if (tick % 20 == 0)
+                    call(sprintf("--callerid +1555555%04d /remember agent=%d of=agi_callerid for=1h",
+                        101 + random(99), 201 + random(4)))
                 fflush()
                 system("sleep 0.5")
             }

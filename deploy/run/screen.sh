@@ -37,7 +37,7 @@ print_screen() {
     [ "$nodes" -eq 1 ] || ports="$port to $(agi_port "$nodes") ($nodes nodes)"
     printf '\nTally serves on 127.0.0.1:%s until Ctrl-C.\n' "$ports"
     print_first_calls
-    [ "$demo" = no ] || echo "Simulated callers now take tickets, vote for a song and fill a trunk."
+    [ "$demo" = no ] || echo "Simulated callers now take tickets, vote for a song, fill a trunk and use up quotas."
     echo
     print_addresses
     cat <<TEXT

@@ -180,11 +180,16 @@ class FirstCommand(ServerTest):
         port, directory = free_port(PORTS), pathlib.Path(self.folder, "run")
         process = self.begin(port, "--demo", stdin=subprocess.DEVNULL)
         eventually(is_busy, 60, "tickets and votes are counted, and the trunk is full")
+        for path, member in (("votes", "votes"), ("notes?name=blacklist", "notes"), ("notes?name=night", "notes"),
+                             ("quotas", "quotas"), ("events?changes=true", "events"),
+                             *((f"reports/{name}?since=24h", "rows") for name in ("tickets", "trunk", "outbound"))):
+            eventually(lambda: self.through_console(f"/v1/{path}")[member], 20, f"{path} is not empty")
         self.assertEqual(os.listdir(directory), ["demo"])
         process.terminate()
         self.assertEqual(process.wait(seconds(20)), 0)
         errors = (directory / "demo" / "demo.log").read_text().splitlines()
-        self.assertEqual([line for line in errors if "/limit: the script reported an error" not in line], [])
+        denial = "/(limit|count,outbound,.*): the script reported an error"
+        self.assertEqual([line for line in errors if not re.search(denial, line)], [])
         # Every process of a run has this lock, so the next run starts only if none is left.
         process = self.begin(port, "--demo", stdin=subprocess.DEVNULL)
         eventually(lambda: self.through_console("/v1/limits")["slots"], 20, "a call holds a slot")
