@@ -128,7 +128,7 @@ static json_t *unknown_member(const struct control_view *view,
 /* Returns an error if a flag is not a boolean, which its handler would take for false. */
 static json_t *invalid_flag(const json_t *json)
 {
-    static const char *const flags[] = {"all", "forget", "undo"};
+    static const char *const flags[] = {"all", "force", "forget", "undo"};
 
     for (size_t i = 0; i < sizeof flags / sizeof *flags; i++) {
         const json_t *value = json_object_get(json, flags[i]);

@@ -102,7 +102,7 @@
  *   {"do": "history", "name": NAME}
  *       authorizes a query of the log for a client with a token, and describes the log (requests/history.c). "name" is optional.
  *   {"do": "correct"}, {"do": "usage"}, {"do": "votes"}
- *       are for the HTTP API, and described in server/api/openapi.json. So are "caller", and the remarks of remarks.h.
+ *       are for the HTTP API, and described in server/api/openapi.json. So are "caller", "force", and the remarks of remarks.h.
  *   {"do": "token"}
  *       "name", an array for each of conf_right_names, and "nodes": the rights of the request's token (token_access.h)
  *   {"do": "notes", "name": NAME, "after": TEXT, "limit": N, "search": TEXT, "distinct": BOOLEAN}

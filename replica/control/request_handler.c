@@ -4,6 +4,7 @@
 
 #include "common/base/clock.h"
 #include "common/conf/conf.h"
+#include "common/request/name_kind.h"
 #include "common/request/refusal.h"
 #include "replica/core/peer_rules.h"
 
@@ -11,6 +12,13 @@ const char *control_request_name(const struct control_request *row, const json_t
 {
     return json_string_value(
         json_object_get(json, row->verb != NULL ? row->verb->name_member : "name"));
+}
+
+unsigned control_request_period(const struct msg_request *request)
+{
+    if (request->per >= PER_HOUR && request->per <= PER_MONTH)
+        return (unsigned)NAME_PERIOD_CALENDAR << (request->per - PER_HOUR);
+    return request->for_ms > 0 ? NAME_PERIOD_DURATION : 0;
 }
 
 json_t *control_error(const char *text)

@@ -31,6 +31,8 @@ struct control_request {
 
 /* Returns the name that a request refers to, unchecked, or NULL if it has none. */
 const char *control_request_name(const struct control_request *row, const json_t *json);
+/* Returns the enum name_period that the request gives with for= or per=, or 0. */
+unsigned control_request_period(const struct msg_request *request);
 /* Returns the response {"error": text}. */
 json_t *control_error(const char *text);
 /* Returns the response to an invalid request: {"status": "ERROR", "error": text}. */

@@ -7,6 +7,7 @@
 #include "common/ipc/shared_text.h"
 #include "common/ipc/shmem.h"
 #include "replica/control/remarks.h"
+#include "replica/control/request_handler.h"
 #include "replica/core/name_kinds.h"
 
 struct warning_entry {
@@ -101,14 +102,6 @@ static unsigned remember_uses(const char *name, unsigned uses)
     return slot->uses |= uses;
 }
 
-/* Returns the enum name_period that the request gives with for= or per=, or 0. */
-static unsigned wanted_period(const struct msg_request *request)
-{
-    if (request->per >= PER_HOUR && request->per <= PER_MONTH)
-        return (unsigned)NAME_PERIOD_CALENDAR << (request->per - PER_HOUR);
-    return request->for_ms > 0 ? NAME_PERIOD_DURATION : 0;
-}
-
 void warning_table_check_name(const struct core *core, const struct msg_request *request)
 {
     const unsigned wanted = core_request_kinds(core, request);
@@ -130,8 +123,8 @@ void warning_table_check_name(const struct core *core, const struct msg_request 
         kinds &= NAME_ANY_NOTE | (request->verb == VERB_FORGET ? NAME_ANY_QUOTA : 0);
     if ((seen & wanted) == 0)
         name_kind_warn(name, len, verb_specs[request->verb].name, wanted, kinds);
-    if ((seen & name_uses(0, wanted_period(request))) == 0)
-        name_period_warn(name, len, "get", wanted_period(request), periods);
+    if ((seen & name_uses(0, control_request_period(request))) == 0)
+        name_period_warn(name, len, "get", control_request_period(request), periods);
 }
 
 static bool is_disproved(const struct core *core, const struct warning_entry *entry)

@@ -29,8 +29,8 @@ static enum status close_vote(const struct control_view *view, const char *name,
     return status;
 }
 
-/* Closing is permanent, so an HTTP client may close only what exists. Returns the error
- * response, or NULL. */
+/* Closing is permanent, so an HTTP client needs "force" to close what does not exist.
+ * Returns the error response, or NULL. */
 static json_t *check_token_close(const struct control_view *view, const char *name,
                                  bool all, bool has_voters)
 {
@@ -45,11 +45,13 @@ static json_t *check_token_close(const struct control_view *view, const char *na
     return json_pack(
         "{s:s, s:o}", "type", REFUSAL_TYPE_NOT_FOUND, "error",
         json_sprintf(
-            all ? "nothing was closed: there is no counter named %s"
+            all ? "nothing was closed: there is no counter named %s. If no call has "
+                  "used it yet, add force=true"
             : is_counter
                 ? "nothing was closed: %s is a counter, but no vote has that name. "
                   "Give the name in vote=, or add all=true to close the counter"
-                : "nothing was closed: no vote named %s has voters",
+                : "nothing was closed: no vote named %s has voters. To close it "
+                  "anyway, add force=true",
             name));
 }
 
@@ -80,7 +82,9 @@ static json_t *do_close(const struct control_view *view, const json_t *json)
             "would continue to count. Upgrade all nodes first");
     /* Check for voters before closing the vote, which may delete its list of voters. */
     has_voters = core_vote_has_voters(view->core, name, (uint8_t)strlen(name));
-    error = view->token != NULL ? check_token_close(view, name, all, has_voters) : NULL;
+    error = view->token != NULL && !json_get_true(json, "force")
+                ? check_token_close(view, name, all, has_voters)
+                : NULL;
     if (error != NULL)
         return error;
     status = close_vote(view, name, forget, &changed);
@@ -250,7 +254,7 @@ const struct control_request control_close_request = {
     .handler = do_close,
     .for_tokens = true,
     .corrects = true,
-    .members = {"name", "forget", "all"}};
+    .members = {"name", "forget", "all", "force"}};
 const struct control_request control_kinds_request = {
     .name = "kinds", .handler = do_kinds, .group_handler = do_kinds, .members = {"name"}};
 const struct control_request control_voters_request = {

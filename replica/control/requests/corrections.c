@@ -26,9 +26,9 @@ static const char *check_members(const json_t *json)
     return reason == NULL || json_is_string(reason) ? NULL : "\"reason\": expected text";
 }
 
-/* Returns the kinds of name to which the request could apply. A correction creates no
+/* Returns the kind of name to which the request could apply, or 0. A correction creates no
  * counter, and a quota only if the request gives its period: the name may be a typo. */
-static unsigned find_target(const struct core *core, const struct msg_request *get)
+static unsigned find_kind(const struct core *core, const struct msg_request *get)
 {
     const unsigned kinds = core_name_kinds(core, get->name, get->name_len);
     const unsigned quota = get->of.len > 0 ? NAME_KEYED_QUOTA : NAME_QUOTA;
@@ -37,7 +37,7 @@ static unsigned find_target(const struct core *core, const struct msg_request *g
         return core_name_meaning(core, get->name, get->name_len,
                                  NAME_COUNTER | NAME_QUOTA)
             .kind;
-    if (kinds == 0 && (get->for_ms > 0 || get->per != PER_NONE)) {
+    if (kinds == 0 && control_request_period(get) != 0) {
         remarks_warn(WARNING_AMBIGUOUS,
                      "this created the quota, because no call has used its name");
         return quota;
@@ -45,22 +45,54 @@ static unsigned find_target(const struct core *core, const struct msg_request *g
     return kinds & quota;
 }
 
-static json_t *not_found(const struct core *core, const struct msg_request *get)
+#define NO_TOTAL                                                                       \
+    "has no total. For a quota that no call has used yet, give its period in \"per\" " \
+    "or \"for\", or add force=true if it has keys and no period"
+
+/* Returns why the name is of no kind that the request could apply to. */
+static const char *explain_kind(const struct core *core, const struct msg_request *get)
 {
     const unsigned kinds = core_name_kinds(core, get->name, get->name_len);
-    const char *cause =
-        get->of.len == 0 && (kinds & NAME_KEYED_QUOTA) != 0
-            ? "is a quota with keys: give the key in \"of\""
-        : (kinds & NAME_QUOTA) != 0 ? "is a quota without keys: leave out \"of\""
-        : (kinds & NAME_COUNTER) != 0
-            ? "is a counter: leave out \"of\", \"for\" and \"per\""
-        : kinds != 0 ? "is neither a counter nor a quota"
-                     : "has no total. For a quota that no call has used yet, give its "
-                       "period in \"per\" or \"for\"";
 
-    return json_pack(
-        "{s:s, s:o}", "type", REFUSAL_TYPE_NOT_FOUND, "error",
-        json_sprintf("nothing was changed: %.*s %s", get->name_len, get->name, cause));
+    return get->of.len == 0 && (kinds & NAME_KEYED_QUOTA) != 0
+               ? "is a quota with keys: give the key in \"of\""
+           : (kinds & NAME_QUOTA) != 0 ? "is a quota without keys: leave out \"of\""
+           : (kinds & NAME_COUNTER) != 0
+               ? "is a counter: leave out \"of\", \"for\" and \"per\""
+           : kinds != 0
+               ? "is neither a counter nor a quota. To create a quota of that name, add force=true"
+               : NO_TOTAL;
+}
+
+/* Returns NULL, or why the correction could go to a period that no call reads. A quota
+ * that has only denied calls exists, but its period is unknown. */
+static const char *check_period(const struct core *core, const struct msg_request *get)
+{
+    const unsigned counted = core_name_periods(core, get->name, get->name_len),
+                   given = control_request_period(get);
+
+    if (counted == 0)
+        return given == 0 ? NO_TOTAL : NULL;
+    return given == 0 || (counted & given) != 0
+               ? NULL
+               : "is counted in another period: give the \"per\" or \"for\" of its "
+                 "calls, or add force=true to start a separate total";
+}
+
+/* Sets *is_quota. Returns NULL, or why the request has no total to correct. */
+static const char *find_target(const struct core *core, const struct msg_request *get,
+                               bool force, bool *is_quota)
+{
+    unsigned kind;
+
+    *is_quota = true;
+    if (force && msg_names_quota(get))
+        return NULL;
+    kind = find_kind(core, get);
+    if (kind == 0)
+        return explain_kind(core, get);
+    *is_quota = kind != NAME_COUNTER;
+    return *is_quota ? check_period(core, get) : NULL;
 }
 
 static struct msg_request build_request(const struct control_view *view,
@@ -89,7 +121,8 @@ static json_t *do_correct(const struct control_view *view, const json_t *json)
     struct control_options options;
     struct msg_request get, request;
     char error[VERB_ERROR_SIZE];
-    unsigned target;
+    const char *missing;
+    bool is_quota;
 
     if (view->token == NULL || node->run == NULL)
         return control_error(
@@ -100,13 +133,15 @@ static json_t *do_correct(const struct control_view *view, const json_t *json)
         return control_invalid(invalid);
     if (!core_is_open(view->core))
         return control_joining();
-    target = find_target(view->core, &get);
-    if (target == 0)
-        return not_found(view->core, &get);
+    missing = find_target(view->core, &get, json_get_true(json, "force"), &is_quota);
+    if (missing != NULL)
+        return json_pack("{s:s, s:o}", "type", REFUSAL_TYPE_NOT_FOUND, "error",
+                         json_sprintf("nothing was changed: %.*s %s", get.name_len,
+                                      get.name, missing));
     request = build_request(view, json);
     if (get.for_ms == 0 && get.per == PER_NONE)
         get.per = PER_ANY;
-    if (target != NAME_COUNTER)
+    if (is_quota)
         correction_set_quota(&request, &get);
     node->run(node->arg, &request, options.wait_ms);
     return NULL;
@@ -118,4 +153,4 @@ const struct control_request control_correct_request = {
     .for_tokens = true,
     .corrects = true,
     .verb = &verb_specs[VERB_GET],
-    .members = {"by", "reason", "id", "wait"}};
+    .members = {"by", "reason", "id", "wait", "force"}};

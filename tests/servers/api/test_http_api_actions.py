@@ -76,6 +76,38 @@ class Corrections(ActionTest):
                          ["FINAL", "FINAL", "DENIED"])
         self.assert_described()
 
+    def test_a_period_that_no_call_uses_needs_force(self):
+        self.start(TOKENS)
+        self.status("out", "of=anna", "per=month", "max=1")
+        self.status("office", "per=month")
+        for name, options in (("out", {"of": "anna", "per": "day"}), ("out", {"of": "bob", "for": "30d"}),
+                              ("office", {"per": "day"})):
+            self.assertIn("another period", self.correct(404, name, "1", by=-1, **options)["detail"])
+        # A key without a total takes the period that was counted last, so a wrong one would spread.
+        self.correct(200, "out", "1", by=-1, of="bob")
+        self.assertEqual(self.status("out", "of=bob", "per=month", "max=0"), "FINAL")
+        self.correct(200, "out", "2", by=-1, of="anna", per="day", force=True)
+        self.assertEqual(self.status("out", "of=anna", "per=day", "max=0"), "FINAL")
+        self.assert_described()
+
+    def test_a_denied_call_does_not_reveal_the_period(self):
+        self.start(TOKENS)
+        quota = ("extra", "of=anna", "per=month", "max=0")
+        self.assertEqual(self.status(*quota), "DENIED")
+        self.assertIn("give its period", self.correct(404, "extra", "1", by=-1, of="anna")["detail"])
+        self.correct(200, "extra", "1", by=-1, of="anna", per="month")
+        self.assertEqual(self.status(*quota), "FINAL")
+
+    def test_force_creates_a_quota_without_a_period_but_no_counter(self):
+        self.start(TOKENS)
+        self.assertIn("force=true", self.correct(404, "prepaid", "1", by=-1, of="201", force=False)["detail"])
+        self.correct(400, "prepaid", "1", by=-1, of="201", force="yes")
+        self.correct(404, "prepaid", "1", by=-1, force=True)
+        for repeat in (None, True):
+            self.assertEqual(self.correct(200, "prepaid", "1", by=-1, of="201", force=True).get("repeat"), repeat)
+        self.assertEqual([self.status("prepaid", "of=201", "max=0") for _ in range(2)], ["FINAL", "DENIED"])
+        self.assert_described()
+
 
 @pytest.mark.sanitized
 class Votes(ActionTest):
@@ -111,6 +143,17 @@ class Votes(ActionTest):
         self.assertEqual([self.status("poll-1"), self.status("poll-2")], ["DENIED", "FINAL"])
         self.assertEqual(self.ask(200, "GET", "/v1/counters").json["counters"],
                          [{"name": "poll-1", "total": 1, "closed": True}, {"name": "poll-2", "total": 2}])
+        self.assert_described()
+
+    def test_force_closes_what_nobody_has_voted_for(self):
+        self.start(TOKENS)
+        self.status("poll-1")
+        for path in ("poll-9?all=true&", "final?"):
+            self.assertIn("force=true", self.ask(404, "DELETE", f"/v1/votes/{path}force=0", secret=BOSS).json["detail"])
+            self.ask(200, "DELETE", f"/v1/votes/{path}force=true", secret=BOSS)
+        self.assertEqual([self.status("poll-9"), self.vote("song-1", 1, "final")], ["DENIED", "DENIED"])
+        self.assertTrue(self.ask(200, "DELETE", "/v1/votes/poll-9?all=true&force=true", secret=BOSS).json["repeat"])
+        self.assertIn("token boss from 127.0.0.1: close poll-9\n", self.server.log())
         self.assert_described()
 
     def test_a_token_sees_only_the_names_that_it_may_read(self):
