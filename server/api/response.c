@@ -25,7 +25,11 @@ static unsigned error_code(const json_t *result)
                  {"type", REFUSAL_TYPE_ID_REUSED, 422},
                  {"status", "DENIED", 409},
                  {"status", "UNAVAILABLE", 503},
-                 {"status", "UNKNOWN", 504}};
+                 {"status", "UNKNOWN", 504},
+                 /* An administrative request, such as close, fails without a status. */
+                 {"type", REFUSAL_TYPE_UNAVAILABLE, 503},
+                 {"type", REFUSAL_TYPE_NO_SPACE, 503},
+                 {"type", REFUSAL_TYPE_UNKNOWN, 504}};
 
     for (size_t i = 0; i < sizeof codes / sizeof *codes; i++)
         if (has_member(result, codes[i].member, codes[i].value))

@@ -1,12 +1,14 @@
 """Corrections and the closing of votes over HTTP. Each effect is checked with a call."""
 
 import json
+import os
 from concurrent.futures import ThreadPoolExecutor
 
 import pytest
 
-from support.harness import call
-from support.http_api import ApiTest, token
+from support.full_disk import FullDiskTest
+from support.harness import call, free_port
+from support.http_api import ApiTest, api_settings, request, token, wait_serving
 
 BOSS = "secret-of-boss"
 TOKENS = token("boss", read="*", correct="*")
@@ -176,3 +178,21 @@ class Votes(ActionTest):
         self.assertGreater(len(pages), 1)
         self.assertEqual(sorted((row["name"], row["voters"]) for page in pages for row in page["votes"]),
                          sorted([("empty", 0), *((f"poll-{n}", 1) for n in range(520))]))
+
+
+class DiskFull(ActionTest, FullDiskTest):
+    def test_a_close_that_is_worth_retrying_gets_503(self):
+        disk = self.small_disk(12 << 20)
+        self.port, self.tls, self.responses = free_port(), None, []
+        node = self.node(state=os.path.join(disk, "state"), log="segment-size = 1m", workers=1,
+                         scripts=api_settings(self.port, TOKENS)).start()
+        wait_serving(self.port)
+        node.ctl("count", "tickets")
+        self.fill(disk)
+        self.count_until_full(node)
+        # A close needs less space than a count with a tag, so some may still fit.
+        for number in range(100):
+            response = request(self.port, "DELETE", f"/v1/votes/vote-{number}?force=true", secret=BOSS)
+            if response.code != 200:
+                break
+        self.assertEqual((response.code, response.json["tally_status"]), (503, "UNAVAILABLE"), response.text)
