@@ -423,7 +423,7 @@ enum core_verdict core_count(struct core *core, const struct msg_request *reques
     if (verdict == CORE_RESPONDED)
         core_keep_below(request->max, response);
     if ((request->late_fails || request->wait_ms > 0) &&
-        core_status(core) == STATUS_PROVISIONAL &&
+        !id_is_correction(&request->id) && core_status(core) == STATUS_PROVISIONAL &&
         !giver_row(core_giver(core))->uses_etcd)
         warning_report(
             WARNING_IGNORED, request->name, request->name_len,

@@ -96,6 +96,8 @@ class Warnings(ServerTest):
 class InCluster(Cluster):
     def test_late_is_reported_without_etcd(self):
         node, _ = self.cluster(2)
+        node.ctl("add", "tickets", "5", "--reason", "test")
+        self.assertEqual(warnings(node), [])
         self.assertEqual(count(node, "tickets", "late=fail"), "PROVISIONAL")
         self.assertIn("without etcd", warnings(node)[0])
 
