@@ -49,6 +49,7 @@ class Console:
 
     def overview(self) -> None:
         self.get("status")
+        self.get("usage")
         if sum(len(page["slots"]) for page in self.pages("limits")) != SLOTS:
             raise Failed(f"the limits do not list {SLOTS} slots")
 
