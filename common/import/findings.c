@@ -28,6 +28,9 @@ static const struct {
                             "if these are phone numbers, complete them with --prepend"},
     [FINDING_TRUNK_PREFIX] = {"trunk_prefix", "a key that has a 0 after its country code",
                               "remove the 0, or it matches no caller"},
+    [FINDING_NATIONAL] =
+        {"national", "a national number in a list that also has international ones",
+         "each matches only a caller ID in its own format, unless you set country in [node] of tally.conf and reload"},
     [FINDING_TWO_FIELDS] = {"two_fields", "a key that seems to be two fields",
                             "separate them with a comma"},
     [FINDING_TEXT] = {"text", "a key that is text in a list of phone numbers",

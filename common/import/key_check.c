@@ -108,8 +108,11 @@ void key_check_add(struct key_check *check, const struct notes_file *file,
         count_country(findings, row->of.at + 1);
     else if (shape == KEY_SHAPE_NUMBER &&
              phone_parse(row->of.at, row->of.len, file->options->country, number) ==
-                 PHONE_NUMBER)
+                 PHONE_NUMBER) {
         count_country(findings, number);
+        if (file->options->country == 0 && number[0] == '0')
+            findings_add(findings, FINDING_NATIONAL, row->line, row->of);
+    }
     if (key_shape_matches_callers(shape))
         return;
     if (check->others++ == 0)
@@ -140,6 +143,14 @@ static bool ask(const struct key_check *check, const struct notes_file *file,
     return import_ask(refusal, "key-column", key, joined);
 }
 
+static bool has_international(const struct findings *findings)
+{
+    for (size_t code = 0; code < FINDING_COUNTRIES; code++)
+        if (findings->by_country[code] > 0)
+            return true;
+    return false;
+}
+
 bool key_check_finish(const struct key_check *check, const struct notes_file *file,
                       struct findings *findings, struct import_refusal *refusal)
 {
@@ -148,6 +159,7 @@ bool key_check_finish(const struct key_check *check, const struct notes_file *fi
     const bool has_phones = columns->phone_title || 2 * check->others <= check->lines;
     const bool has_prefixes = has_phones || columns->prefix_title ||
                               found[FINDING_FRAGMENT].example[0].text[0] == '+';
+    const bool is_mixed = has_international(findings);
     const bool is_update = 2 * check->stored > check->lines;
     /* For each kind: whether it is reported if a few lines have it or if most do, and
      * whether it then suggests a misread layout. */
@@ -163,6 +175,7 @@ bool key_check_finish(const struct key_check *check, const struct notes_file *fi
         {FINDING_FRAGMENT, has_prefixes, true, has_prefixes},
         {FINDING_TEXT, has_phones, has_phones, true},
         {FINDING_INCOMPLETE, true, true, columns->phone_title},
+        {FINDING_NATIONAL, is_mixed, is_mixed, false},
         {FINDING_NUMBER_IS_VALUE, false, true, false},
     };
 

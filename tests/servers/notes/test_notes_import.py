@@ -64,6 +64,19 @@ class NotesImport(Cluster):
             self.assertIn(cause, done.stderr)
         self.assertEqual(self.ctl(node, "notes", "--import", "-", "--replace").returncode, 2)
 
+    def test_mixed_number_formats_are_reported_unless_the_node_knows_its_country(self):
+        mixed = b"+49 30 5550100\n030 5550101\n"
+        node = self.node(scripts="").start()
+        self.assertEqual(self.load(node, b"030 5550101\n").stderr + self.load(node, numbers(2)).stderr, b"")
+        done = self.load(node, mixed, "--yes")
+        self.assertEqual((done.returncode, len(self.notes(node))), (0, 2))
+        self.assertRegex(done.stderr, b"line 2: 030 5550101.*set country")
+        node.write_conf(scripts="", node="country = 49")
+        node.master.send_signal(signal.SIGHUP)
+        node.wait_log("the new configuration is in force")
+        self.assertEqual(self.load(node, mixed).stderr, b"")
+        self.assertEqual(node.ctl("recall", "list", "--of", "+49305550101").stdout, "1\n")
+
     def test_a_dirty_feed_is_mirrored_and_its_odd_lines_are_summarized(self):
         node = self.node(scripts="", node="country = 49").start()
         self.load(node, numbers(101), "--yes")

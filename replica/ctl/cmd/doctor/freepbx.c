@@ -273,6 +273,6 @@ void doctor_blacklist(struct doctor *d)
         has_international_numbers(d))
         doctor_say(
             d, "blacklist",
-            "set country in [node] of tally.conf to your calling code, such as 49, and run: systemctl restart tally",
+            "set country in [node] of tally.conf to your calling code, such as 49, and run: systemctl reload tally",
             "it has international numbers, which match no caller ID in national format, because country is not set");
 }
