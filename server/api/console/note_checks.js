@@ -3,6 +3,7 @@ import {list, may, request, session} from "./api.js";
 import {$} from "./dom.js";
 
 const SAMPLE_KEYS = 20; // how many keys show whether a list holds phone numbers
+const PHONE_KINDS = ["number", "prefix", "incomplete", "trunk_prefix"];
 const WITHHELD = /^(anonymous|private|restricted|unavailable|unknown|withheld)$/i;
 /** @type {Record<string, string>} What is wrong with each kind of key that POST /v1/keys reports. */
 const DOUBTS = {
@@ -32,7 +33,7 @@ async function sampleKeys(name) {
 async function arePhoneNumbers(keys) {
     const kinds = keys.some(Boolean) ? await describeKeys(keys.filter(Boolean)) : [];
 
-    return 2 * kinds.filter(({kind}) => kind === "number" || kind === "prefix").length > kinds.length;
+    return 2 * kinds.filter(({kind}) => PHONE_KINDS.includes(kind)).length > kinds.length;
 }
 
 /** Returns a warning if a known name differs from this one only in case, or "". @param {string} name */
@@ -53,6 +54,8 @@ export const newListWarning = name => caseWarning(name) ||
 async function keyWarning(key, sample) {
     const [{kind, problem}] = await describeKeys([key]);
 
+    if (problem && problem.startsWith("is more than a number")) // The node's advice is about lines in a file.
+        throw new Error(`${key} is more than a number: enter one number as the key, and any text as the value.`);
     if (problem && kind !== "invalid") // The write explains what is invalid.
         throw new Error(`${key} ${problem}.`);
     if (kind in DOUBTS)

@@ -124,6 +124,20 @@ class Console(ConsoleTest):
         self.upload("VIP", A.encode())
         self.wait_text("#importer .question", "Did you mean vip?")
 
+    def test_the_editor_questions_a_number_with_text_in_a_list_that_has_sloppy_numbers(self):
+        self.start(node="country = 49")
+        for key in ("03023125001", "23125002"):
+            self.put(f"blacklist/{key}", "spam")
+        self.open(PHONE)
+        self.sign_in()
+        self.wait_keys("23125002", "493023125001")
+        self.click("#add")
+        self.fill("#note-value", "spam")
+        self.fill("#note-key", "Tel. 030 23125003" + ENTER)
+        self.wait_text("#editor .error", "enter one number as the key")
+        self.fill("#note-key", "030 23125003 (Miller)" + ENTER)
+        self.wait_text(".question", "not a phone number")
+
     def test_open_pages_catch_up_and_a_reset_that_finds_nothing_says_so(self):
         node = self.start()
 
