@@ -62,7 +62,7 @@ function appendPage(page) {
         count > 0 ? `${page.more ? "The latest " : ""}${plural(count, noun)}.`
             : search ? `No ${noun} matches “${search}”.` : `No ${noun}s.`,
         search && changes && "To see calls too, choose Changes and calls.", !page.more && coverageText(page),
-        ...warningsOf(page),
+        ...warningsOf(page), count > 0 && "Times are in your browser's time zone.",
     ].filter(Boolean).join(" "));
 }
 

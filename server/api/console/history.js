@@ -76,6 +76,8 @@ function headline(points, isLimit, when) {
 
     if (points.every(point => point.coverage === "none"))
         return `No data ${when}`;
+    if (points.some(point => point.coverage !== "full"))
+        when += " (incomplete data)";
     if (!isLimit)
         return `${sum("amount").toLocaleString()} counted ${when}`;
     if (sum("full_seconds") > 0)
@@ -138,7 +140,7 @@ function showReport(report, options) {
         ...warningsOf(report),
         rows.length === 0 && `The log has nothing for the ${options.kind} ${describe(options)} in this time.`,
         isLimit && !options.of && rows.some(row => row.of) && "Peaks are those of the fullest key.",
-        `Times are in ${zone}.`].filter(Boolean).join(" "));
+        `Hours and days are in ${zone}.`].filter(Boolean).join(" "));
 }
 
 /** @param {Record<string, string>} options */

@@ -61,7 +61,7 @@ export async function votesOf(names, signal) {
 export function confirmCloseCounters(counters) {
     confirmAction("Close", plural(counters.length, "counter"),
                   `Closing is permanent. ${countersText({counters})} will never count a call again, so the next vote ` +
-                  "needs other counters. The totals stay.", async () => {
+                  "needs other counters. The totals stay. A candidate that has had no call yet stays open.", async () => {
         for (const name of counters) {
             const result = await request("DELETE", writePath("votes", name, "correct"), {all: true})
                 .finally(() => cached.dueMs = 0);

@@ -46,6 +46,15 @@ class Supervisor(ConsoleTest):
         self.open(size, fragment=page)
         self.sign_in(secret)
 
+    def lose_next_response(self):
+        self.window.run("""const send = fetch;
+            window.fetch = (url, options) => send(url, options).then(response => {
+                if (options.method !== "POST")
+                    return response;
+                window.fetch = send;
+                throw new Error("lost");
+            });""")
+
     def check_both_layouts(self, name):
         for size, dark in ((PHONE, True), (DESKTOP, False)):
             self.window.resize(*size, dark)
@@ -109,6 +118,7 @@ class Supervisor(ConsoleTest):
         self.wait(".change", lambda texts: [text.split() for text in texts] == [
             "Corrected by -41 anna".split(), ["Closed"], "Corrected by -1 anna: paid for more".split()])
         self.wait_text(".summary", "The log has nothing before Mar 8, 2027")
+        self.wait_text(".summary", "Times are in your browser's time zone")
         self.check_both_layouts("activity")
         self.window.act('[name="what"] [value="all"]', "click")
         self.fill('[name="search"]', "+49 30 1234567" + ENTER)
@@ -120,7 +130,7 @@ class Supervisor(ConsoleTest):
         self.wait_text("h2", "History of a limit")
         self.fill('#history-view [name="name"]', "trunk" + ENTER)
         self.click('[data-range="week"]')
-        self.wait_text("#history-headline", "Full for 20 minutes in the last 7 days")
+        self.wait_text("#history-headline", "Full for 20 minutes in the last 7 days (incomplete data)")
         self.check_both_layouts("history-week")
         self.window.press(2 * TAB + END)
         self.wait_text("#history-readout", "Wed, Mar 10 Peak 0, 0 calls")
@@ -136,11 +146,39 @@ class Supervisor(ConsoleTest):
             ["2027-03-10", "0", "0", "", ""]])
 
         self.click("#history-readout a")
-        self.wait_text("#history-headline", "Full for 20 minutes on Tue, Mar 9")
+        self.wait("#history-headline", lambda texts: texts == ["Full for 20 minutes on Tue, Mar 9"])
         self.click("#history-view summary")
         self.assertEqual([row.split()[3:8] for row in self.texts("#history-view tbody tr") if "\t3\t" in row],
                          [["2:00", "PM", "3", "3", "3"]])
         self.check_both_layouts("history-day")
+
+    def test_a_top_up_without_a_period_changes_no_other_total(self):
+        def totals():
+            return [(each["of"], each["period"], each["amount"])
+                    for each in self.ask(200, "GET", "/v1/quotas?name=prepaid").json["quotas"]]
+
+        self.dial("prepaid", "of=201", "by=2", "max=2")
+        self.dial("prepaid", "of=2010", "max=2")
+        self.visit("quotas")
+        self.click('[aria-label="Top up 201 in prepaid"]')
+        self.lose_next_response()
+        self.window.press("2" + ENTER)
+        self.wait_text("#correction .error", "retry")
+        self.window.press(ENTER)
+        self.wait_text("#notice", "201 in prepaid has now used 0 of 2")
+
+        self.dial("prepaid", "of=201", "by=2", "max=2")
+        self.click('[aria-label="Top up 201 in prepaid"]')
+        self.dial("prepaid", "of=201", "by=3", "max=5", "per=day")
+        self.window.press("1" + ENTER)
+        self.wait_text("#correction .error", "cannot top up its total without a period")
+        self.assertCountEqual(totals(), [("201", "none", 2), ("201", "per=day", 3), ("2010", "none", 1)])
+
+        self.ask(200, "DELETE", "/v1/quotas/prepaid/201")
+        self.dial("prepaid", "of=201", "by=3", "max=5", "per=day")
+        self.window.press(ENTER)
+        self.wait_text("#correction .error", "201 in prepaid no longer has this total")
+        self.assertCountEqual(totals(), [("201", "per=day", 3), ("2010", "none", 1)])
 
     def test_a_vote_without_voters_is_closed_by_its_counters(self):
         for name in ("poll-1", "poll-2", "polls"):
@@ -149,6 +187,7 @@ class Supervisor(ConsoleTest):
         self.click('[aria-label="Compare poll-*"]')
         self.click("#close-counters")
         self.wait_text("#confirm-text", "Closing is permanent. poll-1, poll-2 will never count")
+        self.wait_text("#confirm-text", "A candidate that has had no call yet stays open.")
         self.click("#confirm-submit")
         self.wait_text("#counters-closed", "The votes poll-1, poll-2 are closed.")
         self.assertEqual([self.dial(name)["TALLY_STATUS"] for name in ("poll-1", "poll-2", "polls")],
@@ -158,13 +197,7 @@ class Supervisor(ConsoleTest):
         self.dial("tickets", "by=10")
         self.put("agent/=2+2", "=1+1")
         self.visit("counters", PHONE)
-        self.window.run("""const send = fetch;
-            window.fetch = (url, options) => send(url, options).then(response => {
-                if (options.method !== "POST")
-                    return response;
-                window.fetch = send;
-                throw new Error("lost");
-            });""")
+        self.lose_next_response()
         self.click('[aria-label="Set tickets"]')
         self.window.press("4" + TAB + HOSTILE + ENTER)
         self.wait_text("#correction .error", "retry, which cannot apply it twice")
