@@ -26,10 +26,42 @@ static const char *check_members(const json_t *json)
     return reason == NULL || json_is_string(reason) ? NULL : "\"reason\": expected text";
 }
 
+/* The total that a request names. */
+struct target {
+    struct control_options options;
+    struct msg_request get; /* points into `options` */
+    unsigned period;        /* an enum name_period, or 0 if the node has to choose */
+};
+
+/* A count names the total without a period by giving none. A correction then means the key's
+ * only total, so it has per=none instead. Returns false, with a message in `error`. */
+static bool parse_target(const json_t *json, struct target *target,
+                         char error[VERB_ERROR_SIZE])
+{
+    const bool is_endless = strcmp(json_get_text(json, "per", ""), "none") == 0;
+    json_t *copy = json_copy((json_t *)json);
+    bool valid;
+
+    if (is_endless)
+        json_object_del(copy, "per");
+    valid = control_options_parse(copy, &verb_specs[VERB_GET], &target->options,
+                                  &target->get, error);
+    json_decref(copy);
+    if (!valid)
+        return false;
+    target->period = is_endless ? NAME_PERIOD_NONE : control_request_period(&target->get);
+    if (!is_endless || (target->get.of.len > 0 && target->get.for_ms == 0))
+        return true;
+    snprintf(error, VERB_ERROR_SIZE,
+             "per=none: expected a key in \"of\", and no \"for\"");
+    return false;
+}
+
 /* Returns the kind of name to which the request could apply, or 0. A correction creates no
  * counter, and a quota only if the request gives its period: the name may be a typo. */
-static unsigned find_kind(const struct core *core, const struct msg_request *get)
+static unsigned find_kind(const struct core *core, const struct target *target)
 {
+    const struct msg_request *get = &target->get;
     const unsigned kinds = core_name_kinds(core, get->name, get->name_len);
     const unsigned quota = get->of.len > 0 ? NAME_KEYED_QUOTA : NAME_QUOTA;
 
@@ -37,7 +69,7 @@ static unsigned find_kind(const struct core *core, const struct msg_request *get
         return core_name_meaning(core, get->name, get->name_len,
                                  NAME_COUNTER | NAME_QUOTA)
             .kind;
-    if (kinds == 0 && control_request_period(get) != 0) {
+    if (kinds == 0 && target->period != 0) {
         remarks_warn(WARNING_AMBIGUOUS,
                      "this created the quota, because no call has used its name");
         return quota;
@@ -47,7 +79,7 @@ static unsigned find_kind(const struct core *core, const struct msg_request *get
 
 #define NO_TOTAL                                                                       \
     "has no total. For a quota that no call has used yet, give its period in \"per\" " \
-    "or \"for\", or add force=true if it has keys and no period"
+    "or \"for\", or per=none if it has keys and no period"
 
 /* Returns why the name is of no kind that the request could apply to. */
 static const char *explain_kind(const struct core *core, const struct msg_request *get)
@@ -66,10 +98,11 @@ static const char *explain_kind(const struct core *core, const struct msg_reques
 
 /* Returns NULL, or why the correction could go to a period that no call reads. A quota
  * that has only denied calls exists, but its period is unknown. */
-static const char *check_period(const struct core *core, const struct msg_request *get)
+static const char *check_period(const struct core *core, const struct target *target)
 {
-    const unsigned counted = core_name_periods(core, get->name, get->name_len),
-                   given = control_request_period(get);
+    const unsigned counted =
+                       core_name_periods(core, target->get.name, target->get.name_len),
+                   given = target->period;
 
     if (counted == 0)
         return given == 0 ? NO_TOTAL : NULL;
@@ -80,19 +113,20 @@ static const char *check_period(const struct core *core, const struct msg_reques
 }
 
 /* Sets *is_quota. Returns NULL, or why the request has no total to correct. */
-static const char *find_target(const struct core *core, const struct msg_request *get,
+static const char *find_target(const struct core *core, const struct target *target,
                                bool force, bool *is_quota)
 {
+    const struct msg_request *get = &target->get;
     unsigned kind;
 
     *is_quota = true;
     if (force && msg_names_quota(get))
         return NULL;
-    kind = find_kind(core, get);
+    kind = find_kind(core, target);
     if (kind == 0)
         return explain_kind(core, get);
     *is_quota = kind != NAME_COUNTER;
-    return *is_quota ? check_period(core, get) : NULL;
+    return *is_quota ? check_period(core, target) : NULL;
 }
 
 static struct msg_request build_request(const struct control_view *view,
@@ -118,8 +152,8 @@ static json_t *do_correct(const struct control_view *view, const json_t *json)
 {
     const struct control_ask *node = &view->about.ask;
     const char *invalid = check_members(json);
-    struct control_options options;
-    struct msg_request get, request;
+    struct msg_request request;
+    struct target target;
     char error[VERB_ERROR_SIZE];
     const char *missing;
     bool is_quota;
@@ -127,23 +161,23 @@ static json_t *do_correct(const struct control_view *view, const json_t *json)
     if (view->token == NULL || node->run == NULL)
         return control_error(
             "only clients of the HTTP API can do this: use tallyctl add");
-    if (!control_options_parse(json, &verb_specs[VERB_GET], &options, &get, error))
+    if (!parse_target(json, &target, error))
         return control_invalid(error);
     if (invalid != NULL)
         return control_invalid(invalid);
     if (!core_is_open(view->core))
         return control_joining();
-    missing = find_target(view->core, &get, json_get_true(json, "force"), &is_quota);
+    missing = find_target(view->core, &target, json_get_true(json, "force"), &is_quota);
     if (missing != NULL)
         return json_pack("{s:s, s:o}", "type", REFUSAL_TYPE_NOT_FOUND, "error",
-                         json_sprintf("nothing was changed: %.*s %s", get.name_len,
-                                      get.name, missing));
+                         json_sprintf("nothing was changed: %.*s %s", target.get.name_len,
+                                      target.get.name, missing));
     request = build_request(view, json);
-    if (get.for_ms == 0 && get.per == PER_NONE)
-        get.per = PER_ANY;
+    if (target.period == 0)
+        target.get.per = PER_ANY;
     if (is_quota)
-        correction_set_quota(&request, &get);
-    node->run(node->arg, &request, options.wait_ms);
+        correction_set_quota(&request, &target.get);
+    node->run(node->arg, &request, target.options.wait_ms);
     return NULL;
 }
 

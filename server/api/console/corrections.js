@@ -1,5 +1,5 @@
 // The dialog that tops up a quota or sets a counter. Both are corrections: additions with an idempotency key.
-import {ApiError, listAll, newIdempotencyKey, request, session} from "./api.js";
+import {ApiError, newIdempotencyKey, request, session} from "./api.js";
 import {$, describe, notify, notifyWritten, openDialog, setText} from "./dom.js";
 
 /**
@@ -14,7 +14,6 @@ import {$, describe, notify, notifyWritten, openDialog, setText} from "./dom.js"
  * @property {(number: bigint | null) => string} consequence Describes the effect of the number that is typed.
  * @property {(number: bigint) => Promise<bigint>} amount Returns what to add to the total.
  * @property {(total: string) => string} success
- * @property {(send: () => Promise<any>) => Promise<any>} [guard] Wraps each attempt to send the correction.
  */
 
 const AMOUNT_MAX = 2 ** 31 - 1;
@@ -71,39 +70,21 @@ function openCorrection(correction) {
             return notify(`Nothing was changed: ${correction.name} already has this total.`);
         if (Date.now() - attempt.sentMs > RETRY_MS)
             throw new Error("It is too late to retry safely. Close this dialog, and check the total.");
-        const send = () => request("POST", `corrections/${correction.name}`, {}, attempt.body, {key: attempt.key})
+        const result = await request("POST", `corrections/${correction.name}`, {}, attempt.body, {key: attempt.key})
             .catch(error => {
                 const status = error instanceof ApiError && error.problem.tally_status;
                 if (!status || status === "UNKNOWN")
                     keepForRetry(attempt);
                 throw error;
             });
-        const result = await (correction.guard ? correction.guard(send) : send());
         notifyWritten(correction.success(BigInt(result.total).toLocaleString()), result);
     });
     numberField.select();
 }
 
-/**
- * Sends a top-up of a total without a period. A request cannot name such a total: the node corrects the key's only
- * total, and refuses if there are several. If this total is gone, it would therefore correct another one.
- * @param {import("./usage.js").Quota} quota @param {() => Promise<any>} send
- */
-async function sendWithoutPeriod(quota, send) {
-    const totals = await listAll("quotas", {name: quota.name, search: quota.of}, new AbortController().signal);
-
-    if (!totals.some(each => each.of === quota.of && each.period === quota.period))
-        throw new Error(`${describe(quota)} no longer has this total. Close this dialog, and check the list.`);
-    return send().catch(error => {
-        throw !error.message.includes("several periods") ? error : new Error(
-            `Nothing was changed: ${describe(quota)} is also counted in a period, so Tally cannot top up its total ` +
-            "without a period. Reset the key, or have the dialplan use a separate name for each.");
-    });
-}
-
 /** @param {import("./usage.js").Quota} quota @param {string} periodText */
 export function openTopUp(quota, periodText) {
-    const [option, value] = quota.period.split("=");
+    const [option, value] = quota.period === "none" && quota.of ? ["per", "none"] : quota.period.split("=");
     const used = (/** @type {string} */ amount) =>
         amount + (quota.max === undefined ? "" : ` of ${quota.max.toLocaleString()}`);
 
@@ -119,7 +100,6 @@ export function openTopUp(quota, periodText) {
             return -number;
         },
         success: total => `${describe(quota)} has now used ${used(total)}.`,
-        guard: value ? undefined : send => sendWithoutPeriod(quota, send),
     });
 }
 

@@ -54,6 +54,20 @@ class Corrections(ActionTest):
         self.correct(422, "tickets", "1", by=-4)
         self.assertEqual(call(node, "count", ["tickets"]).number, 1)
 
+    def test_per_none_names_the_total_without_a_period(self):
+        self.start(TOKENS)
+        minutes = ("prepaid", "of=201", "max=1")
+        self.correct(200, "prepaid", "1", by=-1, of="201", per="none")
+        self.status("prepaid", "of=201", "per=day")
+        self.assertEqual([self.status(*minutes) for _ in range(3)], ["FINAL", "FINAL", "DENIED"])
+        for _ in range(2):
+            self.assertEqual(self.correct(200, "prepaid", "2", by=-1, of="201", per="none")["total"], 0)
+        self.assertEqual([self.status(*minutes) for _ in range(2)], ["FINAL", "DENIED"])
+        self.assertEqual(self.ask(200, "GET", "/v1/counters/prepaid?of=201&per=day").json["total"], 1)
+        self.correct(400, "prepaid", "3", by=-1, per="none")
+        self.status("faxes", "of=201", "per=day")
+        self.correct(404, "faxes", "1", by=-1, of="201", per="none")
+
     def test_a_correction_that_would_miss_its_total_changes_nothing(self):
         node = self.start(TOKENS)
         self.status("tickets")
@@ -102,7 +116,7 @@ class Corrections(ActionTest):
 
     def test_force_creates_a_quota_without_a_period_but_no_counter(self):
         self.start(TOKENS)
-        self.assertIn("force=true", self.correct(404, "prepaid", "1", by=-1, of="201", force=False)["detail"])
+        self.assertIn("per=none", self.correct(404, "prepaid", "1", by=-1, of="201", force=False)["detail"])
         self.correct(400, "prepaid", "1", by=-1, of="201", force="yes")
         self.correct(404, "prepaid", "1", by=-1, force=True)
         for repeat in (None, True):

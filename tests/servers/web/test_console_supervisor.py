@@ -171,14 +171,8 @@ class Supervisor(ConsoleTest):
         self.click('[aria-label="Top up 201 in prepaid"]')
         self.dial("prepaid", "of=201", "by=3", "max=5", "per=day")
         self.window.press("1" + ENTER)
-        self.wait_text("#correction .error", "cannot top up its total without a period")
-        self.assertCountEqual(totals(), [("201", "none", 2), ("201", "per=day", 3), ("2010", "none", 1)])
-
-        self.ask(200, "DELETE", "/v1/quotas/prepaid/201")
-        self.dial("prepaid", "of=201", "by=3", "max=5", "per=day")
-        self.window.press(ENTER)
-        self.wait_text("#correction .error", "201 in prepaid no longer has this total")
-        self.assertCountEqual(totals(), [("201", "per=day", 3), ("2010", "none", 1)])
+        self.wait_text("#notice", "201 in prepaid has now used 1 of 2")
+        self.assertCountEqual(totals(), [("201", "none", 1), ("201", "per=day", 3), ("2010", "none", 1)])
 
     def test_a_vote_without_voters_is_closed_by_its_counters(self):
         for name in ("poll-1", "poll-2", "polls"):
