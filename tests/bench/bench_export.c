@@ -56,10 +56,16 @@ static double now_s(void)
 
 /* ---- log generation ---- */
 
+/* A node that starts checks the signatures of checkpoints, but not those of its own blocks. */
+static bool is_checkpointing;
+
 static void fake_sign(uint8_t signature[SIGNATURE_BYTES], const struct hash *hash,
                       const struct key_pair *key)
 {
-    (void)key;
+    if (is_checkpointing) {
+        crypto_real.sign(signature, hash, key);
+        return;
+    }
     for (size_t i = 0; i < SIGNATURE_BYTES; i++)
         signature[i] = hash->byte[i % HASH_BYTES];
 }
@@ -105,12 +111,14 @@ static void finish_maintenance(struct node *node, struct node_time now)
 {
     uint64_t next_ms;
 
+    is_checkpointing = true;
     check(node_maintain(node, now, &next_ms), "maintain");
     while (node_busy(node)) {
         if (!node_has_slice(node))
             sem_wait(&disk_done);
         check(node_maintain(node, now, &next_ms), "maintain");
     }
+    is_checkpointing = false;
 }
 
 static void count_line(struct msg_request *request, uint64_t number)

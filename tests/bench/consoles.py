@@ -5,9 +5,9 @@ import contextlib
 import math
 import os
 import shutil
-import threading
 import time
-from concurrent.futures import ThreadPoolExecutor
+from collections.abc import Iterator
+from http.client import HTTPConnection
 from urllib.parse import urlencode
 
 from counters import fill
@@ -110,17 +110,24 @@ def consoles(report, settings) -> None:
                    usage[view], usage[""], "none", "below 5 %", "%")
 
 
-def request_months(port: int, calls: int, stop: threading.Event) -> list[float]:
-    """Requests the month's report until `stop` is set. Returns the duration of each request, in seconds."""
-    console, durations = Console(port), []
-    while not stop.is_set() or not durations:
-        started = time.monotonic()
-        rows = console.get("reports/calls", by="day", since="32d")["rows"]
-        durations.append(time.monotonic() - started)
-        if (total := sum(row["calls"] for row in rows)) != calls:
-            raise Failed(f"the report has {total} calls instead of {calls}")
-    console.connection.close()
-    return durations
+@contextlib.contextmanager
+def months_requested(port: int) -> Iterator[list[HTTPConnection]]:
+    """Has each console request the month's report. Closing the connections cancels the reports that are unfinished."""
+    with contextlib.ExitStack() as stack:
+        connections = [stack.enter_context(contextlib.closing(connect(port))) for _ in range(CONSOLES)]
+        for connection in connections:
+            send(connection, "GET", "/v1/reports/calls?by=day&since=32d", secret="secret-of-console")
+        yield connections
+
+
+def longest_wait(port: int, calls: int) -> float:
+    """Returns the seconds until every console has its report, and checks the reports."""
+    started = time.monotonic()
+    with months_requested(port) as connections:
+        for response in map(receive, connections):
+            if response.code != 200 or sum(row["calls"] for row in response.json["rows"]) != calls:
+                raise Failed(f"expected a report of {calls} calls: {response.text[:200]}")
+    return time.monotonic() - started
 
 
 def p99_of_calls(node: Tally, seconds: float) -> float:
@@ -138,19 +145,16 @@ def history(report: Report, settings) -> None:
     shutil.move(write_month("limit", events), node.state)
     os.chmod(node.state, 0o700)
     node.write_conf(scripts=api_settings(port, token("console", read="*", history="*")))
-    with node, ThreadPoolExecutor(CONSOLES) as pool:
+    os.sync()  # Writing the month back would delay the calls' syncs.
+    with node:
         wait_serving(port)
+        waits.add(longest_wait(port, events // 2))
         p99_of_calls(node, min(1, settings.seconds))  # Warm-up.
         for number in range(settings.rounds):
             report.say(f"{CONSOLES} consoles request a month, round {number + 1} of {settings.rounds}")
             alone.add(p99_of_calls(node, settings.seconds))
-            stop = threading.Event()
-            clients = [pool.submit(request_months, port, events // 2, stop) for _ in range(CONSOLES)]
-            try:
+            with months_requested(port):
                 beside.add(p99_of_calls(node, settings.seconds))
-            finally:
-                stop.set()
-            waits.add(max(max(client.result()) for client in clients))
     what = f"{CONSOLES} consoles request a month of {events:,} events, {RATE:,} calls/s"
     report.row("history", f"{what}: p99 of a call", beside, alone, "no console", "1.5 or less", "ms")
     report.row("history", f"{what}: longest wait for a report", waits, unit="s")
