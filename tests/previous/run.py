@@ -21,18 +21,22 @@ import selection
 HERE = Path(__file__).resolve().parent
 ROOT = HERE.parent.parent
 BUILD = Path(os.environ.get("TALLY_BUILD", ROOT / "build")).absolute()
+# The release's tests take their input from this page: its built-in scripts become part of tally.conf.
+RELEASED_PAGE = Path("deploy/docs/dialplan.md")
 
 
 def check_out(release: str, tree: Path) -> None:
     """Creates a tree with the release's tests. The files that they compare the programs with, such as man pages and
     the OpenAPI description, are today's."""
-    archive = subprocess.run(["git", "-C", ROOT, "archive", release, "tests"], stdout=subprocess.PIPE, check=False)
+    archive = subprocess.run(["git", "-C", ROOT, "archive", release, "tests", RELEASED_PAGE], stdout=subprocess.PIPE,
+                             check=False)
     if archive.returncode != 0:
         sys.exit(f"cannot read the tests of {release}: this needs a clone with the full git history")
     subprocess.run(["tar", "x", "-C", tree], input=archive.stdout, check=True)
-    for entry in ROOT.iterdir():
-        if entry.name != "tests":
-            (tree / entry.name).symlink_to(entry)
+    for directory in RELEASED_PAGE.parents:
+        for entry in (ROOT / directory).iterdir():
+            if not (tree / directory / entry.name).exists():
+                (tree / directory / entry.name).symlink_to(entry)
 
 
 def exists(test: str, files: dict[str, Path]) -> bool:
