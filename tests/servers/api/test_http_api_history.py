@@ -3,6 +3,7 @@
 import contextlib
 import glob
 import os
+import select
 import signal
 import socket
 import time
@@ -12,7 +13,7 @@ from urllib.parse import urlencode
 import pytest
 
 from support.cluster import Cluster
-from support.harness import call, eventually, free_port
+from support.harness import call, eventually, free_port, seconds
 from support.http_api import ApiTest, api_settings, connect, receive, request, send, token, wait_serving
 from support.limit_callers import LimitCall
 from support.reports import listing
@@ -251,6 +252,13 @@ class Peers(HistoryTest, Cluster):
         self.assertEqual(self.get("events", name="song", limit=1)["events"][0]["op"], "withdraw")
 
 
+def kill_and_wait(pid):
+    """Returns once the process has closed all its descriptors. Until then, a launcher still accepts jobs."""
+    with open(os.pidfd_open(pid), "rb") as process:
+        os.kill(pid, signal.SIGKILL)
+        assert select.select([process], [], [], seconds(20))[0], "the process has not ended"
+
+
 @pytest.mark.sanitized
 class Process(HistoryTest):
     @contextlib.contextmanager
@@ -319,7 +327,7 @@ class Process(HistoryTest):
             if "system call filter is disabled" not in node.log():
                 self.assertIn("Seccomp:\t2", Path(f"/proc/{job}/status").read_text(encoding="utf-8"))
             node.ctl("count", "hits")
-            os.kill(job if victim == "job" else launcher, signal.SIGKILL)
+            kill_and_wait(job if victim == "job" else launcher)
             self.assertEqual(receive(client).code, 503)
             self.assertEqual(self.get("reports/hits", by="month")["rows"][0]["amount"], number)
         self.assertEqual(node.pids("state") + node.pids("worker"), others)
