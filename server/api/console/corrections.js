@@ -113,8 +113,11 @@ export function openSetCounter(name, shown) {
                 ? "Numbers will repeat: callers get numbers that earlier callers already have."
                 : number > shown ? "The numbers in between are skipped." : ""),
         amount: async number => {
-            const [counter] = (await request("GET", "counters", {names: name})).counters;
-            return number - BigInt(counter.total);
+            const {counters, catching_up} = await request("GET", "counters", {names: name});
+            if (catching_up)
+                throw new Error("Nothing was changed: the node is catching up with its cluster, so its total may be " +
+                                "too low. Try again later.");
+            return number - BigInt(counters[0].total);
         },
         success: total => `${name} is now ${total}.`,
     });

@@ -174,6 +174,20 @@ class Supervisor(ConsoleTest):
         self.wait_text("#notice", "201 in prepaid has now used 1 of 2")
         self.assertCountEqual(totals(), [("201", "none", 1), ("201", "per=day", 3), ("2010", "none", 1)])
 
+    def test_a_counter_is_not_set_from_the_total_of_a_node_that_is_catching_up(self):
+        self.dial("tickets", "by=5")
+        self.visit("counters")
+        self.click('[aria-label="Set tickets"]')
+        self.window.run("""const send = fetch;
+            window.fetch = async (url, options) => {
+                const response = await send(url, options);
+                return !String(url).includes("names=") ? response
+                    : Response.json({...await response.json(), catching_up: true});
+            };""")
+        self.window.press(ENTER)
+        self.wait_text("#correction .error", "catching up")
+        self.assertEqual(self.dial("tickets")["TALLY_NUMBER"], "6")
+
     def test_a_vote_without_voters_is_closed_by_its_counters(self):
         for name in ("poll-1", "poll-2", "polls"):
             self.dial(name)
