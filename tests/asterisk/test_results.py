@@ -45,7 +45,7 @@ class SplittingRelay(Relay):
                 sink.sendall(piece)
                 sent += piece
                 self._after_piece(sent)
-                time.sleep(0.002)
+                time.sleep(0.002)  # The gap is the injected fault: Asterisk finds only a part of a line.
             sink.shutdown(socket.SHUT_RDWR)
 
 
