@@ -21,19 +21,21 @@ import selection
 HERE = Path(__file__).resolve().parent
 ROOT = HERE.parent.parent
 BUILD = Path(os.environ.get("TALLY_BUILD", ROOT / "build")).absolute()
-# The release's tests take their input from this page: its built-in scripts become part of tally.conf.
+# The release's tests take their input from this page, if it has one: its built-in scripts become part of tally.conf.
 RELEASED_PAGE = Path("deploy/docs/dialplan.md")
 
 
 def check_out(release: str, tree: Path) -> None:
     """Creates a tree with the release's tests. The files that they compare the programs with, such as man pages and
     the OpenAPI description, are today's."""
-    archive = subprocess.run(["git", "-C", ROOT, "archive", release, "tests", RELEASED_PAGE], stdout=subprocess.PIPE,
-                             check=False)
-    if archive.returncode != 0:
+    git = ["git", "-C", str(ROOT)]
+    listing = subprocess.run([*git, "ls-tree", "--name-only", release, "tests", RELEASED_PAGE], stdout=subprocess.PIPE,
+                             text=True, check=False)
+    if not (paths := listing.stdout.split()):
         sys.exit(f"cannot read the tests of {release}: this needs a clone with the full git history")
-    subprocess.run(["tar", "x", "-C", tree], input=archive.stdout, check=True)
-    for directory in RELEASED_PAGE.parents:
+    subprocess.run(["tar", "x", "-C", tree], input=subprocess.check_output([*git, "archive", release, *paths]),
+                   check=True)
+    for directory in {parent for path in paths for parent in Path(path).parents}:
         for entry in (ROOT / directory).iterdir():
             if not (tree / directory / entry.name).exists():
                 (tree / directory / entry.name).symlink_to(entry)
