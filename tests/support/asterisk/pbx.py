@@ -60,6 +60,15 @@ class Manager:
         self._socket = socket.create_connection(("127.0.0.1", port))
         threading.Thread(target=self._read, daemon=True).start()
         self.action("Login", Username="rig", Secret="rig")
+        threading.Thread(target=self._ping, daemon=True).start()
+
+    def _ping(self):
+        """Asterisk wakes a session's thread with a signal. If that arrives just before the thread blocks, the event
+        stays queued until the next event or action."""
+        with contextlib.suppress(OSError):
+            while True:
+                time.sleep(1)
+                self.send("Ping")
 
     def _read(self):
         event = {}
