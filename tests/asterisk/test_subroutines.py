@@ -103,7 +103,8 @@ class Subroutines(PbxTest):
         for request in 'tally-request,s,1("get,a")', "tally-outbound,s,1(t=1)", "tally-blacklist,s,1":
             self.use(PER_DESTINATION.replace("REQUEST", f"Gosub({request})"))
             call = self.call("0301")
-            self.ami.wait(lambda: call.events("Newexten", Application="AGI"), "the request begins")
+            # The event Newexten would be too early: AGI() does not watch a channel that was hung up before it started.
+            eventually(lambda: f"<{call.channel}>AGI Tx >> agi_request" in self.pbx.log(), 30, "the request is sent")
             self.ami.action("Hangup", Channel=call.channel)
             self.assertEqual(call.ends().seen(), ["h internal"])
             record, = self.pbx.flush_records(call.start)
