@@ -592,6 +592,8 @@ class Settings(ApiTest):
             self.assertNotIn("tally_secret", done.stderr)
 
     def test_the_examples_print_what_the_page_shows(self):
+        if not shutil.which("php"):
+            self.skipTest("php is not installed: sh deploy/setup.sh --tests")
         made = run(TALLYCTL, "token", "crm")
         secret = re.search(r"tally_\w+", made.stderr)[0]
         self.assertNotIn(secret, made.stdout)

@@ -6,6 +6,7 @@ The commands are run as written, except that they use free ports and that run.sh
 import contextlib
 import os
 import re
+import shutil
 import signal
 import subprocess
 import urllib.request
@@ -94,6 +95,8 @@ class Tutorial(ServerTest):
             self.assertEqual(self.server.wait(seconds(40)), 0)
 
     def test_every_command_prints_what_the_page_shows(self):
+        if not shutil.which("etcd"):
+            self.skipTest("etcd is not installed: sh deploy/setup.sh --tests")
         with open(PAGE, encoding="utf-8") as file:
             parts = re.split(r"(?ms)^```console\n(.*?)^```\n", self.with_free_ports(file.read()))
         prose, blocks = parts[0::2], parts[1::2]

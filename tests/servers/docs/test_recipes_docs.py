@@ -3,6 +3,7 @@ test_screenshots.py its displays."""
 
 import os
 import re
+import shutil
 import subprocess
 
 from support.harness import BIN, ROOT, ServerTest, avoid_midnight, call, eventually, free_port, seconds
@@ -75,6 +76,8 @@ class Page(ServerTest):
         self.assertIn("songs is now closed", self.wait_success(self.shell("Close the vote")))
 
     def test_php_reads_the_totals(self):
+        if not shutil.which("php"):
+            self.skipTest("php is not installed: sh deploy/setup.sh --tests")
         port = free_port()
         self.node_.stop()
         self.node_.write_conf(scripts=f"[web]\nlisten = 127.0.0.1:{port}\ncounters = tickets\n")
