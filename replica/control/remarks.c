@@ -23,6 +23,11 @@ void remarks_end(void)
     current.remarks = NULL;
 }
 
+void remarks_ignore_warnings(void)
+{
+    current.name[0] = '\0'; /* No warning has an empty name. */
+}
+
 json_t *remarks_take(void)
 {
     json_t *taken;

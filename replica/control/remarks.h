@@ -13,6 +13,8 @@
 /* Collects remarks in *remarks from now on. Warnings about other names are ignored. */
 void remarks_begin(json_t **remarks, const char *name, size_t name_len);
 void remarks_end(void);
+/* Ignores remarks_add_warning() until the next remarks_begin(). */
+void remarks_ignore_warnings(void);
 /* Returns the remarks collected so far, for a response that is sent later. */
 json_t *remarks_take(void);
 /* Frees *remarks, and ends the collection if it goes there. */

@@ -9,6 +9,7 @@
 #include "replica/control/remarks.h"
 #include "replica/control/request_handler.h"
 #include "replica/control/settings_shm.h"
+#include "replica/control/token_access.h"
 #include "replica/control/warning_table.h"
 
 /* Converts an option's JSON value to the text it would have on tallyctl's command line.
@@ -128,6 +129,8 @@ void control_options_warn(const struct control_view *view,
                           const struct control_options *options,
                           const struct msg_request *request)
 {
+    const char *next;
+
     if (view->node == NULL)
         return;
     option_warn_args(&options->given);
@@ -137,6 +140,10 @@ void control_options_warn(const struct control_view *view,
             WARNING_AMBIGUOUS,
             "the key looks like a withheld number, and all such callers share its "
             "total: pass a caller's number in \"caller\" instead of \"of\"");
+    /* The next check reveals what is stored under the name. The operator still gets its
+     * warnings, in the log and the status. */
+    if (!token_may_list(view, request->name, request->name_len, &next))
+        remarks_ignore_warnings();
     if (view->about.for_group)
         warning_table_check_name(view->core, request);
 }

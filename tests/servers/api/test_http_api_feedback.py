@@ -32,6 +32,13 @@ class Remarks(ApiTest):
                              [{"status": "FINAL", "value": None, "found": found} for found in (True, False)])
         self.ask(200, "PUT", "/v1/notes/blacklist/201", "value=spam")
         self.assertNotIn("found", self.ask(200, "DELETE", "/v1/notes/blacklist/201", secret="secret-of-writer").json)
+        call(node, "count", ["visits"])
+        for path in "quotas/visits", "quotas/hotline", "notes/blacklist":
+            self.assertEqual(self.ask(200, "DELETE", f"/v1/{path}", secret="secret-of-writer").json,
+                             {"status": "FINAL", "value": None})
+        self.assertIn("visits: ignored: the name belongs", node.ctl("status", check=False).stdout)
+        self.assertIn("taken literally", messages(self.ask(200, "PUT", "/v1/notes/agent/1", {"value": "${EXTEN}"},
+                                                           secret="secret-of-writer")))
         self.assert_described()
 
     def test_counts_reads_and_batches_get_only_their_own_warnings(self):
