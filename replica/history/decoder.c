@@ -70,6 +70,7 @@ bool decoder_read(struct decoder *d, const struct block *block,
                               .of = note_op_key(&op),
                               .counted_ms = block->stamp_ms};
 
+        d->name_seen = d->name_seen || note_filter_matches_name(&d->filter, event.name);
         if (op.component == COMPONENT_COUNTER || op.component == COMPONENT_VOTING)
             counter_events_decode(d, &op, &event);
         else if (op.component == COMPONENT_LIMITS)

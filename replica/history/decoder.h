@@ -12,7 +12,8 @@ struct decoder {
     unsigned kinds;            /* a bit for each event_kind to select; 0 selects all */
     struct note_filter filter; /* selects names and keys, of any kind */
 
-    enum err err; /* ERR_AGAIN if `fn` has asked to stop, or ERR_MEMORY */
+    enum err err;   /* ERR_AGAIN if `fn` has asked to stop, or ERR_MEMORY */
+    bool name_seen; /* a record had the filter's name, whatever its kind or key */
     /* The time of the latest count that blocks before the first one read might withdraw: a
      * vote, or a quota's count that was dropped together with unknown records. 0 if none. */
     uint64_t doubtful_ms;

@@ -66,10 +66,15 @@ static bool matches_name(const char *pattern, struct msg_text name)
     return fnmatch(pattern, text, 0) == 0;
 }
 
+bool note_filter_matches_name(const struct note_filter *filter, struct msg_text name)
+{
+    return filter->name == NULL || matches_name(filter->name, name);
+}
+
 bool note_filter_selects(const struct note_filter *filter, struct msg_text name,
                          struct msg_text key, const struct id *id)
 {
-    return (filter->name == NULL || matches_name(filter->name, name)) &&
+    return note_filter_matches_name(filter, name) &&
            note_filter_matches_key(&filter->keys, key, id);
 }
 

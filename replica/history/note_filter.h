@@ -14,6 +14,7 @@ struct note_filter {
 /* Returns true if the key of the entry with this id is one of `keys`, or if there are none. */
 bool note_filter_matches_key(const struct key_spellings *keys, struct msg_text key,
                              const struct id *id);
+bool note_filter_matches_name(const struct note_filter *filter, struct msg_text name);
 /* Returns true if the name and key of the entry with this id match. */
 bool note_filter_selects(const struct note_filter *filter, struct msg_text name,
                          struct msg_text key, const struct id *id);

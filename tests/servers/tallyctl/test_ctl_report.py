@@ -101,6 +101,24 @@ class Reports(Cluster):
                          [("2037-10", -160)])
         self.assertIn("several periods", node.ctl("report", "out").stderr)
 
+    def test_only_a_name_that_neither_the_node_nor_its_log_has_is_reported_as_unknown(self) -> None:
+        node = self.node(workers=1).start()
+        node.ctl("count", "tickets")
+        node.ctl("count", "denied", "--by", "2", "--max", "1", "--per", "day", check=False)
+        LimitCall(node, "trunk=2").end()
+        eventually(lambda: ("release",) in rows(node, "log --all", "op"), what="the release is logged")
+        done = node.ctl("report", "tikets", "--json")
+        self.assertEqual(done.stdout, "")
+        self.assertIn("no counter, quota or limit named tikets: did you mean tickets?", done.stderr)
+        self.assertEqual(node.ctl("report", "denied").stderr,
+                         "tallyctl: the log has no matching counts or calls for denied\n")
+        node.ctl("checkpoint")
+        node.stop()
+        node.start()  # The node forgets the idle limit, which is now only in the log.
+        for line in "tickets --until 1h", "trunk --until 1h", "trunk --of 201", "trunk --kind quota":
+            self.assertEqual(node.ctl("report", *line.split()).stderr,
+                             f"tallyctl: the log has no matching counts or calls for {line.split()[0]}\n")
+
     def test_the_load_of_a_limit(self) -> None:
         node = self.node(workers=1)
         clock = StoppedClock(node, WINTER_TIME - 900)

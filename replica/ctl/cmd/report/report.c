@@ -6,6 +6,8 @@
 #include "common/base/clock.h"
 #include "replica/ctl/cmd/report/report_end.h"
 #include "replica/ctl/cmd/report/report_print.h"
+#include "replica/ctl/lib/client/command_warnings.h"
+#include "replica/ctl/lib/client/unknown_counter_name.h"
 #include "replica/ctl/lib/history/event_options.h"
 #include "replica/history/reader/report_query.h"
 
@@ -66,6 +68,23 @@ static enum ctl_exit print(const struct ctl *ctl, const struct report *report)
     return CTL_OK;
 }
 
+/* Warns of a name that may be a typo. The node alone cannot tell, because it forgets idle
+ * limits and expired quotas. */
+static void warn_if_unknown(struct ctl *ctl, const struct report_query *r)
+{
+    const char *name = ctl->cmdline->arg[0];
+    struct unknown_name lookup;
+    bool has_suggestion;
+
+    if (r->events.decoder.name_seen || command_name_kinds(ctl, name) != 0)
+        return;
+    lookup = unknown_name_check(&ctl->node, name);
+    has_suggestion = lookup.suggestion[0] != '\0';
+    ctl_complain("this node has no counter, quota or limit named %s%s%s%s", name,
+                 has_suggestion ? ": did you mean " : "", lookup.suggestion,
+                 has_suggestion ? "?" : "");
+}
+
 static enum ctl_exit report_run(struct ctl *ctl)
 {
     struct report_query r = {0};
@@ -83,8 +102,10 @@ static enum ctl_exit report_run(struct ctl *ctl)
         code = compute(ctl, &r);
     if (code == CTL_OK)
         code = print(ctl, &r.report);
-    if (code == CTL_OK)
+    if (code == CTL_OK) {
+        warn_if_unknown(ctl, &r);
         code = report_check_end(ctl, &r.events);
+    }
     report_clear(&r.report);
     event_query_close(&r.events);
     return history_exit_code(&r.events.history, code);
