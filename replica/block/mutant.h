@@ -183,6 +183,8 @@
     X(revive_after_boot, "calls that died with their machine get their slots back")      \
     X(free_after_restart, "calls that outlive a restart lose their slots")               \
     X(wait_for_the_dead, "the places of a node that is silent stay taken")               \
+    X(keep_denials, "yesterday's denials are reported as today's")                       \
+    X(carry_denials, "the first denial of a day is added to those of the day before")    \
     X(forget_holders, "a watcher's round does not renew the leases")                     \
     X(ignore_missing, "a holder that a watcher reports missing keeps its slots")         \
     X(ignore_closed, "slots stay taken after Asterisk closes its watcher")               \

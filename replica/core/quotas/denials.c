@@ -1,5 +1,6 @@
 #include "replica/core/quotas/denials.h"
 
+#include "replica/block/mutant.h"
 #include "replica/core/internal.h"
 #include "replica/core/quotas/quota_internal.h"
 
@@ -10,9 +11,12 @@ static uint64_t denied_today(const struct core *core, const struct denials *deni
 
 void denials_add(const struct core *core, struct denials *denials)
 {
+    const uint64_t earlier =
+        MUTANT(carry_denials) ? denials->of_day : denied_today(core, denials);
+
     *denials = (struct denials){.total = denials->total + 1,
                                 .last_ms = core_wall(core),
-                                .of_day = denied_today(core, denials) + 1,
+                                .of_day = earlier + 1,
                                 .day_ends_ms =
                                     quotas_index(core)->calendar.ends_ms[CALENDAR_DAY]};
 }
@@ -22,6 +26,7 @@ struct core_limit denials_describe(const struct core *core, const struct denials
 {
     limit.refused = denials->total;
     limit.refused_ms = denials->last_ms;
-    limit.refused_today = denied_today(core, denials);
+    limit.refused_today =
+        MUTANT(keep_denials) ? denials->of_day : denied_today(core, denials);
     return limit;
 }

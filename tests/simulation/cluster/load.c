@@ -265,6 +265,7 @@ enum err load_take(struct member *m, size_t most)
         if (sim_limits_owns_request(&ask->req))
             ask->req.resent = ask->tries > 1;
         sim_notes_on_request(m, &ask->req, ask->tries > 1);
+        sim_limits_on_request(m, &ask->req);
         m->cluster->figures->asked++;
         err = node_count(m->process, &ask->req, (uint64_t)(uintptr_t)ask, member_time(m));
         /* It may have written a full block, and applied it, though nobody is answered: copies are waited for. A record of joining

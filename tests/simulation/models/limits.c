@@ -5,6 +5,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "common/base/calendar.h"
 #include "common/base/minmax.h"
 #include "tests/simulation/broken.h"
 #include "tests/simulation/cluster/standalone_to_cluster_scenario.h"
@@ -50,6 +51,15 @@ struct call {
     uint64_t freed_in, rebooted_in;
 };
 
+/* The current day of a state process, as of its last request for a slot. */
+struct day {
+    uint64_t run;
+    uint64_t latest_ms; /* latest wall-clock time of any request in this run */
+    uint64_t ends_ms;
+    uint64_t clock_ms, adopted; /* change when the clock is set or the state replaced */
+    uint64_t earlier_denials;   /* those that do not count as today's */
+};
+
 enum stage { RUNNING, DRAINING, OVERLOADED, HANGING_UP, DONE };
 
 struct sim_limits {
@@ -71,6 +81,7 @@ struct sim_limits {
     uint64_t exhausted_ms[NODES_MAX]; /* when the node's log was last seen full */
     uint64_t adopted; /* checkpoints installed; each restarts the timeouts of leases */
     uint64_t held_up_ms[NODES_MAX]; /* member.held_up_ms at up_since_ms */
+    struct day day[MEMBERS_MAX];
     enum stage stage;
     uint64_t stage_ms;
 };
@@ -264,6 +275,58 @@ static void check_denied(const struct sim_limits *l, const struct member *m,
         broken("a lone node denies a caller %s", denied->claimed
                                                      ? "only after writing a lease"
                                                      : "although a slot is free");
+}
+
+/* Returns the node's statistics of the simulated limits, which share one name. */
+static struct core_limit stats_at(const struct member *m)
+{
+    struct core_limit limits[64];
+    size_t count;
+
+    core_set_wall(node_core(m->process), member_time(m).wall_ms);
+    count = core_limits(node_core(m->process), limits, sizeof limits / sizeof *limits);
+    for (size_t i = 0; i < count; i++)
+        if (!limits[i].is_quota && strcmp(limits[i].name, "trunk") == 0)
+            return limits[i];
+    return (struct core_limit){0};
+}
+
+/* Checks that a new day has no denials, and that each later denial counts as today's. A
+ * day that the clock was set back into is not new. */
+static void check_denials_today(const struct member *m, struct day *day)
+{
+    const uint64_t wall_ms = member_time(m).wall_ms,
+                   adopted = m->cluster->figures->adopted;
+    const struct core_limit stats = stats_at(m);
+
+    if (wall_ms < day->ends_ms && day->clock_ms == m->clock.wall_ms &&
+        day->adopted == adopted) {
+        if (stats.refused_today != stats.refused - day->earlier_denials)
+            broken("node %u reports %" PRIu64 " denials today, but there were %" PRIu64,
+                   m->node, stats.refused_today, stats.refused - day->earlier_denials);
+        return;
+    }
+    if (stats.refused_today > 0 &&
+        wall_ms >= calendar_at(day->latest_ms).ends_ms[CALENDAR_DAY])
+        broken("node %u reports denials of an earlier day as today's", m->node);
+    day->ends_ms = calendar_at(wall_ms).ends_ms[CALENDAR_DAY];
+    day->clock_ms = m->clock.wall_ms;
+    day->adopted = adopted;
+    day->earlier_denials = stats.refused - stats.refused_today;
+}
+
+void sim_limits_on_request(const struct member *m, const struct msg_request *request)
+{
+    struct day *day;
+
+    if (m->cluster->limits == NULL)
+        return;
+    day = &m->cluster->limits->day[m->index];
+    if (day->run != m->run)
+        *day = (struct day){.run = m->run};
+    if (request->verb == VERB_LIMIT)
+        check_denials_today(m, day);
+    day->latest_ms = max_u64(day->latest_ms, member_time(m).wall_ms);
 }
 
 static bool is_network_healthy(const struct cluster *c)

@@ -4,6 +4,7 @@
  *   - The slots of a dead worker or a silent node are released, and no others.
  *   - Neither a full disk nor a reboot keeps or brings back the slots of ended calls.
  *   - A lone node decides as if its requests ran one after another.
+ *   - A node's count of today's denials starts at 0 at midnight, and misses none.
  *   - After the fault phase, exactly the free slots can be acquired. */
 #ifndef SIMULATION_MODELS_LIMITS_H
 #define SIMULATION_MODELS_LIMITS_H
@@ -33,6 +34,8 @@ static inline bool sim_limits_owns_request(const struct msg_request *request)
     return request->verb == VERB_LIMIT || request->verb == VERB_FREE ||
            sim_quotas_owns_request(request);
 }
+/* Call just before a node gets a request of any model. */
+void sim_limits_on_request(const struct member *m, const struct msg_request *request);
 /* Checks a response that has reached its worker, and updates the state of the call. */
 void sim_limits_on_response(struct member *m, const struct msg_request *request,
                             const struct msg_response *response);
