@@ -1,6 +1,6 @@
 // The dialog that tops up a quota or sets a counter. Both are corrections: additions with an idempotency key.
 import {ApiError, newIdempotencyKey, request, session} from "./api.js";
-import {$, describe, notify, notifyWritten, openDialog, setText} from "./dom.js";
+import {$, describe, notify, notifyWritten, openDialog, periodText, setText} from "./dom.js";
 
 /**
  * @typedef {{key: string, body: object, sentMs: number}} Attempt
@@ -48,11 +48,12 @@ function openCorrection(correction) {
     /** @type {Attempt | null} A request whose outcome is unknown. Only it may be sent again. */
     let pending = null;
     const showConsequence = () => setText($("#correction-text"), correction.consequence(typedNumber()));
+    // The dialog may have been opened for another item meanwhile.
+    const isShown = () => numberField.oninput === showConsequence;
     /** @param {Attempt} attempt */
     const keepForRetry = attempt => {
         pending = attempt;
-        // The dialog may have been opened for another item meanwhile.
-        if (numberField.oninput === showConsequence)
+        if (isShown())
             lockFields(true, correction.verb);
     };
 
@@ -64,7 +65,7 @@ function openCorrection(correction) {
     lockFields(false, correction.verb);
     showConsequence();
     openDialog(dialog, async () => {
-        const attempt = pending || await prepare(correction);
+        const attempt = pending || await prepare(correction).finally(() => isShown() && showConsequence());
 
         if (!attempt)
             return notify(`Nothing was changed: ${correction.name} already has this total.`);
@@ -82,18 +83,28 @@ function openCorrection(correction) {
     numberField.select();
 }
 
-/** @param {import("./usage.js").Quota} quota @param {string} periodText */
-export function openTopUp(quota, periodText) {
+/**
+ * @param {import("./usage.js").Quota} quota With the period "latest", the node chooses the period.
+ * @param {{of: string, text: string}} [unlisted] For a total that is not listed: the key as it was typed, which the
+ *     node normalizes as it does a call's, and the text that replaces the amount used.
+ */
+export function openTopUp(quota, unlisted) {
     const [option, value] = quota.period === "none" && quota.of ? ["per", "none"] : quota.period.split("=");
+    const period = quota.period === "latest" ? "" : ` ${periodText(quota.period)}`;
     const used = (/** @type {string} */ amount) =>
-        amount + (quota.max === undefined ? "" : ` of ${quota.max.toLocaleString()}`);
+        amount + (quota.max === undefined ? "" : ` of ${quota.max.toLocaleString()}`) + period;
+    /** @param {bigint | null} number */
+    const effect = number => unlisted
+        ? `${unlisted.text} ${number !== null && number > 0 ? number.toLocaleString() : "The amount"} is subtracted ` +
+          `from what it uses${period}.`
+        : `${describe(quota)} has used ${used(quota.amount.toLocaleString())}. ` +
+          (number !== null && number > 0 ? `This lowers that to ${(BigInt(quota.amount) - number).toLocaleString()}.`
+              : "The amount is subtracted from that.");
 
     openCorrection({
-        name: quota.name, target: {of: quota.of, ...value ? {[option]: value} : {}},
+        name: quota.name, target: {of: (unlisted || quota).of, ...value ? {[option]: value} : {}},
         title: "Top up or refund", label: "Amount", verb: "Top up", initial: "",
-        consequence: number => `${describe(quota)} has used ${used(quota.amount.toLocaleString())} ${periodText}. ` +
-            (number !== null && number > 0 ? `This lowers that to ${(BigInt(quota.amount) - number).toLocaleString()}.`
-                : "The amount is subtracted from that.") + " The maximum stays the same.",
+        consequence: number => `${effect(number)} The maximum stays the same.`,
         amount: async number => {
             if (number <= 0)
                 throw new Error("Enter an amount above 0.");
@@ -117,7 +128,12 @@ export function openSetCounter(name, shown) {
             if (catching_up)
                 throw new Error("Nothing was changed: the node is catching up with its cluster, so its total may be " +
                                 "too low. Try again later.");
-            return number - BigInt(counters[0].total);
+            const expected = number - shown;
+            shown = BigInt(counters[0].total);
+            if (number !== shown && Math.sign(Number(number - shown)) !== Math.sign(Number(expected)))
+                throw new Error(`Nothing was changed: the total is now ${shown.toLocaleString()}, so the effect is ` +
+                                "different. Check it, and click Set again.");
+            return number - shown;
         },
         success: total => `${name} is now ${total}.`,
     });

@@ -201,10 +201,15 @@ export function confirmAction(verb, noun, text, action) {
     openDialog($("#confirm"), action);
 }
 
-/** Creates a row's button. @param {string} verb @param {import("./api.js").Item} item @param {() => void} onclick */
-export const rowButton = (verb, item, onclick) =>
-    element("button", {onclick, ariaLabel: `${verb} ${describe(item)}`, className: verb === "Delete" ? "danger" : ""},
-            verb);
+/**
+ * Creates a row's button.
+ * @param {string} verb @param {import("./api.js").Item} item @param {() => void} onclick
+ * @param {string} detail Ends the label for screen readers, to distinguish the rows of one item.
+ */
+export const rowButton = (verb, item, onclick, detail = "") => element(
+    "button",
+    {onclick, ariaLabel: `${verb} ${describe(item)} ${detail}`.trim(), className: verb === "Delete" ? "danger" : ""},
+    verb);
 
 /** @param {HTMLSelectElement} select @param {string[][]} options Pairs of value and label. @param {string} value */
 export function setOptions(select, options, value) {

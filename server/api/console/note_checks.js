@@ -1,4 +1,4 @@
-// Finds reasons to doubt that a call would ever find a new note.
+// Finds reasons to doubt that a call would ever find a new note, or a quota's new key.
 import {list, may, request, session} from "./api.js";
 import {$} from "./dom.js";
 
@@ -14,8 +14,12 @@ const DOUBTS = {
     float: "looks like a number that a spreadsheet has rounded, so it matches no caller.",
 };
 
-/** @param {string[]} keys @returns {Promise<{kind: string, problem?: string}[]>} */
-const describeKeys = async keys => (await request("POST", "keys", {}, {keys})).keys;
+/** @param {string[]} keys @returns {Promise<{kind: string, of?: string, key?: string, problem?: string}[]>} */
+export const describeKeys = async keys => (await request("POST", "keys", {}, {keys})).keys;
+
+/** Returns a reason to doubt a quota's key, which is never a prefix, or "". @param {string} key @param {string} kind */
+export const keyDoubt = (key, kind) => kind === "prefix" ? "A quota has no prefixes, so this key matches no caller."
+    : kind === "fragment" ? `${key} is too short for a phone number.` : kind in DOUBTS ? `${key} ${DOUBTS[kind]}` : "";
 
 /** Returns the keys of a list's first notes, or null if the token may not read it. @param {string} name */
 async function sampleKeys(name) {

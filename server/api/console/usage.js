@@ -3,6 +3,7 @@ import {listAll, may, mayHistory, request, writePath} from "./api.js";
 import {openTopUp} from "./corrections.js";
 import {$, confirmAction, describe, element, formatTime, historyLink, notifyWritten, periodText, plural, renderRows,
         rowButton, setText} from "./dom.js";
+import {openNewKey} from "./new_key.js";
 import {SearchView, searchTerms} from "./search.js";
 
 /**
@@ -15,6 +16,10 @@ const QUOTA_NAMES_MAX = 20; // in a line of text
 
 const quotas = new SearchView("quotas", quotaRow,
                               text => [...searchTerms(text)].map(search => ({search, exhausted: true})));
+/** @type {string[]} The names of the quotas, including those that have no total now. */
+let knownQuotas = [];
+
+$("#top-up-new").onclick = () => openNewKey(quotas.select.value, quotas.input.value.trim(), knownQuotas);
 
 /** @param {string} kind @param {Usage & {period?: string}} usage @param {string[]} details */
 function usageRow(kind, {name, of, period, amount, max}, details) {
@@ -88,17 +93,18 @@ function quotaRow(quota) {
         `Nothing was reset: ${describe(quota)} has no total.`);
     const confirmReset = () => confirmAction("Reset", "quota",
                                              `The total of ${describe(quota)} will be 0 in all its periods.`, reset);
+    const period = quota.period === "none" ? "" : periodText(quota.period);
 
     row.append(element(
         "span", {className: "actions"},
-        may("correct", quota.name) ? rowButton("Top up", quota, () => openTopUp(quota, periodText(quota.period))) : "",
+        may("correct", quota.name) ? rowButton("Top up", quota, () => openTopUp(quota), period) : "",
         may("write", quota.name) ? rowButton("Reset", quota, confirmReset) : ""));
     return row;
 }
 
 /** Links to the history of each whole quota, including those whose periods have ended. @param {string[]} names */
 function showQuotaLinks(names) {
-    const links = $("#quota-links"), shown = [...new Set(names)].filter(mayHistory).sort().slice(0, QUOTA_NAMES_MAX);
+    const links = $("#quota-links"), shown = names.filter(mayHistory).sort().slice(0, QUOTA_NAMES_MAX);
 
     if (links.dataset.names !== shown.join())
         links.replaceChildren(...shown.flatMap(name => [historyLink({kind: "quota", name}, name), ", "]));
@@ -112,7 +118,8 @@ export async function loadQuotas(signal, isPoll) {
         .map(each => `${each.name} (${each.denied_today.toLocaleString()})`);
 
     setText($("#quotas-denied"), denied.length > 0 ? `Calls denied today at this node: ${denied.join(", ")}` : "");
-    showQuotaLinks([...names, ...usage.quotas.map((/** @type {Denials} */ quota) => quota.name)]);
+    knownQuotas = [...new Set([...names, ...usage.quotas.map((/** @type {Denials} */ quota) => quota.name)])];
+    showQuotaLinks(knownQuotas);
     quotas.showNames(name => name || "All quotas");
     await quotas.load(signal, isPoll);
 }

@@ -3,7 +3,7 @@
 import calendar
 
 from support.browser import DESKTOP, HOSTILE, PHONE
-from support.console import ENTER, TAB, ConsoleTest
+from support.console import ENTER, ESCAPE, TAB, ConsoleTest
 from support.harness import call, eventually, free_port
 from support.http_api import api_settings, token, wait_serving
 from support.limit_callers import LimitCall, in_use
@@ -12,15 +12,16 @@ from support.shifted_clock import DAY, HOUR, ShiftedClock
 LEFT, HOME, END = "\ue012", "\ue011", "\ue010"
 MONDAY = calendar.timegm((2027, 3, 8, 0, 0, 0))
 TOKENS = (token("anna", read="*", write="*", history="*", correct="*") +
-          token("ben", read="*", history="tickets", correct="song"))
+          token("ben", read="*", history="tickets", correct="song") + token("cleo", correct="prepaid"))
 CALLER = "030 1234567"
+PREPAID = "[script prepaid]\ncounter = prepaid\nof = ${callerid}\nby = ${arg1}\n"  # from recipes.md
 
 
 class Supervisor(ConsoleTest):
     def setUp(self):
         super().setUp()
         self.port, self.tls, self.responses = free_port(), None, []
-        self.server = self.node(workers=1, node="country = 49", scripts=api_settings(self.port, TOKENS))
+        self.server = self.node(workers=1, node="country = 49", scripts=PREPAID + api_settings(self.port, TOKENS))
         self.clock = ShiftedClock(self.server, MONDAY + 9 * HOUR)
         self.server.start()
         wait_serving(self.port)
@@ -79,7 +80,7 @@ class Supervisor(ConsoleTest):
         self.see_that_the_trunk_was_full_yesterday()
 
     def top_up_a_quota(self):
-        self.click('[aria-label="Top up 49301234567 in outbound"]')
+        self.click('[aria-label="Top up 49301234567 in outbound per month"]')
         self.window.press("1" + TAB + "paid for more")
         self.wait_text("#correction-text", "has used 2 of 2 per month. This lowers that to 1.")
         self.check_both_layouts("top-up")
@@ -173,6 +174,98 @@ class Supervisor(ConsoleTest):
         self.window.press("1" + ENTER)
         self.wait_text("#notice", "201 in prepaid has now used 1 of 2")
         self.assertCountEqual(totals(), [("201", "none", 1), ("201", "per=day", 3), ("2010", "none", 1)])
+
+    def credit(self, caller):
+        """Returns the total that the prepaid recipe reads before it dials."""
+        return call(self.server, "get", ["prepaid", "of=agi_callerid"],
+                    env={"agi_callerid": caller}).variables["TALLY_TOTAL"]
+
+    def test_a_new_phone_gets_its_first_prepaid_minutes(self):
+        self.assertEqual(self.credit("2010"), "0")
+        self.visit("quotas")
+        self.click("#top-up-new")  # Not even the quota exists yet.
+        self.window.press("prepaid" + TAB + "2010" + ENTER)
+        self.wait_text("#new-key .question", "prepaid has no totals")
+        self.window.press("Never" + TAB + TAB + ENTER)
+        self.wait_text("#correction-text", "2010 is new in prepaid")
+        self.window.press("60" + ENTER)
+        self.wait_text("#warning", "This created the quota")
+        call(self.server, "prepaid", ["5"], env={"agi_callerid": "2010"})
+        self.assertEqual(self.credit("2010"), "-55")
+        self.click("#warning button")
+
+        for typed, key, caller, found in (("030 1234567", "49301234567", "+49301234567", "Nothing matches"),
+                                          ("+49 40 7654321", "49407654321", "0407654321", "Nothing matches"),
+                                          ("201", "201", "201", "1 quota")):
+            self.fill("#quotas-view input", typed + ENTER)
+            self.wait_text(".summary", found)
+            self.click("#top-up-new")
+            self.window.press(ENTER)
+            self.wait_text("#correction-text", f"{key} is new in prepaid")
+            self.window.press("30" + ENTER)
+            self.wait_text("#notice", f"{key} in prepaid has now used -30 in total.")
+            self.assertEqual(self.credit(caller), "-30")
+        self.assertEqual(self.window.run("return document.activeElement.id"), "top-up-new")
+
+        self.window.press(ENTER)
+        self.fill("#new-key-of", "+44 020 7946 0000" + ENTER)
+        self.wait_text("#correction-text", "has a 0 after its country code")
+        self.click("#correction .cancel")
+        self.click("#top-up-new")
+        self.fill("#new-key-of", "0049 30 1234567" + ENTER)
+        self.wait_text("#correction-text", "49301234567 in prepaid has used -30 in total.")
+
+    def test_a_new_key_is_topped_up_in_a_period_that_the_quota_uses(self):
+        def count(period):
+            return self.dial("outbound", f"of={CALLER}", "max=9", period)["TALLY_NUMBER"]
+
+        self.dial("outbound", "of=201", "per=month")
+        self.dial("outbound", "of=202", "for=90m")
+        self.visit("quotas", PHONE)
+        self.fill("#quotas-view input", CALLER + ENTER)
+        self.wait_text(".summary", "Nothing matches")
+        self.check_both_layouts("no-quota")
+        self.window.press(TAB + ENTER + ENTER)
+        self.wait_text("#new-key .question", "outbound has several periods")
+        self.assertEqual(self.window.run("return [...document.querySelector('#new-key-period')].map(o => o.text)"),
+                         ["Choose", "Per month", "In 90 minutes"])
+        self.check_both_layouts("new-key")
+        self.window.press("In" + TAB + TAB + ENTER)
+        self.wait_text("#correction-text", "49301234567 is new in outbound")
+        self.window.press("5")
+        self.check_both_layouts("top-up-new")
+        self.window.press(ENTER)
+        self.wait_text("#notice", "has now used -5 in 90 minutes.")
+        self.assertEqual([count("for=90m"), count("per=month")], ["-4", "1"])
+
+    def test_a_token_that_may_not_read_tops_up_only_a_period_that_is_counted(self):
+        call(self.server, "prepaid", ["5"], env={"agi_callerid": "201"})
+        self.visit("quotas", secret="secret-of-cleo")
+        for period, selector, text in (("Per day", "#correction .error", "is counted in another period"),
+                                       ("As", "#notice", "202 in prepaid has now used -60.")):
+            self.click("#top-up-new")
+            self.window.press("202" + ENTER)
+            self.wait_text("#new-key .question", "may not read prepaid")
+            self.window.press(period + TAB + TAB + ENTER)
+            self.wait_text("#correction-text", "may not read the total of 202 in prepaid")
+            self.window.press("60" + ENTER)
+            self.wait_text(selector, text)
+            self.window.press(ESCAPE)
+        self.assertEqual(self.credit("202"), "-60")
+
+    def test_a_counter_is_not_set_with_another_consequence_than_was_shown(self):
+        self.dial("tickets", "by=5")
+        self.visit("counters")
+        self.click('[aria-label="Set tickets"]')
+        self.window.press("7")
+        self.wait_text("#correction-text", "The numbers in between are skipped.")
+        self.dial("tickets", "by=4")
+        self.window.press(ENTER)
+        self.wait_text("#correction .error", "Nothing was changed")
+        self.wait_text("#correction-text", "The total is 9. The next caller gets number 8. Numbers will repeat")
+        self.assertEqual(self.dial("tickets")["TALLY_NUMBER"], "10")
+        self.window.press(ENTER)
+        self.wait_text("#notice", "tickets is now 7")
 
     def test_a_counter_is_not_set_from_the_total_of_a_node_that_is_catching_up(self):
         self.dial("tickets", "by=5")
