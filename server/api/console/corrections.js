@@ -14,6 +14,7 @@ import {$, describe, notify, notifyWritten, openDialog, periodText, setText} fro
  * @property {(number: bigint | null) => string} consequence Describes the effect of the number that is typed.
  * @property {(number: bigint) => Promise<bigint>} amount Returns what to add to the total.
  * @property {(total: string) => string} success
+ * @property {string} [notFound] Replaces the node's message for status 404, which names the API's parameters.
  */
 
 const AMOUNT_MAX = 2 ** 31 - 1;
@@ -76,7 +77,8 @@ function openCorrection(correction) {
                 const status = error instanceof ApiError && error.problem.tally_status;
                 if (!status || status === "UNKNOWN")
                     keepForRetry(attempt);
-                throw error;
+                throw status && error.problem.status === 404 && correction.notFound ? new Error(correction.notFound)
+                    : error;
             });
         notifyWritten(correction.success(BigInt(result.total).toLocaleString()), result);
     });
@@ -105,6 +107,8 @@ export function openTopUp(quota, unlisted) {
         name: quota.name, target: {of: (unlisted || quota).of, ...value ? {[option]: value} : {}},
         title: "Top up or refund", label: "Amount", verb: "Top up", initial: "",
         consequence: number => `${effect(number)} The maximum stays the same.`,
+        notFound: unlisted && `Nothing was changed: no call counts ${quota.name} with a key in that period. ` +
+            "Check the quota's name and period.",
         amount: async number => {
             if (number <= 0)
                 throw new Error("Enter an amount above 0.");

@@ -184,9 +184,7 @@ class Supervisor(ConsoleTest):
         self.assertEqual(self.credit("2010"), "0")
         self.visit("quotas")
         self.click("#top-up-new")  # Not even the quota exists yet.
-        self.window.press("prepaid" + TAB + "2010" + ENTER)
-        self.wait_text("#new-key .question", "prepaid has no totals")
-        self.window.press("Never" + TAB + TAB + ENTER)
+        self.window.press("prepaid" + TAB + "2010" + TAB + "Never" + TAB + TAB + ENTER)
         self.wait_text("#correction-text", "2010 is new in prepaid")
         self.window.press("60" + ENTER)
         self.wait_text("#warning", "This created the quota")
@@ -215,43 +213,40 @@ class Supervisor(ConsoleTest):
         self.fill("#new-key-of", "0049 30 1234567" + ENTER)
         self.wait_text("#correction-text", "49301234567 in prepaid has used -30 in total.")
 
-    def test_a_new_key_is_topped_up_in_a_period_that_the_quota_uses(self):
-        def count(period):
-            return self.dial("outbound", f"of={CALLER}", "max=9", period)["TALLY_NUMBER"]
+    def test_a_new_key_is_topped_up_in_the_chosen_period_even_if_that_has_no_totals_now(self):
+        def count(*options):
+            return self.dial("outbound", f"of={CALLER}", *options)["TALLY_NUMBER"]
 
+        self.dial("outbound", "of=201", "per=day")
         self.dial("outbound", "of=201", "per=month")
         self.dial("outbound", "of=202", "for=90m")
+        self.clock.set(MONDAY + DAY)
         self.visit("quotas", PHONE)
         self.fill("#quotas-view input", CALLER + ENTER)
         self.wait_text(".summary", "Nothing matches")
         self.check_both_layouts("no-quota")
-        self.window.press(TAB + ENTER + ENTER)
-        self.wait_text("#new-key .question", "outbound has several periods")
-        self.assertEqual(self.window.run("return [...document.querySelector('#new-key-period')].map(o => o.text)"),
-                         ["Choose", "Per month", "In 90 minutes"])
+        self.window.press(TAB + ENTER + TAB + "Per day")
         self.check_both_layouts("new-key")
-        self.window.press("In" + TAB + TAB + ENTER)
+        self.window.press(TAB + TAB + ENTER)
         self.wait_text("#correction-text", "49301234567 is new in outbound")
         self.window.press("5")
         self.check_both_layouts("top-up-new")
         self.window.press(ENTER)
-        self.wait_text("#notice", "has now used -5 in 90 minutes.")
-        self.assertEqual([count("for=90m"), count("per=month")], ["-4", "1"])
+        self.wait_text("#notice", "has now used -5 per day.")
+        self.assertEqual([count("per=day"), count("per=month")], ["-4", "1"])
 
     def test_a_token_that_may_not_read_tops_up_only_a_period_that_is_counted(self):
-        call(self.server, "prepaid", ["5"], env={"agi_callerid": "201"})
+        self.dial("prepaid", "of=201", "for=90m")
         self.visit("quotas", secret="secret-of-cleo")
-        for period, selector, text in (("Per day", "#correction .error", "is counted in another period"),
-                                       ("As", "#notice", "202 in prepaid has now used -60.")):
+        for period, selector, text in (("Per day", "#correction .error", "Check the quota's name and period"),
+                                       ("Other", "#notice", "202 in prepaid has now used -60.")):
             self.click("#top-up-new")
-            self.window.press("202" + ENTER)
-            self.wait_text("#new-key .question", "may not read prepaid")
-            self.window.press(period + TAB + TAB + ENTER)
+            self.window.press("202" + TAB + period + TAB + TAB + ENTER)
             self.wait_text("#correction-text", "may not read the total of 202 in prepaid")
             self.window.press("60" + ENTER)
             self.wait_text(selector, text)
             self.window.press(ESCAPE)
-        self.assertEqual(self.credit("202"), "-60")
+        self.assertEqual(self.dial("prepaid", "of=202", "for=90m")["TALLY_NUMBER"], "-59")
 
     def test_a_counter_is_not_set_with_another_consequence_than_was_shown(self):
         self.dial("tickets", "by=5")
