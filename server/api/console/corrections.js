@@ -14,7 +14,7 @@ import {$, describe, notify, notifyWritten, openDialog, periodText, setText} fro
  * @property {(number: bigint | null) => string} consequence Describes the effect of the number that is typed.
  * @property {(number: bigint) => Promise<bigint>} amount Returns what to add to the total.
  * @property {(total: string) => string} success
- * @property {string} [notFound] Replaces the node's message for status 404, which names the API's parameters.
+ * @property {string} [doubt] Shown, with the choice to go on, if the node knows of no call that reads the total.
  */
 
 const AMOUNT_MAX = 2 ** 31 - 1;
@@ -22,26 +22,29 @@ const RETRY_MS = 9 * 60000; // The node remembers the idempotency key of a quota
 const REASON_BYTES = 64;
 
 const dialog = $("#correction"), numberField = $("#correction-number"), reasonField = $("#correction-reason");
+const forceField = $("#correction-force");
 
 /** Returns the typed number, or null. Separators are refused, because 1.000 is one in some locales. */
 const typedNumber = () => /^-?\d{1,19}$/.test(numberField.value.trim()) ? BigInt(numberField.value.trim()) : null;
 
 /** @param {boolean} isLocked @param {string} verb */
 function lockFields(isLocked, verb) {
-    numberField.readOnly = reasonField.readOnly = isLocked;
+    numberField.readOnly = reasonField.readOnly = forceField.disabled = isLocked;
     setText($(".primary", dialog), isLocked ? "Retry" : verb);
 }
 
 /** @param {Correction} correction @returns {Promise<Attempt | null>} */
 async function prepare(correction) {
     const number = typedNumber(), reason = reasonField.value.trim() || undefined;
+    const force = forceField.checked || undefined;
 
     if (number === null)
         throw new Error("Enter a whole number, without separators.");
     const by = Number(await correction.amount(number));
     if (Math.abs(by) > AMOUNT_MAX)
         throw new Error(`The console changes a total by at most ${AMOUNT_MAX.toLocaleString()} at a time.`);
-    return by === 0 ? null : {key: newIdempotencyKey(), body: {...correction.target, by, reason}, sentMs: Date.now()};
+    return by === 0 ? null
+        : {key: newIdempotencyKey(), body: {...correction.target, by, reason, force}, sentMs: Date.now()};
 }
 
 /** @param {Correction} correction */
@@ -63,6 +66,8 @@ function openCorrection(correction) {
     numberField.value = correction.initial;
     numberField.oninput = showConsequence;
     Object.assign(reasonField, {value: "", maxLength: REASON_BYTES - `${session.token.name}: `.length});
+    forceField.checked = false;
+    forceField.parentElement.hidden = true;
     lockFields(false, correction.verb);
     showConsequence();
     openDialog(dialog, async () => {
@@ -77,8 +82,11 @@ function openCorrection(correction) {
                 const status = error instanceof ApiError && error.problem.tally_status;
                 if (!status || status === "UNKNOWN")
                     keepForRetry(attempt);
-                throw status && error.problem.status === 404 && correction.notFound ? new Error(correction.notFound)
-                    : error;
+                if (!status || error.problem.status !== 404 || !correction.doubt)
+                    throw error;
+                if (isShown())
+                    forceField.parentElement.hidden = false;
+                throw new Error(correction.doubt);
             });
         notifyWritten(correction.success(BigInt(result.total).toLocaleString()), result);
     });
@@ -86,13 +94,13 @@ function openCorrection(correction) {
 }
 
 /**
- * @param {import("./usage.js").Quota} quota With the period "latest", the node chooses the period.
+ * @param {import("./usage.js").Quota} quota
  * @param {{of: string, text: string}} [unlisted] For a total that is not listed: the key as it was typed, which the
  *     node normalizes as it does a call's, and the text that replaces the amount used.
  */
 export function openTopUp(quota, unlisted) {
     const [option, value] = quota.period === "none" && quota.of ? ["per", "none"] : quota.period.split("=");
-    const period = quota.period === "latest" ? "" : ` ${periodText(quota.period)}`;
+    const period = ` ${periodText(quota.period)}`;
     const used = (/** @type {string} */ amount) =>
         amount + (quota.max === undefined ? "" : ` of ${quota.max.toLocaleString()}`) + period;
     /** @param {bigint | null} number */
@@ -107,8 +115,8 @@ export function openTopUp(quota, unlisted) {
         name: quota.name, target: {of: (unlisted || quota).of, ...value ? {[option]: value} : {}},
         title: "Top up or refund", label: "Amount", verb: "Top up", initial: "",
         consequence: number => `${effect(number)} The maximum stays the same.`,
-        notFound: unlisted && `Nothing was changed: no call counts ${quota.name} with a key in that period. ` +
-            "Check the quota's name and period.",
+        doubt: unlisted && `Nothing was changed: the node knows of no call that counts ${quota.name} with a key in ` +
+            "that period. Check the quota's name and period.",
         amount: async number => {
             if (number <= 0)
                 throw new Error("Enter an amount above 0.");

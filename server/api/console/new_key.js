@@ -1,26 +1,36 @@
-// The dialog that selects a quota's total that is not listed, and passes it to the top-up dialog. The user chooses the
-// period, and the node checks it. The listed totals cannot tell it, because they disappear when their period ends.
+// The dialog that selects a quota's total that is not listed, and passes it to the top-up dialog.
+// A top-up changes exactly the total that the user names, by its quota, key and period. The console infers no period,
+// because totals disappear when theirs ends. The node may doubt the choice, and the user can then confirm it.
 import {listAll, may, session, writePath} from "./api.js";
 import {openTopUp} from "./corrections.js";
 import {$, openDialog} from "./dom.js";
 import {describeKeys, keyDoubt} from "./note_checks.js";
 
 const dialog = $("#new-key"), nameField = $("#new-key-name"), keyField = $("#new-key-of");
-const periodField = $("#new-key-period");
+const periodField = $("#new-key-period"), durationField = $("#new-key-duration");
 
-const readFields = () => [nameField, keyField, periodField].map(field => field.value.trim());
+/** Returns the name, the key and the period. */
+const readFields = () => [nameField.value.trim(), keyField.value.trim(),
+                          periodField.value + (durationField.disabled ? "" : durationField.value.trim())];
+
+/** @param {string} period */
+function selectPeriod(period) {
+    periodField.value = period;
+    durationField.parentElement.hidden = durationField.disabled = period !== "for=";
+}
+
+periodField.onchange = () => selectPeriod(periodField.value);
+nameField.oninput = () => selectPeriod("");
 
 /** @param {string} chosen A quota's name, or "". @param {string} search @param {string[]} known Names of quotas. */
 export function openNewKey(chosen, search, known) {
     const granted = session.token.correct.filter(name => !name.endsWith("*"));
     const listed = known.filter(name => may("correct", name)), names = listed.length > 0 ? listed : granted;
-    const initialName = chosen || (names.length === 1 ? names[0] : "");
+    // A series of top-ups keeps its quota and period.
+    const initialName = chosen || nameField.value || (names.length === 1 ? names[0] : "");
 
     $("#new-key-names").replaceChildren(...names.map(name => new Option(name)));
-    // A series of top-ups of one quota keeps its period.
-    if (nameField.value !== initialName)
-        periodField.value = "";
-    nameField.oninput = () => periodField.value = "";
+    selectPeriod(nameField.value === initialName ? periodField.value : "");
     nameField.value = initialName;
     keyField.value = search;
     openDialog(dialog, async () => {

@@ -3,7 +3,7 @@
 import calendar
 
 from support.browser import DESKTOP, HOSTILE, PHONE
-from support.console import ENTER, ESCAPE, TAB, ConsoleTest
+from support.console import ENTER, TAB, ConsoleTest
 from support.harness import call, eventually, free_port
 from support.http_api import api_settings, token, wait_serving
 from support.limit_callers import LimitCall, in_use
@@ -235,18 +235,39 @@ class Supervisor(ConsoleTest):
         self.wait_text("#notice", "has now used -5 per day.")
         self.assertEqual([count("per=day"), count("per=month")], ["-4", "1"])
 
-    def test_a_token_that_may_not_read_tops_up_only_a_period_that_is_counted(self):
-        self.dial("prepaid", "of=201", "for=90m")
+    def test_a_token_that_may_not_read_tops_up_the_duration_that_it_names(self):
+        for period in "for=90m", "for=24h":
+            self.dial("prepaid", "of=201", period)
         self.visit("quotas", secret="secret-of-cleo")
-        for period, selector, text in (("Per day", "#correction .error", "Check the quota's name and period"),
-                                       ("Other", "#notice", "202 in prepaid has now used -60.")):
+        self.click("#top-up-new")
+        self.window.press("202" + TAB + "For" + TAB + "90m")
+        self.check_both_layouts("new-key-duration")
+        self.window.press(ENTER)
+        self.wait_text("#correction-text", "may not read the total of 202 in prepaid")
+        self.window.press("60" + ENTER)
+        self.wait_text("#notice", "202 in prepaid has now used -60 in 90 minutes.")
+        self.assertEqual([self.dial("prepaid", "of=202", period)["TALLY_NUMBER"] for period in ("for=90m", "for=24h")],
+                         ["-59", "1"])
+
+    def test_a_period_that_the_node_doubts_is_topped_up_only_after_a_confirmation(self):
+        self.ask(200, "POST", "/v1/corrections/prepaid", {"of": "201", "per": "month", "by": -9},
+                 secret="secret-of-anna", key="a-mistake")
+        self.visit("quotas")
+        self.wait_text(".summary", "1 quota")
+        for confirms in False, True:
             self.click("#top-up-new")
-            self.window.press("202" + TAB + period + TAB + TAB + ENTER)
-            self.wait_text("#correction-text", "may not read the total of 202 in prepaid")
+            self.window.press("202" + TAB + "Never" + TAB + TAB + ENTER)
+            self.wait_text("#correction-text", "202 is new in prepaid")
+            self.assertEqual(self.texts("#correction .check"), [])
             self.window.press("60" + ENTER)
-            self.wait_text(selector, text)
-            self.window.press(ESCAPE)
-        self.assertEqual(self.dial("prepaid", "of=202", "for=90m")["TALLY_NUMBER"], "-59")
+            self.wait_text("#correction .error", "Check the quota's name and period")
+            self.assertEqual(self.credit("202"), "0")
+            self.click("#correction-force")
+            self.check_both_layouts("top-up-anyway")
+            self.click("#correction .primary" if confirms else "#correction .cancel")
+            self.wait_closed()
+        call(self.server, "prepaid", ["5"], env={"agi_callerid": "202"})
+        self.assertEqual(self.credit("202"), "-55")
 
     def test_a_counter_is_not_set_with_another_consequence_than_was_shown(self):
         self.dial("tickets", "by=5")
