@@ -59,9 +59,8 @@ class ResultBatch(ServerTest):
             self.assertEqual((len(next_write(caller)), caller.command()), (5, None))
             caller.send(f"{OK}\nHANGUP\n" + 3 * f"{OK}\n")
             self.assertEqual(self.node_.total("a"), 1)
-            port = f":{caller.sock.getsockname()[1]:04X} "
-            with open("/proc/net/tcp", encoding="ascii") as table:
-                inode, = (f"socket:[{line.split()[9]}]" for line in table if f"{line.split()[2]} ".endswith(port))
+            ends = f"sport = :{self.node_.port} and dport = :{caller.sock.getsockname()[1]}"
+            inode = "socket:[{}]".format(*re.findall(r"ino:(\d+)", run("ss", "-tneH", ends).stdout))
             self.assertIn(inode, sockets())
             caller.reply(OK)
             eventually(lambda: inode not in sockets(), 10, "the worker closes the connection")
