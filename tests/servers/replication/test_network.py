@@ -168,7 +168,11 @@ class Slow(Networked):
         self.assertLess(passed[0, 1], 1.3 * size, "bytes sent for so many bytes of log")
 
     def test_a_block_that_outlasts_the_silence_timeout_is_sent_once_and_keeps_the_peer_connected(self):
-        a, b = self.hosts(2)
+        hosts = self.network(2).hosts
+        for host in hosts:
+            # BBR, the default on some machines, overruns the link's short queue. Heartbeats then stall for seconds.
+            host.sysctl("ipv4/tcp_congestion_control", "reno")
+        a, b = self.acquainted([self.member(f"n{host.number + 1}", host=host) for host in hosts])
         b.count("hits")
         self.wait_same([a, b])
         self.net.link(a.host, b.host, rate=15000)
