@@ -53,7 +53,14 @@ static int argument_kind(const struct ctl_option_row *row)
 
 /* getopt_long() returns an option's letter, or for a long name this plus the option's number. */
 enum { LONG_BASE = 256 };
-enum { LONGS_SIZE = CTL_OPTIONS_MAX + 3 }; /* with two abbreviations and the terminator */
+
+/* Abbreviations that a release accepted, and that newer options would make ambiguous. */
+static const struct {
+    const char *word, *option;
+} abbreviations[] = {{"ex", "expiry-column"}, {"la", "late"},    {"pr", "prefixes"},
+                     {"pre", "prefixes"},     {"ve", "version"}, {"ver", "version"}};
+enum { ABBREVIATIONS = sizeof abbreviations / sizeof abbreviations[0] };
+enum { LONGS_SIZE = CTL_OPTIONS_MAX + ABBREVIATIONS + 1 }; /* with the terminator */
 
 static void make_tables(struct option longs[LONGS_SIZE],
                         char letters[2 * CTL_OPTIONS_MAX + 2])
@@ -63,15 +70,16 @@ static void make_tables(struct option longs[LONGS_SIZE],
         const struct ctl_option_row *row = ctl_option_row(i);
 
         *longs++ = (struct option){row->name, argument_kind(row), NULL, LONG_BASE + i};
+        for (int a = 0; a < ABBREVIATIONS; a++)
+            if (strcmp(abbreviations[a].option, row->name) == 0)
+                *longs++ = (struct option){abbreviations[a].word, argument_kind(row),
+                                           NULL, LONG_BASE + i};
         if (row->letter == 0)
             continue;
         *letters++ = row->letter;
         if (row->value_name != NULL)
             *letters++ = ':';
     }
-    /* These abbreviations mean --version, although --verbose starts with them too. */
-    *longs++ = (struct option){"ve", no_argument, NULL, LONG_BASE + CTL_OPT_VERSION};
-    *longs++ = (struct option){"ver", no_argument, NULL, LONG_BASE + CTL_OPT_VERSION};
     *longs = (struct option){NULL, 0, NULL, 0};
     *letters = '\0';
 }

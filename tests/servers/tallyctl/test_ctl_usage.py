@@ -31,6 +31,15 @@ class Usage(ServerTest):
         self.assertNotIn("--limit", self.error("status", "--limt=3"))
         self.assertEqual(run(TALLYCTL, "--ver").stdout, run(TALLYCTL, "--version").stdout)
 
+    def test_abbreviations_that_a_release_accepted_keep_their_meaning(self):
+        for words, short, option in (("notes a --import f {} 2", "--ex", "--expiry-column"),
+                                     ("notes a --import f {}", "--pr", "--prefixes"),
+                                     ("notes a --import f {}", "--pre", "--prefixes"),
+                                     ("remember a=b {} fail", "--la", "--late")):
+            results = [run(TALLYCTL, "-d", self.folder, *words.format(word).split(), check=False)
+                       for word in (short, option)]
+            self.assertEqual([(done.returncode, done.stderr) for done in results], 2 * [(1, results[1].stderr)])
+
     def test_nothing_unrelated_or_destructive_is_suggested(self):
         for word in ("start", "stop", "restart", "reload"):
             self.assertIn(f"systemctl {word} tally", self.error(word))
