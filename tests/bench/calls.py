@@ -1,8 +1,6 @@
 """Calls through FastAGI: how many a second, at what cost in CPU, how many may arrive, and what one that waits takes."""
 
 import collections
-import contextlib
-import os
 import resource
 import time
 
@@ -134,29 +132,31 @@ def memory_at(server, calls):
     """Resident KiB of all its processes with so many calls waiting."""
     loads = []
     pids = server.processes()
-    before = sockets_of(pids)
     try:
         if calls:
             loads = [call_load(server, "--concurrency", calls // GENERATORS, "--calls", calls // GENERATORS,
                                "--timeout", "600s")
                      for _ in range(GENERATORS)]
-            eventually(lambda: sockets_of(pids) - before >= calls, 60, f"{calls} calls wait")
+            eventually(lambda: open_calls(server) >= calls, 60, f"{calls} calls wait")
             time.sleep(0.5)  # until those that came last have said what they want
         return resident_kib(pids)
     finally:
         for load in loads:
             end(load)
         if loads:
-            eventually(lambda: sockets_of(pids) <= before, 60, "all calls are gone")
+            eventually(lambda: open_calls(server) == 0, 60, "all calls are gone")
 
 
-def sockets_of(pids):
-    total = 0
-    for pid in pids:
-        for link in os.scandir(f"/proc/{pid}/fd"):
-            with contextlib.suppress(OSError):
-                total += os.readlink(link.path).startswith("socket:")
-    return total
+def open_calls(server):
+    """Return the number of FastAGI connections that the server has accepted and not yet closed.
+
+    The kernel's table is not a snapshot and may omit a row while other sockets come and go, so poll this.
+    """
+    listening, no_descriptor = "0A", "0"
+    with open("/proc/net/tcp", encoding="ascii") as file:
+        rows = (line.split() for line in file)
+        return len({inode for _, local, _, state, _, _, _, _, _, inode, *_ in rows
+                    if local.endswith(f":{server.port:04X}") and state != listening and inode != no_descriptor})
 
 
 def memory(report, settings):

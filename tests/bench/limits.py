@@ -5,7 +5,7 @@ import contextlib
 import os
 import time
 
-from calls import sockets_of
+from calls import open_calls
 from figures import Series
 from support.harness import AGICALL, BIN, eventually
 from delay_proxy import DelayProxy
@@ -83,7 +83,7 @@ def memory(report, settings) -> None:
     for _ in range(settings.few_rounds):
         with Tally(calls=calls) as node:
             pids = node.processes()
-            empty, sockets = resident_kib(pids), sockets_of(pids)
+            empty = resident_kib(pids)
             loads = [begin(AGICALL, "--load", "--concurrency", calls // GENERATORS, "--calls", calls // GENERATORS,
                            "--think", "600s", "--timeout", "700s", node.url("limit"), f"trunk={calls}")
                      for _ in range(GENERATORS)]
@@ -92,7 +92,7 @@ def memory(report, settings) -> None:
                            f"{calls} calls have places")
                 # A full-length benchmark waits until the workers have renewed each call's lease on its slot once.
                 time.sleep(12 if settings.full else 0.5)
-                assert sockets_of(pids) - sockets >= calls
+                eventually(lambda: open_calls(node) >= calls, 10, f"all {calls} calls are still connected")
                 mib.add((resident_kib(pids) - empty) / 1024)
             finally:
                 for load in loads:

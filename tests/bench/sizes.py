@@ -11,7 +11,7 @@ import re
 import subprocess
 import time
 
-from calls import sockets_of
+from calls import open_calls
 from counters import fill, make_checkpoint
 from figures import Series
 from processes import Failed, begin, end, output
@@ -81,11 +81,10 @@ def kernel_memory(report):
     """Of a connection that waits. Both of its ends are on this machine."""
     report.say("kernel memory of calls")
     with Tally(WAIT_MS) as node:
-        pids = node.processes()
-        sockets, before = sockets_of(pids), slab_bytes()
+        before = slab_bytes()
         load = call_load(node, "--concurrency", CALLS, "--calls", CALLS, "--timeout", "600s")
         try:
-            eventually(lambda: sockets_of(pids) - sockets >= CALLS, 30, "all calls wait")
+            eventually(lambda: open_calls(node) >= CALLS, 30, "all calls wait")
             time.sleep(1)
             report.row("sizes", f"kernel memory of one end of a connection, {CALLS:,} waiting",
                        Series([(slab_bytes() - before) / 2 / CALLS / 1024]), unit="KiB")
