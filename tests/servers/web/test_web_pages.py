@@ -66,7 +66,7 @@ class Served(PageTest):
         for name in ("song-1", "song-2", "song-2", "secret", time.strftime("served-%Y%m%d")):
             call(node, "count", [name])
         eventually(lambda: self.totals("final") == {"Zwölf Laternen": 1, "Salt & Thimble": 2}, 3, "they are shown")
-        self.assertEqual(self.totals("desk"), {"": 1})
+        eventually(lambda: self.totals("desk") == {"": 1}, 10, "today's total is shown")
         data = self.page_data("Final")  # Page names ignore case, because phone keyboards capitalise the first letter.
         self.assertEqual((data["title"], data["kind"], data["fresh"]), ("Song of the Year", "results", True))
         self.assertNotIn("secret", self.get("/final.json")[2])
