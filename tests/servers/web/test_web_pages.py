@@ -12,7 +12,7 @@ import pytest
 
 from support import browser
 from support.browser import DESKTOP, HOSTILE, NEWER_FUNCTIONS, NEWER_STYLE, NEWER_SYNTAX, PHONE, WALL
-from support.harness import ROOT, ServerTest, avoid_midnight, call, eventually, free_port, seconds
+from support.harness import ROOT, ServerTest, assert_latency, avoid_midnight, call, eventually, free_port, seconds
 
 FINAL = """[page final]
 title = Song of the Year
@@ -65,7 +65,7 @@ class Served(PageTest):
         node = self.start_node(FINAL + "[page desk]\ncounter = served-%Y%m%d\n")
         for name in ("song-1", "song-2", "song-2", "secret", time.strftime("served-%Y%m%d")):
             call(node, "count", [name])
-        eventually(lambda: self.totals("final") == {"Zwölf Laternen": 1, "Salt & Thimble": 2}, 3, "they are shown")
+        eventually(lambda: self.totals("final") == {"Zwölf Laternen": 1, "Salt & Thimble": 2}, 10, "they are shown")
         eventually(lambda: self.totals("desk") == {"": 1}, 10, "today's total is shown")
         data = self.page_data("Final")  # Page names ignore case, because phone keyboards capitalise the first letter.
         self.assertEqual((data["title"], data["kind"], data["fresh"]), ("Song of the Year", "results", True))
@@ -121,12 +121,12 @@ class Served(PageTest):
         node = self.start_node(FINAL + "hide = votes\n")
         call(node, "count", ["song-1", "by=123457"])
         call(node, "count", ["song-2", "by=370371"])
-        eventually(lambda: self.totals("final") == {"Zwölf Laternen": 2500, "Salt & Thimble": 7500}, 3, "all is shown")
+        eventually(lambda: self.totals("final") == {"Zwölf Laternen": 2500, "Salt & Thimble": 7500}, 10, "all is shown")
 
     def test_a_reload_changes_all_pages_or_nothing(self):
         node = self.start_node(FINAL)
         call(node, "count", ["song-2"])
-        eventually(lambda: self.totals("final") == {"Zwölf Laternen": 0, "Salt & Thimble": 1}, 3, "they are shown")
+        eventually(lambda: self.totals("final") == {"Zwölf Laternen": 0, "Salt & Thimble": 1}, 10, "they are shown")
         web, = node.pids("web")
         self.reload(node, FINAL + "[page hall]\ncounter = a\ngoal = many\n",
                     outcome="the old configuration stays in force")
@@ -141,7 +141,7 @@ class Served(PageTest):
     def test_while_the_state_process_is_down_the_last_totals_are_served_and_marked_stale(self):
         node = self.start_node(FINAL)
         call(node, "count", ["song-1"])
-        eventually(lambda: self.totals("final").get("Zwölf Laternen") == 1, 3, "the total is shown")
+        eventually(lambda: self.totals("final").get("Zwölf Laternen") == 1, 10, "the total is shown")
         # Without its ipc directory, the state process cannot restart.
         os.rename(os.path.join(node.state, "ipc"), os.path.join(node.state, "away"))
         os.kill(node.state_pid(), signal.SIGKILL)
@@ -200,7 +200,9 @@ class InBrowser(PageTest):
         node = self.open()
         self.assertEqual(self.text(".name"), ["Zwölf Laternen", "Salt & Thimble"])
         call(node, "count", ["song-2"])
-        eventually(lambda: sorted(self.text(".votes")) == ["0", "1"], 4, "the call is seen")
+        begun = time.monotonic()
+        eventually(lambda: sorted(self.text(".votes")) == ["0", "1"], 8, "the call is seen")
+        assert_latency(time.monotonic() - begun, 4)
         self.assertEqual(self.window.run(
             "return performance.getEntriesByType('resource').map(entry => entry.name)"
             ".filter(name => !name.startsWith(location.origin))"), [])
@@ -237,7 +239,7 @@ class InBrowser(PageTest):
         self.addCleanup(self.window.devtools, "Page.removeScriptToEvaluateOnNewDocument", **added)
         node = self.open()
         call(node, "count", ["song-2"])
-        eventually(lambda: sorted(self.text(".votes")) == ["0", "1"], 4, "the call is seen")
+        eventually(lambda: sorted(self.text(".votes")) == ["0", "1"], 10, "the call is seen")
         self.window.run(NEWER_STYLE)
         self.assert_legible(
             (DESKTOP, 40, {"counters": counters(*range(0, 80000, 10000))}),

@@ -32,6 +32,12 @@ class ProxyTest(ServerTest):
         connection.request("GET", path)
         return connection.getresponse()
 
+    def wait_call_seen(self, condition):
+        """The state process, the web process and a browser or cache each delay a total by about a second at most."""
+        begun = time.monotonic()
+        eventually(condition, 8, "the call is seen")
+        assert_latency(time.monotonic() - begun, 4)
+
 
 class Proxied(ProxyTest):
     def test_a_call_reaches_the_event_stream_promptly_despite_nginx_buffering(self):
@@ -74,7 +80,7 @@ class Proxied(ProxyTest):
         misses = len(statuses) - statuses.count("HIT")
         self.assertLessEqual(misses, 2 * (time.monotonic() - begun) + 2, statuses)
         call(node, "count", ["song-1"])
-        eventually(lambda: '"total":1' in self.get(port, "/final.json").read().decode(), 4, "the call is seen")
+        self.wait_call_seen(lambda: '"total":1' in self.get(port, "/final.json").read().decode())
 
 
 class InBrowser(ProxyTest):
@@ -102,7 +108,7 @@ class InBrowser(ProxyTest):
         self.window.open(f"http://127.0.0.1:{port}/votes/")
         eventually(lambda: "OK" in self.text(), 10, "the page is shown")
         call(node, "count", ["song-1", "by=4711"])
-        eventually(lambda: "4,711" in self.text(), 3, "the call is seen")
+        self.wait_call_seen(lambda: "4,711" in self.text())
         self.assertEqual(self.window.console_messages(), [])
 
     def test_a_custom_page_and_its_redirects_work_under_a_path_prefix(self):
@@ -112,7 +118,7 @@ class InBrowser(ProxyTest):
             self.window.open(f"http://127.0.0.1:{port}/votes/{path}")
             self.assertEqual(self.window.run("return location.pathname"), "/votes/final")
         call(node, "count", ["song-1", "by=4711"])
-        eventually(lambda: "4,711" in self.text(), 4, "the call is seen")
+        self.wait_call_seen(lambda: "4,711" in self.text())
         self.assertEqual(self.window.console_messages(), [])
 
     def test_a_url_without_its_trailing_slash_shows_a_hint(self):
