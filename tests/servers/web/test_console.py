@@ -25,6 +25,10 @@ class Console(ConsoleTest):
         self.fill("#import-name", name)
         self.window.act("#import-file", "value", text=path)
 
+    def wait_preview(self):
+        """Waits for the first preview of a file, which resizes the dialog and thereby moves its controls."""
+        self.wait("#importer .error, #import-preview", bool)
+
     def confirm_import(self, name, expected):
         self.click("#import-submit:enabled")
         self.wait_closed()
@@ -344,6 +348,7 @@ class Console(ConsoleTest):
         self.open(DESKTOP)
         self.sign_in()
         self.upload("rates", b"212,Morocco\n44,UK\n")
+        self.wait_preview()
         self.click("#import-prefixes")
         self.wait_text("#import-answers", "Country codes")
         self.check_layout("import-question")
@@ -354,6 +359,7 @@ class Console(ConsoleTest):
         year = time.gmtime().tm_year + 2
         text = f"First;Last;Phone;Mobile;Card expiry\nИван;<b>;{A};{B};{year}-01-01\n;;0305550101;;\n"
         self.upload("crm", text.encode("cp1251"))
+        self.wait_preview()
         self.click("#import-options summary")
         self.wait_text("#import-key-column", "3: Phone")
         self.fill("#import-default-value", "unknown")
@@ -385,6 +391,7 @@ class Console(ConsoleTest):
         self.open(PHONE)
         self.sign_in()
         self.upload("crm", f"{A};Li\n{B};Na\n".encode())
+        self.wait_preview()
         self.click("#import-replace")
         self.fill("#import-max-delete", "1")
         self.wait_text("#importer .error", "would delete 2 of 3 notes, but “Delete at most” is 1")
