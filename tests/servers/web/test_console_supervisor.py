@@ -127,6 +127,7 @@ class Supervisor(ConsoleTest):
 
     def see_that_the_trunk_was_full_yesterday(self):
         self.click('[href="#limits"]')
+        self.wait_text("#limits-view .summary", "No calls")  # This text moves the link.
         self.click('[href="#history?kind=limit"]')
         self.wait_text("h2", "History of a limit")
         self.fill('#history-view [name="name"]', "trunk" + ENTER)
@@ -167,6 +168,7 @@ class Supervisor(ConsoleTest):
         self.wait_text("#correction .error", "retry")
         self.window.press(ENTER)
         self.wait_text("#notice", "201 in prepaid has now used 0 of 2")
+        self.wait_text("li", "0 of 2")  # The row and its button are replaced after the notice appears.
 
         self.dial("prepaid", "of=201", "by=2", "max=2")
         self.click('[aria-label="Top up 201 in prepaid"]')
@@ -239,6 +241,7 @@ class Supervisor(ConsoleTest):
         for period in "for=90m", "for=24h":
             self.dial("prepaid", "of=201", period)
         self.visit("quotas", secret="secret-of-cleo")
+        self.wait_text(".summary", "may not read quotas")  # Loading hides the search form, which moves the button.
         self.click("#top-up-new")
         self.window.press("202" + TAB + "For" + TAB + "90m")
         self.check_both_layouts("new-key-duration")
