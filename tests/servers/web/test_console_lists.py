@@ -35,9 +35,9 @@ class Lists(ConsoleTest):
                          ["All lists", "agent (1)", "blacklist (600)"])
         self.fill("#notes-view input", "0221 555-0102" + ENTER)
         self.wait_keys("492215550102", "0221555*")
-        self.assertEqual(self.texts(".match"), ["A call from 0221 555-0102 finds this note.",
-                                                "A call from 0221 555-0102 finds this note, if the dialplan uses "
-                                                "match=prefix."])
+        self.wait(".match", lambda texts: texts == [
+            "A call from 0221 555-0102 finds this note.",
+            "A call from 0221 555-0102 finds this note, if the dialplan uses match=prefix."])
         self.assertEqual(len(self.texts("li input")), 1)  # The token may not change agent.
         self.check_layout("caller")
 
