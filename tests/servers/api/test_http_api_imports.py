@@ -4,6 +4,7 @@ import calendar
 import json
 import os
 import random
+import re
 import select
 import signal
 import ssl
@@ -14,7 +15,7 @@ from unittest import mock
 import pytest
 
 from support import list_corpus
-from support.harness import TALLYCTL, eventually, seconds
+from support.harness import TALLYCTL, eventually, run, seconds
 from support.http_api import ADMIN, ApiTest, connect, make_certificate, receive, request, send, token
 
 PATH, NUMBER = "/v1/imports/crm", "+49301234567\n"
@@ -136,8 +137,16 @@ class Requests(ImportTest):
     def test_the_death_of_a_job_or_of_the_launcher_costs_only_an_import(self):
         node = self.start()
         api, state = self.api_pid(), node.state_pid()
+        launcher, = eventually(lambda: node.pids("import launcher"), 20, "the launcher runs")
+        os.kill(launcher, signal.SIGSTOP)
         connection = self.begin(NUMBER * 2_000_000)
+        eventually(lambda: re.search(rf"(?m)^u_seq +ESTAB +\d+ +[1-9].*pid={api},", run("ss", "-xpH").stdout), 30,
+                   "the job is queued for the launcher")
+        # The input exceeds the socket's buffer, so the job cannot finish while the API process is stopped.
+        os.kill(api, signal.SIGSTOP)
+        os.kill(launcher, signal.SIGCONT)
         os.kill(eventually(lambda: node.pids("import job"), 30, "the job runs")[0], signal.SIGKILL)
+        os.kill(api, signal.SIGCONT)
         self.assertEqual(receive(connection).code, 503)
         self.plan(NUMBER)
         self.assertEqual(self.api_pid(), api)
