@@ -7,7 +7,7 @@ from concurrent.futures import ThreadPoolExecutor
 import pytest
 
 from support.full_disk import FullDiskTest
-from support.harness import call, free_port
+from support.harness import avoid_midnight, call, free_port
 from support.http_api import ApiTest, api_settings, request, token, wait_serving
 
 BOSS = "secret-of-boss"
@@ -31,6 +31,10 @@ class ActionTest(ApiTest):
 
 @pytest.mark.sanitized
 class Corrections(ActionTest):
+    def setUp(self):
+        super().setUp()
+        avoid_midnight()  # The quotas are per day or per month.
+
     def test_a_top_up_admits_the_caller_once_however_often_it_is_retried(self):
         node = self.start(TOKENS)
         quota = ("faxes", "of=+49 30 5550100", "max=2", "per=month")

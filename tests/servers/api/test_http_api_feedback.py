@@ -4,7 +4,7 @@ from concurrent.futures import ThreadPoolExecutor
 
 import pytest
 
-from support.harness import call, eventually, free_port
+from support.harness import avoid_midnight, call, eventually, free_port
 from support.http_api import ApiTest, api_settings, request, token, wait_serving
 from support.limit_callers import LimitCall
 from support.stopped_clock import StoppedClock
@@ -54,6 +54,7 @@ class Remarks(ApiTest):
         self.assert_described()
 
     def test_withheld_callers_share_no_quota_and_no_note(self):
+        avoid_midnight()
         node = self.start()
 
         def count(code, key, **who):

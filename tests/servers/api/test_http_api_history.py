@@ -13,7 +13,7 @@ from urllib.parse import urlencode
 import pytest
 
 from support.cluster import Cluster
-from support.harness import call, eventually, free_port, seconds
+from support.harness import avoid_midnight, call, eventually, free_port, seconds
 from support.http_api import ApiTest, api_settings, connect, receive, request, send, token, wait_serving
 from support.limit_callers import LimitCall
 from support.reports import listing
@@ -91,6 +91,7 @@ class Responses(HistoryTest):
         self.assert_described()
 
     def test_rows_are_those_of_tallyctl(self):
+        avoid_midnight()
         node = self.start_with_changes()
         for name, query in (("hits", {}), ("out", {"by": "hour"}), ("out", {"per": "month", "by": "month"}),
                             ("out", {"for": "60m"}), ("out", {"of": "+49301234567", "since": "7d"}),
@@ -231,7 +232,7 @@ class Peers(HistoryTest, Cluster):
         self.port, self.tls, self.responses = free_port(), None, []
         a = self.server = self.member("n1", log="segment-size = 1m", scripts=api_settings(self.port, TOKENS))
         b = self.member("n2")
-        self.clock = ShiftedClock(a, int(time.time()) - 3 * DAY)
+        self.clock = ShiftedClock(a, (int(time.time()) // DAY - 3) * DAY + 12 * HOUR)
         clock_of_b = ShiftedClock(b, self.clock.now())
         self.acquainted([a, b])
         wait_serving(self.port)

@@ -9,7 +9,7 @@ import pytest
 from support import list_corpus, list_files
 from support.browser import DESKTOP, HOSTILE, PHONE
 from support.console import ENTER, ESCAPE, TAB, ConsoleTest
-from support.harness import TALLYCTL, call, eventually
+from support.harness import TALLYCTL, avoid_midnight, call, eventually
 from support.http_api import token, wait_serving
 from support.limit_callers import LimitCall
 
@@ -143,6 +143,7 @@ class Console(ConsoleTest):
         self.wait_text(".question", "not a phone number")
 
     def test_open_pages_catch_up_and_a_reset_that_finds_nothing_says_so(self):
+        avoid_midnight()
         node = self.start()
 
         def use(key):
@@ -223,6 +224,7 @@ class Console(ConsoleTest):
         self.assertEqual(self.values("agent"), {"c": "202"})
 
     def test_switches_limits_and_quotas_on_a_phone(self):
+        avoid_midnight()
         node = self.start()
         self.put("night", "off", **{"for": "8h"})
         expiry = self.notes("night")[None]["ends_ms"]
