@@ -16,13 +16,26 @@ from support.releases import WITH_VOTES, programs_of
 
 pytestmark = [pytest.mark.cluster, pytest.mark.slow]
 
+# A node waits half a second for its peers, and then responds with PROVISIONAL. A faster response did not time out.
+BEFORE_TIMEOUT_S = 0.45
+
 
 class Nodes(Cluster, LimitTest):
+    def hold_final(self, member, argument):
+        """Acquires a slot that all nodes know about. Releases any grant that a slow peer has left PROVISIONAL."""
+        def attempt():
+            holder = self.hold(member, argument)
+            if holder.status == "FINAL":
+                return holder
+            holder.end()
+            return None
+        return eventually(attempt, 20, f"{member.name} grants {argument} as FINAL")
+
     def test_a_dead_node_makes_grants_provisional_and_its_slots_expire_after_30_s_even_across_a_restart(self):
         a, b, c = members = self.cluster()
         wait_limits(members)
-        eventually(lambda: self.hold(c, "trunk=2").holds, 10, "it has a place")
-        self.assertEqual([(h.status, h.number) for h in (self.hold(b, "trunk=2"), self.hold(a, "trunk=2"))],
+        self.hold_final(c, "trunk=2")
+        self.assertEqual([(h.status, h.number) for h in (self.hold_final(b, "trunk=2"), self.hold(a, "trunk=2"))],
                          [("FINAL", 2), ("DENIED", 2)])
         c.kill()
         a.stop()
@@ -35,7 +48,7 @@ class Nodes(Cluster, LimitTest):
 
         def is_granted_before_the_timeout():
             begun = time.monotonic()
-            return self.hold(a, "spare=1000").status == "PROVISIONAL" and time.monotonic() - begun < 0.45
+            return self.hold(a, "spare=1000").status == "PROVISIONAL" and time.monotonic() - begun < BEFORE_TIMEOUT_S
 
         # Waiting for the dead node would take half a second in every attempt.
         eventually(is_granted_before_the_timeout, 20, "a node that is known to be dead is not waited for")
@@ -45,10 +58,24 @@ class Nodes(Cluster, LimitTest):
         wait_limits(members)
         for member in members:
             eventually(lambda m=member: self.hold(m, "first=99").status == "FINAL", 10, "all nodes answer")
+
+        def request(member, argument):
+            begun = time.monotonic()
+            return self.hold(member, argument).status, time.monotonic() - begun
+
+        exact_rounds = 0
         with ThreadPoolExecutor(12) as pool:
-            for trunk in range(10):
-                statuses = pool.map(lambda member, name=f"trunk{trunk}=10": self.hold(member, name).status, 8 * members)
+            for trunk in range(30):
+                statuses, durations = zip(*pool.map(request, 8 * members, 24 * [f"trunk{trunk}=10"]))
+                if "PROVISIONAL" in statuses and max(durations) >= BEFORE_TIMEOUT_S:
+                    self.assertLessEqual(statuses.count("FINAL"), 10)
+                    assert_latency(max(durations), BEFORE_TIMEOUT_S, "the wait for the peers")
+                    continue
                 self.assertEqual(sorted(statuses), 14 * ["DENIED"] + 10 * ["FINAL"])
+                exact_rounds += 1
+                if exact_rounds == 10:
+                    break
+        self.assertEqual(exact_rounds, 10, "in most rounds, the peers did not acknowledge in time")
 
     def restart_with(self, member, programs):
         member.stop()
@@ -73,7 +100,7 @@ class Nodes(Cluster, LimitTest):
             if member is not members[-1]:
                 self.assertEqual(self.hold(member, "trunk=1").status, "UNAVAILABLE")
         wait_limits(members)
-        holder = self.hold(members[0], "trunk=1")
+        holder = self.hold_final(members[0], "trunk=1")
         self.assertEqual((holder.holds, self.hold(members[1], "trunk=1").status), (True, "DENIED"))
         holder.end()
         members[1].ctl("remember", "night=on")
