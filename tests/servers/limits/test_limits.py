@@ -229,15 +229,16 @@ class Quotas(LimitTest):
 
     def test_each_key_has_its_own_quota_which_resets_after_its_period(self):
         node = self.node().start()
-        faxes = ("faxes", "max=3", "for=3s", "by=2")
+        faxes = ("faxes", "max=3", "for=1h", "by=2")
         self.assertEqual([self.count(node, *faxes, f"of={key}") for key in ("+49 30 123456", "4930123456", "other")],
                          [("FINAL", "2"), ("DENIED", "2"), ("FINAL", "2")])
         self.assertEqual(call(node, "get", ["faxes", "of=004930123456"]).number, 2)
         self.assertRegex(node.ctl("limits").stdout,
                          r"\Afaxes of 4930123456: 2 of 3 counted, until [-\d]+ [:\d]+\nfaxes of other: ")
         self.assertEqual(node.ctl("counters").stdout, "", "a quota is no counter")
-        eventually(lambda: self.count(node, *faxes, "of=4930123456") == ("FINAL", "2") or time.sleep(0.2), 10,
-                   "it begins again")
+        brief = ("pages", "max=3", "for=1s", "by=2", "of=4930123456")
+        self.assertEqual(self.count(node, *brief), ("FINAL", "2"))
+        eventually(lambda: self.count(node, *brief) == ("FINAL", "2") or time.sleep(0.2), 10, "it begins again")
 
     def test_a_quota_survives_a_kill_and_counts_a_request_once(self):
         node = self.node().start()
