@@ -80,8 +80,8 @@ def refuses_all(test: "Served") -> MonitoredNode:
 def has_no_descriptors(test: "Served") -> MonitoredNode:
     node = test.monitored_node().start()
     pid = node.workers(1)[0]
-    used = len(os.listdir(f"/proc/{pid}/fd"))
-    resource.prlimit(pid, resource.RLIMIT_NOFILE, (used, resource.prlimit(pid, resource.RLIMIT_NOFILE)[1]))
+    # Only the standard streams are below this limit, so closing a connection frees no usable descriptor.
+    resource.prlimit(pid, resource.RLIMIT_NOFILE, (3, resource.prlimit(pid, resource.RLIMIT_NOFILE)[1]))
     caller = Caller(node, "count", ["votes"])
     test.addCleanup(caller.close)
     return node
