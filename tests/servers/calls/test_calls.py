@@ -185,6 +185,7 @@ class Operation(ServerTest):
 
     def test_process_titles_tell_who_is_who_and_workers_open_no_file(self):
         node = self.node().start()
+        node.wait_log("ready: serving", 20)  # A worker sets its title before it enters the sandbox.
         self.assertEqual(len(node.workers(2)), 2)
         self.assertEqual(len(node.pids("state")), 1)
         for pid in node.workers(2):

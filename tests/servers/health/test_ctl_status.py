@@ -30,6 +30,7 @@ class Status(Cluster):
 
     def test_a_node_that_is_well_says_OK_first(self):
         node = self.node(scripts="").start()
+        node.wait_log("ready: serving", 20)
         call(node, "count", ["votes"])
         code, text = self.said(node)
         self.assertEqual(code, 0)
@@ -52,6 +53,8 @@ class Status(Cluster):
         before = json.loads(self.said(node, "--json")[1])["calls"]
         for _ in range(3):
             call(node, "count", ["votes"])
+        # A worker closes a connection only after the caller has seen its end.
+        eventually(lambda: json.loads(self.said(node, "--json")[1])["calls"]["open"] == 0, 10, "no call is open")
         with Caller(node, "count", ["votes"]) as caller:
             caller.expect("SET VARIABLE.*")
             calls = json.loads(self.said(node, "--json")[1])["calls"]
@@ -69,10 +72,12 @@ class Status(Cluster):
         node = self.node(scripts="").start()
 
         def allow(lines):
-            before = len(node.log())
+            before, old_workers = len(node.log()), set(node.workers())
             node.write_conf(fastagi=lines, scripts="")
             node.master.send_signal(signal.SIGHUP)
             node.wait_log("in force", start=before)
+            # A replaced worker accepts queued callers, with its old settings, until it has handled its signal.
+            eventually(lambda: old_workers.isdisjoint(node.tree()), 10, "the replaced workers have exited")
 
         allow("allow = 192.0.2.1")
         with Caller(node, None) as caller:

@@ -26,7 +26,8 @@ class Metrics(ServerTest):
     def serving(self, **settings):
         self.port = free_port()
         node = self.node(log=f"[metrics]\nlisten = 127.0.0.1:{self.port}\n", **settings)
-        return node.start()
+        node.start().wait_log("serving metrics on http", 20)
+        return node
 
     def get(self, path="/metrics", method="GET"):
         """(status, headers, body)."""
@@ -65,6 +66,8 @@ class Metrics(ServerTest):
         for _ in range(3):
             call(node, "fast")
         call(node, "count", ["votes", "by=5"])
+        # A worker closes a connection only after the caller has seen its end.
+        eventually(lambda: self.figures()["tally_calls_open"] == 0, 10, "all connections are closed")
         found = eventually(lambda: (lambda f: f if f.get("tally_counts_total") == 4 else None)
                            (self.figures()), 5, "all counts are shown")
         self.assertEqual(found["tally_counts_asked_total"], 4)
