@@ -38,10 +38,14 @@ class Doctor(Cluster):
         found = self.lines(node)
         self.assertEqual(sorted(os.listdir(node.state)), names, "nothing stays")
         self.assertEqual(snapshot(os.path.join(node.state, "log")), before)
-        for check in ("directory", "key", "room", "disk sync", "descriptors", "port"):
+        for check in ("directory", "key", "room", "descriptors", "port"):
             self.assertTrue(all(line["ok"] for line in found[check]), found[check])
         self.assertIn("this node is listening", found["port"][0]["what"])
-        self.assertRegex(found["disk sync"][0]["what"], r"^median [\d.]+ ms")
+        sync, = found["disk sync"]
+        self.assertRegex(sync["what"], r"^median [\d.]+ ms")
+        median_ms, fastest_ms, slowest_ms = float(sync["what"].split()[1]), 0.02, 10
+        if median_ms not in (fastest_ms, slowest_ms):  # The median is rounded, so it may be on either side of these.
+            self.assertEqual(sync["ok"], fastest_ms < median_ms < slowest_ms, sync)
         text = run(TALLYCTL, "-c", node.conf, "doctor", check=False).stdout
         self.assertLessEqual(max(map(len, text.splitlines())), 80)
         self.assertNotIn("port", self.lines(node, "-d", node.state))
