@@ -2,7 +2,7 @@
 memory stays bounded."""
 
 import os
-import re
+import select
 import signal
 import socket
 import threading
@@ -39,6 +39,7 @@ class Hostile(ServerTest):
             assert_latency(heard.seconds, CALL_LIMIT)
 
     def memory(self, node):
+        node.wait_log("ready: serving", 20)  # A worker that is still starting has not reached its baseline.
         return {pid: memory_kib(pid, "VmHWM") for pid in node.workers(2)}
 
     def assertClosed(self, sock, limit=10):
@@ -52,11 +53,15 @@ class Hostile(ServerTest):
             self.fail(f"the connection is open after {limit} s")
 
     def test_one_silent_connection_disturbs_no_call(self):
-        node = self.node(fastagi="greeting-time = 2s").start()
+        node = self.node(fastagi="greeting-time = 1m").start()
         silent = self.raw(node)
         self.assertServed(node)
+        self.assertEqual(select.select([silent], [], [], 0)[0], [], "the silent connection is still open")
+
+    def test_a_silent_connection_is_closed_after_greeting_time(self):
+        node = self.node(fastagi="greeting-time = 2s").start()
         begun = time.monotonic()
-        self.assertClosed(silent, 5)
+        self.assertClosed(self.raw(node), 5)
         self.assertGreater(time.monotonic() - begun, 0.5, "closed only when greeting-time is over")
         self.assertServed(node, 2)
 
@@ -185,9 +190,7 @@ class Hostile(ServerTest):
 
     def test_clients_outside_the_allowed_networks_are_closed_without_a_word(self):
         node = self.node(fastagi="allow = 127.0.0.2/32")
-        node.launch()
-        eventually(lambda: re.search(r":%04X " % node.port, open("/proc/net/tcp", encoding="ascii").read()),
-                   10, "it listens")
+        node.launch().wait_log("ready: serving", 20)
         sock = self.raw(node)
         sock.sendall(environment(node, "fast").encode())
         sock.settimeout(seconds(10))
