@@ -84,6 +84,8 @@ class Kills(ServerTest):
             with Callers(node) as callers:
                 # Some moments lie within start and recovery, most within the load.
                 time.sleep(random.uniform(0.0, 0.45) * seconds(1))
+                if turn % 5 == 4:  # On a slow machine, every random moment may lie within the start.
+                    eventually(lambda: len(callers.numbers()) > 5, 30, "calls are counted")
                 self.assertIsNone(node.master.poll(), node.log()[-3000:])
                 node.kill()
                 callers.finish()
@@ -134,7 +136,8 @@ class Kills(ServerTest):
 
     def test_a_state_process_that_hangs_keeps_no_caller_longer_than_answer_time(self):
         node = self.node(fastagi="answer-time = 1s").start()
-        self.assertEqual(call(node).number, 1)
+        first, calls = self.call_until_counted(node)
+        self.assertIn(first, range(1, calls + 1))
         state = node.state_pid()
         os.kill(state, signal.SIGSTOP)
         for kill_worker in (False, True):
@@ -149,9 +152,18 @@ class Kills(ServerTest):
             assert_latency(heard.seconds, 3)
         os.kill(state, signal.SIGCONT)
         # Whoever heard no number may have been counted (UNKNOWN), but nobody is twice.
-        number = eventually(lambda: self.try_call(node), 10, "counting goes on").number
-        self.assertIn(number, (2, 3, 4))
+        number, calls = self.call_until_counted(node)
+        self.assertIn(number - first, range(1, 2 + calls + 1))
         self.assertEqual(node.total("fast"), number)
+
+    def call_until_counted(self, node):
+        """Returns the first number that a caller hears, and how many calls that took: a sync may exceed answer-time."""
+        calls = []
+
+        def attempt():
+            calls.append(self.try_call(node))
+            return calls[-1] and calls[-1].number
+        return eventually(attempt, 20, "a caller hears a number"), len(calls)
 
     def try_call(self, node, limit=10):
         try:
