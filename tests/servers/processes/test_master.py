@@ -164,11 +164,11 @@ class Suspend(MasterTest):
 
     def test_a_pause_of_all_processes_is_not_mistaken_for_a_hung_state_process(self):
         node = self.node()
-        node.env = {**os.environ, "WATCHDOG_USEC": "1000000"}
+        node.env = {**os.environ, "WATCHDOG_USEC": "3000000"}
         node.start()
         state = node.state_pid()
         for _ in range(2):
-            self.suspend(node, 1.3)
+            self.suspend(node, 3.3)
             self.assertEqual(call(node, limit=30).commands[0], "ANSWER")
         self.assertEqual(node.state_pid(), state)
         self.assertNotIn("killing it", node.log())

@@ -4,9 +4,13 @@ import os
 import signal
 import socket
 import time
+from pathlib import Path
 
 from support.fake_systemd import Manager
 from support.harness import ROOT, Caller, ServerTest, assert_latency, call, eventually, seconds
+
+# For tests in which the state process must survive. It responds to no ping while it waits for a sync.
+WATCHDOG_S = 3
 
 
 class Service(ServerTest):
@@ -29,14 +33,16 @@ class Service(ServerTest):
         # At once, without a wait: the port is open, and the number known.
         self.assertEqual(call(node).number, 2)
 
-    def recovering(self, **settings):
-        """A node that is starting: its state process has stopped during the recovery."""
-        node, manager = self.managed(**settings)
+    def recovering(self, **env):
+        """A node that is starting: its state process has stopped during the recovery. `env` applies only to this start,
+        so that a short watchdog cannot kill the state process of the run that prepares the directory."""
+        node, manager = self.managed()
         node.start()
         manager.next()
         node.stop()
         manager.next()
         self.assertIsNone(manager.said())
+        node.env = manager.env | env
         return node, manager, node.launch_stopped_before_recovery()
 
     def test_a_service_is_not_ready_before_its_counts_are_recovered(self):
@@ -63,17 +69,18 @@ class Service(ServerTest):
         self.assertIsNone(manager.said())
 
     def test_a_long_recovery_gets_more_time_and_one_that_hangs_does_not(self):
-        node, manager, state = self.recovering(watchdog=1)
+        node, manager, state = self.recovering(WATCHDOG_USEC="1000000")
         self.assertEqual(manager.patience(), 1, "it has taken CPU time")
-        manager.alive()
+        # Handling SIGSTOP takes CPU time too, so discard the keep-alives up to that point.
+        eventually(lambda: "State:\tT" in Path(f"/proc/{state}/status").read_text(encoding="ascii"), 10, "it stops")
+        self.assertIsNone(manager.said())
+        for _ in range(2):  # The master may have sampled the CPU time for the first one before the stop.
+            manager.alive()
         for _ in range(3):
             self.assertEqual(manager.heard(), {"WATCHDOG": "1"})
 
     def test_a_start_without_progress_fails_after_the_start_timeout(self):
-        node, manager = self.managed(watchdog=1)
-        node.start().stop()
-        node.env = {**manager.env, "TALLY_START_TIMEOUT": "3"}
-        node.launch_stopped_before_recovery()
+        node, manager, _ = self.recovering(WATCHDOG_USEC="1000000", TALLY_START_TIMEOUT="3")
         # Notifications must be read, or the master blocks on a full socket.
         eventually(lambda: manager.said() is None and node.master.poll() is not None, 30, "the master exits")
         self.assertEqual(node.master.returncode, 1)
@@ -128,7 +135,7 @@ class Service(ServerTest):
             self.assertIsNone(node.master.poll(), "a call goes on")
 
     def test_a_long_end_is_given_time_again_and_again_until_it_is_over(self):
-        for watchdog, patience in ((1, 1), (None, 60)):
+        for watchdog, patience in ((WATCHDOG_S, WATCHDOG_S), (None, 60)):
             node, manager = self.managed(watchdog, name=f"n{patience}", fastagi="drain-time = 24h")
             node.start()
             manager.next()
@@ -150,19 +157,19 @@ class Service(ServerTest):
         node.wait_log(rf"state \(pid {stuck}\) has not responded for \d+ s: killing it")
 
     def test_a_node_at_rest_gives_signs_of_life_and_its_state_process_is_left_alone(self):
-        node, manager = self.managed(watchdog=0.8)
+        node, manager = self.managed(watchdog=WATCHDOG_S)
         node.start()
         state = node.state_pid()
         intervals = []
-        for _ in range(5):
+        for _ in range(3):
             while manager.said():  # Discard queued messages, which would appear to arrive at once.
                 pass
             manager.alive()
             begun = time.monotonic()
             manager.alive()
             intervals.append(time.monotonic() - begun)
-        self.assertLess(min(intervals), 0.8, "no keep-alive followed another within the watchdog timeout")
-        assert_latency(max(intervals), 0.8, "the interval between keep-alives")
+        self.assertLess(min(intervals), WATCHDOG_S, "no keep-alive followed another within the watchdog timeout")
+        assert_latency(max(intervals), WATCHDOG_S, "the interval between keep-alives")
         self.assertEqual(node.state_pid(), state)
 
     def test_a_watchdog_that_is_no_number_is_said_and_harms_nobody(self):
