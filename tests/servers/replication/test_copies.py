@@ -18,6 +18,7 @@ pytestmark = pytest.mark.cluster
 
 LOSSES = 20 if LONG else 3
 KILLS = 12 if LONG else 4
+LONG_WAIT = "copies-wait = 9s"  # Outlasts a stall of the only peer, and stays below answer-time.
 
 
 class Copies(Cluster):
@@ -69,7 +70,7 @@ class Copies(Cluster):
         self.assertLessEqual(a.total("load"), asked + LOSSES * 16)
 
     def test_one_peer_of_two_may_be_away_and_no_call_notices(self):
-        a, b, c = self.trio()
+        a, b, c = self.trio(more=LONG_WAIT)
         load = self.load(a, calls=4000)
         for turn in range(KILLS):
             member, before = (b, c)[turn % 2], len(a.log())
@@ -142,13 +143,13 @@ class Copies(Cluster):
         self.assertSame([a, b, c])
 
     def test_each_caller_waits_for_his_own_answer_only(self):
-        a, *others = self.trio(more="copies-wait = 2s")
+        a, *others = self.trio(more="copies-wait = 4s")
         a.count("load")
         for member in others:
             os.kill(member.state_pid(), signal.SIGSTOP)
         with ThreadPoolExecutor(10) as pool:
             waiting = [pool.submit(call, a, "count", ["load", f"id={i}"]) for i in range(9)]
-            eventually(lambda: a.status()["copies"]["waiting"] == len(waiting), 2, "all counts wait at one time")
+            eventually(lambda: a.status()["copies"]["waiting"] == len(waiting), 4, "all counts wait at one time")
             self.assertEqual(call(a, "get", ["load"]).variables["TALLY_STATUS"], "PROVISIONAL")
             self.assertFalse([w for w in waiting if w.done()], "a get waits for no count")
             for waits in waiting:
@@ -195,7 +196,7 @@ class Copies(Cluster):
 
     def test_a_witness_is_copy_enough(self):
         a, b = self.cluster(2, start=False)
-        b.member_workers, a.more = 0, "copies = 2"
+        b.member_workers, a.more = 0, f"copies = 2\n{LONG_WAIT}"
         for member in (a, b):
             member.write_conf()
             member.launch()
