@@ -40,8 +40,9 @@ class Loopback(Cluster):
         loads = [self.load(member, CALLS // 2, 4) for member in members]
         for _ in range(KILLS):
             member = random.choice(members)
-            os.kill(member.state_pid(), signal.SIGKILL)
-            member.state_pid()
+            killed = member.state_pid()
+            os.kill(killed, signal.SIGKILL)
+            member.state_pid(other_than=killed)
         for load in loads:
             code, result = load.result()
             self.assertEqual((code, result["failed"]), (0, 0), result)
