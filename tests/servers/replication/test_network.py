@@ -10,7 +10,7 @@ from concurrent.futures import ThreadPoolExecutor
 import pytest
 
 from support.cluster import CALLS, Networked
-from support.harness import LONG, ROOT, SEED, Callers, call, eventually
+from support.harness import LONG, ROOT, SEED, Callers, assert_latency, call, eventually
 from support.netns import ESTABLISHED, SYN_SENT, tap
 from support.storm import Storm
 
@@ -57,8 +57,11 @@ class Network(Networked):
         for cut in (self.net.link, self.net.way):  # in both directions, and in one
             cut(a.host, b.host, cut=True)
             calls += self.assertWent([self.load(m, calls=300, rate=50) for m in (a, b, c)])
-            self.assertFalse(a.peer("n2")["connected"] or b.peer("n1")["connected"])
-            self.wait_same([a, b, c], 5)
+            begun = time.monotonic()
+            eventually(lambda: not a.peer("n2")["connected"] and not b.peer("n1")["connected"], 10,
+                       "the silence is noticed")
+            self.wait_same([a, b, c])
+            assert_latency(time.monotonic() - begun, 5)
             self.assertEqual([m.total("load") for m in (a, b, c)], [calls] * 3)
             cut(a.host, b.host, cut=False)
             self.wait_connected([a, b, c], 8)
@@ -98,7 +101,9 @@ class Network(Networked):
                          ("1", "1"))
         self.net.isolate(a.host, cut=False)
         print("connected after", self.wait_connected([a, b], 8), "s")
-        self.wait_same([a, b], 2)
+        begun = time.monotonic()
+        self.wait_same([a, b], 10)
+        assert_latency(time.monotonic() - begun, 2)
         self.assertEqual(a.status()["peers"]["cut_off"], 0, "not taken for strangers")
 
 
