@@ -112,9 +112,13 @@ class EtcdMetrics(Cluster):
         node = self.start_with_etcd()[0]
         eventually(lambda: len(self.doctor_findings(node)) == 3, 20, "its version is known")
         findings = self.doctor_findings(node)
-        self.assertEqual([do for _, do in findings], ["", "", ""])
-        self.assertRegex(" ".join(what for what, _ in findings),
-                         rf"^{self.etcd.url} is responding version 3\.\S+ latency: median below [\d.]+ ms")
+        found = re.match(rf"{self.etcd.url} is responding version 3\.\S+ latency: median below ([\d.]+) ms",
+                         " ".join(what for what, _ in findings))
+        self.assertTrue(found, findings)
+        self.assertEqual([do for _, do in findings[:2]], ["", ""])
+        # Doctor gives advice if the median exceeds 50 ms, as it may on a busy machine. The printed value is rounded.
+        if findings[2][1]:
+            self.assertGreaterEqual(float(found[1]), 50, findings)
         self.etcd.kill()
         self.wait_metrics("etcd is away", reached=0)
         what, fix = self.doctor_findings(node)[0]
