@@ -46,11 +46,13 @@ class LowerRevisions(Cluster):
     def test_the_faulty_member_is_reported_and_numbers_stay_final_when_another_member_dies(self):
         nodes = self.start_nodes((2, 0, 1), (0, 2, 1))
         self.assertEqual(self.call_each(nodes), [(1, "FINAL"), (2, "FINAL")])
+        warning = (f"ATTENTION: etcd is working, with a warning {re.escape(self.etcd[2].url)} "
+                   "has lower revisions .*: replace that member")
         for node in nodes:
+            # If a member misses the timeout of the first probe, only a later probe detects the fault.
+            eventually(lambda n=node: re.search(warning, " ".join(n.ctl("status", check=False).stdout.split())), 30,
+                       f"{node.name} reports the faulty member")
             self.assertNotEqual(node.status()["etcd"]["endpoint"], self.etcd[2].url)
-            output = " ".join(node.ctl("status", check=False).stdout.split())
-            self.assertRegex(output, f"ATTENTION: etcd is working, with a warning {re.escape(self.etcd[2].url)} "
-                                     "has lower revisions .*: replace that member")
         self.etcd[0].kill()
         # Ignore the results: etcd may have to elect a leader first, so these numbers may be unconfirmed (PROVISIONAL).
         self.call_each(nodes)
