@@ -126,7 +126,7 @@ class Final(ServerTest):
         self.assertEqual(set().union(*numbers), {("FINAL", str(number)) for number in range(1, ids + 1)})
         for node in nodes:
             eventually(lambda n=node: n.total("hits") == ids, 20, f"{node.name} has each count once")
-            self.assertEqual(self.verify_counts(node), (ids, 0))
+            eventually(lambda n=node: self.verify_counts(n) == (ids, 0), 20, f"{node.name}'s log has all numbers")
 
     def test_a_retry_on_another_node_returns_the_original_number_after_the_first_node_died(self):
         nodes = self.start_cluster()
