@@ -216,7 +216,7 @@ class Final(ServerTest):
         self.assertEqual(self.count_late(nodes[0]), ("PROVISIONAL", "2"))
         os.kill(nodes[0].state_pid(), signal.SIGKILL)
         self.etcd.start()
-        other = eventually(lambda: self.count_if_final(nodes[1]), 20, "numbers are FINAL again")
+        other = eventually(lambda: self.count_if_final(nodes[1], "id=other"), 20, "numbers are FINAL again")
         eventually(lambda: self.count_late(nodes[0])[0] == "FINAL", 20, "the late count has its number")
         late = self.count_late(nodes[0])[1]
         self.assertEqual({late, other["TALLY_NUMBER"]}, {"2", "3"})
@@ -257,6 +257,6 @@ class Final(ServerTest):
         self.assertIn("needs every node, and c is unreachable", done.stderr)
         self.assertEqual(a.status()["etcd"]["epoch"], epoch)
 
-    def count_if_final(self, node):
-        variables = node.count("hits")
+    def count_if_final(self, node, *args):
+        variables = call(node, "count", ["hits", *args]).variables
         return variables if variables["TALLY_STATUS"] == "FINAL" else None
