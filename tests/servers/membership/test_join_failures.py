@@ -69,14 +69,17 @@ class OneOfThree(JoinTest):
             self.assertFinalsUnique(load)
             self.assertNotIn(None, [answer.number for answer in load.answers])
         self.assertConsecutiveFinal(nodes, 1)
-        self.assertEqual(nodes[0].hear("load")[0], nodes[1].total("load"))
+        number = nodes[0].hear("load")[0]
+        eventually(lambda: nodes[1].total("load") == number, 20, f"n2 has the total {number}")
         self.assertNotIn("bootstrapping etcd again", "".join(node.log() for node in self.nodes))
 
     def test_an_etcd_member_with_lost_or_corrupt_data_recovers_it_from_the_others(self):
         nodes = self.made()
         era = era_of(nodes[0])
-        shutil.rmtree(nodes[0].file("etcd"))
-        os.kill(nodes[0].etcd_pid(), signal.SIGKILL)
+        pid = nodes[0].etcd_pid()
+        # The running node recreates missing certificates, so a recursive removal could find the directory not empty.
+        os.rename(nodes[0].file("etcd"), os.path.join(self.folder, "lost"))
+        os.kill(pid, signal.SIGKILL)
         nodes[0].wait_log("discarding the data of this node's etcd member: it has lost its data", 30)
         self.wait_well(nodes)
         nodes[1].stop()
