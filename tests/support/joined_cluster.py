@@ -115,6 +115,11 @@ def finish(process, code=0):
     return " ".join(output.split())
 
 
+def without_progress(output):
+    """Remove the progress messages that `cluster remove` prints if the handover takes two seconds or more."""
+    return re.sub(r"Waiting for the handover: [^.]*\. ", "", output)
+
+
 class Load(CallerThreads):
     """Places sequential calls on each node, each with a unique id=, for the duration of a `with` block."""
 

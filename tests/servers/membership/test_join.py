@@ -17,7 +17,7 @@ import pytest
 
 from support.etcd import Etcd
 from support.harness import AGICALL, LONG, TALLYCTL, Caller, eventually, run
-from support.joined_cluster import JoinTest, Load, finish, run_on
+from support.joined_cluster import JoinTest, Load, finish, run_on, without_progress
 from support.netns import Net, tap
 from support.terminal import run_on_terminal
 
@@ -329,7 +329,7 @@ class EtcdProcess(JoinTest):
         self.assertConsecutiveFinal(nodes, 1)
         self.assertEqual([node.pids("warden") for node in nodes], [[], []])
         self.machine(3, more=nodes[0].more).join(nodes[0].invite()[0])
-        self.assertEqual(nodes[0].cluster("remove", "n2"), "n2 is no longer in the cluster.")
+        self.assertEqual(without_progress(nodes[0].cluster("remove", "n2")), "n2 is no longer in the cluster.")
 
     def test_copies_and_late_need_no_peer_and_no_endpoint_in_tally_conf(self):
         nodes = self.made(2)

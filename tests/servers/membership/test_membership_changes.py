@@ -9,7 +9,7 @@ import subprocess
 import pytest
 
 from support.harness import AGICALL, TALLYCTL, eventually, run, seconds
-from support.joined_cluster import JoinTest, Load, finish, run_on
+from support.joined_cluster import JoinTest, Load, finish, run_on, without_progress
 from support.netns import Net
 
 pytestmark = [pytest.mark.cluster, pytest.mark.slow]
@@ -66,7 +66,7 @@ class Removal(MembershipTest):
         second.wait_log("this node was not removed: counting again", 30)
         self.wait_well(nodes)
         self.assertConsecutiveFinal(nodes, 3)
-        self.assertEqual(first.cluster("remove", "n2"), "n2 is no longer in the cluster.")
+        self.assertEqual(without_progress(first.cluster("remove", "n2")), "n2 is no longer in the cluster.")
         self.assertEqual(first.total("hits"), 4)
 
     def test_a_removed_node_delivers_its_counts_and_notes_only_with_an_invitation(self):
