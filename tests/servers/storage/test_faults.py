@@ -29,11 +29,17 @@ class BrokenDisk(ServerTest):
         summary = json.loads(done.stdout.splitlines()[-1])
         self.assertEqual((done.returncode, summary["ok"]), (0, calls), summary)
 
+    def wait_idle(self, node):
+        """Waits until the node has created its spare segment, whose writes and syncs would consume a failure."""
+        eventually(lambda: not json.loads(node.ctl("--json", "status", check=False).stdout)["busy"], 30,
+                   "the disk is idle")
+
     def survives(self, function, message, times=1, error=errno.EIO):
         """The log's disk fails once in the middle of a load: the state process stops at once and
         recovers, the workers ask again, and no caller notices more than a delay."""
         node = self.faulty_node().start()
         self.load(node, 500)
+        self.wait_idle(node)
         state = node.state_pid()
         self.orders.fail(function, times, error)
         self.load(node)
@@ -61,6 +67,7 @@ class BrokenDisk(ServerTest):
         node = self.faulty_node().start()
         state = node.state_pid()
         self.load(node, 500)
+        self.wait_idle(node)
         self.orders.fail("fsync", 2)
         node.ctl("checkpoint", check=False)
         eventually(lambda: self.orders.left("fsync") == 0, 20, "the failures happened")
