@@ -145,7 +145,8 @@ class Office(Cluster):
             self.assertEqual({row["of"]: row["amount"] for row in report}, minutes)
             eventually(lambda: shown.items() <= metrics(port).items(), 30, f"the metrics have {shown}")
             eventually(lambda: retained_keys(node) < 40, 30, "expired notes are collected")
-            self.assertEqual(len(glob.glob(node.state + "/log/*.checkpoint")), 2)
+            # A third checkpoint exists until the new one is durable.
+            eventually(lambda: len(glob.glob(node.state + "/log/*.checkpoint")) == 2, 30, "two checkpoints are kept")
 
     def restart(self, node, day):
         """Prints the node's resource use; run pytest with -s to see it."""
