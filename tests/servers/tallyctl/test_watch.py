@@ -193,8 +193,10 @@ class Watch(Cluster):
     def test_patterns_choose_and_a_limit_ends(self):
         node = self.node(scripts="").start()
         start = self.ready(node)
+        # The watcher may not have reported the last count of ready() yet.
+        call(node, "count", ["start"])
+        place = start.until(lambda line: line["counter"] == "start")["position"]
         start.end()
-        place = start.seen[-1]["position"]
         for name in ("a-1", "b-1", "a-2", "c"):
             call(node, "count", [name])
         done = Watcher(self, node, "--from", place, "--limit", "2", "a-*", "c")
