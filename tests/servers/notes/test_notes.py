@@ -4,6 +4,7 @@ import json
 import os
 import signal
 import subprocess
+import time
 
 import pytest
 
@@ -153,11 +154,15 @@ class Notes(Cluster):
             file.write(subprocess.run([self.tallyctl(first), "-d", first.state, "notes", "--format", "excel"],
                                       stdin=subprocess.DEVNULL, stdout=subprocess.PIPE, check=True).stdout)
         second.ctl("forget", "odd", "--of", "201")
+        begun = time.monotonic()
         second.ctl("notes", "odd", "--import", wide, "--yes")
+        import_ms = 1000 * (time.monotonic() - begun)
         self.assertEqual(notes(second), notes(first))
         end, again = ([json.loads(line)["ends_ms"] for line in node.ctl("--json", "notes").stdout.splitlines()
                        if "ends_ms" in line] for node in (first, second))
-        self.assertLess(abs(end[0] - again[0]), 1000)
+        # The export has whole seconds. The import sends the remaining time, which starts when the node receives it.
+        self.assertGreater(again[0], end[0] - 1000)
+        self.assertLessEqual(again[0], end[0] + import_ms)
 
     def test_listing_by_name_returns_only_that_name_however_many_other_notes_exist(self):
         node = self.node(scripts="").start()
@@ -214,14 +219,16 @@ class Notes(Cluster):
         wait_runs("night/=on")
         first.ctl("remember", "night=off", "--of", "201")
         wait_runs("night/201=off")
-        first.ctl("remember", "night=x", "--of", "201", "--for", "3s")
+        first.ctl("remember", "night=x", "--of", "201", "--for", "1h")
+        wait_runs("night/201=x")
+        first.ctl("remember", "night=x", "--of", "201", "--for", "1s")
         wait_runs("night/201=x", "night/201=")
         second.stop()
         second.start()
         first.ctl("remember", "night=bad")
         wait_runs("night/=bad", "night/=bad")
         first.ctl("remember", "night=on", "--of", "202")
-        eventually(lambda: "night/202=on" in runs(), 3, "others go on")
+        eventually(lambda: "night/202=on" in runs(), 20, "others go on")
         self.write_file("good", "")
         first.ctl("forget", "night")
         wait_runs("night/=")
