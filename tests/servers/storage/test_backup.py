@@ -115,7 +115,10 @@ class UnderLoad(Backups):
         for i in range(30):
             process = subprocess.Popen([TALLYCTL, "-d", node.state, "backup", self.path(f"b{i % 2}")],
                                        stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL)
-            time.sleep(random.uniform(0, taken))
+            if i % 10 == 0:  # If the first backup was slow, every random delay may outlast a later one.
+                eventually(lambda: os.path.exists(self.path("b0.new")) or process.poll() is not None, 20, "it begins")
+            else:
+                time.sleep(random.uniform(0, taken))
             process.kill()
             process.wait()
             if os.path.exists(self.path(f"b{i % 2}")):
