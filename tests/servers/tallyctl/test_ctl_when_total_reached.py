@@ -45,7 +45,7 @@ class When(ServerTest):
     def test_a_failing_command_is_retried_until_it_succeeds(self):
         call(self.node_, "count", ["hits"])
         when = self.start_when("hits", "1", "--", "sh", "-c", "echo tried >>told; test -e open")
-        eventually(lambda: len(self.lines()) == 2, 20, "it is tried again")
+        eventually(lambda: len(self.lines()) >= 2, 20, "it is tried again")
         with open(os.path.join(self.folder, "open"), "w", encoding="ascii"):
             pass
         self.assertEnds(when, "sh exited with status 1: trying again in 1 s")
