@@ -4,7 +4,7 @@ import json
 import os
 from pathlib import Path
 
-from support.harness import TALLYCTL, ServerTest, run
+from support.harness import TALLYCTL, ServerTest, avoid_midnight, run
 from support.terminal import run_on_terminal
 
 
@@ -46,6 +46,7 @@ class Mistakes(ServerTest):
         self.assertIn("500 numbers on 1 counter", run(*words, "tickets").stdout)
 
     def test_a_missing_quota_key_gets_a_warning_and_the_released_exit_status(self):
+        avoid_midnight()
         for name, line, status in (("a", "add a 5 --reason x", 0), ("b", "set b 100 --per month", 0),
                                    ("c", "get c", 1)):
             self.ctl(f"count {name} --of 201 --per month")
@@ -54,6 +55,7 @@ class Mistakes(ServerTest):
         self.assertEqual(self.ctl("get a").stdout, "5\n")
 
     def test_every_correction_that_bypasses_a_quota_warns_and_names_the_right_option(self):
+        avoid_midnight()
         keyed, plain = "--of 201 --per month", "--per month"
         for i, (right, wrong, advice) in enumerate((
                 (keyed, "", "with --of KEY"), (keyed, plain, "with --of KEY"), (keyed, "--of 201 --per day", plain),
@@ -71,6 +73,7 @@ class Mistakes(ServerTest):
                 self.ctl(count)
 
     def test_reducing_an_unused_quota_key_is_reported(self):
+        avoid_midnight()
         self.ctl("count calls --of 201 --per month --by 5")
         for line in ("add calls -2 --reason x --of 210", "set calls 0 --of 211"):
             self.assertIn("already at 0 for this key", self.ctl(line).stderr)
