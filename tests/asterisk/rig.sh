@@ -126,7 +126,7 @@ call() {
         file=$id-$i.call
         {
             echo "Channel: Local/$exten@default"
-            echo "WaitTime: ${CALL_STAYS:-300}"
+            echo "WaitTime: 300"
             echo "MaxRetries: 0"
             echo "Callerid: ${CALL_ID-\"Caller $i\" <$((1000 + i))>}"
             echo "Setvar: __RIG_ID=$id-$i"
