@@ -51,13 +51,22 @@ class Asterisk(AsteriskTest):
         self.assertNotRegex(self.log(), r"WARNING.*(agi|AGI)")
 
     def test_callers_who_hang_up_in_between_lose_and_double_no_number(self):
-        # Gone while it is silent, during the first sound, the number, the last sound; or not at all.
-        stays = {"1": (6, 1), "2": (8, 1), "4": (8, 2), "5": (8, 2), "300": (20, 6)}
-        running = [subprocess.Popen(self.command("call", 31415, calls, at_once),
-                                    stdin=subprocess.DEVNULL, stdout=subprocess.PIPE,
-                                    stderr=subprocess.STDOUT, text=True,
-                                    env=self.env | {"CALL_STAYS": stay})
-                   for stay, (calls, at_once) in stays.items()]
+        # No caller hangs up while the count is in progress: Asterisk's log would not show whether they were counted.
+        self.node_.stop()
+        self.node_.write_conf(scripts="[script slow]\nstep = answer\nstep = wait 5s\nstep = count hits\n")
+        self.node_.start()
+        running = [self.begin_call("script", 6, CALL_SCRIPT="slow", CALL_STAYS="1"), self.begin_call(31415, 44, 11)]
+        # Six callers leave during the silence, and eight each during the first sound, the number and the last sound.
+        pending, hung_up = 8 * ["STREAM FILE queue-thereare", "SAY NUMBER", "STREAM FILE vm-goodbye"], set()
+
+        def hang_up_callers():
+            for channel, commands in self.dialogues().items():
+                if pending and channel not in hung_up and commands[-1].startswith(pending[0]):
+                    self.rig("cli", f"channel request hangup {channel.replace(';2', ';1')}")
+                    hung_up.add(channel)
+                    pending.pop(0)
+            return not pending or running[1].poll() is not None
+        eventually(hang_up_callers, 300, "the callers hang up")
         for process in running:
             out, _ = process.communicate(timeout=300)
             self.assertEqual(process.returncode, 0, out)

@@ -126,8 +126,8 @@ class AsteriskTest(ServerTest):
         return {extension: self.sounds("\n".join(re.findall(rf".*<Local/{extension}@.*", log)))
                 for extension in extensions}
 
-    def begin_call(self, extension):
-        return subprocess.Popen(self.command("call", extension), env=self.env, stdin=subprocess.DEVNULL,
+    def begin_call(self, *args, **env):
+        return subprocess.Popen(self.command("call", *args), env=self.env | env, stdin=subprocess.DEVNULL,
                                 stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True)
 
     def sounds(self, log):
