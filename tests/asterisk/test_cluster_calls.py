@@ -110,12 +110,20 @@ exten => 505,1,AGI(agi://127.0.0.1/recall,night,default=off)
 exten => 503,1,AGI(agi://127.0.0.1/forget,agent,of=+49 30 123456)
 """
 
+    def write_until_final(self, name, extension):
+        """A write is PROVISIONAL if a peer takes over half a second to store it. That peer may then still lack it."""
+        def is_final():
+            self.rigs[name].forget()
+            self.place((name, extension))
+            return 'SET VARIABLE TALLY_STATUS "FINAL"' in self.rigs[name].log()
+        eventually(is_final, 60, f"a write at {name} is FINAL")
+
     def test_what_one_asterisk_remembers_the_others_recall_until_one_of_them_forgets_it(self):
-        self.place(("tally-1", 501))
+        self.write_until_final("tally-1", 501)
         self.place(("tally-2", 502), ("tally-3", 502))
         for name in ("tally-2", "tally-3"):
             self.assertIn('SET VARIABLE agent "201"', self.rigs[name].log())
-        self.place(("tally-3", 503))
+        self.write_until_final("tally-3", 503)
         self.rigs["tally-2"].forget()
         self.place(("tally-2", 502))
         self.assertIn('SET VARIABLE agent "none"', self.rigs["tally-2"].log())
