@@ -206,8 +206,11 @@ class Redis:
         """For about so long over loopback and over its UNIX socket. Returns the better of the two."""
         best = None
         for where in (("-p", self.port), ("-s", self.socket)):
-            guess = self.ask(*where, clients=clients, requests=max(200, 20 * clients))["rate"]
-            result = self.ask(*where, clients=clients, requests=max(clients, int(guess * seconds)))
+            requests = max(200, 20 * clients)
+            result = self.ask(*where, clients=clients, requests=requests)
+            # Never make fewer requests: redis-benchmark reports a rate of "inf" for a run within one millisecond.
+            if (wanted := int(result["rate"] * seconds)) > requests:
+                result = self.ask(*where, clients=clients, requests=wanted)
             if best is None or result["rate"] > best["rate"]:
                 best = dict(result, over="loopback" if where[0] == "-p" else "its socket")
         return best
