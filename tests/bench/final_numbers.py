@@ -35,6 +35,8 @@ def etcd_cluster():
         stack.callback(shutil.rmtree, folder, ignore_errors=True)
         members = three_members(folder, fsync=True)
         for member in members:
+            # At the default of 1 s, one slow sync causes an election, which fails the baseline's transactions.
+            member.settings["election-timeout"] = 5000
             stack.callback(member.kill)
             member.launch()
         for member in members:
@@ -43,7 +45,8 @@ def etcd_cluster():
 
 
 def etcd_section(members):
-    return "[etcd]\n" + "".join(f"endpoint = {member.url}\n" for member in members)
+    """The long `wait` makes a stall show as latency, and not as PROVISIONAL numbers."""
+    return "[etcd]\nwait = 9s\n" + "".join(f"endpoint = {member.url}\n" for member in members)
 
 
 def run_nodes(cluster, each, seconds):
