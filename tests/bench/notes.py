@@ -70,7 +70,8 @@ def replication_lag(report, settings) -> None:
         for number in range(1, 20 * settings.rounds):
             first.ctl("remember", f"night={number}")
             started = time.monotonic()
-            eventually(lambda wanted=f"{number}\n": second.ctl("recall", "night").stdout == wanted, 10, "it arrives")
+            eventually(lambda wanted=f"{number}\n": second.ctl("recall", "night", check=False).stdout == wanted, 10,
+                       "it arrives")
             lag.add(1000 * (time.monotonic() - started))
     report.row("notes", "written at one node, read at another by `tallyctl`", lag, goal="below 50 ms", unit="ms")
 
