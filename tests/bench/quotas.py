@@ -7,7 +7,7 @@ from support.api_client import Program
 from figures import Series
 from imports import run_tallyctl
 from processes import Failed
-from support.harness import BIN
+from support.harness import BIN, avoid_midnight
 from rivals import Tally
 
 OUTSTANDING = 200
@@ -34,6 +34,7 @@ def cpu_per_count(counts: int, keys: int) -> float:
 
 def listing_cpu(keys: int) -> float:
     """Return the node's CPU time for listing a quota with `keys` keys, in ms."""
+    avoid_midnight(60)  # The quota resets with the month.
     with Tally() as node:
         count(node, keys, keys)
         before = node.cpu()
