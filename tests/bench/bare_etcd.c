@@ -159,12 +159,12 @@ static void *run_client(void *arg)
 {
     struct client *c = arg;
 
-    while (samples_now() < deadline) {
+    do {
         double start = samples_now();
 
         claim(c);
         samples_add(&c->samples, samples_now() - start);
-    }
+    } while (samples_now() < deadline);
     return NULL;
 }
 

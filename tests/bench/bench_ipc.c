@@ -251,8 +251,9 @@ static void *load_run(void *arg)
     const uint64_t counts = settings.counts / settings.connections;
     double next = load_start;
 
-    while (counts > 0 ? load->counts < counts
-                      : samples_now() < load_start + settings.seconds) {
+    while (counts > 0
+               ? load->counts < counts
+               : load->counts == 0 || samples_now() < load_start + settings.seconds) {
         sleep_until(next);
         next += settings.every_us / 1e6;
         load_message(load);

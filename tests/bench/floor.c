@@ -116,7 +116,7 @@ static void *client_run(void *arg)
     const size_t len = (size_t)each * RECORD_BYTES;
     char answer[4];
 
-    while (samples_now() < started + seconds) {
+    while (c->counts == 0 || samples_now() < started + seconds) {
         double begun = samples_now();
 
         if (send(c->fd, records, len, MSG_NOSIGNAL) != (ssize_t)len ||
