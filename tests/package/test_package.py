@@ -97,6 +97,8 @@ class Package(unittest.TestCase):
         self.machine.write("/etc/tally/tally.conf",
                            text.replace("listen = 127.0.0.1:4573", "listen = 127.0.0.1:4573\nlisten = 127.0.0.1:4600"))
         call = self.machine.begin("agicall", "--json", "--think", "1s", URL)
+        eventually(lambda: self.machine.run("tallyctl", "get", "hits", check=False).stdout.split()[-1:] == ["1"], 20,
+                   "the call is in progress")
         self.machine.run("systemctl", "reload", "tally")
         eventually(lambda: self.property("StatusText").endswith("127.0.0.1:4600"), 20, "it listens there too")
         self.assertEqual(json.loads(call.communicate()[0])["number"], 1)
