@@ -73,7 +73,7 @@ class Lists(ConsoleTest):
             };""")
         self.click("#confirm-submit")
         self.wait_text("#notice", "Stopped. Deleted 500 of 591 notes.")
-        self.wait_text("#list-size", "91 notes in blacklist")
+        self.wait("#list-size", lambda texts: texts == ["91 notes in blacklist"])
         self.click("#delete-list")
         self.wait_text("#confirm-title", "Delete 91 notes?")
         self.put("blacklist/late", "The confirmation has not counted this note.")
