@@ -3,7 +3,7 @@
 import json
 
 from support.cluster import Cluster
-from support.harness import ServerTest, call, eventually
+from support.harness import ServerTest, avoid_midnight, call, eventually
 from support.releases import WITH_LATE_FAIL, programs_of
 
 SCRIPTS = """
@@ -59,6 +59,7 @@ class Warnings(ServerTest):
             self.assertRegex("\n".join(warnings(node)), expected)
 
     def test_a_period_in_which_a_quota_is_not_counted_is_reported(self):
+        avoid_midnight()
         node = self.node(scripts="").start()
         count(node, "minutes", "of=201", "per=day")
         count(node, "minutes", "of=202", "per=week")
@@ -77,6 +78,7 @@ class Warnings(ServerTest):
                           node.ctl(*words, "--of", "201", "--per", "month").stderr)
 
     def test_resetting_a_key_that_has_no_total_is_reported(self):
+        avoid_midnight()
         node = self.node(scripts="").start()
         count(node, "minutes", "of=201", "per=day")
         self.assertIn("already at 0", node.ctl("forget", "minutes", "--of", "210").stderr)
