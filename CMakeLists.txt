@@ -33,6 +33,9 @@ include_directories(${CMAKE_SOURCE_DIR})
 # Asserts and debug information name files from the top folder on, wherever that is.
 add_compile_options(-ffile-prefix-map=${CMAKE_BINARY_DIR}=. -ffile-prefix-map=${CMAKE_SOURCE_DIR}/=)
 
+# Each library slows down a program's start, and not every toolchain drops the unused ones by default.
+add_link_options(-Wl,--as-needed)
+
 include(CheckPIESupported)
 check_pie_supported()
 set(CMAKE_POSITION_INDEPENDENT_CODE ON)

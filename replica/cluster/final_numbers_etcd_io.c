@@ -153,20 +153,12 @@ void final_numbers_tick(struct final_numbers *f, bool withhold, struct node_time
     log_status_change(f);
 }
 
-bool final_numbers_health(const struct final_numbers *f, struct etcd_health *health)
+struct final_numbers_status final_numbers_status(const struct final_numbers *f)
 {
     if (f->etcd == NULL)
-        return false;
-    *health = etcd_health(f->etcd);
-    return true;
-}
-
-const struct times *final_numbers_latencies(const struct final_numbers *f)
-{
-    return f->config.latencies;
-}
-
-uint64_t final_numbers_failed(const struct final_numbers *f)
-{
-    return f->failed;
+        return (struct final_numbers_status){.uses_etcd = false};
+    return (struct final_numbers_status){.uses_etcd = true,
+                                         .health = etcd_health(f->etcd),
+                                         .latencies = f->config.latencies,
+                                         .failed = f->failed};
 }

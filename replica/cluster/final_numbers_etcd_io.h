@@ -29,7 +29,7 @@ struct final_numbers;
 struct final_numbers *final_numbers_new(const struct final_numbers_config *config);
 
 /* Applies new etcd settings. Settings without an endpoint stop the use of etcd. Problems
- * with the settings are logged, and reported by final_numbers_health(). */
+ * with the settings are logged, and reported by final_numbers_status(). */
 void final_numbers_set(struct final_numbers *f, const struct conf_etcd *settings);
 
 /* Sends the next etcd request if one is due. Call after each commit, and again at
@@ -38,14 +38,14 @@ void final_numbers_set(struct final_numbers *f, const struct conf_etcd *settings
 void final_numbers_tick(struct final_numbers *f, bool withhold, struct node_time now,
                         uint64_t *next_ms);
 
-/* Stores the health of the etcd client in *health. Returns false if etcd is not in
- * use. */
-bool final_numbers_health(const struct final_numbers *f, struct etcd_health *health);
+struct final_numbers_status {
+    bool uses_etcd; /* if false, all other members are zero */
+    struct etcd_health health;
+    const struct times *latencies; /* those of struct final_numbers_config */
+    /* requests that were refused or got no response since the process started */
+    uint64_t failed;
+};
 
-/* Returns the etcd response times: the `latencies` of struct final_numbers_config. */
-const struct times *final_numbers_latencies(const struct final_numbers *f);
-/* Returns the number of etcd requests that were refused or got no response since the
- * process started. */
-uint64_t final_numbers_failed(const struct final_numbers *f);
+struct final_numbers_status final_numbers_status(const struct final_numbers *f);
 
 #endif

@@ -193,6 +193,13 @@ struct control_ask {
 
 struct cluster;
 
+/* A direct call would link the etcd client into tallyctl, and loading libcurl's libraries
+ * takes longer than most commands. */
+struct control_etcd_source {
+    struct final_numbers_status (*read)(const struct final_numbers *arg);
+    const struct final_numbers *arg;
+};
+
 /* What is known beside the node. */
 struct control_about {
     bool for_group;        /* the request came to the socket of [programs] */
@@ -202,12 +209,12 @@ struct control_about {
     const char *node_name;
     struct public_key key;
     bool key_known;
-    uint64_t started_ms;                       /* wall clock */
-    uint64_t now_ms;                           /* as in peer_figures */
-    const struct network *network;             /* NULL: none */
-    const struct final_numbers *final_numbers; /* NULL: none */
-    struct cluster *cluster;                   /* NULL: none */
-    const char *peer_listen;                   /* "": none */
+    uint64_t started_ms;               /* wall clock */
+    uint64_t now_ms;                   /* as in peer_figures */
+    const struct network *network;     /* NULL: none */
+    struct control_etcd_source etcd;   /* read NULL: none */
+    struct cluster *cluster;           /* NULL: none */
+    const char *peer_listen;           /* "": none */
     bool programs_failed;              /* the socket of [programs] could not be opened */
     const char *lost_zone;             /* TZ, if it names no time zone; or NULL */
     struct control_calls_source calls; /* read NULL: not known */

@@ -76,6 +76,15 @@ void control_mark_slow(const struct control_view *view)
         *view->about.ask.is_slow = true;
 }
 
+struct final_numbers_status control_etcd_status(const struct control_view *view)
+{
+    const struct control_etcd_source *etcd = &view->about.etcd;
+
+    if (etcd->read == NULL)
+        return (struct final_numbers_status){.uses_etcd = false};
+    return etcd->read(etcd->arg);
+}
+
 json_t *control_joining(void)
 {
     return json_pack("{s:s, s:s, s:b}", "status", status_name(STATUS_UNAVAILABLE),

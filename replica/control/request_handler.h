@@ -40,6 +40,8 @@ json_t *control_invalid(const char *text);
 /* Returns true if this node was removed or is handing over. It must then refuse changes,
  * because no other node would receive them. */
 bool control_node_is_leaving(const struct control_view *view);
+/* Returns the status of the node's etcd client. A node that is not running has none. */
+struct final_numbers_status control_etcd_status(const struct control_view *view);
 /* Returns the error response of a node that is still joining its cluster. */
 json_t *control_joining(void);
 /* Prepares a read, so that it sees the earlier writes of its connection. Returns NULL if

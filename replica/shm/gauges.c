@@ -28,20 +28,22 @@ struct gauges_times *gauges_times(struct gauges *gauges)
 static struct gauges_etcd etcd_of(const struct final_numbers *final_numbers,
                                   const struct core_stats *f)
 {
-    struct etcd_health health;
+    struct final_numbers_status etcd = {.uses_etcd = false};
+    const struct etcd_health *health = &etcd.health;
 
-    if (final_numbers == NULL || !giver_row(f->giver)->uses_etcd ||
-        !final_numbers_health(final_numbers, &health))
+    if (final_numbers != NULL && giver_row(f->giver)->uses_etcd)
+        etcd = final_numbers_status(final_numbers);
+    if (!etcd.uses_etcd)
         return (struct gauges_etcd){.used = false};
     return (struct gauges_etcd){.used = true,
-                                .reached = health.reached,
-                                .troubled = health.error != ETCD_ERR_NONE,
-                                .advised = health.error == ETCD_ERR_NONE &&
-                                           health.message[0] != '\0',
+                                .reached = health->reached,
+                                .troubled = health->error != ETCD_ERR_NONE,
+                                .advised = health->error == ETCD_ERR_NONE &&
+                                           health->message[0] != '\0',
                                 .open = f->giver == GIVER_ETCD,
                                 .doubted = giver_row(f->giver)->needs_new_epoch,
                                 .epoch = f->epoch,
-                                .failed = final_numbers_failed(final_numbers),
+                                .failed = etcd.failed,
                                 .waiting = f->unnumbered};
 }
 

@@ -47,7 +47,7 @@ static bool awaits_etcd(const struct state *s, uint64_t now_ms)
 
     return now_ms < s->etcd_due_ms &&
            (giver == GIVER_VERIFYING || giver == GIVER_OPENING) &&
-           final_numbers_failed(s->final_numbers) == 0;
+           final_numbers_status(s->final_numbers).failed == 0;
 }
 
 /* The write_queue.is_ready callback. */
@@ -396,7 +396,7 @@ static enum err open_final_numbers(struct state *s)
     s->final_numbers = final_numbers_new(&config);
     if (s->final_numbers == NULL)
         return ERR_MEMORY;
-    s->about.final_numbers = s->final_numbers;
+    s->about.etcd = (struct control_etcd_source){final_numbers_status, s->final_numbers};
     final_numbers_set(s->final_numbers, &s->in_force.etcd);
     return ERR_OK;
 }

@@ -226,15 +226,13 @@ static bool find_unreachable(const struct network *network, struct network_peer 
 
 static json_t *do_epoch(const struct control_view *view, const json_t *json)
 {
-    struct etcd_health health;
     struct network_peer peer;
     char error[320];
 
     (void)json;
     if (view->node == NULL)
         return control_error("the node is not running: nothing was changed");
-    if (view->about.final_numbers == NULL ||
-        !final_numbers_health(view->about.final_numbers, &health))
+    if (!control_etcd_status(view).uses_etcd)
         return control_error("this node does not use etcd: see [etcd] in tally.conf");
     if (core_number_status(view->core) == STATUS_FINAL &&
         find_unreachable(view->about.network, &peer)) {

@@ -30,9 +30,7 @@ static json_t *json_peer(const struct network_peer *peer, uint64_t now_ms, bool 
 static json_t *do_peers(const struct control_view *view, const json_t *json)
 {
     const struct network *network = view->about.network;
-    const struct final_numbers *finals = view->about.final_numbers;
-    struct etcd_health health;
-    bool uses_etcd = finals != NULL && final_numbers_health(finals, &health);
+    bool uses_etcd = control_etcd_status(view).uses_etcd;
     json_t *list = json_array();
 
     (void)json;

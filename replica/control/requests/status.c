@@ -139,25 +139,24 @@ static json_t *json_doubt(enum giver giver)
 static json_t *status_etcd(const struct control_view *view)
 {
     const struct core_stats *f = &view->figures.core;
-    struct etcd_health health;
+    const struct final_numbers_status etcd = control_etcd_status(view);
+    const struct etcd_health *health = &etcd.health;
     bool has_error, gives_numbers;
 
-    if (view->about.final_numbers == NULL ||
-        !final_numbers_health(view->about.final_numbers, &health))
+    if (!etcd.uses_etcd)
         return json_null();
-    has_error = health.error != ETCD_ERR_NONE;
+    has_error = health->error != ETCD_ERR_NONE;
     /* Check etcd_fails as well: a member that has lost quorum still responds to some
      * requests, and so can look healthy. */
     gives_numbers = f->giver == GIVER_ETCD && !has_error && !f->etcd_fails;
     return json_pack(
         "{s:b, s:b, s:s, s:s, s:o, s:o, s:o, s:s, s:b, s:o, s:o, s:o, s:b}", "troubled",
-        has_error, "reached", health.reached, "endpoint", health.endpoint, "version",
-        health.version, "answer_us", control_json_u64(health.latency_us), "answers",
-        control_json_times(final_numbers_latencies(view->about.final_numbers)), "failed",
-        control_json_u64(final_numbers_failed(view->about.final_numbers)), "says",
-        health.message, "numbers", gives_numbers, "epoch", control_json_u64(f->epoch),
-        "doubt", json_doubt(f->giver), "waiting", control_json_u64(f->unnumbered),
-        "overdue", gives_numbers && f->overdue);
+        has_error, "reached", health->reached, "endpoint", health->endpoint, "version",
+        health->version, "answer_us", control_json_u64(health->latency_us), "answers",
+        control_json_times(etcd.latencies), "failed", control_json_u64(etcd.failed),
+        "says", health->message, "numbers", gives_numbers, "epoch",
+        control_json_u64(f->epoch), "doubt", json_doubt(f->giver), "waiting",
+        control_json_u64(f->unnumbered), "overdue", gives_numbers && f->overdue);
 }
 
 /* Returns the state of the log archive, or JSON null if old log files are deleted
