@@ -119,6 +119,7 @@
     X(wait_for_all, "one caller who waited in vain keeps all others from waiting")       \
     X(wait_alike, "all callers wait as long as the node says")                           \
     X(stay_alone, "a node that names others goes on as if it were alone")                \
+    X(idle_after_failure, "an idle node retries etcd only at its next heartbeat")        \
     X(leave_last, "the last node of a cluster no longer asks etcd")                      \
     X(disinherit, "a node that goes on for another one does not know its voters")        \
     X(expect_older, "a node that has just started takes its peers for older ones")       \

@@ -248,8 +248,11 @@ static void handle_failure(struct core *core)
         end_startup(f);
         core_giver_event(core, GIVER_ON_TIMEOUT);
     }
-    /* Only a write shows that etcd has recovered. */
+    /* Only a write shows that etcd has recovered. An idle node must retry too, or its
+     * next failure would count as the continuation of this one. */
     f->heartbeat_revision = 0;
+    if (!MUTANT(idle_after_failure))
+        f->heartbeat_ms = 0;
     f->not_before_ms =
         core_now(core) +
         (backoff_ms < FINAL_RETRY_MAX_MS ? backoff_ms : FINAL_RETRY_MAX_MS);

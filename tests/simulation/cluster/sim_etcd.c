@@ -5,6 +5,7 @@
 
 #include "replica/core/final_numbers.h"
 #include "replica/core/final_numbers/etcd_counter_registers.h"
+#include "replica/core/final_numbers/internal.h"
 #include "tests/simulation/broken.h"
 #include "tests/simulation/cluster/cluster.h"
 #include "tests/simulation/cluster/etcd_members_failures.h"
@@ -165,6 +166,19 @@ void sim_etcd_configure(struct member *m)
                          m->cluster->plan.late_fails);
 }
 
+/* A node considers etcd unreachable after some seconds without a success. That is only
+ * sound if it keeps retrying, even without callers. */
+static void check_retry(const struct member *m, uint64_t now_ms, uint64_t due_ms)
+{
+    struct core_stats stats;
+
+    if (due_ms == UINT64_MAX || due_ms <= now_ms + FINAL_RETRY_MAX_MS)
+        return;
+    core_stats(node_core(m->process), &stats);
+    if (stats.etcd_fails)
+        broken("%s waits %u ms to retry etcd", m->name, (unsigned)(due_ms - now_ms));
+}
+
 uint64_t sim_etcd_send_request(struct member *m)
 {
     struct sim_etcd *e = m->cluster->etcd;
@@ -182,6 +196,7 @@ uint64_t sim_etcd_send_request(struct member *m)
         store_net_send(e->net, m->run, ++m->asked, &request, TIMEOUT_MS);
     }
     due = core_etcd_request_due(node_core(m->process));
+    check_retry(m, now.mono_ms, due);
     return due <= now.mono_ms ? now.mono_ms + 10 : due;
 }
 

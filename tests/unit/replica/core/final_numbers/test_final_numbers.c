@@ -7,6 +7,7 @@
 
 #include "replica/core/final_numbers.h"
 #include "replica/core/final_numbers/etcd_counter_registers.h"
+#include "replica/core/final_numbers/internal.h"
 #include "replica/core/peer_rules.h"
 #include "tests/lib/node_pair.h"
 #include "tests/simulation/etcd/kv_deep_copy.h"
@@ -631,6 +632,36 @@ Test(final, callers_do_not_wait_while_etcd_is_known_to_be_unreachable)
     expect_response(3, STATUS_PROVISIONAL, 11);
     run_for(2000);
     cr_expect_eq(core_number_status(a.core), STATUS_FINAL);
+}
+
+static void fail_next_request(struct node *node)
+{
+    struct kv_request request;
+
+    core_set_time(node->core, now_ms);
+    cr_assert(core_etcd_request(node->core, &request));
+    time_out_etcd_request(node);
+}
+
+/* This happens on a quiet cluster while its etcd members restart one after another. */
+Test(final, two_isolated_failures_do_not_make_etcd_count_as_unreachable)
+{
+    now_ms += FINAL_HEARTBEAT_MS;
+    drain_etcd_requests(&a);
+    /* A count postpones the heartbeat, but not the next check of etcd's members. */
+    now_ms += FINAL_HEARTBEAT_MS - STEP_MS;
+    call(&a, 3, "hits", 1);
+    drain_etcd_requests(&a);
+    now_ms += STEP_MS;
+    fail_next_request(&a);
+
+    run_for(FINAL_UNREACHABLE_MS + STEP_MS);
+    cr_expect_not(stats_of(&a).etcd_fails);
+    call(&a, 4, "hits", 1);
+    fail_next_request(&a);
+    cr_expect_eq(core_number_status(a.core), STATUS_FINAL);
+    run_for(FINAL_RETRY_MAX_MS);
+    expect_response(4, STATUS_FINAL, 12);
 }
 
 /* Numbers that the removed node gave out may still be in use, so the remaining node
