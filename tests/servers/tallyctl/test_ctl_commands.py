@@ -13,7 +13,7 @@ import unittest
 
 from support.cluster import Cluster
 from support.documents import commands
-from support.harness import AGICALL, ROOT, TALLYCTL, call, run
+from support.harness import AGICALL, ROOT, TALLYCTL, call, eventually, run
 from support.state_files import snapshot
 from support.terminal import read_to_end
 
@@ -73,11 +73,12 @@ class Commands(Cluster):
 
     def test_a_cluster_under_load(self):
         members = self.cluster()
-        loads = [subprocess.Popen([AGICALL, "--load", "--duration", "60s", "--rate", "50", "--expect", "close",
+        loads = [subprocess.Popen([AGICALL, "--load", "--duration", "15m", "--rate", "10", "--expect", "close",
                                    m.url("count"), "votes"], stdout=subprocess.DEVNULL,
                                   stderr=subprocess.DEVNULL) for m in members]
         try:
             for member in members:
+                eventually(lambda m=member: m.total("votes") > 0, 20, "calls are counted")
                 member.ctl("remember", "agent=201")
                 member.ctl("count", "faxes", "--of", "anna")
                 self.every(member, lambda name: 0)

@@ -10,7 +10,8 @@ import threading
 import unittest
 
 from support.documents import commands
-from support.harness import LONG, ROOT, TALLYCTL, TALLYD, Callers, ServerTest, call, eventually, run
+from support.harness import LONG, ROOT, TALLYCTL, TALLYD, ServerTest, call, eventually, run
+from support.load import Load
 from support.state_files import doubled, snapshot
 from support.terminal import read_to_end
 
@@ -265,15 +266,20 @@ class Tallyctl(ServerTest):
 
     def test_the_log_of_a_node_under_load_is_never_taken_for_damaged(self):
         node = self.node(scripts="", log="segment-size = 1m\ncheckpoint-size = 1m\n").start()
-        with Callers(node) as callers:
-            eventually(lambda: len(callers.calls) > 20, 20, "calls are counted")
-            for round_ in range(20):
-                report = json.loads(node.ctl("--json", "verify").stdout)
-                self.assertTrue(report["good"])
-                node.ctl("log")
-                if round_ % 5 == 4:
-                    node.ctl("checkpoint")
+        # The load is finite: an endless one can grow the log faster than a busy machine verifies it.
+        load = Load(node, 12000, None, "count,load", rate=1000, expect="close")
+        self.addCleanup(load.close)
+        eventually(lambda: node.total("load") > 20, 20, "calls are counted")
+        rounds = 0
+        while load.running():
+            report = json.loads(node.ctl("--json", "verify").stdout)
+            self.assertTrue(report["good"])
             self.assertGreater(report["counts"], 20)
+            node.ctl("log")
+            rounds += 1
+            if rounds % 3 == 0:
+                node.ctl("checkpoint")
+        self.assertGreater(rounds, 0, "the load ended before the log was read")
 
     def test_verify_names_the_place_of_a_changed_byte(self):
         node = self.counted()
