@@ -224,9 +224,9 @@ def setting_tables():
 
 def run(*command, limit=60, check=True, env=None):
     """Run a program to its end; its output is on the result as text, stdout and stderr apart."""
+    # Without a preexec_fn, Python uses vfork(). Forking a pytest worker costs more than most commands.
     done = subprocess.run(command, stdin=subprocess.DEVNULL, capture_output=True, text=True,
-                          errors="replace", timeout=seconds(limit), env=env,
-                          preexec_fn=die_with_parent)
+                          errors="replace", timeout=seconds(limit), env=env)
     if check and done.returncode != 0:
         raise AssertionError(f"{' '.join(command)}: exit code {done.returncode}\n"
                              f"{done.stdout}{done.stderr}")
