@@ -85,7 +85,7 @@ class Usage(ServerTest):
         self.assertRegex(show("6m").stderr, "keep-time.*1h")
 
     def test_tallyctl_does_not_load_the_etcd_clients_libraries(self):
-        """libcurl brings in about 25 more libraries, which triple the CPU time of a short command."""
+        """libcurl brings in about 25 more libraries, which at least double the CPU time of a short command."""
         libraries = run("ldd", TALLYCTL).stdout
         self.assertIn("libsodium", libraries)
         self.assertNotIn("libcurl", libraries)
