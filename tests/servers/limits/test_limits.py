@@ -238,7 +238,7 @@ class Quotas(LimitTest):
         self.assertEqual(node.ctl("counters").stdout, "", "a quota is no counter")
         brief = ("pages", "max=3", "for=1s", "by=2", "of=4930123456")
         self.assertEqual(self.count(node, *brief), ("FINAL", "2"))
-        eventually(lambda: self.count(node, *brief) == ("FINAL", "2") or time.sleep(0.2), 10, "it begins again")
+        eventually(lambda: self.count(node, *brief) == ("FINAL", "2"), 10, "it begins again")
 
     def test_a_quota_survives_a_kill_and_counts_a_request_once(self):
         node = self.node().start()
