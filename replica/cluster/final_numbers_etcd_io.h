@@ -46,6 +46,8 @@ struct final_numbers_status {
     uint64_t failed;
 };
 
+/* Returns the current status of the etcd client. The caller owns none of the pointers in
+ * it, and must not keep them. */
 struct final_numbers_status final_numbers_status(const struct final_numbers *f);
 
 #endif

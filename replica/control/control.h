@@ -193,8 +193,8 @@ struct control_ask {
 
 struct cluster;
 
-/* A direct call would link the etcd client into tallyctl, and loading libcurl's libraries
- * takes longer than most commands. */
+/* Reads the status of the etcd client. It is a callback because a direct call would link
+ * that client, and with it libcurl, into tallyctl. */
 struct control_etcd_source {
     struct final_numbers_status (*read)(const struct final_numbers *arg);
     const struct final_numbers *arg;
