@@ -147,7 +147,9 @@ class Results(PbxTest):
     def test_a_full_limit_is_denied_through_a_proxy(self):
         url = self.relay(SplittingRelay(self.node_.port))
         self.use("[from-internal-custom]\nexten => 71,1,AGI(${TALLY}/limit,t=1)\n same => n,Wait(600)\n")
-        self.call("71")
+        holder = self.call("71")
+        # run_lines() replaces the dialplan, so the holder must have reached its last line.
+        self.ami.wait(lambda: holder.events("Newexten", Application="Wait"), "the holder waits")
         self.expect_slots(t=1)
         self.assertIn(("TALLY_STATUS", "DENIED"), self.run_lines(f"AGI({url}/limit,t=1)")[1])
 
