@@ -8,6 +8,7 @@
  *                      number is added to it */
 #include <dlfcn.h>
 #include <fcntl.h>
+#include <pthread.h>
 #include <stdbool.h>
 #include <stdint.h>
 #include <stdlib.h>
@@ -15,6 +16,8 @@
 #include <sys/mman.h>
 #include <time.h>
 #include <unistd.h>
+
+enum { NS_PER_S = 1000 * 1000 * 1000 };
 
 static const volatile int64_t *stopped_at_s, *shift_s;
 
@@ -78,4 +81,30 @@ int clock_gettime(clockid_t clock_id, struct timespec *tp)
         !is_in_libnng(__builtin_return_address(0)))
         tp->tv_sec += shift_s[0];
     return result;
+}
+
+static int64_t nanoseconds(const struct timespec *time)
+{
+    return (int64_t)time->tv_sec * NS_PER_S + time->tv_nsec;
+}
+
+/* The kernel compares the deadline with the real clock. Without this conversion, a program
+ * whose clock is behind would time out at once. */
+int pthread_timedjoin_np(pthread_t th, void **thread_return,
+                         const struct timespec *abstime)
+{
+    int (*real_clock)(clockid_t, struct timespec *);
+    int (*real_join)(pthread_t, void **, const struct timespec *);
+    struct timespec fake_now, real_now;
+    int64_t deadline_ns;
+
+    *(void **)&real_clock = dlsym(RTLD_NEXT, "clock_gettime");
+    *(void **)&real_join = dlsym(RTLD_NEXT, "pthread_timedjoin_np");
+    clock_gettime(CLOCK_REALTIME, &fake_now);
+    real_clock(CLOCK_REALTIME, &real_now);
+    deadline_ns =
+        nanoseconds(&real_now) + (nanoseconds(abstime) - nanoseconds(&fake_now));
+    return real_join(th, thread_return,
+                     &(struct timespec){.tv_sec = deadline_ns / NS_PER_S,
+                                        .tv_nsec = deadline_ns % NS_PER_S});
 }
