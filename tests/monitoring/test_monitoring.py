@@ -7,7 +7,7 @@ import subprocess
 import urllib.request
 
 from support.cluster import Cluster
-from support.harness import ROOT, TMP, call, eventually, free_port, seconds
+from support.harness import ROOT, TMP, avoid_midnight, call, eventually, free_port, seconds
 
 PROMTOOL = os.environ.get("TALLY_PROMTOOL", "promtool")
 SAMPLES = os.path.join(ROOT, "deploy", "monitoring")
@@ -25,6 +25,7 @@ def promtool(*words, text=None):
 class Monitoring(Cluster):
     def exported(self):
         """What a node of a cluster serves that has counted and made a checkpoint and a backup. Its etcd is down."""
+        avoid_midnight()  # The quota resets with the month.
         port = free_port()
         node = self.member("n1", log=f"[metrics]\nlisten = 127.0.0.1:{port}\ncounters = sim7\n"
                                      f"[etcd]\nendpoint = http://127.0.0.1:{free_port()}")

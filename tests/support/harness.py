@@ -16,6 +16,7 @@ started are ended, by process group: every tallyd leads one of its own.
 import atexit
 import contextlib
 import ctypes
+import datetime
 import fcntl
 import glob
 import os
@@ -122,10 +123,10 @@ def open_files(pid):
     return files
 
 
-def avoid_midnight(margin=180):
-    """Waits for the next day if it starts within `margin` seconds, for tests of counters that are named by date."""
-    now = time.localtime()
-    left = 86400 - (3600 * now.tm_hour + 60 * now.tm_min + now.tm_sec)
+def avoid_midnight(margin=180, zone=None):
+    """Waits for the next day if it starts within `margin` seconds in `zone`, by default the local time zone."""
+    now = datetime.datetime.now(zone)
+    left = 86400 - (3600 * now.hour + 60 * now.minute + now.second)
     if left <= margin:
         time.sleep(left + 1)
 

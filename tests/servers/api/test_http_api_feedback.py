@@ -17,6 +17,7 @@ def messages(response):
 @pytest.mark.sanitized
 class Remarks(ApiTest):
     def test_a_deletion_says_whether_it_found_anything_and_why_not(self):
+        avoid_midnight()
         node = self.start(token("writer", write="*"))
         call(node, "count", ["tickets"])
         call(node, "count", ["hotline", "of=201", "max=1", "per=month"])
@@ -42,6 +43,7 @@ class Remarks(ApiTest):
         self.assert_described()
 
     def test_counts_reads_and_batches_get_only_their_own_warnings(self):
+        avoid_midnight()
         self.start()
         self.assertEqual(messages(self.ask(200, "POST", "/v1/counters/sms", key="1")), "")
         both = self.ask(200, "POST", "/v1/counters/sms?per=day", key="2")

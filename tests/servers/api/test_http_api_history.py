@@ -63,6 +63,7 @@ class HistoryTest(ApiTest):
 @pytest.mark.sanitized
 class Responses(HistoryTest):
     def start_with_changes(self, more=""):
+        avoid_midnight()
         node = self.start(TOKENS + more, node="country = 49")
         for command in ("count hits", "add hits 2 --reason Lost", "count out --of 0301234567 --by 9 --per month",
                         "count out --of 201 --by 4 --per month", "count out --of 201 --for 1h",
@@ -91,7 +92,6 @@ class Responses(HistoryTest):
         self.assert_described()
 
     def test_rows_are_those_of_tallyctl(self):
-        avoid_midnight()
         node = self.start_with_changes()
         for name, query in (("hits", {}), ("out", {"by": "hour"}), ("out", {"per": "month", "by": "month"}),
                             ("out", {"for": "60m"}), ("out", {"of": "+49301234567", "since": "7d"}),
@@ -318,6 +318,7 @@ class Process(HistoryTest):
         return client, job, launcher
 
     def test_the_death_of_a_job_or_of_the_launcher_costs_only_its_query(self):
+        avoid_midnight()  # Both counts must be in the same month.
         node = self.start(TOKENS)
         held = LimitCall(node, "trunk=1")
         self.addCleanup(held.end)

@@ -11,7 +11,7 @@ from typing import NamedTuple
 
 from support.api_client import Program
 from support.documents import text_of
-from support.harness import ROOT, TALLYCTL, ServerTest, eventually, free_port, run
+from support.harness import ROOT, ServerTest, TALLYCTL, avoid_midnight, eventually, free_port, run
 from support.http_api import DESCRIPTION, api_settings, wait_serving
 from support.page import blocks_of
 from support.request_interfaces import client_request, command, route, script, waiting_command
@@ -369,6 +369,7 @@ def speaking_scripts():
 
 class Matrix(ServerTest):
     def check(self, operations):
+        avoid_midnight()  # Some cells use quotas per week or per month.
         os.chmod(self.folder, 0o755)  # [programs] requires that its group can reach the socket.
         self.port, socket = free_port(), os.path.join(self.folder, "run", "clients")
         without_pause = [text.replace("step = wait 1s\n", "") for text in speaking_scripts().split("\n\n")]

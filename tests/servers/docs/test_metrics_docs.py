@@ -4,7 +4,7 @@ import os
 import re
 import urllib.request
 
-from support.harness import ROOT, eventually, free_port, seconds
+from support.harness import ROOT, avoid_midnight, eventually, free_port, seconds
 from support.joined_cluster import JoinTest
 from support.limit_callers import LimitCall
 
@@ -65,6 +65,7 @@ class MetricsPage(JoinTest):
                          documented(without=(*CLUSTER_SECTIONS, LISTED_SECTION)))
 
     def test_a_cluster_node_exports_exactly_the_documented_metrics(self):
+        avoid_midnight()  # The quota resets with the month.
         node = self.start_node("counters = hits, trunk, sim7\n")
         self.join_all([node, self.machine(2)])
         node.hear()

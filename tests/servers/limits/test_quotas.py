@@ -9,12 +9,12 @@ import time
 import pytest
 
 from support.cluster import Cluster
-from support.harness import BIN, ServerTest, call, eventually
+from support.harness import BIN, ServerTest, avoid_midnight, call, eventually
 from support.releases import programs_of
 from support.stopped_clock import StoppedClock
 
 WITH_QUOTAS = "5e97553"  # the first release with quotas
-UTC_OFFSET = datetime.timedelta(hours=5, minutes=30)
+INDIA = datetime.timezone(datetime.timedelta(hours=5, minutes=30))
 
 
 def count(node, *args, script="count"):
@@ -32,7 +32,7 @@ def totals(node):
 
 def midnight_ms(days):
     """Return the local midnight that begins the day `days` from today."""
-    now = datetime.datetime.now(datetime.timezone(UTC_OFFSET))
+    now = datetime.datetime.now(INDIA)
     return 1000 * int((now.replace(hour=0, minute=0, second=0) + datetime.timedelta(days)).timestamp())
 
 
@@ -40,13 +40,13 @@ def midnight_ms(days):
 @pytest.mark.sanitized
 class OneNode(ServerTest):
     def test_per_day_ends_at_local_midnight_and_a_dated_name_does_not_expire(self):
+        avoid_midnight(zone=INDIA)
         node = self.node()
         node.env = dict(os.environ, TZ="IST-5:30")
         node.start()
-        before = midnight_ms(1)
         self.assertEqual(count(node, "calls", "per=day", "max=1"), ("FINAL", "1"))
         count(node, "day-%Y%m%d", "of=anna")
-        self.assertIn([quota.get("ends_ms") for quota in quotas(node)], [[before, None], [midnight_ms(1), None]])
+        self.assertEqual([quota.get("ends_ms") for quota in quotas(node)], [midnight_ms(1), None])
 
     def test_options_are_checked(self):
         node = self.node().start()

@@ -9,7 +9,7 @@ import subprocess
 import unittest
 
 from support.cluster import Cluster
-from support.harness import AGICALL, TALLYCTL, TALLYD, call, eventually, run, setting_tables
+from support.harness import AGICALL, TALLYCTL, TALLYD, avoid_midnight, call, eventually, run, setting_tables
 
 COLUMNS = "stream,node,block,time,counter,amount,number,numbers,id,tag".split(",")
 
@@ -99,6 +99,7 @@ class Export(Cluster):
             self.assertEqual({row["numbers"] for row in rows}, {"PROVISIONAL"})
 
     def test_sums_by_hour_and_counter_add_up_and_keep_corrections_apart(self):
+        avoid_midnight()
         node = self.node(scripts="").start()
         for counter, by in ("votes", 1), ("votes", 2), ("hits", 1), ("2026-12", 4):
             call(node, "count", [counter, f"by={by}"])

@@ -9,7 +9,7 @@ from datetime import datetime, timezone
 from typing import Any
 
 from support.cluster import Cluster
-from support.harness import TALLYCTL, Node, call, eventually
+from support.harness import Node, TALLYCTL, avoid_midnight, call, eventually
 from support.limit_callers import LimitCall, wait_limits
 from support.reports import BERLIN, listing
 from support.stopped_clock import StoppedClock
@@ -30,6 +30,7 @@ def row_start(now: int, unit: str) -> str:
 
 class Events(Cluster):
     def test_every_kind_of_change_is_listed_and_selected(self) -> None:
+        avoid_midnight()  # The quota resets with the month.
         node = self.node(workers=1, node="country = 49").start()
         for command in ("count hits", "add hits 2 --reason =lost", "count out --of 0301234567 --by 9 --per month",
                         "add out -5 --of 0301234567 --reason paid", "forget out --of 0301234567",
@@ -102,6 +103,7 @@ class Reports(Cluster):
         self.assertIn("several periods", node.ctl("report", "out").stderr)
 
     def test_only_a_name_that_neither_the_node_nor_its_log_has_is_reported_as_unknown(self) -> None:
+        avoid_midnight()
         node = self.node(workers=1).start()
         node.ctl("count", "tickets")
         node.ctl("count", "denied", "--by", "2", "--max", "1", "--per", "day", check=False)
