@@ -201,7 +201,6 @@ class Faults(ProgramsTest):
         node = self.start_node()
         state = node.state_pid()
         os.kill(state, signal.SIGSTOP)
-        self.addCleanup(lambda: os.path.exists(f"/proc/{state}") and os.kill(state, signal.SIGCONT))
         with Program(self.socket, 1) as program, self.assertRaises(TimeoutError):
             program.count("votes", "a")
         os.kill(state, signal.SIGCONT)
@@ -419,7 +418,6 @@ class Tallyctl(ServerTest):
         node = self.node(scripts="").start()
         state = node.state_pid()
         os.kill(state, signal.SIGSTOP)
-        self.addCleanup(lambda: os.path.exists(f"/proc/{state}") and os.kill(state, signal.SIGCONT))
         done = node.ctl("--json", "count", "votes", "--id", "a", check=False)
         self.assertEqual(done.returncode, 3)
         self.assertEqual(json.loads(done.stdout), {"name": "votes", "amount": 1, "id": "a", "status": "UNKNOWN"})

@@ -73,7 +73,6 @@ class Add(ServerTest):
         node = self.counted()
         state = node.state_pid()
         os.kill(state, signal.SIGSTOP)
-        self.addCleanup(os.kill, state, signal.SIGCONT)
         done = node.ctl("add", "votes", "1", "--reason", "r", check=False)
         self.assertEqual(done.returncode, 3)
         self.assertIn("does not respond", done.stderr)
