@@ -1,7 +1,6 @@
 """Workers reach the state process through libnng. The library's faults cost no call, and its threads stay bounded."""
 
 import contextlib
-import glob
 import os
 import random
 import re
@@ -164,11 +163,21 @@ class ManyCpus(ServerTest):
         node.start().wait_log("ready: serving", 30)
         return node
 
+    def sandboxed_workers(self, node, count):
+        """Maps each worker's pid to its threads' scheduling policies and its PSS in KiB. Returns None if a worker has
+        no sandbox yet or has just exited: the master replaces a worker after a fault in libnng."""
+        workers = {}
+        with contextlib.suppress(FileNotFoundError, ProcessLookupError):
+            for pid in node.workers(count):
+                if re.search(r"Seccomp:\s+2", read(f"/proc/{pid}/status")):
+                    policies = {int(task): os.sched_getscheduler(int(task)) for task in os.listdir(f"/proc/{pid}/task")}
+                    workers[pid] = policies, int(re.search(r"Pss: +(\d+)", read(f"/proc/{pid}/smaps_rollup")).group(1))
+        return workers if len(workers) == count else None
+
     def test_workers_survive_their_sandbox_and_the_unit_allows_for_their_threads(self):
         tasks_max = int(re.search(r"(?m)^TasksMax=(\d+)$", read(ROOT, "deploy/systemd/tally.service.in")).group(1))
         for cpus in (2, 4, 64):
             node = self.start(cpus)
-            workers = node.workers(min(cpus, 8))
             for _ in range(2):
                 load = Load(node, 20000 if LONG else 500, 64)
                 self.addCleanup(load.close)
@@ -177,12 +186,12 @@ class ManyCpus(ServerTest):
                 os.kill(node.state_pid(), signal.SIGKILL)
                 self.assertIsNotNone(call(node).number)
             self.assertNotRegex(node.log(), r"worker.*(was killed|exited with)")
-            for pid in workers:
-                self.assertRegex(read(f"/proc/{pid}/status"), r"Seccomp:\s+2")
-                policies = {int(task): os.sched_getscheduler(int(task)) for task in os.listdir(f"/proc/{pid}/task")}
-                self.assertEqual((policies.pop(pid), set(policies.values())), (os.SCHED_OTHER, {os.SCHED_BATCH}))
-            threads = max(len(glob.glob(f"/proc/{pid}/task/*")) for pid in workers)
-            memory = max(int(re.search(r"Pss: +(\d+)", read(f"/proc/{pid}/smaps_rollup")).group(1)) for pid in workers)
+            workers = eventually(lambda: self.sandboxed_workers(node, min(cpus, 8)), 30, "all workers are sandboxed")
+            for pid, (policies, _) in workers.items():
+                others = {policy for task, policy in policies.items() if task != pid}
+                self.assertEqual((policies[pid], others), (os.SCHED_OTHER, {os.SCHED_BATCH}))
+            threads = max(len(policies) for policies, _ in workers.values())
+            memory = max(memory for _, memory in workers.values())
             print(f"{cpus} CPUs: {len(workers)} workers, each with {threads} threads and up to {memory} KiB (PSS)")
             self.assertLessEqual(threads, 24 + cpus)
             self.assertLess(2 * 64 * threads, tasks_max, "64 workers and their successors")
