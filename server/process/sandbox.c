@@ -261,6 +261,8 @@ static int add_reader_rules(scmp_filter_ctx filter)
         /* The threads that put a timeout on the archive. */
         SCMP_SYS(rt_sigprocmask), SCMP_SYS(rt_sigaction), SCMP_SYS(set_robust_list),
         SCMP_SYS(rseq), SCMP_SYS(madvise), SCMP_SYS(exit),
+        /* The kernel resumes a timed wait with this call after the process was stopped. */
+        SCMP_SYS(restart_syscall),
         /* Logging. */
         SCMP_SYS(poll), SCMP_SYS(ppoll), SCMP_SYS(getpid)};
     const struct {

@@ -42,6 +42,21 @@ class HistoryTest(ApiTest):
             self.assertEqual(request(port, "POST", "/v1/notes/filler", {"notes": notes}).code, 200)
         node.ctl("checkpoint")
 
+    @contextlib.contextmanager
+    def stopped(self, pid):
+        os.kill(pid, signal.SIGSTOP)
+        try:
+            yield
+        finally:
+            with contextlib.suppress(ProcessLookupError):
+                os.kill(pid, signal.SIGCONT)
+
+    def begin(self, query=""):
+        connection = connect(self.port)
+        self.addCleanup(connection.close)
+        send(connection, "GET", f"/v1/reports/hits{query}", secret=HISTORIAN)
+        return connection
+
     def start_with_clock(self, days_ago, log=""):
         """Starts a node with small segments, whose clock shows half past noon on an earlier day."""
         self.port, self.tls, self.responses = free_port(), None, []
@@ -178,6 +193,29 @@ class LongLogs(HistoryTest):
         self.assertGreater(self.get("reports/hits", since="30d")["covered"][0]["since_ms"], covered["since_ms"])
         self.assert_described()
 
+    def test_a_job_survives_a_pause_while_it_waits_for_the_archive(self):
+        archive, first = os.path.join(self.folder, "archive"), f"{1:016}.log"
+        os.mkdir(archive)
+        node = self.start_with_clock(2, f"archive = {archive}")
+        self.pass_days(2)
+        eventually(lambda: node.ctl("checkpoint") and not os.path.exists(f"{node.state}/log/{first}"), 30,
+                   "the first segment is archived")
+        os.unlink(f"{archive}/{first}")
+        os.mkfifo(f"{archive}/{first}")
+        client = self.begin("?since=7d")
+
+        def waits(pid):
+            with contextlib.suppress(FileNotFoundError, ProcessLookupError):  # Its threads are short-lived.
+                states = "".join(path.read_text(encoding="utf-8") for path in Path(f"/proc/{pid}").glob("task/*/wchan"))
+                return "partner" in states and "futex" in states
+        job, = eventually(lambda: list(filter(waits, node.pids("history job"))), 30, "the job waits for the archive")
+        with self.stopped(job):
+            eventually(lambda: "State:\tT" in Path(f"/proc/{job}/status").read_text(encoding="utf-8"), 30, "it stops")
+        self.addCleanup(os.close, os.open(f"{archive}/{first}", os.O_RDWR))
+        response = receive(client)
+        self.assertEqual(response.code, 200, response.text)
+        self.assertEqual(response.json["rows"][-1]["amount"], 1)
+
     def test_time_before_the_oldest_segment_is_not_covered(self):
         node = self.start_with_clock(3, "keep-size = 0")
         self.pass_days(3)
@@ -262,23 +300,8 @@ def kill_and_wait(pid):
 
 @pytest.mark.sanitized
 class Process(HistoryTest):
-    @contextlib.contextmanager
-    def stopped(self, pid):
-        os.kill(pid, signal.SIGSTOP)
-        try:
-            yield
-        finally:
-            with contextlib.suppress(ProcessLookupError):
-                os.kill(pid, signal.SIGCONT)
-
     def launcher(self):
         return eventually(lambda: self.server.pids("history launcher"), 20, "the launcher runs")[0]
-
-    def begin(self):
-        connection = connect(self.port)
-        self.addCleanup(connection.close)
-        send(connection, "GET", "/v1/reports/hits", secret=HISTORIAN)
-        return connection
 
     def wait_queued(self):
         """Listings are authorized in order, so earlier queries are queued once this one has its response."""
