@@ -9,7 +9,7 @@ import threading
 import time
 import unittest
 
-from support.harness import AGICALL, ServerTest, alone, free_port, run, seconds
+from support.harness import AGICALL, ServerTest, alone, eventually, free_port, run, seconds
 
 
 class Server:
@@ -211,6 +211,7 @@ class Agicall(ServerTest):
                 answers.append(ask(connection, command))
 
         self.ends(talk, 0, "--hangup-at", "2", text="AGISTATUS=HANGUP")
+        eventually(lambda: len(answers) == 3, what="the server has read all answers")
         self.assertEqual(answers[1], "200 result=-1 endpos=4000\nHANGUP\n")
         self.assertTrue(answers[2].startswith("511 "))
 
