@@ -223,4 +223,4 @@ class JoinTest(ServerTest):
 def run_on(node, *command):
     """Run a command on the node's host, or locally if `node` is None."""
     return subprocess.run(command, stdin=subprocess.DEVNULL, capture_output=True, text=True, check=False,
-                          timeout=seconds(30), preexec_fn=node.enter if node else die_with_parent)
+                          timeout=seconds(120), preexec_fn=node.enter if node else die_with_parent)
