@@ -269,6 +269,17 @@ class Console(ConsoleTest):
         self.wait_keys("<script>")
         self.assertEqual(self.ask(200, "GET", "/v1/counters/faxes?for=24h&of=anna").json["total"], 0)
 
+    def test_a_phone_number_stays_on_one_line_beside_its_usage(self):
+        self.start()
+        self.ask(200, "POST", "/v1/counters/minutes", {"of": "4915112345678", "by": 1200, "max": 1200}, key="1")
+        self.open(PHONE, fragment="quotas")
+        self.sign_in()
+        self.wait_keys("4915112345678")
+        self.assertEqual(self.window.run("""const range = document.createRange();
+            range.selectNodeContents(document.querySelector("#quotas-view .key"));
+            return range.getClientRects().length;"""), 1)
+        self.check_layout("quotas-phone-number")
+
     def test_the_token_decides_what_is_offered_and_failures_are_explained(self):
         node = self.start(token("desk", read="agent night", write="agent black*"))
         for path in ("agent/201", "night", "blacklist/666", "private/1"):
