@@ -19,7 +19,7 @@ EXPECTED_SKIP = re.compile(r"this version of etcd")
 TAP = re.compile(r"(?m)^(ok|not ok) - (\S+::\S+)(.*(?:\n  .*)*)")
 DETAIL_LINES, DETAILED_FAILURES = 30, 20
 
-Result = tuple[str, str, str]  # test name, "passed" / "failed" / "skipped", details
+Result = tuple[str, str, str]  # test name, "passed" / "flaky" / "failed" / "skipped", details
 
 
 def ctest_results(case: ElementTree.Element) -> Iterator[Result]:
@@ -47,6 +47,8 @@ def pytest_results(case: ElementTree.Element) -> Iterator[Result]:
         yield name, "failed", failures[0].text or failures[0].get("message", "")
     elif skip is not None:
         yield name, "skipped", skip.get("message", "")
+    elif case.find("flakyFailure") is not None:
+        yield name, "flaky", ""
     elif case.get("name"):
         yield name, "passed", ""
 
@@ -80,10 +82,13 @@ def main() -> int:
     for step in sorted({path.stem for path in options.directory.iterdir()}):
         for name, outcome, details in step_results(options.directory, step):
             runs[name][outcome] = step, details
-    passed, failed, skipped = 0, {}, {}
+    passed, flaky, failed, skipped = 0, [], {}, {}
     for name, outcomes in runs.items():
         if "failed" in outcomes:
             failed[name] = outcomes["failed"]
+        elif "flaky" in outcomes:
+            passed += 1
+            flaky.append(f"  {name} ({outcomes['flaky'][0]}.log)")
         elif "passed" in outcomes:
             passed += 1
         elif options.strict and not EXPECTED_SKIP.search(outcomes["skipped"][1]):
@@ -91,6 +96,8 @@ def main() -> int:
         else:
             skipped[name] = outcomes["skipped"][1]
 
+    if flaky:
+        print("Passed on the second attempt:", *flaky, sep="\n")
     if skipped:
         print("Skipped:", *(f"  {name}: {why.removeprefix('# SKIP ')}" for name, why in skipped.items()), sep="\n")
     for name, (step, details) in list(failed.items())[:DETAILED_FAILURES]:

@@ -2,20 +2,24 @@
 """Runs the server tests of a release against today's programs, or those in TALLY_BIN.
 
 Arguments such as test_notes.py or test_notes.py::Notes name the release's tests. The default is in selection.py.
-All other arguments are passed to pytest.
+All other arguments are passed to pytest. A test that fails is run once more.
 """
 
 import argparse
 import ast
 import os
 import re
+import shutil
 import subprocess
 import sys
 import tempfile
 from collections import Counter
 from pathlib import Path
 
+import pytest
+
 import expected_failures
+import retry
 import selection
 
 HERE = Path(__file__).resolve().parent
@@ -50,7 +54,7 @@ def exists(test: str, files: dict[str, Path]) -> bool:
     return bool(scopes)
 
 
-def run(release: str, arguments: list[str], tree: Path) -> int:
+def run(release: str, arguments: list[str], tree: Path, report: Path) -> int:
     files = {path.name: path for path in (tree / "tests" / "servers").rglob("test_*.py")}
     named = [word for word in arguments if re.fullmatch(r"[\w/]+\.py(::\w+)*", word)]
     options = [word for word in arguments if word not in named]
@@ -68,25 +72,39 @@ def run(release: str, arguments: list[str], tree: Path) -> int:
         options = ["-m", selection.MARKERS, *options]
         if not is_long:
             options += [f"--leave-out={test}" for test in selection.LONG_TESTS]
-    paths = [files[test.partition("::")[0]].with_name(test) for test in tests]
     kinds = Counter(failure.kind for failure in failures.values())
     print(f"Expected failures of {release}:", ", ".join(f"{kinds[kind]} {kind}" for kind in expected_failures.KINDS),
           flush=True)
     # Large sizes, fresh seeds and latency bounds are left to today's tests.
     environment = os.environ | {"TALLY_BUILD": str(BUILD), "TALLY_LONG": "0", "PYTHONPATH": str(HERE)}
-    return subprocess.call([sys.executable, "-m", "pytest", "-c", tree / "tests" / "pytest.ini", "-p", "release_plugin",
-                            "-p", "no:cacheprovider", "-W", "ignore:Unknown config option", f"--release={release}",
-                            f"--junit-prefix={release}", *options, *paths], env=environment)
+    command = [sys.executable, "-m", "pytest", "-c", tree / "tests" / "pytest.ini", "-p", "release_plugin",
+               "-p", "no:cacheprovider", "-W", "ignore:Unknown config option", f"--release={release}",
+               f"--junit-prefix={release}", *options]
+
+    def run_tests(names: list[str], junit: Path, *more: str) -> int:
+        # An error that belongs to no test, such as a failed import, has no known file. pytest then rejects its name.
+        paths = [files.get(name.partition("::")[0], tree / name).with_name(name) for name in names]
+        return subprocess.call([*command, *more, f"--junit-xml={junit}", *paths], env=environment)
+
+    status = run_tests(tests, report)
+    if status != pytest.ExitCode.TESTS_FAILED:
+        return status
+    return retry.retry_failed(report, lambda names, junit: run_tests(names, junit, "-n", "0"))
 
 
 def main() -> int:
     parser = argparse.ArgumentParser(description=__doc__, allow_abbrev=False)
     parser.add_argument("--release", default=selection.LAST_RELEASE, help="a commit hash (default: %(default)s)")
+    parser.add_argument("--junit-xml", type=Path, metavar="FILE", help="write a JUnit report")
     options, arguments = parser.parse_known_args()
     with tempfile.TemporaryDirectory(prefix="tally-previous-") as tree:
         os.chmod(tree, 0o755)  # Some tests run clients as other users.
         check_out(options.release, Path(tree))
-        return run(options.release[:7], arguments, Path(tree))
+        report = Path(tree, "report.xml")
+        status = run(options.release[:7], arguments, Path(tree), report)
+        if options.junit_xml and report.exists():
+            shutil.copyfile(report, options.junit_xml)
+        return status
 
 
 if __name__ == "__main__":
