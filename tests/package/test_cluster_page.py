@@ -16,6 +16,7 @@ import unittest
 
 import pytest
 
+from support.etcd import SHORT_FINAL_WAIT
 from support.harness import ROOT, TMP, assert_latency, die_with_parent, eventually
 from support.machines import Lan
 from support.package.machine import Machine
@@ -86,7 +87,8 @@ class Site(unittest.TestCase):
                        limit=90)
 
     def hear(self, name, counter="hits"):
-        said = self.machines[name].run("agicall", "--json", "agi://127.0.0.1/count", counter, check=False).stdout
+        said = self.machines[name].run("agicall", "--json", "agi://127.0.0.1/count", counter, *SHORT_FINAL_WAIT,
+                                       check=False).stdout
         heard = json.loads(said)
         status = re.search(r'"TALLY_STATUS":"(\w+)"', said)
         return heard.get("number"), status and status[1]

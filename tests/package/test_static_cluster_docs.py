@@ -14,6 +14,7 @@ import unittest
 
 import pytest
 
+from support.etcd import SHORT_FINAL_WAIT
 from support.harness import TMP, eventually
 from support.machines import Lan
 from support.package.machine import Machine
@@ -321,7 +322,8 @@ class ManualCluster(unittest.TestCase):
         """Place one call on each node, and return the (number, status) of each."""
         heard = []
         for name in NAMES:
-            output = self.machines[name].sh("agicall --json agi://127.0.0.1/count hits")
+            output = self.machines[name].run("agicall", "--json", "agi://127.0.0.1/count", "hits",
+                                             *SHORT_FINAL_WAIT).stdout
             heard.append((int(re.search(r'"number":(\d+)', output)[1]),
                           re.search(r'"TALLY_STATUS":"(\w+)"', output)[1]))
         return heard

@@ -9,9 +9,18 @@ import signal
 import subprocess
 import unittest
 
-from support.harness import BIN, die_with_parent, eventually, free_port, run, seconds
+from support.harness import BIN, LONG, die_with_parent, eventually, free_port, run, seconds
 
 PROGRAMS = ("etcd", "etcdctl", "openssl")
+
+# By default, a caller gets a PROVISIONAL number after 3 s. That is a bound on elapsed time, which a restart or an
+# election of etcd can exceed on a busy machine, so only long runs enforce it. In other runs, these arguments make a
+# call wait longer. The node must allow that with LONG_ANSWER_TIME in its [fastagi] section.
+FINAL_WAIT = () if LONG else ("wait=30s",)
+LONG_ANSWER_TIME = "answer-time = 40s\n"
+# The same for a node with the default answer-time, which allows no more than this.
+SHORT_FINAL_WAIT = () if LONG else ("wait=7500ms",)
+SHORT_FINAL_WAIT_SETTING = "" if LONG else "wait = 7500ms\n"  # for the [etcd] section
 
 
 class Etcd:

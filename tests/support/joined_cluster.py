@@ -15,6 +15,7 @@ import time
 import unittest
 
 from support.cluster_callers import ask
+from support.etcd import FINAL_WAIT, LONG_ANSWER_TIME
 from support.harness import (CallerThreads, Node, ServerTest, assert_latency, die_with_parent, eventually, free_port,
                              seconds)
 
@@ -24,15 +25,16 @@ class JoiningNode(Node):
 
     node_settings = ""  # further lines for the section [node]
 
-    def __init__(self, folder, name, address, port, more="", host=None):
+    def __init__(self, folder, name, address, port, more="", host=None, fastagi=""):
         self.name, self.address, self.peer_port, self.more, self.host = name, address, port, more, host
+        self.fastagi_lines = fastagi
         super().__init__(folder, port=4573 if host else None)
 
     def write_conf(self, *_, **__):
         listen = "" if self.host else f"peer-listen = {self.address}:{self.peer_port}"
         with open(self.conf, "w", encoding="utf-8") as file:
             file.write(f"[node]\nname = {self.name}\nstate = {self.state}\n{listen}\n{self.node_settings}\n"
-                       f"[fastagi]\nlisten = 127.0.0.1:{self.port}\nworkers = 1\n{self.more}\n")
+                       f"[fastagi]\nlisten = 127.0.0.1:{self.port}\nworkers = 1\n{self.fastagi_lines}{self.more}\n")
 
     def begin(self, *args):
         """Start `tallyctl cluster` with these arguments on the node's host, and return the process."""
@@ -77,6 +79,10 @@ class JoiningNode(Node):
     def hear(self, counter="hits", *args):
         answer = ask(self, counter, *args)
         return answer.number, answer.status
+
+    def hear_final(self, counter="hits", *args):
+        """Like hear(), for a caller who must get a FINAL number, even if etcd is slow."""
+        return self.hear(counter, *args, *FINAL_WAIT)
 
     def etcd_pid(self, other_than=None):
         return eventually(lambda: next((pid for pid, title in self.tree().items()
@@ -146,6 +152,8 @@ class Load(CallerThreads):
 
 
 class JoinTest(ServerTest):
+    fastagi_lines = LONG_ANSWER_TIME
+
     def setUp(self):
         if not shutil.which("etcd"):
             raise unittest.SkipTest("etcd is not installed: sh deploy/setup.sh --tests")
@@ -156,7 +164,8 @@ class JoinTest(ServerTest):
         """Create a fresh node. `number` determines its address, so reusing a number simulates a reinstalled machine."""
         folder = os.path.join(self.folder, str(len(self.nodes) + 1))
         address = settings["host"].address if "host" in settings else f"127.0.0.{number}"
-        node = JoiningNode(folder, name or f"n{number}", address, self.peer_port, **settings)
+        node = JoiningNode(folder, name or f"n{number}", address, self.peer_port, fastagi=self.fastagi_lines,
+                           **settings)
         self.nodes.append(node)
         return node.start() if start else node
 
@@ -206,7 +215,7 @@ class JoinTest(ServerTest):
 
     def assertConsecutiveFinal(self, nodes, first):
         """Call each node in turn, and assert that the numbers are FINAL and consecutive, starting at `first`."""
-        self.assertEqual([node.hear() for node in nodes], [(first + i, "FINAL") for i in range(len(nodes))])
+        self.assertEqual([node.hear_final() for node in nodes], [(first + i, "FINAL") for i in range(len(nodes))])
 
     def assertFinalsUnique(self, load):
         """Assert that no FINAL (cluster-wide unique) number occurs twice among the calls of `load`, a call generator,

@@ -7,7 +7,7 @@ import re
 import pytest
 
 from support.cluster import Cluster
-from support.etcd import three_members
+from support.etcd import SHORT_FINAL_WAIT_SETTING, three_members
 from support.harness import eventually
 from support.kill_etcd_during_compaction import make_revisions_diverge
 
@@ -26,7 +26,7 @@ class LowerRevisions(Cluster):
 
     def settings(self, *members):
         """Returns an [etcd] section that lists the etcd members with these indexes, in this order."""
-        return "[etcd]\n" + "".join(f"endpoint = {self.etcd[i].url}\n" for i in members)
+        return f"[etcd]\n{SHORT_FINAL_WAIT_SETTING}" + "".join(f"endpoint = {self.etcd[i].url}\n" for i in members)
 
     def start_nodes(self, *orders):
         """Starts one node for each endpoint order, and waits until all give FINAL numbers."""

@@ -15,7 +15,7 @@ import pytest
 
 from support.api_client import count
 from support.cluster import Member
-from support.etcd import Etcd
+from support.etcd import SHORT_FINAL_WAIT_SETTING, Etcd
 from support.harness import LONG, TALLYCTL, ServerTest, assert_latency, call, eventually, seconds
 
 pytestmark = pytest.mark.cluster
@@ -24,7 +24,7 @@ ETCD = "[etcd]\nendpoint = {url}\n"
 
 
 class Final(ServerTest):
-    def start_cluster(self, settings=ETCD):
+    def start_cluster(self, settings=ETCD + SHORT_FINAL_WAIT_SETTING):
         """Starts etcd and three nodes, and waits until all nodes give FINAL numbers."""
         self.etcd = Etcd(os.path.join(self.folder, "etcd")).start()
         self.addCleanup(self.etcd.kill)
@@ -208,7 +208,7 @@ class Final(ServerTest):
         self.assertIn("the total was 20 and is now 7 (PROVISIONAL)", nodes[0].ctl("set", "c20", "7").stdout)
 
     def test_a_count_made_while_etcd_was_down_gets_its_final_number_after_a_restart(self):
-        nodes = self.start_cluster()
+        nodes = self.start_cluster(ETCD)
         self.assertEqual(nodes[0].count("hits")["TALLY_NUMBER"], "1")
         self.etcd.kill()
         shop = count(os.path.join(nodes[0].state, "ipc", "control"), "shop", "one", wait=1000)
@@ -230,7 +230,7 @@ class Final(ServerTest):
         return variables["TALLY_STATUS"], variables["TALLY_NUMBER"]
 
     def test_after_etcd_is_wiped_status_suggests_the_fix_and_no_number_is_given_twice(self):
-        nodes = self.start_cluster()
+        nodes = self.start_cluster(ETCD)
         numbers = [int(node.count("hits")["TALLY_NUMBER"]) for node in nodes]
         self.etcd.kill()
         shutil.rmtree(self.etcd.settings["data-dir"])

@@ -9,7 +9,7 @@ import shutil
 import pytest
 
 from support.cluster_callers import Crowd, ask
-from support.etcd import three_members
+from support.etcd import SHORT_FINAL_WAIT, three_members
 from support.fault_injector import FaultInjector
 from support.harness import LONG, SEED, eventually
 from support.invariants import InvariantTest, SyncLatencyProbe, counts_of, lost_counts
@@ -80,7 +80,7 @@ class RestoredDisk(Storm):
         """Restores a copy of the state directory that has two counts, but predates their FINAL numbers and one further
         count."""
         *others, node = self.tally_nodes
-        ask(node, "load")
+        ask(node, "load", *SHORT_FINAL_WAIT)
         self.stop_etcd()
         for tag in ("plain", "known"):
             ask(node, "load", f"tag={tag}", "wait=0s", *["id=known"] * (tag == "known"))
@@ -92,7 +92,7 @@ class RestoredDisk(Storm):
             member.launch()
         node.launch()
         first = eventually(lambda: self.numbers_of_tags(node), 30, "the counts have their numbers")
-        self.assertEqual(ask(node, "load").number, 4)
+        self.assertEqual(ask(node, "load", *SHORT_FINAL_WAIT).number, 4)
         node.kill()
         shutil.rmtree(node.state)
         shutil.copytree(copy, node.state)

@@ -22,7 +22,7 @@ import urllib.request
 
 from support.cluster import Cluster
 from support.cluster_callers import ask
-from support.etcd import Etcd
+from support.etcd import SHORT_FINAL_WAIT, Etcd
 from support.harness import ROOT, TALLYCTL, ServerTest, call, eventually, free_port, run
 from support.joined_cluster import JoinTest, JoiningNode
 from support.limit_callers import in_use
@@ -135,7 +135,7 @@ class ReleasedCluster(Cluster):
                 # the vote "round" is closed, and the record of who voted is deleted
                 (0, "round-1", "once=49329 vote=round", ("DENIED", None, False))):
             with self.subTest(counter=counter, args=args):
-                response = ask(nodes[node], counter, *args.split())
+                response = ask(nodes[node], counter, *args.split(), *SHORT_FINAL_WAIT)
                 self.assertEqual((response.status, response.number, response.repeat), wanted)
         for node in nodes:
             node.ctl("verify")

@@ -68,7 +68,7 @@ class Joining(JoinTest):
         self.assertEqual(min(self.finals), counts + 1)
         self.assertEqual([answer for answer in load.answers if answer.number is None], [])
         total = counts + len(load.answers)
-        self.assertEqual(nodes[2].hear("load"), (total + 1, "FINAL"))
+        self.assertEqual(nodes[2].hear_final("load"), (total + 1, "FINAL"))
         for node in nodes:
             eventually(lambda n=node: n.total("load") == total + 1, 20, "each call is counted once")
 
@@ -360,7 +360,7 @@ class OnHosts(JoinTest):
         invitation, = first.invite()
         self.assertRegex(invitation, rf"^{first.address}/[\w-]{{70}}$")
         second.join(invitation)
-        self.assertEqual(second.hear("secret-counter"), (1, "FINAL"))
+        self.assertEqual(second.hear_final("secret-counter"), (1, "FINAL"))
         self.net.figures()
         flows = tap(os.path.join(self.folder, "capture"))
         self.assertLessEqual({4574, 4576}, {ends[3] for ends in flows})
@@ -442,4 +442,4 @@ class OnHosts(JoinTest):
         node.wait_log("the new configuration is in force")
         self.assertNotIn("TALLY_NUMBER=1", call_from(denied))
         self.assertIn("TALLY_NUMBER=1", call_from(allowed))
-        self.assertEqual(node.hear(), (2, "FINAL"))
+        self.assertEqual(node.hear_final(), (2, "FINAL"))

@@ -12,7 +12,7 @@ import signal
 import pytest
 
 from support.cluster import Member
-from support.etcd import Etcd
+from support.etcd import FINAL_WAIT, LONG_ANSWER_TIME, Etcd
 from support.harness import BIN, LONG, TALLYCTL, alone, eventually, memory_kib, run
 from support.joined_cluster import JoinTest, JoiningNode, Load, ManagedEtcdMember
 from support.kill_etcd_during_compaction import Program, crash_in_compaction, key
@@ -32,14 +32,14 @@ class OneOfThree(JoinTest):
         nodes = self.made()
         era = era_of(nodes[0])
         for node in nodes:
-            with Load(nodes) as load:
+            with Load(nodes, args=FINAL_WAIT) as load:
                 killed = node.etcd_pid()
                 os.kill(killed, signal.SIGKILL)
                 load.wait_more()
                 node.etcd_pid(other_than=killed)
                 self.wait_well(nodes)
             self.assertAllFinal(load, f"the member on {node.name} is killed")
-            with Load([other for other in nodes if other is not node]) as load:
+            with Load([other for other in nodes if other is not node], args=FINAL_WAIT) as load:
                 # SIGSTOP simulates a power failure: the node goes silent without closing its connections.
                 os.killpg(node.master.pid, signal.SIGSTOP)
                 load.wait_more()
@@ -69,7 +69,7 @@ class OneOfThree(JoinTest):
             self.assertFinalsUnique(load)
             self.assertNotIn(None, [answer.number for answer in load.answers])
         self.assertConsecutiveFinal(nodes, 1)
-        number = nodes[0].hear("load")[0]
+        number = nodes[0].hear_final("load")[0]
         eventually(lambda: nodes[1].total("load") == number, 20, f"n2 has the total {number}")
         self.assertNotIn("bootstrapping etcd again", "".join(node.log() for node in self.nodes))
 
@@ -187,7 +187,7 @@ class Database(JoinTest):
 
         def count(first):
             for number in range(first, first + calls):
-                self.assertEqual(nodes[0].hear("hits", f"id=1798237412.{number}"), (number, "FINAL"))
+                self.assertEqual(nodes[0].hear_final("hits", f"id=1798237412.{number}"), (number, "FINAL"))
             return int(member.ask("maintenance/status")["dbSizeInUse"]), 1024 * memory_kib(member.pid, "RssAnon")
         disk, memory = ((after - before) / calls for before, after in zip(count(1), count(calls + 1)))
         print(f"a call with an id takes {disk:.0f} bytes of etcd's database and {memory:.0f} of its memory")
@@ -250,6 +250,7 @@ class StaticMember(Member):
     begin, cluster, invite = JoiningNode.begin, JoiningNode.cluster, JoiningNode.invite
     problems, wait_problem = JoiningNode.problems, JoiningNode.wait_problem
     explained, listed, hear = JoiningNode.explained, JoiningNode.listed, JoiningNode.hear
+    hear_final, fastagi_lines = JoiningNode.hear_final, LONG_ANSWER_TIME
 
 
 class Adoption(JoinTest):
@@ -280,7 +281,7 @@ class Adoption(JoinTest):
             self.wait_final([node.start()])
         self.assertIn("tallyctl cluster adopt", nodes[0].cluster("invite", code=1))
         masters = [node.master.pid for node in nodes]
-        with Load(nodes) as load:
+        with Load(nodes, args=FINAL_WAIT) as load:
             nodes[0].cluster("adopt")
             self.assertRegex(nodes[0].cluster("invite", code=1), "[bc] is still configured statically")
             self.assertEqual(nodes[1].listed(), {}, "a node takes no list that it was not asked to")

@@ -79,7 +79,7 @@ class Removal(MembershipTest):
         second.start().wait_problem("was removed from its cluster.*join --add")
         self.assertNotIn("nodes must store a count", second.ctl("status", check=False).stdout)
         self.wait_well([first])
-        self.assertEqual(first.hear(), (3, "FINAL"))
+        self.assertEqual(first.hear_final(), (3, "FINAL"))
         invitation, = first.invite()
         self.assertIn("--add delivers", second.join(invitation, code=1))
         self.assertIn("It has kept its log", second.join(invitation, "--add"))

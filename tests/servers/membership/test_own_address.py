@@ -83,7 +83,7 @@ class OwnAddress(JoinTest):
         token, = json.loads(first.ctl("--json", "cluster", "invite", "--no-install", "--address",
                                       hosts[0].address6).stdout)["invitations"]
         self.assertIn(f"the cluster knows n1 as {hosts[0].address}:4574", third.join(token, code=1))
-        self.assertEqual(third.hear("hits"), (1, "FINAL"))
+        self.assertEqual(third.hear_final(), (1, "FINAL"))
 
     def test_a_reload_sets_peer_listen_on_a_node_that_listens_without_it(self):
         host, = self.hosts(1)

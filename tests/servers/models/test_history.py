@@ -79,6 +79,8 @@ class Faults:
 
 
 class Histories(JoinTest):
+    fastagi_lines = ""  # Requests time out during the faults.
+
     def wait_final(self, history, kinds):
         """Waits until every node has given a FINAL response to a further operation of each kind."""
         missing, seen = {(node.name, kind) for node in self.nodes for kind in kinds}, len(history.operations)
