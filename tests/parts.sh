@@ -10,8 +10,8 @@ set -eu
 . deploy/build_dir.sh
 
 cpus=$(nproc)
-# Most server tests spend their time waiting, so several run on each CPU.
-many_jobs=${TALLY_JOBS:-$((cpus * 3))}
+# Most server tests spend their time waiting, so two run on each CPU. More would delay each other by seconds.
+many_jobs=${TALLY_JOBS:-$((cpus * 2))}
 few_jobs=${TALLY_JOBS:-$((cpus < 4 ? cpus * 2 : 8))}
 # Which pytest tests to run: "parallel", "alone" (those with that marker) or "both".
 phase=both
