@@ -252,6 +252,23 @@ class Supervisor(ConsoleTest):
         self.assertEqual([self.dial("prepaid", "of=202", period)["TALLY_NUMBER"] for period in ("for=90m", "for=24h")],
                          ["-59", "1"])
 
+    def test_the_confirmation_points_out_a_duration_that_other_keys_do_not_have(self):
+        self.dial("outbound", "of=201", "for=24h")
+        self.dial("outbound", "of=201", "per=month")
+        self.visit("quotas")
+        self.wait_text(".summary", "2 quotas")
+        self.click("#top-up-new")
+        self.window.press("202" + TAB + "For" + TAB + "24m" + ENTER)
+        self.wait_text("#correction-text", "Other keys are counted in 1 day, so check the duration.")
+        self.click("#correction .cancel")
+        self.click("#top-up-new")
+        self.fill("#new-key-duration", "24h")
+        self.fill("#new-key-of", "202" + ENTER)
+        self.wait_text("#correction-text", "202 is new in outbound, so check it for typos. The amount is subtracted")
+        self.window.press("5" + ENTER)
+        self.wait_text("#notice", "has now used -5")
+        self.assertEqual(self.dial("outbound", "of=202", "for=24h")["TALLY_NUMBER"], "-4")
+
     def test_a_period_that_the_node_doubts_is_topped_up_only_after_a_confirmation(self):
         self.ask(200, "POST", "/v1/corrections/prepaid", {"of": "201", "per": "month", "by": -9},
                  secret="secret-of-anna", key="a-mistake")
