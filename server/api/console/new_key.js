@@ -3,11 +3,11 @@
 // because totals disappear when theirs ends. The node may doubt the choice, and the user can then confirm it.
 import {listAll, may, request, session, writePath} from "./api.js";
 import {openTopUp} from "./corrections.js";
-import {$, openDialog, periodText} from "./dom.js";
+import {$, openDialog} from "./dom.js";
 import {describeKeys, keyDoubt} from "./note_checks.js";
 
 /** @type {Record<string, number>} */
-const UNIT_SECONDS = {s: 1, m: 60, h: 3600, d: 86400, w: 604800};
+const UNIT_MS = {ms: 1, s: 1e3, m: 60e3, h: 3600e3, d: 86400e3, w: 604800e3};
 const DURATIONS_SHOWN = 3;
 
 const dialog = $("#new-key"), nameField = $("#new-key-name"), keyField = $("#new-key-of");
@@ -23,15 +23,18 @@ function selectPeriod(period) {
     durationField.parentElement.hidden = durationField.disabled = period !== "for=";
 }
 
-/** Returns the length of a period such as for=24h in seconds, or NaN. @param {string} period */
-function durationSeconds(period) {
-    const [, count, unit] = /^for=(\d+)([a-z])$/.exec(period.toLowerCase()) || [];
+/** Returns the length of a period such as for=24h or "for=1 day" in milliseconds, or NaN. @param {string} period */
+function durationMs(period) {
+    const [, count, unit] = /^for=(\d+) *(ms|[smhdw])[a-z]*$/.exec(period.toLowerCase()) || [];
 
-    return Number(count) * UNIT_SECONDS[unit];
+    return Number(count) * UNIT_MS[unit];
 }
 
+/** @param {string} a @param {string} b */
+const isSamePeriod = (a, b) => a === b || durationMs(a) === durationMs(b);
+
 /**
- * Returns a warning if the quota's first totals have other durations than `period`, which the node does not check.
+ * Returns a warning if calls have counted the quota's first totals with other durations only, which the node allows.
  * @param {string} name @param {string} period
  */
 async function durationDoubt(name, period) {
@@ -39,11 +42,13 @@ async function durationDoubt(name, period) {
         return "";
     /** @type {{quotas: import("./usage.js").Quota[]}} */
     const {quotas} = await request("GET", "quotas", {name, limit: 500});
-    const used = [...new Set(quotas.map(total => total.period))].filter(other => other.startsWith("for="));
+    // A total that only top-ups have changed may be an earlier typo.
+    const counted = quotas.filter(total => total.amount > 0 || total.max !== undefined);
+    const used = [...new Set(counted.map(total => total.period))].filter(other => other.startsWith("for="));
 
-    return used.length === 0 || used.some(other => durationSeconds(other) === durationSeconds(period)) ? ""
-        : `Other keys are counted ${used.slice(0, DURATIONS_SHOWN).map(periodText).join(" or ")}, ` +
-          "so check the duration.";
+    return used.length === 0 || used.some(other => isSamePeriod(other, period)) ? ""
+        : `Check the duration: calls have counted ${name} with ${used.slice(0, DURATIONS_SHOWN).join(" or ")}, ` +
+          `not ${period}. `;
 }
 
 periodField.onchange = () => selectPeriod(periodField.value);
@@ -69,17 +74,19 @@ export function openNewKey(chosen, search, known) {
             throw new Error(`“${typed}” ${problem || "is not a valid key"}.`);
         const matches = !may("read", name) ? []
             : await listAll("quotas", {name, search: key, limit: 500}, new AbortController().signal);
-        const doubts = [keyDoubt(typed, kind), await durationDoubt(name, period)].filter(Boolean);
+        const warning = await durationDoubt(name, period);
         if (!dialog.open || readFields().some((value, index) => value !== submitted[index]))
             return false;
-        const own = matches.filter(total => total.of === key), stored = own.find(total => total.period === period);
+        const own = matches.filter(total => total.of === key);
+        const stored = own.find(total => isSamePeriod(total.period, period));
 
         dialog.close();
         openTopUp(stored || {name, of: key, period, amount: 0}, stored ? undefined : {
             of: of || typed,
-            text: (!may("read", name) ? `Your token may not read the total of ${key} in ${name}, so check the key.`
+            text: warning + (!may("read", name)
+                ? `Your token may not read the total of ${key} in ${name}, so check the key.`
                 : own.length > 0 ? `${key} already has a total in ${name}, so check the period.`
-                    : `${key} is new in ${name}, so check it for typos.`) + ` ${doubts.join(" ")}`.trimEnd()});
+                    : `${key} is new in ${name}, so check it for typos.`) + ` ${keyDoubt(typed, kind)}`.trimEnd()});
     });
     (nameField.value ? keyField : nameField).focus();
 }

@@ -252,19 +252,28 @@ class Supervisor(ConsoleTest):
         self.assertEqual([self.dial("prepaid", "of=202", period)["TALLY_NUMBER"] for period in ("for=90m", "for=24h")],
                          ["-59", "1"])
 
-    def test_the_confirmation_points_out_a_duration_that_other_keys_do_not_have(self):
+    def test_the_confirmation_points_out_a_duration_that_no_call_has_used(self):
+        def top_up(key, duration):
+            self.click("#top-up-new")
+            self.fill("#new-key-duration", duration)
+            self.fill("#new-key-of", key + ENTER)
+
         self.dial("outbound", "of=201", "for=24h")
         self.dial("outbound", "of=201", "per=month")
+        self.ask(200, "POST", "/v1/corrections/outbound", {"of": "203", "for": "24m", "by": -9},
+                 secret="secret-of-anna", key="a-mistake")
         self.visit("quotas")
-        self.wait_text(".summary", "2 quotas")
+        self.wait_text(".summary", "3 quotas")
         self.click("#top-up-new")
         self.window.press("202" + TAB + "For" + TAB + "24m" + ENTER)
-        self.wait_text("#correction-text", "Other keys are counted in 1 day, so check the duration.")
+        self.wait_text("#correction-text", "Check the duration: calls have counted outbound with for=1d, not for=24m.")
         self.click("#correction .cancel")
-        self.click("#top-up-new")
-        self.fill("#new-key-duration", "24h")
-        self.fill("#new-key-of", "202" + ENTER)
-        self.wait_text("#correction-text", "202 is new in outbound, so check it for typos. The amount is subtracted")
+        top_up("201", "24h")
+        self.wait_text("#correction-text", "201 in outbound has used 1 in 1 day.")
+        self.click("#correction .cancel")
+        top_up("202", "24 hours")
+        self.wait_text("#correction-text", "202 is new in outbound")
+        self.assertNotIn("Check the duration", self.texts("#correction-text")[0])
         self.window.press("5" + ENTER)
         self.wait_text("#notice", "has now used -5")
         self.assertEqual(self.dial("outbound", "of=202", "for=24h")["TALLY_NUMBER"], "-4")
