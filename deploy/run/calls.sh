@@ -4,15 +4,18 @@
 # The numbers that the callers heard, for the closing screen.
 numbers=''
 
-# show_calls: a call to each node of a cluster, and the totals afterwards.
+# show_calls: places a call to each node of a cluster. Sets final to no unless every caller hears a FINAL number.
 show_calls() {
+    final=yes
     printf '\nA call to each node. The callers hear:\n\n'
     for i in $every; do
-        heard=$("$build/bin/agicall" -c "$(home "$i")/tally.conf" /count hits </dev/null) ||
+        # The joins restart etcd's members, which can outlast the default wait on a slow machine.
+        heard=$("$build/bin/agicall" -c "$(home "$i")/tally.conf" /count hits wait=7s </dev/null) ||
             { say "the call to node-$i failed"; stop 1; }
         heard=$(echo "$heard" | sed -n 's/^AGISTATUS=.* TALLY_STATUS=\([A-Z]*\)  TALLY_NUMBER=\([0-9]*\).*/\2  \1/p')
         printf '    node-%s  %s\n' "$i" "$heard"
         numbers=${numbers:+$numbers, }${heard%% *}
+        [ "${heard##* }" = FINAL ] || final=no
     done
 }
 
@@ -31,14 +34,12 @@ call_node() {
 
 # call_cluster: calls each node, and shows that their totals converge.
 call_cluster() {
-    final=yes
-    for i in $every; do status_has "$i" '"numbers":"FINAL","giver"' || final=no; done
+    show_calls
     if [ "$final" = no ]; then
         [ "$etcd" = no ] || ctl 1 status | sed '/^$/,$d' >&2
         say "without etcd, numbers are PROVISIONAL: two nodes that count at the same moment may return the same number." \
             "Everything else works, and the totals are exact"
     fi
-    show_calls
     until [ "$(totals | sort -u | wc -l)" -eq 1 ] &&
         [ "$(ctl 1 --json peers | grep -c '"behind":0,')" -eq $((nodes - 1)) ]; do
         tries=$((tries + 1))

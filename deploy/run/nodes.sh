@@ -80,9 +80,6 @@ start_nodes() {
 }
 
 ctl() { node_of_ctl=$1; shift; "$build/bin/tallyctl" -d "$(home "$node_of_ctl")/state" "$@"; }
-# status_has I TEXT: true if the status of node I has it.
-status_has() { ctl "$1" --json status 2>/dev/null | grep -q "$2"; }
-
 # make_cluster: node-1 invites, and all others join at once. A join that ends with 1 has said what is amiss.
 make_cluster() {
     lines=$(ctl 1 cluster invite $((nodes - 1)) --no-install) || stop 1

@@ -317,6 +317,7 @@ class FirstCommand(ServerTest):
         self.assertIn("--version printed: no etcd today", " ".join(self.said.split()))
         self.assertIn("without etcd, numbers are PROVISIONAL", self.said)
         self.assertIn("    node-2  2  PROVISIONAL\n", self.said)
+        self.assertIn("The callers heard 1, 2. Each number is PROVISIONAL", self.screen())
         process.send_signal(signal.SIGTERM)
         self.assertEqual(process.wait(seconds(20)), 0)
 
