@@ -47,8 +47,8 @@ def pytest_results(case: ElementTree.Element) -> Iterator[Result]:
         yield name, "failed", failures[0].text or failures[0].get("message", "")
     elif skip is not None:
         yield name, "skipped", skip.get("message", "")
-    elif case.find("flakyFailure") is not None:
-        yield name, "flaky", ""
+    elif (first_attempt := case.find("flakyFailure")) is not None:
+        yield name, "flaky", first_attempt.get("message", "").partition("\n")[0]
     elif case.get("name"):
         yield name, "passed", ""
 
@@ -88,7 +88,8 @@ def main() -> int:
             failed[name] = outcomes["failed"]
         elif "flaky" in outcomes:
             passed += 1
-            flaky.append(f"  {name} ({outcomes['flaky'][0]}.log)")
+            step, cause = outcomes["flaky"]
+            flaky.append(f"  {name} ({step}.log): {cause}")
         elif "passed" in outcomes:
             passed += 1
         elif options.strict and not EXPECTED_SKIP.search(outcomes["skipped"][1]):

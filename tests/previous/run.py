@@ -84,7 +84,8 @@ def run(release: str, arguments: list[str], tree: Path, report: Path) -> int:
     def run_tests(names: list[str], junit: Path, *more: str) -> int:
         # An error that belongs to no test, such as a failed import, has no known file. pytest then rejects its name.
         paths = [files.get(name.partition("::")[0], tree / name).with_name(name) for name in names]
-        return subprocess.call([*command, *more, f"--junit-xml={junit}", *paths], env=environment)
+        # With -x, a successful retry would pass a run that has left out the remaining tests.
+        return subprocess.call([*command, *more, "--maxfail=0", f"--junit-xml={junit}", *paths], env=environment)
 
     status = run_tests(tests, report)
     if status != pytest.ExitCode.TESTS_FAILED:

@@ -77,21 +77,22 @@ class SampleRelease(ServerTest):
 
 
 class Retries(SampleRelease):
-    def summarize(self, sample):
+    def summarize(self, sample, *options):
         """Returns the exit status of run.py, and the summary of its report."""
         results = Path(self.folder, "results")
         results.mkdir()
-        done = self.run_sample(sample.format(folder=self.folder), "-n", "2", f"--junit-xml={results}/previous.xml")
+        done = self.run_sample(sample.format(folder=self.folder), *options, f"--junit-xml={results}/previous.xml")
         return done.returncode, run(sys.executable, f"{ROOT}/tests/summary.py", results, check=False).stdout
 
     def test_a_test_that_fails_only_once_passes_and_is_named(self):
-        status, summary = self.summarize(FLAKY)
+        status, summary = self.summarize(FLAKY, "-n", "2")
         self.assertEqual((status, summary.splitlines()[-1]), (0, "3 passed, 0 failed"))
         self.assertCountEqual(re.findall(r"Sample\.test_(\w+)", summary.partition("on the second attempt:")[2]),
                               ["fails_once", "subtest_fails_once"])
+        self.assertIn("lost a race", summary)
 
     def test_a_test_that_never_passes_fails_the_run(self):
-        status, summary = self.summarize(FLAKY + NEVER_PASSES)
+        status, summary = self.summarize(FLAKY + NEVER_PASSES, "-x")
         self.assertEqual((status, summary.splitlines()[-1]), (1, "3 passed, 2 failed"))
         self.assertCountEqual(re.findall(r"(?m)^FAILED .*\.test_(\w+) ", summary), ["fails_twice", "is_then_skipped"])
 
