@@ -8,6 +8,7 @@ import subprocess
 
 from support.asterisk.dialplans import code_blocks, recipe_dialplan, route_with
 from support.asterisk.one_asterisk import AsteriskTest
+from support.etcd import SHORT_FINAL_WAIT_SETTING
 from support.harness import BIN, avoid_midnight, call, eventually, free_port
 from support.joined_cluster import JoinTest
 from support.limit_callers import LimitCall
@@ -160,7 +161,7 @@ class ClusterRecipes(AsteriskTest, JoinTest):
     def test_vouchers_are_redeemed_once_with_a_node_down_and_stay_valid_without_quorum(self):
         def wait_for_quorum():
             eventually(lambda: self.node_.hear()[1] == "FINAL", 60, "etcd has a leader")
-        first, second, self.node_ = self.made()
+        first, second, self.node_ = self.made(more=f"[etcd]\n{SHORT_FINAL_WAIT_SETTING}")
         self.use(recipe_dialplan("tally"))
         for code in 48151, 62342:
             self.node_.ctl("remember", "issued=yes", "--of", f"voucher-{code}")

@@ -73,6 +73,7 @@ class Site(unittest.TestCase):
             self.assertFalse(os.path.exists(machine.path("/usr/bin/etcd")))
         begun = time.monotonic()
         self.page.type("Create a cluster")
+        self.wait_well()
         self.page.type("Create a cluster")
         took_s += time.monotonic() - begun
         print(f"from apt install to the third caller: {took_s:.0f} s")

@@ -6,7 +6,7 @@ import pytest
 
 from support.cluster import Cluster, Member
 from support.cluster_callers import VOTE, Crowd, ask
-from support.etcd import Etcd
+from support.etcd import SHORT_FINAL_WAIT, SHORT_FINAL_WAIT_SETTING, Etcd
 from support.fake_systemd import TALK, DialingCall, SystemdNode
 from support.harness import BIN, LONG, ServerTest, eventually, raise_descriptor_limit
 from support.invariants import InvariantTest, SyncLatencyProbe
@@ -164,7 +164,7 @@ class Upgrade(ServerTest):
         etcd = Etcd(os.path.join(self.folder, "etcd")).start()
         self.addCleanup(etcd.kill)
         for node in self.nodes:
-            node.more = f"[etcd]\nendpoint = {etcd.url}"
+            node.more = f"[etcd]\nendpoint = {etcd.url}\n{SHORT_FINAL_WAIT_SETTING}"
             node.write_conf()
             node.reload()
             self.count()
@@ -229,7 +229,7 @@ class MidVote(InvariantTest):
     def assert_repeat_votes(self, voters, nodes):
         """Asserts that on every node a repeat vote, even for another song, returns the voter's original number."""
         for node in nodes:
-            again = {once: ask(node, "song-9", once, f"vote={VOTE}") for once in voters}
+            again = {once: ask(node, "song-9", once, f"vote={VOTE}", *SHORT_FINAL_WAIT) for once in voters}
             self.assertEqual({once: (response.status, response.number, response.repeat)
                               for once, response in again.items()},
                              {once: ("FINAL", number, True) for once, number in voters.items()}, node.name)

@@ -161,6 +161,7 @@ class QuorumLoss(JoinTest):
         eventually(lambda: last.status()["etcd"]["troubled"], 30, "etcd fails")
         last.cluster("remove", "n1", "n2")
         eventually(lambda: last.status()["etcd"]["numbers"], 60, "status promises FINAL numbers")
+        self.assertIn("etcd is responding at", last.log().partition("bootstrapping etcd again")[2])
         self.assertConsecutiveFinal([last], 1)
 
     def test_a_backup_and_a_new_key_are_enough_for_a_new_cluster(self):
