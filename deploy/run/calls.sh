@@ -36,7 +36,8 @@ call_node() {
 call_cluster() {
     show_calls
     if [ "$final" = no ]; then
-        [ "$etcd" = no ] || ctl 1 status | sed '/^$/,$d' >&2
+        echo
+        [ "$etcd" = no ] || { echo "The status of node-1:" && ctl 1 status | sed '/^$/,$d'; } >&2
         say "without etcd, numbers are PROVISIONAL: two nodes that count at the same moment may return the same number." \
             "Everything else works, and the totals are exact"
     fi
