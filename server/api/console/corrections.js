@@ -14,6 +14,7 @@ import {$, describe, notify, notifyWritten, openDialog, periodText, setText} fro
  * @property {(number: bigint | null) => string} consequence Describes the effect of the number that is typed.
  * @property {(number: bigint) => Promise<bigint>} amount Returns what to add to the total.
  * @property {(total: string) => string} success
+ * @property {string} [warning] Shown above the fields.
  * @property {string} [doubt] Shown, with the choice to go on, if the node knows of no call that reads the total.
  */
 
@@ -62,6 +63,7 @@ function openCorrection(correction) {
     };
 
     setText($("h2", dialog), correction.title);
+    setText($("#correction-warning"), correction.warning || "");
     setText($("#correction-label"), correction.label);
     numberField.value = correction.initial;
     numberField.oninput = showConsequence;
@@ -97,8 +99,9 @@ function openCorrection(correction) {
  * @param {import("./usage.js").Quota} quota
  * @param {{of: string, text: string}} [unlisted] For a total that is not listed: the key as it was typed, which the
  *     node normalizes as it does a call's, and the text that replaces the amount used.
+ * @param {string} [warning]
  */
-export function openTopUp(quota, unlisted) {
+export function openTopUp(quota, unlisted, warning) {
     const [option, value] = quota.period === "none" && quota.of ? ["per", "none"] : quota.period.split("=");
     const period = ` ${periodText(quota.period)}`;
     const used = (/** @type {string} */ amount) =>
@@ -113,7 +116,7 @@ export function openTopUp(quota, unlisted) {
 
     openCorrection({
         name: quota.name, target: {of: (unlisted || quota).of, ...value ? {[option]: value} : {}},
-        title: "Top up or refund", label: "Amount", verb: "Top up", initial: "",
+        title: "Top up or refund", label: "Amount", verb: "Top up", initial: "", warning,
         consequence: number => `${effect(number)} The maximum stays the same.`,
         doubt: unlisted && `Nothing was changed: the node knows of no call that counts ${quota.name} with a key in ` +
             "that period. Check the quota's name and period.",

@@ -25,7 +25,7 @@ function selectPeriod(period) {
 
 /** Returns the length of a period such as for=24h or "for=1 day" in milliseconds, or NaN. @param {string} period */
 function durationMs(period) {
-    const [, count, unit] = /^for=(\d+) *(ms|[smhdw])[a-z]*$/.exec(period.toLowerCase()) || [];
+    const [, count, unit] = /^for=(\d+) *(ms|m(?!o)|[shdw])[a-z]*$/.exec(period.toLowerCase()) || [];
 
     return Number(count) * UNIT_MS[unit];
 }
@@ -48,7 +48,7 @@ async function durationDoubt(name, period) {
 
     return used.length === 0 || used.some(other => isSamePeriod(other, period)) ? ""
         : `Check the duration: calls have counted ${name} with ${used.slice(0, DURATIONS_SHOWN).join(" or ")}, ` +
-          `not ${period}. `;
+          `not ${period}.`;
 }
 
 periodField.onchange = () => selectPeriod(periodField.value);
@@ -83,10 +83,10 @@ export function openNewKey(chosen, search, known) {
         dialog.close();
         openTopUp(stored || {name, of: key, period, amount: 0}, stored ? undefined : {
             of: of || typed,
-            text: warning + (!may("read", name)
-                ? `Your token may not read the total of ${key} in ${name}, so check the key.`
+            text: (!may("read", name) ? `Your token may not read the total of ${key} in ${name}, so check the key.`
                 : own.length > 0 ? `${key} already has a total in ${name}, so check the period.`
-                    : `${key} is new in ${name}, so check it for typos.`) + ` ${keyDoubt(typed, kind)}`.trimEnd()});
+                    : `${key} is new in ${name}, so check it for typos.`) + ` ${keyDoubt(typed, kind)}`.trimEnd()},
+                  warning);
     });
     (nameField.value ? keyField : nameField).focus();
 }
