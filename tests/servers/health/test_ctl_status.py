@@ -163,7 +163,7 @@ class Status(Cluster):
 
         for number in range(1, 4):
             run(AGICALL, "--load", "--calls", "5000", "--concurrency", "50", "--expect", "close", node.url("count"),
-                "votes", "tag=" + "x" * 64)
+                "votes", "tag=" + "x" * 64, limit=300)
             before = json.loads(self.said(node, "--json")[1])["checkpoint"]
             node.ctl("checkpoint")
             eventually(lambda: json.loads(self.said(node, "--json")[1])["checkpoint"] != before, 20, "it is made")

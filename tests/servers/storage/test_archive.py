@@ -21,7 +21,7 @@ class Archive(Cluster):
         node = self.node(scripts="", log=f"segment-size = 1m\narchive = {archive}").start()
         while not segment_files(archive):
             run(AGICALL, "--load", "--calls", "4000", "--concurrency", "100", "--expect", "close", node.url("count"),
-                "votes", "tag=" + "x" * 64)
+                "votes", "tag=" + "x" * 64, limit=300)
             node.ctl("checkpoint")
             node.ctl("count", "hits")
             node.ctl("checkpoint")

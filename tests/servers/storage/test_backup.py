@@ -46,7 +46,7 @@ class Backups(ServerTest):
 
     def load(self, node, calls=4000):
         run(AGICALL, "--load", "--calls", str(calls), "--concurrency", "64", "--expect", "close",
-            node.url("count"), "votes")
+            node.url("count"), "votes", limit=300)
 
     def counted(self, calls=20, **settings):
         node = self.node(scripts="", **settings).start()

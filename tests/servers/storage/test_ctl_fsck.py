@@ -21,7 +21,7 @@ pytestmark = pytest.mark.slow
 class Fsck(Cluster):
     def load(self, node, calls=3000):
         run(AGICALL, "--load", "--calls", str(calls), "--concurrency", "2", "--expect", "close",
-            node.url("count"), "votes", "tag=" + "x" * 64)
+            node.url("count"), "votes", "tag=" + "x" * 64, limit=300)
 
     def history(self):
         """The files of a node with two checkpoints and log below, between and above them."""

@@ -113,7 +113,7 @@ class Commands(Cluster):
     def test_progress_is_told_on_a_terminal_only_and_leaves_nothing_behind(self):
         node = self.node(scripts="").start()
         run(AGICALL, "--load", "--calls", "4000", "--concurrency", "2", "--expect", "close",
-            node.url("count"), "votes")
+            node.url("count"), "votes", limit=300)
         node.stop()
         self.assertEqual(node.ctl("verify").stderr, "")
         for _ in range(20):

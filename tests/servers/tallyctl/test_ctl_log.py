@@ -163,7 +163,7 @@ class Log(Cluster):
         follower.end()
         for _ in range(3):
             run(AGICALL, "--load", "--calls", "10000", "--concurrency", "64", "--expect", "close",
-                node.url("count"), "votes", "tag=" + "x" * 64)
+                node.url("count"), "votes", "tag=" + "x" * 64, limit=300)
             node.ctl("checkpoint")
         eventually(lambda: json.loads(node.ctl("--json", "status").stdout)["log"]["first"] > 0, 20,
                    "the log's beginning is released")

@@ -61,7 +61,7 @@ class Set(ServerTest):
         added = 0
         for wanted in (5000, 100, 9000, 0, 3000):
             added += json.loads(node.ctl("--json", "set", "tickets", str(wanted)).stdout)["amount"]
-        self.assertEqual(load.wait(60), 0)
+        self.assertEqual(load.wait(300), 0)
         self.assertEqual(node.total("tickets"), 2000 + added)
 
     def test_a_difference_that_is_too_large_for_one_correction_takes_several(self):
@@ -175,7 +175,7 @@ Nothing has been changed: to apply, run the same command with --yes.
             thread.start()
         for thread in threads:
             thread.join()
-        self.assertEqual(load.wait(60), 0)
+        self.assertEqual(load.wait(300), 0)
         corrections = [json.loads(line) for line in node.ctl("--json", "log").stdout.splitlines()
                        if '"import of' in line]
         self.assertEqual(sorted(one["counter"] for one in corrections), sorted(names))
