@@ -6,8 +6,10 @@ import {openTopUp} from "./corrections.js";
 import {$, openDialog} from "./dom.js";
 import {describeKeys, keyDoubt} from "./note_checks.js";
 
-/** @type {Record<string, number>} */
-const UNIT_MS = {ms: 1, s: 1e3, m: 60e3, h: 3600e3, d: 86400e3, w: 604800e3};
+// The units of value_time_units in common/conf/value.c. The node refuses any other spelling.
+const UNITS = [{names: /^(w|weeks?)$/, ms: 604800e3}, {names: /^(d|days?)$/, ms: 86400e3},
+               {names: /^(h|hrs?|hours?)$/, ms: 3600e3}, {names: /^(m|mins?|minutes?)$/, ms: 60e3},
+               {names: /^(s|secs?|seconds?)$/, ms: 1e3}, {names: /^(ms|msecs?|milliseconds?)$/, ms: 1}];
 const DURATIONS_SHOWN = 3;
 
 const dialog = $("#new-key"), nameField = $("#new-key-name"), keyField = $("#new-key-of");
@@ -25,16 +27,18 @@ function selectPeriod(period) {
 
 /** Returns the length of a period such as for=24h or "for=1 day" in milliseconds, or NaN. @param {string} period */
 function durationMs(period) {
-    const [, count, unit] = /^for=(\d+) *(ms|m(?!o)|[shdw])[a-z]*$/.exec(period.toLowerCase()) || [];
+    const [, count, unit] = /^for=(\d+) ?([a-z]+)$/.exec(period.toLowerCase()) || [];
+    const found = UNITS.find(({names}) => names.test(unit));
 
-    return Number(count) * UNIT_MS[unit];
+    return found ? Number(count) * found.ms : NaN;
 }
 
 /** @param {string} a @param {string} b */
 const isSamePeriod = (a, b) => a === b || durationMs(a) === durationMs(b);
 
 /**
- * Returns a warning if calls have counted the quota's first totals with other durations only, which the node allows.
+ * Returns a warning if calls have used other durations than `period` but not that one, and otherwise "".
+ * Only the first page of totals is compared.
  * @param {string} name @param {string} period
  */
 async function durationDoubt(name, period) {
