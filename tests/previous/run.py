@@ -2,7 +2,7 @@
 """Runs the server tests of a release against today's programs, or those in TALLY_BIN.
 
 Arguments such as test_notes.py or test_notes.py::Notes name the release's tests. The default is in selection.py.
-All other arguments are passed to pytest. A test that fails is run once more.
+All other arguments are passed to pytest, but -x and --maxfail have no effect. A test that fails is run once more.
 """
 
 import argparse
