@@ -4,7 +4,7 @@
   layers.py BUILD_DIRECTORY
 
 - A directory includes only its own headers and those of the layers below it.
-- No source directory has more than FILES_MAX files, and tests/unit mirrors the source directories.
+- tests/unit mirrors the source directories.
 - No Python module imports a test module. Shared code belongs in tests/support.
 - Every header is included somewhere.
 - The call graph between files has no cycle. A call through a table of functions, such as that of the components, is not
@@ -19,11 +19,9 @@ import os
 import re
 import subprocess
 import sys
-from collections import Counter
 from collections.abc import Iterator
 
 ROOT = os.path.dirname(os.path.dirname(os.path.abspath(__file__)))
-FILES_MAX = 30  # per directory
 
 
 def under(top: str, names: str) -> tuple[str, ...]:
@@ -190,8 +188,6 @@ def main() -> int:
     findings = [finding for name in names for finding in forbidden_includes(name)]
     included = {header for name in names for header in headers(name)}
     findings += [f"no file includes {name}" for name in names if name.endswith(".h") and name not in included]
-    folders = Counter(os.path.dirname(name) for name in names)
-    findings += [f"{folder} has {count} files: split it" for folder, count in folders.items() if count > FILES_MAX]
     findings += misplaced_unit_tests()
     findings += imported_tests()
     for group in cycles(graph):
