@@ -91,6 +91,7 @@ class Responses(HistoryTest):
         eventually(lambda: len(listing(node, "log --kind limit")) == 4, what="the releases are logged")
         return node
 
+    @pytest.mark.threads
     def test_events_are_those_of_tallyctl(self):
         node = self.start_with_changes()
         self.ask(200, "POST", "/v1/notes/batch", {"notes": [{"of": f"k{i}", "value": "1"} for i in range(5)]})

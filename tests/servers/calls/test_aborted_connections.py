@@ -40,6 +40,7 @@ def abort_at_every_stage(address, greeting, count):
 
 class AbortedConnections(Cluster):
     @pytest.mark.sanitized
+    @pytest.mark.threads
     def test_aborted_connections_to_every_socket_disturb_no_call_and_no_peer(self):
         metrics, web = free_port(), free_port()
         a = self.member("n1", scripts=f"[metrics]\nlisten = 127.0.0.1:{metrics}\n[web]\nlisten = 127.0.0.1:{web}\n")

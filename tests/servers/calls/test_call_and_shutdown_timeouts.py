@@ -34,6 +34,7 @@ step = set-variable PLUMS ${number}
 """
 
 
+@pytest.mark.threads
 class Deadlines(ServerTest):
     def start(self, fastagi=""):
         """Starts a node with one worker, so that new calls reuse the memory of ended calls."""
@@ -95,6 +96,7 @@ class Deadlines(ServerTest):
         self.assertEqual(node.workers(1), workers, "the same worker")
 
 
+@pytest.mark.threads
 class Shutdown(ServerTest):
     """Tests graceful shutdown. drain-time is 30 s here, so a test fails if the node waits for it to expire."""
 

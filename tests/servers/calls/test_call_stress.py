@@ -96,6 +96,7 @@ class Chaos:
             pass  # Ignore a failed fetch here; test_metrics.py checks that /metrics responds.
 
 
+@pytest.mark.threads
 class Crowds(ServerTest):
     def write_conf(self, node, command="1s", answer="3s", call="1h", workers=2):
         node.write_conf(fastagi=LIMITS.format(command=command, answer=answer, call=call), workers=workers,

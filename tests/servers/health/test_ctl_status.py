@@ -5,6 +5,8 @@ import os
 import signal
 import unittest
 
+import pytest
+
 from support.cluster import Cluster
 from support.harness import AGICALL, TALLYCTL, Caller, call, eventually, run
 
@@ -154,6 +156,7 @@ class Status(Cluster):
         self.assertRegex(run(TALLYCTL, "-d", node.state, "doctor", check=False).stdout,
                          r"(?m)^ok +counters +3 of at most 4$")
 
+    @pytest.mark.threads
     def test_an_archive_that_is_away_is_named_and_keeps_no_node_from_counting(self):
         archive = os.path.join(self.folder, "away", "archive")
         node = self.node(scripts="", log=f"segment-size = 1m\narchive = {archive}").start()

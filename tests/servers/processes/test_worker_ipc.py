@@ -67,6 +67,7 @@ class LibraryFaults(ServerTest):
         return elapsed
 
     @pytest.mark.sanitized
+    @pytest.mark.threads
     def test_a_worker_whose_connection_goes_silent_recovers_is_replaced_and_finishes_its_calls(self):
         node = self.start()
         worker, = node.workers(1)

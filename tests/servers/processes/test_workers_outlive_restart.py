@@ -35,6 +35,7 @@ class Restart(ServerTest):
     def assertWaits(self, talker, wait_s):
         self.assertEqual(select.select([talker.sock], [], [], wait_s)[0], [], "it was told something")
 
+    @pytest.mark.threads
     def test_status_lists_old_workers_until_their_last_calls_end(self):
         node = self.kept_node(workers=1).start()
         worker, = node.workers(1)
@@ -59,6 +60,7 @@ class Restart(ServerTest):
         self.assertEqual(second.finish().number, 2)
         eventually(lambda: not alive(worker) and node.calls()["old_workers"] == [], 20, "it has ended")
 
+    @pytest.mark.threads
     def test_while_no_master_runs_counts_wait_beyond_answer_time_and_new_callers_queue(self):
         node = self.kept_node(fastagi=SHORT).start()
         talker = self.talker(node)
@@ -133,6 +135,7 @@ class Restart(ServerTest):
         node.start().old_workers(1)
         self.assertEqual(talker.finish().number, 1)
 
+    @pytest.mark.threads
     def test_a_stop_drains_the_calls_of_old_workers_however_soon_after_the_start_it_comes(self):
         node = self.kept_node(fastagi="drain-time = 1h\n").start()
         quick, slow = self.talker(node), self.talker(node)
@@ -193,6 +196,7 @@ class Restart(ServerTest):
         self.assertEqual([os.path.exists(path) for path in (kept_path, removed_path)], [True, False])
         eventually(lambda: len(node.sockets()) == 2, 20, "the new sockets are kept")
 
+    @pytest.mark.threads
     def test_an_old_worker_adopts_the_time_zone_of_the_new_master(self):
         node = self.kept_node(scripts='[script hour]\ncounter = at-%d-%H\nstep = exec Dial "7"\nstep = count\n'
                                       "step = set-variable AT ${counter}\n")
@@ -204,6 +208,7 @@ class Restart(ServerTest):
         counter = talker.finish().variables["AT"]
         self.assertIn(counter, [moment.strftime("at-%d-%H") for moment in (before, datetime.datetime.now(east))])
 
+    @pytest.mark.threads
     def test_a_worker_keeps_its_calls_when_the_state_process_does_not_support_its_version(self):
         node = self.kept_node().start()
         talker = self.talker(node)

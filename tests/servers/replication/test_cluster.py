@@ -23,6 +23,7 @@ KILLS = 60 if LONG else 8
 class Loopback(Cluster):
     @pytest.mark.quick
     @pytest.mark.sanitized
+    @pytest.mark.threads
     def test_three_nodes_under_load_come_to_the_same_totals(self):
         members = self.cluster()
         loads = [self.load(member) for member in members]

@@ -4,6 +4,8 @@ import json
 import os
 import time
 
+import pytest
+
 from support.cluster import Cluster
 from support.harness import AGICALL, TALLYCTL, run
 from support.state_files import flip
@@ -13,6 +15,7 @@ def segment_files(directory):
     return {name for name in os.listdir(directory) if name.endswith(".log")}
 
 
+@pytest.mark.threads
 class Archive(Cluster):
     def start_with_archive(self):
         """Starts a node and counts until a log segment is archived. Returns (node, archive, number of counts)."""

@@ -8,6 +8,8 @@ import subprocess
 import time
 import unittest
 
+import pytest
+
 from support.cluster import Cluster
 from support.harness import AGICALL, TALLYCTL, Callers, call, eventually, run
 
@@ -155,6 +157,7 @@ class Log(Cluster):
         self.assertEqual(done.returncode, 3)
         self.assertIn("not running", done.stderr)
 
+    @pytest.mark.threads
     def test_follow_says_so_where_what_comes_next_was_released(self):
         node = self.node(scripts="", log="segment-size = 1m\ncheckpoint-size = 1m\nkeep-size = 0\n").start()
         call(node, "count", ["votes"])
