@@ -203,10 +203,13 @@ static void on_send(void *arg, size_t peer, const uint8_t *bytes, size_t len)
 static bool is_in_transit(void *arg, size_t peer, enum peers_direction direction)
 {
     const struct network *n = arg;
+    const uint64_t now_ms = clock_mono_ms();
 
-    return peer < n->count &&
-           (direction == PEERS_INBOUND ? route_is_receiving(n->way[peer])
-                                       : route_is_sending(n->way[peer]));
+    if (peer >= n->count)
+        return false;
+    route_sample_progress(n->way[peer], now_ms);
+    return direction == PEERS_INBOUND ? route_is_congested(n->way[peer], now_ms)
+                                      : route_is_sending(n->way[peer]);
 }
 
 struct peers *network_peers(const struct network *n)

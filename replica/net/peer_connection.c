@@ -11,6 +11,7 @@
 #include <sys/socket.h>
 
 #include "common/base/err.h"
+#include "common/base/minmax.h"
 #include "common/base/tcp_mss.h"
 #include "replica/link/link.h"
 #include "replica/link/pace.h"
@@ -142,6 +143,23 @@ bool connection_is_sending(const struct connection *connection)
 
     return uv_fileno((const uv_handle_t *)&connection->tcp, &fd) == 0 &&
            ioctl(fd, SIOCOUTQ, &unacknowledged) == 0 && unacknowledged > IDLE_BYTES_MAX;
+}
+
+uint64_t connection_acked_ms(const struct connection *connection, uint64_t now_ms)
+{
+    struct tcp_info info;
+    socklen_t len = sizeof info;
+    int fd;
+
+    if (!connection_is_sending(connection) ||
+        uv_fileno((const uv_handle_t *)&connection->tcp, &fd) != 0 ||
+        getsockopt(fd, IPPROTO_TCP, TCP_INFO, &info, &len) != 0)
+        return 0;
+    /* With nothing in flight, the peer may have stopped reading. Its kernel then still
+     * acknowledges window probes. */
+    if (info.tcpi_unacked == 0)
+        return 0;
+    return now_ms - min_u64(now_ms, info.tcpi_last_ack_recv);
 }
 
 /* ---- receiving ---- */

@@ -61,6 +61,9 @@ bool connection_has_ended(const struct connection *connection);
 bool connection_is_receiving(const struct connection *connection);
 /* Returns true if more than a few packets are queued or unacknowledged. */
 bool connection_is_sending(const struct connection *connection);
+/* While a long message is in flight, returns when the other end's TCP last acknowledged
+ * something, on the clock of `now_ms`. Otherwise returns 0. */
+uint64_t connection_acked_ms(const struct connection *connection, uint64_t now_ms);
 
 /* Sends a message, or silently drops it if the send queue is full. Whatever cannot be
  * sent at once is copied. */

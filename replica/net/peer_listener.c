@@ -313,12 +313,14 @@ uint64_t listener_tick(struct listener *l, uint64_t now_ms)
     due_ms = l->retry_ms;
     for (size_t i = 0; i < l->top; i++) {
         struct inbound *inbound = &l->slot[i];
-        const uint64_t deadline_ms =
-            inbound->heard_ms +
-            (inbound->authenticated ? LISTENER_SILENT_MS : LISTENER_AUTH_MS);
+        uint64_t deadline_ms;
 
         if (inbound->connection == NULL)
             continue;
+        if (inbound->authenticated && connection_is_receiving(inbound->connection))
+            inbound->heard_ms = now_ms;
+        deadline_ms = inbound->heard_ms +
+                      (inbound->authenticated ? LISTENER_SILENT_MS : LISTENER_AUTH_MS);
         l->cut_off += now_ms >= deadline_ms && !inbound->authenticated;
         if (now_ms >= deadline_ms || connection_has_ended(inbound->connection))
             close_inbound(inbound);

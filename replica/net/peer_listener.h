@@ -21,7 +21,8 @@ enum {
     LISTENER_AUTH_MS = 10000,
     /* An unauthenticated connection of this age can be evicted for a new one. */
     LISTENER_EVICT_MS = 1000,
-    /* Time allowed between authenticated messages. Peers send one every PEERS_IDLE_MS. */
+    /* Time allowed between authenticated messages. Peers send one every PEERS_IDLE_MS.
+     * The timer restarts while a message is arriving. */
     LISTENER_SILENT_MS = 30000,
     LISTENER_BAD_MAX = 20,
 };
@@ -33,7 +34,7 @@ struct inbound {
     struct in6_addr address;       /* IPv4 as ::ffff:a.b.c.d */
     uint16_t port;
     bool authenticated;
-    uint64_t heard_ms; /* time of the last authenticated message, or else of accepting */
+    uint64_t heard_ms; /* when it was accepted, or last had data from a peer */
     /* Start of the current second, and the unauthenticated messages received in it. */
     uint64_t bad_since_ms, bad;
 };

@@ -3,6 +3,7 @@
 #include <stdlib.h>
 
 #include "common/base/log.h"
+#include "common/base/minmax.h"
 #include "replica/peers/peers.h"
 
 struct route *route_new(uv_loop_t *loop, const struct conf_peer *peer,
@@ -117,9 +118,19 @@ static bool on_either_path(const struct route *route,
            (route->inbound != NULL && test(route->inbound));
 }
 
-bool route_is_receiving(const struct route *route)
+void route_sample_progress(struct route *route, uint64_t now_ms)
 {
-    return on_either_path(route, connection_is_receiving);
+    const struct connection *sending =
+        route_is_reverse(route) ? route->reverse : dialer_connection(route->dialer);
+
+    if (sending != NULL)
+        route->acked_ms = max_u64(route->acked_ms, connection_acked_ms(sending, now_ms));
+}
+
+bool route_is_congested(const struct route *route, uint64_t now_ms)
+{
+    return on_either_path(route, connection_is_receiving) ||
+           (route->acked_ms != 0 && now_ms - route->acked_ms < PEERS_SILENT_MS);
 }
 
 bool route_is_sending(const struct route *route)

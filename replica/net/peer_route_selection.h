@@ -24,6 +24,7 @@ struct route {
     struct dialer *dialer;
     /* The inbound connection of the peer's last message, or NULL. */
     const struct connection *inbound;
+    uint64_t acked_ms; /* when the peer last acknowledged part of a long message, or 0 */
     /* The remaining members are private to peer_route_selection.c. They describe the reverse path:
      * sending over the connection that the peer opened to this node. */
     struct connection *reverse; /* owned by the listener; NULL if not used for sending */
@@ -66,8 +67,13 @@ bool route_is_open(const struct route *route);
 bool route_is_reverse(const struct route *route);
 /* Returns true if a connection was established since the last call. */
 bool route_is_new(struct route *route);
-/* Return connection_is_receiving() and connection_is_sending() for either path. */
-bool route_is_receiving(const struct route *route);
+/* Records in `acked_ms` the progress of a long outbound message, if there is one. */
+void route_sample_progress(struct route *route, uint64_t now_ms);
+/* Returns true if a long message may be holding up the peer's heartbeats: one is arriving,
+ * or `acked_ms` is less than PEERS_SILENT_MS ago. An outbound message can do that by
+ * crowding out this node's TCP acknowledgements. */
+bool route_is_congested(const struct route *route, uint64_t now_ms);
+/* Returns connection_is_sending() for either path. */
 bool route_is_sending(const struct route *route);
 /* Sends a message, best effort: it may be dropped. */
 void route_send(struct route *route, const uint8_t *bytes, size_t len);

@@ -72,6 +72,17 @@ void feeds_pass(struct peer *peer, uint64_t lsn)
     peer->relay.low = peer->relay.low > lsn ? peer->relay.low : lsn;
 }
 
+bool feeds_in_transit(const struct peers *p, const struct peer *peer)
+{
+    size_t i = 0;
+
+    while (i < p->count && p->peer[i] != peer)
+        i++;
+    assert(i < p->count);
+    return peer->own.pace.was_in_transit || peer->relay.pace.was_in_transit ||
+           peer_is_in_transit(p, i, PEERS_OUTBOUND);
+}
+
 uint64_t feed_read(const struct feed *feed)
 {
     return feed->reader != NULL ? wal_reader_lsn(feed->reader) : feed->low;

@@ -43,6 +43,9 @@ uint64_t feed_read(const struct feed *feed);
 
 /* What was sent to the peer and is not in its HAVE is sent once more; from_start: and all of the log is looked at again. */
 void feeds_rewind(struct peer *peer, bool from_start);
+/* Returns true if the transport is still sending to the peer, or finished so recently that
+ * the acknowledgement may be on its way. */
+bool feeds_in_transit(const struct peers *p, const struct peer *peer);
 /* The log is about to go up to this LSN, though the peer needs it. */
 void feeds_pass(struct peer *peer, uint64_t lsn);
 /* A HAVE was taken: what it acknowledges is not under way any more. */

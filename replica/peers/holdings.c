@@ -495,8 +495,10 @@ enum err holdings_heard(struct peers *p, struct peer *peer,
     if (r.bad || r.left < items || (r.left - items) % ID_BYTES != 0)
         return ERR_MALFORMED;
     /* A peer sends its stream positions (HAVE) at least every PEERS_REST_MS. After a
-     * longer gap, assume that what we sent in the meantime was lost too. */
-    interrupted = now_ms - peer->vector_ms >= PEERS_REST_MS + 2 * PEERS_IDLE_MS;
+     * longer gap, assume that what we sent in the meantime was lost too, unless it is
+     * still in transit: on a slow link, it may have caused the gap. */
+    interrupted = now_ms - peer->vector_ms >= PEERS_REST_MS + 2 * PEERS_IDLE_MS &&
+                  !feeds_in_transit(p, peer);
     peer->round++;
     peer->vector_ms = now_ms;
     peer->joins = joining;

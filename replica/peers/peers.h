@@ -98,8 +98,8 @@ struct peers_config {
                        * reported blocks that it lacks */
     /* Send one sealed message to the peer of this index, of the list given last. It may be lost. */
     void (*send)(void *arg, size_t peer, const uint8_t *bytes, size_t len);
-    /* Optional. Returns true while a long message is crossing a slow link. The peer is then
-     * not silent, and the message is not lost. */
+    /* Optional. Returns true while a slow link holds up the messages in this direction. The
+     * peer is then not silent, and the messages are not lost. */
     bool (*is_in_transit)(void *arg, size_t peer, enum peers_direction direction);
     void *arg;
     void (*random)(void *to, size_t len);

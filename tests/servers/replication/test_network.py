@@ -2,6 +2,7 @@
 
 import os
 import re
+import signal
 import socket
 import time
 import unittest
@@ -10,7 +11,7 @@ from concurrent.futures import ThreadPoolExecutor
 import pytest
 
 from support.cluster import CALLS, Networked
-from support.harness import LONG, ROOT, SEED, Callers, assert_latency, call, eventually
+from support.harness import LONG, ROOT, SEED, Callers, assert_latency, call, eventually, run
 from support.netns import ESTABLISHED, SYN_SENT, tap
 from support.storm import Storm
 
@@ -172,26 +173,49 @@ class Slow(Networked):
         self.assertGreater(size, 400000)
         self.assertLess(passed[0, 1], 1.3 * size, "bytes sent for so many bytes of log")
 
-    def test_a_block_that_outlasts_the_silence_timeout_is_sent_once_and_keeps_the_peer_connected(self):
-        hosts = self.network(2).hosts
-        for host in hosts:
-            # BBR, the default on some machines, overruns the link's short queue. Heartbeats then stall for seconds.
-            host.sysctl("ipv4/tcp_congestion_control", "reno")
-        a, b = self.acquainted([self.member(f"n{host.number + 1}", host=host) for host in hosts])
+    def send_long_block(self, rate):
+        """Starts two nodes, and has the first send a block of about 120 kB at `rate` bytes per second."""
+        a, b = self.hosts(2)
         b.count("hits")
         self.wait_same([a, b])
-        self.net.link(a.host, b.host, rate=15000)
+        self.net.link(a.host, b.host, rate=rate)
         with open(f"{self.folder}/list.csv", "w", encoding="utf-8") as file:
             file.write("of,value\n" + "".join(f"k{i},{200 * 'x'}\n" for i in range(500)))
-        before = self.net.figures()["links"]
         a.ctl("notes", "text", "--import", file.name, "--yes")
+        return a, b
+
+    def assert_sent_once_without_silence(self, a, b):
         self.wait_same([a, b], 60)
         self.net.link(a.host, b.host, rate=10**7)
         a.count("hits")  # This count arrives after any retransmissions.
         self.wait_same([a, b], 60)
-        self.assertNotIn("received for 5 s", b.log())
-        sent = max(link["bytes"] - old["bytes"] for old, link in zip(before, self.net.figures()["links"]))
+        self.assertNotIn("received for 5 s", a.log() + b.log())
+        sent = max(link["bytes"] for link in self.net.figures()["links"])
         self.assertLess(sent, 1.5 * a.status()["log"]["end"])
+
+    def test_a_block_that_outlasts_the_silence_timeout_is_sent_once_and_keeps_the_peer_connected(self):
+        self.assert_sent_once_without_silence(*self.send_long_block(15000))
+
+    def test_a_peer_whose_heartbeats_stall_behind_a_long_block_stays_connected(self):
+        """BBR overruns a short queue, which then drops the acknowledgements of the peer's heartbeats. Here a firewall
+        stalls them, so that the test does not depend on chance or on the congestion control."""
+        a, b = self.send_long_block(8000)
+        with a.host.namespace:
+            run("nft", "table inet t { chain c { type filter hook input priority 0;",
+                f"tcp dport {PEER_PORT} drop; }}; }}")
+            time.sleep(7)
+            run("nft", "delete table inet t")
+        self.assert_sent_once_without_silence(a, b)
+
+    def test_a_block_arrives_although_it_takes_longer_than_a_silent_connection_is_kept(self):
+        a, b = self.send_long_block(3600)  # The block takes 35 s, and LISTENER_SILENT_MS is 30 s.
+        time.sleep(30)
+        self.wait_same([a, b], 120)
+
+    def test_a_peer_that_freezes_during_a_long_block_is_reported_as_silent(self):
+        a, b = self.send_long_block(15000)
+        os.kill(b.state_pid(), signal.SIGSTOP)
+        a.wait_log("nothing received for 5 s", 60)
 
 
 class Wire(Networked):
@@ -295,6 +319,7 @@ class Addresses(Networked):
         self.assertWent([self.load(m, calls=200) for m in (a, b)])
         self.assertSame([a, b])
 
+    @pytest.mark.threads
     def test_a_peer_with_one_address_is_found_by_name_at_once_whenever_it_comes_back(self):
         net = self.network(2)
         a, b = [self.member(f"n{i + 1}", host=host) for i, host in enumerate(net.hosts)]
