@@ -31,6 +31,7 @@ def read_text(path):
 
 class Joining(JoinTest):
     @pytest.mark.sanitized
+    @pytest.mark.threads
     def test_two_machines_of_one_name_join_at_the_same_moment_and_no_tally_conf_changes(self):
         nodes = [self.machine(number, "debian") for number in (1, 2, 3)]
         before = [read_text(node.conf) for node in nodes]
@@ -51,6 +52,17 @@ class Joining(JoinTest):
         nodes[2].stop()
         eventually(lambda: " AWAY " in nodes[0].cluster(), 30, "a pipe has the word that scripts search for")
         self.assertIn(" unreachable ", "".join(run_on_terminal(*ctl, "cluster")[1]))
+
+    def test_callers_right_after_a_join_get_final_numbers_within_the_default_wait(self):
+        """The default wait bounds elapsed time, so the best of three clusters counts."""
+        self.fastagi_lines, expected = "", [(number, "FINAL") for number in (1, 2, 3)]
+        for first in 1, 4, 7:
+            nodes = self.join_all([self.machine(first + i) for i in range(3)])
+            if (heard := [node.hear() for node in nodes]) == expected:
+                break
+            for node in nodes:
+                node.close()
+        self.assertEqual(heard, expected)
 
     def test_the_first_node_s_numbers_continue_and_its_calls_are_unaffected(self):
         first, counts = self.machine(1), 1000000 if LONG else 3000

@@ -112,18 +112,27 @@ class SlowLinks(Cluster):
         self.assertEqual(self.late.count("hits")["TALLY_STATUS"], "PROVISIONAL")
         self.finish_transfer()
 
-    def test_a_restarted_node_waits_for_a_distant_peer_before_it_answers_reads(self):
+    def first_read_after_missing(self, value):
+        """Writes a note while the distant node is down. Returns what it first serves, and after how many seconds."""
         self.late.stop()
-        self.source.ctl("remember", "dnc=1", "--of", NUMBERS[-1])
+        self.source.ctl("remember", f"dnc={value}", "--of", NUMBERS[-1])
         self.shape(latency_s=0.3)
         begun = time.monotonic()
         self.late.launch()
         self.late.wait_serving()
         answer = eventually(lambda: (got := self.ask("recall", "dnc"))["TALLY_STATUS"] != "UNAVAILABLE" and got,
                             60, "the node answers reads")
-        # On a busy machine the handshake may outlast the node's wait. Only then may it serve a stale value.
-        if LONG or time.monotonic() - begun < HANDSHAKE_WAIT_S:
-            self.assertEqual(answer["dnc"], "1")
+        return answer["dnc"], time.monotonic() - begun
+
+    def test_a_restarted_node_waits_for_a_distant_peer_before_it_answers_reads(self):
+        for value in map(str, range(1 if LONG else 8)):
+            served, elapsed = self.first_read_after_missing(value)
+            # On a busy machine the handshake may outlast the node's wait. Only such an attempt is repeated.
+            if served == value or elapsed < HANDSHAKE_WAIT_S:
+                break
+            self.shape()
+            self.wait_same([self.source, self.late])
+        self.assertEqual(served, value, f"after {elapsed:.1f} s")
 
     def test_status_says_that_a_slow_peer_stops_vouchers(self):
         def problems():
