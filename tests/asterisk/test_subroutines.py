@@ -166,7 +166,7 @@ class Subroutines(PbxTest):
         eventually(lambda: self.node_.total("ended") == 1, 20, "the hangup handler counts")
         return [name.partition("/")[0] for name in (first, second)]
 
-    def test_the_last_releases_include_file_works_and_doctor_reports_it(self):
+    def test_an_older_include_file_works_and_doctor_reports_it(self):
         self.assert_limit_survives_its_watcher((RELEASED_BASE, FREEPBX_INCLUDE))
         self.assertIn("FAIL the include file is from an older release", self.doctor("asterisk"))
 

@@ -23,7 +23,7 @@ from support.documents import text_of
 from support.harness import BIN, LONG, avoid_midnight, seconds
 from support.models.history_recorder import wait_final_writes
 from support.page import blocks_of
-from support.releases import WITH_NOTE_LOCKS, programs_of
+from support.releases import WITH_REPORTS, programs_of
 
 # The page and title of each dialplan, and the number to dial.
 DIALPLANS = {
@@ -221,7 +221,7 @@ class Events(BranchOfficeTest):
 
     @pytest.mark.long
     def test_upgrade(self):
-        released = programs_of(WITH_NOTE_LOCKS)
+        released = programs_of(WITH_REPORTS)
         self.open_office(released, os.path.join(released, "..", "..", "deploy", "asterisk", BASE_INCLUDE))
         with self.call_in_progress():
             for node in self.local, self.peer:

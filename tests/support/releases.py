@@ -15,32 +15,29 @@ WITH_VOTES = "10ba86c2f5f6f91a1a9aca90795c0deb14e794f5"  # the first release wit
 WITH_LIMITS = "5e975539801c93ce1cd49b098689788d1d3cb53c"  # the last release with libnng at the peer port
 WITH_LATE_FAIL = "e9fd1fdf5273710df7ac2696b9a9de0437b56cfa"  # 0.2.0, the first release with late=fail for notes
 WITH_NOTE_LOCKS = "ce8e61776a12d39ed2eb41c27c3952f394952f2a"  # the first release that locks notes for writing
+WITH_REPORTS = "7d2c6066480d232f1caf88dbd2a4469d11d12e44"  # the first release with reports
 
 
-def programs_of(release):
+def programs_of(release, names=("tallyd", "tallyctl")):
     """Returns the directory of a release's binaries, building them if needed. A lock serialises concurrent tests."""
-    releases = os.path.join(ROOT, "build", "releases")
-    os.makedirs(releases, exist_ok=True)
-    with open(os.path.join(releases, f"{release[:7]}.lock"), "w", encoding="utf-8") as lock:
+    directory = os.path.join(ROOT, "build", "releases", release[:7])
+    programs = os.path.join(directory, "build", "bin")
+    os.makedirs(os.path.dirname(directory), exist_ok=True)
+    with open(f"{directory}.lock", "w", encoding="utf-8") as lock:
         fcntl.flock(lock, fcntl.LOCK_EX)
-        return build_release(release, os.path.join(releases, release[:7]))
+        if not os.path.exists(os.path.join(directory, "build", "build.ninja")):
+            configure_release(release, directory)
+        if not all(os.path.exists(os.path.join(programs, name)) for name in names):
+            subprocess.run(["ninja", "-C", "build", *names], cwd=directory, stdout=subprocess.DEVNULL, check=True)
+    return programs
 
 
 def program_of(release, name):
-    """Returns the path of a release's agicall or tally-agi, building it if needed."""
-    path = os.path.join(programs_of(release), name)
-    directory = os.path.join(ROOT, "build", "releases", release[:7])
-    with open(f"{directory}.lock", "w", encoding="utf-8") as lock:
-        fcntl.flock(lock, fcntl.LOCK_EX)
-        if not os.path.exists(path):
-            subprocess.run(["ninja", "-C", "build", name], cwd=directory, stdout=subprocess.DEVNULL, check=True)
-    return path
+    """Returns the path of a release's agicall or tally-agi, building only that program if needed."""
+    return os.path.join(programs_of(release, [name]), name)
 
 
-def build_release(release, directory):
-    programs = os.path.join(directory, "build", "bin")
-    if os.path.exists(os.path.join(programs, "tallyctl")):
-        return programs
+def configure_release(release, directory):
     git = ["git", "-C", ROOT, "archive", release]
     source = subprocess.run(git, capture_output=True, check=False)
     if source.returncode != 0:
@@ -49,10 +46,8 @@ def build_release(release, directory):
     os.makedirs(directory)
     subprocess.run(["tar", "x", "-C", directory], input=source.stdout, check=True)
     # An unoptimised build takes less than half the time. Warnings in released code cannot be fixed.
-    for command in (["cmake", "--preset", "release", "-DCMAKE_BUILD_TYPE=None", "-DCMAKE_C_FLAGS=-w"],
-                    ["ninja", "-C", "build", "tallyd", "tallyctl"]):
-        subprocess.run(command, cwd=directory, stdout=subprocess.DEVNULL, check=True)
-    return programs
+    subprocess.run(["cmake", "--preset", "release", "-DCMAKE_BUILD_TYPE=None", "-DCMAKE_C_FLAGS=-w -pipe",
+                    "-DTALLY_TESTS=OFF"], cwd=directory, stdout=subprocess.DEVNULL, check=True)
 
 
 class SystemdMember(Member, SystemdNode):

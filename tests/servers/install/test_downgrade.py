@@ -82,7 +82,7 @@ class Downgrade(Cluster):
         self.assertEqual([name for name in current - older if f"`{name}" not in steps], [])
 
     @pytest.mark.long
-    def test_the_steps_for_the_last_release_keep_calls_and_data(self):
+    def test_the_steps_for_0_3_0_keep_calls_and_data(self):
         self.downgrade(WITH_NOTE_LOCKS)
         self.assertEqual([status(node, "count", "poll") for node in self.nodes], ["DENIED"] * 2)
 

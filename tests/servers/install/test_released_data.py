@@ -6,24 +6,30 @@ state-1             first release: the state directory of a killed node, and a b
 json/, metrics.txt  first release: the names of its JSON members and metrics
 cluster-1           first release with votes and etcd: three killed nodes, and one up-to-date etcd member's data
 votes-1             same release as cluster-1: a node killed in the middle of a vote
+state-5e97553       first release with limits and notes: a killed node with both
 state-e9fd1fd       0.2.0: a killed node with notes, quotas and watched slots, and an earlier backup of it
 cluster-e9fd1fd     0.2.0: three joined nodes and their etcd members, killed while a late=fail write was undecided
 state-ce8e617       as state-e9fd1fd, with an archive, closed counters and slots of dialed channels; a node with
                     calendar quotas, written on 2026-01-14 at 12:00 UTC; and a node in Argentina
 cluster-ce8e617     as cluster-e9fd1fd, but killed while node-1 had locked two notes and node-3 had missed a deletion;
-                    and two nodes of another cluster, of which one joined while the other was down"""
+                    and two nodes of another cluster, of which one joined while the other was down
+state-7d2c606       as state-ce8e617, with changes and nightly backups of 14 and 15 January 2026. The node in
+                    Argentina ran with erase-history on four days of March 2025, and has the file `clock`
+cluster-7d2c606     as cluster-ce8e617"""
 
 import calendar
 import json
 import os
 import shutil
 import tarfile
+import time
 import urllib.request
 
 from support.cluster import Cluster
 from support.cluster_callers import ask
 from support.etcd import SHORT_FINAL_WAIT, Etcd
 from support.harness import ROOT, TALLYCTL, ServerTest, call, eventually, free_port, run
+from support.http_api import api_settings, request, token, wait_serving
 from support.joined_cluster import JoinTest, JoiningNode
 from support.limit_callers import in_use
 from support.models.history_recorder import wait_final_writes
@@ -177,13 +183,28 @@ class ReleasedNotesAndQuotas(ServerTest):
         self.assertEqual([redeem(node, code) for code in (48151, 48152, 48153)], ["FINAL", "DENIED", "DENIED"])
         node.ctl("verify")
 
+    def test_a_node_of_the_first_release_with_limits_keeps_its_notes_quotas_and_slots(self):
+        node = self.released_node("5e97553").start()
+        self.assertEqual(in_use(node, "trunk1"), 1)
+        self.assertEqual(notes_of(node), {key: value for key, value in (self.BACKED_UP | self.WRITTEN_LATER).items()
+                                          if key[0] not in ("blacklist", "phone")})
+        self.assertCountEqual(quotas_of(node), [("faxes", "4930555", 2), ("sms", "anna", 5)])
+        self.assertEqual((node.total("tickets"), call(node, "count", ["hits"]).number), (4992, 9))
+        node.ctl("verify")
+
     def test_a_node_of_0_2_0_keeps_its_notes_quotas_and_slots(self):
         self.assert_data_is_kept(self.released_node("e9fd1fd").start(), self.QUOTAS)
 
     def test_a_node_of_0_3_0_also_keeps_its_closed_counters_and_dialed_slots(self):
-        node = self.released_node("ce8e617").start()
+        self.assert_archived_node_is_kept("ce8e617", [("ended", "anna", 4)])
+
+    def test_a_node_of_0_4_0_also_keeps_its_quota_without_keys(self):
+        self.assert_archived_node_is_kept("7d2c606", [("ended", "anna", 4), ("budget", None, 9)])
+
+    def assert_archived_node_is_kept(self, release, more_quotas):
+        node = self.released_node(release).start()
         self.assertEqual(in_use(node, "dialed"), 2)
-        self.assert_data_is_kept(node, [*self.QUOTAS, ("ended", "anna", 4)])
+        self.assert_data_is_kept(node, self.QUOTAS + more_quotas)
         self.assertEqual([ask(node, f"poll-{i}").status for i in (1, 2, 3)], ["DENIED", "DENIED", "FINAL"])
         node.stop()
         node.write_conf(log=f"archive = {node.folder}/archive")
@@ -191,7 +212,13 @@ class ReleasedNotesAndQuotas(ServerTest):
         self.assertEqual(sum(json.loads(line)["amount"] for line in counts.stdout.splitlines()), 4992)
 
     def test_calendar_quotas_of_0_3_0_keep_their_periods(self):
-        node = self.released_node("ce8e617", "calendar")
+        self.assert_calendar_periods_are_kept("ce8e617")
+
+    def test_calendar_quotas_of_0_4_0_keep_their_periods(self):
+        self.assert_calendar_periods_are_kept("7d2c606")
+
+    def assert_calendar_periods_are_kept(self, release):
+        node = self.released_node(release, "calendar")
         StoppedClock(node, calendar.timegm((2026, 1, 14, 12, 5, 0)))
         node.start()
         self.assertEqual([call(node, "count", ["calls", "of=anna", f"per={period}"]).number
@@ -199,11 +226,21 @@ class ReleasedNotesAndQuotas(ServerTest):
         self.assertEqual(notes_of(node), {("voucher", "7"): "used"})
 
     def test_irregular_phone_numbers_of_0_3_0_are_found_in_both_forms(self):
-        node = self.released_node("ce8e617", "argentina", 54).start()
+        self.assert_irregular_numbers_are_found("ce8e617")
+
+    def test_irregular_phone_numbers_of_0_4_0_are_found_in_both_forms(self):
+        self.assert_irregular_numbers_are_found("7d2c606")
+
+    def assert_irregular_numbers_are_found(self, release):
+        node = self.released_node(release, "argentina", 54).start()
         for number in ("0111555550100", "+5491155550100", "0111555550101", "+5491155550101"):
             self.assertEqual(call(node, "recall", ["blacklist", f"of={number}"]).variables["blacklist"], "1")
             self.assertEqual(ask(node, "calls", f"of={number}", "max=1").status, "DENIED")
             self.assertTrue(ask(node, "song", f"once={number}").repeat)
+
+    def test_a_backup_of_0_4_0_is_restored(self):
+        node = restore_backup(self.released_node("7d2c606")).start()
+        self.assertEqual((notes_of(node), node.total("jan-tickets")), (self.BACKED_UP, 28))
 
     def test_a_backup_of_0_3_0_is_restored(self):
         node = restore_backup(self.released_node("ce8e617")).start()
@@ -246,6 +283,57 @@ class ReleasedNotesAndQuotas(ServerTest):
         self.assertEqual([json.loads(line)["value"] for line in changes.splitlines()], ["new", "used"])
 
 
+class ReleasedHistory(ServerTest):
+    """Tests what 7d2c606 was the first release to store."""
+
+    def setUp(self):
+        super().setUp()
+        unpack("state-7d2c606.tar.xz", self.folder)
+
+    def rows(self, node, command, *columns):
+        done = run(TALLYCTL, "-c", node.conf, "--json", *command.split(), env=os.environ | {"TZ": "UTC0"})
+        return [tuple(map(json.loads(line).get, columns)) for line in done.stdout.splitlines()]
+
+    def test_a_past_month_is_billed_from_the_archive(self):
+        node = self.node("one", log=f"archive = {self.folder}/one/archive").start()
+        january = "--since 2026-01-14 --until 2026-02-01"
+        self.assertEqual(self.rows(node, f"report jan-calls --by month {january}", "of", "amount", "corrections"),
+                         [("4930123456", 9, 0), ("anna", 9, -2)])
+        self.assertEqual(self.rows(node, f"report jan-trunk {january}", "start", "calls", "peak"),
+                         [("2026-01-14", 2, 2), ("2026-01-15", 1, 1)])
+        self.assertEqual(self.rows(node, f"export --name jan-tickets {january}", "amount", "text"),
+                         [(14, "door"), (15, "door"), (-1, "boss: a-mistake")])
+        self.assertEqual(self.rows(node, "votes jan-vote desk-vote", "closed", "voters"), [(True, 2), (False, 2)])
+
+    def test_a_correction_that_is_retried_after_the_upgrade_is_not_applied_again(self):
+        port = free_port()
+        node = self.node("one", scripts=api_settings(port, token("office", correct="desk-*"))).start()
+        wait_serving(port)
+        response = request(port, "POST", "/v1/corrections/desk-tickets", "by=-20&reason=new-day",
+                           secret="secret-of-office", key="reset-1")
+        self.assertEqual((response.json["repeat"], node.total("desk-tickets")), (True, 10))
+
+    def test_the_rotation_of_nightly_backups_continues(self):
+        node = self.node("one").start()
+        made_ms = json.loads(node.ctl("--json", "status", check=False).stdout)["last_backup_ms"]
+        self.assertEqual(time.gmtime(made_ms / 1000)[:3], (2026, 1, 15))
+        nightly, restored = f"{node.folder}/nightly", f"{self.folder}/restored"
+        self.assertEqual(self.rows(node, f"backup {nightly} --keep 2", "deleted"),
+                         [([f"{nightly}/tally-2026-01-14.1"],)])
+        run(TALLYCTL, "-d", restored, "restore", f"{nightly}/tally-2026-01-15.2", "--skip", "0")
+        self.assertEqual(run(TALLYCTL, "-d", restored, "get", "jan-tickets").stdout, "28\n")
+
+    def test_segments_that_ended_early_and_the_confirmed_time_are_read(self):
+        node = self.node("argentina", log="erase-history = yes\nkeep-time = 36500d")
+        StoppedClock(node, calendar.timegm((2027, 3, 3, 13, 0, 0)))
+        status = json.loads(node.start().ctl("--json", "status", check=False).stdout)
+        # The node never ran for a whole day, so its confirmed time is still 3 March 2025.
+        self.assertEqual(status["clock_jump_ms"] // 86400000, 2 * 365)
+        self.assertEqual(self.rows(node, "report days --by day", "start", "amount"),
+                         [(f"2025-03-0{day}", day) for day in (3, 5, 7, 9)])
+        node.ctl("verify")
+
+
 class ReleasedJoinedCluster(JoinTest):
     def start_nodes(self, release, addresses, settings=""):
         # The nodes' addresses and ports are stored in their data, so they run in a network namespace.
@@ -282,7 +370,13 @@ class ReleasedJoinedCluster(JoinTest):
         self.assert_cluster_continues("e9fd1fd")
 
     def test_a_cluster_of_0_3_0_keeps_its_data_and_releases_its_locks(self):
-        self.assert_cluster_continues("ce8e617")
+        self.assert_locks_are_released("ce8e617")
+
+    def test_a_cluster_of_0_4_0_keeps_its_data_and_releases_its_locks(self):
+        self.assert_locks_are_released("7d2c606")
+
+    def assert_locks_are_released(self, release):
+        self.assert_cluster_continues(release)
         for node in self.nodes:
             notes = notes_of(node)
             self.assertEqual((notes["voucher", "48155"], notes["coupon", "7"]), ("new", "used"))
@@ -290,5 +384,11 @@ class ReleasedJoinedCluster(JoinTest):
             self.assertEqual(ask(node, "poll-1").status, "DENIED")
 
     def test_a_proof_of_admission_of_0_3_0_is_accepted(self):
-        self.start_nodes("ce8e617", {"absent": "127.0.0.16", "newcomer": "127.0.0.17"}, "[etcd]\nendpoint = none")
+        self.assert_admission_is_accepted("ce8e617")
+
+    def test_a_proof_of_admission_of_0_4_0_is_accepted(self):
+        self.assert_admission_is_accepted("7d2c606")
+
+    def assert_admission_is_accepted(self, release):
+        self.start_nodes(release, {"absent": "127.0.0.16", "newcomer": "127.0.0.17"}, "[etcd]\nendpoint = none")
         eventually(lambda: [node.total("hits") for node in self.nodes] == [11, 11], 60, "the nodes replicate")

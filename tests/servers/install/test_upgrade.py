@@ -11,14 +11,14 @@ from support.fake_systemd import TALK, DialingCall, SystemdNode
 from support.harness import BIN, LONG, ServerTest, eventually, raise_descriptor_limit
 from support.invariants import InvariantTest, SyncLatencyProbe
 from support.joined_cluster import JoinTest, Load
-from support.releases import (FIRST_RELEASE, WITH_LATE_FAIL, WITH_LIMITS, WITH_NOTE_LOCKS, WITH_VOTES, SystemdMember,
-                              programs_of)
+from support.releases import (FIRST_RELEASE, WITH_LATE_FAIL, WITH_LIMITS, WITH_NOTE_LOCKS, WITH_REPORTS, WITH_VOTES,
+                              SystemdMember, programs_of)
 
 pytestmark = [pytest.mark.cluster, pytest.mark.slow]
 
 # Commits of the versions whose workers keep their calls through an upgrade: the first such version, and every later
 # release whose worker protocol (msg.h) is still supported.
-KEEP_CALLS = ("5989c6124c12a1bcece121e3b82695c35d528bee", WITH_LIMITS, WITH_LATE_FAIL, WITH_NOTE_LOCKS)
+KEEP_CALLS = ("5989c6124c12a1bcece121e3b82695c35d528bee", WITH_LIMITS, WITH_LATE_FAIL, WITH_NOTE_LOCKS, WITH_REPORTS)
 
 
 class OldWorkers(ServerTest):

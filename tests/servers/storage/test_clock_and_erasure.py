@@ -165,7 +165,7 @@ class Erasure(Cluster):
 
 class OlderReleases(Cluster):
     @pytest.mark.long
-    def test_a_year_of_history_that_the_last_release_wrote_is_kept(self):
+    def test_a_year_of_history_that_0_3_0_wrote_is_kept(self):
         node = self.node(scripts="")
         node.programs = programs_of(WITH_NOTE_LOCKS)
         clock = ShiftedClock(node, START)
