@@ -49,6 +49,8 @@ def new_folder(name):
 class Measured(Node):
     """A node that can be looked at."""
 
+    full_size_segments = True
+
     def processes(self):
         return list(self.tree())
 

@@ -238,6 +238,7 @@ class Node:
     """One tallyd with a state directory of its own."""
 
     host = None  # netns.Host where it runs; None: on this one
+    full_size_segments = False  # whether segment-size has the product's default
     programs = BIN  # the folder with its tallyd and tallyctl
 
     def __init__(self, folder, port=None, node="", fastagi="", log="", scripts=SCRIPTS, state=None,
@@ -258,7 +259,11 @@ class Node:
         with open(self.conf, "w", encoding="utf-8") as file:
             file.write(f"[node]\nname = test\nstate = {self.state}\n{node}\n"
                        f"[fastagi]\nlisten = 127.0.0.1:{self.port}\nworkers = {workers}\n{fastagi}\n"
-                       f"[log]\n{log}\n{scripts}")
+                       f"[log]\n{self.default_log_settings(log + scripts)}{log}\n{scripts}")
+
+    def default_log_settings(self, settings):
+        """Small segments save each new node from writing and syncing 32 MiB."""
+        return "" if self.full_size_segments or "segment-size" in settings else "segment-size = 1m\n"
 
     def url(self, path=""):
         return f"agi://127.0.0.1:{self.port}/{path}"

@@ -34,6 +34,7 @@ class JoiningNode(Node):
         listen = "" if self.host else f"peer-listen = {self.address}:{self.peer_port}"
         with open(self.conf, "w", encoding="utf-8") as file:
             file.write(f"[node]\nname = {self.name}\nstate = {self.state}\n{listen}\n{self.node_settings}\n"
+                       f"[log]\n{self.default_log_settings(self.more)}"
                        f"[fastagi]\nlisten = 127.0.0.1:{self.port}\nworkers = 1\n{self.fastagi_lines}{self.more}\n")
 
     def begin(self, *args):

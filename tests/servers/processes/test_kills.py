@@ -26,6 +26,7 @@ class Kills(ServerTest):
         return load
 
     @pytest.mark.sanitized
+    @pytest.mark.threads
     def test_load_while_the_state_process_is_killed_again_and_again_loses_no_call(self):
         # The default, and longer where a sanitizer makes each recovery longer.
         node = self.node(fastagi=f"answer-time = {int(seconds(10))}s").start()
@@ -113,6 +114,17 @@ class Kills(ServerTest):
         if done.returncode != 0:
             return 0
         return int(done.stdout.split()[-1])
+
+    @pytest.mark.quick
+    def test_a_killed_node_recovers_from_segments_of_the_default_size(self):
+        node = self.node()
+        node.full_size_segments = True
+        node.write_conf()
+        code, summary = self.load(node.start(), 1000, 32).result()
+        self.assertEqual(code, 0, summary)
+        node.kill()
+        self.assertEqual(call(node.start()).number, 1001)
+        self.assertEqual(os.path.getsize(f"{node.state}/log/0000000000000001.log"), 16 << 20)
 
     @pytest.mark.quick
     def test_the_masters_death_ends_its_children_and_the_next_start_works_at_once(self):

@@ -4,11 +4,8 @@ import os
 import signal
 import time
 
-import pytest
-
 from support.harness import SLOW, Caller, ServerTest, call, eventually, free_port, seconds
-
-pytestmark = pytest.mark.slow
+from support.shifted_clock import ShiftedClock
 
 TALK = """
 [script talk]
@@ -17,6 +14,11 @@ step = count
 step = verbose two
 step = verbose three
 """
+
+
+def is_sleeping(pid):
+    with open(f"/proc/{pid}/stat", encoding="ascii") as file:
+        return file.read().rpartition(")")[2].split()[0] == "S"
 
 
 class MasterTest(ServerTest):
@@ -175,10 +177,20 @@ class Suspend(MasterTest):
 
     def test_a_pause_during_the_final_checkpoint_does_not_abort_it(self):
         node = self.node(workers=0)
+        clock = ShiftedClock(node, int(time.time()))
         node.launch()
         node.wait_log("ready: a witness")
         state = node.state_pid()
         os.kill(state, signal.SIGSTOP)
         self.request_stop(node)
-        self.suspend(node, 62)
+        eventually(lambda: is_sleeping(node.master.pid), 10, "the master waits for the state process")
+        os.killpg(node.master.pid, signal.SIGSTOP)
+        os.waitpid(node.master.pid, os.WUNTRACED)
+        clock.elapse(62)
+        # The master resumes first, and gets time to kill the state process by mistake. SIGCHLD ends its poll(),
+        # whose timeout runs on the real clock.
+        node.master.send_signal(signal.SIGCHLD)
+        node.master.send_signal(signal.SIGCONT)
+        time.sleep(1)
+        os.killpg(node.master.pid, signal.SIGCONT)
         self.assertEqual(node.master.wait(seconds(20)), 0)

@@ -106,8 +106,8 @@ class UnderLoad(Backups):
         self.assertEqual(call(other, "count", ["votes"]).number, held + 1)
 
     def test_killed_at_any_moment_it_leaves_nothing_that_looks_whole_and_the_next_one_clears_up(self):
-        node = self.counted(1)
-        self.load(node, 20000)
+        node = self.counted(1, log="segment-size = 16m")  # Copying it takes long enough to be interrupted.
+        self.load(node)
         begun = time.monotonic()
         self.backup(node, "whole")
         taken = time.monotonic() - begun
@@ -128,7 +128,7 @@ class UnderLoad(Backups):
         self.assertLess(kept, 30)
         for name in ("b0", "b1"):
             told = self.backup(node, name)
-            self.assertEqual(told["counts"], 20001)
+            self.assertEqual(told["counts"], 4001)
         self.assertEqual(sorted(os.listdir(self.folder)), ["b0", "b1", "n", "whole"])
 
     def test_killed_before_it_has_its_name_it_is_cleared_away_and_a_backup_of_such_a_name_is_not(self):
@@ -231,7 +231,7 @@ class Backup(Backups):
         self.assertEqual(sorted(os.listdir(self.folder)), ["empty", "file", "link", "n", "x.new"])
 
     def test_a_full_target_is_told_and_nothing_is_left(self):
-        node = self.counted()
+        node = self.counted(log="segment-size = 16m")
         disk = self.small_disk("3m")
         done = node.ctl("backup", os.path.join(disk, "b"), check=False)
         self.assertEqual((done.returncode, done.stdout), (1, ""))
