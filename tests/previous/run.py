@@ -1,26 +1,26 @@
 #!/usr/bin/python3
 """Runs the server tests of a release against today's programs, or those in TALLY_BIN.
 
-Arguments such as test_notes.py or test_notes.py::Notes name the release's tests. The default is in selection.py.
+Arguments such as test_notes.py or test_notes.py::Notes name the release's tests. The default is those in selection.py
+that differ from today's tests.
 All other arguments are passed to pytest, but -x and --maxfail have no effect. A test that fails is run once more.
 """
 
 import argparse
-import ast
 import os
 import re
 import shutil
 import subprocess
 import sys
 import tempfile
-from collections import Counter
 from pathlib import Path
 
 import pytest
 
-import expected_failures
+import amendments
 import retry
 import selection
+from unchanged import unchanged_tests
 
 HERE = Path(__file__).resolve().parent
 ROOT = HERE.parent.parent
@@ -48,23 +48,30 @@ def check_out(release: str, tree: Path) -> None:
 def exists(test: str, files: dict[str, Path]) -> bool:
     """Returns true if FILE, FILE::CLASS or FILE::CLASS::TEST is defined."""
     file, *names = test.split("::")
-    scopes = [ast.parse(files[file].read_bytes())] if file in files else []
-    for name in names:
-        scopes = [node for scope in scopes for node in scope.body if getattr(node, "name", None) == name]
-    return bool(scopes)
+    return file in files and amendments.find_definition(files[file].read_text(encoding="utf-8"), names) is not None
 
 
-def run(release: str, arguments: list[str], tree: Path, report: Path) -> int:
+def leave_out_unchanged(files: list[Path], tree: Path) -> list[str]:
+    """Returns the options of pytest that deselect the unchanged tests in these files."""
+    unchanged, listing = list(unchanged_tests(files, tree, ROOT)), tree / "unchanged.txt"
+    listing.write_text("\n".join(unchanged), encoding="utf-8")
+    print(f"Leaving out {len(unchanged)} tests that today's suite has unchanged; --all includes them", flush=True)
+    return [f"--unchanged={listing}", "--allow-empty"]
+
+
+def run(release: str, arguments: list[str], include_unchanged: bool, tree: Path, report: Path) -> int:
     files = {path.name: path for path in (tree / "tests" / "servers").rglob("test_*.py")}
     named = [word for word in arguments if re.fullmatch(r"[\w/]+\.py(::\w+)*", word)]
     options = [word for word in arguments if word not in named]
     tests = [os.path.basename(word) for word in named]
-    failures = expected_failures.load(release)
-    required = [*tests, *failures]
+    required = list(tests)
     if release == selection.LAST_RELEASE:
         required += selection.FILES + selection.LONG_FILES
     if missing := [test for test in required if not exists(test, files)]:
         sys.exit(f"{release} has no such tests: {', '.join(missing)}")
+    reasons = amendments.apply(release, tree / "tests")
+    print(f"Amendments to the tests of {release}:", ", ".join(f"{reasons[each]} {each}" for each in amendments.REASONS),
+          flush=True)
 
     if not tests:
         is_long = os.environ.get("TALLY_LONG") == "1"
@@ -72,14 +79,12 @@ def run(release: str, arguments: list[str], tree: Path, report: Path) -> int:
         options = ["-m", selection.MARKERS, *options]
         if not is_long:
             options += [f"--leave-out={test}" for test in selection.LONG_TESTS]
-    kinds = Counter(failure.kind for failure in failures.values())
-    print(f"Expected failures of {release}:", ", ".join(f"{kinds[kind]} {kind}" for kind in expected_failures.KINDS),
-          flush=True)
+        if not (is_long or include_unchanged):
+            options += leave_out_unchanged([files[name] for name in tests], tree)
     # Large sizes, fresh seeds and latency bounds are left to today's tests.
     environment = os.environ | {"TALLY_BUILD": str(BUILD), "TALLY_LONG": "0", "PYTHONPATH": str(HERE)}
     command = [sys.executable, "-m", "pytest", "-c", tree / "tests" / "pytest.ini", "-p", "release_plugin",
-               "-p", "no:cacheprovider", "-W", "ignore:Unknown config option", f"--release={release}",
-               f"--junit-prefix={release}", *options]
+               "-p", "no:cacheprovider", "-W", "ignore:Unknown config option", f"--junit-prefix={release}", *options]
 
     def run_tests(names: list[str], junit: Path, *more: str) -> int:
         # An error that belongs to no test, such as a failed import, has no known file. pytest then rejects its name.
@@ -96,13 +101,14 @@ def run(release: str, arguments: list[str], tree: Path, report: Path) -> int:
 def main() -> int:
     parser = argparse.ArgumentParser(description=__doc__, allow_abbrev=False)
     parser.add_argument("--release", default=selection.LAST_RELEASE, help="a commit hash (default: %(default)s)")
+    parser.add_argument("--all", action="store_true", help="include the tests that today's suite has unchanged")
     parser.add_argument("--junit-xml", type=Path, metavar="FILE", help="write a JUnit report")
     options, arguments = parser.parse_known_args()
     with tempfile.TemporaryDirectory(prefix="tally-previous-") as tree:
         os.chmod(tree, 0o755)  # Some tests run clients as other users.
         check_out(options.release, Path(tree))
         report = Path(tree, "report.xml")
-        status = run(options.release[:7], arguments, Path(tree), report)
+        status = run(options.release[:7], arguments, options.all, Path(tree), report)
         if options.junit_xml and report.exists():
             shutil.copyfile(report, options.junit_xml)
         return status

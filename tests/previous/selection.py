@@ -1,18 +1,22 @@
 """The released tests that run.py runs by default. Files are named without their directories, which may change."""
 
-LAST_RELEASE = "ce8e617"
+LAST_RELEASE = "7d2c606"
 MARKERS = "not (long or alone or slow or faults or breakage)"
 
 FILES = [
     # tallyctl
     "test_add.py", "test_ctl_commands.py", "test_ctl_export.py", "test_ctl_lists.py", "test_ctl_log.py",
     "test_ctl_log_notes.py", "test_ctl_mistakes.py", "test_ctl_usage.py", "test_ctl_when_total_reached.py",
-    "test_retire.py", "test_tallyctl.py",
+    "test_ctl_token.py", "test_retire.py", "test_tallyctl.py",
+    # reports and history
+    "test_archive.py", "test_ctl_log_gaps.py", "test_ctl_report.py", "test_http_api_history.py",
     # the client API and the HTTP API
     "test_client_api.py", "test_http_api.py", "test_http_api_audit.py", "test_http_api_clients.py",
     "test_http_api_reports.py",
+    # the console's routes
+    "test_http_api_actions.py", "test_http_api_feedback.py", "test_http_api_imports.py",
     # imports
-    "test_import.py", "test_notes_import.py",
+    "test_import.py", "test_import_formats.py", "test_notes_import.py",
     # configuration
     "test_conf_variable.py", "test_listen.py", "test_reload.py", "test_reload_result.py",
     # dialplan requests
@@ -21,7 +25,8 @@ FILES = [
 ]
 
 # Long runs add these files.
-LONG_FILES = ["test_agicall.py", "test_backup.py", "test_ctl_doctor.py", "test_ctl_fsck.py", "test_ctl_status.py",
+LONG_FILES = ["test_agicall.py", "test_backup.py", "test_backup_rotation.py", "test_clock_and_erasure.py",
+              "test_ctl_doctor.py", "test_ctl_fsck.py", "test_ctl_status.py", "test_dated_names.py",
               "test_metrics.py", "test_watch.py"]
 
 # Only long runs include these tests of FILES. They need load, large data, precise timing or the build of a release.
@@ -44,6 +49,7 @@ LONG_TESTS = [
     "test_ctl_log.py::Log::test_the_last_n_are_never_more_than_n_while_others_are_counted",
     "test_ctl_log.py::Log::test_the_last_ones_and_the_position_are_right_within_blocks_of_many_counts",
     "test_http_api.py::Process",
+    "test_http_api_history.py::Process",
     "test_import.py::Import::test_concurrent_imports_that_are_killed_under_load",
     "test_import.py::Import::test_ctrl_c_stops_after_a_complete_line_and_says_how_to_resume",
     "test_import.py::Import::test_many_lines_share_one_disk_sync",

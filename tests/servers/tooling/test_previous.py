@@ -1,31 +1,30 @@
-"""Tests how tests/previous/run.py treats expected and intermittent failures, in a repository with sample tests."""
+"""Tests how tests/previous/run.py amends, leaves out and retries released tests, using sample tests."""
 
 import re
 import shutil
 import sys
+import tempfile
 from pathlib import Path
 
+from previous.unchanged import unchanged_tests
 from support.harness import ROOT, ServerTest, run
 
 SAMPLE = """
 import unittest
 
 class Sample(unittest.TestCase):
-    def test_as_listed(self):
-        self.fail("old wording")
+    def test_reworded(self):
+        self.assertEqual("OK", "good")
 
-    def test_subtest_as_listed(self):
-        with self.subTest():
-            self.fail("old wording")
+    def test_also_loses_a_count(self):
+        self.assertEqual("OK", "good")
+        self.assertEqual(1, 2)
 
-    def test_other_failure(self):
-        self.fail("lost count")
-
-    def test_passes(self):
-        pass
+    def test_not_reworded(self):
+        self.assertEqual("good".lower(), "good")
 
     def test_unlisted(self):
-        self.fail("old wording")
+        self.assertEqual("OK", "good")
 """
 
 FLAKY = """
@@ -58,20 +57,80 @@ NEVER_PASSES = """
         self.skipTest("no result")
 """
 
+TESTS, ALL = "servers/test_sample.py", {"node", "data", "first", "second"}
+SUITE = {
+    "pytest.ini": "[pytest]\ntimeout = 900\n",
+    "lists/blocked.csv": "4930\n",
+    "support/ports.py": "PORT = 4573\n",
+    "servers/sibling.py": "NAME = 'hits'\n",
+    "conftest.py": """
+collect_ignore = []
+
+@pytest.fixture(autouse=True)
+def isolated():
+    from support import harness
+    yield harness.SEED
+""",
+    "support/harness.py": """
+from support.ports import PORT
+
+os.environ["TZ"] = "UTC"
+SEED = 1
+UNUSED = 1
+
+class Node:
+    def start(self):
+        return PORT
+
+def load(path, limit=10):
+    pass
+""",
+    TESTS: """
+from sibling import NAME
+from support import harness
+from support.harness import Node
+
+pytestmark = pytest.mark.cluster
+
+class Independent:
+    def setUp(self):
+        self.total = 0
+
+    def test_node(self):
+        Node().start()
+
+    def test_data(self):
+        harness.load(f"tests/lists/{NAME}.csv")
+
+class Shared:
+    @classmethod
+    def setUpClass(cls):
+        cls.calls = []
+
+    def test_first(self):
+        self.calls.append(1)
+
+    def test_second(self):
+        assert self.calls
+"""}
+
+
+def amendment(test, old='"good")'):
+    return f"""in = 'test_sample.py::Sample::test_{test}'\nold = '{old}'\nnew = '"OK")'\nwording = 'Shorter.'\n"""
+
 
 class SampleRelease(ServerTest):
-    def run_sample(self, sample, *options, listed=()):
-        tests = Path(self.folder, "tests")
+    def run_sample(self, sample, *options, amendments=()):
+        root = tempfile.mkdtemp(dir=self.folder)
+        tests = Path(root, "tests")
         (tests / "servers").mkdir(parents=True)
         (tests / "servers" / "test_sample.py").write_text(sample)
         (tests / "pytest.ini").write_text("[pytest]\n")
-        run("git", "-C", self.folder, "init")
-        run("git", "-C", self.folder, "add", "tests")
-        release = run("git", "-C", self.folder, "write-tree").stdout[:7]
+        run("git", "-C", root, "init")
+        run("git", "-C", root, "add", "tests")
+        release = run("git", "-C", root, "write-tree").stdout[:7]
         shutil.copytree(Path(ROOT, "tests", "previous"), tests / "previous")
-        (tests / "previous" / "expected_failures.ini").write_text("".join(
-            f"[{release} test_sample.py::Sample::test_{name}]\nfails with = old wording\nwording = It has changed.\n"
-            for name in listed))
+        (tests / "previous" / "amendments.toml").write_text("".join(f"[[{release}]]\n{each}" for each in amendments))
         return run(sys.executable, f"{tests}/previous/run.py", "--release", release, "test_sample.py", *options,
                    check=False)
 
@@ -100,17 +159,62 @@ class Retries(SampleRelease):
         self.assertNotEqual(self.summarize("import no_such_module")[0], 0)
 
 
-class ExpectedFailures(SampleRelease):
-    def run_with(self, *listed):
-        done = self.run_sample(SAMPLE, listed=listed)
+class Amendments(SampleRelease):
+    def test_an_amendment_excuses_only_the_expectation_that_it_replaces(self):
+        done = self.run_sample(SAMPLE, amendments=map(amendment, ("reworded", "also_loses_a_count", "not_reworded")))
         self.assertEqual(done.returncode, 1, done.stderr)
-        return done
+        self.assertCountEqual(re.findall(r"(?m)^FAILED .*?::test_(\w+)", done.stdout),
+                              2 * ["also_loses_a_count", "not_reworded", "unlisted"])
 
-    def test_a_listed_test_passes_only_if_it_fails_as_listed(self):
-        output = self.run_with("as_listed", "subtest_as_listed", "other_failure", "passes").stdout
-        self.assertCountEqual(re.findall(r"(?m)^(?:FAILED|SUBFAIL|ERROR) .*?::test_(\w+)", output),
-                              2 * ["other_failure", "passes", "unlisted"])
-        self.assertIn("test_passes no longer fails", output)
+    def test_an_amendment_that_does_not_apply_stops_the_run(self):
+        for entry, error in ((amendment("gone"), "no such class or function"),
+                             (amendment("reworded", old="fine"), "found it 0 times"),
+                             (amendment("not_reworded", old="good"), "found it 2 times"),
+                             (amendment("reworded", old="assertEqual"), "test_sample.py, line 6"),
+                             (amendment("reworded").replace("wording", "because"), "one of wording, "),
+                             (amendment("reworded").replace("sample.py", "gone.py"), "has 0 files")):
+            done = self.run_sample(SAMPLE, amendments=[entry])
+            self.assertEqual((done.returncode, done.stdout), (1, ""))
+            self.assertIn(error, done.stderr)
 
-    def test_a_listed_test_must_exist(self):
-        self.assertIn("no such tests: test_sample.py::Sample::test_gone\n", self.run_with("gone").stderr)
+
+class UnchangedTests(ServerTest):
+    def changed_by(self, file, old, new):
+        """Edits one file of SUITE, and returns the tests that must then run again."""
+        released, today = (Path(tempfile.mkdtemp(dir=self.folder)) for _ in range(2))
+        self.assertEqual(SUITE[file].count(old), 1, old)
+        for root, suite in (released, SUITE), (today, SUITE | {file: SUITE[file].replace(old, new)}):
+            for name, text in suite.items():
+                (root / "tests" / name).parent.mkdir(parents=True, exist_ok=True)
+                (root / "tests" / name).write_text(text)
+        unchanged = unchanged_tests([released / "tests" / TESTS], released, today)
+        return ALL - {name.rpartition("::test_")[2] for name in unchanged}
+
+    def test_a_test_that_was_edited_marked_or_removed_runs(self):
+        for old, new in (("Node().start()", "Node()"), ("def test_node", "def test_renamed"),
+                         ("def test_node", "@pytest.mark.long\n    def test_node")):
+            self.assertEqual(self.changed_by(TESTS, old, new), {"node"}, new)
+
+    def test_a_changed_fixture_runs_exactly_the_tests_that_use_it(self):
+        for file, old, new, expected in (
+                ("support/ports.py", "4573", "4574", {"node"}),
+                ("support/harness.py", "return PORT", "return 0", {"node"}),
+                ("support/harness.py", "limit=10", "limit=20", {"data"}),
+                ("support/harness.py", "support.ports", "other.ports", {"node"}),
+                ("servers/sibling.py", "hits", "votes", {"data"}),
+                ("lists/blocked.csv", "4930", "49301", {"data"}),
+                (TESTS, "self.total = 0", "self.total = 1", {"node", "data"}),
+                (TESTS, "append(1)", "append(2)", {"first", "second"})):
+            self.assertEqual(self.changed_by(file, old, new), expected, new)
+
+    def test_a_change_that_applies_to_all_tests_runs_them_all(self):
+        for file, old, new in ((TESTS, "mark.cluster", "mark.long"), ("conftest.py", "yield", "return"),
+                               ("conftest.py", "[]", "['servers']"),
+                               ("support/harness.py", '"UTC"', '"CET"'), ("pytest.ini", "900", "60")):
+            self.assertEqual(self.changed_by(file, old, new), ALL, new)
+
+    def test_comments_new_tests_and_unused_fixtures_run_nothing(self):
+        for file, old, new in ((TESTS, "start()", "start()  # a comment"),
+                               (TESTS, "def test_node", "def test_new(self): pass\n    def test_node"),
+                               ("support/harness.py", "UNUSED = 1", "UNUSED = 2")):
+            self.assertEqual(self.changed_by(file, old, new), set(), new)

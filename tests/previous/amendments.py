@@ -1,0 +1,60 @@
+"""Applies amendments.toml, which describes its own format, to a copy of a release's tests."""
+
+import ast
+import tomllib
+from collections import Counter
+from pathlib import Path
+
+PATH = Path(__file__).with_suffix(".toml")
+REASONS = ("wording", "internal-detail", "wrong-result")
+
+
+def find_definition(source: str, names: list[str]) -> ast.AST | None:
+    """Returns the class or function that nested names such as [CLASS, METHOD] refer to, or the module for no names."""
+    scopes = [ast.parse(source)]
+    for name in names:
+        scopes = [node for scope in scopes for node in scope.body if getattr(node, "name", None) == name]
+    return scopes[0] if scopes else None
+
+
+def replace_once(source: str, names: list[str], old: str, new: str) -> str:
+    """Replaces `old` within the named definition. Raises ValueError unless it occurs there exactly once."""
+    scope, lines = find_definition(source, names), source.split("\n")
+    if scope is None:
+        raise ValueError("the release has no such class or function")
+    span = slice(scope.lineno - 1, scope.end_lineno) if names else slice(None)
+    text = "\n".join(lines[span])
+    if text.count(old) != 1:
+        raise ValueError(f"expected {old!r} once, but found it {text.count(old)} times")
+    lines[span] = [text.replace(old, new)]
+    return "\n".join(lines)
+
+
+def apply_entry(entry: dict[str, str], tests: Path) -> str:
+    """Edits one file below `tests`, and returns the entry's kind of reason."""
+    reasons = [reason for reason in REASONS if entry.get(reason)]
+    if len(reasons) != 1 or entry.keys() != {"in", "old", "new", *reasons}:
+        raise ValueError(f"expected the keys in, old, new and one of {', '.join(REASONS)}")
+    file, *names = entry["in"].split("::")
+    paths = [path for directory in ("servers", "support") for path in (tests / directory).rglob(file)]
+    if len(paths) != 1:
+        raise ValueError(f"the release has {len(paths)} files of that name")
+    source = replace_once(paths[0].read_text(encoding="utf-8"), names, entry["old"], entry["new"])
+    ast.parse(source, file)
+    paths[0].write_text(source, encoding="utf-8")
+    return reasons[0]
+
+
+def apply(release: str, tests: Path) -> Counter[str]:
+    """Applies the release's entries in order, and returns their number by reason. Exits if one does not apply."""
+    try:
+        entries = tomllib.loads(PATH.read_text(encoding="utf-8")).get(release, [])
+    except tomllib.TOMLDecodeError as error:
+        raise SystemExit(f"{PATH}: {error}") from None
+    reasons: Counter[str] = Counter()
+    for entry in entries:
+        try:
+            reasons[apply_entry(entry, tests)] += 1
+        except (ValueError, SyntaxError) as error:
+            raise SystemExit(f"{PATH}: cannot amend {entry.get('in')}: {error}") from None
+    return reasons

@@ -1,0 +1,150 @@
+"""Finds the released tests that today's suite has in identical form, so that running them again would show nothing.
+
+A test is unchanged only if everything that it depends on is unchanged too: its markers, the rest of its class, every
+definition that it reaches by name in any module, conftest.py, pytest's settings, and the data files that it names.
+Comments and formatting do not count. A script that a test runs counts as a data file, so its imports are not followed.
+"""
+
+import ast
+import configparser
+import functools
+import os
+import re
+from collections import defaultdict
+from collections.abc import Iterator
+from pathlib import Path
+from typing import NamedTuple
+
+# The key of the statements that take effect whenever their module is imported.
+ON_IMPORT = ""
+# pytest uses these names although no code refers to them.
+IMPLICIT_NAME = re.compile(r"pytest\w+|collect_ignore\w*|set_?up\w*|tear_?down\w*|__test__", re.I)
+
+
+class Definition(NamedTuple):
+    code: str
+    uses: list[tuple[Path, str]]  # other definitions, by module and name
+    strings: set[str]
+
+
+def is_test(node: ast.AST) -> bool:
+    return isinstance(node, ast.FunctionDef) and node.name.startswith("test")
+
+
+def name_defined_by(statement: ast.stmt) -> str:
+    match statement:
+        case ast.FunctionDef(decorator_list=[_, *_]) if "fixture" in ast.dump(statement):
+            return ON_IMPORT
+        case ast.FunctionDef(name=name) | ast.ClassDef(name=name) | ast.Assign(targets=[ast.Name(id=name)]):
+            return ON_IMPORT if IMPLICIT_NAME.fullmatch(name) else name
+    return ON_IMPORT
+
+
+class Module:
+    """The top-level definitions of a Python file by name. Each test is a definition too, named CLASS::TEST."""
+
+    def __init__(self, path: Path, tests: Path) -> None:
+        self.path, self.tests = path, tests
+        self.definitions: dict[str, list[Definition]] = defaultdict(list)
+        tree = ast.parse(path.read_bytes(), str(path))
+        self.attributes = {node.attr for node in ast.walk(tree) if isinstance(node, ast.Attribute)}
+        for node in ast.walk(tree):
+            if isinstance(node, (ast.Import, ast.ImportFrom)):
+                self.add_import(node)
+        for statement in tree.body[1 if ast.get_docstring(tree) else 0:]:
+            if isinstance(statement, ast.ClassDef):
+                self.add_class(statement)
+            elif not isinstance(statement, (ast.Import, ast.ImportFrom)):
+                self.add(name_defined_by(statement), statement)
+
+    def add(self, name: str, statement: ast.stmt, *also_uses: str) -> None:
+        nodes = list(ast.walk(statement))
+        names = {node.id for node in nodes if isinstance(node, ast.Name)} | {ON_IMPORT, *also_uses}
+        strings = {node.value for node in nodes if isinstance(node, ast.Constant) and isinstance(node.value, str)}
+        self.definitions[name].append(Definition(ast.dump(statement), [(self.path, each) for each in names], strings))
+
+    def add_class(self, node: ast.ClassDef) -> None:
+        for test in filter(is_test, node.body):
+            self.add(f"{node.name}::{test.name}", test, node.name)
+        # The tests of a class depend on each other only if they share state, or if one calls another.
+        if "ordered" not in self.attributes and "setUpClass" not in ast.dump(node):
+            node.body = [each for each in node.body if not is_test(each) or each.name in self.attributes]
+        self.add(node.name, node)
+
+    def add_import(self, node: ast.Import | ast.ImportFrom) -> None:
+        for alias in node.names:
+            *package, name = f"{getattr(node, 'module', '')}.{alias.name}".lstrip(".").split(".")
+            is_sibling = self.path.with_name(f"{[*package, name][0]}.py").exists()
+            directory = (self.path.parent if is_sibling else self.tests).joinpath(*package)
+            if (path := directory / f"{name}.py").exists():
+                used = {ON_IMPORT, *self.attributes}
+            elif (path := directory.with_suffix(".py")).exists():
+                used = {ON_IMPORT, name}
+            else:
+                used = set()  # The module is not part of the tests.
+            self.definitions[alias.asname or alias.name.partition(".")[0]].append(
+                Definition(".".join([*package, name]), [(path, each) for each in used], set()))
+
+
+@functools.cache
+def module_at(path: Path, tests: Path) -> Module:
+    return Module(path, tests)
+
+
+def dependencies(path: Path, test: str, tests: Path) -> dict[tuple[str, str], list[Definition]]:
+    """Returns the definitions that CLASS::TEST in `path` reaches, by file and name. `tests` is the import root."""
+    conftests = [tests / directory / "conftest.py" for directory in path.relative_to(tests).parents]
+    pending = [(path, test), *((each, ON_IMPORT) for each in conftests if each.exists())]
+    seen, found = set(), {}
+    while pending:
+        file, name = key = pending.pop()
+        if key not in seen and (definitions := module_at(file, tests).definitions.get(name)):
+            seen.add(key)
+            # A test file may move to another directory.
+            found[file.name if file == path else str(file).removeprefix(f"{tests}/"), name] = definitions
+            pending += [used for definition in definitions for used in definition.uses]
+    return found
+
+
+def changed_data(released: Path, today: Path) -> set[str]:
+    """Returns the names by which a test could refer to a released file that has changed: its own or its directory's."""
+    names = set()
+    for directory, _, files in os.walk(released):
+        for path in (Path(directory, name) for name in files):
+            current = today / path.relative_to(released)
+            # Programs in C are always built from today's source.
+            if path.is_symlink() or path.suffix in (".c", ".h"):
+                continue
+            if current.is_file() and current.read_bytes() == path.read_bytes():
+                continue
+            names.add(path.name)
+            if path.suffix != ".py":
+                names.update(path.parent.relative_to(released).parts[1:])
+    return names
+
+
+def settings(tests: Path) -> dict[str, str]:
+    parser = configparser.ConfigParser(interpolation=None)
+    parser.read(tests / "pytest.ini")
+    return {name: value for name, value in parser["pytest"].items() if name != "markers"}
+
+
+def code_of(definitions: dict[tuple[str, str], list[Definition]]) -> dict[tuple[str, str], list[str]]:
+    return {key: [definition.code for definition in group] for key, group in definitions.items()}
+
+
+def unchanged_tests(files: list[Path], released: Path, today: Path) -> Iterator[str]:
+    """Yields FILE::CLASS::TEST for the unchanged tests in `files`. The other arguments are the roots of both trees."""
+    if settings(released / "tests") != settings(today / "tests"):
+        return
+    data = changed_data(released, today)
+    current = {path.name: path for path in (today / "tests" / "servers").rglob("test_*.py")}
+    for path in (path for path in files if path.name in current):
+        for test in (name for name in module_at(path, released / "tests").definitions if "::" in name):
+            before = dependencies(path, test, released / "tests")
+            # conftest.py names directories, but only as markers.
+            strings = {string for (file, _), group in before.items() if file != "conftest.py"
+                       for definition in group for string in definition.strings}
+            if (data.isdisjoint("/".join(strings).split("/"))
+                    and code_of(before) == code_of(dependencies(current[path.name], test, today / "tests"))):
+                yield f"{path.name}::{test}"
