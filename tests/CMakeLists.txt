@@ -6,6 +6,9 @@ pkg_check_modules(CRITERION REQUIRED IMPORTED_TARGET criterion) # libcriterion-d
 add_library(tally_criterion INTERFACE)
 target_link_libraries(tally_criterion INTERFACE PkgConfig::CRITERION
     -Wl,--no-as-needed -lnanomsg -Wl,--as-needed)
+add_library(no_ca_bundle OBJECT lib/no_ca_bundle.c)
+target_sources(tally_criterion INTERFACE $<TARGET_OBJECTS:no_ca_bundle>)
+target_link_options(tally_criterion INTERFACE LINKER:--export-dynamic-symbol=mbedtls_x509_crt_parse_file)
 
 # gold links the many test programs faster than the default linker. Sanitizer builds use lld.
 if(NOT TALLY_SANITIZE)
@@ -32,17 +35,14 @@ add_library(tests_lib STATIC lib/cluster.c lib/golden.c lib/history.c lib/etcd_k
     lib/released_worker_codecs.c lib/http_server.c lib/unfinished_file.c lib/write_checkpoint.c)
 target_link_libraries(tests_lib PUBLIC tally_replica PkgConfig::UV)
 
-# Optimizing instrumented code triples its compile time, which pays only for the core: these mostly wait for I/O.
-if(TALLY_SANITIZE AND NOT TALLY_FUZZ)
-    foreach(target tally_ctl tally_server tally_agi tally_script tally_fake tally_warden tally_etcd)
-        target_compile_options(${target} PRIVATE -O0)
-    endforeach()
-endif()
-
 # A unit test runs for about a second, so optimizing it takes longer than it saves.
 set(unit_speed -O0 -U_FORTIFY_SOURCE $<$<C_COMPILER_ID:GNU>:-Wno-maybe-uninitialized>)
 # Debug information for the variables in Criterion's macros takes a third of the compile time.
 list(APPEND unit_speed $<$<CONFIG:RelWithDebInfo>:-g1>)
+if(TALLY_SANITIZE MATCHES undefined)
+    # UBSan's checks of the pointers in those macros are slow to compile too. The code under test keeps them.
+    list(APPEND unit_speed -fno-sanitize=null,alignment,pointer-overflow)
+endif()
 # These simulate minutes of activity, and take twice as long with sanitizers.
 set(slow_unit_tests test_catchup test_node test_peers)
 file(GLOB_RECURSE unit_tests CONFIGURE_DEPENDS unit/test_*.c)
@@ -141,6 +141,15 @@ add_subdirectory(simulation)
 include(simulation/tests.cmake)
 if(TALLY_COVERAGE)
     include(coverage.cmake)
+endif()
+
+# Optimizing instrumented code takes five times as long as compiling it, which pays only for the innermost loops.
+if(TALLY_SANITIZE AND NOT TALLY_FUZZ)
+    file(GLOB_RECURSE unoptimized CONFIGURE_DEPENDS ${CMAKE_SOURCE_DIR}/common/*.c ${CMAKE_SOURCE_DIR}/replica/*.c
+        ${CMAKE_SOURCE_DIR}/server/*.c simulation/*.c)
+    list(FILTER unoptimized EXCLUDE REGEX "/(common/base|replica/(block|log|tables)|tests/simulation)/[^/]+$")
+    set_source_files_properties(${unoptimized} TARGET_DIRECTORY tally_common tally_replica tally_server sim
+        PROPERTIES COMPILE_OPTIONS -O0)
 endif()
 
 # Everything that the Python tests run.

@@ -1,7 +1,7 @@
 /* replica/block/mutant.h: rules of this folder that the simulator breaks on purpose, one at a
- * time, to show that it would notice (tests/simulation). In every other build MUTANT() is
- * 0 and costs nothing: only the simulator's own copy of the library is compiled with
- * TALLY_MUTANTS. */
+ * time, to show that it would notice (tests/simulation). Only the simulator's copy of the
+ * library, and the tests' debug and sanitizer builds, are compiled with TALLY_MUTANTS.
+ * Elsewhere MUTANT() is 0 and costs nothing. */
 #ifndef REPLICA_BLOCK_MUTANT_H
 #define REPLICA_BLOCK_MUTANT_H
 

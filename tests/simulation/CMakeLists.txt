@@ -6,9 +6,17 @@ set(tested block/*.c tables/*.c core/*.c disk/listing.c log/clock_guard.c log/ho
 list(TRANSFORM tested PREPEND ${CMAKE_SOURCE_DIR}/replica/)
 file(GLOB_RECURSE tested CONFIGURE_DEPENDS ${tested})
 list(FILTER tested EXCLUDE REGEX "/(node/look|membership/tls_certificate)\\.c$")
-add_library(tally_replica_mutants STATIC ${tested})
-target_compile_definitions(tally_replica_mutants PUBLIC TALLY_MUTANTS)
-target_link_libraries(tally_replica_mutants PUBLIC tally_common PkgConfig::JANSSON PkgConfig::SODIUM)
+if((TALLY_SANITIZE AND NOT TALLY_FUZZ) OR CMAKE_BUILD_TYPE STREQUAL Debug)
+    # These programs are for testing, so they share the simulator's copy, and its files are compiled once.
+    target_sources(tally_replica PRIVATE active_mutant.c)
+    target_compile_definitions(tally_replica PUBLIC TALLY_MUTANTS)
+    add_library(tally_replica_mutants INTERFACE)
+    target_link_libraries(tally_replica_mutants INTERFACE tally_replica tally_warden)
+else()
+    add_library(tally_replica_mutants STATIC ${tested} active_mutant.c)
+    target_compile_definitions(tally_replica_mutants PUBLIC TALLY_MUTANTS)
+    target_link_libraries(tally_replica_mutants PUBLIC tally_common PkgConfig::JANSSON PkgConfig::SODIUM)
+endif()
 
 # A simulated etcd, and the way to it.
 file(GLOB sources CONFIGURE_DEPENDS etcd/*.c)

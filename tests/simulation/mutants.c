@@ -143,8 +143,6 @@ static const uint64_t noticed_by[MUTANT_COUNT] = {
     [MUTANT_rely_on_removed] = 138,
 };
 
-enum mutant mutant_active;
-
 const struct mutant_names mutants_of_node = {of_node, sizeof of_node / sizeof *of_node};
 const struct mutant_names mutants_of_cluster = {of_cluster,
                                                 sizeof of_cluster / sizeof *of_cluster};

@@ -109,6 +109,9 @@ class Browser:
                 "--no-proxy-server", "--disable-background-networking", "--disable-component-update",
                 "--disable-sync", "--no-first-run",  # The next option blocks every host but 127.0.0.1.
                 "--host-resolver-rules=MAP * ~NOTFOUND, EXCLUDE 127.0.0.1", "--lang=en-US",
+                # Parts of the toolbar are web pages, which take CPU time although nobody sees them.
+                "--disable-features=InitialWebUI,WebUIReloadButton,WebUIOmniboxPopup,WebUIOmniboxAimPopup,"
+                "PreloadTopChromeWebUI",
                 f"--user-data-dir={self.folder.name}/profile"]
         capabilities = {"browserName": "chrome", "goog:chromeOptions": {"args": args},
                         "goog:loggingPrefs": {"browser": "ALL"}}

@@ -82,8 +82,21 @@ static bool conflict(const struct sim_write *a, const struct sim_write *b)
            (a->covers & b->covers) != 0 && !(a->write.is_read && b->write.is_read);
 }
 
+/* Call before `w` is appended to the expected requests. */
+static bool follows_deferred_request(const struct sim_write *w)
+{
+    if (w->write.connection == 0)
+        return false;
+    for (const struct sim_write *e = w->sim->writes.expected; e != NULL; e = e->next)
+        if (conflict(e, w) && e->may_be_deferred && !e->submitted)
+            return true;
+    return false;
+}
+
 static bool must_wait_for_connection(const struct sim_write *w)
 {
+    if (w->write.connection == 0)
+        return false;
     for (const struct sim_write *e = w->sim->writes.expected; e != w; e = e->next)
         if (conflict(e, w) &&
             (!e->submitted || (w->write.is_read && is_held(w->sim, &e->id))))
@@ -227,8 +240,7 @@ static enum err add(struct sim *s, struct write write, uint64_t worker_completio
     *w = (struct sim_write){.completion = {.complete = on_refused},
                             .sim = s,
                             .write = write,
-                            .worker_completion_id = worker_completion_id,
-                            .may_be_deferred = write.is_read};
+                            .worker_completion_id = worker_completion_id};
     w->write.completion_id = completion_to_id(&w->completion);
     if (write.request != NULL)
         w->id = write.request->id;
@@ -240,8 +252,7 @@ static enum err add(struct sim *s, struct write write, uint64_t worker_completio
         w->write.scope = scopes[i].scope;
         w->covers = scopes[i].covers;
     }
-    for (const struct sim_write *e = s->writes.expected; e != NULL; e = e->next)
-        w->may_be_deferred |= conflict(e, w) && e->may_be_deferred && !e->submitted;
+    w->may_be_deferred = write.is_read || follows_deferred_request(w);
     DL_APPEND(s->writes.expected, w);
     /* The queue may free w before it returns. */
     write = w->write;
