@@ -8,10 +8,12 @@ lines: code that merely moved from an older file is exempt.
 Exit code: 0 no findings, 1 findings (one per line), 2 git cannot determine which code is new."""
 
 import functools
+import json
 import os
 import re
 import subprocess
 import sys
+import tempfile
 from concurrent.futures import ThreadPoolExecutor
 
 ROOT = os.path.dirname(os.path.dirname(os.path.abspath(__file__)))
@@ -113,6 +115,15 @@ def run(*command: str) -> str:
     return done.stdout
 
 
+def write_compile_commands(build: str, directory: str) -> None:
+    """Copies the compilation database without the simulator's copies, which clang-tidy would check a second time."""
+    commands = json.loads(read(os.path.abspath(os.path.join(build, "compile_commands.json"))))
+    plain = [entry for entry in commands if "-DTALLY_MUTANTS" not in entry["command"]]
+    files = {entry["file"] for entry in plain}
+    with open(os.path.join(directory, "compile_commands.json"), "w", encoding="utf-8") as file:
+        json.dump(plain + [entry for entry in commands if entry["file"] not in files], file)
+
+
 def findings(names: list[str], folder: str, pool: ThreadPoolExecutor) -> str:
     """Returns the combined output of all linters for these files. Runs one clang-tidy process per file, in parallel."""
     of_kind: dict[str, list[str]] = {}
@@ -141,10 +152,11 @@ def main() -> int:
     if len(sys.argv) != 2:
         print("usage: lint.py FOLDER", file=sys.stderr)
         return 2
-    with ThreadPoolExecutor(len(os.sched_getaffinity(0))) as pool:
+    with ThreadPoolExecutor(len(os.sched_getaffinity(0))) as pool, tempfile.TemporaryDirectory() as database:
+        write_compile_commands(sys.argv[1], database)
         try:
             names = new_files()
-            found = placed(findings(names, sys.argv[1], pool))
+            found = placed(findings(names, database, pool))
             # Run git blame only on files with findings: on all files it takes almost as long as the linters.
             named = sorted({name for name, _, _ in found} & set(names))
             new = dict(zip(named, pool.map(new_lines, named)))
