@@ -3,15 +3,19 @@
 #
 #   sh tests/parts.sh NAME...
 #
-# NAME is a part, or the tier "quick" or "rest". tests/run.sh calls this from the repository root and sets TALLY_BUILD,
-# TALLY_RESULTS and TALLY_LONG. Test failures are recorded in TALLY_RESULTS and do not affect the exit status.
+# NAME is a part, "prerequisites", or the tier "quick" or "rest". tests/run.sh calls this from the repository root and sets
+# TALLY_BUILD, TALLY_RESULTS and TALLY_LONG. Test failures are recorded in TALLY_RESULTS and do not affect the exit status.
 set -eu
 # shellcheck source=deploy/build_dir.sh
 . deploy/build_dir.sh
+# shellcheck source=tests/package/part.sh
+. tests/package/part.sh
 
 cpus=$(nproc)
 # Most server tests spend their time waiting, so two run on each CPU. More would delay each other by seconds.
+# Those marked "slow" wait even more.
 many_jobs=${TALLY_JOBS:-$((cpus * 2))}
+slow_jobs=${TALLY_JOBS:-$((cpus * 3))}
 few_jobs=${TALLY_JOBS:-$((cpus < 4 ? cpus * 2 : 8))}
 # Which pytest tests to run: "parallel", "alone" (those with that marker) or "both".
 phase=both
@@ -22,14 +26,22 @@ huge_pages=glibc.malloc.hugetlb=1
 export TALLY_AFTER_QUICK="${TALLY_AFTER_QUICK:-no}"
 
 # step NAME COMMAND...: runs a command and copies its output to NAME.log. If it fails, NAME.failed is created.
+# NAME.time gets the start and the end in seconds since 1970, and then the output of `times`.
 step() {
     step_path=$TALLY_RESULTS/$1
     printf '== %s (%s)\n' "$1" "$(date +%T)"
     shift
     rm -f "$step_path.failed" "$step_path.xml"
-    { "$@" 2>&1 || echo "exit status $?" >"$step_path.failed"; } | tee "$step_path.log"
+    {
+        step_start=$(date +%s)
+        "$@" 2>&1 || echo "exit status $?" >"$step_path.failed"
+        { echo "$step_start $(date +%s)" && times; } >"$step_path.time"
+    } | tee "$step_path.log"
     [ ! -e "$step_path.failed" ]
 }
+
+# once NAME COMMAND...: like step, but if this run has already taken that step, only repeats its result.
+once() { if [ -e "$TALLY_RESULTS/$1.log" ]; then [ ! -e "$TALLY_RESULTS/$1.failed" ]; else step "$@"; fi; }
 
 build_dir() { if [ "$1" = release ]; then echo "$TALLY_BUILD"; else echo "$TALLY_BUILD/$1"; fi; }
 configure() {
@@ -53,7 +65,7 @@ build() {
     if [ -e "$TALLY_RESULTS/build-$1.log" ]; then
         [ ! -e "$TALLY_RESULTS/build-$1.failed" ]
     else
-        step "build-$1${2:+-$2}" compile "$@"
+        once "build-$1${2:+-$2}" compile "$@"
     fi
 } 9>"$TALLY_BUILD/$1.lock"
 
@@ -61,8 +73,13 @@ build() {
 configured() { [ -e "$TALLY_RESULTS/build-release.log" ] || step configure configure release; }
 
 build_component() {
-    [ -e "$TALLY_RESULTS/build-component.log" ] ||
-        step build-component sh tests/component/add.sh "$TALLY_BUILD/component" || :
+    flock 9
+    once build-component env GLIBC_TUNABLES=$huge_pages sh tests/component/add.sh "$TALLY_BUILD/component" || :
+} 9>"$TALLY_BUILD/component.lock"
+
+install_asterisk() {
+    export ASTERISK_DIR="${ASTERISK_DIR:-$TALLY_BUILD/asterisk}"
+    once asterisk-install bash tests/asterisk/rig.sh install "$ASTERISK_DIR"
 }
 
 # run_ctest NAME PRESET OPTION...
@@ -106,9 +123,10 @@ part_format() { # clang-format, and the syntax of shell scripts
     ! configured || run_ctest format release -L '^format$'
 }
 
-part_build() { # gcc and clang builds without warnings, a debug build with an added component, and the layering check
-    build asan || :
+part_build() { # gcc and sanitized clang builds without warnings, a debug build with an added component, and the layering check
     build_component
+    build asan || :
+    build tsan tallyd tallyctl agicall || :
     build release || return 0
     [ "$TALLY_AFTER_QUICK" = yes ] || run_ctest layers release -L '^layers$'
 }
@@ -141,19 +159,26 @@ part_servers() { # real servers on loopback: calls, administration, hostile clie
     server_tests servers "$many_jobs" servers
 }
 
-part_previous() { # the last release's server tests, against today's programs; with --long, more of them
+part_previous() { # the last release's server tests that have changed since, against today's programs; with --long, more
     build release server_test_programs || return 0
     step previous /usr/bin/python3 tests/previous/run.py -n "$many_jobs" --junit-xml="$TALLY_RESULTS/previous.xml" || :
 }
 
-part_sanitized() { # real servers with ASan, UBSan and TSan
+part_sanitized() { # real servers with ASan and UBSan, and their threads with TSan; with --long, all with both
     for preset in asan tsan; do
-        [ "$phase" = alone ] || build "$preset" tallyd tallyctl agicall || continue
+        build "$preset" tallyd tallyctl agicall || continue
+        if [ "$TALLY_LONG" = 1 ]; then
+            selected='sanitized or threads'
+        elif [ "$preset" = asan ]; then
+            selected=sanitized
+        else
+            selected=threads
+        fi
         (
             wrapper='sh tests/sanitize.sh'
             TALLY_BIN=$(build_dir "$preset")/bin
             export TALLY_BIN TALLY_SLOW=4 TALLY_TREE_KILLS=15
-            run_pytest "sanitized-$preset" "$few_jobs" sanitized tests/servers
+            run_pytest "sanitized-$preset" "$few_jobs" "$selected" tests/servers
         )
     done
 }
@@ -170,8 +195,7 @@ part_bench() { # a smoke test of the benchmark
 part_asterisk() { # calls from a real Asterisk, which is installed in a chroot in build/asterisk; with --long, also Asterisk 16
     build release server_test_programs || return 0
     [ "$(id -u)" -eq 0 ] || { skip asterisk "the Asterisk chroot needs root"; return; }
-    export ASTERISK_DIR="${ASTERISK_DIR:-$TALLY_BUILD/asterisk}"
-    step asterisk-install bash tests/asterisk/rig.sh install "$ASTERISK_DIR" || return 0
+    install_asterisk || return 0
     export ASTERISK_16_DIR="${ASTERISK_16_DIR:-$TALLY_BUILD/asterisk16}"
     [ "$TALLY_LONG" = 0 ] || step asterisk16-install bash tests/asterisk/rig.sh install "$ASTERISK_16_DIR" bullseye || return 0
     run_pytest asterisk "$many_jobs" asterisk tests/asterisk
@@ -179,8 +203,6 @@ part_asterisk() { # calls from a real Asterisk, which is installed in a chroot i
 
 part_package() { # the Debian package on a booted Debian 12; with --long, also Debian 13, the portable build, ARM and the container
     build release server_test_programs || return 0
-    # shellcheck source=tests/package/part.sh
-    . tests/package/part.sh
     test_packages
 }
 
@@ -219,32 +241,47 @@ background() {
         echo "exit status $?" >"$TALLY_RESULTS/background-$1.failed"; } &
 }
 
-# The parts are ordered to keep the CPUs busy: CPU-bound parts use the time that the server tests leave idle.
+# prerequisites: builds and installs what the parts "asterisk" and "package" need.
+prerequisites() {
+    [ "$(id -u)" -ne 0 ] || install_asterisk || :
+    prepare_package || :
+}
+
+# The tests that mostly wait come first, while CPU-bound parts are left to use the idle time in the background.
 tier_rest() {
     TALLY_AFTER_QUICK=yes
     build release || return 0
-    part_format
-    build_component
+    background 5 prerequisites
+    preparing=$!
     background 15 build
     background 19 lint fuzz simulation
     phase=parallel
-    server_tests servers "$many_jobs" 'servers or cluster'
-    part_unit
-    part_sanitized
-    part_bench
-    part_previous
+    part_format
+    server_tests servers-slow "$slow_jobs" '(servers or cluster) and slow'
+    wait "$preparing"
+    background 0 package
+    part_asterisk
+    part_monitoring
     server_tests faults "$few_jobs" 'faults or breakage'
-    for name in asterisk package monitoring; do background 0 "$name"; done
+    part_bench
+    build_component
+    server_tests servers "$many_jobs" '(servers or cluster) and not slow'
+    part_previous
+    part_sanitized
+    part_unit
     wait
     cat "$TALLY_RESULTS"/background-*.log
     phase=alone
     server_tests servers 1 'servers or cluster or faults or breakage'
+    part_asterisk
+    part_monitoring
     part_sanitized
 }
 
 for target; do
     case $target in
     quick | rest) "tier_$target" ;;
+    prerequisites) prerequisites ;;
     *) "part_$target" ;;
     esac
 done

@@ -2,7 +2,7 @@
 # Installs missing packages, builds Tally and runs its tests. See tests/README.md.
 #
 #   sh tests/run.sh                 the quick tier: about 5 minutes, and needs no root (also: --quick)
-#   sh tests/run.sh --all           the full suite: 35 to 60 minutes, as root
+#   sh tests/run.sh --all           the full suite: about 40 minutes, as root
 #   sh tests/run.sh --long          the full suite with fresh seeds, fuzzing, latency bounds and other platforms: hours
 #   sh tests/run.sh --rest          what --all adds to the quick tier; the summary includes the preceding quick run
 #   sh tests/run.sh --only PART     one part of the full suite; may be repeated, and combined with --long
@@ -63,6 +63,8 @@ unset PYTHONDONTWRITEBYTECODE
 begun=$(date +%s)
 [ "$tier" = rest ] || rm -rf "$TALLY_RESULTS"
 mkdir -p "$TALLY_RESULTS"
+# --rest keeps only the quick tier's results. Those of an earlier --rest would keep its builds from being repeated.
+find "$TALLY_RESULTS" -type f ! -name 'quick-*' ! -name 'build-release.*' ! -name runner.failed -delete
 if [ "$install" = yes ] && ! sh deploy/setup.sh "$packages"; then
     printf 'Cannot install the packages that the tests need.\n0 passed, 1 failed\n'
     exit 1

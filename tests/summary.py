@@ -1,5 +1,5 @@
 #!/usr/bin/python3
-"""Summarizes the JUnit files that ctest and pytest wrote, and the steps of tests/parts.sh that failed.
+"""Summarizes the JUnit files that ctest and pytest wrote, and the times and failures of the steps of tests/parts.sh.
 
 A test that ran on several builds counts once: as failed if any run failed, and as skipped only if every run was.
 Exit status: 1 if a test failed or there are no results, otherwise 0.
@@ -72,12 +72,26 @@ def step_results(directory: Path, step: str) -> list[Result]:
     return results
 
 
+def print_times(directory: Path) -> None:
+    """Prints the times that tests/parts.sh recorded for each step, in the order in which the steps started."""
+    rows = []
+    for path in directory.glob("*.time"):
+        start, end, times = path.read_text().split(maxsplit=2)
+        cpu = sum(60 * int(minutes) + int(seconds) for minutes, seconds in re.findall(r"(\d+)m(\d+)", times))
+        rows.append((int(start), int(end), cpu, path.stem))
+    if rows:
+        print(f"{'Seconds by step':<28}{'start':>7}{'elapsed':>9}{'CPU':>7}")
+    for start, end, cpu, step in sorted(rows):
+        print(f"  {step:<26}{start - min(rows)[0]:>7}{end - start:>9}{cpu:>7}")
+
+
 def main() -> int:
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("--strict", action="store_true", help="count unexpected skips as failures")
     parser.add_argument("directory", type=Path)
     options = parser.parse_args()
 
+    print_times(options.directory)
     runs: dict[str, dict[str, tuple[str, str]]] = defaultdict(dict)
     for step in sorted({path.stem for path in options.directory.iterdir()}):
         for name, outcome, details in step_results(options.directory, step):

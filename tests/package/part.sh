@@ -1,9 +1,13 @@
 # shellcheck shell=sh
-# The "package" part of the test suite. tests/parts.sh sources this file and calls test_packages.
+# The "package" part of the test suite. tests/parts.sh sources this file and calls prepare_package and test_packages.
 . deploy/debian/root.sh
 
+# Optimizing takes most of the build's time, and the other parts test fully optimized programs. Unlike -O0, -Og keeps
+# _FORTIFY_SOURCE in effect. Long runs build exactly as users do.
 build_package() {
-    TALLY_BUILD=$packages sh deploy/package.sh --no-install && mv "$packages"/tally_*.deb "$deb"
+    [ "$TALLY_LONG" = 1 ] || export DEB_BUILD_OPTIONS=noautodbgsym DEB_CFLAGS_APPEND='-Og -g1'
+    # shellcheck disable=SC2154 # tests/parts.sh sets huge_pages.
+    GLIBC_TUNABLES=$huge_pages TALLY_BUILD=$packages sh deploy/package.sh --no-install && mv "$packages"/tally_*.deb "$deb"
 }
 
 # make_newer DEB NEWER: the same with a higher version and another tally.conf: as good as one that was built again, and
@@ -32,12 +36,17 @@ make_debian() {
     echo "$3 $4" >"$2/complete"
 }
 
+# install_machines NAME RELEASE DIRECTORY DEB OFFERED: creates a Debian that has the dependencies of the package.
+install_machines() {
+    depends=$(dpkg-deb -f "$4" Depends | sed 's/([^)]*)//g; s/|[^,]*//g; s/ //g')
+    once "$1-install" make_debian "$2" "$3" "$bare,$depends" "$5"
+}
+
 # test_machines NAME RELEASE DIRECTORY DEB NEWER OFFERED MARKERS PATH...: tests a package on booted machines.
 test_machines() (
-    machines=$1 offered=$6 selection=$7
+    machines=$1 selection=$7
     export TALLY_DEBIAN="$3" TALLY_DEB="$4" TALLY_NEWER_DEB="$5"
-    depends=$(dpkg-deb -f "$4" Depends | sed 's/([^)]*)//g; s/|[^,]*//g; s/ //g')
-    step "$machines-install" make_debian "$2" "$3" "$bare,$depends" "$offered" || exit 0
+    install_machines "$1" "$2" "$3" "$4" "$6" || exit 0
     shift 7
     # shellcheck disable=SC2154 # tests/parts.sh sets many_jobs.
     run_pytest "$machines" "$many_jobs" "$selection" "$@"
@@ -153,19 +162,23 @@ test_container() {
     pytest_step container tests/package/test_container.py
 }
 
-test_packages() {
+# prepare_package: builds and lints the package. As root, it also creates the Debian that the tests boot.
+prepare_package() {
     packages=$TALLY_BUILD/package-tests
     deb=$packages/tally.deb newer=$packages/tally-newer.deb
     mkdir -p "$packages"
-    step package-build build_package || return 0
-    step package-newer make_newer "$deb" "$newer" || return 0
-    step package-lintian timeout --foreground 1200 lintian --fail-on error "$deb" || :
+    once package-build build_package || return
+    once package-newer make_newer "$deb" "$newer" || return
+    once package-lintian timeout --foreground 1200 lintian --fail-on error "$deb" || :
+    offered='etcd-server etcd-client libinih1' # The package of release 0.2.0 needs libinih1.
+    [ "$(id -u)" -ne 0 ] || install_machines package bookworm "$TALLY_BUILD/debian" "$deb" "$offered" || :
+}
+
+test_packages() {
+    prepare_package || return 0
     [ "$(id -u)" -eq 0 ] || { skip package "booting a machine needs root"; return; }
-    export ASTERISK_DIR="${ASTERISK_DIR:-$TALLY_BUILD/asterisk}"
-    step package-asterisk-install bash tests/asterisk/rig.sh install "$ASTERISK_DIR" || :
-    # The package of release 0.2.0 needs libinih1.
-    test_machines package bookworm "$TALLY_BUILD/debian" "$deb" "$newer" "etcd-server etcd-client libinih1" \
-        'not platform' tests/package
+    install_asterisk || :
+    test_machines package bookworm "$TALLY_BUILD/debian" "$deb" "$newer" "$offered" 'not platform' tests/package
     [ "$TALLY_LONG" = 1 ] || return 0
     test_upgrade_from released previous.selection LAST_RELEASE
     test_upgrade_from released-0.2.0 support.releases WITH_LATE_FAIL

@@ -56,7 +56,8 @@ class ConfiguredDirectory(Scratch):
         """
 
     def assert_script_creates(self, name, generator, *script):
-        for path in ("CMakePresets.json", "deploy/run.sh", "deploy/ports.sh", "deploy/build_dir.sh", "tests/parts.sh"):
+        for path in ("CMakePresets.json", "deploy/run.sh", "deploy/ports.sh", "deploy/build_dir.sh", "tests/parts.sh",
+                     "tests/package/part.sh", "deploy/debian/root.sh"):
             (self.folder / path).parent.mkdir(exist_ok=True)
             shutil.copy(os.path.join(ROOT, path), self.folder / path)
         shutil.copytree(os.path.join(ROOT, "deploy", "run"), self.folder / "deploy" / "run")
