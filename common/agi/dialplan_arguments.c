@@ -296,7 +296,8 @@ static bool overrides_option(const struct agi_env *env, size_t index)
 
 /* Returns true if Asterisk would not split at a comma after `data`, because a parenthesis,
  * bracket or quote is still open, or the comma is escaped. *tail is set to the end of
- * `data` that Asterisk passes on unchanged. */
+ * `data` that Asterisk passes on unchanged, and in one argument: if the dialplan quotes the
+ * data, a quote in it exposes the commas that follow. */
 static bool leaves_open(const struct agi_text *data, struct agi_text *tail)
 {
     size_t parentheses = 0, brackets = 0, start = 0;
@@ -311,6 +312,8 @@ static bool leaves_open(const struct agi_text *data, struct agi_text *tail)
         escaped = c == '\\';
         if (c == '(' || c == '[' || c == '"' || escaped)
             start = i + is_quote(data->at[i]);
+        else if (c == ',')
+            start = i + 1;
     }
     if (parentheses == 0 && brackets == 0 && !quoted && !escaped)
         return false;
@@ -409,6 +412,18 @@ bool argument_list_is_split_by_caller(const struct agi_env *env)
     for (size_t i = 0; i < env->args && !ends; i++)
         injected_prefix(env, &env->arg[i], &ends);
     return ends;
+}
+
+bool argument_caller_data_has_separator(const struct agi_env *env)
+{
+    for (size_t v = 0; v < CALLER_VARIABLES; v++) {
+        const struct agi_text *data = &env->value[caller_variables[v]];
+
+        for (size_t i = 0; i < data->len; i++)
+            if (data->at[i] == ',' || is_quote(data->at[i]))
+                return true;
+    }
+    return false;
 }
 
 bool argument_injects_key(const struct agi_env *env)

@@ -80,6 +80,10 @@ bool argument_name_is_injected(const struct agi_env *env, size_t index);
  * " John-1" does for the name "Doe, John". */
 bool argument_list_is_split_by_caller(const struct agi_env *env);
 
+/* Returns true if caller data has a comma or a quote, and so may have changed where Gosub()
+ * split its arguments. */
+bool argument_caller_data_has_separator(const struct agi_env *env);
+
 /* Returns true if an injected of= may select data that is not the caller's own. */
 bool argument_injects_key(const struct agi_env *env);
 

@@ -2,15 +2,45 @@
 
 #include <string.h>
 
+#include "common/agi/dialplan_arguments.h"
+
+/* TALLY_REVISION of the current include file. */
+enum { REVISION = 1 };
+
+/* The fields of a query's result. Only the last one can contain a "|". */
+enum { INCLUDE_REVISION, MISQUOTED, ARGC, ARG2_FIELDS, CHANNEL, LINE, FIELDS };
+
+/* FIELDQTY() is 0 for an empty variable. Unlike LEN(), it takes the variable's name, so a
+ * parenthesis in the value cannot end the function call. */
+#define QUERY                                                           \
+    "GET FULL VARIABLE \"${TALLY_REVISION}|${TALLY_MISQUOTED}|${ARGC}|" \
+    "${FIELDQTY(ARG2,-)}|${TALLY_CHANNEL}|"
+
+static const char line_query[] = QUERY "${TALLY_LINE}\"\n";
+/* This skips the stack frame of tally-limit, or the two of tally-outbound. */
+static const char stack_query[] =
+    QUERY "${FILTER(\\\\x20-\\\\xff,${STACK_PEEK($[1"
+          " + (\\\"${STACK_PEEK(1,c,1)}\\\" = \\\"tally-limit\\\")"
+          " + (\\\"${STACK_PEEK(1,c,1)}\\\" = \\\"tally-outbound\\\")"
+          " + (\\\"${STACK_PEEK(2,c,1)}\\\" = \\\"tally-outbound\\\")],l,1)})}\"\n";
+
 static bool starts_with(const struct agi_text *text, const char *prefix)
 {
     return text->len >= strlen(prefix) && memcmp(text->at, prefix, strlen(prefix)) == 0;
 }
 
-bool subroutine_env_is_used(const struct agi_env *env)
+const char *subroutine_env_query(const struct agi_env *env)
 {
-    return starts_with(&env->value[AGI_CONTEXT], "tally-send") &&
-           starts_with(&env->value[AGI_EXTENSION], "to_");
+    const struct agi_text *context = &env->value[AGI_CONTEXT],
+                          *extension = &env->value[AGI_EXTENSION];
+
+    if (starts_with(context, "tally-send") && starts_with(extension, "to_"))
+        return line_query;
+    if ((argument_equals(context, "tally-send") ||
+         argument_equals(context, "tally-request")) &&
+        starts_with(extension, "to-"))
+        return stack_query;
+    return NULL;
 }
 
 /* Moves the text before the first comma to *field. Returns false if there is no comma. */
@@ -44,6 +74,7 @@ static void restore_line(struct agi_env *env, struct agi_text rest)
 
     if (!take_field(&rest, &env->value[AGI_CONTEXT]))
         return;
+    env->value[AGI_EXTENSION] = rest;
     for (const char *start = rest.at; take_field(&rest, &part);) {
         env->value[AGI_EXTENSION] =
             (struct agi_text){start, (size_t)(rest.at - start) - 1};
@@ -51,11 +82,47 @@ static void restore_line(struct agi_env *env, struct agi_text rest)
     }
 }
 
-void subroutine_env_restore(struct agi_env *env, const struct agi_text *result)
+static int64_t number_or_zero(const struct agi_text *text)
 {
-    struct agi_text field[2];
+    int64_t number;
 
-    agi_split(result, field, 2);
-    restore_channel(env, field[0]);
-    restore_line(env, field[1]);
+    return agi_number(text->at, text->len, &number) ? number : 0;
+}
+
+/* Returns why part of the request is missing, or NULL. An empty second argument of Gosub()
+ * is only a trailing comma. */
+static const char *check_request(const struct agi_text field[FIELDS])
+{
+    const int64_t arguments = number_or_zero(&field[ARGC]);
+
+    if (number_or_zero(&field[MISQUOTED]) != 0)
+        return "tally-request needs one pair of quotes around the whole request";
+    if (arguments > 2 || (arguments == 2 && number_or_zero(&field[ARG2_FIELDS]) > 0))
+        return "Gosub() split the request at a comma, and an older include file sent only "
+               "the first part: replace extensions_tally.conf";
+    return NULL;
+}
+
+struct subroutine_request subroutine_env_restore(struct agi_env *env,
+                                                 const struct agi_text *result)
+{
+    const bool reads_stack = subroutine_env_query(env) == stack_query;
+    struct agi_text field[FIELDS];
+    bool line_is_hidden;
+
+    agi_split(result, field, FIELDS);
+    restore_channel(env, field[CHANNEL]);
+    restore_line(env, field[LINE]);
+    /* After a hangup, 0.3.0 sends the request from a channel with a stack of its own. And
+     * its tally-limit, in the file for FreePBX, passes itself off as the calling line. */
+    line_is_hidden =
+        (reads_stack && (field[LINE].len == 0 ||
+                         argument_equals(&env->value[AGI_TYPE], "UnicastRTP"))) ||
+        argument_equals(&env->value[AGI_CONTEXT], "tally-limit");
+    if (line_is_hidden)
+        env->value[AGI_EXTENSION].len = 0;
+    return (struct subroutine_request){
+        .include_is_older = reads_stack || line_is_hidden ||
+                            number_or_zero(&field[INCLUDE_REVISION]) < REVISION,
+        .error = check_request(field)};
 }

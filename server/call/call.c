@@ -3,6 +3,7 @@
 #include <assert.h>
 #include <limits.h>
 #include <stdlib.h>
+#include <string.h>
 
 #include "common/agi/subroutine_env.h"
 #include "common/request/option_warnings.h"
@@ -48,6 +49,11 @@ void call_free(struct call *call)
 int call_greeted(const struct call *call)
 {
     return call->script != NULL;
+}
+
+bool call_has_older_include(const struct call *call)
+{
+    return call->include_is_older;
 }
 
 /* ---- watched slots ---- */
@@ -457,9 +463,10 @@ static void on_step_response(struct call *call, const struct agi_response *r,
 /* ---- input from Asterisk ---- */
 
 /* Parses the AGI environment and, once it is complete, selects the script or keeps the
- * environment for on_subroutine_env(). Until then, *used is 0. */
+ * environment for on_subroutine_env(), which needs the result of *query. Until then, *used
+ * is 0. */
 static enum err parse_greeting(struct call *call, const char *bytes, size_t len,
-                               size_t *used)
+                               size_t *used, const char **query)
 {
     struct agi_env env;
     enum err err = agi_env_parse(bytes, len, &call->scanned, &env, used);
@@ -470,20 +477,14 @@ static enum err parse_greeting(struct call *call, const char *bytes, size_t len,
         return err;
     if (*used > call->limits->greeting_bytes)
         return ERR_TOO_LONG;
-    if (subroutine_env_is_used(&env)) {
+    *query = subroutine_env_query(&env);
+    if (*query != NULL) {
         call->greeting = strndup(bytes, *used);
         return call->greeting != NULL ? ERR_OK : ERR_MEMORY;
     }
-    return select_script_for_call(call, &env, &env.value[AGI_EXTENSION]) == ERR_OK
+    return select_script_for_call(call, &env, &env.value[AGI_EXTENSION], NULL) == ERR_OK
                ? ERR_OK
                : ERR_MEMORY;
-}
-
-static void query_subroutine_env(struct call *call, struct call_todo *todo)
-{
-    static const char line[] = SUBROUTINE_ENV_QUERY;
-
-    begin_internal_command(call, &(struct agi_text){line, sizeof line - 1}, todo);
 }
 
 /* Starts the script with the environment that AGI() would have sent from the calling line. */
@@ -492,6 +493,7 @@ static void on_subroutine_env(struct call *call, const struct agi_response *r,
 {
     struct agi_env env;
     struct agi_text variant;
+    struct subroutine_request request;
     size_t scanned = 0, used;
     enum err err =
         agi_env_parse(call->greeting, strlen(call->greeting), &scanned, &env, &used);
@@ -502,8 +504,9 @@ static void on_subroutine_env(struct call *call, const struct agi_response *r,
     }
     /* The subroutine's own extension is named after the request. */
     variant = env.value[AGI_EXTENSION];
-    subroutine_env_restore(&env, &r->value);
-    err = select_script_for_call(call, &env, &variant);
+    request = subroutine_env_restore(&env, &r->value);
+    call->include_is_older = request.include_is_older;
+    err = select_script_for_call(call, &env, &variant, request.error);
     free(call->greeting);
     call->greeting = NULL;
     if (err == ERR_OK)
@@ -519,10 +522,11 @@ static enum err process_input(struct call *call, const char *bytes, size_t len,
 {
     struct line_reader_lines lines = {0};
     bool starting = call->state == CALL_STATE_GREETING;
+    const char *query = NULL;
 
     *used = 0;
     if (starting) {
-        enum err err = parse_greeting(call, bytes, len, used);
+        enum err err = parse_greeting(call, bytes, len, used, &query);
         if (err != ERR_OK)
             return err;
     }
@@ -538,8 +542,8 @@ static enum err process_input(struct call *call, const char *bytes, size_t len,
     /* A watcher's commands also work on a channel that was hung up. */
     if (lines.hangup && !call_is_watcher(call))
         close_call(call, CALL_END_HANGUP, todo);
-    else if (starting && call->greeting != NULL)
-        query_subroutine_env(call, todo);
+    else if (query != NULL)
+        begin_internal_command(call, &(struct agi_text){query, strlen(query)}, todo);
     else if (starting)
         advance(call, unix_s, todo);
     else if (lines.has_response && call->greeting != NULL)

@@ -39,7 +39,7 @@ struct call {
     struct call_variable *variables;
     char *pending; /* incomplete input from Asterisk; usually NULL */
     size_t pending_len, pending_size;
-    char *greeting; /* the AGI environment, while SUBROUTINE_ENV_QUERY is outstanding */
+    char *greeting; /* the AGI environment, while subroutine_env_query() is outstanding */
     size_t scanned; /* offset at which agi_env_parse() resumes */
     /* heap buffer for the outstanding command if it is not in out.line, or NULL */
     char *long_line;
@@ -96,6 +96,7 @@ struct call {
     bool env_injected;
     /* the AGI environment has all of Asterisk's lines, unlike that of a simple probe */
     bool env_is_complete;
+    bool include_is_older;
     bool has_responded; /* Asterisk has responded to a command */
     uint8_t unanswered; /* commands of the batch of results that have no response yet */
     /* the outstanding command is a SAY NUMBER above AGI_SAY_EVERYWHERE */

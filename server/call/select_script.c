@@ -3,6 +3,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "common/request/warning.h"
 #include "common/script/call_inputs.h"
 #include "common/script/misspelled_args.h"
 #include "server/call/interpolate.h"
@@ -148,8 +149,17 @@ static void record_origin(struct call *call, const struct agi_env *env,
         call->origin = NULL;
 }
 
+/* The status may be DENIED, which does not mark the dialplan line as failing, so this also
+ * raises a warning. */
+static void report_incomplete(struct call *call, const char *reason)
+{
+    call_error_set(call, "%s", reason);
+    if (call->origin != NULL)
+        warning_report(WARNING_IGNORED, call->origin, strlen(call->origin), "%s", reason);
+}
+
 enum err select_script_for_call(struct call *call, const struct agi_env *env,
-                                const struct agi_text *variant)
+                                const struct agi_text *variant, const char *incomplete)
 {
     enum err err = ERR_MALFORMED;
     struct agi_text tag;
@@ -162,12 +172,16 @@ enum err select_script_for_call(struct call *call, const struct agi_env *env,
     if (env->forged)
         call_error_set(call,
                        "the AGI environment is out of order: a value contains a newline");
+    else if (incomplete != NULL)
+        report_incomplete(call, incomplete);
     else if (is_watcher_path(&env->value[AGI_NETWORK_SCRIPT], &tag))
         err = select_watcher(call, env, &tag);
     else if (parse_path(call, &env->value[AGI_NETWORK_SCRIPT]))
         err = load_arguments(call, env);
     /* Dialplans let ERROR through, so a comma in a caller's name must not cause one. */
-    if (err == ERR_MALFORMED && argument_list_is_split_by_caller(env))
+    if (err == ERR_MALFORMED &&
+        (incomplete != NULL ? argument_caller_data_has_separator(env)
+                            : argument_list_is_split_by_caller(env)))
         call->caller_at_fault = true;
     return err == ERR_MALFORMED ? select_script_refused(call) : err;
 }

@@ -19,6 +19,7 @@
 #include "common/base/minmax.h"
 #include "common/conf/value.h"
 #include "common/request/key.h"
+#include "common/request/warning.h"
 
 /* How a connection notices that Asterisk's machine has gone. */
 struct probing {
@@ -374,6 +375,22 @@ static void complete_link(struct conn *c)
              local.peer_port);
 }
 
+/* An upgrade of Tally does not replace a copied or edited include file, and `tallyctl doctor`
+ * cannot see one on another machine. */
+static void warn_of_older_include(const struct conn *c)
+{
+    char address[INET6_ADDRSTRLEN] = "localhost", name[WARNING_NAME_SIZE];
+
+    if (c->peer_port != 0)
+        value_ip_format(&c->peer, address);
+    snprintf(name, sizeof name, "Asterisk at %s", address);
+    warning_report(
+        WARNING_CONFLICTING, name, strlen(name),
+        "an include file is from an older release, and can lose part of a request: "
+        "replace extensions_tally.conf and any copy of extensions_tally_freepbx.conf, "
+        "keep your TALLY= line, and reload the dialplan");
+}
+
 /* Also while a question is under way: Asterisk drops what it cannot write within 100 ms.
  * */
 void conn_read(struct conn *c)
@@ -394,6 +411,8 @@ void conn_read(struct conn *c)
             call_is_watcher(c->call) ? UINT64_MAX : w->now_ms + w->conf->call_ms;
         conn_wait(c, UINT64_MAX, NULL);
         complete_link(c);
+        if (call_has_older_include(c->call))
+            warn_of_older_include(c);
         if (w->stopping && call_is_watcher(c->call))
             todo = (struct call_todo){.what = CALL_CLOSE, .end = CALL_END_DONE};
     }

@@ -45,6 +45,8 @@ class Doctor(AsteriskTest):
         self.assertIn("FAIL nothing is listening", self.findings())
         self.assertIn("FAIL nothing is listening", self.with_global("TALLY", url.replace("127.0.0.1", "127.0.0.2")))
         self.assertIn("is not agi://HOST[:PORT]", self.with_global("TALLY", url + "/"))
+        self.assertIn("ok TALLY=tally-agi, uses tally-agi", self.with_global("TALLY", "tally-agi,"))
+        self.assertIn("is not agi://HOST[:PORT]", self.with_global("TALLY", "tally-agi"))
         self.rig("stop")
         self.assertRegex(self.findings(), r"^ok not checked: it is not running")
 

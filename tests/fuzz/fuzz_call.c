@@ -89,11 +89,13 @@ static const char *const canned[] = {
     "agi_network: yes\nagi_network_script: limit\nagi_request: agi://h/\nagi_uniqueid: 1\nagi_arg_1: t=2\n\n",
     "200 result=1 (||||||||yes||0123456789ab)\n",
     "agi_network: yes\nagi_network_script: count\nagi_context: tally-send\nagi_extension: to_a\n\n",
-    "200 result=1 (PJSIP,en,0,0,0,0,1.2,PJSIP/a-1|from-internal,1,2,3)\n",
+    "200 result=1 (1||1|0|PJSIP,en,0,0,0,0,1.2,PJSIP/a-1|from-internal,1,2,3)\n",
     "agi_request: agi://h/\nagi_channel: A/b\nagi_language: en\nagi_type: A\nagi_uniqueid: 1\nagi_version: 16\n"
     "agi_callerid: 1\nagi_calleridname: a\nagi_callingpres: 0\nagi_callingani2: 0\nagi_callington: 0\n"
     "agi_callingtns: 0\nagi_dnid: 1\nagi_rdnis: 1\nagi_context: c\nagi_extension: 1\nagi_priority: 1\n"
     "agi_enhanced: 0.0\nagi_accountcode: \nagi_threadid: 7\nagi_arg_1: a\n\n",
+    "agi_network: yes\nagi_network_script: count\nagi_context: tally-request\nagi_extension: to-a\n\n",
+    "200 result=1 (||2|1||tally-limit,s)\n",
 };
 
 struct run {

@@ -151,6 +151,10 @@ static void check_url(struct doctor *d, const char *url)
         doctor_say(d, "asterisk", NULL, "TALLY=%s uses SRV records: not checked", url);
         return;
     }
+    if (all == NULL && strstr(url, "tally-agi,") != NULL && url[strlen(url) - 1] == ',') {
+        doctor_say(d, "asterisk", NULL, "TALLY=%s uses tally-agi: not checked", url);
+        return;
+    }
     if (all == NULL) {
         doctor_say(d, "asterisk", url_remedy,
                    "TALLY=%s is not agi://HOST[:PORT] with a known host", url);
