@@ -134,16 +134,17 @@ static void put_text(struct writer *w, const char *bytes, uint8_t len)
 
 static uint16_t ask_flags(const struct msg_request *request)
 {
-    return (
-        uint16_t)((request->shared ? ASK_SHARED : 0) | (request->waits ? ASK_WAITS : 0) |
-                  (request->late_provisional ? ASK_PROVISIONAL : 0) |
-                  (request->late_fails ? ASK_FAILS : 0) |
-                  (request->resent ? ASK_RESENT : 0) | (request->votes ? ASK_VOTES : 0) |
-                  (request->held ? ASK_HELD : 0) |
-                  (request->key_form != KEY_STORED ? ASK_KEY_FORM : 0) |
-                  (request->match_prefix ? ASK_PREFIX : 0) |
-                  (request->max_is_zero ? ASK_MAX_IS_ZERO : 0) |
-                  request->per << ASK_PER_SHIFT | (request->compares ? ASK_COMPARES : 0));
+    return (uint16_t)((request->shared ? ASK_SHARED : 0) |
+                      (request->waits ? ASK_WAITS : 0) |
+                      (request->late_provisional ? ASK_PROVISIONAL : 0) |
+                      (request->late_fails ? ASK_FAILS : 0) |
+                      (request->resent ? ASK_RESENT : 0) |
+                      (request->votes ? ASK_VOTES : 0) | (request->held ? ASK_HELD : 0) |
+                      (request->key_form != KEY_STORED ? ASK_KEY_FORM : 0) |
+                      (request->match_prefix ? ASK_PREFIX : 0) |
+                      (request->max_is_zero ? ASK_MAX_IS_ZERO : 0) |
+                      request->per << ASK_PER_SHIFT |
+                      (request->compares || request->rolling ? ASK_COMPARES : 0));
 }
 
 void msg_put_request(struct writer *w, const struct msg_request *request)
@@ -290,7 +291,9 @@ static void get_flags(struct reader *r, struct msg_request *request)
     request->resent = (flags & ASK_RESENT) != 0;
     request->votes = (flags & ASK_VOTES) != 0;
     request->held = (flags & ASK_HELD) != 0;
-    request->compares = (flags & ASK_COMPARES) != 0;
+    request->rolling = (flags & ASK_COMPARES) != 0 &&
+                       (request->verb == VERB_COUNT || request->verb == VERB_GET);
+    request->compares = (flags & ASK_COMPARES) != 0 && !request->rolling;
     request->match_prefix = (flags & ASK_PREFIX) != 0;
     request->key_form = (flags & ASK_KEY_FORM) != 0 ? KEY_FROM_CALL : KEY_STORED;
     request->max_is_zero = (flags & ASK_MAX_IS_ZERO) != 0;

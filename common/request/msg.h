@@ -14,6 +14,8 @@
  *             VERB_WATCH has, a page follows: a u16 length and its bytes
  *   POSITION  state to worker, ahead of the RESPONSEs it covers: position {stream [16], u64}
  * A REQUEST's flag 0x1000 is max_is_zero, and its three highest flags hold `per`.
+ * In a count or get, flag 128 is `rolling`. Older state processes answer that request with STATUS_ERROR, whereas a new flag
+ * would make them drop the whole message.
  * All members are always there. What a verb does not use is 0 or empty.
  * One message of the IPC (common/ipc/frames.h) is one of these, or several back to back.
  *
@@ -173,6 +175,7 @@ struct msg_request {
     int64_t max;      /* of a count, that its total may have; 0 or less: any will do */
     bool max_is_zero; /* max=0 was given */
     uint8_t per;      /* enum per */
+    bool rolling;     /* each count lasts for_ms, instead of joining the open window */
     /* Set by the node for a request that already has its slot of a limit, or a note's lock. */
     bool held;
 

@@ -44,6 +44,10 @@ const struct verb_option_spec verb_options[VERB_OPTIONS] = {
          false},
     [VERB_OPTION_PER] = {"per", "UNIT", "a quota per calendar hour, day, week or month",
                          "expected hour, day, week or month", false},
+    [VERB_OPTION_ROLLING] = {"rolling", "yes",
+                             "a rolling window: each count expires on its own",
+                             "expected yes or no; the length of the window goes in for",
+                             false},
     [VERB_OPTION_IF] = {"if", "OLD", "only if the current value is OLD; empty: if unset",
                         NOTE_EXPECTED_TEXT, false},
     [VERB_OPTION_DEFAULT] = {"default", "TEXT", "value to return if nothing is stored",
@@ -87,7 +91,8 @@ const struct verb_spec verb_specs[VERBS] = {
                                  [VERB_OPTION_MAX] = VERB_ANYWHERE,
                                  [VERB_OPTION_OF] = VERB_ANYWHERE,
                                  [VERB_OPTION_FOR] = VERB_ANYWHERE,
-                                 [VERB_OPTION_PER] = VERB_ANYWHERE}},
+                                 [VERB_OPTION_PER] = VERB_ANYWHERE,
+                                 [VERB_OPTION_ROLLING] = VERB_ANYWHERE}},
     [VERB_GET] = {.number = VERB_GET,
                   .name = "get",
                   .name_member = "name",
@@ -96,7 +101,8 @@ const struct verb_spec verb_specs[VERBS] = {
                   .check_name = check_counter_name,
                   .contexts = {[VERB_OPTION_OF] = VERB_ANYWHERE,
                                [VERB_OPTION_FOR] = VERB_ANYWHERE,
-                               [VERB_OPTION_PER] = VERB_ANYWHERE}},
+                               [VERB_OPTION_PER] = VERB_ANYWHERE,
+                               [VERB_OPTION_ROLLING] = VERB_ANYWHERE}},
     [VERB_RECALL] = {.number = VERB_RECALL,
                      .name = "recall",
                      .name_member = "name",
@@ -166,9 +172,14 @@ static const struct combination_rule {
     {.when = VERB_HAS(FOR),
      .rejects = VERB_HAS(PER),
      .message = "cannot be combined with for: a quota has one period"},
+    {.when = VERB_HAS(ROLLING),
+     .unless = VERB_HAS(FOR),
+     .rejects = VERB_HAS(ROLLING),
+     .message = "requires for, the length of the window, such as 24h"},
     {.verb = &verb_specs[VERB_COUNT],
      .when = QUOTA_OPTIONS,
-     .rejects = ~(QUOTA_OPTIONS | VERB_HAS(BY) | VERB_HAS(ID) | VERB_HAS(MAX)),
+     .rejects = ~(QUOTA_OPTIONS | VERB_HAS(ROLLING) | VERB_HAS(BY) | VERB_HAS(ID) |
+                  VERB_HAS(MAX)),
      .hides_value = true,
      .message = "a count with of, for or per accepts only by, id and max"},
     {.when = VERB_HAS(VOTE),
@@ -325,6 +336,23 @@ static bool parse_per(const char *text, struct msg_request *request)
     return request->per != PER_NONE;
 }
 
+/* Parses `rolling`. HTTP clients encode a boolean as true, True or 1. */
+static bool parse_rolling(const char *text, size_t len, struct msg_request *request)
+{
+    static const struct {
+        const char *text;
+        bool value;
+    } words[] = {{"yes", true},    {"true", true}, {"1", true}, {"no", false},
+                 {"false", false}, {"0", false},   {"", false}};
+
+    for (size_t i = 0; i < sizeof words / sizeof *words; i++)
+        if (len == strlen(words[i].text) && strcasecmp(text, words[i].text) == 0) {
+            request->rolling = words[i].value;
+            return true;
+        }
+    return false;
+}
+
 const char verb_warning_months[] =
     "M means minutes, not months: use days, or per=month for a quota";
 
@@ -367,6 +395,9 @@ const char *verb_parse_option(enum verb_option option, const char *text, size_t 
         break;
     case VERB_OPTION_PER:
         valid = parse_per(word, request);
+        break;
+    case VERB_OPTION_ROLLING:
+        valid = parse_rolling(word, len, request);
         break;
     case VERB_OPTION_IF:
         valid = note_text_valid(text, len);
@@ -588,6 +619,8 @@ bool verb_parse_request(const struct verb_spec *verb, enum verb_context context,
     }
     if (request->late_fails)
         given |= VERB_HAS_LATE_FAIL;
+    if (!request->rolling)
+        given &= ~VERB_HAS(ROLLING);
     if (!verb_check_combination(verb->number, given, &conflict)) {
         verb_format_error(context, conflict.option, &args->option[conflict.option],
                           conflict.message, error);

@@ -42,6 +42,7 @@ enum verb_option {
     VERB_OPTION_OF,
     VERB_OPTION_FOR,
     VERB_OPTION_PER,
+    VERB_OPTION_ROLLING,
     VERB_OPTION_IF,
     VERB_OPTION_DEFAULT,
     VERB_OPTION_MATCH,
@@ -121,12 +122,14 @@ const char *verb_parse_slots(const char *text, size_t len, int64_t *max);
 #define VERB_HAS(name)     (1U << VERB_OPTION_##name)
 #define VERB_HAS_LATE_FAIL (1U << VERB_OPTIONS)
 
-/* Returns the set of those options among of, for and per that have a value in *request. */
+/* Returns the set of those options among of, for, per and rolling that are in effect in
+ * *request. */
 static inline unsigned verb_quota_options(const struct msg_request *request)
 {
     return (request->of.len > 0 ? VERB_HAS(OF) : 0) |
            (request->for_ms > 0 ? VERB_HAS(FOR) : 0) |
-           (request->per != PER_NONE ? VERB_HAS(PER) : 0);
+           (request->per != PER_NONE ? VERB_HAS(PER) : 0) |
+           (request->rolling ? VERB_HAS(ROLLING) : 0);
 }
 
 /* An option that does not combine with the others of its request. */

@@ -112,7 +112,8 @@ static void check_option(const struct inputs *in, enum verb_option option,
                          const struct script_text *value)
 {
     const unsigned absent_if_empty = VERB_HAS(BY) | VERB_HAS(WAIT) | VERB_HAS(LATE) |
-                                     VERB_HAS(MAX) | VERB_HAS(FOR) | VERB_HAS(PER);
+                                     VERB_HAS(MAX) | VERB_HAS(FOR) | VERB_HAS(PER) |
+                                     VERB_HAS(ROLLING);
 
     for (size_t i = 0; i < value->count; i++) {
         const struct agi_text text = written_text(in, &value->piece[i]);

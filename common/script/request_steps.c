@@ -89,7 +89,9 @@ static enum err check_options(struct compiler *c, struct step_draft *s)
             err = check_option(c, o, s->option[o], &request);
     /* A period from a variable may be empty, so only constant periods conflict here. */
     if (err == ERR_OK)
-        err = check_combination(c, s, verb_quota_options(&request));
+        err = check_combination(c, s, verb_quota_options(&request) & ~VERB_HAS(ROLLING));
+    if (err == ERR_OK && request.rolling && !c->partial)
+        err = check_combination(c, s, VERB_HAS(ROLLING) | VERB_HAS(FOR));
     return err;
 }
 

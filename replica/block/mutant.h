@@ -225,6 +225,13 @@
     X(quota_share_ids, "an id that was counted in one period is a retry in another")     \
     X(quota_skip_barrier, "a retry at another node does not await agreement")            \
     X(quota_miss_reset, "a count does not see a reset in its block")                     \
+    X(quota_fix_rolling, "a rolling count joins the open window")                        \
+    X(quota_round_down, "the expiry of a rolling count is rounded down")                 \
+    X(quota_keep_rolling, "a rolling count lasts two periods")                           \
+    X(quota_guess_rolling, "a rolling count is taken for a countdown")                   \
+    X(quota_overdraw, "a count with max=0 is not checked against concurrent ones")       \
+    X(quota_skip_receipt, "the id of a correction expires like that of a count")         \
+    X(quota_share_receipts, "the id of one key's correction is a repeat for another")    \
     X(count_for_ever, "a quota does not begin again")                                    \
     X(slide_quota, "each count of a quota ends at a time of its own")                    \
     X(fold_any, "a node makes a sum of other nodes' counts, too")
@@ -292,6 +299,9 @@
 #define QUIET_MUTANTS(X)                                                             \
     X(drop_notes_by_wall, "expired notes are deleted by the wall clock")             \
     X(drop_quotas_by_wall, "expired quotas are deleted by the wall clock")           \
+    X(drop_receipts_by_wall, "receipts are deleted by the wall clock")               \
+    X(keep_receipts, "receipts of corrections are never deleted")                    \
+    X(outlast_keep_time, "erase-history does not shorten the life of receipts")      \
     X(drop_segments_by_wall, "retained segments are deleted by the wall clock")      \
     X(trust_clock_at_start, "the wall clock is confirmed at every start")            \
     X(confirm_latest_jump, "a second jump is confirmed together with the first")     \

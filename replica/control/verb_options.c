@@ -2,6 +2,7 @@
 
 #include <jansson.h>
 #include <stdio.h>
+#include <string.h>
 
 #include "common/request/option_warnings.h"
 #include "common/request/refusal.h"
@@ -22,6 +23,11 @@ static bool read_member(const json_t *value, enum verb_option option,
 
     if (value == NULL)
         return true;
+    if (json_is_boolean(value) && option == VERB_OPTION_ROLLING) {
+        text->at = json_is_true(value) ? "yes" : "no";
+        text->len = strlen(text->at);
+        return true;
+    }
     if (json_is_string(value) && !row->is_number) {
         text->at = json_string_value(value);
         text->len = json_string_length(value);

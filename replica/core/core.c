@@ -38,6 +38,11 @@ struct core *core_new(const struct core_config *config)
     return core;
 }
 
+void core_set_receipts_ms(struct core *core, uint64_t receipts_ms)
+{
+    core->config.receipts_ms = receipts_ms;
+}
+
 void core_set_items_max(struct core *core, size_t items_max)
 {
     core->config.items_max = items_max;

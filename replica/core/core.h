@@ -49,6 +49,9 @@ enum {
     CORE_RETAINED_MIN = 1000 * 1000,
 };
 
+/* How long the id of a quota's correction is remembered (quotas/quota_receipts.c). */
+#define CORE_RECEIPTS_MS (UINT64_C(31) * 24 * 3600 * 1000)
+
 /* ---- lifecycle ---- */
 
 struct core_config {
@@ -71,6 +74,8 @@ struct core_config {
     size_t requests;
     /* Overrides CORE_QUOTA_IDS_MS in tests; 0 for the default. */
     uint64_t quota_ids_ms;
+    /* Shortens CORE_RECEIPTS_MS, for erase-history; 0 for the default. */
+    uint64_t receipts_ms;
     /* Overrides CORE_RETAINED_MIN in tests; 0 for the default. */
     size_t retained_min;
     /* FORMAT_VOTES prepares a downgrade: the node writes only what the release with that
@@ -88,7 +93,8 @@ void core_free(struct core *core);
  * stalling calls. Afterwards only core_clear() and core_free() may be called. Returns
  * true when the work left for core_free() is cheap. */
 bool core_clear(struct core *core, size_t items);
-/* Change config.items_max, config.format and config.calls_stream of a running core. */
+/* Change these members of a running core's config. */
+void core_set_receipts_ms(struct core *core, uint64_t receipts_ms);
 void core_set_items_max(struct core *core, size_t items_max);
 void core_set_format(struct core *core, uint8_t format);
 void core_set_calls_stream(struct core *core, const struct id *stream);

@@ -3,6 +3,7 @@
 #include <assert.h>
 #include <string.h>
 
+#include "replica/block/mutant.h"
 #include "replica/core/parts.h"
 
 /* A node that has never had a peer orders all counts itself, so its numbers are FINAL.
@@ -78,6 +79,15 @@ size_t core_names_max(const struct core *core)
 size_t core_retained_min(const struct core *core)
 {
     return core->config.retained_min > 0 ? core->config.retained_min : CORE_RETAINED_MIN;
+}
+
+uint64_t core_receipts_ms(const struct core *core)
+{
+    const uint64_t ms = core->config.receipts_ms;
+
+    return ms > 0 && ms < CORE_RECEIPTS_MS && !MUTANT(outlast_keep_time)
+               ? ms
+               : CORE_RECEIPTS_MS;
 }
 
 uint64_t core_quota_ids_ms(const struct core *core)

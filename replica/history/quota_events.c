@@ -174,12 +174,13 @@ static bool is_needed(const struct logged_quota *quota,
            (record->ends_ms == 0 || now_ms < record->ends_ms + grace_ms);
 }
 
+/* A record stores max=0 like no maximum, but such a count leaves a total of at most 0. */
 static bool may_be_denied(const struct logged_record *record, uint64_t now_ms)
 {
     const struct quota_value *value = &record->value;
 
-    return value->since_s != 0 && value->max > 0 && value->amount > 0 &&
-           now_ms < record->stamp_ms + DENIAL_MAX_MS;
+    return value->since_s != 0 && (value->max > 0 || value->number <= 0) &&
+           value->amount > 0 && now_ms < record->stamp_ms + DENIAL_MAX_MS;
 }
 
 static void add_claim(struct decoder *d, struct logged_quota *quota,

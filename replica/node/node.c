@@ -38,6 +38,12 @@ struct node_clock node_clock(const struct node *node)
     return (struct node_clock){node->clock.times, node->segment_ended_ms};
 }
 
+/* With erase-history, the ids of corrections are not kept longer than the history. */
+static uint64_t receipts_ms_for(const struct retention_limits *keep)
+{
+    return keep->erase ? keep->max_age_ms : 0;
+}
+
 enum err node_open(const struct node_config *config, struct node_time now,
                    struct node **node)
 {
@@ -50,6 +56,7 @@ enum err node_open(const struct node_config *config, struct node_time now,
     if (n == NULL)
         return ERR_MEMORY;
     n->config = *config;
+    n->config.core.receipts_ms = receipts_ms_for(&config->keep);
     err = retention_open(config->disk, &config->keep, now.wall_ms, &n->retention);
     if (err == ERR_OK) {
         n->config.disk = retention_disk(n->retention);
@@ -148,6 +155,8 @@ void node_end_earlier_calls(struct node *node)
 void node_set_keep(struct node *node, const struct retention_limits *keep)
 {
     node->config.keep = *keep;
+    node->config.core.receipts_ms = receipts_ms_for(keep);
+    core_set_receipts_ms(node->core, node->config.core.receipts_ms);
     retention_set_limits(node->retention, keep);
 }
 

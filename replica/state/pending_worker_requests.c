@@ -160,7 +160,7 @@ static bool is_supported(const struct msg_request *request)
     const bool has_note_options =
         request->compares || request->text.len > 0 || request->old.len > 0;
 
-    if (request->held)
+    if (request->held || (request->rolling && request->for_ms == 0))
         return false;
     if (request->verb == VERB_COUNT)
         return !has_note_options;

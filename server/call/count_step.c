@@ -138,8 +138,9 @@ static bool check_combination(struct call *call, const struct script_step *step,
     for (enum verb_option o = 0; o < VERB_OPTIONS; o++)
         if (step->option[o].count > 0 && interpolate_is_given(call, &step->option[o]))
             given |= 1U << o;
-    /* An empty period counts as absent. */
-    given = (given & ~(VERB_HAS(FOR) | VERB_HAS(PER))) | verb_quota_options(request);
+    /* An empty period counts as absent, and so does rolling=no. */
+    given = (given & ~(VERB_HAS(FOR) | VERB_HAS(PER) | VERB_HAS(ROLLING))) |
+            verb_quota_options(request);
     if (verb_check_combination(request->verb, given, &conflict))
         return true;
     if (!conflict.hides_value)

@@ -195,7 +195,8 @@ static void write_for_release(struct ask *ask, struct writer *w)
     request.of = (struct msg_text){s.key[s.released].bytes, s.key[s.released].len};
     if (request.max_is_zero)
         ask->unsupported = STATUS_DENIED;
-    else if (request.match_prefix || (request.compares && request.late_fails) ||
+    else if (request.match_prefix || request.rolling ||
+             (request.compares && request.late_fails) ||
              (request.per >= PER_HOUR && request.per <= PER_MONTH))
         ask->unsupported = request.resent && verb_writes(request.verb)
                                ? STATUS_UNKNOWN
@@ -204,7 +205,7 @@ static void write_for_release(struct ask *ask, struct writer *w)
         request.verb = 0;
     request.key_form = KEY_STORED;
     request.per = PER_NONE;
-    request.match_prefix = request.max_is_zero = false;
+    request.match_prefix = request.max_is_zero = request.rolling = false;
     msg_put_request(w, &request);
 }
 

@@ -161,6 +161,9 @@ static json_t *do_correct(const struct control_view *view, const json_t *json)
     if (view->token == NULL || node->run == NULL)
         return control_error(
             "only clients of the HTTP API can do this: use tallyctl add");
+    if (json_object_get(json, "rolling") != NULL)
+        return control_invalid(
+            "\"rolling\": a correction expires with the oldest count: give only \"for\"");
     if (!parse_target(json, &target, error))
         return control_invalid(error);
     if (invalid != NULL)

@@ -95,8 +95,12 @@ static json_t *get_quota(const struct control_view *view, const json_t *json)
         return control_error(error);
     control_options_warn(view, &options, &request);
     core_read(view->core, &request, &response);
-    if (component_for_request(view->core, &request) == &counters_component)
-        return no_such_counter(view, options.given.name.at);
+    if (component_for_request(view->core, &request) == &counters_component) {
+        const struct item *item = find_item(view, options.given.name.at);
+
+        return item != NULL ? json_counter(view, item)
+                            : no_such_counter(view, options.given.name.at);
+    }
     return json_pack("{s:s, s:I}", "name", options.given.name.at, "total",
                      (json_int_t)response.total);
 }

@@ -531,8 +531,8 @@ static enum err decode_step(void *state, struct reader *r, size_t items)
     for (struct limit *limit = limit_index_of(state)->limits;
          err == ERR_OK && limit != NULL; limit = limit->hh.next)
         DL_SORT2(limit->leases, compare_leases, below, above);
-    if (err == ERR_OK)
-        quota_index_decoded(limit_index_of(state)->quotas);
+    if (err == ERR_OK && !quota_index_decoded(limit_index_of(state)->quotas))
+        return ERR_MEMORY;
     return err;
 }
 

@@ -114,9 +114,9 @@ static bool marks_recent_period(const struct quota_record *record, uint64_t wall
     const struct quota_window *window = record->window;
 
     /* This shortcut avoids a search through the many windows of a short period. */
-    if (window->prev->period == window->period &&
-        window->prev->top_rank > window->top_rank)
-        return false;
+    for (const struct quota_window *w = window; w != record->quota->windows; w = w->prev)
+        if (w->prev->period == window->period && w->prev->top_rank > window->top_rank)
+            return false;
     return quota_record_top_rank(record) == window->top_rank &&
            quota_is_live(record->quota, wall_ms) && !MUTANT(quota_forget_period) &&
            quota_recent_window(record->quota, window->period) == window;
@@ -349,6 +349,7 @@ void quotas_gather(struct core *core, size_t space)
                                    2 * (uint64_t)INTERVAL_MS);
     index->gathered_ms = now_ms;
     drop_denied(&run);
+    quota_receipts_expire(core, BATCH_MAX);
     if (index->sweep_ms <= now_ms)
         index->sweep_ms = sweep(&run) ? now_ms : now_ms + INTERVAL_MS;
     expire_ids(&run);

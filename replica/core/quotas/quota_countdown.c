@@ -41,17 +41,18 @@ static uint64_t distance(uint64_t a, uint64_t b)
     return max_u64(a, b) - min_u64(a, b);
 }
 
+/* The expiry time of a rolling count is rounded up, so there the rank is more exact. */
 static uint64_t opened_ms(const struct quota_window *window)
 {
-    return window->ends_ms - quota_period_length_ms(window->period);
+    return min_u64(window->ends_ms - quota_period_length_ms(window->period),
+                   window->top_rank);
 }
 
-/* Returns true if the key has counted `period` separately since `window` was opened. */
-static bool was_counted_beside(const struct quota *quota, uint64_t period,
+/* Returns true if the key has counted the request's duration separately since `window` was
+ * opened. `own` is the window in which it did so last, or NULL. */
+static bool was_counted_beside(const struct quota_window *own,
                                const struct quota_window *window)
 {
-    const struct quota_window *own = quota_recent_window(quota, period);
-
     /* A rank is the time of its count, unless a clock that was ahead has raised it. */
     return own != NULL && !MUTANT(quota_ignore_recent) &&
            (own->top_rank < own->ends_ms ? own->top_rank : opened_ms(own)) +
@@ -59,7 +60,8 @@ static bool was_counted_beside(const struct quota *quota, uint64_t period,
                opened_ms(window);
 }
 
-static enum reading classify(const struct quota *quota, const struct quota_window *window,
+static enum reading classify(const struct quota_window *own,
+                             const struct quota_window *window,
                              const struct msg_request *request, uint64_t wall_ms)
 {
     const uint64_t old_ms = quota_period_length_ms(window->period),
@@ -78,7 +80,7 @@ static enum reading classify(const struct quota *quota, const struct quota_windo
                                distance(old_ms, new_ms) >= max_u64(old_ms, new_ms) / 4);
 
     if ((is_next_line && !MUTANT(quota_join_next_line)) ||
-        was_counted_beside(quota, QUOTA_DURATION + new_ms, window))
+        was_counted_beside(own, window))
         return FIXED;
     if (distance(wall_ms + new_ms, window->ends_ms) > quota_tolerance_ms(old_ms, new_ms))
         return same_max && new_ms < old_ms ? PROBABLY_FIXED : FIXED;
@@ -103,7 +105,7 @@ struct quota_choice quota_resolve_duration(const struct quota *quota,
                                            uint64_t wall_ms)
 {
     const uint64_t period = QUOTA_DURATION + request->for_ms;
-    const struct quota_window *best = NULL;
+    const struct quota_window *best = NULL, *own = NULL;
     enum reading best_reading = FIXED;
 
     if (quota_find_count(quota, &request->id, period) != NULL ||
@@ -119,12 +121,14 @@ struct quota_choice quota_resolve_duration(const struct quota *quota,
 
         if (w->period < QUOTA_DURATION || !quota_window_is_live(w, wall_ms))
             continue;
-        reading = classify(quota, w, request, wall_ms);
+        if (best == NULL)
+            own = quota_recent_window(quota, period);
+        reading = classify(own, w, request, wall_ms);
         /* A retry may repeat the original for=, which fits only the original's time. */
         original = quota_find_count(quota, &request->id, w->period);
         if (reading < PROBABLY_COUNTDOWN && original != NULL)
             reading = (enum reading)max_u64(
-                reading, classify(quota, w, request, original->value.since_s * 1000));
+                reading, classify(own, w, request, original->value.since_s * 1000));
         if (reading >= PROBABLY_COUNTDOWN && original != NULL)
             return (struct quota_choice){w->period, reading != COUNTDOWN};
         if (best == NULL || reading > best_reading ||

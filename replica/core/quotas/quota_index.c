@@ -17,9 +17,23 @@ static int compare_ids(const struct quota_record *a, const struct quota_record *
 {
     return memcmp(a->id.byte, b->id.byte, ID_BYTES);
 }
-#define IDS_ATTRIBUTES __attribute__((unused)) static
-RB_PROTOTYPE_INTERNAL(quota_ids, quota_record, by_id, compare_ids, IDS_ATTRIBUTES)
-RB_GENERATE_INTERNAL(quota_ids, quota_record, by_id, compare_ids, IDS_ATTRIBUTES)
+#define TREE_ATTRIBUTES __attribute__((unused)) static
+RB_PROTOTYPE_INTERNAL(quota_ids, quota_record, by_id, compare_ids, TREE_ATTRIBUTES)
+RB_GENERATE_INTERNAL(quota_ids, quota_record, by_id, compare_ids, TREE_ATTRIBUTES)
+
+/* Orders windows by expiry time, latest first. A peer's backlog adds windows at any
+ * position, so finding that position in the list would take quadratic time. */
+static int compare_windows(const struct quota_window *a, const struct quota_window *b)
+{
+    /* Subtracting 1 makes an expiry time of 0, for never, the latest. */
+    if (a->ends_ms != b->ends_ms)
+        return a->ends_ms - 1 > b->ends_ms - 1 ? -1 : 1;
+    if (a->period != b->period)
+        return a->period < b->period ? -1 : 1;
+    return (a->stale_s > b->stale_s) - (a->stale_s < b->stale_s);
+}
+RB_PROTOTYPE_INTERNAL(quota_ends, quota_window, by_end, compare_windows, TREE_ATTRIBUTES)
+RB_GENERATE_INTERNAL(quota_ends, quota_window, by_end, compare_windows, TREE_ATTRIBUTES)
 
 /* ---- lookup ---- */
 
@@ -169,13 +183,27 @@ static void update_latest(struct quota_window *window, const struct quota_record
     }
 }
 
-static void recompute_latest(const struct quota *quota, struct quota_window *window)
+/* Searches outwards from the record that has left the window, because the others usually
+ * rank near it. */
+static void recompute_latest(struct quota_window *window,
+                             const struct quota_record *removed)
 {
+    const struct quota_record *first = removed->quota->records, *down = removed,
+                              *up = removed;
+    size_t found = 0;
+
     window->top_rank = window->max_rank = 0;
     window->max = 0;
-    for (const struct quota_record *r = quota->records; r != NULL; r = r->above)
-        if (r->window == window)
-            update_latest(window, r);
+    while (found < window->records && (down != first || up->above != NULL)) {
+        if (down != first && (down = down->below)->window == window) {
+            update_latest(window, down);
+            found++;
+        }
+        if (up->above != NULL && (up = up->above)->window == window) {
+            update_latest(window, up);
+            found++;
+        }
+    }
 }
 
 /* Returns the enum name_period of a period. A legacy count adds to every period. */
@@ -190,27 +218,34 @@ static unsigned period_kind(uint64_t period)
                : NAME_PERIOD_NONE;
 }
 
+/* Returns the record's window, which it adds if necessary, or NULL if out of memory. */
+static struct quota_window *window_for(const struct quota_record *record)
+{
+    struct quota *quota = record->quota;
+    struct quota_window wanted = {.period = record->value.type,
+                                  .ends_ms = record->ends_ms,
+                                  .stale_s = record->value.stale_s};
+    struct quota_window *next = RB_NFIND(quota_ends, &quota->ends, &wanted), *window;
+
+    if (next != NULL && compare_windows(next, &wanted) == 0)
+        return next;
+    window = malloc(sizeof *window);
+    if (window == NULL)
+        return NULL;
+    *window = wanted;
+    DL_PREPEND_ELEM(quota->windows, next, window);
+    RB_INSERT(quota_ends, &quota->ends, window);
+    return window;
+}
+
 static bool add_to_window(struct quota_index *index, struct quota_record *record)
 {
     struct quota *quota = record->quota;
-    struct quota_window *window = quota->windows, *next;
+    struct quota_window *window = window_for(record);
     const uint64_t rank = quota_record_top_rank(record);
 
-    /* Subtracting 1 makes an expiry time of 0, for never, the latest. */
-    while (window != NULL && window->ends_ms - 1 >= record->ends_ms - 1 &&
-           (window->period != record->value.type || window->ends_ms != record->ends_ms ||
-            window->stale_s != record->value.stale_s))
-        window = window->next;
-    if (window == NULL || window->ends_ms != record->ends_ms) {
-        next = window;
-        window = calloc(1, sizeof *window);
-        if (window == NULL)
-            return false;
-        window->period = record->value.type;
-        window->ends_ms = record->ends_ms;
-        window->stale_s = record->value.stale_s;
-        DL_PREPEND_ELEM(quota->windows, next, window);
-    }
+    if (window == NULL)
+        return false;
     window->amount += (uint64_t)record->value.amount;
     window->records++;
     update_latest(window, record);
@@ -241,10 +276,11 @@ static void remove_from_window(struct quota_index *index, struct quota_record *r
         window->own_sum = NULL;
     if (--window->records > 0) {
         if (quota_record_top_rank(record) == window->top_rank)
-            recompute_latest(quota, window);
+            recompute_latest(window, record);
         return;
     }
     DL_DELETE(quota->windows, window);
+    RB_REMOVE(quota_ends, &quota->ends, window);
     free(window);
     if (quota->windows == NULL)
         quota_index_set_uses_space(index, quota, false);
@@ -323,13 +359,15 @@ static bool add_record(struct quota_index *index, struct quota *quota,
                               .value = quota_value_read(entry->text, entry->text_len),
                               .indexed_ms = index->awake_ms,
                               .queue = QUOTA_RECENT};
+    if (quota_is_receipt(&record->value))
+        record->queue = QUOTA_RECEIPTS;
     /* A sum has no request id to remember, so it is due at once. */
     if (record->value.since_s == 0)
-        DL_PREPEND(index->queue[QUOTA_RECENT], record);
+        DL_PREPEND(index->queue[record->queue], record);
     else
-        DL_APPEND(index->queue[QUOTA_RECENT], record);
-    index->queued[QUOTA_RECENT]++;
-    /* The records of a checkpoint are sorted afterwards. */
+        DL_APPEND(index->queue[record->queue], record);
+    index->queued[record->queue]++;
+    /* The records of a checkpoint are sorted, and added to windows, afterwards. */
     below = decoding ? NULL : find_below(quota, record);
     DL_APPEND_ELEM2(quota->records, below, record, below, above);
     RB_INSERT(quota_ids, &quota->ids, record);
@@ -337,6 +375,8 @@ static bool add_record(struct quota_index *index, struct quota *quota,
     if (record->value.type == QUOTA_SHADOW &&
         (quota->shadow == NULL || compare_ranks(record, quota->shadow) > 0))
         quota->shadow = record;
+    if (decoding)
+        return true;
     return record->value.type == QUOTA_RESET ? apply_resets(index, quota)
                                              : update_window(index, record);
 }
@@ -396,10 +436,15 @@ struct quota_index *quota_index_new(void)
     return calloc(1, sizeof(struct quota_index));
 }
 
-void quota_index_decoded(struct quota_index *index)
+bool quota_index_decoded(struct quota_index *index)
 {
-    for (struct quota *quota = index->quotas; quota != NULL; quota = quota->hh.next)
+    DL_SORT(index->queue[QUOTA_RECEIPTS], compare_ranks);
+    for (struct quota *quota = index->quotas; quota != NULL; quota = quota->hh.next) {
         DL_SORT2(quota->records, compare_ranks, below, above);
+        if (!apply_resets(index, quota))
+            return false;
+    }
+    return true;
 }
 
 bool quota_index_clear(struct quota_index *index, size_t items)

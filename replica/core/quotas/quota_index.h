@@ -15,9 +15,10 @@
 
 /* Every record is in one of these FIFO queues, which quota_compaction.c works through. */
 enum quota_queue {
-    QUOTA_SETTLED, /* its request id has expired */
-    QUOTA_RECENT,  /* its request id is remembered */
-    QUOTA_DENIED,  /* it lost a race with another node's count, and will be dropped */
+    QUOTA_SETTLED,  /* its request id has expired */
+    QUOTA_RECENT,   /* its request id is remembered */
+    QUOTA_DENIED,   /* it lost a race with another node's count, and will be dropped */
+    QUOTA_RECEIPTS, /* it is an unexpired receipt (quota_receipts.c) */
     QUOTA_QUEUES
 };
 
@@ -36,8 +37,9 @@ struct quota_record {
     RB_ENTRY(quota_record) by_id;
 };
 
-/* The sum of a quota's records that have the same period, expiry and stale_s. Few of a
- * quota's windows are open, but hundreds may have expired and be kept for their ids. */
+/* The sum of a quota's records that have the same period, expiry and stale_s. A rolling
+ * quota has up to a thousand or so open windows, and any other a few. Many more may have
+ * expired and be kept for their ids. */
 struct quota_window {
     uint64_t period;  /* the type of its records */
     uint64_t ends_ms; /* 0 if it never expires */
@@ -50,6 +52,7 @@ struct quota_window {
     /* The settled record into which this node merges its other counts, or NULL. */
     struct quota_record *own_sum;
     struct quota_window *prev, *next;
+    RB_ENTRY(quota_window) by_end;
 };
 
 /* Statistics for all keys of a name. */
@@ -76,10 +79,11 @@ struct quota {
     struct quota_name *name;
     struct quota_record *records; /* sorted by rank, lowest first */
     RB_HEAD(quota_ids, quota_record) ids;
-    struct quota_window *windows; /* sorted by expiry time, latest first */
-    uint64_t reset_rank;          /* rank of the latest QUOTA_RESET; 0 if there is none */
-    struct quota_record *shadow;  /* the latest QUOTA_SHADOW, or NULL */
-    bool uses_space;              /* it was not stale when last checked */
+    struct quota_window *windows;           /* sorted by expiry time, latest first */
+    RB_HEAD(quota_ends, quota_window) ends; /* the same windows, in the same order */
+    uint64_t reset_rank;         /* rank of the latest QUOTA_RESET; 0 if there is none */
+    struct quota_record *shadow; /* the latest QUOTA_SHADOW, or NULL */
+    bool uses_space;             /* it was not stale when last checked */
     UT_hash_handle hh;
     uint8_t prefix_len;
     char prefix[]; /* see struct quota_key */
@@ -123,8 +127,8 @@ bool quota_index_clear(struct quota_index *index, size_t items);
  * changed. Returns false if out of memory, after which it may only be cleared. */
 bool quota_index_changed(struct quota_index *index, const struct ordered_map *state,
                          const char *key, uint8_t key_len, bool decoding);
-/* Completes the index after a checkpoint has been decoded. */
-void quota_index_decoded(struct quota_index *index);
+/* Completes the index after a checkpoint has been decoded. Returns false if out of memory. */
+bool quota_index_decoded(struct quota_index *index);
 
 /* The lookups below return NULL if nothing matches. Results are valid until the state
  * changes. */

@@ -4,6 +4,7 @@
  *   quota_totals.c      which records count towards the total of a period at a given time
  *   quota_period.c      the length and precision of periods
  *   quota_legacy.c      the records of version 0.1.0
+ *   quota_receipts.c    the ids of corrections, which outlast their records
  *   quota_compaction.c  writes and drops records; merges counts whose ids have expired
  *   quota_listing.c     listings and statistics */
 #ifndef REPLICA_CORE_QUOTAS_QUOTA_INTERNAL_H
@@ -36,6 +37,8 @@ uint64_t quota_period_length_ms(uint64_t period);
 uint64_t quota_round_unit_ms(uint64_t duration_ms);
 /* Returns how far apart two values of one countdown may put its deadline. */
 uint64_t quota_tolerance_ms(uint64_t a_ms, uint64_t b_ms);
+/* Returns when a rolling count that is made at wall_ms expires. */
+uint64_t quota_rolling_expiry(uint64_t wall_ms, uint64_t duration_ms);
 
 /* ---- quota_legacy.c ---- */
 
@@ -107,6 +110,26 @@ bool quota_shadows_counter(const struct core *core, const struct quota *quota);
 struct quota_choice quota_resolve_duration(const struct quota *quota,
                                            const struct msg_request *request,
                                            uint64_t wall_ms);
+
+/* ---- quota_receipts.c ---- */
+
+/* Where a request's receipt is, or would be, stored. */
+struct quota_receipt {
+    bool applies; /* the request is a correction; otherwise the other members are zero */
+    struct quota_key key;
+    const struct quota_record *stored; /* NULL if there is none */
+    bool is_repeat;                    /* `stored` has not expired */
+};
+struct quota_receipt quota_receipt_find(const struct core *core,
+                                        const struct msg_request *request);
+/* Returns the number of ops that quota_receipt_put() adds. */
+unsigned quota_receipt_ops(const struct core *core, const struct quota_receipt *receipt);
+/* Adds the receipt, if it applies, to the pending block. `count` is the value of the
+ * correction's record. */
+void quota_receipt_put(struct core *core, const struct quota_receipt *receipt,
+                       uint64_t rank, const struct quota_value *count);
+/* Hands up to `limit` expired receipts over to the sweep, which drops them. */
+void quota_receipts_expire(struct core *core, size_t limit);
 
 /* ---- quota_compaction.c ---- */
 

@@ -33,10 +33,10 @@ static bool find_period(const struct quota *quota, uint64_t wall_ms, uint64_t *p
 {
     const struct quota_window *found = NULL;
 
-    for (const struct quota_window *w = quota->windows; w != NULL; w = w->next)
-        if (w->period >= *period && w->period < UINT64_MAX &&
-            (found == NULL || w->period < found->period) && is_listed(quota, w, wall_ms))
-            found = w;
+    FOR_OPEN_WINDOWS(w, quota, wall_ms)
+    if (w->period >= *period && w->period < UINT64_MAX &&
+        (found == NULL || w->period < found->period) && is_listed(quota, w, wall_ms))
+        found = w;
     if (found != NULL)
         *period = found->period;
     return found != NULL;

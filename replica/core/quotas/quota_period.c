@@ -41,6 +41,16 @@ uint64_t quota_tolerance_ms(uint64_t a_ms, uint64_t b_ms)
     return QUOTA_HOUR_MS + max_u64(unit_ms, QUOTA_HOUR_MS);
 }
 
+/* The time is rounded up to a thousandth of the duration, or at most an hour. Counts that
+ * expire together share a window, which bounds the work of reading a total. */
+uint64_t quota_rolling_expiry(uint64_t wall_ms, uint64_t duration_ms)
+{
+    const uint64_t step_ms = min_u64((duration_ms + 999) / 1000, QUOTA_HOUR_MS);
+    const uint64_t ends_ms = wall_ms + (MUTANT(quota_keep_rolling) ? 2 : 1) * duration_ms;
+
+    return (ends_ms + (MUTANT(quota_round_down) ? 0 : step_ms - 1)) / step_ms * step_ms;
+}
+
 void quota_period_format(uint64_t period, char text[QUOTA_PERIOD_SIZE])
 {
     char duration[VALUE_NUMBER_SIZE];

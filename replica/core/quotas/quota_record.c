@@ -70,6 +70,14 @@ struct quota_key quota_key_of(const struct msg_request *request, const struct id
     return key;
 }
 
+struct id quota_key_id(const struct quota_key *key)
+{
+    struct id id;
+
+    memcpy(id.byte, key->bytes + key->prefix_len, ID_BYTES);
+    return id;
+}
+
 bool quota_is_key(const char *key, uint8_t len)
 {
     enum { TAIL_BYTES = 2 + ID_BYTES };

@@ -17,7 +17,8 @@ enum {
     QUOTA_DATED = 6,
     /* Cancels all records of its key that rank below it. */
     QUOTA_RESET = 8,
-    /* Has no effect but to raise the ranks that the nodes which hold it assign. */
+    /* Has no effect on totals, but raises the ranks that the nodes which hold it assign.
+     * With an amount, it is the receipt of a correction (quota_receipts.c). */
     QUOTA_BARRIER = 9,
     /* Makes `get` read the quota instead of the counter with the same name, for as long
      * as the counter's total equals the marker's amount. */
@@ -42,6 +43,11 @@ struct quota_value {
     uint64_t stale_s;
 };
 
+static inline bool quota_is_receipt(const struct quota_value *value)
+{
+    return value->type == QUOTA_BARRIER && value->amount != 0;
+}
+
 /* An expired record is kept this long for counts that still await their peers. */
 enum { QUOTA_EXPIRY_GRACE_MS = 2000 };
 
@@ -59,6 +65,7 @@ struct quota_key {
 };
 enum { QUOTA_KEY_KIND = 'c' };
 struct quota_key quota_key_of(const struct msg_request *request, const struct id *id);
+struct id quota_key_id(const struct quota_key *key);
 /* Returns true if `key`, of the limits component's map, belongs to a quota. */
 bool quota_is_key(const char *key, uint8_t len);
 

@@ -140,8 +140,13 @@ uint64_t quota_stale_s(const struct quota *quota, uint64_t wall_ms)
     uint64_t stale_s = 0;
 
     FOR_OPEN_WINDOWS(w, quota, wall_ms)
-    if (quota_window_is_live(w, wall_ms))
-        stale_s = max_u64(stale_s, w->stale_s != 0 ? w->stale_s : UINT64_MAX);
+    {
+        if (!quota_window_is_live(w, wall_ms))
+            continue;
+        if (w->stale_s == 0)
+            return UINT64_MAX;
+        stale_s = max_u64(stale_s, w->stale_s);
+    }
     return stale_s;
 }
 

@@ -59,7 +59,8 @@ static struct target target_of(const struct core *core, const struct msg_request
         choice = quota_latest_period(t.quota, core_wall(core));
     else if (takes_any_period(request))
         choice.period = period_of_name(t.index, request);
-    else if (choice.period >= QUOTA_DURATION)
+    else if (choice.period >= QUOTA_DURATION &&
+             (!request->rolling || MUTANT(quota_guess_rolling)))
         choice = quota_resolve_duration(t.quota, request, core_wall(core));
     t.period = choice.period;
     t.ambiguous = choice.ambiguous;
@@ -104,14 +105,6 @@ static void warn_of_period(const struct target *t, const struct msg_request *req
 static bool has_counter(const struct core *core, const struct msg_request *request)
 {
     return quota_has_rival_counter(core, request->name, request->name_len);
-}
-
-static struct id id_of(const struct quota_key *key)
-{
-    struct id id;
-
-    memcpy(id.byte, key->bytes + key->prefix_len, ID_BYTES);
-    return id;
 }
 
 static void set_id(struct quota_key *key, struct id id)
@@ -326,6 +319,8 @@ static uint64_t expiry_of(const struct core *core, const struct target *t,
     if (t->period >= QUOTA_DURATION) {
         const uint64_t ends_ms = core_wall(core) + t->period - QUOTA_DURATION;
 
+        if (request->rolling && !MUTANT(quota_fix_rolling))
+            return quota_rolling_expiry(core_wall(core), t->period - QUOTA_DURATION);
         return open_ms == 0 || MUTANT(slide_quota) ? ends_ms : min_u64(open_ms, ends_ms);
     }
     if (t->period - QUOTA_CALENDAR < CALENDAR_UNITS)
@@ -452,11 +447,10 @@ static void shadow_counter(struct core *core, const struct target *t,
 }
 
 /* Counts a request whose id is new, or has expired along with its record `old`. */
-static enum core_verdict count_new(struct core *core, const struct target *t,
-                                   const struct quota_record *old,
-                                   const struct msg_request *request,
-                                   uint64_t completion_id, size_t space,
-                                   struct msg_response *response)
+static enum core_verdict
+count_new(struct core *core, const struct target *t, const struct quota_record *old,
+          const struct quota_receipt *receipt, const struct msg_request *request,
+          uint64_t completion_id, size_t space, struct msg_response *response)
 {
     const struct quota_total total = quota_total(t->quota, t->period, core_wall(core));
     const size_t staged_len = t->key.prefix_len + sizeof t->period;
@@ -464,6 +458,7 @@ static enum core_verdict count_new(struct core *core, const struct target *t,
     enum core_verdict verdict = CORE_RESPONDED;
     const uint64_t type =
         quota_legacy_is_required(core, request) ? QUOTA_LEGACY : t->period;
+    struct quota_value value;
     struct pending pending;
     struct entry entry;
 
@@ -478,8 +473,9 @@ static enum core_verdict count_new(struct core *core, const struct target *t,
         return pending.exists
                    ? core_respond_when_durable(core, request, completion_id, response)
                    : CORE_RESPONDED;
-    if (entries_cannot_write(core, quota_drop_ops(core, old) + 2, space, response,
-                             &verdict))
+    if (entries_cannot_write(
+            core, quota_drop_ops(core, old) + quota_receipt_ops(core, receipt) + 2, space,
+            response, &verdict))
         return verdict;
     if (!get_pending(core, t->key.bytes, t->key.prefix_len).exists)
         open_key(core, t, request);
@@ -492,15 +488,16 @@ static enum core_verdict count_new(struct core *core, const struct target *t,
         quota_drop(core, old);
     entry = (struct entry){.rank = next_rank(core, t->index),
                            .ends_ms = expiry_of(core, t, request, pending.ends_ms)};
-    quota_put(core, &t->key, entry,
-              &(struct quota_value){
-                  .type = type,
-                  .amount = request->amount,
-                  .max = request->max > 0 ? request->max : 0,
-                  .since_s = now_s(core),
-                  .number = response->total + request->amount,
-                  .stale_s = type == QUOTA_ENDLESS ? stale_time_of(core, t, request) : 0},
+    value = (struct quota_value){
+        .type = type,
+        .amount = request->amount,
+        .max = request->max > 0 ? request->max : 0,
+        .since_s = now_s(core),
+        .number = response->total + request->amount,
+        .stale_s = type == QUOTA_ENDLESS ? stale_time_of(core, t, request) : 0};
+    quota_put(core, &t->key, entry, &value,
               &(struct msg_text){request->tag, request->tag_len});
+    quota_receipt_put(core, receipt, entry.rank, &value);
     set_pending(core, staged.bytes, staged_len,
                 (struct pending){.amount = pending.amount + request->amount,
                                  .ends_ms = entry.ends_ms});
@@ -530,6 +527,21 @@ static enum core_verdict count_again(struct core *core, const struct target *t,
         return core_await_retry(core, &again, completion_id, &record->at, response);
     put_marker(core, t, request, QUOTA_BARRIER, 0);
     return core_await(core, &again, completion_id, response);
+}
+
+/* Responds to the repeat of a correction whose record has been merged or dropped. */
+static void repeat_correction(const struct core *core, const struct target *t,
+                              const struct quota_record *receipt,
+                              const struct msg_request *request,
+                              struct msg_response *response)
+{
+    if (receipt->value.amount != request->amount) {
+        response->status = STATUS_ERROR;
+        return;
+    }
+    response->repeat = true;
+    response->number = receipt->value.number;
+    response->total = quota_total(t->quota, t->period, core_wall(core)).amount;
 }
 
 /* An id outlasts the period of its count, or a retry could count in the next one too.
@@ -592,7 +604,8 @@ enum core_verdict quotas_submit(struct core *core, const struct msg_request *req
 {
     struct target t = target_of(core, request);
     const struct quota_record *record = find_record(core, &t, request);
-    const struct id id = id_of(&t.key);
+    const struct quota_receipt receipt = quota_receipt_find(core, request);
+    const struct id id = quota_key_id(&t.key), receipt_id = quota_key_id(&receipt.key);
     struct msg_request resolved = *request;
 
     response->status = entries_status(core, request);
@@ -603,7 +616,8 @@ enum core_verdict quotas_submit(struct core *core, const struct msg_request *req
     if (!status_has_number(response->status))
         return CORE_RESPONDED;
     /* The index shows a record or a reset only once its block is written. */
-    if (core_gathers(core, &id) || depends_on_pending(core, &t))
+    if (core_gathers(core, &id) || (receipt.applies && core_gathers(core, &receipt_id)) ||
+        depends_on_pending(core, &t))
         return CORE_SEAL_FIRST;
     if (request->verb == VERB_FORGET)
         return reset(core, request, completion_id, space, response);
@@ -619,9 +633,13 @@ enum core_verdict quotas_submit(struct core *core, const struct msg_request *req
         refusal_set(response, REFUSAL_DENIED_BEFORE, 0);
         return CORE_RESPONDED;
     }
-    return is_remembered(core, record)
-               ? count_again(core, &t, record, request, completion_id, space, response)
-               : count_new(core, &t, record, request, completion_id, space, response);
+    if (is_remembered(core, record))
+        return count_again(core, &t, record, request, completion_id, space, response);
+    if (!receipt.is_repeat)
+        return count_new(core, &t, record, &receipt, request, completion_id, space,
+                         response);
+    repeat_correction(core, &t, receipt.stored, request, response);
+    return CORE_RESPONDED;
 }
 
 /* ---- the response ---- */
@@ -658,7 +676,9 @@ static void check_race(const struct core *core, const struct target *t,
     /* Earlier counts of an expired period may have been dropped. */
     if (wall_ms < core_wall(core) && response->number < record->value.number)
         response->number = record->value.number;
-    if (max == 0 || MUTANT(quota_check_first))
+    /* A record stores max=0 like no maximum. */
+    if ((max == 0 && (!request->max_is_zero || MUTANT(quota_overdraw))) ||
+        MUTANT(quota_check_first))
         return;
     if (response->number > max && !request->held) {
         const int64_t before = response->number - record->value.amount;

@@ -107,6 +107,8 @@ static void print_json(const struct correction *c, const char *id, bool is_new)
     if (ok) {
         json_object_set_new(json, "number", json_integer(c->response.number));
         json_object_set_new(json, "total", json_integer(c->response.total));
+        if (c->response.repeat)
+            json_object_set_new(json, "repeat", json_true());
         if (is_new)
             json_object_set_new(json, "new", json_true());
     }
@@ -156,12 +158,20 @@ static enum ctl_exit print_result(struct ctl *ctl, const struct correction *c,
         return CTL_FAILED;
     }
     if (!ctl->json)
-        printf("%.*s %+" PRId32 ": the total is now %" PRId64 " (%s), id %s\n",
+        printf("%.*s %+" PRId32 ": the total is now %" PRId64 " (%s)%s, id %s\n",
                c->request.name_len, c->request.name, c->request.amount, c->response.total,
-               status_name(c->response.status), id);
+               status_name(c->response.status),
+               c->response.repeat ? ""
+                                  : quota_target_remark(&c->quota, c->request.amount),
+               id);
+    if (c->response.repeat) {
+        ctl_complain(
+            "nothing was added: a correction with this id has already been applied");
+        return CTL_OK;
+    }
     if (lookup->is_new)
         warn_new_counter(c, lookup->suggestion);
-    if (c->quota.applies && c->request.amount < 0 &&
+    if (c->quota.applies && !c->quota.is_prepaid && c->request.amount < 0 &&
         c->response.total == c->request.amount)
         quotas_warn_unused(ctl->cmdline->arg[0], &c->request);
     quota_target_suggest_period(ctl, &c->quota, c->request.amount, lookup->is_new);
@@ -199,8 +209,10 @@ const struct ctl_command ctl_add_command = {
     .description =
         "Like any count, a correction is signed, logged with its reason and "
         "replicated to\n"
-        "all nodes. N is at most 2147483647. A retry counts only once if it is on the\n"
-        "same node, with the same --id and the same N. Needs a running node.\n\n"
+        "all nodes. N is at most 2147483647. Needs a running node.\n\n"
+        "Repeating a command with the same --id and N adds nothing. For a quota, all\n"
+        "nodes remember the id for 31 days, or with erase-history for keep-time if that\n"
+        "is shorter. For a counter, retry on the same node, within 262,144 counts.\n\n"
         "Example: subtract three test calls\n"
         "  tallyctl add tickets -3 --reason 'test calls on Monday'\n",
     .option = {{CTL_OPT_REASON, "the reason to log" CTL_REQUIRED},

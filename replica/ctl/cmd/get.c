@@ -35,10 +35,11 @@ static enum ctl_exit get_run(struct ctl *ctl)
         json_t *counter;
         enum ctl_exit result = ctl_request(
             ctl,
-            json_pack("{s:s, s:s, s:o*, s:s*, s:s*}", "do", "get", "name",
+            json_pack("{s:s, s:s, s:o*, s:s*, s:s*, s:s*}", "do", "get", "name",
                       cmdline->arg[i], "of", ctl_key_to_json(cmdline->option[CTL_OPT_OF]),
                       "for", cmdline->option[CTL_OPT_FOR], "per",
-                      cmdline->option[CTL_OPT_PER]),
+                      cmdline->option[CTL_OPT_PER], "rolling",
+                      ctl_cmdline_option(cmdline, "rolling")),
             &counter);
 
         if (result == CTL_UNREACHABLE) {

@@ -68,6 +68,34 @@ static enum ctl_exit parse_target(struct ctl *ctl, const char *name,
     return CTL_OK;
 }
 
+/* Examines only the first total of a listing, because a quota may have many keys. */
+static bool check_first_total(void *arg, const json_t *item)
+{
+    struct quota_target *target = arg;
+
+    if (json_object_get(item, "period") == NULL)
+        return true;
+    target->period_unknown = false;
+    target->is_prepaid &= json_get_number(item, "max") <= 0;
+    return false;
+}
+
+/* Finds out what the node knows about a quota whose period the command line omits. */
+static enum ctl_exit inspect_quota(struct ctl *ctl, const char *name,
+                                   struct quota_target *target)
+{
+    struct command_name found;
+    const enum ctl_exit code = command_name_lookup(ctl, name, &found);
+
+    if (code != CTL_OK)
+        return code;
+    target->period_unknown = true;
+    target->is_prepaid =
+        found.kinds >= 0 && (found.periods & ~(unsigned)NAME_PERIOD_NONE) == 0;
+    (void)listing_each(ctl, "limits", name, check_first_total, target);
+    return CTL_OK;
+}
+
 enum ctl_exit quota_target_parse(struct ctl *ctl, const char *name,
                                  struct quota_target *target)
 {
@@ -84,9 +112,18 @@ enum ctl_exit quota_target_parse(struct ctl *ctl, const char *name,
         return code;
     target->applies = true;
     code = parse_target(ctl, name, target);
-    target->period_unknown = code == CTL_OK && target->get.per == PER_ANY &&
-                             !is_listed(ctl, "limits", name, "period");
-    return code;
+    return code == CTL_OK && target->get.per == PER_ANY ? inspect_quota(ctl, name, target)
+                                                        : code;
+}
+
+static bool opens_prepaid_quota(const struct quota_target *target, int64_t added)
+{
+    return target->period_unknown && target->is_prepaid && added < 0;
+}
+
+const char *quota_target_remark(const struct quota_target *target, int64_t added)
+{
+    return opens_prepaid_quota(target, added) ? " in a new quota without a period" : "";
 }
 
 enum { QUOTED_OPTION_SIZE = 32 + 4 * OF_MAX_BYTES };
@@ -119,7 +156,7 @@ void quota_target_suggest_period(const struct ctl *ctl, const struct quota_targe
                *of = quote_option("of", cmdline->option[CTL_OPT_OF], of_text),
                *missing = "--per month";
 
-    if (target->period_unknown && added != 0) {
+    if (target->period_unknown && added != 0 && !opens_prepaid_quota(target, added)) {
         ctl_complain("the quota %s had no totals to take a period from. If tallyctl "
                      "quotas %s shows another period than your calls use, undo this and "
                      "give the same --for or --per as they do, as in:",

@@ -84,8 +84,9 @@ static void print_text(const struct set_state *s)
                s->old_total);
         return;
     }
-    printf("%s: the total was %" PRId64 " and is now %" PRId64 " (%s)", s->name,
-           s->old_total, s->response.total, status_name(s->response.status));
+    printf("%s: the total was %" PRId64 " and is now %" PRId64 " (%s)%s", s->name,
+           s->old_total, s->response.total, status_name(s->response.status),
+           quota_target_remark(&s->quota, s->target - s->old_total));
     if (concurrent != 0)
         printf(", with %+" PRId64 " counted meanwhile", concurrent);
     putchar('\n');
@@ -128,7 +129,8 @@ static enum ctl_exit print_result(struct ctl *ctl, const struct set_state *s)
     }
     if (s->lookup.is_new)
         warn_new_counter(s);
-    if (s->quota.applies && s->target <= 0 && s->old_total == 0)
+    if (s->quota.applies && s->old_total == 0 &&
+        (s->target == 0 || (s->target < 0 && !s->quota.is_prepaid)))
         quotas_warn_unused(s->name, &s->quota.get);
     quota_target_suggest_period(ctl, &s->quota, s->target - s->old_total,
                                 s->lookup.is_new);

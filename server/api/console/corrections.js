@@ -1,6 +1,6 @@
 // The dialog that tops up a quota or sets a counter. Both are corrections: additions with an idempotency key.
 import {ApiError, newIdempotencyKey, request, session} from "./api.js";
-import {$, describe, notify, notifyWritten, openDialog, periodText, setText} from "./dom.js";
+import {$, describe, formatTime, notify, notifyWritten, openDialog, periodText, setText} from "./dom.js";
 
 /**
  * @typedef {{key: string, body: object, sentMs: number}} Attempt
@@ -19,7 +19,7 @@ import {$, describe, notify, notifyWritten, openDialog, periodText, setText} fro
  */
 
 const AMOUNT_MAX = 2 ** 31 - 1;
-const RETRY_MS = 9 * 60000; // The node remembers the idempotency key of a quota for ten minutes.
+const RETRY_MS = 9 * 60000; // A busy counter, or an older node, soon forgets an idempotency key.
 const REASON_BYTES = 64;
 
 const dialog = $("#correction"), numberField = $("#correction-number"), reasonField = $("#correction-reason");
@@ -106,6 +106,10 @@ export function openTopUp(quota, unlisted, warning) {
     const period = ` ${periodText(quota.period)}`;
     const used = (/** @type {string} */ amount) =>
         amount + (quota.max === undefined ? "" : ` of ${quota.max.toLocaleString()}`) + period;
+    const expiry = option === "for" && quota.ends_ms
+        ? ` The top-up expires with the oldest count, ${formatTime(quota.ends_ms)}. In a rolling window, the total ` +
+          "can then rise again."
+        : "";
     /** @param {bigint | null} number */
     const effect = number => unlisted
         ? `${unlisted.text} ${number !== null && number > 0 ? number.toLocaleString() : "The amount"} is subtracted ` +
@@ -117,7 +121,7 @@ export function openTopUp(quota, unlisted, warning) {
     openCorrection({
         name: quota.name, target: {of: (unlisted || quota).of, ...value ? {[option]: value} : {}},
         title: "Top up or refund", label: "Amount", verb: "Top up", initial: "", warning,
-        consequence: number => `${effect(number)} The maximum stays the same.`,
+        consequence: number => `${effect(number)} The maximum stays the same.${expiry}`,
         doubt: unlisted && `Nothing was changed: the node knows of no call that counts ${quota.name} with a key in ` +
             "that period. Check the quota's name and period.",
         amount: async number => {

@@ -86,8 +86,10 @@ export async function loadLimits(signal) {
 
 /** @param {Quota} quota */
 function quotaRow(quota) {
+    // A total with for= may be a rolling window, of which only the oldest counts expire then.
+    const change = quota.period.startsWith("for=") ? "Falls" : "Resets";
     const row = usageRow("quota", quota, [`${quota.name} ${periodText(quota.period)}`,
-                                          quota.ends_ms ? `Resets ${formatTime(quota.ends_ms)}` : ""]);
+                                          quota.ends_ms ? `${change} ${formatTime(quota.ends_ms)}` : ""]);
     const reset = async () => notifyWritten(
         `Reset ${describe(quota)}.`, await request("DELETE", writePath("quotas", quota.name), {of: quota.of}),
         `Nothing was reset: ${describe(quota)} has no total.`);

@@ -18,7 +18,8 @@ from support.request_interfaces import client_request, command, route, script, w
 
 # A valid value for each option of common/request/verb.h.
 OPTIONS = {"by": 3, "id": "order-1", "tag": "red", "wait": "1s", "late": "fail", "once": "4930123456", "vote": "poll",
-           "max": 6, "of": "k1", "for": "2h", "per": "month", "if": "old", "default": "fallback", "match": "prefix"}
+           "max": 6, "of": "k1", "for": "2h", "per": "month", "if": "old", "default": "fallback", "match": "prefix",
+           "rolling": "yes"}
 SYNTAXES = ("y%Y", "agi_callerid", "x-agi_callerid", "${callerid}")
 
 COUNTER, VOTE, UNKNOWN = "counter", "vote", "unknown"
@@ -114,6 +115,12 @@ def changes_quota(cell, option):
                                          for row in cell.stored("quotas") if row not in before)
 
 
+def rolls(cell, option):
+    """A fixed window of a week would not end at a multiple of a thousandth of it."""
+    return cell.send(**option, **{"for": "7d"}).served and any(
+        row["period"] == "for=7d" and row["ends_ms"] % 604800 == 0 for row in cell.stored("quotas"))
+
+
 def reads(cell, option):
     return cell.send(**option).result == "5"
 
@@ -122,6 +129,11 @@ def reads_period(cell, option):
     cell.control.count(cell.name, "probe-1", by=6, **option)
     cell.control.count(cell.name, "probe-2", by=8, per="week")
     return cell.send(**option).result == "6"
+
+
+def reads_rolling(cell, option):
+    """Without the option, this duration would be taken for a countdown to the end of the cell's 30 days."""
+    return not reads(cell, {**option, "for": "2591990s"}) and reads(cell, {**option, "for": "30d"})
 
 
 def reads_default(cell, option):
@@ -218,9 +230,9 @@ def with_wait(effects):
 
 COUNT = for_all_kinds({None: adds(1), "by": adds(3), "id": adds(1, requests=2), "tag": logs_tag, "wait": is_parsed,
                        "late": is_parsed, "once": adds(1, requests=2), "vote": joins_vote, "max": stops_at_max,
-                       "of": changes_quota, "for": changes_quota, "per": changes_quota})
+                       "of": changes_quota, "for": changes_quota, "per": changes_quota, "rolling": rolls})
 GET = {None: (reads, [COUNTER, QUOTA]), "of": (reads, [KEYED_QUOTA]), "for": (reads_period, [QUOTA]),
-       "per": (reads_period, [QUOTA])}
+       "per": (reads_period, [QUOTA]), "rolling": (reads_rolling, [QUOTA])}
 RECALL = {**keyed(reads, NOTES), "default": (reads_default, [NOTE]), "match": (reads_prefix, [KEYED_NOTE])}
 REMEMBER = for_all_kinds({None: stores, "of": stores, "for": stores, "if": compares, "late": is_parsed,
                           "id": stores_once})
@@ -251,7 +263,7 @@ COMMANDS = table(command, [
     ("log --counter {} --json", plain(lists, COUNTER)), ("export --counter {} --json", plain(lists, COUNTER)),
     ("log --notes {} --json", {**plain(lists, *NOTES), "of": (lists_key, NOTES)})])
 WAITING_COMMANDS = table(waiting_command, [
-    ("when {} 5 -- printenv TALLY_TOTAL", GET), ("watch {} --json", plain(lists, COUNTER)),
+    ("when {} 5 -- printenv TALLY_TOTAL", without(GET, "rolling")), ("watch {} --json", plain(lists, COUNTER)),
     ("watch --notes {} --json", plain(lists, *NOTES))])
 READING_COMMANDS = [operation for title, operation in (COMMANDS | WAITING_COMMANDS).items() if title.split()[0] in
                     "get recall counters notes quotas limits log export when watch".split()]
@@ -313,6 +325,7 @@ def check_supported(cell, option):
         spurious = cell.warnings(["ignored"]) or "does not apply" in cell.reports()
         return f"spurious warning: {cell.reports()}" if spurious else None
     outcome = cell.send(**{"match": {**given, "of": "k1"}, "wait": {"wait": 30000},
+                           "rolling": {**given, "for": "2h"},
                            "id": {"id": os.urandom(16).hex()}}.get(option, given))
     if cell.operation in SCRIPTS.values() and not outcome.served:
         return f"a call is refused: {outcome}"

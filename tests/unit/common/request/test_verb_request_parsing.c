@@ -120,7 +120,8 @@ Test(verb, usage_lists_every_option_that_a_step_accepts)
     }
     cr_expect_eq(usage[strlen(usage) - 1], ']', "it was cut: %s", usage);
     verb_format_usage(&verb_specs[VERB_GET], usage);
-    cr_expect_str_eq(usage, "get [COUNTER] [of=KEY] [for=DURATION] [per=UNIT]");
+    cr_expect_str_eq(usage,
+                     "get [COUNTER] [of=KEY] [for=DURATION] [per=UNIT] [rolling=yes]");
 }
 
 /* deploy/docs/dialplan.md must contain the usage line that an invalid count step prints. */

@@ -481,6 +481,24 @@ Test(asks, nothing_is_due_when_nothing_is_asked)
 }
 
 /* welcome() lacks MSG_EXTENDED, like that of release 0.1.0. */
+Test(asks, after_a_rollback_a_rolling_count_is_not_sent_as_a_fixed_one)
+{
+    struct msg_request request = {.verb = VERB_COUNT,
+                                  .name_len = 1,
+                                  .name = "q",
+                                  .for_ms = 1000,
+                                  .rolling = true},
+                       sent;
+    struct caller caller = {0};
+
+    asks_ask(asks, &request, &caller, 0);
+    welcome(1);
+    cr_assert_eq(next(0, &sent), 1);
+    cr_expect(sent.verb == 0 && !sent.compares);
+    answer(&sent, 0);
+    cr_expect_eq(caller.answer.status, STATUS_UNAVAILABLE);
+}
+
 Test(asks, after_a_rollback_requests_have_only_the_flags_of_the_release)
 {
     struct msg_request request = {.verb = VERB_COUNT,

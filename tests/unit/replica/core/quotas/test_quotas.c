@@ -160,7 +160,7 @@ static void compact_and_reload(void)
     *index = (struct quota_index){.quotas = NULL};
     while (ordered_map_next(map_of(core), at.key, at.key_len, &at))
         cr_assert(quota_index_changed(index, map_of(core), at.key, at.key_len, true));
-    quota_index_decoded(index);
+    cr_assert(quota_index_decoded(index));
 }
 
 #define EXPECT_RESPONSE(response, wanted_status, wanted_number) \

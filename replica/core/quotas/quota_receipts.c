@@ -1,0 +1,100 @@
+/* replica/core/quotas/quota_receipts.c: Remembers the ids of corrections, so that a payment
+ * that is repeated days later is credited only once.
+ *
+ * A correction's record is merged, reset and expired like that of any count. Its id lives
+ * on in a receipt: a marker in the same block, with the correction's amount and number. All
+ * receipts of a name are stored under one reserved key, and have only a hash of the real
+ * one. They therefore use no key space, and do not delay the erasure of a phone number. */
+#include "replica/core/quotas/quota_internal.h"
+
+#include "common/request/key.h"
+#include "replica/block/mutant.h"
+#include "replica/core/internal.h"
+
+/* No request can name this key, because it is a control character. */
+static const struct msg_text reserved_key = {"\1", 1};
+
+/* The id does not always tell, because tallyctl add accepts any id in hexadecimal. But no
+ * other count of a quota may have the tag and the wait that correction_request() sets. */
+static bool is_correction(const struct msg_request *request)
+{
+    return request->tag_len > 0 && request->waits;
+}
+
+/* One id may correct several keys and periods, so a receipt's id depends on all three. */
+static struct quota_key receipt_key(const struct msg_request *request)
+{
+    const struct key_spellings *s = request->key_spellings;
+    const struct msg_text of = s != NULL ? (struct msg_text){s->key[s->canonical].bytes,
+                                                             s->key[s->canonical].len}
+                                         : request->of;
+    const struct id in_period =
+        quota_derive_id(&request->id, request->for_ms << 8 | request->per);
+    const struct id id =
+        id_of_text((const char *)in_period.byte, ID_BYTES, of.len > 0 ? of.bytes : "",
+                   MUTANT(quota_share_receipts) ? 0 : of.len);
+    struct msg_request reserved = *request;
+
+    reserved.of = reserved_key;
+    return quota_key_of(&reserved, &id);
+}
+
+static bool has_expired(const struct core *core, const struct quota_record *receipt,
+                        uint64_t wall_ms)
+{
+    return receipt->value.since_s + core_receipts_ms(core) / 1000 < wall_ms / 1000;
+}
+
+struct quota_receipt quota_receipt_find(const struct core *core,
+                                        const struct msg_request *request)
+{
+    struct quota_receipt r = {.applies =
+                                  is_correction(request) && !MUTANT(quota_skip_receipt)};
+    struct id id;
+
+    if (!r.applies)
+        return r;
+    r.key = receipt_key(request);
+    id = quota_key_id(&r.key);
+    r.stored = quota_find_record(
+        quota_index_find(quotas_index(core), r.key.bytes, r.key.prefix_len), &id);
+    r.is_repeat = r.stored != NULL && !has_expired(core, r.stored, core_wall(core));
+    return r;
+}
+
+unsigned quota_receipt_ops(const struct core *core, const struct quota_receipt *receipt)
+{
+    return receipt->applies ? quota_drop_ops(core, receipt->stored) + 1 : 0;
+}
+
+void quota_receipt_put(struct core *core, const struct quota_receipt *receipt,
+                       uint64_t rank, const struct quota_value *count)
+{
+    if (!receipt->applies)
+        return;
+    if (receipt->stored != NULL)
+        quota_drop(core, receipt->stored);
+    quota_put(core, &receipt->key, (struct entry){.rank = rank},
+              &(struct quota_value){.type = QUOTA_BARRIER,
+                                    .amount = count->amount,
+                                    .since_s = count->since_s,
+                                    .number = count->number},
+              NULL);
+}
+
+/* Like the ids of counts, receipts expire by age or by their number. */
+void quota_receipts_expire(struct core *core, size_t limit)
+{
+    struct quota_index *index = quotas_index(core);
+    const uint64_t wall_ms =
+        MUTANT(drop_receipts_by_wall) ? core_wall(core) : core_confirmed_wall(core);
+
+    for (; limit > 0 && !MUTANT(keep_receipts); limit--) {
+        struct quota_record *oldest = index->queue[QUOTA_RECEIPTS];
+
+        if (oldest == NULL || (index->queued[QUOTA_RECEIPTS] <= CORE_REQUESTS &&
+                               !has_expired(core, oldest, wall_ms)))
+            return;
+        quota_index_requeue(index, oldest, QUOTA_SETTLED);
+    }
+}

@@ -1,0 +1,142 @@
+"""Tests that prepaid credit is spent once and paid in once. test_receipts.c and the simulator test the receipts."""
+
+import json
+import signal
+from concurrent.futures import ThreadPoolExecutor
+
+import pytest
+
+from support.cluster import Cluster
+from support.harness import ServerTest, avoid_midnight, call, eventually, free_port
+from support.http_api import api_settings, request, token, wait_serving
+from support.releases import WITH_REPORTS, programs_of
+from support.stopped_clock import StoppedClock
+
+START, HOUR, DAY = 2_140_000_000, 3600, 86400
+
+
+def status(node, *args):
+    return call(node, "count", args).variables["TALLY_STATUS"]
+
+
+def top_up(node, *options, amount=-60):
+    return node.ctl("add", "prepaid", str(amount), "--reason", "paid", *options)
+
+
+def total(node, *options):
+    return int(node.ctl("get", "prepaid", *options).stdout)
+
+
+@pytest.mark.sanitized
+class FirstTopUp(ServerTest):
+    def test_credit_for_a_new_phone_raises_no_warning(self):
+        node = self.node().start()
+        first = top_up(node, "--of", "201")
+        self.assertRegex(first.stdout, r"is now -60 \(FINAL\) in a new quota without a period, id \w+\n$")
+        self.assertEqual(status(node, "prepaid", "of=201", "max=0"), "FINAL")
+        others = [top_up(node, "--of", "202"), node.ctl("set", "prepaid", "-5", "--of", "203", "--reason", "paid")]
+        self.assertEqual([done.stderr for done in (first, *others)], ["", "", ""])
+        self.assertNotIn("new quota", "".join(done.stdout for done in others))
+        self.assertEqual(json.loads(node.ctl("--json", "status").stdout).get("warnings", []), [])
+
+    def test_other_corrections_of_an_unused_key_or_quota_still_warn(self):
+        avoid_midnight()
+        node = self.node().start()
+        for name, option in (("daily", "per=day"), ("capped", "max=5")):
+            status(node, name, "of=201", option)
+            self.assertIn("already at 0", node.ctl("add", name, "-1", "--of", "210", "--reason", "refund").stderr)
+        self.assertIn("no totals to take a period from", top_up(node, "--of", "201", amount=5).stderr)
+
+
+@pytest.mark.sanitized
+class RepeatedTopUp(ServerTest):
+    def start(self, **settings):
+        self.server = self.node(**settings)
+        self.clock = StoppedClock(self.server, START)
+        return self.server.start()
+
+    def test_a_repeat_adds_nothing_for_31_days_although_its_period_has_ended(self):
+        node = self.start(node="country = 49")
+        printed = top_up(node, "--of", "030 1234567", "--per", "day").stdout.split()[-1]
+        ids = ("payment-1042", "0123456789abcdef" * 2)
+        for payment in ids:
+            self.assertNotIn("nothing", top_up(node, "--of", "030 1234567", "--per", "day", "--id", payment).stderr)
+        node.ctl("checkpoint")
+        node.stop()
+        self.clock.set(START + 31 * DAY)
+        node.start()
+        key = ("--of", "+49301234567", "--per", "day")
+        for payment in (*ids, printed):
+            self.assertEqual(top_up(node, *key, "--id", payment).stderr,
+                             "tallyctl: nothing was added: a correction with this id has already been applied\n")
+        self.assertTrue(json.loads(top_up(node, *key, "--id", ids[0], "--json").stdout)["repeat"])
+        self.assertEqual(total(node, *key), 0)
+        self.clock.set(START + 31 * DAY + 1)
+        top_up(node, *key, "--id", ids[0])
+        self.assertEqual(total(node, *key), -60)
+
+    def test_erase_history_shortens_that_to_keep_time_from_a_start_or_a_reload(self):
+        log = "keep-time = 2d\nerase-history = yes"
+        node = self.start(log=log)
+        payment = ("--of", "201", "--per", "hour", "--id", "payment-1042")
+        for hours, is_repeat in ((0, False), (47, True), (49, False)):
+            self.clock.set(START + hours * HOUR)
+            self.assertEqual("nothing was added" in top_up(node, *payment).stderr, is_repeat, hours)
+        self.clock.set(START + 100 * HOUR)
+        node.write_conf(log="keep-time = 2d")
+        node.master.send_signal(signal.SIGHUP)
+        node.wait_log("the new configuration is in force")
+        self.assertIn("nothing was added", top_up(node, *payment).stderr)
+
+    def test_an_idempotency_key_lasts_as_long_and_belongs_to_one_amount(self):
+        port = free_port()
+        self.start(scripts=api_settings(port, token("shop", correct="prepaid")))
+        wait_serving(port)
+
+        def correct(amount):
+            return request(port, "POST", "/v1/corrections/prepaid", f"by={amount}&of=201&per=day", key="payment-1042",
+                           secret="secret-of-shop")
+
+        self.assertEqual(correct(-60).json["total"], -60)
+        self.clock.set(START + 30 * DAY)
+        self.assertEqual(correct(-60).json, {"number": -60, "total": 0, "status": "FINAL", "repeat": True})
+        self.assertEqual(correct(-50).code, 422)
+
+
+@pytest.mark.cluster
+class TwoNodes(Cluster):
+    def wait_final(self, members):
+        for member in members:
+            eventually(lambda m=member: status(m, "probe", "of=x") == "FINAL", 30, "the nodes agree")
+
+    def test_simultaneous_calls_spend_a_credit_once_and_only_the_winner_is_billed(self):
+        avoid_midnight()
+        members, phones = self.cluster(2), [str(phone) for phone in range(200, 230)]
+        self.wait_final(members)
+        with ThreadPoolExecutor(2) as pool:
+            for phone in phones:
+                top_up(members[0], "--of", phone, amount=-10)
+                statuses = pool.map(lambda m, p=phone: status(m, "prepaid", f"of={p}", "by=10", "max=0"), members)
+                self.assertCountEqual(statuses, ["FINAL", "DENIED"], phone)
+        self.assertSame(members)
+        for member in members:
+            rows = map(json.loads, member.ctl("--json", "report", "prepaid", "--by", "month").stdout.splitlines())
+            self.assertEqual({row["of"]: (row["amount"], row["corrections"]) for row in rows},
+                             dict.fromkeys(phones, (10, -10)))
+
+    @pytest.mark.long
+    def test_an_older_node_keeps_the_receipts_of_a_newer_one_and_shows_none(self):
+        old, new = members = self.cluster(2, start=False)
+        old.programs = programs_of(WITH_REPORTS)
+        clocks = [StoppedClock(member, START) for member in members]
+        self.acquainted(members)
+        self.wait_final(members)
+        payment = ("--of", "201", "--per", "day", "--id", "payment-1042")
+        top_up(new, *payment)
+        self.assertSame(members)
+        for words in (("quotas", "prepaid"), ("log", "--all", "--name", "prepaid")):
+            self.assertEqual(len(old.ctl("--json", *words).stdout.splitlines()), 1, words)
+        for clock in clocks:
+            clock.set(START + 20 * DAY)
+        self.assertIn("nothing was added", top_up(new, *payment).stderr)
+        self.assertVerified(members)
