@@ -6,6 +6,7 @@
 #include "common/request/warning.h"
 #include "common/script/call_inputs.h"
 #include "common/script/misspelled_args.h"
+#include "server/call/dialplan_warning.h"
 #include "server/call/interpolate.h"
 #include "server/call/last_error_text.h"
 #include "server/call/limit_step.h"
@@ -176,6 +177,8 @@ enum err select_script_for_call(struct call *call, const struct agi_env *env,
         report_incomplete(call, incomplete);
     else if (is_watcher_path(&env->value[AGI_NETWORK_SCRIPT], &tag))
         err = select_watcher(call, env, &tag);
+    else if ((call->script = dialplan_warning_report(env)) != NULL)
+        err = ERR_OK;
     else if (parse_path(call, &env->value[AGI_NETWORK_SCRIPT]))
         err = load_arguments(call, env);
     /* Dialplans let ERROR through, so a comma in a caller's name must not cause one. */

@@ -21,6 +21,7 @@
 #   CALL_STAYS (300)        the caller hangs up this many seconds after the answer
 #   CALL_DTMF               instead of only waiting, the caller presses this, e.g. ww12# (w = half a second)
 #   CALL_ID                 caller id, e.g. '"Alice" <1234>'
+#   CALL_ACCOUNT            account code
 #   CALL_SCRIPT             what exten "script" asks for, e.g. count,tickets,by=2
 #   CALL_LIMIT (120)        give up when calls have not ended so many seconds after the last was placed
 #   DEBIAN_MIRROR           for install: a package mirror other than this machine's
@@ -129,6 +130,7 @@ call() {
             echo "WaitTime: 300"
             echo "MaxRetries: 0"
             echo "Callerid: ${CALL_ID-\"Caller $i\" <$((1000 + i))>}"
+            [ -z "${CALL_ACCOUNT:-}" ] || echo "Account: $CALL_ACCOUNT"
             echo "Setvar: __RIG_ID=$id-$i"
             echo "Setvar: __RIG_SCRIPT=${CALL_SCRIPT:-}"
             if [ -n "${CALL_DTMF:-}" ]; then

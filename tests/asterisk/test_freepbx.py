@@ -418,7 +418,7 @@ class Recipes(PbxTest):
     def test_outbound_recipes_limit_calls_and_count_minutes(self):
         self.add_scripts()
         routes = "".join(route_with(f"_{digit}XXX", text)
-                         for digit, text in ((4, "trunk1=30"), (5, "customer=2"), (6, "get,sim7")))
+                         for digit, text in ((4, "trunk1=30"), (5, "customer="), (6, "(sim7,")))
         self.use(recipe_dialplan("from-internal-custom") + "[from-internal-custom]\n" + routes)
         sim = self.call("6301").talks_to("sim7")
         for number in "4301", "5301", "5302":

@@ -3,13 +3,9 @@
 import collections
 import json
 import re
-import subprocess
 
-from support.asterisk.dialplans import example, route_with
+from support.asterisk.dialplans import route_with
 from support.asterisk.one_asterisk import AsteriskTest
-from support.harness import eventually
-from support.limit_callers import in_use
-from support.page import blocks_of
 from support.stopped_clock import StoppedClock
 
 HOUR, DAY = 3600, 86400
@@ -68,37 +64,3 @@ class OutboundRecipes(AsteriskTest):
                          {"12125550101": 4, "12125550102": 4, "12125550103": 4})
         self.node_.stop()
         self.assertEqual(self.arrivals("0301"), ["12125550101"])
-
-    def wait_for_free_slot(self):
-        eventually(lambda: in_use(self.node_, ("prepaid-calls", "201")) == 0, 20, "the phone's slot is free")
-
-    def test_prepaid_calls_last_no_longer_than_the_credit(self):
-        script, = (block.text for block in blocks_of("deploy/docs/recipes.md") if "[script prepaid]" in block.text)
-        self.node_.write_conf(scripts=script)
-        self.node_.stop()
-        self.node_.start()
-        self.use_route("get,prepaid", " same => n,Answer()\n same => n,Wait(300)\n",
-                       example("recipes.md", "[prepaid-minutes]"))
-        phone = {"CALL_ID": '"Anna" <201>'}
-        self.assertEqual(self.arrivals("0301", **phone), [])
-        self.wait_for_free_slot()
-
-        self.node_.ctl("add", "prepaid", "-1", "--of", "201", "--reason", "payment")
-        first = subprocess.Popen(self.command("call", "0301"), env=self.env | phone, stdin=subprocess.DEVNULL,
-                                 stdout=subprocess.DEVNULL)
-        self.addCleanup(first.kill)
-        carrier = eventually(lambda: re.search(r"(Local/0301@carrier\S+) answered", self.log()), 30, "an answer")[1]
-        self.assertIn('"Local/0301@carrier/n,60,S(60)"', self.log())
-        self.assertEqual(self.arrivals("0302", 3, **phone), [])
-        eventually(lambda: re.search(r"Elapsed Time: 0h0m([3-9]|\d\d)s",
-                                     self.rig("cli", f"core show channel {carrier}")), 30, "the call can be charged")
-        self.rig("cli", f"channel request hangup {carrier}")
-        self.assertEqual(first.wait(60), 0)
-        self.wait_for_free_slot()
-        self.assertEqual(self.arrivals("0301", **phone), [])
-        self.wait_for_free_slot()
-
-        self.node_.ctl("add", "prepaid", "-5", "--of", "201", "--reason", "payment")
-        self.assertEqual(self.arrivals("0303", CALL_ID='"Anna" <anonymous>'), [])
-        self.assertEqual(self.arrivals("0303", CALL_STAYS="1", **phone), ["201"])
-        self.assertIn('"Local/0303@carrier/n,60,S(300)"', self.log())

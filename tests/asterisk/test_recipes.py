@@ -19,7 +19,7 @@ ROUTES = """[tally]
 exten => _6X.,1,Set(CALLERID(name)=${URIDECODE(x%0Aagi_arg_1: y)})
  same => n,Goto(7${EXTEN:1},1)
 """ + "".join(route_with(pattern, text) for pattern, text in (
-    ("_0X.", "trunk1=30"), ("_8X.", "customer=2"), ("_7X.", "get,sim7"), ("_2XX", "recall,dnd")))
+    ("_0X.", "trunk1=30"), ("_8X.", "customer="), ("_7X.", "(sim7,"), ("_2XX", "recall,dnd")))
 
 
 class Recipes(AsteriskTest):
@@ -69,13 +69,13 @@ class Recipes(AsteriskTest):
         self.assertEqual(self.heard(31417, CALL_DTMF="wwww48151" + 24 * "w"), [["agent-pass", *SORRY, "vm-goodbye"]])
 
     def test_monthly_quota_of_the_quotas_page_blocks_only_the_phone_that_used_it_up(self):
-        self.use("[tally]\n" + route_with("_0X.", "per=month", "quotas.md"))
+        self.use("[tally]\n" + route_with("_0X.", "count,outbound", "quotas.md"))
         self.node_.ctl("count", "outbound", "--of", "201", "--per", "month", "--by", "99")
-        self.assertEqual([self.dialled("0301", CALL_ID=f'"A" <{phone}>') for phone in (201, 201, 202)],
+        self.assertEqual([self.dialled("0301", CALL_ACCOUNT=phone) for phone in ("201", "201", "202")],
                          [["PJSIP/0301@trunk1"], [], ["PJSIP/0301@trunk1"]])
 
     def test_full_trunk_or_customer_limit_blocks_dialling_until_a_call_ends(self):
-        phone = {"CALL_ID": '"Anna" <4930123>'}
+        phone = {"CALL_ACCOUNT": "4930123"}
         for extension, slots, arguments in (("0301", 30, ["trunk1=30"]), ("8301", 2, ["customer=2", "of=+49 30 123"])):
             holders = [LimitCall(self.node_, *arguments) for _ in range(slots)]
             self.assertEqual(self.dialled(extension, **phone), [])
@@ -90,12 +90,11 @@ class Recipes(AsteriskTest):
                          [["PJSIP/201"], [], ["PJSIP/201"]])
 
     def test_sim_card_is_used_until_its_minutes_run_out_and_partial_minutes_round_up(self):
-        card = f"sim7-{datetime.date.today():%Y%m}"
         self.use(ROUTES.replace("PJSIP/${EXTEN}@${via}", "Local/${via}@answers/n") + recipe_dialplan("tally") +
                  "\n[answers]\nexten => sim7,1,Answer()\n same => n,Wait(2.1)\nexten => trunk1,1,Hangup()\n")
-        call(self.node_, "count", [card, "by=2999"])
+        call(self.node_, "count", ["sim7", "by=2999", "per=month"])
         self.assertEqual(self.dialled(7301, CALL_ID='"x,by=1" <201>'), ["Local/sim7@answers/n"])
-        eventually(lambda: self.node_.total(card) == 3000, 10, "the minute is counted")
+        eventually(lambda: self.node_.total("sim7") == 3000, 10, "the minute is counted")
         self.assertEqual(self.dialled(7301), ["Local/trunk1@answers/n"])
         # A line break in the name makes the read DENIED, with no total.
         self.assertEqual(self.dialled(6301), ["Local/trunk1@answers/n"])

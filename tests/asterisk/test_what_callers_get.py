@@ -15,10 +15,10 @@ import unittest
 import pytest
 
 from support.asterisk.branch_office import RTP_RANGE, BranchOfficeTest
-from support.asterisk.dialplans import as_route
+from support.asterisk.dialplans import as_route, include_file
 from support.asterisk.observed_calls import (ACCEPTED, CALLER_CONTEXT, CLOSED, CONNECTED, NEXT_NUMBER, NO_LINE,
                                              REJECTED, TRY_LATER, WAITING)
-from support.asterisk.pbx import BASE_INCLUDE
+from support.asterisk.pbx import BASE_INCLUDE, read, write
 from support.documents import text_of
 from support.harness import BIN, LONG, avoid_midnight, seconds
 from support.models.history_recorder import wait_final_writes
@@ -32,6 +32,8 @@ DIALPLANS = {
     "blacklist": ("README.md", "A blacklist", "31420"),
     "night mode": ("deploy/docs/recipes.md", "Night mode", "31416"),
     "quota": ("deploy/docs/quotas.md", "Cap the calls of each phone", "0301234"),
+    "minutes": ("deploy/docs/minutes.md", "Cap the minutes of each phone", "0301234"),
+    "prepaid": ("deploy/docs/recipes.md", "Prepaid minutes", "0301234"),
     "voucher": ("deploy/docs/recipes.md", "Single-use vouchers", "31417"),
 }
 
@@ -48,6 +50,10 @@ CALLERS = {
     "at-night": Caller("night mode", CLOSED),
     "within-quota": Caller("quota", CONNECTED, "203"),
     "over-quota": Caller("quota", REJECTED, "204"),
+    "minutes-left": Caller("minutes", CONNECTED, "203"),
+    "no-minutes": Caller("minutes", REJECTED, "204"),
+    "with-credit": Caller("prepaid", CONNECTED),
+    "no-credit": Caller("prepaid", REJECTED, "204"),
     "new-voucher": Caller("voucher", ACCEPTED),
     "used-voucher": Caller("voucher", REJECTED),
 }
@@ -56,6 +62,7 @@ CALLERS = {
 CELLS = {
     "normal": lambda normal: {normal},
     "all connected": lambda normal: {CONNECTED},
+    "all rejected": lambda normal: {REJECTED},
     "waits": lambda normal: {WAITING},
     "try later": lambda normal: {TRY_LATER, REJECTED} if normal == REJECTED else {TRY_LATER},
     "normal or try later": lambda normal: {normal, TRY_LATER},
@@ -63,7 +70,7 @@ CELLS = {
 }
 
 # Cells that are not listed are "normal".
-DIALING = ("trunk limit", "blacklist", "night mode", "quota")
+DIALING = ("trunk limit", "blacklist", "night mode", "quota", "minutes")
 EVENTS = {
     "restart": {"voucher": "normal or try later"},
     "upgrade": {"voucher": "normal or try later"},
@@ -72,12 +79,15 @@ EVENTS = {
     "flapping link": {"voucher": "normal or try later"},
     "dead peer": {"voucher": "try later"},
     "backlog": {"voucher": "try later"},
-    "full disk": {"ticket": "try later", "trunk limit": "all connected", "voucher": "try later"},
-    "frozen node": {"ticket": "waits", "voucher": "waits"} | dict.fromkeys(DIALING, "all connected"),
-    "no free RTP port": dict.fromkeys(DIALING, "no line"),
+    "full disk": {"ticket": "try later", "trunk limit": "all connected", "prepaid": "all rejected",
+                  "voucher": "try later"},
+    "frozen node": ({"ticket": "waits", "prepaid": "all rejected", "voucher": "waits"} |
+                    dict.fromkeys(DIALING, "all connected")),
+    "no free RTP port": dict.fromkeys((*DIALING, "prepaid"), "no line"),
 }
 
 USED_VOUCHER, NEW_VOUCHERS = 48151, range(50000, 50100)
+PREPAID_PHONES = [str(phone) for phone in range(300, 312)]  # They take turns, because each has one call at a time.
 
 
 def allowed(event, name):
@@ -129,6 +139,10 @@ class Events(BranchOfficeTest):
             self.peer.ctl("remember", "blacklist=spam", "--of", key)
         self.peer.ctl("remember", "night=on")
         self.peer.ctl("count", "outbound", "--of", CALLERS["over-quota"].caller_id, "--per", "month", "--by", "100")
+        self.peer.ctl("count", "minutes", "--of", CALLERS["no-minutes"].caller_id, "--per", "month", "--by", "500")
+        for phone in PREPAID_PHONES:
+            self.peer.ctl("add", "prepaid", "-60", "--of", phone, "--reason", "payment")
+        self.prepaid_phones = itertools.cycle(PREPAID_PHONES)
         self.import_notes(self.peer, "voucher", [(USED_VOUCHER, "used"), *((n, "new") for n in NEW_VOUCHERS)])
         wait_final_writes(self.nodes)
         self.start_asterisk()
@@ -144,7 +158,8 @@ class Events(BranchOfficeTest):
     def place(self, name, stays=False):
         caller = CALLERS[name]
         keys = next(self.vouchers[name]) if name in self.vouchers else None
-        return self.calls.place(name, f"{DIALPLANS[caller.dialplan][2]}@{name}", caller.caller_id, keys, stays)
+        phone = next(self.prepaid_phones) if name == "with-credit" else caller.caller_id
+        return self.calls.place(name, f"{DIALPLANS[caller.dialplan][2]}@{name}", phone, keys, stays)
 
     def dial(self, names=CALLERS):
         """Starts one call for each of these callers, and returns the calls. The next check() judges them."""
@@ -222,7 +237,10 @@ class Events(BranchOfficeTest):
     @pytest.mark.long
     def test_upgrade(self):
         released = programs_of(WITH_REPORTS)
-        self.open_office(released, os.path.join(released, "..", "..", "deploy", "asterisk", BASE_INCLUDE))
+        # The release's include file lacks the subroutines for phones and minutes, so today's are appended.
+        _, heading, added = include_file().partition("\n[tally-phone]\n")
+        write(self.folder, include=read(released, "..", "..", "deploy", "asterisk", BASE_INCLUDE) + heading + added)
+        self.open_office(released, os.path.join(self.folder, "include.conf"))
         with self.call_in_progress():
             for node in self.local, self.peer:
                 node.programs = BIN

@@ -24,6 +24,7 @@ from large_state import large_state
 from lifecycle import lifecycle
 from log_scaling import growth
 from limits import limits
+from minutes import minutes
 from notes import notes
 from export import past
 from quotas import quotas
@@ -43,7 +44,7 @@ PARTS = {"calls": closed_loop, "arrivals": arrivals, "memory": memory, "counts":
          "mixed": http_mixed,
          "consoles": consoles, "contention": contention, "replace": replace, "lists": lists, "sizes": sizes,
          "state": large_state, "lifecycle": lifecycle, "reports": reports, "history": history, "soak": soak,
-         "asterisk": dialplan_requests, "load": realistic_load}
+         "asterisk": dialplan_requests, "minutes": minutes, "load": realistic_load}
 
 
 class Settings:

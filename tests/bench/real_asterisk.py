@@ -81,8 +81,8 @@ def running_asterisk(**configs: str) -> Iterator[Asterisk]:
     """Run Asterisk without verbose logging. `configs` are further files NAME.conf; odbc.conf is its odbc.ini."""
     folder, port = Path(new_folder("asterisk")), free_port()
     modules = Path(ROOT, "tests", "asterisk", "conf", "modules.conf").read_text(encoding="utf-8")
-    configs |= {"cli": "", "logger": "[logfiles]\nfull => warning,error,verbose(0)\n",
-                "modules": modules + "".join(f"load = {name}.so\n" for name in MODULES)}
+    configs = {"cli": "", "logger": "[logfiles]\nfull => warning,error,verbose(0)\n",
+               "modules": modules + "".join(f"load = {name}.so\n" for name in MODULES)} | configs
     for name, text in configs.items():
         (folder / f"{name}.conf").write_text(text, encoding="utf-8")
     rig = Path(CHROOT, "srv", f"rig-{port}")

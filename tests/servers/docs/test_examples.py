@@ -80,6 +80,8 @@ def names(examples):
             verb, name = re.match(r"([\w-]+)(?:[,/]([\w%.-]+))?", request).groups()
             if verb in KINDS:
                 yield page, name or verb, kind_of(verb, request)
+        for name in re.findall(r"tally-minutes,s,1\(([\w%.-]+)", text):
+            yield page, name, "quota"
         for script, body in re.findall(r"(?m)^ *\[script ([\w-]+)\]\n((?: *[\w-]+ = .*\n)+)", text):
             counter = re.search(r"counter = (\S+)", body)
             default = counter[1] if counter else script
@@ -119,7 +121,7 @@ class Examples(unittest.TestCase):
                      "exten => 0800100,1,NoOp()\n",
                      "exten => _3142[0-0],1,NoOp()\n",
                      "[tally]\nexten => 31415,1,NoOp()\n",
-                     "[prepaid-minutes]\nexten => t,1,NoOp()\n",
+                     "[own]\nexten => s,1,NoOp()\n[own]\nexten => t,1,NoOp()\n",
                      "[script song]\nstep = answer\n",
                      "[page desk]\n",
                      " same => n,AGI(${TALLY}/count,trunk1)\n",

@@ -53,8 +53,8 @@ class ObservedCalls:
         call = ObservedCall(f"call{len(self._calls):05}", label, stays)
         self._calls[call.id] = call
         self.pbx.ami.send("Originate", Channel=f"Local/{destination}/n", ChannelId=f"phone-{call.id}",
-                          OtherChannelId=call.id, CallerID=caller_id, Context="caller", Exten=keys or "listen",
-                          Priority=1, Codecs="ulaw", Timeout=3600000, Async="yes")
+                          OtherChannelId=call.id, CallerID=caller_id, Account=caller_id, Context="caller",
+                          Exten=keys or "listen", Priority=1, Codecs="ulaw", Timeout=3600000, Async="yes")
         return call
 
     def poll(self):

@@ -1,0 +1,480 @@
+"""tally-minutes counts the answered time of the trunk's channel once, for the phone that caused the call."""
+
+import json
+import os
+import re
+import shlex
+import signal
+import time
+
+import pytest
+
+from support.asterisk import released_recipes
+from support.asterisk.dialplans import example, include_file
+from support.asterisk.metered_office import CALL_PATHS, MeteredOffice, number_on, reported, talk
+from support.asterisk.one_asterisk import install_tally_agi
+from support.asterisk.softphones import BUSY, CANCELLED, OK, REDIRECT, RINGING, UNAVAILABLE
+from support.cluster import Cluster
+from support.harness import BIN, alive, avoid_midnight, eventually, run
+from support.limit_callers import in_use
+from support.models.history_recorder import wait_final_writes
+from support.page import blocks_of
+
+DIAL = " same => n,Dial(PJSIP/${EXTEN}@trunk1,60,U(tally-answered))\n"
+SECONDS = "seconds,of=phone,per=month,unit=second"
+PREPAID = "prepaid,of=phone,max=0,unit=second"
+
+
+def meter(arguments):
+    return (f" same => n,Gosub(tally-minutes,s,1({arguments}))\n"
+            ' same => n,ExecIf($["${TALLY_STATUS}" = "DENIED"]?Hangup(17))\n')
+
+
+def dial(trunk, options="U(tally-answered)"):
+    return f" same => n,Dial(PJSIP/${{EXTEN}}@{trunk},60,{options})\n"
+
+
+class MinutesTest(Cluster):
+    """The tests of a class share one Asterisk. Each test has its own node."""
+
+    release = 17
+
+    @classmethod
+    def setUpClass(cls):
+        cls.office = MeteredOffice(cls.release)
+        cls.addClassCleanup(cls.office.close)
+
+    def setUp(self):
+        super().setUp()
+        avoid_midnight()
+        if not self.office.pbx.pid or not alive(self.office.pbx.pid):
+            self.office.start()
+        self.log_start = len(self.office.pbx.log())
+        self.node_ = self.node(scripts="", workers=1).start()
+        self.addCleanup(self.end_calls)
+
+    def end_calls(self):
+        self.office.reset_parties()
+        if alive(self.office.pbx.pid):
+            eventually(lambda: time.sleep(0.1) or not self.office.ami.cli("channel request hangup all").strip(), 30,
+                       "all channels end")
+            self.office.ami.events.clear()
+
+    def node_logs(self):
+        return f"{super().node_logs()}--- Asterisk\n{self.office.pbx.log()[self.log_start:][-30000:]}"
+
+    def use(self, *routes, **variables):
+        """Route N takes the numbers that begin with N."""
+        self.office.use(self.node_, {digit: lines + " same => n,Hangup()\n" for digit, lines in enumerate(routes)},
+                        **variables)
+
+    def pay(self, phone, amount):
+        self.node_.ctl("add", "prepaid", f"-{amount}", "--of", phone, "--reason", "payment")
+
+    def warnings(self):
+        return [f"{each['name']}: {each['advice']}"
+                for each in json.loads(self.node_.ctl("--json", "status", check=False).stdout)["warnings"]]
+
+    def complaints(self):
+        """Returns Asterisk's warnings and errors, except those about SIP, which any cancelled call causes."""
+        return [line for level in (" WARNING", " ERROR") for line in self.office.log_lines(level, self.log_start)
+                if "chan_pjsip.c" not in line]
+
+    def assertBilled(self, **quotas):
+        self.office.wait_idle()
+        self.assertEqual({name: reported(self.node_, name) for name in quotas}, quotas)
+
+    def assertQuiet(self):
+        self.assertEqual(self.complaints() + self.warnings(), [])
+
+    def status_of(self, phone, route=0, **identity):
+        """Places a call, hangs up at once, and returns its SIP status."""
+        call = self.office[phone].call(number := number_on(route), **identity)
+        if call.result() == OK:
+            self.office.answered(number).hang_up()
+        return call.status
+
+
+class Counting(MinutesTest):
+    def test_every_call_path_is_counted_for_the_phone_that_caused_it(self):
+        self.use(meter(SECONDS) + DIAL)
+        phones = ("101", "102", "103", "104", "105", "106", "front-desk")
+        calls = {phone: path(self.office, phone, number_on(0)) for phone, path in zip(phones, CALL_PATHS, strict=True)}
+        self.assertBilled(seconds={phone: talk(call, 3) for phone, call in calls.items()})
+        self.assertEqual(self.warnings(), [])
+
+    def test_a_transfer_from_trunk_to_trunk_counts_both_channels(self):
+        self.use(meter(SECONDS) + DIAL)
+        call = self.office["101"].call(first := number_on(0))
+        self.office.answered(first)
+        time.sleep(1)
+        call.transfer(second := number_on(0))
+        legs = [self.office.answered(number) for number in (first, second)]
+        time.sleep(1)
+        legs[0].hang_up()
+        self.office.wait_idle()
+        self.assertAlmostEqual(reported(self.node_, "seconds").pop("101"), sum(leg.duration + 0.5 for leg in legs),
+                               delta=1.4)
+        self.assertEqual(list(reported(self.node_, "seconds")), ["101"])
+
+    def test_a_started_minute_counts_but_not_a_menu_or_an_unanswered_call(self):
+        self.use(" same => n,Answer()\n same => n,Wait(1.5)\n" + meter(SECONDS) + DIAL,
+                 meter("minutes,of=phone") + DIAL)
+        seconds = talk(self.office.direct("101", number_on(0)))
+        talk(self.office.direct("101", number_on(1)))
+        self.office["trunk1"].respond = lambda _: BUSY
+        self.assertEqual(self.status_of("102", 1), BUSY)
+        self.office["trunk1"].respond = lambda _: RINGING
+        call = self.office["102"].call(number := number_on(1))
+        self.office["trunk1"].gets(number)
+        self.assertEqual(call.hang_up().status, CANCELLED)
+        self.assertBilled(seconds={"101": seconds}, minutes={"101": 1})
+        self.assertQuiet()
+
+    def test_the_key_never_comes_from_the_caller(self):
+        self.use(meter("minutes,of=phone") + DIAL)
+        self.assertEqual(self.status_of("101", caller_id="102", caller_name="x,by=1,of=102"), OK)
+        self.assertEqual(self.status_of("101", caller_id="anonymous"), OK)
+        self.assertBilled(minutes={"101": 2})
+
+    def test_a_dialer_or_the_dialplan_can_name_the_payer(self):
+        self.use(meter("minutes,of=phone") + DIAL, meter("minutes,of=agi_accountcode") + DIAL,
+                 meter("minutes,of=room-7") + DIAL)
+        for call in (self.office.from_dialer("101", number_on(0), Variable="TALLY_PAYER=campaign"),
+                     self.office.from_dialer('Müller & Co, "GmbH" (x)', number_on(0)),
+                     self.office.from_dialer("Müller & Co GmbH x", number_on(1)),
+                     self.office.direct("101", number_on(2))):
+            call.hang_up()
+        self.assertBilled(minutes={"campaign": 1, "Müller & Co GmbH x": 2, "room-7": 1})
+
+    def test_calls_without_a_phone_connect_beyond_a_cap_but_have_no_credit(self):
+        self.use(meter("minutes,of=phone,max=1") + DIAL, meter(PREPAID) + DIAL,
+                 example("quotas.md", "count,outbound").replace("max=100", "max=1"),
+                 example("recipes.md", "customer="))
+        self.pay("no-phone", 100)
+        for route in 0, 0, 2, 2:
+            self.office.from_dialer("", number_on(route)).hang_up()
+            self.office.wait_idle()
+        for call in [self.office.from_dialer("", number_on(3)) for _ in range(3)]:
+            call.hang_up()
+        number = number_on(1)
+        self.office.ami.action("Originate", Channel=f"Local/{number}@from-internal", Application="Wait", Data=30)
+        self.assertIsNone(self.office["trunk1"].find(number))
+        self.assertBilled(minutes={"no-phone": 2}, outbound={"no-phone": 2}, prepaid={})
+
+    def test_the_recipes_per_phone_ignore_the_caller_id_of_the_route(self):
+        self.use(example("quotas.md", "count,outbound").replace("max=100", "max=2"), example("recipes.md", "customer="))
+        self.assertEqual([self.status_of(phone) for phone in ("101", "101", "101", "102")], [OK, OK, BUSY, OK])
+        self.assertEqual([self.office[phone].call(number_on(1)).result() for phone in ("101", "101", "101", "102")],
+                         [OK, OK, BUSY, OK])
+        self.assertEqual(self.warnings(), [])
+
+    def test_call_records_are_those_of_a_route_without_minutes(self):
+        def records(lines):
+            self.use(lines + "exten => h,1,NoOp()\nexten => unused,1,NoOp()\n")
+            start = len(self.office.ami.events)
+            for path in CALL_PATHS:
+                path(self.office, "101", number_on(0)).hang_up()
+                self.office.wait_idle()
+            fields = "Source Destination DestinationContext Channel DestinationChannel LastApplication Disposition"
+            texts = (" ".join(record[name] for name in fields.split())
+                     for record in self.office.pbx.flush_records(start))
+            # Any U() becomes the last application of the dialed channel.
+            return sorted(re.sub(r"-[0-9a-f]{8}|\d{5}\b", "", text).replace(" Return ", " AppDial ") for text in texts)
+        self.maxDiff = None
+        self.pay("101", 1000)
+        self.assertEqual(records(meter(PREPAID) + DIAL), records(dial("trunk1", "")))
+
+    def test_own_subroutines_get_their_arguments_and_can_reject_a_trunk(self):
+        own = ("exten => unused,1,NoOp()\n[own]\nexten => s,1,UserEvent(Own,Got: ${ARGC} ${ARG1} ${ARG2})\n"
+               ' same => n,ExecIf($["${ARG1}" = "reject"]?Set(GOSUB_RESULT=CONTINUE))\n same => n,Return()\n')
+        self.use(meter("minutes,of=phone") + dial("trunk2", "U(tally-answered^own^reject)") +
+                 dial("trunk1", "b(own^s^1(early))U(tally-answered^own^a^b)") + own)
+        self.assertEqual(self.status_of("101"), OK)
+        self.assertBilled(minutes={"101": 2})
+        self.assertEqual([event["Got"] for event in self.office.ami.find("UserEvent")],
+                         ["1 reject", "1 early", "2 a b"])
+        self.assertQuiet()
+
+
+class Trunks(MinutesTest):
+    def test_the_sim_card_overflows_once_its_minutes_are_used(self):
+        self.use(example("recipes.md", "(sim7,"))
+        self.node_.ctl("count", "sim7", "--per", "month", "--by", "2999")
+        for trunk in "sim7", "trunk1":
+            call = self.office.forwarded("101", number_on(0))
+            self.assertEqual(call.hang_up().party.name, trunk)
+            self.assertBilled(sim7={"": 3000})
+        self.assertQuiet()
+
+    def test_a_phone_pays_on_either_trunk_and_a_sim_card_only_for_its_own_calls(self):
+        self.use(example("minutes.md", "(overflow)"), example("minutes.md", "(overflow)").replace("gateway=4", "one=1"))
+        self.assertEqual(self.status_of("101"), OK)
+        for call in [self.office.direct("102", number_on(1)) for _ in "12"]:
+            call.hang_up()
+        self.office["sim7"].respond = lambda _: UNAVAILABLE
+        self.assertEqual(self.status_of("103"), OK)
+        self.assertBilled(minutes={"101": 1, "102": 2, "103": 1}, sim7={"": 2})
+        self.assertQuiet()
+
+    def test_a_quota_counts_the_trunks_that_it_names_and_a_repeated_one_counts_once(self):
+        self.office["sim7"].respond = lambda _: UNAVAILABLE
+        self.use(meter("cards,of=7") + meter("mobile,per=day,trunk=sim7&PJSIP/sim8") + meter("mobile,per=month") +
+                 meter("landline,per=day,trunk=trunk1") + dial("sim7") + meter("cards,of=8") + dial("sim8"))
+        self.assertEqual(self.status_of("101"), OK)
+        self.assertBilled(cards={"8": 1}, mobile={"": 2}, landline={})
+
+    def test_a_forgotten_option_is_reported_and_counts_nothing(self):
+        self.use(meter("minutes,of=phone") + dial("trunk1", ""), meter("sim7,per=month") + dial("sim7", ""),
+                 meter("local,of=phone") + " same => n,Dial(Local/9${EXTEN}@from-internal,,U(tally-answered))\n")
+        self.assertEqual(self.status_of("101"), OK)
+        self.office.forwarded("101", number_on(1)).hang_up()
+        self.assertEqual((call := self.office["101"].call(number_on(2))).result(), OK)
+        call.hang_up()
+        self.assertBilled(minutes={}, sim7={}, local={})
+        self.assertEqual(sorted(warning.split(":")[0] for warning in self.warnings()), ["local", "minutes", "sim7"])
+        self.assertRegex(self.warnings()[0], r"context from-internal .* U\(tally-answered\)")
+        self.assertEqual(len(self.office.log_lines("answered but not counted", self.log_start)), 3)
+
+    def test_overflow_to_an_unmetered_trunk_is_no_mistake(self):
+        self.office["sim7"].respond = lambda _: UNAVAILABLE
+        self.use(*(meter(quota) + dial(first) + dial("trunk1", "") for quota, first in (
+            ("sim7,per=month", "sim7"), ("offline,per=month", "offline"), ("minutes,of=phone", "sim7"),
+            ("minutes,of=phone,trunk=offline", "offline"))))
+        self.assertEqual([self.status_of("101", route) for route in range(4)], 4 * [OK])
+        self.assertBilled(sim7={}, offline={}, minutes={})
+        self.assertEqual(self.warnings(), [])
+
+    def test_a_call_that_the_carrier_redirects_is_counted_only_by_its_new_route(self):
+        self.office["trunk2"].respond = lambda _: REDIRECT
+        self.use(' same => n,GotoIf(${LEN(${FORWARDERNAME})}?again)\n' + meter("minutes,of=phone") + dial("trunk2") +
+                 " same => n,Hangup()\n same => n(again),NoOp()\n" + meter("minutes,of=phone") + DIAL)
+        self.assertEqual(self.status_of("101"), OK)
+        self.assertBilled(minutes={"trunk2": 1})
+        self.assertEqual(self.warnings(), [])
+
+    def test_invalid_arguments_are_reported_and_stop_only_prepaid_calls(self):
+        self.pay("101", 10)
+        for arguments, status in (("a,maximum=5", OK), ("b,3000,month", OK), ("c,per=monthly", OK),
+                                  ("d,trunk=sim9", OK), ("e,of=agi_callerid", OK), ("f,longest=30", OK),
+                                  ("of=phone", OK), ("prepaid,of=phone,max=0,calls=2", BUSY),
+                                  ("g,of=phone,max=0,units=second", BUSY)):
+            with self.subTest(arguments):
+                self.use(meter(arguments) + DIAL)
+                self.assertEqual(self.status_of("101"), status)
+                self.assertRegex("\n".join(self.warnings()), rf"(?m)^{arguments.split(',')[0]}: .* counts nothing")
+        self.office.wait_idle()
+        self.assertEqual(len(self.node_.ctl("log", "--all").stdout.splitlines()), 1)
+
+    def test_a_subroutine_or_macro_with_more_arguments_can_meter_a_call(self):
+        self.use(" same => n,CALL(hook,a,b,c,d)\n" + DIAL + " same => n,Hangup()\n[macro-hook]\nexten => s,1,NoOp()\n" +
+                 meter("prepaid,of=phone,max=0") + " same => n,LEAVE()\n")
+        self.pay("101", 1)
+        self.assertEqual([self.status_of("101") for _ in "12"], [OK, BUSY])
+        self.assertBilled(prepaid={"101": 1})
+        self.assertQuiet()
+
+    def test_minutes_work_through_tally_agi(self):
+        program = install_tally_agi(os.path.join(BIN, "tally-agi"), self.office.pbx.chroot, self.office.pbx.root,
+                                    [f"127.0.0.1:{self.node_.port}"])
+        self.use(f" same => n,Set(TALLY={program},)\n" + meter("minutes,of=phone,max=1") + DIAL)
+        self.assertEqual(self.status_of("101"), OK)
+        self.assertBilled(minutes={"101": 1})
+        self.assertEqual(self.status_of("101"), BUSY)
+
+    def test_empty_options_are_absent(self):
+        self.use(meter("minutes, of=phone,max=,per=,,longest=,trunk=") + DIAL)
+        self.assertEqual(self.status_of("101"), OK)
+        self.assertBilled(minutes={"101": 1})
+        self.assertQuiet()
+
+
+class Credit(MinutesTest):
+    def assertCutOff(self, call, seconds):
+        """A busy machine can delay the cut-off, but never advances it."""
+        self.assertGreater(call.wait_ended().duration, seconds - 0.7)
+        self.assertLess(call.duration, seconds + 1)
+
+    def test_the_recipes_admit_calls_while_minutes_are_left(self):
+        self.use(example("recipes.md", "(prepaid,"), example("minutes.md", "max=500"))
+        self.assertEqual(self.status_of("101"), UNAVAILABLE)
+        self.pay("101", 2)
+        self.node_.ctl("count", "minutes", "--of", "101", "--per", "month", "--by", "499")
+        self.assertEqual([self.status_of("101") for _ in range(3)], [OK, OK, UNAVAILABLE])
+        self.assertEqual(self.status_of("101", 1), OK)
+        self.assertBilled(prepaid={"101": 2}, minutes={"101": 500})
+        self.assertEqual([self.status_of(phone, 1) for phone in ("101", "102")], [BUSY, OK])
+        self.assertEqual(self.complaints(), [])
+
+    def test_the_cut_off_survives_every_call_path(self):
+        self.use(meter(PREPAID) + DIAL)
+        phones = ("101", "102", "103", "104", "105", "106", "front-desk")
+        for phone in phones:
+            self.pay(phone, 5)
+        for call in [path(self.office, phone, number_on(0)) for phone, path in zip(phones, CALL_PATHS)]:
+            self.assertCutOff(call, 5)
+        self.assertBilled(prepaid=dict.fromkeys(phones, 5))
+
+    def test_the_earliest_cut_off_applies(self):
+        own = "exten => unused,1,NoOp()\n[own]\nexten => s,1,Set(TIMEOUT(absolute)=${ARG1})\n same => n,Return()\n"
+        self.use(meter("a,max=2,unit=second") + meter("b,max=100000000") + DIAL,
+                 meter("c,max=1,unit=second,cutoff=no,longest=3s") + DIAL,
+                 meter("d,longest=2s") + dial("trunk1", "U(tally-answered^own^3600)"),
+                 meter("e,longest=1h") + dial("trunk1", "U(tally-answered^own^2.5)") + own)
+        for call, seconds in zip([self.office.direct("101", number_on(route)) for route in range(4)], (2, 3, 2, 3)):
+            self.assertCutOff(call, seconds)
+
+    def test_a_phone_has_one_call_until_its_trunk_hangs_up(self):
+        self.office["trunk2"].respond = lambda _: UNAVAILABLE
+        self.use(meter(PREPAID) + dial("trunk2") + DIAL, meter(PREPAID) + dial("trunk2") + meter(PREPAID) + DIAL)
+        self.pay("101", 1000)
+        for route in 0, 1:
+            call = self.office.transferred_blindly("101", number_on(route))
+            self.assertEqual(self.status_of("101"), BUSY)
+            call.hang_up()
+        self.assertEqual([self.status_of("101") for _ in range(3)], 3 * [OK])
+
+    def test_concurrent_calls_share_the_credit(self):
+        self.use(meter(PREPAID + ",calls=5,longest=4s") + DIAL)
+        self.pay("101", 10)
+        calls = [self.office.direct("101", number_on(0)) for _ in range(3)]
+        self.assertEqual(self.status_of("101"), BUSY)
+        for call, seconds in zip(calls, (4, 4, 2)):
+            self.assertCutOff(call, seconds)
+        self.assertBilled(prepaid={"101": 10})
+        eventually(lambda: in_use(self.node_, ("prepaid-calls", "101")) == 0, 20, "the reservations end")
+
+    def test_a_pair_with_a_dead_node_admits_prepaid_calls_unless_they_must_be_final(self):
+        self.node_, peer = members = self.cluster(2)
+        self.use(meter(PREPAID) + DIAL, meter(PREPAID + ",late=fail") + DIAL)
+        self.pay("101", 100)
+        wait_final_writes(members)
+        self.assertEqual(self.status_of("101", 1), OK)
+        peer.kill()
+        self.assertEqual([self.status_of("101", route) for route in (0, 1)], [OK, BUSY])
+
+    def test_prepaid_works_without_the_watcher(self):
+        self.use(" same => n,Set(TALLY_WATCHER=no)\n" + meter(PREPAID) + DIAL)
+        self.pay("101", 2)
+        self.assertCutOff(self.office.direct("101", number_on(0)), 2)
+        self.assertBilled(prepaid={"101": 2})
+        self.assertEqual(self.status_of("101"), BUSY)
+
+
+class Upgrade(MinutesTest):
+    def run_commands(self, text):
+        """Runs the block of upgrades.md that contains the text."""
+        block, = (block.text for block in blocks_of("deploy/docs/upgrades.md") if text in block.text)
+        env = dict(os.environ, TALLY_CONF=self.node_.conf, PATH=f"{BIN}:{os.environ['PATH']}")
+        return run("sh", "-c", block, check=False, env=env)
+
+    def test_the_released_recipes_work_and_their_totals_continue(self):
+        self.node_.stop()
+        self.node_.write_conf(scripts=released_recipes.SCRIPTS, workers=1)
+        self.node_.start()
+        self.use(released_recipes.SIM_CARD,
+                 " same => n,Set(CALLERID(num)=${CALLERID(ani)})\n" + released_recipes.PREPAID +
+                 f" same => n,Hangup()\n{released_recipes.HANDLERS}exten => unused,1,NoOp()\n")
+        for phone, caller_id in ("101", "101"), ("front-desk", "5550101"):
+            self.pay(caller_id, 2)
+            self.office[phone].call(number := number_on(1), caller_id)
+            talk(self.office.answered(number), 3)
+        talk(self.office.direct("101", number_on(0)), 3)
+        self.office.wait_idle()
+
+        self.use(example("recipes.md", "(sim7,"), example("recipes.md", "(prepaid,"))
+        for done in self.run_commands("sim7-"), self.run_commands("moved-5550101"):
+            self.assertEqual((done.returncode, done.stderr), (0, ""))
+        self.run_commands("moved-5550101")  # A repeat moves nothing.
+        for phone in "101", "front-desk":
+            self.assertEqual([self.status_of(phone, 1) for _ in "12"], [OK, UNAVAILABLE])
+        self.assertEqual(self.status_of("101"), OK)
+        self.assertBilled(sim7={"": 2})
+        self.assertEqual(self.node_.ctl("get", "prepaid", "--of", "5550101").stdout, "0\n")
+        self.assertEqual(self.warnings(), [])
+
+
+class Outages(MinutesTest):
+    def use_faster(self, *replacements):
+        """Uses the include file with shorter times."""
+        text = include_file()
+        for old, new in replacements:
+            self.assertIn(old, text)
+            text = text.replace(old, new)
+        with open(path := os.path.join(self.folder, "include.conf"), "w", encoding="utf-8") as file:
+            file.write(text)
+        self.use(meter(SECONDS) + DIAL, include=path)
+
+    def booking_commands(self):
+        return [line.partition("run: ")[2] for line in self.office.log_lines("not confirmed", self.log_start)]
+
+    def test_no_bye_waits_for_a_frozen_node_and_retries_count_once(self):
+        self.use_faster(("TIMEOUT(absolute)=20)", "TIMEOUT(absolute)=2)"), (">= 19", ">= 1"))
+        call = self.office["101"].call(number := number_on(0))
+        carrier = self.office.answered(number)
+        os.killpg(self.node_.master.pid, signal.SIGSTOP)
+        call.hang_up()
+        carrier.wait_ended()
+        eventually(lambda: self.office.pbx.log()[self.log_start:].count("/count,seconds") >= 3, 30, "two retries")
+        os.killpg(self.node_.master.pid, signal.SIGCONT)
+        self.office.wait_idle()
+        self.assertEqual(len(self.node_.ctl("log", "--name", "seconds", "--kind", "quota").stdout.splitlines()), 1)
+        self.assertEqual(self.booking_commands(), [])
+
+    def test_while_the_node_is_down_only_prepaid_stops_and_its_credit_stays_reserved(self):
+        self.use(meter(PREPAID) + DIAL, meter("minutes,of=phone,max=5") + DIAL,
+                 meter("minutes,of=phone,max=5,late=fail") + DIAL)
+        self.pay("101", 100)
+        call = self.office.direct("101", number_on(0))
+        self.node_.kill()
+        seconds = talk(call)
+        self.assertEqual([self.status_of("101", route) for route in range(3)], [BUSY, OK, BUSY])
+        self.assertRegex(self.office.ami.cli("group show channels"), r"(?m)^(MulticastRTP|Local)/\S+ +tally +m\d+")
+        self.node_.start()
+        self.assertBilled(prepaid={"101": seconds}, minutes={"101": 1})
+
+    def test_an_undelivered_count_is_logged_with_the_command_that_books_it(self):
+        self.use_faster(("+ 540]", "+ 2]"))
+        call = self.office.from_dialer("Sales & Co", number_on(0))
+        self.node_.kill()
+        seconds = talk(call, 2)
+        command, = eventually(lambda: time.sleep(0.5) or self.booking_commands(), 30, "the count is logged")
+        self.node_.start()
+        program, *words = shlex.split(command)
+        self.assertEqual(program, "tallyctl")
+        for _ in "12":
+            self.node_.ctl(*words)
+        self.assertBilled(seconds={"Sales & Co": seconds})
+        self.assertEqual(self.node_.ctl("get", "seconds", "--of", "Sales & Co", "--per", "month").stdout,
+                         f"{seconds}\n")
+
+    def test_stopping_asterisk_counts_calls_in_progress_and_logs_pending_counts(self):
+        self.use(meter("minutes,of=phone") + DIAL, " same => n,Set(TALLY=${DEAD})\n" + meter("minutes,of=phone") + DIAL,
+                 DEAD=self.node("dead").url().rstrip("/"))
+        self.office.direct("101", number_on(0))
+        self.office.direct("102", number_on(1)).hang_up()
+        eventually(lambda: "/count,minutes,of=102" in self.office.pbx.log(), 30, "the count is attempted")
+        self.office.ami.send("Command", Command="core stop now")
+        eventually(lambda: not alive(self.office.pbx.pid), 60, "Asterisk stops")
+        self.assertEqual(reported(self.node_, "minutes"), {"101": 1})
+        self.assertRegex(self.office.pbx.log()[self.log_start:], "ERROR.* tallyctl count 'minutes' --of '102' --by '1'")
+
+
+@pytest.mark.long
+class CountingOn16(Counting):
+    release = 16
+
+
+@pytest.mark.long
+class TrunksOn16(Trunks):
+    release = 16
+
+
+@pytest.mark.long
+class CreditOn16(Credit):
+    release = 16
+
+
+@pytest.mark.long
+class OutagesOn16(Outages):
+    release = 16

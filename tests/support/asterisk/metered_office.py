@@ -1,0 +1,169 @@
+"""Test fixture: a real Asterisk with SIP phones and carriers, and the ways in which a phone causes an outbound call.
+
+The first digit of an outside number selects the route. Requires root."""
+
+import itertools
+import time
+
+from support.asterisk.pbx import BASE_INCLUDE, Pbx, read, write
+from support.asterisk.softphones import OK, REDIRECT, Softphones
+from support.harness import eventually, free_port
+from support.reports import listing, sums
+
+PHONES = ("101", "102", "103", "104", "105", "106", "201", "202", "front-desk")
+TRUNKS = ("trunk1", "trunk2", "sim7", "sim8")
+RTP_PORTS = 300
+
+# *PHONE*NUMBER rings a phone that forwards the call to NUMBER, and 9NUMBER rings 202.
+INTERNAL = """[from-pstn]
+include => from-internal
+[from-internal]
+exten => _[12]0X,1,Dial(PJSIP/${EXTEN})
+ same => n,Hangup()
+exten => _*.,1,Dial(PJSIP/${CUT(EXTEN,*,3)}@${CUT(EXTEN,*,2)})
+ same => n,Hangup()
+exten => _9X.,1,Dial(PJSIP/${EXTEN}@202)
+ same => n,Hangup()
+exten => 700,1,Park(default,s)
+ same => n,Hangup()
+exten => _7XX,1,ParkedCall(default,${EXTEN})
+ same => n,Hangup()
+"""
+_serials = itertools.count(10000)
+
+
+def number_on(route):
+    """Returns an outside number that no other call has."""
+    return f"{route}{next(_serials)}"
+
+
+def reported(node, name):
+    """Returns what `tallyctl report` bills for a quota, by key, or None while the node lacks a part of the log."""
+    rows = listing(node, f"report {name} --kind quota --by month")
+    return rows if rows is None else sums((row.get("of") or "", row["amount"]) for row in rows)
+
+
+class MeteredOffice:
+    """Every party answers, except that a phone forwards a call for an outside number to that number."""
+
+    def __init__(self, release):
+        self.pbx = pbx = Pbx(release, "")
+        pbx.callees.close()
+        self.phones = Softphones(pbx.sip_port, PHONES + TRUNKS)
+        endpoints = self.phones.endpoints(lambda name: "from-pstn" if name in TRUNKS else "from-internal")
+        rtp = free_port(RTP_PORTS)
+        write(pbx.folder, extensions="[globals]\n#include globals_custom.conf\n#include extensions_custom.conf\n",
+              # No call can be placed to `offline`, as to a gateway that has not registered.
+              pjsip=read(pbx.folder, "pjsip.conf").partition("; Callers")[0] + endpoints +
+              "[offline](endpoint)\naors = offline\n[offline]\ntype = aor\nmax_contacts = 1\n",
+              modules=read(pbx.folder, "modules.conf") + "load = func_hangupcause.so\n",
+              rtp=f"[general]\nrtpstart = {rtp + 1}\nrtpend = {rtp + RTP_PORTS - 2}\nstrictrtp = no\n")
+        self.reset_parties()
+
+    def start(self):
+        self.pbx.start()
+        self.ami = self.pbx.ami
+        self.ami.action("Events", EventMask="call,cdr,user")
+        return self
+
+    def close(self):
+        self.pbx.close()
+        self.phones.close()
+
+    def __getitem__(self, name):
+        return self.phones[name]
+
+    def reset_parties(self):
+        for party in self.phones:
+            forwards = party.name in PHONES
+            party.respond = lambda number, forwards=forwards: (
+                REDIRECT if forwards and number[0] in "012345678" and len(number) > 3 else OK)
+
+    def use(self, node, routes, include=BASE_INCLUDE, **variables):
+        """`routes` maps first digits to the lines of a route. Further contexts may follow the last line."""
+        text = "".join(f"[from-internal](+)\nexten => _{digit}XXXX.,1,Set(CALLERID(num)=12125550100)\n{lines}\n"
+                       for digit, lines in routes.items())
+        self.pbx.use(node, f"{INTERNAL}{text}[sentinel]\nexten => s,1,Answer()\n", [include], **variables)
+
+    def answered(self, number):
+        """Waits until a carrier has answered the number and Asterisk has connected it, and returns that dialog."""
+        dialog = self.phones.wait(lambda: next((found for trunk in TRUNKS if (found := self[trunk].find(number)) and
+                                                found.answered), None), f"a carrier answers {number}")
+        self.wait_bridged(number)
+        return dialog
+
+    def wait_bridged(self, number):
+        """Waits until the channel that was dialed for the number is in a bridge, and returns its name."""
+        def bridged():
+            time.sleep(0.05)
+            channels = {event["DestChannel"] for event in self.ami.find("DialBegin")
+                        if event["DialString"].startswith(f"{number}@") and event["DestChannel"].startswith("PJSIP/")}
+            return min(channels & {event["Channel"] for event in self.ami.find("BridgeEnter")}, default=None)
+        return eventually(bridged, 40, f"{number} is connected")
+
+    def wait_idle(self):
+        """Waits until all calls have ended and their counts are delivered. Only a watcher may remain."""
+        def idle():
+            time.sleep(0.1)
+            return not [line for line in self.ami.cli("core show channels concise").splitlines()
+                        if "!" in line and "!tally-watch!" not in line]
+        eventually(idle, 60, "all channels end")
+
+    def log_lines(self, pattern, start=0):
+        return [line for line in self.pbx.flush_log()[start:].splitlines()
+                if pattern in line and " VERBOSE" not in line]
+
+    # Each of these makes `phone` cause a call to `number`, and returns the carrier's dialog.
+
+    def direct(self, phone, number):
+        self[phone].call(number)
+        return self.answered(number)
+
+    def forwarded(self, phone, number):
+        self["201"].call(f"*{phone}*{number}")
+        return self.answered(number)
+
+    def from_dialer(self, phone, number, **fields):
+        self.ami.send("Originate", Channel=f"Local/{number}@from-internal", Context="from-internal", Exten=f"9{number}",
+                      Priority=1, Account=phone, CallerID="201", Codecs="ulaw", Async="yes", **fields)
+        return self.answered(number)
+
+    def _talk(self, phone, number):
+        call = self[phone].call(number)
+        assert call.result() == OK, f"{phone} gets {call.status} for {number}"
+        self.wait_bridged(number)
+        return call
+
+    def transferred_blindly(self, phone, number):
+        """The phone calls outside, and transfers that call to a colleague."""
+        self._talk(phone, number).transfer(f"9{number}")
+        return self.answered(number)
+
+    def transferred_attended(self, phone, number):
+        self._talk(phone, number).transfer(f"9{number}", replaces=self._talk(phone, f"9{number}"))
+        return self.answered(number)
+
+    def transferred_outward(self, phone, number):
+        """The phone transfers a colleague to the outside number."""
+        self._talk(phone, f"9{number}").transfer(number)
+        return self.answered(number)
+
+    def parked(self, phone, number):
+        """The phone parks the call, and a colleague retrieves it."""
+        self._talk(phone, number).transfer("700")
+        channel = self.wait_bridged(number)
+        parked, = self.ami.wait(lambda: self.ami.find("ParkedCall", ParkeeChannel=channel), f"{number} is parked")
+        assert self["201"].call(parked["ParkingSpace"]).result() == OK
+        return self.answered(number)
+
+
+CALL_PATHS = (MeteredOffice.direct, MeteredOffice.forwarded, MeteredOffice.from_dialer,
+              MeteredOffice.transferred_blindly, MeteredOffice.transferred_attended, MeteredOffice.transferred_outward,
+              MeteredOffice.parked)
+
+
+def talk(dialog, at_least=1):
+    """The carrier hangs up in the middle of a second. Returns the started seconds of the call."""
+    elapsed = time.monotonic() - dialog.answered
+    time.sleep(max(at_least - 0.5, int(elapsed + 0.5) + 0.5) - elapsed)
+    return int(dialog.hang_up().duration) + 1

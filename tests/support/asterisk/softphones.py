@@ -1,0 +1,216 @@
+"""SIP phones and carriers on 127.0.0.1, all served by one thread, which record when each call is answered and ends.
+
+Unlike the sipp scenarios of sip.py, they need no process per call, so a test can place hundreds of calls."""
+
+import contextlib
+import itertools
+import re
+import selectors
+import socket
+import struct
+import threading
+import time
+
+from support.harness import seconds
+
+HOST = "127.0.0.1"
+RINGING, OK, REDIRECT, BUSY, CANCELLED, UNAVAILABLE = 180, 200, 302, 486, 487, 503
+AUDIO_INTERVAL = 0.1  # Asterisk removes a Local channel from a call only once audio passes through it.
+_serials = itertools.count(1)
+
+
+def header(message, name):
+    return re.search(rf"(?mi)^{name}: *(.*?)\r$", message)[1]
+
+
+def bound_socket():
+    sock = socket.socket(type=socket.SOCK_DGRAM)
+    sock.bind((HOST, 0))
+    return sock
+
+
+class Dialog:
+    """One call of a party. `answered` and `ended` are times of time.monotonic(), or None."""
+
+    def __init__(self, party, call_id, number, local, remote):
+        self.party, self.id, self.number, self.local, self.remote = party, call_id, number, local, remote
+        self.status = self.answered = self.ended = self.audio_port = self.invite = None
+        self.transferred, self.cseq = False, 0
+        party.dialogs[call_id] = self
+
+    @property
+    def duration(self):
+        return self.ended - self.answered if self.answered else 0
+
+    def request(self, method, headers="", body="", branch=None):
+        self.cseq += method not in ("ACK", "CANCEL")
+        self.party.send(f"{method} sip:{self.number}@{HOST}:{self.party.phones.pbx_port} SIP/2.0\n"
+                        f"Via: SIP/2.0/UDP {self.party.address};branch=z9hG4bK{branch or next(_serials)}\n"
+                        f"From: {self.local}\nTo: {self.remote}\nCall-ID: {self.id}\nCSeq: {self.cseq} {method}\n"
+                        f"Max-Forwards: 70\n{headers}", body)
+
+    def set_status(self, status, message):
+        """Records the final response to the INVITE. `message` has Asterisk's SDP."""
+        self.status = status
+        if status == OK:
+            self.answered, self.audio_port = time.monotonic(), int(re.search(r"m=audio (\d+)", message)[1])
+        else:
+            self.ended = time.monotonic()
+
+    def respond(self, status):
+        if status != RINGING:
+            self.set_status(status, self.invite)
+        self.party.reply(self.invite, status, self.local, self.number)
+
+    def result(self):
+        """Waits for the final response to the INVITE, and returns its status."""
+        return self.party.phones.wait(lambda: self.status, f"the call to {self.number} gets a response")
+
+    def wait_ended(self):
+        self.party.phones.wait(lambda: self.ended, f"the call to {self.number} ends")
+        return self
+
+    def hang_up(self):
+        with self.party.phones.changed:
+            if not self.status:
+                self.request("CANCEL", branch=self.id)
+            elif not self.ended:
+                self.ended = time.monotonic()
+                self.request("BYE")
+        return self.wait_ended()
+
+    def transfer(self, number, replaces=None):
+        """A blind transfer, or an attended one if `replaces` is the party's second call. The party then hangs up."""
+        target = f"sip:{number}@{HOST}"
+        if replaces:
+            to_tag, from_tag = (each.split("tag=")[1] for each in (replaces.remote, replaces.local))
+            target += f"?Replaces={replaces.id}%3Bto-tag%3D{to_tag}%3Bfrom-tag%3D{from_tag}"
+        self.request("REFER", f"Refer-To: <{target}>\n")
+        self.party.phones.wait(lambda: self.transferred or self.ended, f"the transfer to {number} ends")
+        self.hang_up()
+
+
+class Party:
+    """An endpoint. `respond` maps a called number to a status; REDIRECT sends the call on to that number."""
+
+    def __init__(self, phones, name):
+        self.phones, self.name, self.socket = phones, name, bound_socket()
+        self.address = f"{HOST}:{self.socket.getsockname()[1]}"
+        self.dialogs, self.received, self.respond = {}, [], lambda number: OK
+
+    def call(self, number, caller_id=None, caller_name=""):
+        with self.phones.changed:
+            dialog = Dialog(self, f"call{next(_serials)}", number, f"<sip:{self.name}@{HOST}>;tag=caller",
+                            f"<sip:{number}@{HOST}>")
+            dialog.request("INVITE", f'P-Asserted-Identity: "{caller_name}" <sip:{caller_id or self.name}@{HOST}>\n',
+                           self.phones.sdp, dialog.id)
+        return dialog
+
+    def find(self, number):
+        """Returns the last call to this number that the party has received, or None."""
+        return next((dialog for dialog in reversed(self.received) if dialog.number == number), None)
+
+    def gets(self, number):
+        return self.phones.wait(lambda: self.find(number), f"{self.name} gets the call to {number}")
+
+    def send(self, head, body="", contact=None):
+        body = body.replace("\n", "\r\n")
+        head += f"Contact: <sip:{contact or self.name}@{self.address}>\n"
+        head += "Content-Type: application/sdp\n" * bool(body) + f"Content-Length: {len(body)}\n\n"
+        self.socket.sendto((head.replace("\n", "\r\n") + body).encode(), (HOST, self.phones.pbx_port))
+
+    def reply(self, request, status, to=None, contact=None):
+        copied = "".join(f"{name}: {header(request, name)}\n" for name in ("Via", "From", "Call-ID", "CSeq"))
+        self.send(f"SIP/2.0 {status} -\n{copied}To: {to or header(request, 'To')}\n",
+                  self.phones.sdp if status == OK and request.startswith("INVITE") else "", contact)
+
+    def receive(self):
+        message = self.socket.recv(65536).decode(errors="replace")
+        method, target = message.split()[:2]
+        dialog = self.dialogs.get(header(message, "Call-ID"))
+        if method == "SIP/2.0":
+            self._on_response(dialog, int(target), message)
+        elif method == "INVITE" and not dialog:
+            self._on_call(re.match(r"sip:([^@]*)", target)[1], message)
+        elif method != "ACK" and dialog and message != dialog.invite:
+            self._on_request(dialog, method, message)
+
+    def _on_response(self, dialog, status, message):
+        if status >= OK and header(message, "CSeq") == "1 INVITE":
+            dialog.remote = header(message, "To")
+            dialog.request("ACK", branch=status != OK and dialog.id)
+            if not dialog.status:
+                dialog.set_status(status, message)
+
+    def _on_call(self, number, message):
+        dialog = Dialog(self, header(message, "Call-ID"), number, header(message, "To") + ";tag=callee",
+                        header(message, "From"))
+        dialog.invite = message
+        dialog.respond(self.respond(number))
+        self.received.append(dialog)
+
+    def _on_request(self, dialog, method, message):
+        self.reply(message, OK)
+        if method == "BYE":
+            dialog.ended = dialog.ended or time.monotonic()
+        elif method == "CANCEL" and not dialog.status:
+            dialog.respond(CANCELLED)
+        elif method == "NOTIFY" and header(message, "Subscription-State").startswith("terminated"):
+            dialog.transferred = True
+
+
+class Softphones:
+    """The parties of one Asterisk, by the name of their endpoint."""
+
+    def __init__(self, pbx_port, names, audio=True):
+        self.pbx_port, self.changed, self._audio, self._closing = pbx_port, threading.Condition(), audio, False
+        self._parties, self._media = {name: Party(self, name) for name in names}, bound_socket()
+        self.sdp = (f"v=0\no=- 1 1 IN IP4 {HOST}\ns=-\nc=IN IP4 {HOST}\nt=0 0\n"
+                    f"m=audio {self._media.getsockname()[1]} RTP/AVP 0\n")
+        self._thread = threading.Thread(target=self._serve, daemon=True)
+        self._thread.start()
+
+    def __getitem__(self, name):
+        return self._parties[name]
+
+    def __iter__(self):
+        return iter(self._parties.values())
+
+    def endpoints(self, context_of):
+        """Returns the sections for pjsip.conf, which must have a template [endpoint]."""
+        return "".join(f"[{party.name}](endpoint)\ncontext = {context_of(party.name)}\naors = {party.name}\n"
+                       f"[{party.name}]\ntype = aor\ncontact = sip:{party.name}@{party.address}\n" for party in self)
+
+    def wait(self, condition, what):
+        with self.changed:
+            value = self.changed.wait_for(condition, seconds(40))
+        assert value, f"{what}: not within {seconds(40):g} s"
+        return value
+
+    def close(self):
+        self._closing = True
+        self._thread.join()
+        for sock in self._media, *(party.socket for party in self):
+            sock.close()
+
+    def _send_audio(self, sequence):
+        packet = struct.pack(">BBHII", 0x80, 0, sequence % 65536, 160 * sequence, 1) + b"\xff" * 160
+        for party in self:
+            for dialog in party.dialogs.values():
+                if dialog.answered and not dialog.ended:
+                    self._media.sendto(packet, (HOST, dialog.audio_port))
+
+    def _serve(self):
+        sequence, audio_due = itertools.count(), 0
+        with contextlib.closing(selectors.DefaultSelector()) as selector:
+            for party in self:
+                selector.register(party.socket, selectors.EVENT_READ, party)
+            while not self._closing:
+                ready = selector.select(AUDIO_INTERVAL)
+                with self.changed:
+                    for key, _ in ready:
+                        key.data.receive()
+                    if self._audio and time.monotonic() >= audio_due:
+                        audio_due = time.monotonic() + AUDIO_INTERVAL
+                        self._send_audio(next(sequence))
+                    self.changed.notify_all()
