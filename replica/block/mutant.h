@@ -5,7 +5,7 @@
 #ifndef REPLICA_BLOCK_MUTANT_H
 #define REPLICA_BLOCK_MUTANT_H
 
-/* name, and what is done instead. The first are for a node alone, the others for a cluster, and the last for notes, limits, joins and a quiet node. */
+/* name, and what is done instead. The first are for a node alone, the others for a cluster, and the last for notes, limits, quotas, joins and a quiet node. */
 #define NODE_MUTANTS(X)                                                               \
     X(answer_before_sync, "counts are answered, and then synced")                     \
     X(retry_sync, "a sync that failed is tried again")                                \
@@ -225,17 +225,18 @@
     X(quota_share_ids, "an id that was counted in one period is a retry in another")     \
     X(quota_skip_barrier, "a retry at another node does not await agreement")            \
     X(quota_miss_reset, "a count does not see a reset in its block")                     \
-    X(quota_fix_rolling, "a rolling count joins the open window")                        \
-    X(quota_round_down, "the expiry of a rolling count is rounded down")                 \
-    X(quota_keep_rolling, "a rolling count lasts two periods")                           \
-    X(quota_guess_rolling, "a rolling count is taken for a countdown")                   \
-    X(quota_overdraw, "a count with max=0 is not checked against concurrent ones")       \
-    X(quota_skip_receipt, "the id of a correction expires like that of a count")         \
-    X(quota_share_receipts, "the id of one key's correction is a repeat for another")    \
     X(count_for_ever, "a quota does not begin again")                                    \
     X(slide_quota, "each count of a quota ends at a time of its own")                    \
     X(fold_any, "a node makes a sum of other nodes' counts, too")
 
+#define QUOTAS_MUTANTS(X)                                                          \
+    X(quota_fix_rolling, "a rolling count joins the open window")                  \
+    X(quota_round_down, "the expiry of a rolling count is rounded down")           \
+    X(quota_keep_rolling, "a rolling count lasts two periods")                     \
+    X(quota_guess_rolling, "a rolling count is taken for a countdown")             \
+    X(quota_overdraw, "a count with max=0 is not checked against concurrent ones") \
+    X(quota_skip_receipt, "the id of a correction expires like that of a count")   \
+    X(quota_share_receipts, "the id of one key's correction is a repeat for another")
 #define JOINS_MUTANTS(X)                                                                \
     X(invite_twice, "an invitation lets in a second machine")                           \
     X(invite_for_ever, "an invitation does not end")                                    \
@@ -319,7 +320,7 @@
 #define MUTANTS(X)     \
     NODE_MUTANTS(X)    \
     CLUSTER_MUTANTS(X) \
-    NOTES_MUTANTS(X) LIMITS_MUTANTS(X) JOINS_MUTANTS(X) QUIET_MUTANTS(X)
+    NOTES_MUTANTS(X) LIMITS_MUTANTS(X) QUOTAS_MUTANTS(X) JOINS_MUTANTS(X) QUIET_MUTANTS(X)
 
 #define MUTANT_NAME(name, text) MUTANT_##name,
 enum mutant { MUTANT_none, MUTANTS(MUTANT_NAME) MUTANT_COUNT };

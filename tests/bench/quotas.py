@@ -1,4 +1,4 @@
-"""Benchmark for quotas: the cost of a hot key, in CPU time and in memory, and of a long listing."""
+"""Benchmark for quotas: the CPU time and memory of a hot key, and the cost of a long listing and of rolling windows."""
 
 import os
 import subprocess
@@ -9,6 +9,7 @@ from imports import run_tallyctl
 from processes import Failed
 from support.harness import BIN, avoid_midnight
 from rivals import Tally
+from rolling_quotas import rolling_quotas
 
 OUTSTANDING = 200
 
@@ -63,6 +64,7 @@ def quotas(report, settings) -> None:
         many.add(cpu_per_count(counts, counts))
     report.row("quotas", "counts of one quota key: CPU time for each", hot, many, "many keys", "1.30 or less", "µs")
     listings(report, settings)
+    rolling_quotas(report, settings)
 
     counts = 1000000 if settings.full else 20000
     recent, expired = subprocess.run([os.path.join(BIN, "bench_quota_size"), str(counts)], capture_output=True,

@@ -32,7 +32,8 @@
 #                      notes      a read beside one of a counter, a million of them, and how late another node has them
 #                      limits     a place beside a count, at one node and at three; how many round trips and syncs it takes
 #                                 more; the memory of calls that hold one
-#                      quotas     one hot key against many: CPU time and memory; listing ten times the keys
+#                      quotas     one hot key against many: CPU time and memory; listing ten times the keys;
+#                                 rolling counts against fixed ones, and a restart with ten times as many
 #                      pages      1,000 screens with a page of results while calls are counted: how late both are
 #                      http       durable counts over HTTP against the UNIX socket; calls beside 1,000 slow HTTP clients
 #                      mixed      HTTP requests with half reads against counts alone, on a disk whose sync takes 5 ms
@@ -91,7 +92,7 @@ if [ "$do_build" = yes ]; then
     adopt_build_dir "$build"
     { cmake --preset release -B "$build" -DTALLY_TESTS=ON &&
         ninja -C "$build" tallyd tallyctl agicall bare bare_etcd floor bench_ipc bench_recovery bench_export \
-            bench_api bench_quota_size faulty; } \
+            bench_api bench_quota_size faulty fake_clock; } \
         >"$out/build.log" 2>&1 || {
         tail -n 20 "$out/build.log" >&2
         say "the build failed, see $out/build.log"

@@ -40,7 +40,7 @@ struct kind {
     void (*print)(const struct sim_result *sum);
 };
 
-extern const struct kind kind_node, kind_cluster, kind_notes, kind_limits, kind_joins,
-    kind_month, kind_quiet;
+extern const struct kind kind_node, kind_cluster, kind_notes, kind_limits, kind_quotas,
+    kind_joins, kind_month, kind_quiet;
 
 #endif

@@ -9,6 +9,7 @@ static const char *const of_node[] = {"sync_nothing", "no_folder_sync",
 static const char *const of_cluster[] = {CLUSTER_MUTANTS(MUTANT_TEXT)};
 static const char *const of_notes[] = {NOTES_MUTANTS(MUTANT_TEXT)};
 static const char *const of_limits[] = {LIMITS_MUTANTS(MUTANT_TEXT)};
+static const char *const of_quotas[] = {QUOTAS_MUTANTS(MUTANT_TEXT)};
 static const char *const of_joins[] = {JOINS_MUTANTS(MUTANT_TEXT)};
 static const char *const of_quiet[] = {QUIET_MUTANTS(MUTANT_TEXT)};
 
@@ -60,6 +61,7 @@ static const uint64_t noticed_by[MUTANT_COUNT] = {
     [MUTANT_keep_loopback_after_boot] = 6,
     [MUTANT_free_remote_after_boot] = 10,
     [MUTANT_quota_rank_by_clock] = 15,
+    [MUTANT_quota_round_down] = 19,
     [MUTANT_no_freeze] = 68,
     [MUTANT_forget_moved] = 56,
     [MUTANT_keep_mark] = 4,
@@ -150,6 +152,8 @@ const struct mutant_names mutants_of_notes = {of_notes,
                                               sizeof of_notes / sizeof *of_notes};
 const struct mutant_names mutants_of_limits = {of_limits,
                                                sizeof of_limits / sizeof *of_limits};
+const struct mutant_names mutants_of_quotas = {of_quotas,
+                                               sizeof of_quotas / sizeof *of_quotas};
 const struct mutant_names mutants_of_joins = {of_joins,
                                               sizeof of_joins / sizeof *of_joins};
 const struct mutant_names mutants_of_quiet = {of_quiet,

@@ -8,13 +8,13 @@
 #include "replica/block/mutant.h"
 #include "tests/simulation/simdisk.h"
 
-/* Which are for a node alone, for a cluster, for notes, for limits, for joins, and for a quiet node. */
+/* Which are for a node alone, for a cluster, for notes, for limits, for quotas, for joins, and for a quiet node. */
 struct mutant_names {
     const char *const *names;
     size_t count;
 };
 extern const struct mutant_names mutants_of_node, mutants_of_cluster, mutants_of_notes,
-    mutants_of_limits, mutants_of_joins, mutants_of_quiet;
+    mutants_of_limits, mutants_of_quotas, mutants_of_joins, mutants_of_quiet;
 
 /* From here on this rule is broken; NULL: none. */
 void mutants_set(const char *name);

@@ -1,4 +1,4 @@
-"""Tests that prepaid credit is spent once and paid in once. test_receipts.c and the simulator test the receipts."""
+"""Tests that prepaid credit is spent once and paid in once. test_quotas.c and the simulator test the receipts."""
 
 import json
 import signal

@@ -1,4 +1,4 @@
-"""Tests rolling=yes through the public interfaces. test_rolling_windows.c and the simulator test the windows."""
+"""Tests rolling=yes through the public interfaces. test_quotas.c and the simulator test the windows."""
 
 import json
 import os

@@ -14,10 +14,12 @@
 #include "tests/simulation/cluster/sim_etcd.h"
 #include "tests/simulation/cluster/standalone_to_cluster_scenario.h"
 #include "tests/simulation/fastcrypto.h"
+#include "tests/simulation/models/credit.h"
 #include "tests/simulation/models/final_number_deadlines.h"
 #include "tests/simulation/models/limits.h"
 #include "tests/simulation/models/notes.h"
 #include "tests/simulation/models/quotas.h"
+#include "tests/simulation/models/rolling.h"
 #include "tests/simulation/trace.h"
 
 enum {
@@ -185,8 +187,8 @@ static bool look(struct cluster *c)
         cluster_event(c, LOOK_MS, EVENT_LOOK, 0, NULL);
         return false;
     }
-    /* The final checks of both models run side by side. */
-    if (sim_limits_finish(c) + sim_quotas_finish(c) < 2) {
+    /* The final checks of the models run side by side. */
+    if (sim_limits_finish(c) + sim_quotas_finish(c) + sim_credit_finish(c) < 3) {
         cluster_event(c, LOOK_MS, EVENT_LOOK, 0, NULL);
         return false;
     }
@@ -289,6 +291,12 @@ static bool handle(struct cluster *c, const struct event *e)
     case EVENT_NOTE:
         happens(c, EVENT_NOTE);
         break;
+    case EVENT_ROLLING:
+        sim_rolling_tick(c);
+        break;
+    case EVENT_CREDIT:
+        sim_credit_tick(c);
+        break;
     case EVENT_QUOTAS:
         sim_quotas_tick(c);
         break;
@@ -360,6 +368,8 @@ static void begin(struct cluster *c)
     if (c->notes != NULL)
         about(c, NOTE_MS, EVENT_NOTE);
     c->quotas = sim_quotas_new(c);
+    c->rolling = sim_rolling_new(c);
+    c->credit = sim_credit_new(c);
     c->limits = sim_limits_new(c);
     if (c->limits != NULL)
         cluster_event(c, 0, EVENT_LIMITS, 0, NULL);
@@ -399,6 +409,8 @@ static void end(struct cluster *c)
     sim_notes_free(c->notes);
     sim_limits_free(c->limits);
     free(c->quotas);
+    free(c->rolling);
+    free(c->credit);
     held_clear(&c->reference);
     archive_free(c->archive);
 }
@@ -497,6 +509,15 @@ const struct kind kind_limits = {.option = " --limits",
                                  .faults = fault_names,
                                  .fault_count = CLUSTER_FAULT_COUNT,
                                  .mutants = &mutants_of_limits,
+                                 .run = run,
+                                 .print = print};
+
+const struct kind kind_quotas = {.option = " --quotas",
+                                 .length_ms = 2 * 60 * 1000,
+                                 .seconds_max = 300,
+                                 .faults = fault_names,
+                                 .fault_count = CLUSTER_FAULT_COUNT,
+                                 .mutants = &mutants_of_quotas,
                                  .run = run,
                                  .print = print};
 

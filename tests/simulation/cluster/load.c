@@ -7,9 +7,11 @@
 #include "tests/simulation/broken.h"
 #include "tests/simulation/cluster/cluster.h"
 #include "tests/simulation/cluster/standalone_to_cluster_scenario.h"
+#include "tests/simulation/models/credit.h"
 #include "tests/simulation/models/final_number_deadlines.h"
 #include "tests/simulation/models/limits.h"
 #include "tests/simulation/models/notes.h"
+#include "tests/simulation/models/rolling.h"
 #include "tests/simulation/models/televotes.h"
 #include "tests/simulation/trace.h"
 
@@ -388,7 +390,11 @@ void load_answered(struct member *m, struct ask *ask, const struct msg_response 
     }
     m->position = node_position(m->process);
     if (sim_limits_owns_request(&ask->req)) {
-        if (sim_quotas_owns_request(&ask->req))
+        if (ask->req.rolling)
+            sim_rolling_on_response(m, &ask->req, rep);
+        else if (c->credit != NULL)
+            sim_credit_on_response(m, &ask->req, rep);
+        else if (sim_quotas_owns_request(&ask->req))
             sim_quotas_on_response(m, &ask->req, rep);
         else
             sim_limits_on_response(m, &ask->req, rep);

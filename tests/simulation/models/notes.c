@@ -945,7 +945,7 @@ void sim_notes_plan(struct cluster *c)
     struct cluster_plan *p = &c->plan;
 
     p->notes = c->options->kind == &kind_notes;
-    if (!p->notes && c->options->kind != &kind_limits)
+    if (!cluster_uses_entries(c))
         return;
     for (size_t i = 0; i < sizeof excluded / sizeof *excluded; i++)
         p->has[excluded[i]] = false;

@@ -19,7 +19,7 @@ struct sim_notes;
 /* Returns NULL unless the history is of `sim --notes`. */
 struct sim_notes *sim_notes_new(struct cluster *c);
 void sim_notes_free(struct sim_notes *n);
-/* For `sim --notes` and `sim --limits`, removes from the plan the faults that their
+/* For `sim --notes`, `--limits` and `--quotas`, removes from the plan the faults that their
  * checks cannot handle. */
 void sim_notes_plan(struct cluster *c);
 /* In `sim --notes`, gives half of the ordinary count requests a random maximum for their

@@ -116,7 +116,6 @@ static struct msg_request make_request(const struct sim_quotas *q, enum verb ver
 
 static void send_request(struct sim_quotas *q, struct count *count, unsigned node)
 {
-    struct member *m = q->cluster->member[node];
     struct msg_request request =
         make_request(q, count->amount > 0 ? VERB_COUNT : VERB_FORGET, count->quota);
 
@@ -124,16 +123,25 @@ static void send_request(struct sim_quotas *q, struct count *count, unsigned nod
     request.correlation_id = (uint64_t)(count - q->counts);
     request.amount = count->amount;
     count->waiting++;
-    trace_actor(m->name);
-    load_ask(m, &request);
+    sim_quotas_send(q->cluster, node, &request);
+}
+
+void sim_quotas_send(struct cluster *c, unsigned node, const struct msg_request *request)
+{
+    trace_actor(c->member[node]->name);
+    load_ask(c->member[node], request);
+}
+
+unsigned sim_quotas_draw_node(const struct cluster *c, struct rng *rng)
+{
+    const unsigned node = (unsigned)rng_below(rng, c->plan.nodes);
+
+    return node != c->plan.witness ? node : (node + 1) % c->plan.nodes;
 }
 
 static unsigned draw_node(struct sim_quotas *q)
 {
-    const struct cluster *c = q->cluster;
-    const unsigned node = (unsigned)rng_below(&q->rng, c->plan.nodes);
-
-    return node != c->plan.witness ? node : (node + 1) % c->plan.nodes;
+    return sim_quotas_draw_node(q->cluster, &q->rng);
 }
 
 static void start(struct sim_quotas *q, enum sim_quota quota, int32_t amount,
@@ -191,7 +199,7 @@ void sim_quotas_tick(struct cluster *c)
 
 /* ---- responses ---- */
 
-static bool has_lost_a_disk(const struct cluster *c)
+bool sim_quotas_lost_a_disk(const struct cluster *c)
 {
     for (unsigned i = 0; i < c->plan.nodes; i++)
         if (c->member[i]->amnesia)
@@ -205,7 +213,7 @@ static void check_final(const struct sim_quotas *q, enum sim_quota quota, int64_
 
     for (const struct count *count = q->counts; count < q->counts + q->count; count++)
         final += count->quota == quota && count->final != 0 ? count->amount : 0;
-    if (final > max && !has_lost_a_disk(q->cluster))
+    if (final > max && !sim_quotas_lost_a_disk(q->cluster))
         broken("%" PRId64 " were counted with FINAL, and the quota is %" PRId64, final,
                max);
 }
@@ -251,7 +259,7 @@ void sim_quotas_on_response(struct member *m, const struct msg_request *request,
         broken("a valid request for a quota gets an error or the wrong id");
     if (count->final != 0 && count->quota <= ENDLESS && !late && !request->resent &&
         (counted ? !response->repeat : response->status == STATUS_DENIED) &&
-        !has_lost_a_disk(m->cluster))
+        !sim_quotas_lost_a_disk(m->cluster))
         broken("the retry of a FINAL count is taken for a new one");
     if (q->stage >= RACING && !m->cluster->plan.has[CLUSTER_clock])
         check_calm(q, count, response);
@@ -271,7 +279,7 @@ void sim_quotas_on_response(struct member *m, const struct msg_request *request,
         check_final(q, count->quota, request->max);
     if ((count->quota == BATCHED && count->amount > 0) ||
         (count->quota == SMALL && m->cluster->plan.nodes == 1 &&
-         !has_lost_a_disk(m->cluster)))
+         !sim_quotas_lost_a_disk(m->cluster)))
         check_serial(count->quota, request, response);
     /* A count that lost a race stays if its node crashes before dropping it. */
     if (response->status == STATUS_DENIED && count->possible == 0 &&
@@ -415,7 +423,7 @@ static void check_drained(const struct sim_quotas *q)
         check_latest(q, PAIRED_SHORT, QUOTA_DURATION + SHORT_MS);
     }
     check_latest(q, OUTER, QUOTA_ENDLESS);
-    if (has_lost_a_disk(c))
+    if (sim_quotas_lost_a_disk(c))
         return;
     check_sums(q);
     check_total(q, SMALL, bounds_of(q, SMALL));

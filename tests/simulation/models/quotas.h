@@ -16,7 +16,7 @@ struct sim_quotas *sim_quotas_new(struct cluster *c);
 /* Handles EVENT_QUOTAS: callers arrive, retry, or a key is reset. */
 void sim_quotas_tick(struct cluster *c);
 
-/* Returns true if the request came from this model. */
+/* Returns true if the request came from this model, or from one of `sim --quotas`. */
 static inline bool sim_quotas_owns_request(const struct msg_request *request)
 {
     return request->verb == VERB_COUNT ? request->of.len > 0 : request->per == PER_ANY;
@@ -26,5 +26,12 @@ void sim_quotas_on_response(struct member *m, const struct msg_request *request,
 /* Runs the next stage of the final checks. Call after the fault phase, while all nodes
  * have the same state. Returns true when all stages are done. */
 bool sim_quotas_finish(struct cluster *c);
+
+/* ---- shared with the models of `sim --quotas` ---- */
+
+/* Returns a random node that takes calls. */
+unsigned sim_quotas_draw_node(const struct cluster *c, struct rng *rng);
+void sim_quotas_send(struct cluster *c, unsigned node, const struct msg_request *request);
+bool sim_quotas_lost_a_disk(const struct cluster *c);
 
 #endif

@@ -147,6 +147,28 @@ static struct msg_response request(struct months *x, enum verb verb, const char 
     return x->response;
 }
 
+/* Tops up a quota of the key, always with the same id. Returns true if that is a repeat. */
+static bool top_up(struct months *x, const struct key *key)
+{
+    const struct msg_request r = {.verb = VERB_COUNT,
+                                  .id = id_of_text("p", 1, key->of, strlen(key->of)),
+                                  .heard = node_position(x->node),
+                                  .amount = -1,
+                                  .waits = true,
+                                  .for_ms = key->ends_ms - key->written_ms,
+                                  .of = {key->of, (uint8_t)strlen(key->of)},
+                                  .name_len = 1,
+                                  .name = "p",
+                                  .tag_len = 4,
+                                  .tag = "paid"};
+
+    require_ok(node_count(x->node, &r, 0, now(x)), "a top-up");
+    settle(x);
+    if (x->response.status != STATUS_FINAL)
+        broken("a top-up for %s is %s", key->of, status_name(x->response.status));
+    return x->response.repeat;
+}
+
 /* Request ids of quotas age by at most two seconds in each commit. */
 static void run_seconds(struct months *x, unsigned seconds)
 {
@@ -172,12 +194,22 @@ static void check_key(struct months *x, struct key *key)
     if (START_MS + x->now_ms < key->written_ms + KEEP_MS &&
         !simdisk_contains(x->disk, key->of))
         broken("the history of %s is deleted before keep-time", key->of);
+    if (START_MS + x->now_ms < key->written_ms + KEEP_MS && !top_up(x, key))
+        broken("the top-up for %s is applied again before keep-time", key->of);
     if (START_MS + x->now_ms < deadline_ms)
         return;
     if (simdisk_contains(x->disk, key->of))
         broken("%s is still on the disk long after keep-time", key->of);
     key->erased = true;
     x->figure[ERASED]++;
+}
+
+/* A receipt expires before the history of its key is erased. */
+static void check_receipts(const struct months *x)
+{
+    if (quotas_index(node_core(x->node))->queued[QUOTA_RECEIPTS] >
+        x->figure[KEYS] - x->figure[ERASED])
+        broken("the receipt of a top-up is kept long after keep-time");
 }
 
 /* Reads the log as a peer's feed would. */
@@ -213,6 +245,7 @@ static void add_key(struct months *x)
     snprintf(key->of, sizeof key->of, "caller-%03u-x", (unsigned)x->figure[KEYS]++);
     request(x, VERB_REMEMBER, key->of, for_ms);
     request(x, VERB_COUNT, key->of, for_ms);
+    top_up(x, key);
     run_seconds(x, 3);
 }
 
@@ -247,6 +280,7 @@ static void run_day(struct months *x, bool nightly_off)
     for (uint64_t i = 0; i < x->figure[KEYS]; i++)
         if (!x->keys[i].erased)
             check_key(x, &x->keys[i]);
+    check_receipts(x);
     if (nightly_off)
         restart(x, 8 * HOUR_MS);
     else

@@ -6,6 +6,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "common/request/correction.h"
 #include "common/request/warning.h"
 #include "replica/core/internal.h"
 #include "replica/core/quotas/quota_internal.h"
@@ -723,6 +724,125 @@ Test(quotas, a_countdown_continues_a_total_without_a_stored_period)
     put_legacy("a", 2, now_ms + 14 * HOUR_MS - 60000);
     EXPECT_RESPONSE(run(count_of("a", 1, 2, 13 * HOUR_MS)), STATUS_DENIED, 2);
     EXPECT_RESPONSE(run(count_of("a", 1, 2, 13 * HOUR_MS + 7000)), STATUS_DENIED, 2);
+}
+
+static struct msg_request rolling_count(int64_t max, uint64_t for_ms)
+{
+    struct msg_request request = count_of("a", 1, max, for_ms);
+
+    request.rolling = true;
+    return request;
+}
+
+static struct msg_request top_up(const char *of, int32_t amount, enum per per)
+{
+    const struct msg_request get = with_per(count_of(of, 0, 0, 0), per);
+    struct msg_request request = correction_request("faxes", -amount, "paid");
+
+    correction_set_quota(&request, &get);
+    return request;
+}
+
+Test(quotas, rolling_counts_keep_their_expiry_when_they_are_retried_merged_and_reloaded)
+{
+    const uint64_t first_ms = now_ms;
+    const struct msg_request first = rolling_count(3, DAY_MS);
+
+    run(first);
+    now_ms += 5 * QUOTA_MINUTE_MS;
+    cr_expect(run(first).repeat);
+    run(rolling_count(3, DAY_MS));
+    run(rolling_count(3, DAY_MS));
+    compact_and_reload();
+    cr_expect_eq(ordered_map_count(map_of(core)), 2);
+    now_ms = first_ms + DAY_MS - 1;
+    EXPECT_RESPONSE(run(rolling_count(3, DAY_MS)), STATUS_DENIED, 3);
+    now_ms += DAY_MS / 1000;
+    EXPECT_RESPONSE(run(rolling_count(3, DAY_MS)), STATUS_FINAL, 3);
+    EXPECT_RESPONSE(run(rolling_count(3, DAY_MS)), STATUS_DENIED, 3);
+}
+
+Test(quotas, a_correction_of_a_rolling_window_expires_with_the_oldest_count)
+{
+    for (size_t i = 0; i < 3; i++, now_ms += HOUR_MS)
+        run(rolling_count(3, DAY_MS));
+    EXPECT_RESPONSE(run(top_up("a", 2, PER_ANY)), STATUS_FINAL, 1);
+    now_ms += 21 * HOUR_MS + HOUR_MS / 2;
+    cr_expect_eq(total("a", DAY_MS), 2);
+    run(reset_of("a"));
+    now_ms += HOUR_MS;
+    cr_expect_eq(total("a", DAY_MS), 0);
+}
+
+Test(quotas, a_fixed_period_is_not_taken_for_a_countdown_to_the_end_of_a_rolling_count)
+{
+    run(rolling_count(0, DAY_MS));
+    run(count_of("a", 1, 0, HOUR_MS));
+    now_ms += 23 * HOUR_MS;
+    cr_expect_eq(total("a", HOUR_MS), 0);
+    EXPECT_RESPONSE(run(count_of("a", 1, 0, HOUR_MS)), STATUS_FINAL, 1);
+    cr_expect_eq(total("a", DAY_MS), 1);
+    cr_expect_eq(warnings, 0);
+}
+
+Test(quotas, a_busy_rolling_key_has_about_a_thousand_open_windows)
+{
+    size_t open = 0;
+
+    for (size_t i = 0; i < 4000; i++, now_ms += 10)
+        run(rolling_count(0, 30000));
+    FOR_OPEN_WINDOWS(w, quotas_index(core)->quotas, now_ms)
+    open++;
+    cr_expect(open >= 1000 && open <= 1001, "%zu", open);
+}
+
+Test(quotas, a_correction_is_applied_once_after_it_was_merged_reloaded_or_reset)
+{
+    struct msg_request payment = top_up("a", 60, PER_NONE);
+
+    run(payment);
+    run(count_of("a", 10, 0, 0));
+    compact_and_reload();
+    EXPECT_RESPONSE(run(payment), STATUS_FINAL, -60);
+    cr_expect(responses[0].repeat && responses[0].total == -50);
+    run(reset_of("a"));
+    compact_and_reload();
+    cr_expect(run(payment).repeat);
+    cr_expect_eq(total("a", 0), 0);
+    cr_expect_eq(quotas_key_count(core), 0);
+    payment.amount--;
+    cr_expect_eq(run(payment).status, STATUS_ERROR);
+    now_ms += CORE_RECEIPTS_MS;
+    pass(5000);
+    cr_expect_eq(ordered_map_count(map_of(core)), 0);
+}
+
+Test(quotas, one_id_corrects_each_key_and_period_once)
+{
+    struct msg_request payments[] = {top_up("a", 1, PER_NONE), top_up("b", 1, PER_NONE),
+                                     top_up("a", 1, PER_DAY)};
+
+    for (size_t round = 0; round < 2; round++) {
+        for (size_t i = 0; i < 3; i++) {
+            payments[i].id = payments[0].id;
+            cr_expect_eq(run(payments[i]).repeat, round > 0);
+        }
+        compact_and_reload();
+    }
+}
+
+Test(quotas, the_oldest_receipts_give_way_if_there_are_too_many)
+{
+    const struct msg_request oldest = top_up("a", 1, PER_NONE),
+                             next = top_up("a", 1, PER_NONE);
+
+    run(oldest);
+    run(next);
+    /* Making that many corrections would take several seconds. */
+    quotas_index(core)->queued[QUOTA_RECEIPTS] += CORE_REQUESTS - 1;
+    pass(CORE_QUOTA_IDS_MS + 5000);
+    cr_expect(run(next).repeat);
+    cr_expect_not(run(oldest).repeat);
 }
 
 Test(quotas, records_keep_their_encoding)

@@ -1,0 +1,185 @@
+#include "tests/simulation/models/credit.h"
+
+#include <inttypes.h>
+#include <stdlib.h>
+
+#include "replica/core/quotas/quota_internal.h"
+#include "tests/simulation/broken.h"
+#include "tests/simulation/cluster/standalone_to_cluster_scenario.h"
+#include "tests/simulation/models/quotas.h"
+#include "tests/simulation/must_alloc.h"
+
+enum {
+    PAYMENTS_MAX = 512,
+    TICK_MS = 300,
+    /* Time after the faults in which request ids, and the counts of rolling.h, expire. */
+    DRAIN_MS = 60 * 1000,
+    ACCOUNTS = 4,
+    IDLE_ACCOUNT = 0, /* it makes no calls, so its balance is known exactly */
+};
+
+/* A payment's requests carry its array index as their correlation_id, and a call's carry
+ * its account. */
+struct payment {
+    struct id id;
+    unsigned account;
+    int32_t amount;
+    unsigned requests;
+    bool credited; /* a response has confirmed it */
+};
+
+struct sim_credit {
+    struct cluster *cluster;
+    struct rng rng;
+    int64_t paid[ACCOUNTS];  /* the sum of all payments that were sent */
+    int64_t spent[ACCOUNTS]; /* the sum of all FINAL counts */
+    uint64_t equal_ms; /* when the nodes first had the same state after the faults */
+    size_t count;
+    struct payment payments[PAYMENTS_MAX];
+};
+
+static struct msg_request request_for(unsigned account)
+{
+    static const char keys[ACCOUNTS] = {'a', 'b', 'c', 'd'};
+
+    return (struct msg_request){
+        .verb = VERB_COUNT, .name = "prepaid", .name_len = 7, .of = {&keys[account], 1}};
+}
+
+static void send_payment(struct sim_credit *s, struct payment *payment)
+{
+    struct msg_request request = request_for(payment->account);
+
+    request.id = payment->id;
+    request.correlation_id = (uint64_t)(payment - s->payments);
+    request.amount = -payment->amount;
+    request.waits = true;
+    request.tag_len = tag_write("paid", 4, request.tag);
+    payment->requests++;
+    sim_quotas_send(s->cluster, sim_quotas_draw_node(s->cluster, &s->rng), &request);
+}
+
+/* One payment may be for two accounts, with the same id. */
+static void pay(struct sim_credit *s, unsigned account)
+{
+    struct payment payment = {.amount = (int32_t)rng_between(&s->rng, 2, 8)};
+
+    rng_bytes(&s->rng, &payment.id, sizeof payment.id);
+    for (uint64_t i = rng_between(&s->rng, 1, 2); i > 0 && s->count < PAYMENTS_MAX; i--) {
+        payment.account = account++ % ACCOUNTS;
+        s->paid[payment.account] += payment.amount;
+        s->payments[s->count] = payment;
+        send_payment(s, &s->payments[s->count++]);
+    }
+}
+
+static void call(struct sim_credit *s, unsigned account)
+{
+    struct msg_request request = request_for(account);
+
+    rng_bytes(&s->rng, &request.id, sizeof request.id);
+    request.correlation_id = account;
+    request.amount = (int32_t)rng_between(&s->rng, 1, 5);
+    request.max_is_zero = true;
+    sim_quotas_send(s->cluster, sim_quotas_draw_node(s->cluster, &s->rng), &request);
+}
+
+void sim_credit_tick(struct cluster *c)
+{
+    struct sim_credit *s = c->credit;
+    const unsigned account = (unsigned)rng_below(&s->rng, ACCOUNTS);
+
+    if (c->calm)
+        return;
+    if (rng_chance(&s->rng, 1, 4))
+        pay(s, account);
+    else
+        for (unsigned i = 0; i < 4 && account != IDLE_ACCOUNT; i++)
+            call(s, account);
+    /* A clock that is wrong by more than a month does let an id expire. */
+    if (s->count > 0 && rng_chance(&s->rng, 1, 3) && !c->plan.has[CLUSTER_clock])
+        send_payment(s, &s->payments[rng_below(&s->rng, s->count)]);
+    cluster_event(c, rng_between(&s->rng, 1, 2 * (uint64_t)TICK_MS), EVENT_CREDIT, 0,
+                  NULL);
+}
+
+static void on_call(struct sim_credit *s, unsigned account, int32_t amount)
+{
+    s->spent[account] += amount;
+    if (s->spent[account] > s->paid[account] && !sim_quotas_lost_a_disk(s->cluster))
+        broken("%" PRId64 " were spent with FINAL, and only %" PRId64 " were paid",
+               s->spent[account], s->paid[account]);
+}
+
+void sim_credit_on_response(struct member *m, const struct msg_request *request,
+                            const struct msg_response *response)
+{
+    struct sim_credit *s = m->cluster->credit;
+    struct payment *payment;
+
+    if (response->status == STATUS_ERROR)
+        broken("a valid payment or prepaid call gets an error");
+    if (request->amount > 0) {
+        if (response->status == STATUS_FINAL)
+            on_call(s, (unsigned)request->correlation_id, request->amount);
+        return;
+    }
+    payment = &s->payments[request->correlation_id];
+    if (response->repeat && payment->requests == 1 && !request->resent)
+        broken("a new payment is taken for a repeat");
+    payment->credited |= status_has_number(response->status);
+}
+
+static int64_t balance_at(const struct member *m, unsigned account)
+{
+    const struct msg_request request = request_for(account);
+    const struct quota_key key = quota_key_of(&request, &request.id);
+    const struct quota *quota =
+        quota_index_find(quotas_index(node_core(m->process)), key.bytes, key.prefix_len);
+
+    return -quota_total(quota, QUOTA_ENDLESS, member_time(m).wall_ms).amount;
+}
+
+static void check_balances(const struct sim_credit *s)
+{
+    const struct cluster *c = s->cluster;
+    int64_t confirmed = 0;
+
+    for (const struct payment *p = s->payments; p < s->payments + s->count; p++)
+        confirmed += p->account == IDLE_ACCOUNT && p->credited ? p->amount : 0;
+    for (unsigned i = 0; i < c->plan.nodes; i++) {
+        if (balance_at(c->member[i], IDLE_ACCOUNT) < confirmed)
+            broken("node %u has lost a payment", i);
+        for (unsigned account = 0; account < ACCOUNTS; account++)
+            if (balance_at(c->member[i], account) > s->paid[account] - s->spent[account])
+                broken("node %u has credited a payment to account %u twice", i, account);
+    }
+}
+
+bool sim_credit_finish(struct cluster *c)
+{
+    struct sim_credit *s = c->credit;
+
+    if (s == NULL || sim_final_numbers_may_stall(c))
+        return true;
+    if (s->equal_ms == 0)
+        s->equal_ms = c->now_ms;
+    if (c->now_ms - s->equal_ms < DRAIN_MS)
+        return false;
+    if (!c->plan.has[CLUSTER_clock] && !sim_quotas_lost_a_disk(c))
+        check_balances(s);
+    return true;
+}
+
+struct sim_credit *sim_credit_new(struct cluster *c)
+{
+    struct sim_credit *s;
+
+    if (c->options->kind != &kind_quotas)
+        return NULL;
+    s = must_alloc(calloc(1, sizeof *s));
+    s->cluster = c;
+    rng_seed(&s->rng, c->options->seed, 62);
+    cluster_event(c, 0, EVENT_CREDIT, 0, NULL);
+    return s;
+}
