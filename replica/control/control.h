@@ -66,6 +66,7 @@
  *       "heard_ms": since its last message, null: never, "sent", "received": blocks, "refused": blocks,
  *       "forged", "stale": messages, "newer": blocks of a newer version, which wait, "reads_epochs":
  *       false: its version is too old for FINAL numbers, so no node gives them; null: not known, or this node has no etcd,
+ *       "synced_ms": since this node last held all that the peer held, null: not since this node started,
  *       "direct": false: it is reached over the connection that it made, or not at all}]
  *   {"do": "get", "name": NAME}
  *       "name", "total"; an error where nothing was ever counted under it

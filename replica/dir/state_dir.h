@@ -5,6 +5,7 @@
  *     node.key    the node's key pair (key.h)
  *     restored    STATE_RESTORED: present after a restore
  *     clock           the confirmed time (dir/clock_file.h)
+ *     gaps            where the history is incomplete (dir/gap_files.h)
  *     member-levels   the formats that the peers can read (dir/member_levels_file.h)
  *     last-backup     the time of the last rotated backup (dir/last_backup.h)
  *     nodes, admissions, invitations, etcd/   created by tallyctl cluster (cluster/cluster_state_files.h)

@@ -61,15 +61,19 @@ static bool enforce(int ruleset, bool is_complete)
     return ok;
 }
 
-bool landlock_enter_read_only(const char *const *dirs)
+bool landlock_enter_read_only(const char *const *paths)
 {
     const int ruleset = create_ruleset();
     bool ok = true;
 
     if (ruleset < 0)
         return true;
-    for (; *dirs != NULL && ok; dirs++)
-        ok = allow(ruleset, *dirs, RIGHT_READ_FILE | RIGHT_READ_DIR);
+    for (; *paths != NULL && ok; paths++) {
+        /* The kernel rejects the right to list a directory for any other file. */
+        const bool listable = allow(ruleset, *paths, RIGHT_READ_FILE | RIGHT_READ_DIR);
+
+        ok = listable || allow(ruleset, *paths, RIGHT_READ_FILE);
+    }
     return enforce(ruleset, ok);
 }
 

@@ -10,8 +10,9 @@
  * but rejects the rules. */
 bool landlock_enter(const char *program, const char *dir);
 
-/* Like landlock_enter(), but allows nothing except reading beneath `dirs`, which ends in NULL. */
-bool landlock_enter_read_only(const char *const *dirs);
+/* Like landlock_enter(), but allows nothing except reading the files and directories
+ * in `paths`, which ends in NULL. */
+bool landlock_enter_read_only(const char *const *paths);
 
 /* Returns true if this process can use Landlock. A seccomp filter may hide it. */
 bool landlock_available(void);

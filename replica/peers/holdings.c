@@ -151,6 +151,8 @@ enum { PREFIX_LEN = ID_BYTES - sizeof(uint64_t) };
 static const char epoch_prefix[PREFIX_LEN + 1] = "tally at",
                                             clock_prefix[PREFIX_LEN + 1] = "tally is";
 static const char backlog_prefix[PREFIX_LEN + 1] = "tally bl";
+/* The number is that of peers_set_restored(). */
+static const char restored_prefix[PREFIX_LEN + 1] = "tally rs";
 
 static struct id number_id(const char *prefix, uint64_t number)
 {
@@ -311,6 +313,7 @@ static enum err record_frozen(struct peers *p, struct peer *peer, struct reader 
         if (parse_format_id(peer, &stream) || parse_gap_id(peer, &stream) ||
             parse_number_id(&stream, clock_prefix, &peer->wall_ms) ||
             parse_number_id(&stream, backlog_prefix, &peer->etcd_backlog) ||
+            parse_number_id(&stream, restored_prefix, &peer->figures.restored_ms) ||
             parse_epoch_id(node_core(p->config.node), peer, &stream))
             continue;
         progress = peer_progress(peer, &stream);
@@ -504,6 +507,7 @@ enum err holdings_heard(struct peers *p, struct peer *peer,
     peer->joins = joining;
     peer->reports_gap = false;
     peer->etcd_backlog = BACKLOG_NONE;
+    peer->figures.restored_ms = 0;
     err = record_frozen(p, peer, reader_of(r.at + items, r.left - items), now_ms);
     if (err == ERR_OK && !peer_open_changed(p, peer))
         err = ERR_MEMORY;
@@ -512,6 +516,7 @@ enum err holdings_heard(struct peers *p, struct peer *peer,
     if (err != ERR_OK)
         return err;
     compare_streams(p, peer, &result);
+    peer->figures.was_joining |= joining || !peer_holds_any(peer);
     if (result.advanced || peer_lacks(p, peer) == 0)
         peer->took_ms = now_ms;
     peer->alike = !result.differs && peer_lacks(p, peer) == 0;
@@ -571,12 +576,13 @@ static void put_items(const struct peers *p, struct peer *peer, struct writer *w
     }
 }
 
-enum { PSEUDO_IDS_MAX = 5 };
+enum { PSEUDO_IDS_MAX = 6 };
 
 /* Returns the number of pseudo-ids for the next HAVE to the peer. */
-static size_t make_pseudo_ids(struct core *core, struct peer *peer,
+static size_t make_pseudo_ids(const struct peers *p, struct peer *peer,
                               struct id ids[PSEUDO_IDS_MAX])
 {
+    struct core *core = node_core(p->config.node);
     size_t count = 0;
 
     ids[count++] = format_id(core_read_level(core));
@@ -587,6 +593,8 @@ static size_t make_pseudo_ids(struct core *core, struct peer *peer,
     peer->sent_etcd_backlog = core_backlog(core);
     if (peer->sent_etcd_backlog != BACKLOG_NONE)
         ids[count++] = number_id(backlog_prefix, peer->sent_etcd_backlog);
+    if (p->restored_ms != 0)
+        ids[count++] = number_id(restored_prefix, p->restored_ms);
     return count;
 }
 
@@ -598,7 +606,7 @@ void holdings_tell(struct peers *p, size_t i, uint64_t now_ms)
     struct writer w = writer_of(p->payload, head), items;
     struct core *core = node_core(p->config.node);
     struct id pseudo_ids[PSEUDO_IDS_MAX];
-    const size_t pseudo_bytes = make_pseudo_ids(core, p->peer[i], pseudo_ids) * ID_BYTES;
+    const size_t pseudo_bytes = make_pseudo_ids(p, p->peer[i], pseudo_ids) * ID_BYTES;
     struct hash digest;
     bool more;
     uint64_t suppressed;

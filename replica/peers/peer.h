@@ -131,8 +131,9 @@ struct peers {
     uint64_t begun_ms;                /* the first turn */
     /* Time of the last RELEASED message, and core_unlogged_releases() at that time. */
     uint64_t released_ms, releases;
-    bool behind;      /* a backlog is overdue (resync.h) */
-    bool copies_lack; /* that was logged */
+    uint64_t restored_ms; /* see peers_set_restored() */
+    bool behind;          /* a backlog is overdue (resync.h) */
+    bool copies_lack;     /* that was logged */
     uint8_t payload[LINK_PAYLOAD_MAX], sealed[LINK_MESSAGE_MAX];
 };
 

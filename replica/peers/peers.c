@@ -591,6 +591,11 @@ void peers_set_slots_until(struct peers *p, size_t peer, uint64_t until_ms)
     p->peer[peer]->agreement.slots_until_ms = until_ms;
 }
 
+void peers_set_restored(struct peers *p, uint64_t wall_ms)
+{
+    p->restored_ms = wall_ms;
+}
+
 void peers_require_latest(struct peers *p, size_t peer)
 {
     agreement_require_latest(p->peer[peer]);
@@ -670,6 +675,7 @@ void peers_figures(const struct peers *p, size_t index, struct peer_figures *fig
     figures->lacks = peer_lacks(p, peer);
     figures->ahead = peer_is_ahead(p, peer);
     figures->caught_up = agreement_is_caught_up(peer);
+    figures->synced_ms = peer->agreement.current_ms;
     figures->reads = peer->reads;
     figures->took_ms = peer->took_ms;
     figures->log_bytes = backlog_bytes(p, peer);

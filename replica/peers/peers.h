@@ -169,6 +169,9 @@ void peers_require_latest(struct peers *p, size_t peer);
  * run has not caught up with. The caller may carry that time across a restart. */
 uint64_t peers_slots_until(const struct peers *p, size_t peer);
 void peers_set_slots_until(struct peers *p, size_t peer, uint64_t until_ms);
+/* Tells the peers that this node's log lacks what a restore has lost up to the Unix time
+ * `wall_ms`, or nothing if that is 0. */
+void peers_set_restored(struct peers *p, uint64_t wall_ms);
 
 /* There is a way to this peer again: greet it in the next turn, rather than some time later. */
 void peers_reached(struct peers *p, size_t peer);
@@ -187,13 +190,16 @@ struct peer_figures {
     bool
         too_far; /* it lacks what this node's log no longer has, and is offered a checkpoint */
     uint64_t fetched,
-        fetch_bytes;    /* of a checkpoint that is fetched from it; 0 of 0: none is */
-    uint64_t heard_ms;  /* when last; 0: never */
-    bool known;         /* it has said in this conversation what it holds */
-    uint64_t lacks;     /* blocks that it does not hold yet, as its last HAVE says */
-    uint64_t ahead;     /* blocks that it holds and this node lacks, likewise */
-    bool caught_up;     /* see agreement_is_caught_up() */
-    uint8_t reads;      /* its read level; 0 if unknown */
+        fetch_bytes;      /* of a checkpoint that is fetched from it; 0 of 0: none is */
+    uint64_t heard_ms;    /* when last; 0: never */
+    bool known;           /* it has said in this conversation what it holds */
+    uint64_t lacks;       /* blocks that it does not hold yet, as its last HAVE says */
+    uint64_t ahead;       /* blocks that it holds and this node lacks, likewise */
+    bool caught_up;       /* see agreement_is_caught_up() */
+    uint64_t synced_ms;   /* this node holds all that the peer held then; 0: never */
+    uint64_t restored_ms; /* its value of peers_set_restored() */
+    bool was_joining; /* since this node started, it has been joining or had no blocks */
+    uint8_t reads;    /* its read level; 0 if unknown */
     uint64_t log_bytes; /* of the log, from the first that stays for it */
     uint64_t took_ms;   /* when it last took some, lacked none, or came back */
     uint64_t sent, received, forged, stale, refused;

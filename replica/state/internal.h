@@ -16,6 +16,7 @@
 #include "replica/net/network.h"
 #include "replica/node/node.h"
 #include "replica/state/api_clients.h"
+#include "replica/state/gap_recorder.h"
 #include "replica/state/serve_workers.h"
 #include "replica/state/state.h"
 #include "replica/state/unix_group_socket.h"
@@ -72,6 +73,7 @@ struct state {
     struct final_numbers *final_numbers;
     struct member_levels_file member_levels; /* as last saved */
     uint64_t clock_save_ms;                  /* when the clock file is written next */
+    struct gap_recorder gaps;
     bool stopping;
     uint64_t end_ms; /* see is_over(); 0: workers are still heard */
     bool restored;   /* STATE_RESTORED is there */

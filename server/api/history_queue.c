@@ -5,6 +5,7 @@
 
 #include "common/base/clock.h"
 #include "common/text/decimal.h"
+#include "replica/dir/gap_files.h"
 #include "server/history/job.h"
 
 enum {
@@ -22,7 +23,8 @@ enum err history_queue_open(struct history_queue *queue, const struct conf *conf
         .arg = conf->archive_dir,
         .seconds = JOB_SECONDS,
         .memory_bytes = JOB_MEMORY_BYTES,
-        .readable = {"log", conf->archive_dir[0] != '\0' ? conf->archive_dir : NULL}};
+        .readable = {"log", GAPS_FILE,
+                     conf->archive_dir[0] != '\0' ? conf->archive_dir : NULL}};
     return helper_open(&queue->helper);
 }
 

@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "common/base/minmax.h"
+#include "replica/history/reader/completeness.h"
 #include "replica/output/json_get.h"
 #include "replica/output/json_text.h"
 #include "replica/output/out.h"
@@ -28,8 +29,10 @@ json_t *history_context_read_failed(struct history_context *c, enum err err)
     return NULL;
 }
 
-/* A query may read the log several times, and so meet the same problem again. */
-static void add_warning(struct history_context *c, const char *type, const char *message)
+/* A query may read the log several times, and so meet the same problem again. Returns the
+ * warning, which c->warnings owns, or NULL if out of memory. */
+static json_t *add_warning(struct history_context *c, const char *type,
+                           const char *message)
 {
     json_t *warning = json_pack("{s:s, s:o}", "type", type, "message",
                                 json_of_bytes(message, strlen(message)));
@@ -37,7 +40,7 @@ static void add_warning(struct history_context *c, const char *type, const char 
     for (size_t i = 0; i < json_array_size(c->warnings); i++)
         if (json_equal(json_array_get(c->warnings, i), warning))
             json_array_remove(c->warnings, i);
-    json_array_append_new(c->warnings, warning);
+    return json_array_append_new(c->warnings, warning) == 0 ? warning : NULL;
 }
 
 /* ---- the reader's host ---- */
@@ -121,44 +124,74 @@ uint64_t history_context_since_ms(const struct history_context *c,
                    c->query.until_ms);
 }
 
-static void warn_of_peers(struct history_context *c)
-{
-    const json_t *cut_off = json_object_get(c->node, "cut_off_ms");
-    const uint64_t cut_off_ms = (uint64_t)json_integer_value(cut_off);
-    char when[CTL_TIME_SIZE], message[128 + CTL_TIME_SIZE];
-
-    ctl_format_clock(cut_off_ms, when);
-    snprintf(message, sizeof message,
-             "another node is not connected: any calls that it %s%s are missing",
-             cut_off_ms != 0 ? "took after " : "has not sent",
-             cut_off_ms != 0 ? when : "");
-    if (cut_off != NULL && cut_off_ms < c->query.until_ms)
-        add_warning(c, "peer_disconnected", message);
-    if (json_get_true(c->node, "catching_up"))
-        add_warning(c, "catching_up",
-                    "the node is still catching up with its peers: try again later");
-}
-
 static json_t *range_json(uint64_t since_ms, uint64_t until_ms)
 {
     return json_pack("{s:I, s:I}", "since_ms", (json_int_t)since_ms, "until_ms",
                      (json_int_t)until_ms);
 }
 
+/* Adds a warning with the part of the range that the shortfall affects. */
+static bool warn_of_shortfall(struct history_context *c,
+                              const struct completeness_query *range,
+                              const struct shortfall *shortfall)
+{
+    static const char *const types[] = {[SHORTFALL_DOWN] = "node_down",
+                                        [SHORTFALL_JOIN] = "lost_in_join",
+                                        [SHORTFALL_RESTORE] = "lost_in_restore",
+                                        [SHORTFALL_PEER_DISCONNECTED] =
+                                            "peer_disconnected",
+                                        [SHORTFALL_PEER_AHEAD] = "catching_up",
+                                        [SHORTFALL_CATCHING_UP] = "catching_up",
+                                        [SHORTFALL_STOPPED] = "peer_disconnected",
+                                        [SHORTFALL_UNREADABLE] = "log_damaged"};
+    char message[SHORTFALL_MESSAGE_SIZE];
+
+    shortfall_describe(shortfall, false, message);
+    return json_object_update_new(
+               add_warning(c, types[shortfall->cause], message),
+               range_json(max_u64(shortfall->since_ms, range->since_ms),
+                          min_u64(shortfall->until_ms, range->until_ms))) == 0;
+}
+
+/* Returns the parts of the range that are complete, and adds warnings about the others.
+ * Returns NULL if out of memory. */
+static json_t *covered_json(struct history_context *c, const struct event_query *events)
+{
+    const struct history_query *query = &c->query;
+    const struct completeness_query range = {
+        .since_ms = query->since_ms,
+        .until_ms = query->until_ms,
+        .kinds = query->kinds == 0 && query->is_report ? COMPLETENESS_REPORT_KINDS
+                                                       : query->kinds,
+        .names = events->decoder.filter,
+        .now_ms = json_get_unsigned(c->node, "time_ms"),
+        .peers = json_object_get(c->node, "peers"),
+        .catching_up = json_get_true(c->node, "catching_up")};
+    const uint64_t end_ms = min_u64(range.until_ms, range.now_ms + 1);
+    uint64_t since_ms = max_u64(range.since_ms, complete_since_ms(events)), until_ms;
+    struct completeness result = {0};
+    json_t *covered = json_array();
+    bool ok = completeness_check(&range, &result) == ERR_OK;
+
+    for (size_t i = 0; ok && i < result.count; i++)
+        ok = warn_of_shortfall(c, &range, &result.shortfall[i]);
+    for (; ok && completeness_next_covered(&result, end_ms, &since_ms, &until_ms);
+         since_ms = until_ms)
+        ok = json_array_append_new(covered, range_json(since_ms, until_ms)) == 0;
+    completeness_clear(&result);
+    if (ok)
+        return covered;
+    json_decref(covered);
+    return NULL;
+}
+
 json_t *history_context_finish(struct history_context *c,
                                const struct event_query *events, json_t *response)
 {
-    const uint64_t since_ms = history_context_since_ms(c, events),
-                   start_ms = max_u64(since_ms, complete_since_ms(events)),
-                   end_ms = min_u64(c->query.until_ms,
-                                    json_get_unsigned(c->node, "time_ms") + 1);
+    const uint64_t since_ms = history_context_since_ms(c, events);
 
-    warn_of_peers(c);
     if (json_object_update_new(response, range_json(since_ms, c->query.until_ms)) == 0 &&
-        json_object_set_new(response, "covered",
-                            start_ms < end_ms
-                                ? json_pack("[o]", range_json(start_ms, end_ms))
-                                : json_array()) == 0 &&
+        json_object_set_new(response, "covered", covered_json(c, events)) == 0 &&
         (json_array_size(c->warnings) == 0 ||
          json_object_set(response, "warnings", c->warnings) == 0))
         return response;

@@ -21,8 +21,8 @@ struct helper {
     const void *arg;
     unsigned seconds;    /* wall-clock time for one job */
     size_t memory_bytes; /* what one job may allocate */
-    /* The directories that a job may read, up to a NULL. See sandbox_enter_reader(). */
-    const char *readable[3];
+    /* The paths that a job may read, up to a NULL. See sandbox_enter_reader(). */
+    const char *readable[4];
 
     pid_t launcher;
     int fd;

@@ -12,7 +12,7 @@
 #include "replica/dir/key.h"
 #include "replica/output/json_get.h"
 
-extern const struct control_request control_token_request;
+extern const struct control_request control_peers_request, control_token_request;
 
 static bool has_history_right(const struct control_view *view, const char *name)
 {
@@ -49,24 +49,23 @@ static uint64_t oldest_slot_ms(const struct control_view *view, const json_t *js
     return oldest_ms;
 }
 
-/* Returns the earliest time at which a disconnected peer was last heard, or 0 if one never
- * was. Returns NULL if all peers are connected. */
-static json_t *cut_off_json(const struct control_view *view, uint64_t now_ms)
+/* Returns the list in the response to "peers", without the names and addresses, which the
+ * token may not be allowed to see. */
+static json_t *peers_json(const struct control_view *view)
 {
-    const struct network *network = view->about.network;
-    uint64_t earliest_ms = UINT64_MAX;
+    json_t *response = control_peers_request.handler(view, NULL), *peers = json_array();
+    const json_t *peer;
+    size_t i;
 
-    for (size_t i = 0; network != NULL && i < network_count(network); i++) {
-        struct network_peer peer;
-        uint64_t ago_ms;
-
-        network_peer(network, i, &peer);
-        ago_ms = peer.figures.heard_ms != 0 ? view->about.now_ms - peer.figures.heard_ms
-                                            : now_ms;
-        if (!peer.figures.connected)
-            earliest_ms = min_u64(earliest_ms, now_ms - min_u64(now_ms, ago_ms));
+    json_array_foreach(json_object_get(response, "peers"), i, peer)
+    {
+        json_array_append_new(peers,
+                              json_pack("{s:O, s:O}", "connected",
+                                        json_object_get(peer, "connected"), "synced_ms",
+                                        json_object_get(peer, "synced_ms")));
     }
-    return earliest_ms != UINT64_MAX ? control_json_u64(earliest_ms) : NULL;
+    json_decref(response);
+    return peers;
 }
 
 static json_t *do_history(const struct control_view *view, const json_t *json)
@@ -91,15 +90,15 @@ static json_t *do_history(const struct control_view *view, const json_t *json)
                 name != NULL ? name : "any name", view->token->name));
     (void)control_settings_read(&settings);
     key_format(&view->about.key, key, fingerprint);
-    return json_pack("{s:o, s:o, s:{s:o, s:o}, s:s, s:i, s:o, s:b, s:o*}", "rights",
+    return json_pack("{s:o, s:o, s:{s:o, s:o}, s:s, s:i, s:o, s:b, s:o}", "rights",
                      control_token_request.handler(view, NULL), "time_ms",
                      control_json_u64(now_ms), "log", "first",
                      control_json_u64(view->figures.first), "end",
                      control_json_u64(view->figures.end.lsn), "key", key, "country",
                      (int)settings.country, "oldest_slot_ms",
                      control_json_u64(oldest_slot_ms(view, json, now_ms)), "catching_up",
-                     core_is_behind(view->core) || !core_is_open(view->core),
-                     "cut_off_ms", cut_off_json(view, now_ms));
+                     core_is_behind(view->core) || !core_is_open(view->core), "peers",
+                     peers_json(view));
 }
 
 const struct control_request control_history_request = {

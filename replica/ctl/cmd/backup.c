@@ -11,6 +11,7 @@
 #include <unistd.h>
 
 #include "common/base/clock.h"
+#include "replica/ctl/lib/backup/backup_gaps.h"
 #include "replica/ctl/lib/backup/backup_member_list.h"
 #include "replica/ctl/lib/backup/copy.h"
 #include "replica/ctl/lib/backup/manifest.h"
@@ -32,6 +33,7 @@ struct backup {
     struct copy copy;
     json_t *status; /* of the node, as of `end` */
     uint64_t end;
+    uint64_t made_ms; /* The backup has all that was answered before this time. */
     struct place place;
     struct verify_report report;
     json_t *manifest;
@@ -45,8 +47,10 @@ struct backup {
 
 static enum ctl_exit ask_end(struct backup *b)
 {
-    enum ctl_exit code = ctl_request(b->ctl, ctl_plain_request("status"), &b->status);
+    enum ctl_exit code;
 
+    b->made_ms = clock_wall_ms();
+    code = ctl_request(b->ctl, ctl_plain_request("status"), &b->status);
     if (code != CTL_OK)
         return code;
     b->end = json_get_unsigned(json_object_get(b->status, "log"), "end");
@@ -141,9 +145,9 @@ static enum err make_manifest(struct backup *b)
     history_position_format(&r->end.mark, end);
     b->manifest = json_pack(
         "{s:I, s:O, s:O*, s:O, s:O, s:s, s:I, s:I, s:I, s:I, s:I, s:I, s:b, s:o}",
-        "made_ms", (json_int_t)clock_wall_ms(), "node",
-        json_object_get(b->status, "node"), "key", json_object_get(b->status, "key"),
-        "cluster", json_object_get(b->status, "cluster"), "position",
+        "made_ms", (json_int_t)b->made_ms, "node", json_object_get(b->status, "node"),
+        "key", json_object_get(b->status, "key"), "cluster",
+        json_object_get(b->status, "cluster"), "position",
         json_object_get(b->status, "position"), "end", end, "first",
         (json_int_t)r->end.first, "counts", (json_int_t)r->counts, "blocks",
         (json_int_t)r->blocks, "streams", (json_int_t)r->streams, "checkpoints",
@@ -161,6 +165,8 @@ static enum err fill(struct backup *b)
 {
     enum err err = copy_to(&b->copy, b->end, b->place.log, "copying");
 
+    if (err == ERR_OK)
+        err = backup_gaps_save(&b->place);
     if (err == ERR_OK)
         err = place_settle(&b->place);
     if (err == ERR_OK)

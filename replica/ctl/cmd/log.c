@@ -7,6 +7,7 @@
 #include <string.h>
 
 #include "replica/ctl/lib/history/event_list.h"
+#include "replica/ctl/lib/history/gap_warnings.h"
 #include "replica/ctl/lib/history/history.h"
 #include "replica/ctl/lib/history/note_options.h"
 #include "replica/ctl/lib/history/note_record.h"
@@ -266,6 +267,11 @@ static enum ctl_exit log_run(struct ctl *ctl)
     if (following)
         interrupt_catch_no_restart();
     code = history_open(&history);
+    if (code == CTL_OK && history.filter.notes != NULL)
+        gap_warnings_for_listing(ctl, &history.filter, 1U << EVENT_NOTE, notes.name);
+    else if (code == CTL_OK)
+        gap_warnings_for_listing(ctl, &history.filter, 1U << EVENT_COUNTER,
+                                 history.filter.counter);
     if (code == CTL_OK)
         code = list(ctl, &history, limit, following);
     history_close(&history);

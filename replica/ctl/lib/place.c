@@ -13,6 +13,7 @@
 
 #include "common/base/log.h"
 #include "replica/ctl/lib/move_aside_state_dir.h"
+#include "replica/dir/gap_files.h"
 #include "replica/dir/key.h"
 #include "replica/dir/state_dir.h"
 #include "replica/membership/admission_proofs.h"
@@ -104,6 +105,8 @@ static void clear(struct place *p)
     unlinkat(p->folder, CONF_NODES_FILE ".new", 0);
     unlinkat(p->folder, PROOFS_FILE, 0);
     unlinkat(p->folder, PROOFS_FILE ".new", 0);
+    unlinkat(p->folder, GAPS_FILE, 0);
+    unlinkat(p->folder, GAPS_FILE ".new", 0);
     unlinkat(p->folder, STATE_RESTORED, 0);
     unlinkat(p->folder, STATE_RESTORED ".new", 0);
     unlinkat(p->folder, "FORMAT.new", 0);

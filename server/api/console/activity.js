@@ -39,7 +39,8 @@ function eventRow({time_ms: timeMs, node, kind, op, name, of, period, amount, te
 
 /** Says which part of the range the log lacks, so that it does not pass for a quiet time. @param {any} page */
 function coverageText(page) {
-    const gaps = gapsIn(page, page.covered);
+    const explained = (page.warnings || []).filter((/** @type {any} */ warning) => "since_ms" in warning);
+    const gaps = gapsIn(page, [...page.covered, ...explained].sort((a, b) => a.since_ms - b.since_ms));
 
     return gaps.map(gap => gap.since_ms === page.since_ms ? `The log has nothing before ${formatTime(gap.until_ms)}.`
         : `The log lacks ${formatTime(gap.since_ms)} to ${formatTime(gap.until_ms)}.`).join(" ");

@@ -52,11 +52,20 @@ function labels(byHour, timeZone) {
             iso: format(["sv"], {dateStyle: "short", timeStyle: byHour ? "short" : undefined})};
 }
 
+/** Says how long a limit was full, and no more exactly than that is known. @param {Point[]} points */
+function fullTime(points) {
+    const full = points.filter(point => point.full), timed = full.filter(point => point.full_seconds !== undefined);
+    const span = formatSpan(1000 * timed.reduce((total, point) => total + point.full_seconds, 0));
+
+    return timed.length === 0 ? "an unknown time" : timed.some(point => point.approximate) ? `about ${span}`
+        : timed.length < full.length ? `at least ${span}` : span;
+}
+
 /** @param {Point} point @param {boolean} isLimit */
 function pointText(point, isLimit) {
     const parts = isLimit
         ? [`Peak ${point.peak.toLocaleString()}${point.max ? ` of ${point.max.toLocaleString()}` : ""}`,
-           point.full_seconds > 0 && `full for ${formatSpan(1000 * point.full_seconds)}`, plural(point.calls, "call")]
+           point.full && `full for ${fullTime([point])}`, plural(point.calls, "call")]
         : [`${point.amount.toLocaleString()} counted`,
            point.corrections !== 0 && `corrected by ${point.corrections.toLocaleString()}`];
 
@@ -65,13 +74,12 @@ function pointText(point, isLimit) {
 }
 
 /** @param {Point} point */
-const remarkOn = point => point.coverage === "none" ? "No data" : point.coverage === "partial" ? "Incomplete"
+const remarkOn = point => point.coverage === "none" ? "No data"
+    : point.coverage === "partial" ? `Incomplete${point.approximate ? " and approximate" : ""}`
     : point.approximate ? "Approximate" : "";
 
 /** @param {Point[]} points @param {boolean} isLimit @param {string} when */
 function headline(points, isLimit, when) {
-    const sum = (/** @type {"amount" | "calls" | "full_seconds"} */ member) =>
-        points.reduce((total, point) => total + point[member], 0);
     const top = points.reduce((best, point) => point.peak >= best.peak ? point : best);
 
     if (points.every(point => point.coverage === "none"))
@@ -79,11 +87,13 @@ function headline(points, isLimit, when) {
     if (points.some(point => point.coverage !== "full"))
         when += " (incomplete data)";
     if (!isLimit)
-        return `${sum("amount").toLocaleString()} counted ${when}`;
-    if (sum("full_seconds") > 0)
-        return `Full for ${formatSpan(1000 * sum("full_seconds"))} ${when}`;
-    return top.peak === 0 ? `No calls ${when}`
-        : `Peak of ${top.peak.toLocaleString()}${top.max ? ` of ${top.max.toLocaleString()}` : ""} ${when}`;
+        return `${points.reduce((total, point) => total + point.amount, 0).toLocaleString()} counted ${when}`;
+    if (points.some(point => point.full))
+        return `Full for ${fullTime(points)} ${when}`;
+    if (top.peak === 0)
+        return `No calls ${when}`;
+    return `${top.approximate ? "Approximate peak" : "Peak"} of ${top.peak.toLocaleString()}` +
+        `${top.max ? ` of ${top.max.toLocaleString()}` : ""} ${when}`;
 }
 
 /**
@@ -117,7 +127,7 @@ function showTable(points, columns, label) {
                                 remarkOn(point).toLowerCase()].join())]);
 }
 
-/** @param {import("./history_series.js").Report & {warnings?: any[]}} report @param {Record<string, string>} options */
+/** @param {import("./history_series.js").Report} report @param {Record<string, string>} options */
 function showReport(report, options) {
     const range = RANGES[options.range], isLimit = options.kind === "limit", byHour = range.by === "hour";
     const rows = choosePeriod(report.rows.filter(row => row.kind === options.kind), options.period);
@@ -137,7 +147,7 @@ function showReport(report, options) {
     section.classList.toggle("limit", isLimit);
     setText($("#history-measure"), isLimit ? "Peak" : `Counted per ${range.by}`);
     setText($(".summary", section), [
-        ...warningsOf(report),
+        ...warningsOf(report, zone),
         rows.length === 0 && `The log has nothing for the ${options.kind} ${describe(options)} in this time.`,
         isLimit && !options.of && rows.some(row => row.of) && "Peaks are those of the fullest key.",
         `Hours and days are in ${zone}.`].filter(Boolean).join(" "));

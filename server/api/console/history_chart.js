@@ -51,7 +51,7 @@ function column({point, value, title, text}, index, top, max) {
         "div", {ariaLabel: `${title}: ${text}`, onfocus: () => select(index)},
         ...gaps.map(gap => box("gap", {left: (gap.since_ms - point.startMs) / lengthMs,
                                        width: (gap.until_ms - gap.since_ms) / lengthMs})),
-        isKnown ? box(point.full_seconds > 0 ? "bar full" : "bar", {height: Math.max(0, value) / top}) : "",
+        isKnown ? box(point.full ? "bar full" : "bar", {height: Math.max(0, value) / top}) : "",
         isKnown && max ? box("max", {bottom: max / top}) : "");
 
     result.setAttribute("role", "option");
@@ -73,7 +73,8 @@ export function drawChart(shown) {
         (bar, i) => element("span", {}, i % step === Math.floor(step / 2) ? bar.tick : "")));
     // The busiest bar is selected first.
     select(bars.reduce((best, {point, value}, i) =>
-        (point.full_seconds - bars[best].point.full_seconds || value - bars[best].value) >= 0 ? i : best, 0));
+        ((point.full_seconds || 0) - (bars[best].point.full_seconds || 0) || value - bars[best].value) >= 0 ? i : best,
+    0));
 }
 
 plot.onkeydown = (/** @type {KeyboardEvent} */ event) => {

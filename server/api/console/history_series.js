@@ -1,23 +1,34 @@
 // Turns a report of the node into one point for each hour or day. It does not touch the page.
 import {sentence} from "./api.js";
+import {formatSpan} from "./dom.js";
 
 /**
  * @typedef {{since_ms: number, until_ms: number}} Span
- * @typedef {Span & {rows: any[], intervals: number[], covered: Span[], time_zone: string}} Report
+ * @typedef {Partial<Span> & {type: string, message: string}} Warning
+ * @typedef {Span & {rows: any[], intervals: number[], covered: Span[], time_zone: string, warnings?: Warning[]}} Report
  * @typedef {object} Point The members from `amount` on are those of tallyctl report.
  * @property {number} startMs
  * @property {number} endMs
  * @property {"full" | "partial" | "none"} coverage How much of the interval, up to now, the log covers.
  * @property {Span[]} gaps The parts that it does not cover.
+ * @property {boolean} full All slots of a limit were in use at some time.
  * @property {number} amount
  * @property {number} corrections
  * @property {number} calls
  * @property {number} peak
  * @property {number | undefined} max
- * @property {number} full_seconds
- * @property {number} erlangs
+ * @property {number | undefined} full_seconds Unknown if the node stopped while calls held slots.
+ * @property {number | undefined} erlangs Likewise.
  * @property {boolean} approximate
  */
+
+/** @type {Record<string, (when: string) => string>} Warnings whose times the page formats itself. */
+const GAP_TEXTS = {
+    node_down: when => `The node was not running ${when}, so calls may have passed unrecorded.`,
+    lost_in_join: when => `This node's own usage ${when} is missing, because it joined the cluster afterwards.`,
+    lost_in_restore: when => `Usage ${when} is missing, because the node was restored from a backup.`,
+};
+const OUTAGES_LISTED_MAX = 3;
 
 /** Returns the parts of a span that are not covered. @param {Span} span @param {Span[]} covered Sorted by time. */
 export function gapsIn({since_ms: sinceMs, until_ms: untilMs}, covered) {
@@ -32,11 +43,20 @@ export function gapsIn({since_ms: sinceMs, until_ms: untilMs}, covered) {
 }
 
 /**
- * Returns a response's warnings as sentences. The pages show missing time themselves, from `covered`.
- * @param {{warnings?: {type: string, message: string}[]}} response
+ * Returns a response's warnings as sentences. The pages show the start of the log themselves, from `covered`.
+ * @param {{warnings?: Warning[]}} response @param {string} [timeZone] By default, the browser's.
  */
-export const warningsOf = ({warnings = []}) =>
-    warnings.filter(warning => warning.type !== "log_incomplete").map(warning => sentence(warning.message));
+export function warningsOf({warnings = []}, timeZone) {
+    const format = new Intl.DateTimeFormat([], {dateStyle: "medium", timeStyle: "short", timeZone}).format;
+    const earlier = warnings.filter(warning => warning.type === "node_down").slice(0, -OUTAGES_LISTED_MAX);
+    const earlierMs = earlier.reduce((sum, outage) => sum + outage.until_ms - outage.since_ms, 0);
+    /** @param {Warning} warning */
+    const text = ({type, message, since_ms: sinceMs, until_ms: untilMs}) => !(type in GAP_TEXTS) ? sentence(message)
+        : GAP_TEXTS[type](sinceMs ? `from ${format(sinceMs)} to ${format(untilMs)}` : `before ${format(untilMs)}`);
+
+    return [...warnings.filter(warning => warning.type !== "log_incomplete" && !earlier.includes(warning)).map(text),
+            ...earlier.length > 0 ? [`Earlier outages add up to ${formatSpan(earlierMs)}.`] : []];
+}
 
 /** Each key of a limit has its own slots, so the fullest key stands for the limit. @param {any[]} rows */
 function combine(rows) {
@@ -45,19 +65,25 @@ function combine(rows) {
 
     return {amount: sum("amount"), corrections: sum("corrections"), calls: sum("calls"), erlangs: sum("erlangs"),
             peak: fullest.peak || 0, max: fullest.max, full_seconds: fullest.full_seconds || 0,
-            approximate: rows.some(row => row.approximate)};
+            full: fullest.full_seconds > 0, approximate: rows.some(row => row.approximate)};
 }
 
 /** @param {Report} report @param {any[]} rows Those of its rows that are wanted. @returns {Point[]} */
 export function pointsOf(report, rows) {
+    const outages = (report.warnings || []).filter(warning => warning.type === "node_down");
+
     return report.intervals.slice(1).map((endMs, i) => {
-        const startMs = report.intervals[i], own = rows.filter(row => row.start_ms === startMs);
+        const startMs = report.intervals[i], own = rows.filter(row => row.start_ms === startMs), sums = combine(own);
         const span = {since_ms: Math.max(startMs, report.since_ms), until_ms: Math.min(endMs, report.until_ms)};
         const gaps = gapsIn(span, report.covered);
         const missingMs = gaps.reduce((sum, gap) => sum + gap.until_ms - gap.since_ms, 0);
+        // The log releases the slots of a stopped node only when it restarts, however long ago the calls ended.
+        const isInterrupted = sums.approximate && outages.some(each => each.since_ms < endMs && each.until_ms > startMs);
+        const hasData = isInterrupted ? sums.calls > 0 : own.length > 0;
         const coverage = missingMs === 0 ? "full"
-            : missingMs < span.until_ms - span.since_ms || own.length > 0 ? "partial" : "none";
+            : missingMs < span.until_ms - span.since_ms || hasData ? "partial" : "none";
 
-        return {startMs, endMs, coverage, gaps, ...combine(own)};
+        return {startMs, endMs, coverage, gaps, ...coverage === "none" ? combine([]) : sums,
+                ...isInterrupted && {full_seconds: undefined, erlangs: undefined}};
     });
 }

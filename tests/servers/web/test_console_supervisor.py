@@ -154,6 +154,34 @@ class Supervisor(ConsoleTest):
                          [["2:00", "PM", "3", "3", "3"]])
         self.check_both_layouts("history-day")
 
+    def test_an_outage_is_hatched_and_its_slots_are_not_shown_as_measured(self):
+        self.hold_trunk(3, MONDAY + 10 * HOUR, 600)
+        self.clock.set(MONDAY + DAY + 8 * HOUR + 1800)
+        for _ in range(3):
+            self.addCleanup(LimitCall(self.server, "trunk=3").end)
+        self.server.kill()
+        self.clock.set(MONDAY + DAY + 18 * HOUR + 1800)
+        self.server.start()
+        wait_serving(self.port)
+        eventually(lambda: in_use(self.server, "trunk") == 0, 60, "the slots are free")
+        report = self.ask(200, "GET", "/v1/reports/trunk?since=1d", secret="secret-of-anna").json
+        (outage,), (before, after) = report["warnings"], report["covered"]
+        self.assertEqual((outage["type"], outage["since_ms"], outage["until_ms"]),
+                         ("node_down", before["until_ms"], after["since_ms"]))
+        self.assert_described()
+
+        self.visit("history?kind=limit&name=trunk")
+        self.wait_text("#history-headline", "Full for an unknown time in the last 24 hours (incomplete data)")
+        self.wait_text("#history-view .summary", "The node was not running from Mar 9, 2027, 8:")
+        self.assertEqual([len(self.texts(f"#history-plot .{part}")) for part in ("gap", "full")], [11, 2])
+        rows = self.download("#history-download").decode("ascii").splitlines()
+        self.assertEqual(rows[14:16], ["2027-03-09 08:00,3,3,3,,,incomplete and approximate",
+                                       "2027-03-09 09:00,,,,,,no data"])
+        self.click('[data-range="week"]')
+        self.wait_text("#history-headline", "Full for at least 10 minutes in the last 7 days")
+        self.click('[href="#activity"]')
+        self.wait("#activity-view .summary", lambda texts: "was not running" in texts[0] and "lacks" not in texts[0])
+
     def test_a_top_up_without_a_period_changes_no_other_total(self):
         def totals():
             return [(each["of"], each["period"], each["amount"])

@@ -8,6 +8,7 @@
 #include "common/text/csv_escape.h"
 #include "replica/ctl/cmd/export/sums_print.h"
 #include "replica/ctl/lib/history/event_list.h"
+#include "replica/ctl/lib/history/gap_warnings.h"
 #include "replica/ctl/lib/history/history.h"
 #include "replica/output/csv_print.h"
 #include "replica/output/spreadsheet.h"
@@ -137,6 +138,9 @@ static enum ctl_exit export_run(struct ctl *ctl)
     }
     if (code == CTL_OK && by != NULL)
         code = print_sums(&e);
+    if (code == CTL_OK)
+        gap_warnings_for_listing(ctl, &history.filter, 1U << EVENT_COUNTER,
+                                 history.filter.counter);
     sums_clear(&e.sums);
     history_close(&history);
     return history_exit_code(&history, code);

@@ -16,6 +16,7 @@
 #include "common/text/decimal.h"
 #include "replica/block/streams.h"
 #include "replica/ctl/cmd/restore/restored_log.h"
+#include "replica/ctl/lib/backup/backup_gaps.h"
 #include "replica/ctl/lib/backup/backup_member_list.h"
 #include "replica/ctl/lib/backup/copy.h"
 #include "replica/ctl/lib/backup/manifest.h"
@@ -468,6 +469,9 @@ static enum err fill(struct restore *r)
     if (err == ERR_OK && interrupt_seen())
         err = ERR_REFUSED;
     if (err == ERR_OK)
+        err = backup_gaps_restore(r->backup, json_get_unsigned(r->manifest, "made_ms"),
+                                  &r->place);
+    if (err == ERR_OK)
         err = place_put(&r->place, STATE_RESTORED, "", 0);
     if (err == ERR_OK)
         err = place_put(&r->place, "FORMAT", STATE_FORMAT, sizeof STATE_FORMAT - 1);
@@ -564,6 +568,8 @@ static void print_text(const struct restore *r)
                " counter%s: tallyctl log --tag '" SKIP_REASON "'\n",
                r->skip, ctl_plural((uint64_t)r->skip), r->skipped == 1 ? "" : "each of ",
                r->skipped, ctl_plural(r->skipped));
+    printf("reports      exit with 4 for the time since then%s\n",
+           r->shared ? ", unless a peer returns its usage" : "");
     puts(r->shared
              ? "next         start tallyd: it catches up with its peers before issuing "
                "numbers"

@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "replica/ctl/lib/history/event_options.h"
+#include "replica/ctl/lib/history/gap_warnings.h"
 #include "replica/ctl/lib/interrupt.h"
 
 enum { FOLLOW_POLL_MS = 200 };
@@ -162,6 +163,10 @@ enum ctl_exit event_list_run(struct ctl *ctl, enum table_format format)
         list.last = json_array();
         code = read_new_events(ctl, &list.query);
         print_kept_rows(&list);
+        if (code == CTL_OK)
+            gap_warnings_for_listing(ctl, &list.query.history.filter,
+                                     list.query.decoder.kinds,
+                                     list.query.decoder.filter.name);
         if (code == CTL_OK && ctl->cmdline->option[CTL_OPT_FOLLOW] != NULL)
             code = follow(ctl, &list.query);
         table_end(&list.table);

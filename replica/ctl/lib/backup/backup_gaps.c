@@ -1,0 +1,49 @@
+#include "replica/ctl/lib/backup/backup_gaps.h"
+
+#include <stdio.h>
+
+#include "common/base/clock.h"
+#include "replica/dir/gap_files.h"
+#include "replica/output/out.h"
+
+/* A damaged list of gaps must not prevent a backup or a restore. */
+static enum err load(const char *path, struct gap_list *gaps)
+{
+    const enum err err = gap_file_load(path, gaps);
+
+    if (err == ERR_OK || err == ERR_MEMORY)
+        return err;
+    ctl_complain("warning: cannot read all of the file %s: %s", path, err_name(err));
+    return ERR_OK;
+}
+
+static enum err save(const struct place *place, const char *name, struct gap_list *gaps,
+                     enum err err)
+{
+    if (err == ERR_OK && gaps->count > 0)
+        err = gap_file_save(place->folder, name, gaps, place->owner, place->group);
+    gap_list_clear(gaps);
+    return err;
+}
+
+enum err backup_gaps_save(const struct place *backup)
+{
+    struct gap_list gaps = {0};
+
+    return save(backup, GAPS_FILE_IN_BACKUP, &gaps, load(GAPS_FILE, &gaps));
+}
+
+enum err backup_gaps_restore(const char *path, uint64_t made_ms,
+                             const struct place *state_dir)
+{
+    const struct gap lost = gap_of_all(GAP_RESTORING, made_ms, clock_wall_ms());
+    char file[PATH_MAX + sizeof "/" GAPS_FILE_IN_BACKUP];
+    struct gap_list gaps = {0};
+    enum err err;
+
+    snprintf(file, sizeof file, "%s/" GAPS_FILE_IN_BACKUP, path);
+    err = load(file, &gaps);
+    if (err == ERR_OK)
+        err = gap_list_add(&gaps, &lost);
+    return save(state_dir, GAPS_FILE, &gaps, err);
+}

@@ -1,0 +1,17 @@
+/* replica/ctl/lib/backup/backup_gaps.h: Carries the gaps in a node's history
+ * (dir/gap_files.h) into a backup and out of it. Errors are logged. */
+#ifndef REPLICA_CTL_LIB_BACKUP_BACKUP_GAPS_H
+#define REPLICA_CTL_LIB_BACKUP_BACKUP_GAPS_H
+#include <stdint.h>
+
+#include "replica/ctl/lib/place.h"
+
+/* Copies the gaps of the state directory, which must be the working directory. Call it before
+ * place_settle(). Errors: as gap_file_save() */
+enum err backup_gaps_save(const struct place *backup);
+/* Copies the gaps of the backup at `path`, and adds the time from made_ms until now. The
+ * caller syncs the directory. Errors: as gap_file_save() */
+enum err backup_gaps_restore(const char *path, uint64_t made_ms,
+                             const struct place *state_dir);
+
+#endif

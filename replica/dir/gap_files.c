@@ -1,0 +1,76 @@
+#include "replica/dir/gap_files.h"
+
+#include <assert.h>
+#include <fcntl.h>
+#include <stdlib.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include "common/base/minmax.h"
+#include "common/base/small_file.h"
+#include "replica/dir/clock_file.h"
+#include "replica/dir/state_dir.h"
+
+enum err gap_file_load(const char *path, struct gap_list *list)
+{
+    char *text = malloc(GAP_LIST_TEXT_MAX);
+    size_t len = 0;
+    enum err err =
+        text != NULL ? small_file_read(path, text, GAP_LIST_TEXT_MAX, &len) : ERR_MEMORY;
+
+    if (err == ERR_OK)
+        err = gap_list_parse(list, text, len);
+    free(text);
+    return err == ERR_NOT_FOUND ? ERR_OK : err;
+}
+
+enum err gap_file_save(int dir, const char *name, const struct gap_list *list,
+                       uid_t owner, gid_t group)
+{
+    char *text = malloc(GAP_LIST_TEXT_MAX);
+    struct writer w = writer_of(text, GAP_LIST_TEXT_MAX);
+    enum err err;
+
+    if (text == NULL)
+        return ERR_MEMORY;
+    gap_list_format(list, &w);
+    assert(!w.full);
+    err = state_dir_replace(dir, name, text, w.len, owner, group);
+    free(text);
+    return err;
+}
+
+uint64_t gap_stamp_read(const char *path)
+{
+    struct stat st;
+
+    /* The sandbox of the history process does not allow the system call stat. */
+    if (fstatat(AT_FDCWD, path, &st, 0) != 0 || st.st_mtime <= 0)
+        return 0;
+    return (uint64_t)st.st_mtime * 1000 + (uint64_t)st.st_mtim.tv_nsec / 1000000;
+}
+
+void gap_stamp_write(const char *path, uint64_t ms)
+{
+    const struct timespec time = {(time_t)(ms / 1000), (long)(ms % 1000) * 1000000};
+    const int fd = open(path, O_WRONLY | O_CREAT | O_NOFOLLOW | O_CLOEXEC, 0600);
+
+    if (fd < 0)
+        return;
+    (void)futimens(fd, (struct timespec[]){time, time});
+    close(fd);
+}
+
+struct gap gap_downtime_until(uint64_t now_ms)
+{
+    const uint64_t alive_ms = gap_stamp_read(GAP_STAMP_ALIVE);
+    /* The clock file is later if version 0.4.0 has run since, or if the last run had its
+     * clock in the past. */
+    const struct clock_guard_times clock = clock_file_load().guard;
+    const uint64_t since_ms =
+        max_u64(alive_ms, max_u64(clock.confirmed_ms, clock.candidate_ms));
+    const bool is_gap =
+        alive_ms != 0 && now_ms > since_ms && now_ms - since_ms > GAP_DOWNTIME_MIN_MS;
+
+    return gap_of_all(GAP_DOWN, is_gap ? since_ms : now_ms, now_ms);
+}

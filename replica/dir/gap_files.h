@@ -1,0 +1,41 @@
+/* replica/dir/gap_files.h: The files that tell where a node's history is incomplete. The
+ * working directory must be a state directory or, for reading, a backup. */
+#ifndef REPLICA_DIR_GAP_FILES_H
+#define REPLICA_DIR_GAP_FILES_H
+#include <sys/types.h>
+
+#include "common/ipc/ipc.h"
+#include "replica/dir/gap_list.h"
+
+#define GAPS_FILE           "gaps"
+/* Older releases can delete a backup only if its unknown files are in log/. */
+#define GAPS_FILE_IN_BACKUP "log/" GAPS_FILE
+
+/* Downtime up to this long counts as a restart, and is no gap. */
+enum { GAP_DOWNTIME_MIN_MS = 10 * 60 * 1000 };
+
+/* Adds the gaps in the file at `path`. A missing file has none. Logs nothing.
+ * Errors: ERR_MALFORMED, ERR_MEMORY  as for gap_list_parse()
+ *         ERR_IO, ERR_TOO_LONG       the file cannot be read */
+enum err gap_file_load(const char *path, struct gap_list *list);
+/* Replaces the file atomically. The arguments and errors are those of state_dir_replace(),
+ * and ERR_MEMORY. */
+enum err gap_file_save(int dir, const char *name, const struct gap_list *list,
+                       uid_t owner, gid_t group);
+
+/* Empty files whose modification time is their value. They are not synced, so a power
+ * failure may set them back by some seconds. */
+#define GAP_STAMP_ALIVE  IPC_FOLDER "/alive" /* when the node was last running */
+/* The time up to which the node has the counts of all its peers, if it has peers. */
+#define GAP_STAMP_SYNCED IPC_FOLDER "/synced"
+
+/* Returns a Unix time in milliseconds, or 0 if the file is missing. */
+uint64_t gap_stamp_read(const char *path);
+/* A failure is ignored, and leaves the earlier time. */
+void gap_stamp_write(const char *path, uint64_t ms);
+
+/* Returns the downtime of a node that has not run since GAP_STAMP_ALIVE. It is empty if it
+ * is unknown or no longer than GAP_DOWNTIME_MIN_MS. */
+struct gap gap_downtime_until(uint64_t now_ms);
+
+#endif

@@ -1,0 +1,158 @@
+#include "replica/dir/gap_list.h"
+
+#include <inttypes.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "common/base/array.h"
+#include "common/base/minmax.h"
+#include "common/text/decimal.h"
+#include "replica/membership/split_line_fields.h"
+
+static const char *const cause_names[GAP_CAUSES] = {[GAP_DOWN] = "down",
+                                                    [GAP_JOIN] = "join",
+                                                    [GAP_RESTORE] = "restore",
+                                                    [GAP_RESTORING] = "restoring"};
+
+struct gap gap_of_all(enum gap_cause cause, uint64_t since_ms, uint64_t until_ms)
+{
+    return (struct gap){cause, since_ms, until_ms, GAP_ANY, GAP_ANY};
+}
+
+size_t gap_list_find(const struct gap_list *list, enum gap_cause cause)
+{
+    size_t i = 0;
+
+    while (i < list->count && list->gap[i].cause != cause)
+        i++;
+    return i;
+}
+
+void gap_list_remove(struct gap_list *list, size_t index)
+{
+    list->count--;
+    memmove(&list->gap[index], &list->gap[index + 1],
+            (list->count - index) * sizeof *list->gap);
+}
+
+static void free_one_entry(struct gap_list *list)
+{
+    size_t index = gap_list_find(list, GAP_DOWN);
+
+    if (index == list->count) {
+        struct gap *first = &list->gap[0];
+        const struct gap *second = &list->gap[index = 1];
+
+        *first = gap_of_all(first->cause == GAP_JOIN ? GAP_JOIN : GAP_RESTORE,
+                            min_u64(first->since_ms, second->since_ms),
+                            max_u64(first->until_ms, second->until_ms));
+    }
+    gap_list_remove(list, index);
+}
+
+static bool is_same(const struct gap *a, const struct gap *b)
+{
+    return a->cause == b->cause && a->since_ms == b->since_ms &&
+           a->until_ms == b->until_ms && strcmp(a->kind, b->kind) == 0 &&
+           strcmp(a->name, b->name) == 0;
+}
+
+enum err gap_list_add(struct gap_list *list, const struct gap *gap)
+{
+    if (gap->since_ms >= gap->until_ms)
+        return ERR_OK;
+    for (size_t i = 0; i < list->count; i++)
+        if (is_same(&list->gap[i], gap))
+            return ERR_OK;
+    if (list->count == GAP_LIST_MAX)
+        free_one_entry(list);
+    if (!ARRAY_RESERVE(list->gap, list->count, list->capacity))
+        return ERR_MEMORY;
+    list->gap[list->count++] = *gap;
+    return ERR_OK;
+}
+
+void gap_list_clear(struct gap_list *list)
+{
+    free(list->gap);
+    *list = (struct gap_list){0};
+}
+
+/* ---- text ---- */
+
+static bool is_space(char c)
+{
+    return c == ' ' || c == '\t' || c == '\r';
+}
+
+/* Copies the next word of the line [*at, end). Returns false unless there is one that fits
+ * and is printable ASCII. */
+static bool take_word(const char **at, const char *end, char *word, size_t size)
+{
+    size_t len = 0;
+
+    for (; *at < end && !is_space(**at); ++*at) {
+        if (len + 1 == size || (unsigned char)**at <= ' ' || (unsigned char)**at > '~')
+            return false;
+        word[len++] = **at;
+    }
+    word[len] = '\0';
+    while (*at < end && is_space(**at))
+        ++*at;
+    return len > 0;
+}
+
+static bool take_time(const char **at, const char *end, uint64_t *ms)
+{
+    char word[sizeof "9223372036854775807"];
+
+    return take_word(at, end, word, sizeof word) &&
+           decimal_parse(word, strlen(word), INT64_MAX, ms);
+}
+
+static bool parse_line(const char *at, const char *end, struct gap *gap)
+{
+    char cause[16];
+
+    if (!take_word(&at, end, cause, sizeof cause))
+        return false;
+    gap->cause = GAP_DOWN;
+    while (gap->cause < GAP_CAUSES && strcmp(cause, cause_names[gap->cause]) != 0)
+        gap->cause++;
+    return gap->cause < GAP_CAUSES && take_time(&at, end, &gap->since_ms) &&
+           take_time(&at, end, &gap->until_ms) &&
+           take_word(&at, end, gap->kind, sizeof gap->kind) &&
+           take_word(&at, end, gap->name, sizeof gap->name) && at == end;
+}
+
+enum err gap_list_parse(struct gap_list *list, const char *text, size_t len)
+{
+    enum err err = ERR_OK;
+
+    for (size_t start = 0; start < len; start++) {
+        const char *newline, *end;
+        struct gap gap;
+
+        if (is_space(text[start]) || text[start] == '\n')
+            continue;
+        newline = memchr(text + start, '\n', len - start);
+        end = newline != NULL ? newline : text + len;
+        if (!parse_line(text + start, end, &gap))
+            err = ERR_MALFORMED;
+        else if (gap_list_add(list, &gap) != ERR_OK)
+            return ERR_MEMORY;
+        start = (size_t)(end - text);
+    }
+    return err;
+}
+
+void gap_list_format(const struct gap_list *list, struct writer *w)
+{
+    for (size_t i = 0; i < list->count; i++) {
+        const struct gap *gap = &list->gap[i];
+
+        line_fields_printf(w, "%s %" PRIu64 " %" PRIu64 " %s %s\n",
+                           cause_names[gap->cause], gap->since_ms, gap->until_ms,
+                           gap->kind, gap->name);
+    }
+}

@@ -1,0 +1,255 @@
+#include "replica/history/reader/completeness.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <unistd.h>
+
+#include "common/base/array.h"
+#include "common/base/minmax.h"
+#include "replica/dir/gap_files.h"
+#include "replica/output/json_get.h"
+#include "replica/output/out.h"
+
+/* A connected peer reports its blocks every second or two. Up to this lag is ordinary. */
+enum { PEER_LAG_MAX_MS = 10 * 1000 };
+
+struct check {
+    const struct completeness_query *query;
+    struct completeness *result;
+    enum err err;
+};
+
+static void add(struct check *c, enum shortfall_cause cause, uint64_t since_ms,
+                uint64_t until_ms, const char *peer)
+{
+    struct completeness *result = c->result;
+    struct shortfall *added;
+
+    if (max_u64(since_ms, c->query->since_ms) >= min_u64(until_ms, c->query->until_ms))
+        return;
+    if (!ARRAY_RESERVE(result->shortfall, result->count, result->capacity)) {
+        c->err = ERR_MEMORY;
+        return;
+    }
+    added = &result->shortfall[result->count++];
+    *added = (struct shortfall){cause, since_ms, until_ms, ""};
+    snprintf(added->peer, sizeof added->peer, "%s", peer);
+}
+
+/* ---- recorded gaps ---- */
+
+static bool is_selected(const struct completeness_query *query, const struct gap *gap)
+{
+    const struct msg_text name = {gap->name, (uint8_t)strlen(gap->name)};
+    const unsigned kind = event_kind_bit(gap->kind);
+
+    return (kind == 0 || query->kinds == 0 || (query->kinds & kind) != 0) &&
+           (strcmp(gap->name, GAP_ANY) == 0 ||
+            note_filter_matches_name(&query->names, name));
+}
+
+static void add_recorded(struct check *c)
+{
+    static const enum shortfall_cause causes[GAP_CAUSES] = {
+        [GAP_DOWN] = SHORTFALL_DOWN,
+        [GAP_JOIN] = SHORTFALL_JOIN,
+        [GAP_RESTORE] = SHORTFALL_RESTORE,
+        [GAP_RESTORING] = SHORTFALL_RESTORE};
+    struct gap_list gaps = {0};
+    const enum err err = gap_file_load(
+        access(GAPS_FILE_IN_BACKUP, F_OK) == 0 ? GAPS_FILE_IN_BACKUP : GAPS_FILE, &gaps);
+
+    if (err == ERR_MEMORY)
+        c->err = err;
+    else if (err != ERR_OK)
+        add(c, SHORTFALL_UNREADABLE, 0, UINT64_MAX, "");
+    for (size_t i = 0; i < gaps.count; i++)
+        if (is_selected(c->query, &gaps.gap[i]))
+            add(c, causes[gaps.gap[i].cause], gaps.gap[i].since_ms, gaps.gap[i].until_ms,
+                "");
+    gap_list_clear(&gaps);
+}
+
+/* ---- peers ---- */
+
+static void add_peer(struct check *c, const json_t *peer)
+{
+    const bool connected = json_get_true(peer, "connected");
+    const json_t *synced = json_object_get(peer, "synced_ms");
+    /* A running node of version 0.4.0 tells only when it last heard the peer. */
+    const json_t *lag = synced != NULL ? synced : json_object_get(peer, "heard_ms");
+    const uint64_t lag_ms = (uint64_t)json_integer_value(lag), now_ms = c->query->now_ms;
+
+    if (connected && json_is_integer(lag) && lag_ms <= PEER_LAG_MAX_MS)
+        return;
+    add(c, connected ? SHORTFALL_PEER_AHEAD : SHORTFALL_PEER_DISCONNECTED,
+        json_is_integer(lag) ? now_ms - min_u64(now_ms, lag_ms)
+                             : gap_stamp_read(GAP_STAMP_SYNCED),
+        now_ms + 1, json_get_text(peer, "name", "?"));
+}
+
+static void add_running(struct check *c)
+{
+    const json_t *peer;
+    size_t i;
+
+    json_array_foreach(c->query->peers, i, peer)
+    {
+        add_peer(c, peer);
+    }
+    if (c->query->catching_up)
+        add(c, SHORTFALL_CATCHING_UP, 0, UINT64_MAX, "");
+}
+
+/* Without an end, the range of a stopped node ends with its log. */
+static void add_stopped(struct check *c)
+{
+    const struct gap downtime = gap_downtime_until(c->query->now_ms);
+    const uint64_t synced_ms = gap_stamp_read(GAP_STAMP_SYNCED),
+                   end_ms = synced_ms != 0 ? synced_ms : c->query->cluster_log_end_ms;
+
+    add(c, SHORTFALL_DOWN, downtime.since_ms, downtime.until_ms, "");
+    if (end_ms != 0 && c->query->until_ms != UINT64_MAX)
+        add(c, SHORTFALL_STOPPED, end_ms, UINT64_MAX, "");
+}
+
+/* ---- the result ---- */
+
+static int compare_starts(const void *left, const void *right)
+{
+    const struct shortfall *a = left, *b = right;
+
+    if (a->since_ms != b->since_ms)
+        return a->since_ms < b->since_ms ? -1 : 1;
+    return a->cause != b->cause ? (int)a->cause - (int)b->cause
+                                : strcmp(a->peer, b->peer);
+}
+
+/* A join leaves a gap for each name, and a query of many names would list them all. */
+static void merge_overlapping(struct completeness *result)
+{
+    size_t kept = 0;
+
+    for (size_t i = 0; i < result->count; i++) {
+        const struct shortfall *next = &result->shortfall[i];
+        struct shortfall *same = NULL;
+
+        for (size_t j = 0; j < kept; j++)
+            if (result->shortfall[j].cause == next->cause && next->peer[0] == '\0' &&
+                result->shortfall[j].until_ms >= next->since_ms)
+                same = &result->shortfall[j];
+        if (same != NULL)
+            same->until_ms = max_u64(same->until_ms, next->until_ms);
+        else
+            result->shortfall[kept++] = *next;
+    }
+    result->count = kept;
+}
+
+enum err completeness_check(const struct completeness_query *query,
+                            struct completeness *result)
+{
+    struct check c = {query, result, ERR_OK};
+
+    add_recorded(&c);
+    if (query->peers != NULL)
+        add_running(&c);
+    else
+        add_stopped(&c);
+    if (result->count > 0)
+        qsort(result->shortfall, result->count, sizeof *result->shortfall,
+              compare_starts);
+    merge_overlapping(result);
+    return c.err;
+}
+
+void completeness_clear(struct completeness *result)
+{
+    free(result->shortfall);
+    *result = (struct completeness){0};
+}
+
+bool completeness_lacks_usage(const struct completeness *result)
+{
+    for (size_t i = 0; i < result->count; i++)
+        if (result->shortfall[i].cause != SHORTFALL_DOWN)
+            return true;
+    return false;
+}
+
+bool completeness_next_covered(const struct completeness *result, uint64_t end_ms,
+                               uint64_t *since_ms, uint64_t *until_ms)
+{
+    *until_ms = end_ms;
+    for (size_t i = 0; i < result->count; i++) {
+        const struct shortfall *shortfall = &result->shortfall[i];
+
+        if (shortfall->since_ms > *since_ms) {
+            *until_ms = min_u64(end_ms, shortfall->since_ms);
+            break;
+        }
+        *since_ms = max_u64(*since_ms, shortfall->until_ms);
+    }
+    return *since_ms < *until_ms;
+}
+
+void shortfall_describe(const struct shortfall *shortfall, bool name_peer,
+                        char message[SHORTFALL_MESSAGE_SIZE])
+{
+    const size_t size = SHORTFALL_MESSAGE_SIZE;
+    const char *peer = name_peer ? shortfall->peer : "another node";
+    char since[CTL_TIME_SIZE], until[CTL_TIME_SIZE], interval[16 + 2 * CTL_TIME_SIZE],
+        unsent[16 + CTL_TIME_SIZE] = "has not sent";
+
+    ctl_format_clock(shortfall->since_ms, since);
+    ctl_format_clock(min_u64(shortfall->until_ms, INT64_MAX), until);
+    if (shortfall->since_ms == 0) {
+        snprintf(interval, sizeof interval, "before %s", until);
+    } else {
+        snprintf(interval, sizeof interval, "from %s to %s", since, until);
+        snprintf(unsent, sizeof unsent, "took after %s", since);
+    }
+    switch (shortfall->cause) {
+    case SHORTFALL_DOWN:
+        snprintf(message, size,
+                 "the node was not running %s: calls may have passed unrecorded",
+                 interval);
+        break;
+    case SHORTFALL_JOIN:
+        snprintf(message, size,
+                 "this node's own usage %s is missing: joining the cluster moved its log "
+                 "to old/ in the state directory",
+                 interval);
+        break;
+    case SHORTFALL_RESTORE:
+        snprintf(message, size,
+                 "usage %s is missing: the node was restored from a backup, and no peer "
+                 "has returned it",
+                 interval);
+        break;
+    case SHORTFALL_PEER_DISCONNECTED:
+        snprintf(message, size, "%s is not connected: any calls that it %s are missing",
+                 peer, unsent);
+        break;
+    case SHORTFALL_PEER_AHEAD:
+        snprintf(message, size,
+                 "the node has not caught up with %s: calls that it %s may be missing",
+                 peer, unsent);
+        break;
+    case SHORTFALL_CATCHING_UP:
+        snprintf(message, size,
+                 "the node is still catching up with its peers: try again later");
+        break;
+    case SHORTFALL_STOPPED:
+        snprintf(message, size,
+                 "the node is stopped: any calls that its peers %s are missing", unsent);
+        break;
+    case SHORTFALL_UNREADABLE:
+        snprintf(message, size,
+                 "the file " GAPS_FILE
+                 " in the state directory is damaged or unreadable, "
+                 "so missing usage may go unreported: correct or delete it");
+        break;
+    }
+}

@@ -1,0 +1,73 @@
+/* replica/history/reader/completeness.h: Decides what a range of a node's history lacks,
+ * for tallyctl and the HTTP API alike. The reader reports the blocks that are missing from
+ * the log; this adds what never reached it. The working directory must be the state
+ * directory or a backup. */
+#ifndef REPLICA_HISTORY_READER_COMPLETENESS_H
+#define REPLICA_HISTORY_READER_COMPLETENESS_H
+#include <jansson.h>
+
+#include "common/conf/conf.h"
+#include "replica/history/event.h"
+#include "replica/history/note_filter.h"
+
+/* The kinds of events from which a report is computed. */
+enum {
+    COMPLETENESS_REPORT_KINDS = 1 << EVENT_COUNTER | 1 << EVENT_QUOTA | 1 << EVENT_LIMIT
+};
+
+/* Times are in milliseconds since 1970. */
+struct completeness_query {
+    uint64_t since_ms, until_ms; /* until_ms is UINT64_MAX if the range has no end */
+    unsigned kinds;              /* a bit for each event_kind; 0 selects all */
+    struct note_filter names;
+    uint64_t now_ms;
+
+    /* Of a running node: the list in its response to "peers". NULL if it is stopped. */
+    const json_t *peers;
+    bool catching_up;
+    /* Of a stopped node: the end of its log if it has peers; otherwise, or if unknown, 0. */
+    uint64_t cluster_log_end_ms;
+};
+
+enum shortfall_cause {
+    SHORTFALL_DOWN, /* the only cause for which usage is not known to be missing */
+    SHORTFALL_JOIN,
+    SHORTFALL_RESTORE,
+    SHORTFALL_PEER_DISCONNECTED,
+    SHORTFALL_PEER_AHEAD,
+    SHORTFALL_CATCHING_UP,
+    SHORTFALL_STOPPED,    /* the peers of a stopped node may have counted on */
+    SHORTFALL_UNREADABLE, /* the gaps file is damaged */
+};
+
+/* An interval that overlaps the range. It is not cut to the range. */
+struct shortfall {
+    enum shortfall_cause cause;
+    uint64_t since_ms, until_ms; /* 0 and UINT64_MAX if it has no known start or end */
+    char peer[NODE_NAME_MAX + 1];
+};
+
+/* Zero-initialize it. */
+struct completeness {
+    struct shortfall *shortfall; /* sorted by since_ms */
+    size_t count, capacity;
+};
+
+/* Errors: ERR_MEMORY */
+enum err completeness_check(const struct completeness_query *query,
+                            struct completeness *result);
+void completeness_clear(struct completeness *result);
+
+/* Returns true if usage is known to be missing. */
+bool completeness_lacks_usage(const struct completeness *result);
+/* Finds the first interval within [*since_ms, end_ms) that has no shortfall, and stores it in
+ * *since_ms and *until_ms. Returns false if there is none. */
+bool completeness_next_covered(const struct completeness *result, uint64_t end_ms,
+                               uint64_t *since_ms, uint64_t *until_ms);
+
+enum { SHORTFALL_MESSAGE_SIZE = 320 };
+/* Explains a shortfall in one sentence. Some clients may not see the names of peers. */
+void shortfall_describe(const struct shortfall *shortfall, bool name_peer,
+                        char message[SHORTFALL_MESSAGE_SIZE]);
+
+#endif
