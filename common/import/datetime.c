@@ -391,11 +391,57 @@ const char *datetime_parse_absolute(const char *text, enum date_order order, boo
     return NULL;
 }
 
+/* ---- months ---- */
+
+static bool parse_month(const char *at, struct fields *t)
+{
+    return parse_number(&at, 4, 4, &t->year) && accept_char(&at, "-/") &&
+           parse_number(&at, 1, 2, &t->month) && *at == '\0' && t->year >= 1970 &&
+           t->month >= 1 && t->month <= 12;
+}
+
+/* t->month may be 0 or 13, for a month of the adjacent year. */
+static uint64_t month_start_ms(struct fields t, bool utc)
+{
+    time_t instant;
+
+    t.has_date = true;
+    t.day = 1;
+    instant = fields_to_time(&t, utc, 0);
+    return instant > 0 ? (uint64_t)instant * 1000 : 0;
+}
+
+bool datetime_parse_month(const char *text, bool utc, uint64_t now_ms, uint64_t *start_ms,
+                          uint64_t *end_ms)
+{
+    const time_t now = (time_t)(now_ms / 1000), wall = utc ? now : to_local(now);
+    struct fields t = {.order = DATE_NO_SLASHES};
+    char copy[TEXT_SIZE] = "";
+    struct tm tm;
+
+    if (!trim(text, copy) || gmtime_r(&wall, &tm) == NULL)
+        return false;
+    if (strcasecmp(copy, "this") == 0 || strcasecmp(copy, "last") == 0) {
+        t.year = tm.tm_year + 1900;
+        t.month = tm.tm_mon + (strcasecmp(copy, "this") == 0);
+    } else if (!parse_month(copy, &t)) {
+        return false;
+    }
+    *start_ms = month_start_ms(t, utc);
+    t.month++;
+    *end_ms = month_start_ms(t, utc);
+    return true;
+}
+
 const char *datetime_parse(const char *text, bool utc, uint64_t now_ms, uint64_t *ms)
 {
+    struct fields month = {.order = DATE_NO_SLASHES};
     char copy[TEXT_SIZE] = "";
 
-    return trim(text, copy) && parse_ago(copy, now_ms, ms)
-               ? NULL
-               : datetime_parse_absolute(text, DATE_NO_SLASHES, utc, now_ms, ms);
+    if (trim(text, copy) && parse_ago(copy, now_ms, ms))
+        return NULL;
+    if (!parse_month(copy, &month))
+        return datetime_parse_absolute(text, DATE_NO_SLASHES, utc, now_ms, ms);
+    *ms = month_start_ms(month, utc);
+    return NULL;
 }

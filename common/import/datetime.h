@@ -8,6 +8,7 @@
 /* Parses `text` into *ms. The time of day defaults to midnight, and the date to today.
  * Accepted forms:
  *   2026-11-23, 2026/11/23, 23.11.2026   a date
+ *   2026-11                              the first day of a month
  *   2026-11-23 15:04, 15:04              a time; 24:00 is the end of the day
  *   2026-11-23T15:04:05.678              ISO 8601
  *   ...Z, ... UTC, ...+01:00, ... +0100  a time zone; the default is UTC if `utc` is set,
@@ -20,6 +21,10 @@
  * now_ms and *ms are milliseconds since 1970. Returns NULL on success. Otherwise returns
  * an error phrase and leaves *ms unchanged. */
 const char *datetime_parse(const char *text, bool utc, uint64_t now_ms, uint64_t *ms);
+/* Parses "2026-11", "this" or "last" into the start of that month and of the next one. Returns
+ * false for any other text. */
+bool datetime_parse_month(const char *text, bool utc, uint64_t now_ms, uint64_t *start_ms,
+                          uint64_t *end_ms);
 
 /* The order of day and month in dates such as 6/30/2027. */
 enum date_order {
@@ -31,7 +36,7 @@ enum date_order {
     DATE_ORDERS
 };
 enum date_order datetime_order_of(const char *text);
-/* Like datetime_parse(), but rejects durations. Use it for a time in the future, where
+/* Like datetime_parse(), but rejects durations and months. Use it for a time in the future, where
  * "30d" would not mean 30 days ago. Dates with slashes are read in `order`. */
 const char *datetime_parse_absolute(const char *text, enum date_order order, bool utc,
                                     uint64_t now_ms, uint64_t *ms);

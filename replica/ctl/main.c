@@ -77,7 +77,7 @@ static enum ctl_exit execute(const struct ctl_cmdline *cmdline,
     static struct ctl ctl;
     enum ctl_exit code;
 
-    ctl.cmdline = cmdline;
+    ctl.cmdline = ctl.typed = cmdline;
     code = choose_format(&ctl);
     if (getcwd(ctl.cwd, sizeof ctl.cwd) == NULL)
         ctl.cwd[0] = '\0';

@@ -7,7 +7,6 @@
 #include "common/base/minmax.h"
 #include "replica/core/core.h"
 #include "replica/core/televotes/voters.h"
-#include "replica/history/count_record.h"
 
 /* ---- retries ---- */
 
@@ -86,6 +85,9 @@ static void emit_vote(struct decoder *d, struct event event, const struct vote *
     event.text.len = 0;
     event.amount = change == EVENT_WITHDRAW ? -vote->value : vote->value;
     event.counted_ms = vote->stamp_ms;
+    event.reverses = change == EVENT_WITHDRAW;
+    event.number = vote->number;
+    event.final = EVENT_FINAL_NONE;
     decoder_emit(d, &event);
 }
 
@@ -96,6 +98,7 @@ static void track_voter(struct decoder *d, const struct op *op, const struct eve
                               .origin = vote_origin(&event->block->stream),
                               .key = op->key,
                               .key_len = op->key_len,
+                              .number = event->number,
                               .stamp_ms = event->block->stamp_ms,
                               .value = op->value,
                               .epoch = op->epoch};
@@ -140,18 +143,28 @@ static bool is_counter_marker(const struct op *op)
            memcmp(op->key, prefix, strlen(prefix)) == 0;
 }
 
+/* Corrections by the earliest versions look like counts. */
+static bool is_correction(const struct op *op)
+{
+    return op->kind != OP_VOTE && id_is_correction(&op->id);
+}
+
 /* Returns false if the op is not an event by itself. */
 static bool describe(const struct op *op, struct event *event)
 {
     event->kind = op->kind == OP_CLOSE ? EVENT_VOTE : EVENT_COUNTER;
     event->amount = op_amount(op);
+    event->number = (int64_t)((uint64_t)op->before + (uint64_t)event->amount);
+    if (op_is_count(op) && op->epoch > 0)
+        event->final = EVENT_FINAL_MISSING;
     if (op->kind == OP_REPEATED) {
-        event->change = id_is_correction(&op->id) ? EVENT_CORRECT : EVENT_WITHDRAW;
+        event->reverses = true;
+        event->change = is_correction(op) ? EVENT_CORRECT : EVENT_WITHDRAW;
         return event->amount != 0;
     }
     event->text = (struct msg_text){op->text, op->text_len};
     if (op_is_count(op))
-        event->change = history_is_correction(op) ? EVENT_CORRECT : EVENT_COUNT;
+        event->change = is_correction(op) ? EVENT_CORRECT : EVENT_COUNT;
     else if (op->kind == OP_RETIRE)
         event->change = EVENT_RETIRE;
     else if (op->kind == OP_SHOW)
@@ -165,6 +178,8 @@ static bool describe(const struct op *op, struct event *event)
 
 void counter_events_decode(struct decoder *d, const struct op *op, struct event *event)
 {
+    if (d->kinds != 0 && (d->kinds & (1U << EVENT_COUNTER | 1U << EVENT_VOTE)) == 0)
+        return;
     if (describe(op, event) && decoder_selects(d, event)) {
         track_retry(d, op, event);
         decoder_deliver(d, event);

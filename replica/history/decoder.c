@@ -62,13 +62,15 @@ bool decoder_read(struct decoder *d, const struct block *block,
     struct block_cursor cursor = block_ops(block);
     struct op op;
 
-    while (d->err == ERR_OK && block_next_op(&cursor, &op)) {
+    for (size_t i = 0; d->err == ERR_OK && block_next_op(&cursor, &op); i++) {
         struct event event = {.block = block,
                               .stream = stream,
                               .id = op.id,
                               .name = note_op_name(&op),
                               .of = note_op_key(&op),
-                              .counted_ms = block->stamp_ms};
+                              .text = {"", 0},
+                              .counted_ms = block->stamp_ms,
+                              .op_index = i};
 
         d->name_seen = d->name_seen || note_filter_matches_name(&d->filter, event.name);
         if (op.component == COMPONENT_COUNTER || op.component == COMPONENT_VOTING)

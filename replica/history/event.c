@@ -31,6 +31,15 @@ unsigned event_kind_bit(const char *word)
     return 0;
 }
 
+const char *event_node_name(const struct event *event, char buffer[NODE_NAME_MAX + 1])
+{
+    if (event->stream == NULL)
+        return "?";
+    memcpy(buffer, event->stream->name, event->stream->name_len);
+    buffer[event->stream->name_len] = '\0';
+    return buffer;
+}
+
 json_t *event_key_json(struct msg_text of)
 {
     char text[KEY_ESCAPED_SIZE];

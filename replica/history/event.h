@@ -7,6 +7,7 @@
 #include "common/base/calendar.h"
 #include "common/request/msg.h"
 #include "replica/block/streams.h"
+#include "replica/log/wal.h"
 
 enum event_kind {
     EVENT_COUNTER,
@@ -34,6 +35,12 @@ enum event_change {
     EVENT_CLOSE,
 };
 
+enum event_final {
+    EVENT_FINAL_NONE,    /* etcd does not number the event */
+    EVENT_FINAL_MISSING, /* its number has not been found in the log */
+    EVENT_FINAL_KNOWN,
+};
+
 /* The pointers are valid only during the callback that receives the event. */
 struct event {
     const struct block *block;
@@ -51,11 +58,27 @@ struct event {
      * or 0 if the log lacks the count. */
     uint64_t counted_ms;
     struct position acquired; /* the block that acquired a slot */
+
+    /* Of a counter: */
+    bool reverses; /* it takes back a duplicate count, vote or correction */
+    /* The total after the event, as its node knew it. For the withdrawal of a vote, it is the
+     * number of that vote. */
+    int64_t number;
+    enum event_final final;
+    int64_t final_number; /* the number from etcd, which is unique in the cluster */
+    size_t op_index;      /* the position of the event's op in its block */
+
+    /* Set by an event query: */
+    struct wal_mark after; /* the log position after the block */
+    uint64_t index;        /* among the block's selected events */
+    bool is_last;          /* no later event of the block is selected */
 };
 
 /* Receives an event. Returns false to stop reading. */
 typedef bool event_fn(void *arg, const struct event *event);
 
+/* Returns the name of the event's node, which may be in `buffer`, or "?" if it is unknown. */
+const char *event_node_name(const struct event *event, char buffer[NODE_NAME_MAX + 1]);
 /* Returns a new JSON object (see deploy/man/tallyctl-json.5), or NULL if out of memory. */
 json_t *event_json(const struct event *event);
 /* Returns a key as listings show it, or NULL if it is empty. */

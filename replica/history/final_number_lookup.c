@@ -200,29 +200,24 @@ static void apply_duplicate(struct number_lookup *n, const struct op *op,
 
 /* ---- blocks ---- */
 
-enum err number_lookup_add(struct number_lookup *n, const uint8_t *bytes, size_t len,
-                           struct number_lookup_block **block)
+struct number_lookup_block *number_lookup_add(struct number_lookup *n,
+                                              const struct block *block)
 {
-    struct number_lookup_block *b = malloc(sizeof *b + len);
-    enum err err;
+    const size_t size = sizeof(struct number_lookup_block) + block->ops_len;
+    struct number_lookup_block *b = malloc(size);
 
     if (b == NULL)
-        return ERR_MEMORY;
-    *b = (struct number_lookup_block){.size = sizeof *b + len};
-    memcpy(b->bytes, bytes, len);
-    err = block_decode(b->bytes, len, &crypto_real, &b->block);
-    if (err != ERR_OK) {
-        free(b);
-        return err;
-    }
+        return NULL;
+    *b = (struct number_lookup_block){.block = *block, .size = size};
+    b->block.ops = memcpy(b->bytes, block->ops, block->ops_len);
+    b->block.signature = NULL;
     if (n->last != NULL)
         n->last->next = b;
     else
         n->first = b;
     n->last = b;
     n->size += b->size;
-    *block = b;
-    return ERR_OK;
+    return b;
 }
 
 static size_t count_ops(const struct block *block)

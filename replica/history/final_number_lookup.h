@@ -50,11 +50,10 @@ struct number_lookup {
     struct number_lookup_list *lists;
 };
 
-/* Copies and decodes a block, and appends it to the queue. The lookup owns *block, which
- * is valid until it is dropped.
- * Errors: those of block_decode(); ERR_MEMORY */
-enum err number_lookup_add(struct number_lookup *n, const uint8_t *bytes, size_t len,
-                           struct number_lookup_block **block);
+/* Appends a copy of a block, without its signature, to the queue. The copy is valid until it
+ * is dropped. Returns NULL if out of memory. */
+struct number_lookup_block *number_lookup_add(struct number_lookup *n,
+                                              const struct block *block);
 /* Registers the counts of the log block that was just added, and gives earlier counts the
  * numbers that this block records for them. `streams` must describe every chain of blocks
  * that has started so far. Returns false if out of memory. */

@@ -54,8 +54,11 @@ enum err report_finish(struct report *r, uint64_t first_ms, uint64_t last_ms)
 {
     enum err err;
 
-    if (!r->rereading && last_ms < r->until_ms)
-        r->until_ms = last_ms + 1;
+    if (!r->rereading) {
+        r->requested_until_ms = r->until_ms;
+        if (last_ms < r->until_ms)
+            r->until_ms = last_ms + 1;
+    }
     err = r->slots != NULL ? report_slots_finish(r, first_ms) : ERR_OK;
     r->rereading = true;
     if (err == ERR_OK)
@@ -82,6 +85,11 @@ static json_t *values_json(const struct report *r, const struct report_row *row)
         (double)row->call_ms / (double)length_ms, "approximate", row->approximate);
 }
 
+bool report_row_is_partial(const struct report *r, const struct report_row *row)
+{
+    return r->since_ms > row->key.start_ms || r->requested_until_ms < row->end_ms;
+}
+
 json_t *report_row_json(const struct report *r, const struct report_row *row)
 {
     const struct msg_text of = {row->key.of, (uint8_t)strnlen(row->key.of, OF_MAX_BYTES)};
@@ -99,7 +107,9 @@ json_t *report_row_json(const struct report *r, const struct report_row *row)
     json = json_pack("{s:s, s:I, s:s, s:o*}", "start", start, "start_ms",
                      (json_int_t)row->key.start_ms, "kind",
                      event_kind_names[row->key.kind], "of", event_key_json(of));
-    if (json_object_update_new(json, values_json(r, row)) == 0)
+    if (json_object_update_new(json, values_json(r, row)) == 0 &&
+        (!report_row_is_partial(r, row) ||
+         json_object_set_new(json, "partial", json_true()) == 0))
         return json;
     json_decref(json);
     return NULL;

@@ -32,7 +32,9 @@ struct report {
     struct report_row *rows;    /* a hash table; after report_finish(), sorted by key */
     struct slot_tracker *slots; /* NULL unless the name is a limit */
     bool rereading;             /* report_finish() has asked for the events again */
-    uint64_t start_ms, end_ms;  /* the hour, day or month that was looked up last */
+    uint64_t
+        requested_until_ms; /* until_ms before report_finish() has ended it with the log */
+    uint64_t start_ms, end_ms; /* the hour, day or month that was looked up last */
 };
 
 /* Parses "hour", "day" or "month". Returns false for any other word. */
@@ -49,6 +51,8 @@ bool report_lacks_acquisition(const struct report *r);
  * Errors: ERR_AGAIN   add the same events of limits in the same order, then call again
  *         ERR_MEMORY */
 enum err report_finish(struct report *r, uint64_t first_ms, uint64_t last_ms);
+/* Returns true if the range of a finished report begins or ends within the row. */
+bool report_row_is_partial(const struct report *r, const struct report_row *row);
 /* Returns a new JSON object (see deploy/man/tallyctl-json.5), or NULL if out of memory. */
 json_t *report_row_json(const struct report *r, const struct report_row *row);
 void report_clear(struct report *r);

@@ -5,7 +5,12 @@
 #include <string.h>
 
 #include "common/base/array.h"
+#include "common/base/minmax.h"
 #include "replica/block/block.h"
+
+/* How many dates are sampled in a segment, and how many a seek needs. A call writes up to
+ * four blocks: the start of a stream, a count, and the acquisition and release of a slot. */
+enum { SAMPLES_MAX = 8, SAMPLES_MIN = 5 };
 
 struct index_builder {
     struct history_seek_index *index;
@@ -19,8 +24,9 @@ static struct history_seek_segment *add_segment(struct history_seek_index *index
     if (!ARRAY_RESERVE(index->segments, index->count, index->capacity))
         return NULL;
     assert(index->segments != NULL);
-    index->segments[index->count] =
-        (struct history_seek_segment){.mark = *mark, .bound_ms = UINT64_MAX};
+    assert(index->count == 0 || index->segments[index->count - 1].mark.lsn < mark->lsn);
+    index->segments[index->count] = (struct history_seek_segment){
+        .mark = *mark, .bound_ms = UINT64_MAX, .earliest_ms = UINT64_MAX};
     return &index->segments[index->count++];
 }
 
@@ -51,12 +57,29 @@ static enum err index_frame(void *arg, const struct wal_mark *mark,
         return ERR_MEMORY;
     if (!block_peek_head(frame->bytes, frame->len, &head))
         return ERR_OK;
-    if (head.stamp_ms > segment->newest_ms)
-        segment->newest_ms = head.stamp_ms;
+    if (segment->samples == 0)
+        segment->newest_ms = max_u64(segment->newest_ms, head.stamp_ms);
     if (!is_own(builder, &head.position.stream))
         return ERR_OK;
-    segment->bound_ms = head.stamp_ms;
-    return ERR_AGAIN;
+    if (segment->samples++ == 0)
+        segment->bound_ms = head.stamp_ms;
+    segment->earliest_ms = min_u64(segment->earliest_ms, head.stamp_ms);
+    segment->latest_ms = max_u64(segment->latest_ms, head.stamp_ms);
+    return segment->samples < SAMPLES_MAX ? ERR_OK : ERR_AGAIN;
+}
+
+/* Completes a segment that has too few dates with those of the next one. Whatever precedes a
+ * segment precedes the next one too. */
+static void borrow_dates(struct history_seek_segment *segment,
+                         const struct history_seek_segment *next)
+{
+    if (segment->bound_ms == UINT64_MAX)
+        segment->bound_ms = next->bound_ms;
+    if (segment->samples >= SAMPLES_MIN)
+        return;
+    segment->earliest_ms = min_u64(segment->earliest_ms, next->earliest_ms);
+    segment->latest_ms = max_u64(segment->latest_ms, next->latest_ms);
+    segment->samples += next->samples;
 }
 
 enum err history_seek_build(struct history_seek_index *index, struct disk *disk,
@@ -71,12 +94,8 @@ enum err history_seek_build(struct history_seek_index *index, struct disk *disk,
     for (const struct stream *s = streams->table; s != NULL; s = s->hh.next)
         index->single_node = index->single_node && has_key(s, own);
     err = wal_look(disk, index_frame, &builder, &end);
-    /* bound_ms is the time by which all of the log before a segment had been written.
-     * Where it is unknown, use the next segment's: whatever precedes a segment precedes
-     * the next one too. */
     for (size_t i = index->count; i-- > 1;)
-        if (index->segments[i - 1].bound_ms == UINT64_MAX)
-            index->segments[i - 1].bound_ms = index->segments[i].bound_ms;
+        borrow_dates(&index->segments[i - 1], &index->segments[i]);
     return err;
 }
 
@@ -98,27 +117,43 @@ bool history_seek_covers(const struct history_seek_index *index, uint64_t since_
                                 is_before(&index->segments[0], since_ms));
 }
 
-/* The search stops at the first segment that is not older than since_ms. A later segment
- * that looks older is ignored, because the clock may have been wrong for a while. */
 size_t history_seek_since(const struct history_seek_index *index, uint64_t since_ms)
 {
-    size_t i = 0;
+    uint64_t latest_ms = 0;
+    size_t start = 0;
 
-    while (i + 1 < index->count && is_before(&index->segments[i], since_ms) &&
-           is_before(&index->segments[i + 1], since_ms))
-        i++;
-    return i;
+    for (size_t i = 0; i < index->count; i++) {
+        const struct history_seek_segment *segment = &index->segments[i];
+
+        if (segment->samples < SAMPLES_MIN ||
+            segment->latest_ms + HISTORY_SKEW_MS > since_ms)
+            break;
+        if (segment->latest_ms >= latest_ms) {
+            start = i;
+            latest_ms = segment->latest_ms;
+        }
+    }
+    return start;
 }
 
-size_t history_seek_until(const struct history_seek_index *index, uint64_t until_ms)
+size_t history_seek_until(const struct history_seek_index *index, uint64_t until_ms,
+                          uint64_t now_ms)
 {
-    size_t i = index->count;
+    uint64_t earliest_ms = now_ms + HISTORY_SKEW_MS;
+    size_t end = index->count;
 
-    while (index->single_node && i > 0 && index->segments[i - 1].bound_ms != UINT64_MAX &&
-           index->segments[i - 1].bound_ms >= HISTORY_SKEW_MS &&
-           index->segments[i - 1].bound_ms - HISTORY_SKEW_MS >= until_ms)
-        i--;
-    return i;
+    for (size_t i = index->count; index->single_node && i-- > 0;) {
+        const struct history_seek_segment *segment = &index->segments[i];
+
+        if (segment->earliest_ms < HISTORY_SKEW_MS ||
+            segment->earliest_ms - HISTORY_SKEW_MS < until_ms)
+            break;
+        if (segment->samples >= SAMPLES_MIN && segment->earliest_ms <= earliest_ms) {
+            end = i;
+            earliest_ms = segment->earliest_ms;
+        }
+    }
+    return end;
 }
 
 size_t history_seek_lsn(const struct history_seek_index *index, uint64_t lsn)

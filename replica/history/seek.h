@@ -25,6 +25,10 @@ struct history_seek_segment {
     uint64_t bound_ms;
     /* Newest timestamp among the segment's first blocks, from any node. */
     uint64_t newest_ms;
+    /* The earliest and the latest date of the first few blocks that this node wrote from
+     * here on, and how many those are. A single date may come from a wrong clock. */
+    uint64_t earliest_ms, latest_ms;
+    unsigned samples;
 };
 
 /* A zero-initialised index is empty. */
@@ -43,16 +47,18 @@ enum err history_seek_build(struct history_seek_index *index, struct disk *disk,
                             const struct streams *streams, const struct public_key *own);
 void history_seek_clear(struct history_seek_index *index);
 
-/* Returns true if the indexed segments contain every count made at or after since_ms. */
+/* Returns true if the oldest segment is the log's first, or is dated before since_ms. */
 bool history_seek_covers(const struct history_seek_index *index, uint64_t since_ms);
 /* Returns the index of the segment at which to start reading in order to see every count
- * made at or after since_ms. 0 may also mean that the log does not reach back that
- * far. */
+ * made at or after since_ms. It never seeks to a date that is earlier than a preceding one.
+ * 0 may also mean that the index does not reach back that far. */
 size_t history_seek_since(const struct history_seek_index *index, uint64_t since_ms);
 /* Returns the index of the first segment from which on there is no count older than
  * until_ms. Returns index->count if there is no such segment, or if the node has peers,
- * whose blocks can arrive late. */
-size_t history_seek_until(const struct history_seek_index *index, uint64_t until_ms);
+ * whose blocks can arrive late. It never seeks across dates that descend or lie after
+ * now_ms. */
+size_t history_seek_until(const struct history_seek_index *index, uint64_t until_ms,
+                          uint64_t now_ms);
 /* Returns the index of the last segment that starts at or before `lsn`, or 0 if none
  * does. */
 size_t history_seek_lsn(const struct history_seek_index *index, uint64_t lsn);

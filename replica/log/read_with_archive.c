@@ -28,6 +28,12 @@ struct segment_dir {
     bool is_log_dir;
 };
 
+/* The start of a segment: what is needed to identify its predecessor. */
+struct segment_start {
+    struct wal_segment segment;
+    uint64_t previous_check; /* checksum of the last frame of the preceding segment */
+};
+
 struct merged_disk {
     struct disk disk; /* must be first */
     struct disk *log;
@@ -45,6 +51,11 @@ struct merged_disk {
         uint64_t number, seconds;
     } * retained;
     size_t retained_count, retained_capacity;
+    /* The search for older segments, which continues with each call. */
+    struct segment_start oldest;
+    size_t oldest_dir;
+    bool retained_listed, archive_listed;
+    int error; /* an errno value that has ended the search, or 0 */
     bool no_memory;
     char damaged[PATH_MAX + DISK_NAME_MAX + 2];
 };
@@ -189,12 +200,6 @@ static struct disk *open_dir(const struct merged_disk *m, struct segment_dir *f)
 }
 
 /* ---- finding a segment's predecessor ---- */
-
-/* The start of a segment: what is needed to identify its predecessor. */
-struct segment_start {
-    struct wal_segment segment;
-    uint64_t previous_check; /* checksum of the last frame of the preceding segment */
-};
 
 static enum err read_at(struct disk_file *file, uint64_t offset, uint8_t *to, size_t len)
 {
@@ -403,24 +408,44 @@ static bool any_dir_timed_out(const struct merged_disk *m)
     return false;
 }
 
-int with_archive_add(struct disk *disk, const char *archive, unsigned seconds)
+/* Adds up to *count segments from the directories listed so far, and reduces *count. */
+static void add_predecessors(struct merged_disk *m, size_t *count)
+{
+    while (m->error == 0 && *count > 0 && add_predecessor(m, &m->oldest, &m->oldest_dir))
+        --*count;
+}
+
+int with_archive_extend(struct disk *disk, const char *archive, unsigned seconds,
+                        size_t count)
 {
     struct merged_disk *m = merged_of(disk);
-    struct segment_start oldest;
-    size_t dir = 0;
-    int error;
 
-    if (!read_log_start(m, &oldest))
-        return 0;
     m->timeout_s = seconds;
-    error = find_retained(m);
-    while (error == 0 && add_predecessor(m, &oldest, &dir))
-        ;
-    if (error == 0 && archive != NULL)
-        error = find_archive_dirs(m, archive);
-    while (error == 0 && archive != NULL && add_predecessor(m, &oldest, &dir))
-        ;
-    return error == 0 && any_dir_timed_out(m) ? ETIMEDOUT : error;
+    if (!m->retained_listed) {
+        if (!read_log_start(m, &m->oldest))
+            return 0;
+        m->retained_listed = true;
+        m->error = find_retained(m);
+    }
+    add_predecessors(m, &count);
+    if (m->error == 0 && count > 0 && archive != NULL && !m->archive_listed) {
+        m->archive_listed = true;
+        m->error = find_archive_dirs(m, archive);
+        add_predecessors(m, &count);
+    }
+    return m->error == 0 && any_dir_timed_out(m) ? ETIMEDOUT : m->error;
+}
+
+int with_archive_add(struct disk *disk, const char *archive, unsigned seconds)
+{
+    return with_archive_extend(disk, archive, seconds, SIZE_MAX);
+}
+
+size_t with_archive_count(const struct disk *disk)
+{
+    const struct merged_disk *m = merged_of(disk);
+
+    return (size_t)(m->log_first - m->first);
 }
 
 const char *with_archive_damaged(const struct disk *disk)

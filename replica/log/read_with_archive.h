@@ -23,6 +23,12 @@ void with_archive_close(struct disk *disk);
  * NULL. If a segment cannot be read, it and all older ones are left out. Returns 0 or an
  * errno value: ETIMEDOUT if an archive operation took longer than `seconds`. */
 int with_archive_add(struct disk *disk, const char *archive, unsigned seconds);
+/* Like with_archive_add(), but adds only the newest `count` segments that have not been added
+ * yet. The archive is not accessed if enough segments are retained. */
+int with_archive_extend(struct disk *disk, const char *archive, unsigned seconds,
+                        size_t count);
+/* Returns how many segments have been added. */
+size_t with_archive_count(const struct disk *disk);
 /* Returns the path of the damaged segment at which with_archive_add() stopped, or NULL if
  * there was none. All older segments are missing too. */
 const char *with_archive_damaged(const struct disk *disk);

@@ -70,6 +70,14 @@ void spreadsheet_put_number(int64_t number)
     put_utf8(text);
 }
 
+void spreadsheet_put_decimal(double number)
+{
+    char text[40];
+
+    snprintf(text, sizeof text, "%.0fE-2\t", number * 100);
+    put_utf8(text);
+}
+
 void spreadsheet_put_time(uint64_t ms)
 {
     char text[CTL_TIME_SIZE];

@@ -15,6 +15,9 @@ void spreadsheet_begin(const char *titles);
  * prefixed with an apostrophe. */
 void spreadsheet_put_text(const char *text, size_t len);
 void spreadsheet_put_number(int64_t number);
+/* Writes a number with two decimals. It has an exponent, as in 1210E-2, instead of a decimal
+ * separator, which depends on the locale. */
+void spreadsheet_put_decimal(double number);
 /* Writes a date and time cell; `ms` is Unix time in milliseconds. Fractional seconds are
  * dropped, because the decimal separator depends on the locale. */
 void spreadsheet_put_time(uint64_t ms);

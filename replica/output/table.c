@@ -26,9 +26,11 @@ static const char *cell_text(const struct table_column *column, const json_t *ro
         return column->title;
     if (column->type == TABLE_FLAG)
         return json_is_true(value) ? column->member : "";
-    if (!json_is_integer(value))
+    if (!json_is_number(value))
         return json_get_text(row, column->member, "");
-    if (column->type == TABLE_TIME) {
+    if (json_is_real(value)) {
+        snprintf(buffer, CTL_TIME_SIZE, "%.2f", json_real_value(value));
+    } else if (column->type == TABLE_TIME) {
         ctl_format_clock((uint64_t)json_integer_value(value), buffer);
         buffer[strcspn(buffer, ".")] = '\0';
     } else {
@@ -146,6 +148,8 @@ static void print_excel(const struct table *t, const json_t *row)
             spreadsheet_put_time((uint64_t)json_integer_value(value));
         else if (json_is_integer(value))
             spreadsheet_put_number(json_integer_value(value));
+        else if (json_is_real(value))
+            spreadsheet_put_decimal(json_real_value(value));
         else if (value != NULL || i + 1 < t->columns)
             spreadsheet_put_text(text, csv_length(text));
     }

@@ -15,12 +15,12 @@ enum table_format {
 };
 
 enum table_type {
-    TABLE_TEXT, /* untrusted text; CSV and Excel show at most CSV_TEXT_MAX bytes */
-    TABLE_KEY,  /* a listed key, whose backslashes are already escaped */
-    TABLE_WORD, /* text that needs no quotes in CSV */
-    TABLE_NUMBER,
-    TABLE_TIME, /* milliseconds since 1970 */
-    TABLE_FLAG, /* on a terminal only: the member's name if it is true; must be last */
+    TABLE_TEXT,   /* untrusted text; CSV and Excel show at most CSV_TEXT_MAX bytes */
+    TABLE_KEY,    /* a listed key, whose backslashes are already escaped */
+    TABLE_WORD,   /* text that needs no quotes in CSV */
+    TABLE_NUMBER, /* an integer, or a real number that is shown with two decimals */
+    TABLE_TIME,   /* milliseconds since 1970 */
+    TABLE_FLAG,   /* on a terminal only: the member's name if it is true; must be last */
 };
 
 /* A cell is empty if its row lacks the member. */
@@ -30,7 +30,7 @@ struct table_column {
 };
 
 enum {
-    TABLE_COLUMNS_MAX = 10,
+    TABLE_COLUMNS_MAX = 11,
     TABLE_SAMPLE_ROWS = 1000, /* the first rows, which determine the column widths */
 };
 

@@ -75,30 +75,21 @@ static bool find_key(void *arg, struct public_key *key)
                           NULL) == 0;
 }
 
-enum err history_context_open(struct history_context *c, struct event_query *events,
-                              event_fn *fn, void *arg)
+void history_context_prepare(struct history_context *c, struct event_query *events)
 {
     const struct history_query *query = &c->query;
 
-    event_query_init(events,
-                     (struct history_host){c, report_problem, find_archive, find_key}, fn,
-                     arg);
-    events->decoder.kinds = query->kinds;
-    events->decoder.filter =
-        (struct note_filter){.name = query->name, .keys = query->keys};
-    events->history.filter = (struct history_filter){.has_since = true,
-                                                     .since_ms = query->since_ms,
-                                                     .has_until = query->has_until,
-                                                     .until_ms = query->until_ms};
-    return history_load(&events->history);
-}
-
-struct history_range history_context_range(const struct history_context *c)
-{
-    struct history_range range = {0};
-
-    history_lsn_range_of(c->node, &range.first, &range.limit);
-    return range;
+    events->options =
+        (struct history_options){.host = {c, report_problem, find_archive, find_key},
+                                 .filter = {.has_since = true,
+                                            .since_ms = query->since_ms,
+                                            .has_until = query->has_until,
+                                            .until_ms = query->until_ms},
+                                 .use_archive = true,
+                                 .checks_whole_range = true,
+                                 .subject = "changes"};
+    events->kinds = query->kinds;
+    events->names = (struct note_filter){.name = query->name, .keys = query->keys};
 }
 
 /* ---- the response ---- */
@@ -107,12 +98,11 @@ struct history_range history_context_range(const struct history_context *c)
  * covered either, although no block is missing: the node did not count then. */
 static uint64_t complete_since_ms(const struct event_query *events)
 {
-    const struct history *h = &events->history;
+    const struct history_extent *h = history_extent(events->history);
 
     if (h->missing_until_ms != 0)
         return h->missing_until_ms + 1;
-    return h->log_start_ms != 0 ? min_u64(events->first_ms, h->log_start_ms)
-                                : events->first_ms;
+    return h->log_start_ms != 0 ? min_u64(h->first_ms, h->log_start_ms) : h->first_ms;
 }
 
 uint64_t history_context_since_ms(const struct history_context *c,
@@ -120,8 +110,9 @@ uint64_t history_context_since_ms(const struct history_context *c,
 {
     if (c->query.has_since)
         return c->query.since_ms;
-    return min_u64(min_u64(events->first_ms, complete_since_ms(events)),
-                   c->query.until_ms);
+    return min_u64(
+        min_u64(history_extent(events->history)->first_ms, complete_since_ms(events)),
+        c->query.until_ms);
 }
 
 static json_t *range_json(uint64_t since_ms, uint64_t until_ms)

@@ -20,11 +20,8 @@ struct history_context {
 json_t *history_context_fail(struct history_context *c, unsigned code, const char *error);
 /* Does the same for an error of the reader. */
 json_t *history_context_read_failed(struct history_context *c, enum err err);
-/* Initializes *events with the query's name, kind, key and times, and opens the log. Call
- * event_query_close() in any case. */
-enum err history_context_open(struct history_context *c, struct event_query *events,
-                              event_fn *fn, void *arg);
-struct history_range history_context_range(const struct history_context *c);
+/* Sets the options, kinds and names of *events from the query. */
+void history_context_prepare(struct history_context *c, struct event_query *events);
 /* Returns the start of the range. By default, it is the start of the log that was read. */
 uint64_t history_context_since_ms(const struct history_context *c,
                                   const struct event_query *events);

@@ -1,5 +1,3 @@
-/* The log can only be read forward. To find the newest events, this reads the last segment,
- * and then ever more segments until the page is full. */
 #include "server/history/events_response.h"
 
 #include <stdlib.h>
@@ -8,27 +6,17 @@
 #include "common/base/minmax.h"
 #include "common/conf/section_token.h"
 #include "replica/control/request_handler.h"
-#include "replica/core/core.h"
-
-enum { SEGMENTS_GROWTH = 4 };
-
-/* A copy of an event, which is much cheaper to make than its JSON. */
-struct kept_event {
-    struct event event;
-    struct history_cursor cursor;
-    uint64_t stamp_ms;
-    char name[UINT8_MAX], of[UINT8_MAX], text[UINT8_MAX];
-};
+#include "replica/history/reader/event_tail.h"
 
 struct page {
     const struct history_query *query;
-    struct event_query events;
     struct conf_tokens rights; /* those of the client, as the only token */
-    struct history_cursor
-        next; /* of the next selected event, if it is in the same block */
-    /* A ring buffer of the newest events. One more than the limit proves that there are more. */
-    struct kept_event kept[HISTORY_EVENTS_MAX + 1];
-    size_t seen;
+    struct event_query events;
+    /* It has one more event than the limit if there are more. That one is not shown. */
+    struct event_tail tail;
+    size_t delivered;
+    json_t *list; /* of the events, newest first */
+    char last[HISTORY_CURSOR_SIZE];
 };
 
 /* ---- selection ---- */
@@ -80,127 +68,68 @@ static bool matches_search(const struct history_search *search, const struct eve
             note_filter_matches_key(&search->keys, event->of, &event->id));
 }
 
-static bool is_selected(const struct page *page, const struct event *event)
+static bool is_before(const struct event *event, struct history_cursor cursor)
 {
-    return history_filter_matches_time(&page->events.history.filter,
-                                       event->block->stamp_ms) &&
-           !(page->query->changes && is_routine(event)) &&
-           may_see(&page->rights, event->name) &&
+    return event->after.lsn < cursor.lsn ||
+           (event->after.lsn == cursor.lsn && event->index < cursor.index);
+}
+
+static bool is_selected(void *arg, const struct event *event)
+{
+    const struct page *page = arg;
+
+    return !(page->query->changes && is_routine(event)) &&
+           is_before(event, page->query->before) && may_see(&page->rights, event->name) &&
            matches_search(&page->query->search, event);
 }
 
-/* ---- reading ---- */
+/* ---- the response ---- */
 
-static struct kept_event *kept_at(struct page *page, size_t number)
+static bool has_more(const struct page *page)
 {
-    return &page->kept[number % (page->query->limit + 1)];
+    return page->tail.count > page->query->limit;
 }
 
-static void keep_text(struct msg_text *text, char copy[UINT8_MAX])
-{
-    if (text->len > 0)
-        memcpy(copy, text->bytes, text->len);
-    text->bytes = copy;
-}
-
-static bool keep_event(void *arg, const struct event *event)
+static bool add_event(void *arg, const struct event *event)
 {
     struct page *page = arg;
-    const struct history_cursor *before = &page->query->before;
-    struct history_cursor *next = &page->next;
-    struct kept_event *kept;
 
-    if (!is_selected(page, event))
+    if (page->delivered++ == 0 && has_more(page))
         return true;
-    if (next->lsn != page->events.block_end_lsn)
-        *next = (struct history_cursor){.lsn = page->events.block_end_lsn};
-    if (next->lsn > before->lsn ||
-        (next->lsn == before->lsn && next->index >= before->index))
-        return true;
-    kept = kept_at(page, page->seen++);
-    kept->event = *event;
-    kept->cursor = *next;
-    kept->stamp_ms = event->block->stamp_ms;
-    keep_text(&kept->event.name, kept->name);
-    keep_text(&kept->event.of, kept->of);
-    keep_text(&kept->event.text, kept->text);
-    next->index++;
-    return true;
+    if (json_array_size(page->list) == 0)
+        history_cursor_format((struct history_cursor){event->after.lsn, event->index},
+                              page->last);
+    return json_array_insert_new(page->list, 0, event_json(event)) == 0;
 }
 
-/* Returns the time of the oldest event that is kept, or the start of the range if the page
- * reaches it. */
-static uint64_t page_start_ms(const struct page *page)
-{
-    uint64_t oldest_ms = UINT64_MAX;
-
-    if (page->seen <= page->query->limit)
-        return page->query->since_ms;
-    for (size_t i = 0; i <= page->query->limit; i++)
-        oldest_ms = min_u64(oldest_ms, page->kept[i].stamp_ms);
-    return oldest_ms;
-}
-
-/* The retry or denial of a quota's count is recognized only if the count itself was read, so
- * a full page must begin some time after the skipped segments. */
-static bool is_complete(const struct page *page)
-{
-    const struct history *h = &page->events.history;
-
-    return !h->has_older ||
-           (page->seen > page->query->limit &&
-            page_start_ms(page) >= h->skipped_until_ms + CORE_QUOTA_IDS_MS);
-}
-
-/* Reads the last max_segments segments of the range, or all of them if that is 0. */
-static enum err read_segments(struct page *page, const struct history_range *range,
-                              size_t max_segments)
-{
-    page->seen = 0;
-    page->next = (struct history_cursor){0};
-    page->events.history.max_segments = max_segments;
-    event_query_rewind(&page->events);
-    return event_query_read(&page->events, range);
-}
-
-static enum err fill(struct page *page, struct history_range range)
-{
-    struct history *h = &page->events.history;
-    enum err err;
-
-    range.limit = min_u64(range.limit, page->query->before.lsn);
-    h->blocks_since_ms = page->query->since_ms;
-    err = read_segments(page, &range, 1);
-    while (err == ERR_OK && !is_complete(page))
-        err = read_segments(page, &range, h->max_segments * SEGMENTS_GROWTH);
-    /* All that older segments can change is routine. */
-    if (err != ERR_OK || page->query->changes ||
-        !event_query_lacks_context(&page->events, page_start_ms(page)))
-        return err;
-    h->blocks_since_ms = 0;
-    return read_segments(page, &range, 0);
-}
-
+/* Returns NULL if out of memory. */
 static json_t *page_json(struct page *page)
 {
-    const size_t count = min_u64(page->seen, page->query->limit);
-    char last[HISTORY_CURSOR_SIZE];
-    json_t *events = json_array();
-
-    for (size_t i = 1; i <= count; i++) {
-        const struct kept_event *kept = kept_at(page, page->seen - i);
-        const struct block block = {.stamp_ms = kept->stamp_ms};
-        struct event event = kept->event;
-
-        event.block = &block;
-        history_cursor_format(kept->cursor, last);
-        if (json_array_append_new(events, event_json(&event)) != 0) {
-            json_decref(events);
-            return NULL;
-        }
+    page->list = json_array();
+    event_tail_deliver(&page->tail);
+    if (page->events.stopped) {
+        json_decref(page->list);
+        return NULL;
     }
-    return json_pack("{s:o, s:b, s:s*}", "events", events, "more", page->seen > count,
-                     "last", count > 0 ? last : NULL);
+    return json_pack("{s:o, s:b, s:s*}", "events", page->list, "more", has_more(page),
+                     "last", page->tail.count > 0 ? page->last : NULL);
+}
+
+static enum err read_page(struct history_context *c, struct page *page)
+{
+    struct history_range range = history_range_of(c->node);
+    enum err err;
+
+    page->events = (struct event_query){.selects = is_selected,
+                                        .ignores_withdrawals = c->query.changes,
+                                        .fn = add_event,
+                                        .arg = page};
+    page->tail =
+        (struct event_tail){.query = &page->events, .wanted = c->query.limit + 1};
+    history_context_prepare(c, &page->events);
+    range.limit = min_u64(range.limit, c->query.before.lsn);
+    err = event_query_open(&page->events);
+    return err == ERR_OK ? event_tail_read(&page->tail, &range) : err;
 }
 
 json_t *history_events_response(struct history_context *c)
@@ -214,11 +143,10 @@ json_t *history_events_response(struct history_context *c)
     page->query = &c->query;
     add_grants(&page->rights, json_object_get(c->node, "rights"), CONF_RIGHT_HISTORY);
     add_grants(&page->rights, json_object_get(c->node, "rights"), CONF_RIGHT_READ);
-    err = history_context_open(c, &page->events, keep_event, page);
-    if (err == ERR_OK)
-        err = fill(page, history_context_range(c));
+    err = read_page(c, page);
     response = err == ERR_OK ? history_context_finish(c, &page->events, page_json(page))
                              : history_context_read_failed(c, err);
+    event_tail_clear(&page->tail);
     event_query_close(&page->events);
     free(page);
     return response;

@@ -5,7 +5,6 @@
 #include <time.h>
 #include <unistd.h>
 
-#include "common/base/minmax.h"
 #include "replica/history/reader/report_query.h"
 #include "replica/output/json_get.h"
 #include "replica/output/json_text.h"
@@ -66,25 +65,26 @@ static json_t *rows_json(const struct report *report)
     return rows;
 }
 
-/* Stops the scan as soon as the report has too many rows. */
-static bool add_event(void *arg, const struct event *event)
+static uint64_t oldest_slot_ms(void *arg)
 {
-    struct report_query *q = arg;
+    const struct history_context *c = arg;
 
-    return report_query_add(q, event) && HASH_COUNT(q->report.rows) <= ROWS_MAX;
+    return json_get_unsigned(c->node, "oldest_slot_ms");
 }
 
 static json_t *compute(struct history_context *c, struct report_query *q)
 {
-    enum err err = history_context_open(c, &q->events, add_event, q);
     json_t *intervals;
+    enum err err;
 
+    history_context_prepare(c, &q->events);
+    err = report_query_open(q);
     if (err == ERR_OK)
-        err = report_query_run(q, c->query.name, history_context_range(c),
+        err = report_query_run(q, history_range_of(c->node),
                                json_get_unsigned(c->node, "time_ms"));
     if (err != ERR_OK)
         return history_context_read_failed(c, err);
-    if (q->events.decoder.err != ERR_OK || HASH_COUNT(q->report.rows) > ROWS_MAX)
+    if (report_query_has_too_many_rows(q))
         return history_context_fail(
             c, 503,
             "the report has more than 50,000 rows: shorten the range, add up the keys with sum=true, select one with \"of\", or use tallyctl report");
@@ -100,12 +100,11 @@ static json_t *compute(struct history_context *c, struct report_query *q)
 json_t *history_report_response(struct history_context *c)
 {
     const struct history_query *query = &c->query;
-    struct report_query q = {
-        .report.by = query->by,
-        .period = query->period,
-        .sums_keys = query->sum,
-        .needed_since_ms =
-            min_u64(query->since_ms, json_get_unsigned(c->node, "oldest_slot_ms"))};
+    struct report_query q = {.report.by = query->by,
+                             .period = query->period,
+                             .sums_keys = query->sum,
+                             .max_rows = ROWS_MAX,
+                             .oldest_slot_ms = oldest_slot_ms};
     json_t *response;
 
     /* A range that is too long is refused before the scan. */
@@ -117,7 +116,6 @@ json_t *history_report_response(struct history_context *c)
         json_decref(intervals);
     }
     response = compute(c, &q);
-    report_clear(&q.report);
-    event_query_close(&q.events);
+    report_query_close(&q);
     return response;
 }

@@ -31,7 +31,7 @@ from quotas import quotas
 from realistic_load import realistic_load
 from recovery import recovery
 from replication import replication
-from reports import reports
+from reports import reports, year
 from rivals import BENCH, WORK, Redis
 from sizes import sizes
 from soak import soak
@@ -44,7 +44,7 @@ PARTS = {"calls": closed_loop, "arrivals": arrivals, "memory": memory, "counts":
          "mixed": http_mixed,
          "consoles": consoles, "contention": contention, "replace": replace, "lists": lists, "sizes": sizes,
          "state": large_state, "lifecycle": lifecycle, "reports": reports, "history": history, "soak": soak,
-         "asterisk": dialplan_requests, "minutes": minutes, "load": realistic_load}
+         "year": year, "asterisk": dialplan_requests, "minutes": minutes, "load": realistic_load}
 
 
 class Settings:
@@ -86,7 +86,7 @@ def options_of(words):
         if part not in PARTS:
             parser.error(f"no part {part}; there are {', '.join(PARTS)}")
     if not options.parts:
-        options.parts = [part for part in PARTS if part not in ("lists", "lifecycle", "sizes", "soak")]
+        options.parts = [part for part in PARTS if part not in ("lists", "lifecycle", "sizes", "soak", "year")]
     if options.soak and "soak" not in options.parts:
         options.parts.append("soak")
     if "soak" in options.parts and not options.soak:

@@ -4,14 +4,14 @@
  * would take a minute to compute.
  *
  *   bench_export TALLYCTL [SECONDS]
- *   bench_export --write counter|quota|limit EVENTS
+ *   bench_export --write counter|quota|limit EVENTS [DAYS SEGMENT_MIB]
  *
  * SECONDS is the interval between calls (default 1). Prints one line of JSON with the
  * line count and export time for a day at the start, middle and end of the month.
  *
  * With --write, it only makes the current directory the state directory of such a month.
  * All events have the name "calls". A quota has 100 keys, and a call at a limit is two
- * events. */
+ * events. With DAYS, the log has that many days, and ends at the last midnight in UTC. */
 #include <errno.h>
 #include <inttypes.h>
 #include <semaphore.h>
@@ -26,11 +26,11 @@
 #include "common/base/log.h"
 #include "replica/node/node.h"
 
-enum { DAYS = 31, QUOTA_KEYS = 100, CONCURRENT_CALLS = 5 };
+enum { DAYS = 31, SEGMENT_MIB = 16, QUOTA_KEYS = 100, CONCURRENT_CALLS = 5 };
 
 /* The requests of a month, evenly spaced. */
 struct month {
-    uint64_t start_ms, events;
+    uint64_t start_ms, events, days, segment_mib;
     void (*describe)(struct msg_request *request, uint64_t number);
 };
 
@@ -178,12 +178,13 @@ static void fill_log(struct disk *disk, const struct key_pair *key,
                      const struct month *month)
 {
     static struct crypto crypto;
-    struct node_config config = {.disk = disk,
-                                 .segment_bytes = UINT64_C(16) << 20,
-                                 .checkpoint_bytes = UINT64_C(64) << 20,
-                                 .checkpoint_ms = UINT64_C(3600) * 1000,
-                                 .keep = {.max_bytes = 1 << 30, .max_age_ms = UINT64_MAX},
-                                 .reply = check_response};
+    struct node_config config = {
+        .disk = disk,
+        .segment_bytes = month->segment_mib << 20,
+        .checkpoint_bytes = UINT64_C(64) << 20,
+        .checkpoint_ms = UINT64_C(3600) * 1000,
+        .keep = {.max_bytes = UINT64_C(1) << 40, .max_age_ms = UINT64_MAX},
+        .reply = check_response};
     struct node_time now = {month->start_ms, month->start_ms};
     struct node *node;
 
@@ -200,7 +201,7 @@ static void fill_log(struct disk *disk, const struct key_pair *key,
     finish_maintenance(node, now);
     for (uint64_t i = 0; i < month->events; i++) {
         now.mono_ms = now.wall_ms =
-            month->start_ms + i * DAYS * day_s * 1000 / month->events;
+            month->start_ms + i * month->days * day_s * 1000 / month->events;
         send_request(node, now, month, i);
     }
     node_close(node);
@@ -261,12 +262,20 @@ static void measure(const char *tallyctl, const char *name, uint64_t from_ms)
            now_s() - start);
 }
 
-static int write_month(const char *kind, const char *events, uint64_t start_ms)
+/* `words` are the arguments of --write. */
+static int write_month(char **words, uint64_t start_ms)
 {
-    make_state_dir(&(struct month){start_ms, strtoull(events, NULL, 10),
-                                   strcmp(kind, "quota") == 0   ? count_quota
-                                   : strcmp(kind, "limit") == 0 ? acquire_or_release
-                                                                : count_counter});
+    struct month month = {start_ms, strtoull(words[1], NULL, 10), DAYS, SEGMENT_MIB,
+                          strcmp(words[0], "quota") == 0   ? count_quota
+                          : strcmp(words[0], "limit") == 0 ? acquire_or_release
+                                                           : count_counter};
+
+    if (words[2] != NULL) {
+        month.days = strtoull(words[2], NULL, 10);
+        month.segment_mib = strtoull(words[3], NULL, 10);
+        month.start_ms = ((uint64_t)time(NULL) / day_s - month.days) * day_s * 1000;
+    }
+    make_state_dir(&month);
     return 0;
 }
 
@@ -280,16 +289,19 @@ int main(int argc, char **argv)
     log_init("bench", LOG_LEVEL_WARN);
     if (sodium_init() < 0 || sem_init(&disk_done, 0, 0) != 0)
         return 1;
-    if (argc == 4 && strcmp(argv[1], "--write") == 0)
-        return write_month(argv[2], argv[3], start_ms);
+    if ((argc == 4 || argc == 6) && strcmp(argv[1], "--write") == 0)
+        return write_month(argv + 2, start_ms);
     if (argc < 2 || interval_s == 0 || (tallyctl = realpath(argv[1], NULL)) == NULL) {
-        fputs("usage: bench_export TALLYCTL [SECONDS] | --write KIND EVENTS\n", stderr);
+        fputs(
+            "usage: bench_export TALLYCTL [SECONDS] | --write KIND EVENTS [DAYS SEGMENT_MIB]\n",
+            stderr);
         return 2;
     }
     mkdir("build", 0777);
     if (mkdtemp(path) == NULL || chdir(path) != 0)
         return 1;
-    make_state_dir(&(struct month){start_ms, DAYS * day_s / interval_s, count_line});
+    make_state_dir(&(struct month){start_ms, DAYS * day_s / interval_s, DAYS, SEGMENT_MIB,
+                                   count_line});
     printf("{\"counts\": %" PRIu64, DAYS * day_s / interval_s);
     measure(tallyctl, "first", start_ms + day_ms);
     measure(tallyctl, "middle", start_ms + DAYS / 2 * day_ms);

@@ -1,23 +1,33 @@
-"""Benchmark: `tallyctl report` of a month of events, against `export --by day` of as many counts."""
+"""Benchmarks of `tallyctl report` and `log`: a month beside SQLite, and one day of a year's log."""
 
 import collections
+import contextlib
 import csv
 import os
+import shutil
+import sqlite3
+import time
+from collections.abc import Iterator
 from types import SimpleNamespace
 
 from figures import Report, Series
 from imports import run_tallyctl
 from processes import Failed, begin, text
-from rivals import new_folder
+from rivals import Tally, new_folder
 from support.harness import BIN
 
 KINDS = ("counter", "quota", "limit")
+KEYS = {"counter": 1, "quota": 100, "limit": 1}
+DAY_S = 86400
+# So many events fill about four segments of 1 MiB.
+EVENTS_PER_DAY = {"counter": 24000, "quota": 10000, "limit": 18000}
+RUNS = 10  # of a command that takes milliseconds, in each round
 
 
-def write_month(kind: str, events: int) -> str:
-    """Return a new state directory whose log has that many events."""
+def write_month(kind: str, events: int, *shape: int) -> str:
+    """Return a new state directory whose log has that many events. `shape` is its days, and a segment's MiB."""
     state = new_folder(f"month-{kind}-{events}")
-    text(begin(os.path.join(BIN, "bench_export"), "--write", kind, events, cwd=state))
+    text(begin(os.path.join(BIN, "bench_export"), "--write", kind, events, *shape, cwd=state))
     return state
 
 
@@ -30,26 +40,110 @@ def measure(programs: str, state: str, words: str, column: str, expected: int) -
     return used
 
 
+def expectation(kind: str, events: int) -> tuple[str, int]:
+    """Return the column of a report that counts the events, and its sum."""
+    return ("calls", events // 2) if kind == "limit" else ("amount", events)
+
+
+# A month
+
+def write_table(kind: str, events: int) -> str:
+    """Return a new SQLite database with a row for each event."""
+    path = os.path.join(new_folder(f"sqlite-{kind}"), "events.db")
+    start_ms = (int(time.time()) - 31 * DAY_S) * 1000
+    with contextlib.closing(sqlite3.connect(path)) as database, database:
+        database.execute("CREATE TABLE events (time_ms INTEGER, name TEXT, key TEXT, amount INTEGER)")
+        database.executemany("INSERT INTO events VALUES (?, 'calls', ?, 1)",
+                             ((start_ms + i * 31 * DAY_S * 1000 // events, str(200 + i % KEYS[kind]))
+                              for i in range(events)))
+        database.execute("CREATE INDEX by_name ON events (name, time_ms)")
+    return path
+
+
+def group_in_sqlite(path: str, events: int) -> float:
+    """Return the CPU time that SQLite takes to group the rows by day and key."""
+    started = time.thread_time()
+    with contextlib.closing(sqlite3.connect(path)) as database:
+        rows = database.execute("SELECT date(time_ms / 1000, 'unixepoch') AS day, key, sum(amount) FROM events "
+                                "WHERE name = 'calls' GROUP BY day, key").fetchall()
+    used = time.thread_time() - started
+    if sum(amount for *_, amount in rows) != events:
+        raise Failed("SQLite's rows do not add up")
+    return used
+
+
 def reports(report: Report, settings) -> None:
     large = settings.lines or (1000000 if settings.full else 2000)
-    small = large // 10
-    states = {(kind, events): write_month(kind, events) for kind in KINDS for events in (small, large)}
-    export = Series()
-    used: dict[tuple, Series] = collections.defaultdict(Series)
-    for number in range(settings.rounds):
-        report.say(f"reports, round {number + 1} of {settings.rounds}")
-        figures = measure(settings.baseline or BIN, states["counter", large], "export --by day", "amount", large)
-        export.add(figures["CPU time"])
-        for (kind, events), state in states.items():
-            column, expected = ("calls", events // 2) if kind == "limit" else ("amount", events)
-            figures = measure(BIN, state, "report calls", column, expected)
-            for figure in "CPU time", "peak memory":
-                used[kind, events, figure].add(figures[figure])
     for kind in KINDS:
+        states = {events: write_month(kind, events) for events in (large // 10, large)}
+        table = write_table(kind, large)
+        used: dict[tuple, Series] = collections.defaultdict(Series)
+        for number in range(settings.rounds):
+            report.say(f"report of a {kind}, round {number + 1} of {settings.rounds}")
+            used["SQLite", large, "CPU time"].add(group_in_sqlite(table, large))
+            for build, programs in settings.builds:
+                for events, state in states.items():
+                    figures = measure(programs, state, "report calls", *expectation(kind, events))
+                    for figure in "CPU time", "peak memory":
+                        used[build, events, figure].add(figures[figure])
         what = f"report of a {kind}, {large:,} events"
-        cpu, memory = used[kind, large, "CPU time"], used[kind, large, "peak memory"]
-        report.row("reports", f"{what}: CPU time", cpu, export, "export --by day:", "1.5 or less", "s")
-        report.row("reports", f"{what}: growth of CPU time", cpu, used[kind, small, "CPU time"], f"{small:,}:",
-                   "12 or less", "s")
-        report.row("reports", f"{what}: peak memory", memory, used[kind, small, "peak memory"], f"{small:,}:",
-                   "about 1", "MiB")
+        cpu, memory = used["own", large, "CPU time"], used["own", large, "peak memory"]
+        report.row("reports", f"{what}: CPU time", cpu, used["SQLite", large, "CPU time"], "SQLite:",
+                   "" if kind == "limit" else "0.6 or less", "s")
+        report.row("reports", f"{what}: peak memory", memory, used["own", large // 10, "peak memory"],
+                   f"{large // 10:,}:", "about 1", "MiB")
+        if settings.baseline:
+            for figure, unit in ("CPU time", "s"), ("peak memory", "MiB"):
+                report.row("reports", f"{what}: {figure}", used["own", large, figure], used["baseline", large, figure],
+                           "baseline:", "1 or less", unit)
+        for folder in *states.values(), os.path.dirname(table):
+            shutil.rmtree(folder)
+
+
+# One day of a year
+
+@contextlib.contextmanager
+def node_with_history(kind: str, days: int) -> Iterator[Tally]:
+    """Runs a node whose log ends at the last midnight in UTC."""
+    state = write_month(kind, days * EVENTS_PER_DAY[kind], days, 1)
+    node = Tally()
+    shutil.move(state, node.state)
+    os.chmod(node.state, 0o700)
+    node.write_conf(log="segment-size = 1m\nkeep-time = 400d\nkeep-size = 100g")
+    with node:
+        yield node
+
+
+def day_query(kind: str, days_ago: int) -> tuple[str, str, int]:
+    """Return the words of a day's report, and the column that must have a certain sum."""
+    start = (int(time.time()) // DAY_S - days_ago) * DAY_S
+    return (f"report calls --utc --since @{start} --until @{start + DAY_S}", *expectation(kind, EVENTS_PER_DAY[kind]))
+
+
+def mean_cpu_ms(node: Tally, words: str, column: str, expected: int) -> float:
+    return sum(measure(BIN, node.state, words, column, expected)["CPU time"] for _ in range(RUNS)) * 1000 / RUNS
+
+
+def last_events_cpu_ms(node: Tally) -> float:
+    runs = [run_tallyctl(node, "log", "--all", "--limit", "20") for _ in range(RUNS)]
+    if any(run["lines"] != 20 for run in runs):
+        raise Failed("tallyctl log --all --limit 20 did not print 20 lines")
+    return sum(run["CPU time"] for run in runs) * 1000 / RUNS
+
+
+def year(report: Report, settings) -> None:
+    days = 365 if settings.full else 2
+    for kind in KINDS:
+        used: dict[tuple, Series] = collections.defaultdict(Series)
+        with node_with_history(kind, 1) as alone, node_with_history(kind, days) as whole:
+            for number in range(settings.rounds):
+                report.say(f"a day of a {kind}, round {number + 1} of {settings.rounds}")
+                for name, node in ("alone", alone), ("whole", whole):
+                    used[name, "yesterday"].add(mean_cpu_ms(node, *day_query(kind, 1)))
+                    used[name, "last"].add(last_events_cpu_ms(node))
+                used["whole", "old"].add(mean_cpu_ms(whole, *day_query(kind, days // 2 + 1)))
+        for what, figure, base, goal in (("report of yesterday", "yesterday", "yesterday", "2 or less"),
+                                         ("last 20 events", "last", "last", "2 or less"),
+                                         ("report of the middle day", "old", "yesterday", "2 or less")):
+            report.row("year", f"{what}, in {days} days of a {kind}: CPU time", used["whole", figure],
+                       used["alone", base], "one day alone:", goal, "ms")

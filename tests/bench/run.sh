@@ -25,8 +25,10 @@
 #                      recovery   over the log's length
 #                      growth     a start, verify and fsck: ten times the counters
 #                      past       export of one day out of a month with a call a second
-#                      reports    a month of a million events of a counter, quota and limit against `export --by day`
-#                                 and against a tenth of the events: CPU time and peak memory
+#                      reports    a month of a million events of a counter, quota and limit: CPU time against SQLite,
+#                                 and peak memory against a tenth of the events
+#                      year       one day, and the last 20 events, of a year's log against that day alone; writes 4 GiB,
+#                                 and runs only if it is named
 #                      cluster    three nodes beside one: throughput, delay, catch-up, CPU at rest
 #                      finals     three nodes that get FINAL numbers from etcd, beside a client that only asks etcd
 #                      notes      a read beside one of a counter, a million of them, and how late another node has them

@@ -231,15 +231,15 @@ static bool checkpoint_told(const struct fsck *f)
 static enum ctl_exit see_bytes(struct fsck *f, struct disk *disk)
 {
     const struct verify_report *r = &f->report;
-    uint64_t first, limit;
+    struct history_range range;
     char misfit[VERIFY_REPORT_SIZE];
-    enum ctl_exit code = history_lsn_range(f->ctl, &first, &limit);
+    enum ctl_exit code = history_get_range(f->ctl, &range);
     enum err err;
 
-    if (code != CTL_OK || limit == 0)
+    if (code != CTL_OK || range.limit == 0)
         return code;
-    err =
-        verify_log(disk, &crypto_real, f->key_known ? &f->key : NULL, limit, &f->report);
+    err = verify_log(disk, &crypto_real, f->key_known ? &f->key : NULL, range.limit,
+                     &f->report);
     if (err == ERR_OK)
         return CTL_OK;
     if (err != ERR_CORRUPT && err != ERR_VERSION) {

@@ -42,6 +42,8 @@ struct ctl_option_row {
     X(TAG, "tag", 0, "TEXT", NULL)                              \
     X(SINCE, "since", 0, "TIME", NULL)                          \
     X(UNTIL, "until", 0, "TIME", NULL)                          \
+    X(MONTH, "month", 0, "MONTH", NULL)                         \
+    X(SUM, "sum", 0, NULL, NULL)                                \
     X(FOLLOW, "follow", 'f', NULL, NULL)                        \
     X(FROM, "from", 0, "POSITION", NULL)                        \
     X(FORMAT, "format", 0, "FORMAT", "csv excel json")          \

@@ -25,7 +25,8 @@ enum ctl_exit {
 
 struct ctl {
     const struct ctl_cmdline *cmdline;
-    bool json;                /* the format is TABLE_JSON: one object per line */
+    const struct ctl_cmdline *typed; /* the same, before time codes were expanded */
+    bool json;                       /* the format is TABLE_JSON: one object per line */
     enum table_format format; /* from --json, --format, or whether output is a terminal */
     /* The directory that tallyctl was started in, saved before it changes into the state
      * directory. "" if unknown. */

@@ -7,5 +7,8 @@
 /* Uses the local time, or UTC with --utc. The new strings are static. A word with an unknown
  * code is left for the command to judge. */
 void time_codes_expand(struct ctl_cmdline *cmdline, const struct ctl_command *command);
+/* Returns a static shell pattern that matches the word at any time. Returns NULL if the word is
+ * NULL, or has no time codes or an unknown one. */
+const char *time_codes_pattern(const char *word);
 
 #endif

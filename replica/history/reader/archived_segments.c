@@ -7,6 +7,19 @@
 /* Timeout for each archive operation, long enough for a sleeping disk to spin up. */
 enum { ARCHIVE_TIMEOUT_S = 10 };
 
+bool history_archive_extend(const struct history_host *host, struct disk *disk,
+                            size_t count)
+{
+    const size_t before = with_archive_count(disk);
+    char dir[PATH_MAX] = "";
+
+    if (host != NULL)
+        host->find_archive(host->arg, dir);
+    (void)with_archive_extend(disk, dir[0] != '\0' ? dir : NULL, ARCHIVE_TIMEOUT_S,
+                              count);
+    return with_archive_count(disk) > before;
+}
+
 enum history_archive_status history_archive_add(const struct history_host *host,
                                                 struct disk *disk, bool quiet)
 {

@@ -21,5 +21,9 @@ enum history_archive_status {
  * set. */
 enum history_archive_status history_archive_add(const struct history_host *host,
                                                 struct disk *disk, bool quiet);
+/* Adds up to `count` more old segments, newest first, and reports no problem. If `host` is
+ * NULL, it does not open the archive. Returns false if it has added none. */
+bool history_archive_extend(const struct history_host *host, struct disk *disk,
+                            size_t count);
 
 #endif

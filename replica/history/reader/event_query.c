@@ -1,55 +1,149 @@
+/* Whether a vote or a quota's count is withdrawn can depend on blocks of any age. If the reader
+ * has skipped segments, the decoder says when that matters, and they are then replayed. So the
+ * events of a block are collected first, and delivered once they are certain. */
 #include "replica/history/reader/event_query.h"
 
+#include <assert.h>
+#include <stdlib.h>
+
+#include "common/base/array.h"
 #include "common/base/minmax.h"
 
-void event_query_init(struct event_query *q, struct history_host host, event_fn *fn,
-                      void *arg)
-{
-    *q = (struct event_query){
-        .history = {.host = host, .use_archive = true, .all_blocks = true},
-        .decoder = {.fn = fn, .arg = arg},
-        .first_ms = UINT64_MAX};
-}
+/* ---- the events of a block ---- */
 
-static bool decode_block(void *arg, const struct history_count *at)
+static bool collect_event(void *arg, const struct event *event)
 {
     struct event_query *q = arg;
 
-    q->first_ms = min_u64(q->first_ms, at->block->stamp_ms);
-    q->last_ms = max_u64(q->last_ms, at->block->stamp_ms);
-    q->block_end_lsn = at->after.lsn;
-    return decoder_read(&q->decoder, at->block, at->stream);
+    if (!q->unfiltered && !history_filter_matches(&q->options.filter, event))
+        return true;
+    q->out_of_memory = !ARRAY_RESERVE(q->events, q->count, q->capacity);
+    if (q->out_of_memory)
+        return false;
+    assert(q->events != NULL);
+    q->events[q->count++] = *event;
+    return true;
 }
 
-enum err event_query_read(struct event_query *q, const struct history_range *range)
+static bool decode_block(void *arg, const struct history_block *block)
 {
-    const enum err err = history_scan(&q->history, range, decode_block, q);
+    struct event_query *q = arg;
 
-    if (q->decoder.err != ERR_MEMORY)
-        return err;
-    history_host_error(&q->history.host, "out of memory");
-    return ERR_MEMORY;
-}
-
-void event_query_rewind(struct event_query *q)
-{
-    struct history *h = &q->history;
-
-    decoder_clear(&q->decoder);
-    h->at = (struct wal_mark){0};
-    h->has_position = h->validated = false;
-    h->keep_files_open = true;
+    q->count = 0;
+    q->decoder.doubtful_ms = 0;
+    return decoder_read(&q->decoder, block->block, block->stream);
 }
 
 /* A node without peers denies a count or a second vote before it logs them. */
-bool event_query_lacks_context(const struct event_query *q, uint64_t since_ms)
+static bool lacks_context(const struct event_query *q)
 {
-    return q->history.skipped_until_ms != 0 && q->decoder.doubtful_ms != 0 &&
-           q->decoder.doubtful_ms >= since_ms && history_has_several_nodes(&q->history);
+    return q->decoder.doubtful_ms != 0 && !q->replayed && !q->ignores_withdrawals &&
+           history_extent(q->history)->skipped && history_has_several_nodes(q->history);
+}
+
+static bool decode_in_context(struct event_query *q, const struct history_block *block)
+{
+    if (!decode_block(q, block))
+        return false;
+    if (!lacks_context(q))
+        return true;
+    if (q->decoder.doubtful_ms < q->replay_since_ms) {
+        q->doubtful_ms = max_u64(q->doubtful_ms, q->decoder.doubtful_ms);
+        return true;
+    }
+    decoder_clear(&q->decoder);
+    history_replay(q->history, block->before.lsn, decode_block, q);
+    q->replayed = true;
+    return decode_block(q, block);
+}
+
+/* Completes the collected events, and keeps the selected ones. */
+static void select_events(struct event_query *q, const struct history_block *block)
+{
+    size_t selected = 0;
+
+    for (size_t i = 0; i < q->count; i++) {
+        struct event *event = &q->events[i];
+
+        event->after = block->after;
+        event->index = selected;
+        if (event->final == EVENT_FINAL_MISSING && block->numbers != NULL &&
+            block->numbers[event->op_index].known) {
+            event->final = EVENT_FINAL_KNOWN;
+            event->final_number = block->numbers[event->op_index].number;
+        }
+        if (q->selects != NULL && !q->selects(q->arg, event))
+            continue;
+        q->has_quota_events |= event->kind == EVENT_QUOTA;
+        if (selected < i)
+            q->events[selected] = *event;
+        selected++;
+    }
+    q->count = selected;
+    if (selected > 0)
+        q->events[selected - 1].is_last = true;
+}
+
+struct delivery {
+    struct event_query *query;
+    event_fn *fn;
+    void *arg;
+};
+
+/* A block counts as read once its last event has been delivered. */
+static bool read_block(void *arg, const struct history_block *block)
+{
+    const struct delivery *delivery = arg;
+    struct event_query *q = delivery->query;
+    size_t delivered = 0;
+
+    if (q->stopped || !decode_in_context(q, block))
+        return false;
+    select_events(q, block);
+    while (delivered < q->count && !q->stopped)
+        q->stopped = !delivery->fn(delivery->arg, &q->events[delivered++]);
+    return delivered == q->count;
+}
+
+/* ---- the query ---- */
+
+enum err event_query_open(struct event_query *q)
+{
+    q->decoder = (struct decoder){
+        .fn = collect_event, .arg = q, .kinds = q->kinds, .filter = q->names};
+    q->replay_since_ms = q->options.filter.since_ms;
+    return history_open(&q->options, &q->history);
 }
 
 void event_query_close(struct event_query *q)
 {
     decoder_clear(&q->decoder);
-    history_close(&q->history);
+    history_close(q->history);
+    free(q->events);
+}
+
+enum err event_query_read_into(struct event_query *q, const struct history_range *range,
+                               event_fn *fn, void *arg)
+{
+    struct delivery delivery = {q, fn, arg};
+    const enum err err = history_read(q->history, range, read_block, &delivery);
+
+    if (q->decoder.err != ERR_MEMORY && !q->out_of_memory)
+        return err;
+    history_host_error(&q->options.host, "out of memory");
+    return ERR_MEMORY;
+}
+
+enum err event_query_read(struct event_query *q, const struct history_range *range)
+{
+    return event_query_read_into(q, range, q->fn, q->arg);
+}
+
+void event_query_rewind(struct event_query *q, struct history_span span)
+{
+    decoder_clear(&q->decoder);
+    q->decoder.kinds = q->kinds;
+    q->replayed = false;
+    q->doubtful_ms = 0;
+    history_rewind(q->history, span);
 }

@@ -1,28 +1,48 @@
-/* replica/history/reader/event_query.h: Reads events from the log. Errors go to the host. */
+/* replica/history/reader/event_query.h: Reads events from the log. All listings and reports are
+ * built on it. Errors go to the host. */
 #ifndef REPLICA_HISTORY_READER_EVENT_QUERY_H
 #define REPLICA_HISTORY_READER_EVENT_QUERY_H
 #include "replica/history/decoder.h"
 #include "replica/history/reader/reader.h"
 
+/* Zero-initialize it, and set the members of the first group. */
 struct event_query {
-    struct history history;
+    struct history_options options;
+    unsigned kinds;           /* as in struct decoder */
+    struct note_filter names; /* selects names and keys */
+    /* Optional: returns true for the events to select, among those that options.filter
+     * matches. event->is_last is not set yet. */
+    event_fn *selects;
+    /* Select events regardless of options.filter, which then only determines what is read. */
+    bool unfiltered;
+    /* No withdrawal is selected, so earlier segments are never needed to recognize one. */
+    bool ignores_withdrawals;
+    event_fn *fn; /* receives the selected events */
+    void *arg;    /* of both functions */
+
+    struct history *history;
     struct decoder decoder;
-    uint64_t first_ms, last_ms; /* the earliest and the latest time of the blocks read */
-    uint64_t block_end_lsn;     /* of the block whose events are being delivered */
+    bool stopped; /* `fn` has returned false */
+
+    /* The remaining members are private to this directory. */
+    struct event *events; /* of the current block */
+    size_t count, capacity;
+    bool out_of_memory;
+    bool replayed; /* the decoder has seen the segments that the reader skipped */
+    uint64_t replay_since_ms; /* only doubtful events from this time on cause a replay */
+    uint64_t doubtful_ms;     /* the latest doubtful event that was read without one */
+    bool has_quota_events;
 };
 
-/* Initializes a query. Set its filters, and then call history_load(). `fn` gets the events
- * that the decoder selects, and must apply q->history.filter itself. */
-void event_query_init(struct event_query *q, struct history_host host, event_fn *fn,
-                      void *arg);
+/* Opens the log. Call event_query_close() in any case. */
+enum err event_query_open(struct event_query *q);
+void event_query_close(struct event_query *q);
 /* Reads to the end of the range. Another call continues from there. */
 enum err event_query_read(struct event_query *q, const struct history_range *range);
-/* Makes the next read start over, and keep its files open for yet another. To see the same
- * files in all reads, also call it before the first. */
-void event_query_rewind(struct event_query *q);
-/* Returns true if the last read has skipped older segments, without which the events from
- * since_ms on may lack a withdrawal. */
-bool event_query_lacks_context(const struct event_query *q, uint64_t since_ms);
-void event_query_close(struct event_query *q);
+/* Like event_query_read(), but passes the events to another function. */
+enum err event_query_read_into(struct event_query *q, const struct history_range *range,
+                               event_fn *fn, void *arg);
+/* Makes the next read start over; see history_rewind(). */
+void event_query_rewind(struct event_query *q, struct history_span span);
 
 #endif

@@ -1,115 +1,119 @@
-/* replica/history/reader/reader.h: Iterates over the counts in a node's log files, in
- * log order. The node may be running. The working directory must be its state
- * directory. Errors and warnings go to the host. */
+/* replica/history/reader/reader.h: Delivers the blocks of a node's log files, in log order.
+ * The node may be running. The working directory must be its state directory. Errors and
+ * warnings go to the host. Times are in milliseconds since 1970. */
 #ifndef REPLICA_HISTORY_READER_READER_H
 #define REPLICA_HISTORY_READER_READER_H
-#include <stdbool.h>
-#include <stdint.h>
+#include <jansson.h>
 
-#include "replica/block/block.h"
-#include "replica/block/streams.h"
-#include "replica/disk/disk.h"
-#include "replica/history/count_record.h"
-#include "replica/history/coverage.h"
+#include "replica/history/final_number_lookup.h"
 #include "replica/history/reader/filter.h"
 #include "replica/history/reader/host.h"
-#include "replica/log/wal.h"
 
-/* Called for each count that matches the filter. Returns false to stop reading. */
-typedef bool history_fn(void *arg, const struct history_count *count);
+struct history;
 
-struct history {
+struct history_options {
     struct history_host host;
+    /* Its times determine where reading starts and ends, and which gaps are reported. */
     struct history_filter filter;
-    /* If true, look up each count's cluster-wide unique (FINAL) number, which a later log
-     * block records, and delay the count until the number is known or the log ends. */
-    bool finals;
-    /* If true, also read old log segments (.old files and the archive), and warn if part
-     * of the requested range is no longer available. */
+    /* Also read retained and archived segments, and report what is missing. */
     bool use_archive;
-    /* If true, the callback gets each block of the log once, without an op or hashes.
-     * The filter then only determines which gaps are reported. */
-    bool all_blocks;
-    /* With all_blocks, segments that have only blocks before this time may be skipped. */
-    uint64_t blocks_since_ms;
-    /* A read without a start position covers only this many segments before its limit,
-     * or all if 0. It sets `has_older` if this limit excluded any. */
-    size_t max_segments;
-    bool has_older;
-    /* Such a read also sets when the oldest segment that it found was begun, and when the
-     * first one that it read was. The second is 0 if no segment was skipped. */
-    uint64_t log_start_ms, skipped_until_ms;
-    /* Requested counts are missing, and a warning was reported. */
-    bool incomplete;
-    /* The end of the latest gap or damage found so far; 0 if there is none. */
-    uint64_t missing_until_ms;
-    /* Private: the check for missing counts has run, so do not warn again. */
-    bool missing_reported;
-    /* Private: the gaps among the blocks read, and the end of the last one reported. */
-    struct coverage coverage;
-    uint64_t reported_gap_ms;
-    /* The last read held back counts whose numbers from etcd are not in the log
-     * yet. */
-    bool finals_pending;
-    /* For each known stream (the chain of log blocks from one run of a node): the node's
-     * name, and whether the numbers that it computes locally are unique cluster-wide. */
-    struct streams streams;
-    /* The table `streams` describes every chain of log blocks that starts before this log
-     * position. */
-    uint64_t streams_lsn;
-    struct wal_mark at; /* The position at which the next read resumes. */
-    /* If false, `at` is unset, and the next read chooses its start from the filter and
-     * `max_segments`. */
-    bool has_position;
-    /* Private: no count after this LSN matches the filter; 0 if unknown. */
-    uint64_t until_lsn;
-    /* The resume position `at` is known to be in this log, and the table `streams`
-     * describes every chain of log blocks that starts before it. */
-    bool validated;
-    /* Set this before a read to keep its files open, so that the following read sees the
-     * same files even if the node removes some. Each read clears the flag. */
-    bool keep_files_open;
-    /* Private: snapshot of the log's files, or NULL if none is open. */
-    struct disk *disk;
+    /* Look up the FINAL numbers of counts, which later blocks record. A block is delayed until
+     * they are known or the log ends. */
+    bool finals;
+    /* Report a gap after filter.since_ms even if only the last segments are read. */
+    bool checks_whole_range;
+    /* Do not load the checkpoint. The nodes of older streams may then be unknown. */
+    bool without_checkpoint;
+    const char
+        *subject; /* what a message about a gap calls the records, such as "counts" */
 };
+
+/* The pointers are valid only during the callback. The block has no hashes. */
+struct history_block {
+    const struct block *block;
+    const struct stream *stream; /* names the block's node; NULL if unknown */
+    const struct number_lookup_count *numbers; /* one for each op, or NULL */
+    struct wal_mark before, after;             /* log positions around the block */
+};
+/* Returns false to stop reading. The next read then begins with the same block. */
+typedef bool history_block_fn(void *arg, const struct history_block *block);
 
 /* The part of the log that is safe to read. A running node may be writing beyond it. */
 struct history_range {
     uint64_t first, limit; /* LSNs; `limit` is 0 if the log is empty */
     /* If not 0, the blocks after this LSN are only searched for FINAL numbers. */
     uint64_t deliver_limit;
-    /* Hold back recent counts that still lack their FINAL numbers. */
-    bool wait_for_finals;
+    bool
+        wait_for_finals; /* hold back recent counts that still lack their FINAL numbers */
+    bool standalone;     /* the node has no peers, whose blocks could arrive late */
 };
+/* Takes the range from the members "log" and "peers" of a running node's response. */
+struct history_range history_range_of(const json_t *status);
 
-/* Takes that range from the member "log" of a running node's response. */
-void history_lsn_range_of(const json_t *status, uint64_t *first, uint64_t *limit);
-
-/* Prepares to read the log: loads from the newest readable checkpoint which node wrote
- * each chain of blocks. The caller zero-initialises *h and sets `host`, `filter` and any
- * options. */
-enum err history_load(struct history *h);
+/* Errors: ERR_NOT_FOUND, ERR_IO, ERR_MEMORY. *h is then NULL. */
+enum err history_open(const struct history_options *options, struct history **h);
+/* `h` may be NULL. */
 void history_close(struct history *h);
-/* Returns true if the log that has been read is that of a cluster. */
-bool history_has_several_nodes(const struct history *h);
-/* Calls fn for each matching count in the range. If fn stops at a block's last matching
- * count, the next read resumes after that block; if it stops earlier, the next read repeats
- * the whole block. */
-enum err history_scan(struct history *h, const struct history_range *range,
-                      history_fn *fn, void *arg);
 
-/* The result of history_check_position(). */
+/* Reads to the end of the range. Another call continues from there. */
+enum err history_read(struct history *h, const struct history_range *range,
+                      history_block_fn *fn, void *arg);
+/* Delivers all available blocks that precede a position, for a caller that needs their
+ * context. It reports nothing, skips what it cannot read, and leaves the position of
+ * history_read() unchanged. Call it only from the callback of that function. */
+void history_replay(struct history *h, uint64_t before_lsn, history_block_fn *fn,
+                    void *arg);
+
+/* ---- the position ---- */
+
+/* Selects the segments to read. They may have blocks from outside these bounds. */
+struct history_span {
+    uint64_t since_ms, until_ms; /* 0 and UINT64_MAX for the whole log */
+    size_t max_segments;         /* only so many of the last ones; 0 for all */
+};
+/* Returns the span of the filter, with which reading begins by default. */
+struct history_span history_default_span(const struct history *h);
+/* Makes the next read start over. It sees the same files as the last read, even if the node has
+ * removed some. */
+void history_rewind(struct history *h, struct history_span span);
+/* Makes the next read start at a position. Unless it is `trusted`, the log is scanned to check
+ * it, and to find the streams that start before it. */
+void history_resume(struct history *h, struct wal_mark position, bool trusted);
+/* Gets the position at which the next read starts. Returns false if there is none yet. */
+bool history_position(const struct history *h, struct wal_mark *position);
+
 enum history_position {
     HISTORY_VALID,
-    /* The log starts after the resume position: that part has been removed. */
-    HISTORY_RELEASED,
+    HISTORY_RELEASED, /* The log starts after the position: that part has been removed. */
     HISTORY_OTHER_LOG,  /* The position belongs to another log. */
     HISTORY_UNREADABLE, /* The log cannot be read; an error was reported. */
 };
-/* Checks whether reading can resume at h->at in a log that spans the LSNs from `first` to
- * `limit`. The log is scanned only if h->validated is false, so clear that flag whenever
- * the log may have been replaced. */
-enum history_position history_check_position(struct history *h, uint64_t first,
-                                             uint64_t limit);
+/* Checks whether reading can continue at the current position. */
+enum history_position history_check_position(struct history *h,
+                                             const struct history_range *range);
+
+/* ---- what has been read ---- */
+
+struct history_extent {
+    /* Requested records are missing, and a warning was reported. */
+    bool incomplete;
+    uint64_t
+        missing_until_ms; /* the end of the latest gap or damage; 0 if there is none */
+    /* The earliest and the latest date of the blocks read: UINT64_MAX and 0 if there were none.
+     * A date in the future is forgotten once a later block shows that the clock was reset. */
+    uint64_t first_ms, last_ms;
+    uint64_t log_start_ms; /* when the oldest segment that was looked at was begun */
+    bool skipped;          /* reading did not begin with the oldest available segment */
+    uint64_t start_ms;     /* when the segment with which it began was begun, if known */
+    bool has_older;        /* max_segments has excluded segments of the span */
+    bool has_newer;        /* until_ms has excluded segments */
+    bool
+        finals_pending; /* the last read held back counts that lack their FINAL numbers */
+};
+const struct history_extent *history_extent(const struct history *h);
+/* Returns true if the log that has been read is that of a cluster. */
+bool history_has_several_nodes(const struct history *h);
+/* Returns NULL if the stream is unknown. */
+const struct stream *history_find_stream(const struct history *h, const struct id *id);
 
 #endif

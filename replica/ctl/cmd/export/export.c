@@ -1,5 +1,6 @@
 /* replica/ctl/cmd/export/export.c: The command tallyctl export, which writes the audit
  * trail as CSV or JSON lines. */
+#include <errno.h>
 #include <inttypes.h>
 #include <stdio.h>
 #include <string.h>
@@ -7,9 +8,9 @@
 
 #include "common/text/csv_escape.h"
 #include "replica/ctl/cmd/export/sums_print.h"
+#include "replica/ctl/lib/history/all_events.h"
+#include "replica/ctl/lib/history/count_record.h"
 #include "replica/ctl/lib/history/event_list.h"
-#include "replica/ctl/lib/history/gap_warnings.h"
-#include "replica/ctl/lib/history/history.h"
 #include "replica/output/csv_print.h"
 #include "replica/output/spreadsheet.h"
 
@@ -20,75 +21,57 @@ static const char columns[] =
  * sums. */
 struct export_state {
     struct sums sums; /* used only with --by */
-    bool alloc_ok;    /* false once an allocation for `sums` has failed */
     bool json, excel; /* output format; plain CSV if neither is set */
     bool terminal;
 };
 
-static void print_csv(const struct export_state *e, const struct history_count *count)
+static void print_csv(const struct export_state *e, const struct event *event)
 {
-    const struct block *block = count->block;
-    const struct op *op = count->op;
-    char stream[ID_HEX + 1], id[ID_HEX + 1], node[NODE_NAME_MAX + 1], time[CTL_TIME_SIZE];
+    const struct block *block = event->block;
+    char stream[ID_HEX + 1], id[ID_HEX + 1], time[CTL_TIME_SIZE];
     char node_cell[CSV_CELL_SIZE], counter[CSV_CELL_SIZE];
-    struct history_number number = history_number(count);
+    const struct count_number number = count_record_number(event);
+    char buffer[NODE_NAME_MAX + 1];
+    const char *node = event_node_name(event, buffer);
 
     id_format(&block->stream, stream);
-    id_format(&op->id, id);
+    id_format(&event->id, id);
     ctl_format_time(block->stamp_ms, time);
-    history_node_name(count, node);
     csv_escape(node, strlen(node), node_cell);
-    csv_escape(op->key, op->key_len, counter);
+    csv_escape(event->name.bytes, event->name.len, counter);
     printf("%s,%s,%" PRIu64 ",%s,%s,%" PRId64 ",%" PRId64 ",%s,%s,", stream, node_cell,
-           block->number, time, counter, op_amount(op), number.value, number.status, id);
-    csv_print(op->text, op->text_len, e->terminal);
+           block->number, time, counter, event->amount, number.value, number.status, id);
+    csv_print(event->text.bytes, event->text.len, e->terminal);
     putchar('\n');
 }
 
-static void print_excel(const struct history_count *count)
+static void print_excel(const struct event *event)
 {
-    const struct block *block = count->block;
-    const struct op *op = count->op;
-    struct history_number number = history_number(count);
-    char stream[ID_HEX + 1], id[ID_HEX + 1], node[NODE_NAME_MAX + 1];
+    const struct block *block = event->block;
+    const struct count_number number = count_record_number(event);
+    char buffer[NODE_NAME_MAX + 1];
+    const char *node = event_node_name(event, buffer);
+    char stream[ID_HEX + 1], id[ID_HEX + 1];
 
     id_format(&block->stream, stream);
-    id_format(&op->id, id);
-    history_node_name(count, node);
+    id_format(&event->id, id);
     spreadsheet_put_text(stream, ID_HEX);
     spreadsheet_put_text(node, strlen(node));
     spreadsheet_put_number((int64_t)block->number);
     spreadsheet_put_time(block->stamp_ms);
-    spreadsheet_put_text(op->key, op->key_len);
-    spreadsheet_put_number(op_amount(op));
+    spreadsheet_put_text(event->name.bytes, event->name.len);
+    spreadsheet_put_number(event->amount);
     spreadsheet_put_number(number.value);
     spreadsheet_put_text(number.status, strlen(number.status));
     spreadsheet_put_text(id, ID_HEX);
-    spreadsheet_put_text(op->text, op->text_len);
+    spreadsheet_put_text(event->text.bytes, event->text.len);
     spreadsheet_end_row();
 }
 
-static bool print_count(void *arg, const struct history_count *count)
+static void begin(void *arg)
 {
-    struct export_state *e = arg;
+    const struct export_state *e = arg;
 
-    if (e->sums.dimensions > 0)
-        return e->alloc_ok = sums_add(&e->sums, count);
-    /* Skip ops that change no total, such as retiring a counter. */
-    if (!e->json && op_amount(count->op) == 0 && history_op_name(count->op) != NULL)
-        return !ctl_out_broken();
-
-    if (e->json)
-        ctl_print_json_new(history_json(count));
-    else if (e->excel)
-        print_excel(count);
-    else
-        print_csv(e, count);
-    return !ctl_out_broken();
-}
-
-static void print_header(const struct export_state *e)
-{
     if (e->sums.dimensions > 0)
         return;
     if (e->excel)
@@ -97,53 +80,59 @@ static void print_header(const struct export_state *e)
         puts(columns);
 }
 
-static enum ctl_exit print_sums(struct export_state *e)
+static void print(void *arg, const struct event *event)
 {
-    if (!e->alloc_ok) {
-        ctl_complain("out of memory");
-        return CTL_FAILED;
+    struct export_state *e = arg;
+    const bool changes_total =
+        event->change != EVENT_RETIRE && event->change != EVENT_SHOW;
+
+    if (e->sums.dimensions > 0) {
+        if (changes_total && !sums_add(&e->sums, event))
+            ctl_out_fail(ENOMEM);
+    } else if (e->json) {
+        ctl_print_json_new(count_record_json(event));
+    } else if (changes_total && e->excel) {
+        print_excel(event);
+    } else if (changes_total) {
+        print_csv(e, event);
     }
-    sums_print(&e->sums, e->json    ? SUMS_FORMAT_JSON
-                         : e->excel ? SUMS_FORMAT_EXCEL
-                                    : SUMS_FORMAT_CSV);
-    return CTL_OK;
+}
+
+static enum ctl_exit end(void *arg, enum ctl_exit code)
+{
+    struct export_state *e = arg;
+
+    if (code == CTL_OK && e->sums.dimensions > 0 && !ctl_out_broken())
+        sums_print(&e->sums, e->json    ? SUMS_FORMAT_JSON
+                             : e->excel ? SUMS_FORMAT_EXCEL
+                                        : SUMS_FORMAT_CSV);
+    sums_clear(&e->sums);
+    return code;
 }
 
 static enum ctl_exit export_run(struct ctl *ctl)
 {
     const char *by = ctl->cmdline->option[CTL_OPT_BY];
-    struct export_state e = {.alloc_ok = true,
-                             .json = ctl->json,
+    struct export_state e = {.json = ctl->json,
                              .excel = ctl->format == TABLE_EXCEL,
                              .terminal = isatty(STDOUT_FILENO) == 1};
-    struct history history = {.host = history_host_of(ctl), .use_archive = true};
-    enum ctl_exit code;
+    const struct event_list list = {.kinds = 1U << EVENT_COUNTER,
+                                    .finals = by == NULL,
+                                    .begin = begin,
+                                    .print = print,
+                                    .end = end,
+                                    .arg = &e};
 
-    if (event_list_is_requested(ctl))
-        return event_list_run(ctl, table_is_text(ctl->format) ? TABLE_CSV : ctl->format);
+    if (all_events_requested(ctl))
+        return all_events_run(ctl, table_is_text(ctl->format) ? TABLE_CSV : ctl->format);
     if (ctl->cmdline->option[CTL_OPT_OF] != NULL)
         return ctl_usage_error("--of requires --all");
-    if (!history_filter_parse(ctl, &history.filter))
-        return CTL_USAGE;
     if (by != NULL && !sums_parse_by(by, &e.sums))
         return ctl_usage_error(
             "--by %.64s: expected hour, day, counter or node, or a comma-separated "
             "list such as hour,counter",
             by);
-    history.finals = by == NULL; /* Sums do not need the counts' FINAL numbers. */
-    code = history_open(&history);
-    if (code == CTL_OK) {
-        print_header(&e);
-        code = history_read(&history, print_count, &e);
-    }
-    if (code == CTL_OK && by != NULL)
-        code = print_sums(&e);
-    if (code == CTL_OK)
-        gap_warnings_for_listing(ctl, &history.filter, 1U << EVENT_COUNTER,
-                                 history.filter.counter);
-    sums_clear(&e.sums);
-    history_close(&history);
-    return history_exit_code(&history, code);
+    return event_list_run(ctl, &list);
 }
 
 const struct ctl_command ctl_export_command = {
@@ -169,6 +158,7 @@ const struct ctl_command ctl_export_command = {
                {CTL_OPT_TAG, "only counts with TEXT in the tag"},
                {CTL_OPT_SINCE, "only counts at or after TIME"},
                {CTL_OPT_UNTIL, "only counts before TIME"},
+               {CTL_OPT_MONTH, "only counts in a month, such as 2026-11 or last"},
                {CTL_OPT_ALL, "list changes of every kind of data"},
                {CTL_OPT_KIND, "like --all, for one kind, such as quota or limit"},
                {CTL_OPT_NAME, "like --all, for matching names"},

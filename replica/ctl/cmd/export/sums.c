@@ -77,32 +77,29 @@ static struct sum *find_or_add_sum(struct sums *sums, const struct sum_key *key)
     return NULL;
 }
 
-bool sums_add(struct sums *sums, const struct history_count *count)
+bool sums_add(struct sums *sums, const struct event *event)
 {
-    const struct op *op = count->op;
     struct sum_key key;
     struct sum *sum;
 
-    if (!op_is_count(op) && op->kind != OP_REPEATED)
-        return true;
     memset(&key, 0, sizeof key); /* The hash table compares padding bytes too. */
     if (groups_by(sums, SUMS_HOUR) || groups_by(sums, SUMS_DAY))
-        key.begin_ms = period_start(sums, count->block->stamp_ms);
+        key.begin_ms = period_start(sums, event->block->stamp_ms);
     if (groups_by(sums, SUMS_COUNTER))
-        memcpy(key.counter, op->key, op->key_len);
+        memcpy(key.counter, event->name.bytes, event->name.len);
     if (groups_by(sums, SUMS_NODE)) {
         char name[NODE_NAME_MAX + 1] = "";
 
-        snprintf(key.node, sizeof key.node, "%s", history_node_name(count, name));
+        snprintf(key.node, sizeof key.node, "%s", event_node_name(event, name));
     }
     sum = find_or_add_sum(sums, &key);
     if (sum == NULL)
         return false;
-    if (history_is_correction(op)) {
-        sum->corrections += op_amount(op);
+    if (event->change == EVENT_CORRECT) {
+        sum->corrections += event->amount;
     } else {
-        sum->counts += op_is_count(op) ? 1 : -1;
-        sum->amount += op_amount(op);
+        sum->counts += event->reverses ? -1 : 1;
+        sum->amount += event->amount;
     }
     return true;
 }

@@ -6,7 +6,7 @@
 #include <stddef.h>
 #include <stdint.h>
 
-#include "replica/history/count_record.h"
+#include "replica/history/event.h"
 
 enum sums_dimension { SUMS_HOUR, SUMS_DAY, SUMS_COUNTER, SUMS_NODE, SUMS_DIMENSIONS };
 /* each dimension's name in --by, such as "hour" */
@@ -38,8 +38,8 @@ struct sums {
 /* Parses the value of --by, such as "hour,counter". Returns false if a dimension is
  * unknown or repeated, or if both hour and day are given. */
 bool sums_parse_by(const char *text, struct sums *sums);
-/* Adds a count to its group. Returns false if out of memory. */
-bool sums_add(struct sums *sums, const struct history_count *count);
+/* Adds a count, a correction or a reversal to its group. Returns false if out of memory. */
+bool sums_add(struct sums *sums, const struct event *event);
 /* Sorts the groups by their columns, from left to right. Names compare bytewise. */
 void sums_sort(struct sums *sums);
 void sums_clear(struct sums *sums);

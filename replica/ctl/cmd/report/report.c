@@ -1,14 +1,15 @@
 /* replica/ctl/cmd/report/report.c: The command tallyctl report, which shows the usage of a
  * counter, quota or limit over time. */
 #include <stdlib.h>
+#include <string.h>
 #include <time.h>
 
 #include "common/base/clock.h"
+#include "common/base/minmax.h"
 #include "replica/ctl/cmd/report/report_end.h"
 #include "replica/ctl/cmd/report/report_print.h"
-#include "replica/ctl/lib/client/command_warnings.h"
-#include "replica/ctl/lib/client/unknown_counter_name.h"
 #include "replica/ctl/lib/history/event_options.h"
+#include "replica/ctl/lib/time_codes.h"
 #include "replica/history/reader/report_query.h"
 
 static enum ctl_exit parse_options(const char *const *option, struct report_query *r)
@@ -22,6 +23,7 @@ static enum ctl_exit parse_options(const char *const *option, struct report_quer
         return ctl_usage_error("--kind %s: expected counter, quota or limit", kind);
     if (per != NULL && duration != NULL)
         return ctl_usage_error("--per and --for are mutually exclusive");
+    r->sums_keys = option[CTL_OPT_SUM] != NULL;
     if (per != NULL)
         r->period = event_period_per(per);
     if (duration == NULL)
@@ -32,22 +34,69 @@ static enum ctl_exit parse_options(const char *const *option, struct report_quer
     return CTL_OK;
 }
 
+/* Without a range, a dated name is the current one, unless that would fill only part of a row. */
+static const char *name_pattern(const struct ctl *ctl, enum calendar_unit by)
+{
+    const char *typed = ctl->typed->arg[0], *all_dates = time_codes_pattern(typed);
+    const bool changes_within_row = strstr(typed, "%M") != NULL ||
+                                    (by > CALENDAR_HOUR && strstr(typed, "%H") != NULL) ||
+                                    (by > CALENDAR_DAY && strstr(typed, "%d") != NULL);
+
+    return all_dates != NULL && (event_options_have_range(ctl) || changes_within_row)
+               ? all_dates
+               : ctl->cmdline->arg[0];
+}
+
+/* A stopped node would have to load its whole state to tell. */
+static uint64_t oldest_slot_ms(void *arg)
+{
+    enum { TIMEOUT_MS = 1000 };
+    struct ctl *ctl = arg;
+    const char *name = ctl->typed->arg[0];
+    uint64_t oldest_ms;
+    const json_t *slot;
+    json_t *listing;
+    size_t i;
+
+    if (!ctl->node.running ||
+        ctl_node_try_request(&ctl->node,
+                             json_pack("{s:s, s:s, s:s*}", "do", "limits", "only",
+                                       "slots", "name",
+                                       strchr(name, '%') == NULL ? name : NULL),
+                             TIMEOUT_MS, &listing) != ERR_OK)
+        return 0;
+    oldest_ms = json_is_false(json_object_get(listing, "more")) &&
+                        json_is_array(json_object_get(listing, "slots"))
+                    ? UINT64_MAX
+                    : 0;
+    json_array_foreach(json_object_get(listing, "slots"), i, slot)
+    {
+        oldest_ms = min_u64(oldest_ms, json_get_unsigned(slot, "since_ms"));
+    }
+    json_decref(listing);
+    return oldest_ms;
+}
+
 static enum ctl_exit compute(struct ctl *ctl, struct report_query *r)
 {
     const uint64_t now_ms = ctl->node.running ? clock_wall_ms() : 0;
-    struct history_range range = {0};
-    const enum ctl_exit code = history_lsn_range(ctl, &range.first, &range.limit);
+    struct history_range range;
+    enum ctl_exit code = event_options_parse(ctl, &r->events);
 
     if (code != CTL_OK)
         return code;
-    return report_query_run(r, ctl->cmdline->arg[0], range, now_ms) == ERR_OK
-               ? CTL_OK
-               : CTL_FAILED;
+    r->events.names.name = name_pattern(ctl, r->report.by);
+    if (report_query_open(r) != ERR_OK)
+        return CTL_FAILED;
+    code = history_get_range(ctl, &range);
+    if (code != CTL_OK)
+        return code;
+    return report_query_run(r, range, now_ms) == ERR_OK ? CTL_OK : CTL_FAILED;
 }
 
 static enum ctl_exit print(const struct ctl *ctl, const struct report *report)
 {
-    const char *name = ctl->cmdline->arg[0];
+    const char *name = ctl->typed->arg[0];
     const struct report_row *first = report->rows, *last = first;
 
     if (first == NULL) {
@@ -68,26 +117,9 @@ static enum ctl_exit print(const struct ctl *ctl, const struct report *report)
     return CTL_OK;
 }
 
-/* Warns of a name that may be a typo. The node alone cannot tell, because it forgets idle
- * limits and expired quotas. */
-static void warn_if_unknown(struct ctl *ctl, const struct report_query *r)
-{
-    const char *name = ctl->cmdline->arg[0];
-    struct unknown_name lookup;
-    bool has_suggestion;
-
-    if (r->events.decoder.name_seen || command_name_kinds(ctl, name) != 0)
-        return;
-    lookup = unknown_name_check(&ctl->node, name);
-    has_suggestion = lookup.suggestion[0] != '\0';
-    ctl_complain("this node has no counter, quota or limit named %s%s%s%s", name,
-                 has_suggestion ? ": did you mean " : "", lookup.suggestion,
-                 has_suggestion ? "?" : "");
-}
-
 static enum ctl_exit report_run(struct ctl *ctl)
 {
-    struct report_query r = {0};
+    struct report_query r = {.oldest_slot_ms = oldest_slot_ms};
     enum ctl_exit code;
 
     if (!ctl_check_names(ctl->cmdline->arg, 1) ||
@@ -97,18 +129,15 @@ static enum ctl_exit report_run(struct ctl *ctl)
         setenv("TZ", "UTC0", 1); /* calendar_at() uses the local time zone. */
         tzset();
     }
-    code = event_options_open(&r.events, ctl, report_query_add, &r);
-    if (code == CTL_OK)
-        code = compute(ctl, &r);
+    code = compute(ctl, &r);
     if (code == CTL_OK)
         code = print(ctl, &r.report);
-    if (code == CTL_OK) {
-        warn_if_unknown(ctl, &r);
-        code = report_check_end(ctl, &r.events);
-    }
-    report_clear(&r.report);
-    event_query_close(&r.events);
-    return history_exit_code(&r.events.history, code);
+    if (code == CTL_OK && ctl->node.running)
+        event_options_check_name(ctl, &r.events, ctl->typed->arg[0]);
+    if (code == CTL_OK)
+        code = history_exit_code(r.events.history, report_check_end(ctl, &r.events));
+    report_query_close(&r);
+    return code;
 }
 
 const struct ctl_command ctl_report_command = {
@@ -120,17 +149,19 @@ const struct ctl_command ctl_report_command = {
     .description =
         "Covers all nodes. TIME is as for log. If the log does not cover the range, it\n"
         "reports the time from which it does and exits with status 4.\n\n"
-        "Example: what each phone used, by month\n"
-        "  tallyctl report outbound --per month --by month --since 2026-11-01\n"
+        "Example: what each phone used last month\n"
+        "  tallyctl report outbound --by month --month last\n"
         "Example: how full a trunk was\n"
         "  tallyctl report trunk --by hour --since yesterday\n",
     .option = {{CTL_OPT_BY, "one row per hour, day (the default) or month"},
                {CTL_OPT_OF, "only this key"},
+               {CTL_OPT_SUM, "add up all keys"},
                {CTL_OPT_PER, "only the quota that is counted with this per="},
                {CTL_OPT_FOR, "only the quota that is counted with this for="},
                {CTL_OPT_KIND, "counter, quota or limit, if they share NAME"},
                {CTL_OPT_SINCE, "only usage at or after TIME"},
                {CTL_OPT_UNTIL, "only usage before TIME"},
+               {CTL_OPT_MONTH, "only usage in a month, such as 2026-11 or last"},
                {CTL_OPT_FORMAT, CTL_FORMAT_HELP}},
     .value_name = {[CTL_OPT_BY] = "UNIT"},
     .time_codes = CTL_TIME_CODES_ALL_ARGS,

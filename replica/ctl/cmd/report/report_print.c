@@ -3,6 +3,8 @@
 #include <math.h>
 #include <string.h>
 
+#include "common/request/verb.h"
+#include "replica/output/json_get.h"
 #include "replica/output/out.h"
 
 enum { BAR_COLUMNS = 16 };
@@ -41,23 +43,37 @@ static json_t *bar_json(double fraction)
     return json_string(bar);
 }
 
-/* Replaces the members that a table cannot show with text. */
-static void format_load(json_t *json, const struct report_row *row)
-{
-    json_object_set_new(
-        json, "erlangs",
-        json_sprintf("%.2f", json_real_value(json_object_get(json, "erlangs"))));
-    json_object_set_new(json, "approximate",
-                        json_string(row->approximate ? "yes" : "no"));
-}
-
-static void add_bar_column(struct table_layout *layout)
+static void add_terminal_columns(struct table_layout *layout)
 {
     struct table_column *column = layout->column;
 
     while (column->title != NULL)
         column++;
-    *column = (struct table_column){"", "bar", TABLE_WORD};
+    column[0] = (struct table_column){"", "bar", TABLE_WORD};
+    column[1] = (struct table_column){"", "partial", TABLE_FLAG};
+}
+
+/* Programs parse the columns of the other formats, so these name partial rows in a warning. */
+static void warn_of_partial_rows(const struct report *report)
+{
+    static const char *const edges[] = {"--since begins", "--until ends"};
+    const struct report_row *cut[2] = {NULL, NULL};
+
+    for (const struct report_row *row = report->rows; row != NULL; row = row->hh.next) {
+        if (report->since_ms > row->key.start_ms)
+            cut[0] = row;
+        if (report->requested_until_ms < row->end_ms)
+            cut[1] = row;
+    }
+    for (size_t i = 0; i < 2; i++) {
+        json_t *json = cut[i] != NULL ? report_row_json(report, cut[i]) : NULL;
+
+        if (json != NULL)
+            ctl_complain("the rows of %s are partial: %s within that %s",
+                         json_get_text(json, "start", ""), edges[i],
+                         verb_calendar_units[report->by]);
+        json_decref(json);
+    }
 }
 
 void report_print(const struct report *report, bool is_limit, enum table_format format)
@@ -70,16 +86,19 @@ void report_print(const struct report *report, bool is_limit, enum table_format 
     for (row = report->rows; row != NULL; row = row->hh.next)
         scale = fmax(scale, fmax(bar_value(row), (double)row->max));
     if (format == TABLE_ALIGNED)
-        add_bar_column(&layout);
+        add_terminal_columns(&layout);
     table_begin(&table, &layout, table_is_text(format) ? TABLE_ALIGNED : format);
     for (row = report->rows; row != NULL && !ctl_out_broken(); row = row->hh.next) {
         json_t *json = report_row_json(report, row);
 
         if (is_limit && format != TABLE_JSON)
-            format_load(json, row);
+            json_object_set_new(json, "approximate",
+                                json_string(row->approximate ? "yes" : "no"));
         if (format == TABLE_ALIGNED)
             json_object_set_new(json, "bar", bar_json(bar_value(row) / scale));
         table_add_new(&table, json);
     }
     table_end(&table);
+    if (format != TABLE_ALIGNED && format != TABLE_JSON)
+        warn_of_partial_rows(report);
 }

@@ -393,7 +393,8 @@ static enum ctl_exit top_run(struct ctl *ctl)
     }
     t.ctl = ctl;
     t.live = (struct live){.node = &ctl->node, .wait_ms = WAIT_MS};
-    t.changes.history.host = history_host_of(ctl);
+    if (changes_open(&t.changes, ctl) != CTL_OK)
+        return CTL_FAILED;
     t.view.utf8 = shows_blocks();
     t.due_ms = clock_mono_ms();
     t.stale = true;

@@ -199,7 +199,7 @@ static enum ctl_exit verify_once(struct ctl *ctl, bool quiet, struct verify_resu
 {
     struct public_key own;
     struct disk *disk;
-    uint64_t first, limit;
+    struct history_range range;
     enum ctl_exit code;
     bool known = ctl_read_public_key(&own) == ERR_OK;
 
@@ -208,20 +208,21 @@ static enum ctl_exit verify_once(struct ctl *ctl, bool quiet, struct verify_resu
         return CTL_FAILED;
     /* Get the log position at which to stop only after opening the files. A position read
      * earlier could precede the oldest file that still exists. */
-    code = history_lsn_range(ctl, &first, &limit);
-    if (code == CTL_OK && limit > 0)
-        v->err = verify_log(disk, &crypto_real, known ? &own : NULL, limit, &v->log);
+    code = history_get_range(ctl, &range);
+    if (code == CTL_OK && range.limit > 0)
+        v->err =
+            verify_log(disk, &crypto_real, known ? &own : NULL, range.limit, &v->log);
     locate_archive_damage(v, progress_past(disk));
     progress_close(disk);
-    if (code == CTL_OK && limit > 0 && v->err == ERR_OK)
-        v->err = check_duplicates(ctl, limit, &v->duplicates);
+    if (code == CTL_OK && range.limit > 0 && v->err == ERR_OK)
+        v->err = check_duplicates(ctl, range.limit, &v->duplicates);
     return code;
 }
 
-static bool ignore_count(void *arg, const struct history_count *count)
+static bool ignore_block(void *arg, const struct history_block *block)
 {
     (void)arg;
-    (void)count;
+    (void)block;
     return true;
 }
 
@@ -229,19 +230,25 @@ static bool ignore_count(void *arg, const struct history_count *count)
  * number. The log and its checkpoint record which node wrote each chain of blocks. */
 static enum ctl_exit resolve_node_names(struct ctl *ctl, struct verify_result *v)
 {
-    struct history history = {.host = history_host_of(ctl)};
-    enum ctl_exit code = history_open(&history);
+    const struct history_options options = {.host = history_host_of(ctl)};
+    struct history_range range;
+    struct history *history;
+    enum ctl_exit code;
 
-    if (code == CTL_OK)
-        code = history_read(&history, ignore_count, NULL);
+    if (history_open(&options, &history) != ERR_OK)
+        return CTL_FAILED;
+    code = history_get_range(ctl, &range);
+    if (code == CTL_OK && history_read(history, &range, ignore_block, NULL) != ERR_OK)
+        code = CTL_FAILED;
     for (size_t i = 0; i < 2; i++) {
-        const struct history_count count = {
-            .stream = streams_find(&history.streams, &v->duplicates.blocks[i].stream)};
+        const struct stream *stream =
+            history_find_stream(history, &v->duplicates.blocks[i].stream);
 
-        snprintf(v->node[i], sizeof v->node[i], "%s",
-                 history_node_name(&count, (char[NODE_NAME_MAX + 1]){0}));
+        snprintf(v->node[i], sizeof v->node[i], "%.*s",
+                 stream != NULL ? stream->name_len : 1,
+                 stream != NULL ? stream->name : "?");
     }
-    history_close(&history);
+    history_close(history);
     return code;
 }
 

@@ -137,11 +137,12 @@ static void print_change(const struct watch *w, const struct change *change,
  * what stands behind it, rather than lose it. */
 static void tell_changes(struct watch *w)
 {
-    const struct history *h = &w->changes.history;
     char before[HISTORY_POSITION_SIZE], after[HISTORY_POSITION_SIZE];
+    struct wal_mark at;
 
+    history_position(w->changes.history, &at);
     history_position_format(&w->told, before);
-    history_position_format(&h->at, after);
+    history_position_format(&at, after);
     for (struct change *c = w->changes.table; c != NULL && !ended(w); c = c->hh.next) {
         bool last = c->hh.next == NULL;
 
@@ -149,7 +150,7 @@ static void tell_changes(struct watch *w)
         w->printed++;
         if (!last)
             continue;
-        w->told = h->at;
+        w->told = at;
         w->told_any = true;
     }
     changes_clear(&w->changes);
@@ -174,18 +175,19 @@ static void tell_gone(struct watch *w, enum history_position place)
 /* Where the log may be another one than before, and what is behind the place may be no more. */
 static enum ctl_exit find_place(struct watch *w, const json_t *status)
 {
-    struct history *h = &w->changes.history;
+    struct history *h = w->changes.history;
     enum history_position place;
+    struct wal_mark at;
 
-    if (w->live.changed)
-        h->validated = false;
+    if (w->live.changed && history_position(h, &at))
+        history_resume(h, at, false);
     place = changes_where(&w->changes, status);
     if (place == HISTORY_UNREADABLE)
         return CTL_FAILED;
     if (place == HISTORY_VALID)
         return CTL_OK;
     tell_gone(w, place);
-    h->has_position = false;
+    history_rewind(h, history_default_span(h));
     w->told_any = false;
     return CTL_OK;
 }
@@ -244,7 +246,6 @@ static enum ctl_exit turn(struct watch *w, bool events)
 /* As the node is at the start. */
 static enum ctl_exit begin(struct watch *w, const char *from)
 {
-    struct history *h = &w->changes.history;
     json_t *status;
     enum ctl_exit code;
 
@@ -258,8 +259,7 @@ static enum ctl_exit begin(struct watch *w, const char *from)
     if (from == NULL)
         changes_skip(&w->changes, status);
     live_note_process(&w->live, status);
-    w->told = h->at;
-    w->told_any = h->has_position;
+    w->told_any = history_position(w->changes.history, &w->told);
     json_decref(status);
     return CTL_OK;
 }
@@ -305,11 +305,10 @@ static enum ctl_exit watch_run(struct ctl *ctl)
 {
     const char *from = ctl->cmdline->option[CTL_OPT_FROM];
     bool events = ctl->cmdline->option[CTL_OPT_EVENTS] != NULL;
-    struct watch w = {.ctl = ctl,
-                      .live = {.node = &ctl->node, .wait_ms = WAIT_MS},
-                      .changes = {.history = {.host = history_host_of(ctl)},
-                                  .patterns = ctl->cmdline->arg,
-                                  .count = ctl->cmdline->arg_count}};
+    struct watch w = {
+        .ctl = ctl,
+        .live = {.node = &ctl->node, .wait_ms = WAIT_MS},
+        .changes = {.patterns = ctl->cmdline->arg, .count = ctl->cmdline->arg_count}};
     enum ctl_exit code;
 
     if (ctl->cmdline->option[CTL_OPT_NOTES] != NULL ||
@@ -321,10 +320,13 @@ static enum ctl_exit watch_run(struct ctl *ctl)
         return ctl_usage_error(
             "--events cannot be combined with --from or a PATTERN: node events are "
             "not stored in the log");
-    if (from != NULL && !history_position_parse(from, &w.changes.history.at))
+    if (from != NULL && !history_position_parse(from, &w.told))
         return ctl_usage_error(
             "--from %.64s: expected a position printed by watch or log", from);
-    w.changes.history.has_position = from != NULL;
+    if (changes_open(&w.changes, ctl) != CTL_OK)
+        return CTL_FAILED;
+    if (from != NULL)
+        history_resume(w.changes.history, w.told, false);
     interrupt_catch();
     code = run(&w, events, from);
     changes_close(&w.changes);

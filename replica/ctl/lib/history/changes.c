@@ -15,10 +15,18 @@ void changes_clear(struct changes *changes)
     }
 }
 
+enum ctl_exit changes_open(struct changes *changes, struct ctl *ctl)
+{
+    const struct history_options options = {.host = history_host_of(ctl),
+                                            .without_checkpoint = true};
+
+    return history_open(&options, &changes->history) == ERR_OK ? CTL_OK : CTL_FAILED;
+}
+
 void changes_close(struct changes *changes)
 {
     changes_clear(changes);
-    history_close(&changes->history);
+    history_close(changes->history);
 }
 
 /* ---- where it stands ---- */
@@ -27,22 +35,20 @@ void changes_skip(struct changes *changes, const json_t *status)
 {
     const json_t *log = json_object_get(status, "log");
     const char *check = json_get_text(log, "check", NULL);
-    struct history *h = &changes->history;
-    uint64_t first, limit;
+    const struct wal_mark end = {.lsn = history_range_of(status).limit,
+                                 .check = check != NULL ? strtoull(check, NULL, 16) : 0};
 
-    history_lsn_range_of(status, &first, &limit);
-    h->at = (struct wal_mark){.lsn = limit,
-                              .check = check != NULL ? strtoull(check, NULL, 16) : 0};
-    h->has_position = limit != 0; /* Where nothing stands all that comes is new. */
-    h->validated = true;
+    if (end.lsn != 0)
+        history_resume(changes->history, end, true);
+    else
+        history_rewind(changes->history, history_default_span(changes->history));
 }
 
 enum history_position changes_where(struct changes *changes, const json_t *status)
 {
-    uint64_t first, limit;
+    const struct history_range range = history_range_of(status);
 
-    history_lsn_range_of(status, &first, &limit);
-    return history_check_position(&changes->history, first, limit);
+    return history_check_position(changes->history, &range);
 }
 
 /* ---- reading ---- */
@@ -87,33 +93,37 @@ struct taking {
     bool memory;
 };
 
-static bool take(void *arg, const struct history_count *count)
+/* Only totals are shown, and those come from the node, so votes need no interpretation. */
+static bool take(void *arg, const struct history_block *block)
 {
     struct taking *t = arg;
-    struct change *change = NULL;
+    struct block_cursor cursor = block_ops(block->block);
+    struct op op;
 
-    t->memory = true;
-    if (op_is_count(count->op) || count->op->kind == OP_REPEATED)
-        change = change_of(t->changes, count->op, &t->memory);
-    if (change != NULL) {
-        change->counts += op_is_count(count->op);
-        change->amount += op_amount(count->op);
-        change->known = false;
+    t->changes->more = HASH_COUNT(t->changes->table) >= CHANGES_MOST;
+    while (!t->changes->more && t->memory && block_next_op(&cursor, &op)) {
+        struct change *change = op_is_count(&op) || op_amount(&op) != 0
+                                    ? change_of(t->changes, &op, &t->memory)
+                                    : NULL;
+
+        if (change != NULL) {
+            change->counts += op_is_count(&op);
+            change->amount += op_amount(&op);
+            change->known = false;
+        }
     }
-    t->changes->more = t->changes->more ||
-                       (count->last && HASH_COUNT(t->changes->table) >= CHANGES_MOST);
     return t->memory && !t->changes->more;
 }
 
 enum ctl_exit changes_read(struct changes *changes, const json_t *status)
 {
+    const struct history_range range = history_range_of(status);
     struct taking t = {.changes = changes, .memory = true};
-    uint64_t first, limit;
     enum ctl_exit code;
 
-    history_lsn_range_of(status, &first, &limit);
     changes->more = false;
-    code = history_read_to(&changes->history, first, limit, take, &t);
+    code =
+        history_read(changes->history, &range, take, &t) == ERR_OK ? CTL_OK : CTL_FAILED;
     if (t.memory)
         return code;
     ctl_complain("out of memory");

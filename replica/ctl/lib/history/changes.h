@@ -19,15 +19,18 @@ struct change {
     UT_hash_handle hh;
 };
 
-/* Zero-initialised but for history.host, patterns and count. */
+/* Zero-initialize it, set `patterns` and `count`, and call changes_open(). */
 struct changes {
-    struct history history; /* .at: what stands before it is in the table, or was */
+    struct history
+        *history;         /* the changes before its position are or were in the table */
     char **patterns;      /* as in a shell; a counter that is like any of them is meant */
     int count;            /* of patterns; 0: all are */
     struct change *table; /* in the order in which they changed first */
     bool more;            /* reading paused, and there is more to read */
 };
 
+/* Opens the log. Prints any error. */
+enum ctl_exit changes_open(struct changes *changes, struct ctl *ctl);
 void changes_close(struct changes *changes);
 
 /* Stand at the log's end, as the node's status tells it: what is there already is not meant. */

@@ -1,176 +1,165 @@
 #include "replica/ctl/lib/history/event_list.h"
 
-#include <errno.h>
 #include <poll.h>
 #include <stdio.h>
-#include <string.h>
 
 #include "replica/ctl/lib/history/event_options.h"
 #include "replica/ctl/lib/history/gap_warnings.h"
 #include "replica/ctl/lib/interrupt.h"
+#include "replica/history/reader/event_tail.h"
 
-enum { FOLLOW_POLL_MS = 200 };
+enum {
+    LIMIT_MAX = 1000 * 1000, /* of --limit without --all */
+    FOLLOW_POLL_MS = 200,
+    FINAL_POLL_MS = 100, /* while the newest counts lack their numbers from etcd */
+};
 
-struct event_list {
+struct listing {
+    struct ctl *ctl;
+    const struct event_list *list;
+    bool follows;
+    uint64_t limit; /* UINT64_MAX without --limit */
     struct event_query query;
-    struct table table;
-    json_t *last; /* with --limit, a ring buffer of rows until the log has been read */
-    uint64_t limit, seen;
 };
 
-static void print_line(const json_t *row)
+static bool print_event(void *arg, const struct event *event)
 {
-    const char *name = json_get_text(row, "name", ""),
-               *text = json_get_text(row, "text", "");
-    char when[CTL_TIME_SIZE];
+    const struct event_list *list = ((const struct listing *)arg)->list;
 
-    ctl_format_clock(json_get_unsigned(row, "time_ms"), when);
-    printf("%s %-8s %-7s %-8s ", when, json_get_text(row, "node", "?"),
-           json_get_text(row, "kind", ""), json_get_text(row, "op", ""));
-    ctl_print_text(name, strlen(name));
-    if (json_object_get(row, "of") != NULL) {
-        fputs(" of=", stdout);
-        ctl_print_key(json_get_text(row, "of", ""));
-    }
-    if (strchr(json_get_text(row, "period", ""), '=') != NULL)
-        printf(" %s", json_get_text(row, "period", ""));
-    if (json_object_get(row, "amount") != NULL)
-        printf(" %+" JSON_INTEGER_FORMAT, json_get_number(row, "amount"));
-    if (*text != '\0') {
-        fputs("  ", stdout);
-        ctl_print_text(text, strlen(text));
-    }
-    putchar('\n');
-}
-
-static const struct table_layout layout = {
-    .column = {{"time", "time_ms", TABLE_TIME},
-               {"node", "node", TABLE_TEXT},
-               {"kind", "kind", TABLE_WORD},
-               {"change", "op", TABLE_WORD},
-               {"name", "name", TABLE_TEXT},
-               {"of", "of", TABLE_KEY},
-               {"period", "period", TABLE_WORD},
-               {"amount", "amount", TABLE_NUMBER},
-               {"text", "text", TABLE_TEXT},
-               {"until", "ends_ms", TABLE_TIME}},
-    .print_plain = print_line,
-};
-
-static bool matches(const struct history_filter *f, const struct event *event)
-{
-    return history_filter_matches_block(f, event->block, event->stream) &&
-           (f->tag == NULL ||
-            (event->text.len > 0 &&
-             memmem(event->text.bytes, event->text.len, f->tag, strlen(f->tag)) != NULL));
-}
-
-static void keep_row(struct event_list *list, json_t *row)
-{
-    const int failed =
-        list->seen < list->limit
-            ? json_array_append_new(list->last, row)
-            : json_array_set_new(list->last, (size_t)(list->seen % list->limit), row);
-
-    if (failed)
-        ctl_out_fail(ENOMEM);
-    else
-        list->seen++;
-}
-
-static void print_kept_rows(struct event_list *list)
-{
-    for (uint64_t i = list->seen - json_array_size(list->last); i < list->seen; i++)
-        table_add(&list->table, json_array_get(list->last, (size_t)(i % list->limit)));
-    json_decref(list->last);
-    list->limit = UINT64_MAX;
-}
-
-static bool list_event(void *arg, const struct event *event)
-{
-    struct event_list *list = arg;
-
-    if (!matches(&list->query.history.filter, event))
-        return true;
-    if (list->limit != UINT64_MAX)
-        keep_row(list, event_json(event));
-    else
-        table_add_new(&list->table, event_json(event));
+    list->print(list->arg, event);
     return !ctl_out_broken() && !interrupt_seen();
 }
 
-static enum ctl_exit read_new_events(struct ctl *ctl, struct event_query *query)
-{
-    struct history_range range = {0};
-    const enum ctl_exit code = history_lsn_range(ctl, &range.first, &range.limit);
+/* ---- reading ---- */
 
-    if (code != CTL_OK)
-        return code;
-    return event_query_read(query, &range) == ERR_OK ? CTL_OK : CTL_FAILED;
+/* Reads to the current end of the log, into `tail` unless that is NULL. The FINAL numbers of the
+ * newest counts may be logged later, so it polls for more while they are missing. */
+static enum ctl_exit read_to_end(struct listing *l, struct event_tail *tail)
+{
+    uint64_t deliver_limit = 0;
+
+    for (;;) {
+        struct history_range range;
+        const enum ctl_exit code = history_get_range(l->ctl, &range);
+
+        if (code != CTL_OK)
+            return code;
+        if (deliver_limit == 0)
+            deliver_limit = range.limit;
+        range.deliver_limit = deliver_limit;
+        range.wait_for_finals = l->ctl->node.running;
+        if ((tail != NULL ? event_tail_read(tail, &range)
+                          : event_query_read(&l->query, &range)) != ERR_OK)
+            return CTL_FAILED;
+        if (!history_extent(l->query.history)->finals_pending || interrupt_seen())
+            return CTL_OK;
+        poll(NULL, 0, FINAL_POLL_MS);
+    }
 }
 
-static enum ctl_exit follow(struct ctl *ctl, struct event_query *query)
+static enum ctl_exit print_past(struct listing *l)
 {
-    enum ctl_exit code = CTL_OK;
+    struct event_tail tail = {.query = &l->query, .wanted = l->limit};
+    const bool has_limit = l->limit != UINT64_MAX;
+    enum ctl_exit code = has_limit ? read_to_end(l, &tail) : CTL_OK;
 
-    if (!ctl->node.running) {
-        ctl_complain("the node is not running, so --follow has nothing to wait for");
-        return CTL_UNREACHABLE;
-    }
-    interrupt_catch_no_restart();
-    while (code == CTL_OK && !interrupt_seen() && fflush(stdout) == 0 &&
-           !ctl_out_broken()) {
-        poll(NULL, 0, FOLLOW_POLL_MS);
-        code = read_new_events(ctl, query);
-    }
+    if (l->follows)
+        interrupt_catch_no_restart();
+    if (!has_limit)
+        code = read_to_end(l, NULL);
+    else if (code == CTL_OK)
+        event_tail_deliver(&tail);
+    event_tail_clear(&tail);
     return code;
 }
 
-bool event_list_is_requested(const struct ctl *ctl)
+static enum ctl_exit follow(struct listing *l)
 {
-    const char *const *option = ctl->cmdline->option;
+    enum ctl_exit code = CTL_OK;
+    struct wal_mark position;
 
-    return option[CTL_OPT_ALL] != NULL || option[CTL_OPT_KIND] != NULL ||
-           option[CTL_OPT_NAME] != NULL;
+    if (!l->ctl->node.running) {
+        ctl_complain("the node is not running, so --follow has nothing to wait for");
+        code = CTL_UNREACHABLE;
+    }
+    while (code == CTL_OK && !interrupt_seen() && fflush(stdout) == 0 &&
+           !ctl_out_broken()) {
+        poll(NULL, 0, FOLLOW_POLL_MS);
+        code = read_to_end(l, NULL);
+    }
+    fflush(stdout);
+    if (l->list->kinds != 0 && history_position(l->query.history, &position))
+        history_print_resume_hint(&position);
+    return code;
 }
 
-static enum ctl_exit check_options(const char *const *option)
+static void print_warnings(struct ctl *ctl, const struct event_query *q)
 {
-    if (option[CTL_OPT_COUNTER] != NULL || option[CTL_OPT_NOTES] != NULL)
+    /* A job that resumes has read too little to know the name. */
+    if (ctl->cmdline->option[CTL_OPT_FROM] == NULL)
+        event_options_check_name(ctl, q, event_options_typed_name(ctl));
+    gap_warnings_for_listing(ctl, &q->options.filter, q->kinds, q->names.name);
+}
+
+static enum ctl_exit print_events(struct listing *l)
+{
+    const struct event_list *list = l->list;
+    enum ctl_exit code;
+
+    list->begin(list->arg);
+    code = print_past(l);
+    if (code == CTL_OK && !l->query.stopped)
+        print_warnings(l->ctl, &l->query);
+    if (code == CTL_OK && l->follows)
+        code = follow(l);
+    return history_exit_code(l->query.history, list->end(list->arg, code));
+}
+
+/* ---- options ---- */
+
+static enum ctl_exit parse_options(struct listing *l)
+{
+    struct event_query *q = &l->query;
+    const enum ctl_exit code =
+        ctl_parse_limit(l->ctl, &l->limit) ? event_options_parse(l->ctl, q) : CTL_USAGE;
+
+    if (code != CTL_OK)
+        return code;
+    if (l->limit != UINT64_MAX && l->limit > LIMIT_MAX && l->list->kinds != 0)
+        return ctl_usage_error("--limit: expected at most %d", LIMIT_MAX);
+    if (l->follows && q->options.filter.has_until)
         return ctl_usage_error(
-            "with --all, use --kind and --name instead of --counter or --notes");
-    if (option[CTL_OPT_BY] != NULL)
-        return ctl_usage_error("--by cannot be combined with --all: use tallyctl report");
-    if (option[CTL_OPT_FROM] != NULL)
-        return ctl_usage_error("--from cannot be combined with --all: use --since");
-    if (option[CTL_OPT_FOLLOW] != NULL && option[CTL_OPT_UNTIL] != NULL)
-        return ctl_usage_error("--follow and --until are mutually exclusive");
+            "--follow and %s are mutually exclusive",
+            l->ctl->cmdline->option[CTL_OPT_MONTH] != NULL ? "--month" : "--until");
+    q->options.finals = l->list->finals;
+    q->options.checks_whole_range = l->list->kinds == 0 && q->options.filter.has_since;
+    if (l->list->kinds != 0)
+        q->kinds = l->list->kinds;
+    if (l->list->kinds == 1U << EVENT_COUNTER)
+        q->options.subject = "counts";
     return CTL_OK;
 }
 
-enum ctl_exit event_list_run(struct ctl *ctl, enum table_format format)
+enum ctl_exit event_list_run(struct ctl *ctl, const struct event_list *list)
 {
-    struct event_list list = {0};
-    enum ctl_exit code;
+    const char *from = ctl->cmdline->option[CTL_OPT_FROM];
+    struct listing l = {.ctl = ctl,
+                        .list = list,
+                        .follows = ctl->cmdline->option[CTL_OPT_FOLLOW] != NULL,
+                        .query = {.fn = print_event, .arg = &l}};
+    struct wal_mark position;
+    enum ctl_exit code = parse_options(&l);
 
-    if (check_options(ctl->cmdline->option) != CTL_OK ||
-        !ctl_parse_limit(ctl, &list.limit))
-        return CTL_USAGE;
-    code = event_options_open(&list.query, ctl, list_event, &list);
-    if (code == CTL_OK) {
-        /* Aligned text buffers its rows, which would delay --follow. */
-        table_begin(&list.table, &layout, table_is_text(format) ? TABLE_PLAIN : format);
-        list.last = json_array();
-        code = read_new_events(ctl, &list.query);
-        print_kept_rows(&list);
-        if (code == CTL_OK)
-            gap_warnings_for_listing(ctl, &list.query.history.filter,
-                                     list.query.decoder.kinds,
-                                     list.query.decoder.filter.name);
-        if (code == CTL_OK && ctl->cmdline->option[CTL_OPT_FOLLOW] != NULL)
-            code = follow(ctl, &list.query);
-        table_end(&list.table);
-    }
-    event_query_close(&list.query);
-    return history_exit_code(&list.query.history, code);
+    if (code != CTL_OK)
+        return code;
+    if (from != NULL && !history_position_parse(from, &position))
+        return ctl_usage_error("--from %.64s: expected a position printed by --follow",
+                               from);
+    code = event_query_open(&l.query) == ERR_OK ? CTL_OK : CTL_FAILED;
+    if (code == CTL_OK && from != NULL)
+        history_resume(l.query.history, position, false);
+    if (code == CTL_OK)
+        code = print_events(&l);
+    event_query_close(&l.query);
+    return code;
 }

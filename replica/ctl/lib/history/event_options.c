@@ -1,20 +1,125 @@
 #include "replica/ctl/lib/history/event_options.h"
 
-#include "replica/ctl/lib/history/note_options.h"
+#include <string.h>
 
-enum ctl_exit event_options_open(struct event_query *q, struct ctl *ctl, event_fn *fn,
-                                 void *arg)
+#include "common/base/clock.h"
+#include "common/import/datetime.h"
+#include "replica/ctl/lib/client/command_warnings.h"
+#include "replica/ctl/lib/client/unknown_counter_name.h"
+#include "replica/ctl/lib/history/note_options.h"
+#include "replica/ctl/lib/time_codes.h"
+
+/* ---- the range ---- */
+
+bool event_options_have_range(const struct ctl *ctl)
 {
     const char *const *option = ctl->cmdline->option;
-    enum ctl_exit code = CTL_OK;
 
-    event_query_init(q, history_host_of(ctl), fn, arg);
-    q->decoder.filter.name = option[CTL_OPT_NAME];
-    if (!history_filter_parse(ctl, &q->history.filter))
+    return option[CTL_OPT_SINCE] != NULL || option[CTL_OPT_UNTIL] != NULL ||
+           option[CTL_OPT_MONTH] != NULL;
+}
+
+static bool parse_time(const struct ctl *ctl, enum ctl_option option, bool *given,
+                       uint64_t *ms)
+{
+    const char *text = ctl->cmdline->option[option], *error;
+
+    *given = text != NULL;
+    if (text == NULL)
+        return true;
+    error = datetime_parse(text, ctl->cmdline->option[CTL_OPT_UTC] != NULL,
+                           clock_wall_ms(), ms);
+    if (error != NULL)
+        ctl_usage_error("--%s %.64s: %s, or 10m for ten minutes ago",
+                        ctl_option_rows[option].name, text, error);
+    return error == NULL;
+}
+
+static enum ctl_exit parse_month(const char *const *option, struct history_filter *f)
+{
+    if (option[CTL_OPT_SINCE] != NULL || option[CTL_OPT_UNTIL] != NULL)
+        return ctl_usage_error("--month cannot be combined with --since or --until");
+    if (!datetime_parse_month(option[CTL_OPT_MONTH], option[CTL_OPT_UTC] != NULL,
+                              clock_wall_ms(), &f->since_ms, &f->until_ms))
+        return ctl_usage_error(
+            "--month %.64s: expected a month such as 2026-11, or last or this",
+            option[CTL_OPT_MONTH]);
+    f->has_since = f->has_until = true;
+    return CTL_OK;
+}
+
+static enum ctl_exit parse_range(const struct ctl *ctl, struct history_filter *f)
+{
+    if (ctl->cmdline->option[CTL_OPT_MONTH] != NULL)
+        return parse_month(ctl->cmdline->option, f);
+    if (!parse_time(ctl, CTL_OPT_SINCE, &f->has_since, &f->since_ms) ||
+        !parse_time(ctl, CTL_OPT_UNTIL, &f->has_until, &f->until_ms))
         return CTL_USAGE;
+    if (f->has_since && f->has_until && f->since_ms > f->until_ms)
+        ctl_complain("--since is later than --until, so the time range is empty");
+    return CTL_OK;
+}
+
+/* ---- the name ---- */
+
+static const char *name_of(const struct ctl_cmdline *cmdline)
+{
+    const char *const *option = cmdline->option;
+
+    if (option[CTL_OPT_NOTES] != NULL)
+        return option[CTL_OPT_NOTES] != ctl_value_omitted ? option[CTL_OPT_NOTES] : NULL;
+    return option[CTL_OPT_NAME] != NULL ? option[CTL_OPT_NAME] : option[CTL_OPT_COUNTER];
+}
+
+const char *event_options_typed_name(const struct ctl *ctl)
+{
+    return name_of(ctl->typed);
+}
+
+/* The node alone cannot tell, because it forgets idle limits and expired quotas. */
+void event_options_check_name(struct ctl *ctl, const struct event_query *q,
+                              const char *typed)
+{
+    const char *name = q->names.name;
+    struct unknown_name lookup;
+    bool has_suggestion;
+    int kinds;
+
+    if (typed == NULL || q->decoder.name_seen)
+        return;
+    kinds = name_valid(name, strlen(name)) ? command_name_kinds(ctl, name) : -1;
+    if (kinds < 0)
+        ctl_complain("no name in %s matches %s",
+                     event_options_have_range(ctl) ? "this range" : "the log", typed);
+    if (kinds != 0)
+        return;
+    lookup = unknown_name_check(&ctl->node, name);
+    has_suggestion = lookup.suggestion[0] != '\0';
+    ctl_complain("this node has no %s named %s%s%s%s",
+                 q->kinds == 1U << EVENT_NOTE ? "note" : "counter, quota or limit", name,
+                 has_suggestion ? ": did you mean " : "", lookup.suggestion,
+                 has_suggestion ? "?" : "");
+}
+
+/* ---- all options ---- */
+
+enum ctl_exit event_options_parse(struct ctl *ctl, struct event_query *q)
+{
+    const char *const *option = ctl->cmdline->option;
+    const char *all_dates = event_options_have_range(ctl)
+                                ? time_codes_pattern(event_options_typed_name(ctl))
+                                : NULL;
+    const enum ctl_exit code = parse_range(ctl, &q->options.filter);
+
+    q->options.host = history_host_of(ctl);
+    q->options.use_archive = true;
+    q->options.subject = "changes";
+    q->options.filter.node = option[CTL_OPT_NODE];
+    q->options.filter.tag = option[CTL_OPT_TAG];
+    q->names.name = all_dates != NULL ? all_dates : name_of(ctl->cmdline);
     if (option[CTL_OPT_KIND] != NULL)
-        q->decoder.kinds = event_kind_bit(option[CTL_OPT_KIND]);
-    if (option[CTL_OPT_OF] != NULL)
-        code = note_filter_parse_key(ctl, &q->decoder.filter.keys);
-    return code == CTL_OK ? history_open(&q->history) : code;
+        q->kinds = event_kind_bit(option[CTL_OPT_KIND]);
+    return code == CTL_OK && option[CTL_OPT_OF] != NULL
+               ? note_filter_parse_key(ctl, &q->names.keys)
+               : code;
 }

@@ -1,8 +1,5 @@
 #include "replica/ctl/lib/history/note_options.h"
 
-#include <string.h>
-
-#include "common/request/note_validation.h"
 #include "replica/ctl/lib/client/component_verb_request.h"
 
 /* Gets the country in which national numbers are read. */
@@ -44,21 +41,4 @@ enum ctl_exit note_filter_parse_key(struct ctl *ctl, struct key_spellings *keys)
     request.country = (uint16_t)country;
     key_spellings(&request, keys);
     return CTL_OK;
-}
-
-enum ctl_exit note_filter_parse(struct ctl *ctl, struct note_filter *filter)
-{
-    const char *name = ctl->cmdline->option[CTL_OPT_NOTES];
-
-    *filter = (struct note_filter){.name = NULL};
-    if (name != ctl_value_omitted) {
-        const char *error = note_check_stored_name(name, strlen(name));
-
-        if (error != NULL && !ctl_is_pattern(name))
-            return ctl_usage_error("--notes %.80s: %s", name, error);
-        filter->name = name;
-    }
-    return ctl->cmdline->option[CTL_OPT_OF] != NULL
-               ? note_filter_parse_key(ctl, &filter->keys)
-               : CTL_OK;
 }

@@ -1,12 +1,10 @@
-/* replica/ctl/lib/history/note_options.h: Builds a note_filter from the command line. */
+/* replica/ctl/lib/history/note_options.h: Reads the key of a note_filter from the command line. */
 #ifndef REPLICA_CTL_LIB_HISTORY_NOTE_OPTIONS_H
 #define REPLICA_CTL_LIB_HISTORY_NOTE_OPTIONS_H
 #include "replica/ctl/lib/ctl.h"
 #include "replica/history/note_filter.h"
 
-/* Parses --notes and --of, and prints any error. */
-enum ctl_exit note_filter_parse(struct ctl *ctl, struct note_filter *filter);
-/* Parses only --of, which must have been given. */
+/* Parses --of, which must have been given, and prints any error. */
 enum ctl_exit note_filter_parse_key(struct ctl *ctl, struct key_spellings *keys);
 
 #endif

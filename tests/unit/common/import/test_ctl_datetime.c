@@ -131,7 +131,7 @@ Test(datetime, malformed_input_is_rejected)
         "the day before",
         "5",
         "2026",
-        "2026-12",
+        "2026-13",
         "20261217",
         "2026-12-17T",
         "2026-12/17",
@@ -174,4 +174,31 @@ Test(datetime, a_day_whose_midnight_is_skipped_by_dst_starts_at_the_transition)
     use_zone("XST4XDT,M9.1.0/0,M4.1.0/0");
     expect_time("2026-09-06", false, 1788667200);
     expect_time("2026-09-06 01:00", false, 1788667200);
+}
+
+static void expect_month(const char *text, uint64_t now, uint64_t start, uint64_t end)
+{
+    uint64_t start_ms = 0, end_ms = 0;
+
+    cr_expect(datetime_parse_month(text, false, now * 1000, &start_ms, &end_ms), "%s",
+              text);
+    cr_expect(start_ms == start * 1000 && end_ms == end * 1000, "%s", text);
+}
+
+Test(datetime, a_month_begins_and_ends_at_local_midnight)
+{
+    const uint64_t october = 1790805600, november = 1793487600, december = 1796079600,
+                   january = 1798758000;
+    uint64_t ms;
+
+    use_zone("CET-1CEST,M3.5.0,M10.5.0/3");
+    expect_time("2026-11", false, november);
+    expect_time("2026-11", true, november + HOUR);
+    expect_month("2026-10", NOW, october, november);
+    expect_month("2026-12", NOW, december, january);
+    expect_month("this", NOW, november, december);
+    expect_month("last", november, october, november);
+    expect_month("last", january, december, january);
+    cr_expect_not(datetime_parse_month("2026-13", false, NOW * 1000, &ms, &ms));
+    cr_expect_not(datetime_parse_month("2026-11-01", false, NOW * 1000, &ms, &ms));
 }

@@ -27,13 +27,12 @@ Test(ctl_sums, dimensions_must_be_distinct_and_hour_excludes_day)
 static void count_at(struct sums *sums, uint64_t ms, const char *counter, bool correction)
 {
     const struct block block = {.stamp_ms = ms};
-    struct op op = {
-        .kind = OP_ADD, .key = counter, .key_len = (uint8_t)strlen(counter), .value = 2};
-    const struct history_count count = {.block = &block, .op = &op};
+    const struct event event = {.block = &block,
+                                .change = correction ? EVENT_CORRECT : EVENT_COUNT,
+                                .name = {counter, (uint8_t)strlen(counter)},
+                                .amount = 2};
 
-    if (correction)
-        id_mark_correction(&op.id);
-    cr_assert(sums_add(sums, &count));
+    cr_assert(sums_add(sums, &event));
 }
 
 /* Daylight saving time ends in Berlin on 2026-10-25: the hour from 02:00 occurs twice,

@@ -10,6 +10,7 @@
 #include <unistd.h>
 
 #include "replica/ctl/lib/history/history.h"
+#include "replica/history/reader/event_query.h"
 #include "replica/log/read_with_archive.h"
 #include "replica/node/verify.h"
 #include "tests/lib/temp_dir.h"
@@ -142,42 +143,47 @@ TestSuite(history_archive, .init = set_up, .fini = tear_down, .timeout = 60);
 
 /* ---- reading ---- */
 
-static bool add_one(void *arg, const struct history_count *count)
+static bool add_one(void *arg, const struct event *event)
 {
-    (void)count;
+    (void)event;
     ++*(uint64_t *)arg;
     return true;
 }
 
-static uint64_t read_until(uint64_t until_ms)
+/* Returns the number of matching counts, and checks that the exit code is `expected`. */
+static uint64_t read_counts(struct history_filter filter, enum ctl_exit expected)
 {
-    struct history history = {.host = history_host_of(&ctl),
-                              .use_archive = true,
-                              .filter = {.has_until = true, .until_ms = until_ms}};
     uint64_t seen = 0;
+    struct event_query query = {.options = {.host = history_host_of(&ctl),
+                                            .filter = filter,
+                                            .use_archive = true,
+                                            .subject = "counts"},
+                                .fn = add_one,
+                                .arg = &seen};
+    struct history_range range;
+    enum ctl_exit code;
 
-    cr_assert_eq(history_open(&history), CTL_OK);
-    cr_expect_eq(history_read(&history, add_one, &seen), CTL_OK);
-    history_close(&history);
+    cr_assert_eq(event_query_open(&query), ERR_OK);
+    cr_assert_eq(history_get_range(&ctl, &range), CTL_OK);
+    cr_expect_eq(event_query_read(&query, &range), ERR_OK);
+    code = history_exit_code(query.history, CTL_OK);
+    cr_expect_eq(code, expected, "%d, not %d", code, expected);
+    event_query_close(&query);
     return seen;
 }
 
-/* Returns the number of counts at or after since_ms, or of all counts if since_ms is 0.
- * Checks that the exit code is `expected`. */
+static uint64_t read_until(uint64_t until_ms)
+{
+    return read_counts((struct history_filter){.has_until = true, .until_ms = until_ms},
+                       CTL_OK);
+}
+
+/* Reads all counts if since_ms is 0. */
 static uint64_t read_since(uint64_t since_ms, enum ctl_exit expected)
 {
-    struct history history = {
-        .host = history_host_of(&ctl),
-        .use_archive = true,
-        .filter = {.has_since = since_ms > 0, .since_ms = since_ms}};
-    uint64_t seen = 0;
-    enum ctl_exit code;
-
-    cr_assert_eq(history_open(&history), CTL_OK);
-    code = history_exit_code(&history, history_read(&history, add_one, &seen));
-    cr_expect_eq(code, expected, "%d, not %d", code, expected);
-    history_close(&history);
-    return seen;
+    return read_counts(
+        (struct history_filter){.has_since = since_ms > 0, .since_ms = since_ms},
+        expected);
 }
 
 Test(history_archive, archive_and_log_are_read_as_one_and_a_segment_in_both_is_read_once)

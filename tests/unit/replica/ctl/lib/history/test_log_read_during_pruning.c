@@ -9,7 +9,8 @@
 
 static struct node_folder folder;
 static struct ctl ctl;
-static struct history history;
+static struct history *history;
+static const struct history_range whole_log = {.limit = UINT64_MAX};
 static char work_dir[] = "/tmp/tally_history_XXXXXX";
 
 /* Stubs for the rest of tallyctl. They behave as if the node were not running. */
@@ -60,13 +61,14 @@ static void set_up(void)
     cr_assert_not_null(mkdtemp(work_dir));
     cr_assert_eq(chdir(work_dir), 0);
     cr_assert_eq(symlink(folder.path, "log"), 0);
-    history = (struct history){.host = history_host_of(&ctl)};
-    cr_assert_eq(history_open(&history), CTL_OK);
+    cr_assert_eq(
+        history_open(&(struct history_options){.host = history_host_of(&ctl)}, &history),
+        ERR_OK);
 }
 
 static void tear_down(void)
 {
-    history_close(&history);
+    history_close(history);
     unlink("log");
     rmdir(work_dir);
     node_folder_remove(&folder);
@@ -75,16 +77,16 @@ static void tear_down(void)
 TestSuite(history, .init = set_up, .fini = tear_down);
 
 struct seen {
-    uint64_t counts;
+    uint64_t blocks;
     struct wal_mark third_block; /* log position just before the third block */
 };
 
-static bool record_count(void *arg, const struct history_count *count)
+static bool record_block(void *arg, const struct history_block *block)
 {
     struct seen *seen = arg;
 
-    if (seen->counts++ == 400)
-        seen->third_block = count->before;
+    if (seen->blocks++ == 2)
+        seen->third_block = block->before;
     return true;
 }
 
@@ -100,21 +102,20 @@ Test(history, a_second_pass_still_reads_a_segment_removed_after_the_first)
 {
     struct seen all = {0}, again = {0};
 
-    history.keep_files_open = true;
-    cr_assert_eq(history_read(&history, record_count, &all), CTL_OK);
+    cr_assert_eq(history_read(history, &whole_log, record_block, &all), ERR_OK);
     remove_first_segment();
-    history.at = all.third_block;
-    cr_assert_eq(history_read(&history, record_count, &again), CTL_OK);
-    cr_expect_eq(again.counts, all.counts - 400);
+    history_rewind(history, history_default_span(history));
+    cr_assert_eq(history_read(history, &whole_log, record_block, &again), ERR_OK);
+    cr_expect_eq(again.blocks, all.blocks);
 }
 
 Test(history, a_position_in_a_just_removed_segment_is_not_reported_as_corruption)
 {
     struct seen all = {0};
 
-    cr_assert_eq(history_read(&history, record_count, &all), CTL_OK);
-    history.at = all.third_block;
+    cr_assert_eq(history_read(history, &whole_log, record_block, &all), ERR_OK);
+    history_resume(history, all.third_block, true);
     remove_first_segment();
-    cr_expect_eq(history_check_position(&history, 0, UINT64_MAX), HISTORY_RELEASED);
-    cr_expect_eq(history_read(&history, record_count, &all), CTL_FAILED);
+    cr_expect_eq(history_check_position(history, &whole_log), HISTORY_RELEASED);
+    cr_expect_eq(history_read(history, &whole_log, record_block, &all), ERR_NOT_FOUND);
 }

@@ -1,0 +1,97 @@
+#include "replica/ctl/lib/history/all_events.h"
+
+#include <stdio.h>
+#include <string.h>
+
+#include "replica/ctl/lib/history/event_list.h"
+
+struct printer {
+    enum table_format format;
+    struct table table;
+};
+
+static void print_line(const json_t *row)
+{
+    const char *name = json_get_text(row, "name", ""),
+               *text = json_get_text(row, "text", "");
+    char when[CTL_TIME_SIZE];
+
+    ctl_format_clock(json_get_unsigned(row, "time_ms"), when);
+    printf("%s %-8s %-7s %-8s ", when, json_get_text(row, "node", "?"),
+           json_get_text(row, "kind", ""), json_get_text(row, "op", ""));
+    ctl_print_text(name, strlen(name));
+    if (json_object_get(row, "of") != NULL) {
+        fputs(" of=", stdout);
+        ctl_print_key(json_get_text(row, "of", ""));
+    }
+    if (strchr(json_get_text(row, "period", ""), '=') != NULL)
+        printf(" %s", json_get_text(row, "period", ""));
+    if (json_object_get(row, "amount") != NULL)
+        printf(" %+" JSON_INTEGER_FORMAT, json_get_number(row, "amount"));
+    if (*text != '\0') {
+        fputs("  ", stdout);
+        ctl_print_text(text, strlen(text));
+    }
+    putchar('\n');
+}
+
+static const struct table_layout layout = {
+    .column = {{"time", "time_ms", TABLE_TIME},
+               {"node", "node", TABLE_TEXT},
+               {"kind", "kind", TABLE_WORD},
+               {"change", "op", TABLE_WORD},
+               {"name", "name", TABLE_TEXT},
+               {"of", "of", TABLE_KEY},
+               {"period", "period", TABLE_WORD},
+               {"amount", "amount", TABLE_NUMBER},
+               {"text", "text", TABLE_TEXT},
+               {"until", "ends_ms", TABLE_TIME}},
+    .print_plain = print_line,
+};
+
+/* Aligned text buffers its rows, which would delay --follow. */
+static void begin(void *arg)
+{
+    struct printer *p = arg;
+
+    table_begin(&p->table, &layout, table_is_text(p->format) ? TABLE_PLAIN : p->format);
+}
+
+static void print(void *arg, const struct event *event)
+{
+    struct printer *p = arg;
+
+    table_add_new(&p->table, event_json(event));
+}
+
+static enum ctl_exit end(void *arg, enum ctl_exit code)
+{
+    struct printer *p = arg;
+
+    table_end(&p->table);
+    return code;
+}
+
+bool all_events_requested(const struct ctl *ctl)
+{
+    const char *const *option = ctl->cmdline->option;
+
+    return option[CTL_OPT_ALL] != NULL || option[CTL_OPT_KIND] != NULL ||
+           option[CTL_OPT_NAME] != NULL;
+}
+
+enum ctl_exit all_events_run(struct ctl *ctl, enum table_format format)
+{
+    const char *const *option = ctl->cmdline->option;
+    struct printer p = {.format = format};
+
+    if (option[CTL_OPT_COUNTER] != NULL || option[CTL_OPT_NOTES] != NULL)
+        return ctl_usage_error(
+            "with --all, use --kind and --name instead of --counter or --notes");
+    if (option[CTL_OPT_BY] != NULL)
+        return ctl_usage_error("--by cannot be combined with --all: use tallyctl report");
+    if (option[CTL_OPT_FROM] != NULL)
+        return ctl_usage_error("--from cannot be combined with --all: use --since");
+    return event_list_run(
+        ctl, &(struct event_list){.begin = begin, .print = print, .end = end, .arg = &p});
+}

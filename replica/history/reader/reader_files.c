@@ -1,0 +1,83 @@
+/* replica/history/reader/reader_files.c: The files that a reader has open, and their index. */
+#include "replica/history/reader/reader_internal.h"
+
+#include "common/base/minmax.h"
+#include "replica/log/read_with_archive.h"
+
+void reader_close_files(struct history *h)
+{
+    if (h->disk != NULL)
+        with_archive_close(h->disk);
+    h->disk = NULL;
+}
+
+enum err reader_open_files(struct history *h)
+{
+    if (!h->reuses_files)
+        reader_close_files(h);
+    h->reuses_files = false;
+    return h->disk != NULL ? ERR_OK : with_archive_open("log", &h->disk);
+}
+
+enum err reader_read_failed(const struct history *h, enum err err)
+{
+    history_host_error(
+        &h->options.host,
+        "cannot read the log to the end: %s; run tallyctl fsck for details",
+        err_name(err));
+    return err;
+}
+
+enum err reader_index(const struct history *h, struct history_seek_index *index)
+{
+    const struct history_host *host = &h->options.host;
+    struct public_key own;
+    const bool known = host->find_key(host->arg, &own);
+    const enum err err =
+        history_seek_build(index, h->disk, &h->table.streams, known ? &own : NULL);
+
+    return err == ERR_OK ? ERR_OK : reader_read_failed(h, err);
+}
+
+static enum err stop_scan(void *arg, const struct wal_frame *frame)
+{
+    (void)arg;
+    (void)frame;
+    return ERR_AGAIN;
+}
+
+uint64_t reader_first_lsn(const struct history *h)
+{
+    struct wal_end end;
+
+    wal_scan(h->disk, NULL, stop_scan, NULL, &end);
+    return end.first;
+}
+
+size_t reader_last_safe_start(const struct history *h,
+                              const struct history_seek_index *index, uint64_t lsn)
+{
+    return history_seek_lsn(index, min_u64(lsn, h->table.lsn));
+}
+
+uint64_t reader_written_ms(const struct history_seek_segment *segment)
+{
+    return segment->bound_ms != UINT64_MAX ? segment->bound_ms : segment->newest_ms;
+}
+
+static void skip_hash(struct hash *hash, const void *bytes, size_t len)
+{
+    (void)hash;
+    (void)bytes;
+    (void)len;
+}
+
+enum err reader_decode(struct history *h, const struct wal_frame *frame,
+                       struct block *block)
+{
+    /* Hashing would take most of the time of a report. */
+    static const struct crypto without_hashes = {.hash = skip_hash};
+    const enum err err = block_decode(frame->bytes, frame->len, &without_hashes, block);
+
+    return err == ERR_OK && !stream_table_add(&h->table, block) ? ERR_MEMORY : err;
+}

@@ -1,0 +1,67 @@
+/* replica/history/reader/reader_internal.h: Shared by the files that implement reader.h.
+ *   reader.c           reading blocks
+ *   reader_position.c  setting and checking the position
+ *   reader_start.c     finding the segments of a span, and reporting gaps
+ *   reader_files.c     the open files and their index */
+#ifndef REPLICA_HISTORY_READER_READER_INTERNAL_H
+#define REPLICA_HISTORY_READER_READER_INTERNAL_H
+#include "replica/history/coverage.h"
+#include "replica/history/reader/reader.h"
+#include "replica/history/reader/stream_table.h"
+#include "replica/history/seek.h"
+
+struct history {
+    struct history_options options;
+    struct history_extent extent;
+    struct stream_table table;
+
+    struct disk *disk; /* a snapshot of the log's files, or NULL */
+    bool reuses_files; /* the next read keeps that snapshot */
+
+    struct history_span span; /* applies while there is no position */
+    struct wal_mark at;
+    bool has_position;
+    /* `at` is in this log, and the table has every stream that starts before it. */
+    bool validated;
+    uint64_t until_lsn; /* where the span ends; 0 if unknown */
+
+    struct coverage coverage;
+    uint64_t reported_gap_ms; /* the end of the last gap that was reported */
+    bool start_checked;       /* any gap before the oldest segment has been reported */
+};
+
+/* ---- reader_files.c ---- */
+
+/* Takes a new snapshot of the files, unless the last one is to be reused. */
+enum err reader_open_files(struct history *h);
+void reader_close_files(struct history *h);
+/* Reports that the log cannot be read, and returns `err`. */
+enum err reader_read_failed(const struct history *h, enum err err);
+/* Builds the index of the open segments. Reports any error. */
+enum err reader_index(const struct history *h, struct history_seek_index *index);
+/* Returns the LSN at which the open segments begin. */
+uint64_t reader_first_lsn(const struct history *h);
+/* Returns the last segment, up to the one with `lsn`, before which the table knows all
+ * streams. */
+size_t reader_last_safe_start(const struct history *h,
+                              const struct history_seek_index *index, uint64_t lsn);
+/* Returns the latest time at which the log before this segment can have been written. On a
+ * node that writes no blocks of its own, this is an estimate from its peers' timestamps. */
+uint64_t reader_written_ms(const struct history_seek_segment *segment);
+/* Decodes a block without computing its hashes, and adds its stream to the table. */
+enum err reader_decode(struct history *h, const struct wal_frame *frame,
+                       struct block *block);
+
+/* ---- reader_start.c ---- */
+
+/* Sets the position to the first segment of the span, and until_lsn to its end. */
+enum err reader_seek(struct history *h, const struct history_range *range);
+/* Reports that blocks up to the time `ms` are missing, if the filter may select any. */
+void reader_report_gap(struct history *h, uint64_t ms);
+
+/* ---- reader_position.c ---- */
+
+/* Reports why reading cannot continue at the position, and then returns ERR_NOT_FOUND. */
+enum err reader_require_position(struct history *h, const struct history_range *range);
+
+#endif
