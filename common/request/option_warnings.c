@@ -4,6 +4,7 @@
 #include <string.h>
 #include <strings.h>
 
+#include "common/request/key_shape.h"
 #include "common/request/warning.h"
 
 /* "%d0" is a byte of a percent-encoded URL, not the day. */
@@ -66,6 +67,41 @@ void option_warn_combination(const char *subject, unsigned given)
     if ((given & (VERB_HAS(MATCH) | VERB_HAS(OF))) == VERB_HAS(MATCH))
         warning_report(WARNING_IGNORED, subject, strlen(subject),
                        "match has no effect without of: add the key to match");
+}
+
+enum { CODE_DIGITS_MAX = 6 };
+
+/* Returns why no caller's number can match the key, or NULL. */
+static const char *explain_unmatchable(const struct voter_text *key)
+{
+    const struct voter_text trimmed = voter_trim(*key);
+    const struct slice text = {trimmed.at, trimmed.len};
+    /* A short row of zeros is more likely a menu choice or an extension than a caller. */
+    const bool is_code =
+        text.len <= CODE_DIGITS_MAX && slice_span(text, SLICE_DIGITS) == text.len;
+
+    if (is_code)
+        return NULL;
+    if (voter_is_withheld(key))
+        return "it stands for a withheld number, which has no key. See the recipe "
+               "\"Reject withheld numbers\"";
+    if (key_shape_is_mangled_key(text) || key_shape_is_error_value(text))
+        return "a spreadsheet seems to have changed it";
+    if (key_shape_check(text) != NULL)
+        return "it is a pattern, a range or more than a number. Give one number, or for a "
+               "note a prefix such as 0900*";
+    if (key_shape_of(text, key->country) == KEY_SHAPE_TRUNK_PREFIX)
+        return "it has a 0 after its country code. Remove that 0";
+    return NULL;
+}
+
+void option_warn_stored_key(const char *subject, const struct voter_text *key)
+{
+    const char *explanation = key->len > 0 ? explain_unmatchable(key) : NULL;
+
+    if (explanation != NULL)
+        warning_report(WARNING_AMBIGUOUS, subject, strlen(subject),
+                       "no caller's number can match this key: %s", explanation);
 }
 
 void option_warn_args(const struct verb_args *args)

@@ -16,6 +16,10 @@ void option_warn_value(const char *subject, enum verb_option option, const char 
 /* Checks a set of options that verb_check_combination() accepts. */
 void option_warn_combination(const char *subject, unsigned given);
 
+/* Warns if a user stores data under a key that of=agi_callerid never yields, such as
+ * "anonymous" or the pattern _0900X. The key may be absent. */
+void option_warn_stored_key(const char *subject, const struct voter_text *key);
+
 /* Checks the value and all options of a request from a client. */
 void option_warn_args(const struct verb_args *args);
 

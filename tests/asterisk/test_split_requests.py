@@ -1,4 +1,4 @@
-"""A request that Gosub() splits has the effect that it has with AGI(). Otherwise it changes nothing, and is reported."""
+"""A request that Gosub() splits has the effect that it has with AGI(). Otherwise it is refused and reported."""
 
 import itertools
 import json
@@ -59,7 +59,7 @@ class SplitRequests(PbxTest):
                       for row in rows)
 
     def effects(self, send, cases, **options):
-        """Sends each (name, request) to a new node, with a key of its own. Returns the results and the stored data."""
+        """Sends each (name, request) to a new node, with a key of its own. Returns the results and its data."""
         self.node_ = self.node(send.__name__, scripts="", workers=1).start()
         results = self.run_lines([(name, send(request.replace("KEY", f"key-{index}")))
                                   for index, (name, request) in enumerate(cases)], **options)

@@ -212,12 +212,31 @@ static void check_values(const struct ctl_cmdline *cmdline,
                                strlen(cmdline->arg[0]));
 }
 
+/* Deleting such a key, with an empty value or a total of 0, is no mistake. */
+static void check_stored_key(const struct ctl *ctl)
+{
+    const struct ctl_cmdline *cmdline = ctl->cmdline;
+    const char *key = cmdline->option[CTL_OPT_OF];
+    const char *last = cmdline->arg_count > 0 ? cmdline->arg[cmdline->arg_count - 1] : "";
+    const char *equals = strchr(last, '=');
+    const bool stores =
+        ctl_is_one_of(cmdline->command, "remember")
+            ? equals != NULL && equals[1] != '\0'
+            : ctl_is_one_of(cmdline->command, "add set") && strcmp(last, "0") != 0;
+
+    if (key != NULL && stores)
+        option_warn_stored_key(
+            cmdline->command,
+            &(struct voter_text){key, strlen(key), VOTER_FROM_USER, ctl->country});
+}
+
 void command_warnings_check(struct ctl *ctl, const struct ctl_command *command)
 {
     const char *const *option = ctl->cmdline->option;
 
     warning_set_handler(print_warning);
     check_values(ctl->cmdline, command);
+    check_stored_key(ctl);
     check_name(ctl, option[CTL_OPT_COUNTER], NAME_COUNTER);
     check_name(ctl, option[CTL_OPT_NOTES], NAME_ANY_NOTE);
     for (size_t i = 0; i < sizeof name_arguments / sizeof *name_arguments; i++)
