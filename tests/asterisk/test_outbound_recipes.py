@@ -23,13 +23,21 @@ class OutboundRecipes(AsteriskTest):
         self.rig("call", number, calls, calls, **env)
         return re.findall(r'"arrived from (\w*)"', self.log()[offset:])
 
-    def test_a_burst_of_calls_is_spread_out_to_five_a_second(self):
-        self.use_route("trunk1-rate")
+    def test_the_carrier_sees_at_most_five_calls_a_second_although_one_is_delayed(self):
+        self.use_route("trunk1-rate", """ same => n,GotoIf($["${DELAYED}" = "1"]?record)
+ same => n,Set(GLOBAL(DELAYED)=1)
+ same => n,Wait(0.15)
+ same => n(record),NoOp(arrived at ${STRFTIME(,,%s%3q)})
+""")
         self.assertEqual(len(self.arrivals("0301", 8)), 8)
         events = map(json.loads, self.node_.ctl("--json", "log", "--kind", "quota").stdout.splitlines())
         admitted = [event["time_ms"] for event in events]
-        self.assertEqual(len(admitted), 8)
-        self.assertGreaterEqual(min(later - earlier for earlier, later in zip(admitted, admitted[1:])), 200)
+        arrived = sorted(map(int, re.findall(r'"arrived at (\d+)"', self.log())))
+        self.assertGreaterEqual(min(later - earlier for earlier, later in zip(admitted, admitted[1:])), 250)
+        delays = [end - start for start, end in zip(admitted, arrived, strict=True)]
+        # The manual promises no more on a machine whose delays exceed the margin.
+        beyond_margin = max(0, max(delays) - min(delays) - 250)
+        self.assertGreaterEqual(min(sixth - first for first, sixth in zip(arrived, arrived[5:])), 1000 - beyond_margin)
 
     def test_a_number_is_dialed_once_in_24_hours_and_never_while_tally_is_down(self):
         self.node_.stop()

@@ -47,7 +47,11 @@ class Recipes(AsteriskTest):
         call(self.node_, "count", [self.today("orders"), "by=49"])
         call(self.node_, "count", ["contest", "by=98"])
         self.assertEqual(self.heard(31404, 2), [["digits/50"], ["im-sorry", "vm-goodbye"]])
-        self.assertEqual(self.heard(31405, 2), [["vm-goodbye"], ["auth-thankyou", "vm-goodbye"]])
+        lost, won = ["vm-goodbye"], ["auth-thankyou", "vm-goodbye"]
+        self.assertEqual(self.heard(31405, 3), [lost, won, lost])
+        call(self.node_, "count", ["contest", "by=97"])
+        self.use(recipe_dialplan("tally").replace("0${TALLY_NUMBER} != 100", "0${TALLY_NUMBER} % 100 != 0"))
+        self.assertEqual(self.heard(31405, 2), [lost, won])
 
     def test_repeated_votes_and_votes_after_closing_are_not_counted(self):
         vote = {"CALL_DTMF": "wwwwww2wwwwwwww"}
@@ -137,13 +141,11 @@ class Recipes(AsteriskTest):
         self.node_.ctl("forget", "night")
         expect_lamp("Idle")
 
-    def test_calls_update_the_counters_shown_on_web_pages_and_the_hundredth_caller_wins(self):
-        call(self.node_, "count", ["winner", "by=98"])
+    def test_calls_update_the_counters_shown_on_web_pages(self):
         self.assertEqual(self.heard(31408, CALL_DTMF="wwwwww2wwwwwwww"), [["vm-press", "auth-thankyou", "vm-goodbye"]])
         self.assertEqual(self.heard_concurrently(31409, 31410),
                          {31409: [["queue-thereare", "digits/1", "vm-goodbye"]], 31410: [["auth-thankyou"]]})
         self.assertEqual([self.node_.total(name) for name in ("song-2", self.today("served"), "euros")], [1, 1, 5])
-        self.assertEqual(self.heard(31411, 3), [["vm-goodbye"], ["auth-thankyou"], ["vm-goodbye"]])
 
     def test_callers_are_told_to_try_later_if_the_node_is_down(self):
         self.node_.kill()

@@ -149,7 +149,7 @@ class RecipeScreenshots:
         self.assert_matches_golden(11250)
 
     def test_a_contest_matches_its_golden_screenshots(self) -> None:
-        self.serve("The hundredth caller wins", ("winner", 86))
+        self.serve("The hundredth caller wins", ("contest", 86))
         self.assert_matches_golden(87)
 
 

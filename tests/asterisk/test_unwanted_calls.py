@@ -1,0 +1,138 @@
+"""The recipes against toll fraud and withheld numbers, judged by the SIP calls that connect."""
+
+import os
+import subprocess
+from pathlib import Path
+
+import pytest
+
+from support.asterisk.dialplans import example, route_with
+from support.asterisk.pbx import Call, Pbx, PbxTest
+from support.cluster import Cluster
+from support.harness import BIN, eventually
+from support.limit_callers import wait_limits
+from support.page import blocks_of
+from support.stopped_clock import StoppedClock
+
+CUSTOM = "[from-internal-custom]\n"
+LOCK = {block.kind: block.text for block in blocks_of("deploy/docs/recipes.md")
+        if block.place[0] == "Lock a hacked phone"}
+# The route takes every number, and the phone 202 has the context `default`.
+ROUTE = (CUSTOM + route_with("_[+01].", "recall,locked").replace("NoOp()", "Set(CALLERID(name)=${NAME})") +
+         "[default]\ninclude => from-internal-custom\n")
+ABROAD, HOME = "00442079460104", "0305550100"
+CONNECTED, REJECTED = 200, 403
+
+
+class CallTest(PbxTest):
+    def attempt(self, number, caller_id="200", endpoint="phone", pbx=None, callee="trunk1"):
+        """Returns the caller's SIP status. If the callee rings, it answers and the caller hangs up."""
+        call = Call(pbx or self.pbx, self.folder, endpoint, caller_id, number)
+        self.addCleanup(call.sipp.close)
+        call.ami.wait(lambda: call.dialled() or call.events("Hangup"), "the call is routed")
+        if call.dialled():
+            call.talks_to(callee).hang_up()
+        return call.status()
+
+
+class LockTest(CallTest):
+    def count_calls_abroad(self, calls):
+        self.node_.ctl("count", "abroad", "--of", "phone", "--by", str(calls), "--for", "1h", "--rolling", "yes")
+
+
+class TollFraud(LockTest):
+    def setUp(self):
+        super().setUp()
+        self.node_.stop()
+        self.node_.write_conf(scripts=LOCK["ini"])
+        self.clock = StoppedClock(self.node_, 1_800_000_000)
+        self.node_.start()
+        self.use(ROUTE)
+
+    def test_the_eleventh_attempt_in_any_hour_locks_the_phone_for_good(self):
+        self.assertEqual(self.attempt(ABROAD), CONNECTED)
+        self.clock.set(self.clock.now + 3000)
+        self.count_calls_abroad(8)
+        self.assertEqual(self.attempt(HOME), CONNECTED)
+        self.clock.set(self.clock.now + 1000)  # Only the first attempt has expired.
+        self.assertEqual([self.attempt(number, caller_id) for number, caller_id in
+                          ((ABROAD, "300"), ("+442079460104", "anonymous"), (ABROAD, "202"))],
+                         [CONNECTED, CONNECTED, REJECTED])
+        self.clock.set(self.clock.now + 86400)
+        self.assertEqual([self.attempt(number) for number in (ABROAD, HOME, "112")], [REJECTED, REJECTED, CONNECTED])
+        self.assertEqual(self.attempt(ABROAD, endpoint="202"), CONNECTED)
+
+    def test_a_callers_name_neither_prevents_nor_causes_a_lock(self):
+        self.use(ROUTE, NAME="a,max=10")
+        self.assertEqual(self.attempt(ABROAD), REJECTED)
+        self.use(ROUTE, NAME="a,locked=new,if=,phone")
+        self.assertEqual(self.attempt(HOME), CONNECTED)
+        self.count_calls_abroad(10)
+        self.assertEqual([self.attempt(number) for number in (ABROAD, HOME)], [REJECTED, REJECTED])
+
+    def test_an_emergency_call_does_not_wait_for_a_frozen_node(self):
+        self.freeze_node()
+        self.assertEqual(self.attempt("112"), CONNECTED)
+
+
+@pytest.mark.long
+class TollFraudOn16(TollFraud):
+    release = 16
+
+
+class TollFraudInCluster(LockTest, Cluster):
+    def start_alerts(self):
+        """Runs the recipe's command, with a curl that fails once and then appends its message to the file `alerts`."""
+        for name, text in (("tallyctl", f"exec '{BIN}/tallyctl' -d '{self.node_.state}' \"$@\""),
+                           ("systemd-run", 'exec "$@"'),
+                           ("curl", '[ -e tried ] || { : >tried; exit 7; }\necho "$3" >>alerts')):
+            Path(self.folder, name).write_text(f"#!/bin/sh\n{text}\n", "utf-8")
+            Path(self.folder, name).chmod(0o755)
+        watch = subprocess.Popen(["sh", "-euc", "exec " + LOCK["sh"]], cwd=self.folder, stdin=subprocess.DEVNULL,
+                                 env=os.environ | {"PATH": f"{self.folder}:{os.environ['PATH']}"})
+        self.addCleanup(watch.wait)
+        self.addCleanup(watch.terminate)
+        return watch
+
+    def alerts_after(self, phone):
+        eventually(lambda: "reported" in self.node_.ctl("recall", "locked", "--of", phone, check=False).stdout, 30,
+                   "the alert is sent")
+        return Path(self.folder, "alerts").read_text("utf-8").splitlines()
+
+    def test_a_phone_is_locked_on_every_pbx_with_one_alert_until_it_is_unlocked(self):
+        self.node_, second_node = members = self.cluster(2, scripts=LOCK["ini"])
+        wait_limits(members)
+        other = Pbx(self.release, "")
+        self.addCleanup(other.close)
+        other.start()
+        self.use(ROUTE)
+        other.use(second_node, ROUTE)
+        watch = self.start_alerts()
+        self.count_calls_abroad(9)
+        self.assertEqual([self.attempt(ABROAD), self.attempt(ABROAD, pbx=other), self.attempt(HOME),
+                          self.attempt("112")], [CONNECTED, REJECTED, REJECTED, CONNECTED])
+        self.assertEqual(self.alerts_after("phone"), ["Phone phone is locked"])
+        watch.terminate()
+        watch.wait()
+        self.start_alerts()
+        self.assertEqual(self.attempt(ABROAD), REJECTED)
+        self.node_.ctl("remember", "locked=new", "--of", "sentinel")
+        self.assertEqual(self.alerts_after("sentinel"), ["Phone phone is locked", "Phone sentinel is locked"])
+        for name in "abroad", "locked":
+            self.node_.ctl("forget", name, "--of", "phone")
+        self.assertEqual([self.attempt(ABROAD, pbx=other), self.attempt(HOME)], [CONNECTED, CONNECTED])
+
+
+class WithheldNumbers(CallTest):
+    def test_only_callers_without_a_number_or_who_ask_for_privacy_are_rejected(self):
+        self.use(CUSTOM + example("recipes.md", "get,callers") +
+                 "exten => 71,1,Set(CALLERID(pres)=prohib_passed_screen)\n same => n,Goto(31431,1)\n"
+                 "exten => 72,1,Set(CALLERID(num)=)\n same => n,Goto(31431,1)\n")
+        for caller_id in "+49305550100", "201", "alice":
+            self.assertEqual(self.attempt("31431", caller_id, callee="201"), CONNECTED, caller_id)
+        for caller_id in "anonymous", "Restricted", "+266696687", "0000000000":
+            self.assertEqual(self.attempt("31431", caller_id), REJECTED, caller_id)
+        self.assertEqual([self.attempt(number, "+49305550100") for number in ("71", "72")], [REJECTED, REJECTED])
+        self.assertNotRegex(self.node_.ctl("status", check=False).stdout, "(?m)^(ATTENTION|warning)")
+        self.node_.stop()
+        self.assertEqual([self.attempt(number, callee="201") for number in ("31431", "71")], [CONNECTED, REJECTED])
