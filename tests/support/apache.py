@@ -15,9 +15,10 @@ MODULES = ("mpm_event", "authz_core", "alias", "ssl", "proxy", "proxy_http")
 
 
 class Apache:
-    """`settings` apply to both sites, like a file in conf-enabled. The caller must close() it."""
+    """`settings` apply to both sites, like a file in conf-enabled, and `site` only to the HTTPS one.
+    The caller must close() it."""
 
-    def __init__(self, folder: str, settings: str) -> None:
+    def __init__(self, folder: str, settings: str, site: str = "") -> None:
         if not PROGRAM:
             raise unittest.SkipTest("Apache is not here: sh deploy/setup.sh --tests")
         os.makedirs(folder)
@@ -29,7 +30,7 @@ class Apache:
             f"ServerName 127.0.0.1\nUser nobody\nGroup nogroup\nPidFile pid\nErrorLog log\nDefaultRuntimeDir .\n"
             f"Listen 127.0.0.1:{self.http_port}\nListen 127.0.0.1:{self.https_port}\n{settings}\n"
             f"<VirtualHost *:{self.https_port}>\nSSLEngine on\nSSLCertificateFile {self.cert}\n"
-            f"SSLCertificateKeyFile {key}\n</VirtualHost>\n", "utf-8")
+            f"SSLCertificateKeyFile {key}\n{site}\n</VirtualHost>\n", "utf-8")
         self.process = subprocess.Popen([PROGRAM, "-D", "FOREGROUND", "-d", folder, "-f", "conf"],
                                         stdin=subprocess.DEVNULL, preexec_fn=die_with_parent, start_new_session=True)
         eventually(self.is_serving, 10, "Apache serves")

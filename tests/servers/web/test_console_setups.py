@@ -10,6 +10,7 @@ from pathlib import Path
 from support.apache import Apache
 from support.browser import DESKTOP
 from support.console import ENTER, TAB, ConsoleTest
+from support.documents import text_of
 from support.harness import BIN, TALLYD, call, eventually, free_port, run
 from support.http_api import make_certificate, request
 from support.nginx import Nginx
@@ -104,6 +105,17 @@ class Setups(ConsoleTest):
         self.assertEqual(request(apache.https_port, "POST", "/tally/v1/imports/a", large, secret=self.secret,
                                  tls=ssl.create_default_context(cafile=apache.cert)).code, 200)
         self.assertEqual(request(apache.http_port, "GET", "/tally/", secret="").code, 403)
+
+    def test_behind_apache_a_key_with_a_slash_is_found(self):
+        self.set_up_loopback()
+        settings, = blocks("Behind Apache")
+        site, = re.findall(r"`(AllowEncodedSlashes.*?)`", text_of("deploy/docs/console.md"))
+        self.server.ctl("remember", "blacklist=1", "--of", "PJSIP/201")
+        for name, lines, path in ("path", site, "/PJSIP%2F201"), ("query", "", "?of=PJSIP%2F201"):
+            apache = Apache(os.path.join(self.folder, name), self.localize(settings), lines)
+            self.addCleanup(apache.close)
+            self.assertEqual(request(apache.https_port, "GET", f"/tally/v1/notes/blacklist{path}", secret=self.secret,
+                                     tls=ssl.create_default_context(cafile=apache.cert)).code, 200, name)
 
     def test_on_loopback(self):
         self.set_up_loopback()
