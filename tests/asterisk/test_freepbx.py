@@ -8,7 +8,7 @@ import shlex
 import pytest
 
 from support.asterisk.dialplans import code_blocks, recipe_dialplan, route_with
-from support.asterisk.pbx import BASE_INCLUDE, FREEPBX_INCLUDE, PbxTest, read
+from support.asterisk.pbx import BASE_INCLUDE, FREEPBX_INCLUDE, PbxTest, read, write
 from support.harness import ROOT, avoid_midnight, eventually
 from support.limit_callers import in_use
 from support.page import blocks_of
@@ -153,6 +153,23 @@ class Trunks(PbxTest):
         self.assertCountEqual(re.findall(r"(?m)^FAIL (\w+)", self.doctor("trunks")), invalid)
         self.use(TALLY_LIMIT_1=30)
         self.assertEqual(self.doctor("trunks"), "FAIL TALLY_LIMIT_1=30 is invalid, so it limits nothing")
+
+    def test_doctor_reports_a_limit_for_a_trunk_that_does_not_exist(self):
+        self.use(OUT_1="PJSIP", OUT_14="PJSIP", OUT_4_SUFFIX="@old", TALLY_LIMIT_1="a=1", TALLY_LIMIT_4="b=1",
+                 TALLY_MAX_2=1, TALLY_LIMIT_5="c=0")
+        self.assertCountEqual(re.findall(r"(?m)^FAIL (\w+).*no trunk with this ID", self.doctor("trunks")),
+                              ["TALLY_LIMIT_4", "TALLY_MAX_2"])
+
+    def test_doctor_reports_a_hook_that_follows_the_include_lines(self):
+        hook, step = "[macro-dialout-trunk-predial-hook]\n", "UserEvent(Seen,What: own hook)\n"
+        for text, hidden in ((f"{hook}exten => s,1,{step} same => n,Return()\n", True),
+                             (f";------\r\n{hook}exten=s,1,NoOp()\r\n\tsame=n(own),{step}", True),
+                             (f"{hook}exten => s,1,Return()\n;exten => s,2,{step}exten => h,1,{step}", False),
+                             (f";-- unused\n{hook}exten => s,1,{step}--;\n[other]\nexten => s,1,{step}", False)):
+            write(self.folder, later=text)
+            self.use(includes=[BASE_INCLUDE, FREEPBX_INCLUDE, os.path.join(self.folder, "later.conf")])
+            self.assertRegex(self.doctor("trunks"),
+                             r"^FAIL your .*extensions_custom.conf:\d+ never runs" if hidden else "^$", text)
 
     def test_trunk_that_another_hook_skips_leaves_neither_its_slot_nor_its_group(self):
         self.use("[macro-dialout-trunk-predial-hook]\nexten => s,1,Gosub(tally-trunk,s,1)\n"
@@ -312,6 +329,15 @@ class Destinations(PbxTest):
         withheld = self.call_in("5551", "anonymous").talks_to("201").hang_up()
         self.assertNotIn("ERROR", withheld.statuses())
         self.assertEqual(withheld.events("Newexten", Extension="detach"), [])
+
+    def test_last_agent_is_stored_from_a_queue_without_setinterfacevar(self):
+        macro = "," if self.release == 16 else ""  # Asterisk 21 removed this argument.
+        self.use("[from-pstn-custom]\nexten => 4000,1,Gosub(tally-last-agent,s,1)\n same => n,Set(__NODEST=400)\n"
+                 f" same => n,Queue(plain,,,,,,{macro}${{QGOSUB}})\n")
+        self.call_in("4000", "030111").talks_to("201").hang_up()
+        self.call_in("4000", "030222").talks_to("201").legs[0].hang_up()
+        for caller_id in "030111", "030222":
+            self.expect_agent(caller_id, "201")
 
     def test_caller_whom_the_last_agent_transfers_reaches_voicemail(self):
         self.use(DESTINATION=target("last-agent").replace("15", "600"))

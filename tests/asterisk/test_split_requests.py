@@ -39,7 +39,7 @@ def unquoted(request):
 
 class SplitRequests(PbxTest):
     def run_lines(self, cases, includes=(BASE_INCLUDE, FREEPBX_INCLUDE), in_handler=False, **variables):
-        """Runs each (caller's name, application) at extension 0301. Returns the status and `note` after each."""
+        """Runs each (caller's name, application) at extension 0301. Returns the status and `note` of each."""
         lines = "".join(f" same => n,MSet(TALLY_STATUS=,note=)\n same => n,Set(CALLERID(name)={name})\n"
                         f" same => n,{application}\n same => n,Set(RESULT=${{TALLY_STATUS}} ${{note}})\n"
                         for name, application in cases)
@@ -52,7 +52,7 @@ class SplitRequests(PbxTest):
         return [event["Value"] for event in call.events("VarSet", Variable="RESULT")]
 
     def stored(self):
-        """Returns the notes, quotas and counters as sorted tuples: name, key, value or total, and whether it expires."""
+        """Returns the notes, quotas and counters as tuples: name, key, value or total, and whether it expires."""
         rows = [json.loads(line) for command in ("notes", "quotas", "counters")
                 for line in self.node_.ctl("--json", command).stdout.splitlines()]
         return sorted((row["name"], row.get("of", ""), row.get("value", row.get("total")), "ends_ms" in row)

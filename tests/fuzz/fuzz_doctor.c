@@ -1,6 +1,6 @@
 /* tests/fuzz/fuzz_doctor.c: Fuzzes the parsers with which `tallyctl doctor` reads
- * /proc/net/tcp and the output of Asterisk's console. The URL that it reports must be
- * printable ASCII, because a line with invalid UTF-8 would be missing from its JSON. */
+ * /proc/net/tcp, dialplan files and the output of Asterisk's console. The URL that it reports
+ * must be printable ASCII, because a line with invalid UTF-8 would be missing from its JSON. */
 #include <assert.h>
 #include <netinet/in.h>
 #include <stdlib.h>
@@ -8,6 +8,7 @@
 
 #include "common/base/tcp_listener.h"
 #include "replica/ctl/cmd/doctor/freepbx.h"
+#include "replica/ctl/cmd/doctor/hidden_hook.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 
@@ -57,6 +58,21 @@ static void check_console(const char *text)
     assert(p.missing[0] == '\0' || strcmp(strrchr(p.missing, '.'), ".so") == 0);
 }
 
+static void check_dialplan_file(const char *text)
+{
+    char *in_hook;
+    FILE *file;
+
+    if (asprintf(&in_hook, "[" FREEPBX_TRUNK_HOOK "]\n%s", text) < 0)
+        abort();
+    file = fmemopen(in_hook, strlen(in_hook), "r");
+    if (file == NULL)
+        abort();
+    assert(hidden_hook_find_line(file) == 0 || strchr(text, '=') != NULL);
+    fclose(file);
+    free(in_hook);
+}
+
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
     char *text = strndup(size > 0 ? (const char *)data : "", size);
@@ -66,6 +82,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     check_table(text, AF_INET);
     check_table(text, AF_INET6);
     check_console(text);
+    check_dialplan_file(text);
     free(text);
     return 0;
 }

@@ -19,8 +19,9 @@ def doctor_findings(node, folder, chroot, ami_port, check):
     asterisk, reaches the rig's Asterisk, and appends each console command to the file asterisk.commands."""
     program = os.path.join(folder, "asterisk")
     with open(program, "w", encoding="utf-8") as file:
-        file.write(f'#!/bin/sh\necho "$2" >>"$0.commands"\n'
-                   f'exec chroot "{chroot}" asterisk -C /srv/rig-{ami_port}/etc/asterisk.conf "$@"\n')
+        console = f'chroot "{chroot}" asterisk -C /srv/rig-{ami_port}/etc/asterisk.conf "$@"'
+        file.write(f'#!/bin/sh\necho "$2" >>"$0.commands"\n[ "$2" = "config list" ] || exec {console}\n'
+                   f'{console} | sed "s| /srv/| {os.path.abspath(chroot)}/srv/|"\n')
     os.chmod(program, 0o755)
     done = run(TALLYCTL, "--json", "-c", node.conf, "doctor", check=False,
                env=dict(os.environ, PATH=f"{folder}:{os.environ['PATH']}"))

@@ -10,6 +10,7 @@
 #include "common/base/tcp_listener.h"
 #include "common/conf/value.h"
 #include "replica/ctl/cmd/doctor/freepbx.h"
+#include "replica/ctl/cmd/doctor/hidden_hook.h"
 
 #define INCLUDE_FILE    "/etc/tally/extensions_tally.conf"
 #define WATCHER_CONTEXT "tally-watch"
@@ -244,6 +245,17 @@ static void check_subroutines(struct doctor *d, const char *modules)
     free(context);
 }
 
+static void check_hidden_hook(struct doctor *d)
+{
+    char *hook = show_context(FREEPBX_TRUNK_HOOK), *configs = NULL;
+
+    if (hook != NULL && hidden_hook_is_possible(hook) &&
+        run_console("config list", &configs) == 0)
+        doctor_hidden_hook(d, configs);
+    free(configs);
+    free(hook);
+}
+
 static void check_dialplan(struct doctor *d, const char *modules, const char *globals,
                            const char *context)
 {
@@ -267,7 +279,8 @@ static void check_dialplan(struct doctor *d, const char *modules, const char *gl
             " with the current version, keep your TALLY= line" THEN_RELOAD,
             "the include file is from an older release, and can crash Asterisk when no RTP port is free");
     check_subroutines(d, modules);
-    doctor_trunks(d, globals, show_context);
+    if (doctor_trunks(d, globals, show_context))
+        check_hidden_hook(d);
 }
 
 /* Reports how the last limit call of each Asterisk, local or remote, held its slot. */

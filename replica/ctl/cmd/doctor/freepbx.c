@@ -7,9 +7,9 @@
 #include "common/text/decimal.h"
 #include "common/text/name.h"
 #include "common/text/phone.h"
+#include "replica/ctl/cmd/doctor/hidden_hook.h"
 #include "replica/ctl/lib/client/paged_entry_listing.h"
 
-#define HOOK         "macro-dialout-trunk-predial-hook"
 #define FREEPBX_FILE "extensions_tally_freepbx.conf"
 
 enum { CONTEXTS_MAX = 64, CONTEXT_NAME_SIZE = sizeof "macro-" + NAME_MAX_BYTES };
@@ -126,7 +126,7 @@ struct doctor_trunks doctor_read_trunks(doctor_show_context *show)
 
     t.has_subroutine = read_context(show, &t, "tally-trunk", NULL);
     if (t.has_subroutine) {
-        t.is_hooked = leads_to(show, &t, HOOK, "tally-trunk");
+        t.is_hooked = leads_to(show, &t, FREEPBX_TRUNK_HOOK, "tally-trunk");
         t.follows_channels = leads_to(show, &t, "tally-trunk", "tally-outbound") &&
                              read_context(show, &t, "tally-outbound", NULL);
     }
@@ -175,7 +175,26 @@ enum doctor_setting doctor_parse_setting(const char *line)
     return parse_value(equals + 1, named);
 }
 
-/* Reports each invalid setting. Returns true if a valid one sets a limit. */
+/* Returns true if a valid setting names a trunk that FreePBX lacks. FreePBX has a global
+ * OUT_ID for each trunk; a dialplan without any says nothing about its trunks. */
+static bool names_unknown_trunk(const char *globals, const char *setting)
+{
+    const char *id = setting + strcspn(setting, "0123456789");
+    const size_t len = strcspn(id, "=") + 1;
+    bool has_trunks = false;
+
+    for (const char *line = globals; *line != '\0'; line = next_line(line)) {
+        line += strspn(line, " ");
+        if (!begins_with(line, "OUT_"))
+            continue;
+        if (strncmp(line + strlen("OUT_"), id, len) == 0)
+            return false;
+        has_trunks = has_trunks || is_digit(line[strlen("OUT_")]);
+    }
+    return has_trunks;
+}
+
+/* Reports each setting that limits nothing. Returns true if another one sets a limit. */
 static bool check_settings(struct doctor *d, const char *globals)
 {
     bool has_limit = false;
@@ -186,21 +205,28 @@ static bool check_settings(struct doctor *d, const char *globals)
 
         line += strspn(line, " ");
         setting = doctor_parse_setting(line);
-        has_limit = has_limit || setting == DOCTOR_SETTING_LIMIT;
-        if (setting != DOCTOR_SETTING_INVALID)
-            continue;
         doctor_copy_line(printable, sizeof printable, line);
-        doctor_say(
-            d, "trunks",
-            "write TALLY_LIMIT_ID=NAME=MAX, as in TALLY_LIMIT_1=carrier=30, and reload the "
-            "dialplan. NAME has letters, digits and ._-. Asterisk keeps a deleted variable "
-            "until it restarts, so give it an empty value instead",
-            "%s is invalid, so it limits nothing", printable);
+        if (setting == DOCTOR_SETTING_LIMIT && !names_unknown_trunk(globals, line))
+            has_limit = true;
+        else if (setting == DOCTOR_SETTING_LIMIT)
+            doctor_say(
+                d, "trunks",
+                "use the ID at the end of the trunk's URL under Connectivity > Trunks. "
+                "Asterisk keeps a deleted variable until it restarts, so give it an empty value instead",
+                "%s limits nothing, because FreePBX has no trunk with this ID",
+                printable);
+        else if (setting == DOCTOR_SETTING_INVALID)
+            doctor_say(
+                d, "trunks",
+                "write TALLY_LIMIT_ID=NAME=MAX, as in TALLY_LIMIT_1=carrier=30, and reload the "
+                "dialplan. NAME has letters, digits and ._-. Asterisk keeps a deleted variable "
+                "until it restarts, so give it an empty value instead",
+                "%s is invalid, so it limits nothing", printable);
     }
     return has_limit;
 }
 
-void doctor_trunks(struct doctor *d, const char *globals, doctor_show_context *show)
+bool doctor_trunks(struct doctor *d, const char *globals, doctor_show_context *show)
 {
     const bool has_limit = check_settings(d, globals);
     const struct doctor_trunks t = doctor_read_trunks(show);
@@ -208,7 +234,7 @@ void doctor_trunks(struct doctor *d, const char *globals, doctor_show_context *s
     if (t.console_failed) {
         doctor_say(d, "trunks", "check Asterisk's log",
                    "not checked: Asterisk's console has stopped responding");
-        return;
+        return false;
     }
     if (t.has_subroutine && !t.follows_channels)
         doctor_say(
@@ -218,7 +244,7 @@ void doctor_trunks(struct doctor *d, const char *globals, doctor_show_context *s
             "your TALLY= line, and reload the dialplan",
             "an include file is from an older release: a transfer can release the slot of a busy trunk");
     if (!has_limit)
-        return;
+        return t.has_subroutine;
     if (!t.has_subroutine)
         doctor_say(
             d, "trunks",
@@ -228,9 +254,11 @@ void doctor_trunks(struct doctor *d, const char *globals, doctor_show_context *s
         doctor_say(
             d, "trunks",
             "add \"same => n,Gosub(tally-trunk,s,1)\" before the hook returns, and reload the dialplan",
-            "no trunk is limited, because [" HOOK "] never calls tally-trunk");
+            "no trunk is limited, because [" FREEPBX_TRUNK_HOOK
+            "] never calls tally-trunk");
     else
         doctor_say(d, "trunks", NULL, "the trunk hook calls tally-trunk");
+    return t.has_subroutine;
 }
 
 /* ---- the blacklist ---- */

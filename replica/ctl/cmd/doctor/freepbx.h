@@ -9,8 +9,9 @@
  * while Asterisk lists its dialplan, which on FreePBX has tens of thousands of lines. */
 typedef char *doctor_show_context(const char *context);
 
-/* `globals` is the output of "dialplan show globals". */
-void doctor_trunks(struct doctor *d, const char *globals, doctor_show_context *show);
+/* `globals` is the output of "dialplan show globals". Returns true if the include file for
+ * FreePBX is loaded, and the console still responds. */
+bool doctor_trunks(struct doctor *d, const char *globals, doctor_show_context *show);
 void doctor_blacklist(struct doctor *d);
 
 struct doctor_trunks {
