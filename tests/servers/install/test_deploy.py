@@ -69,7 +69,7 @@ class TallyConf(ServerTest):
         self.assertEqual((done.returncode, done.stderr), (0, ""))
         in_force = run(TALLYCTL, "config", "show", path).stdout
         kinds = re.findall(r"(?m)^kind = (\w+)", in_force)
-        self.assertEqual(kinds, ["results", "number", "goal", "contest", "number"])
+        self.assertEqual(kinds, ["contest", "results", "number", "goal", "number"])
 
     def test_every_set_up_is_good_once_its_lines_are_uncommented_and_the_keys_are_in(self):
         self.assertEqual(len(self.set_ups), 5)
