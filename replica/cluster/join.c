@@ -8,6 +8,7 @@
 
 #include "common/base/log.h"
 #include "replica/cluster/cluster_state_files.h"
+#include "replica/dir/gap_files.h"
 #include "replica/dir/key.h"
 #include "replica/dir/state_dir.h"
 
@@ -108,6 +109,9 @@ static enum err archive_log(bool add_totals)
     if (err == ERR_OK)
         err = state_dir_put(join_path(dir, "FORMAT", path), STATE_FORMAT,
                             sizeof STATE_FORMAT - 1);
+    /* The directory may be that of an earlier join, whose log was deleted. */
+    if (err == ERR_OK)
+        err = cluster_files_remove_tree(join_path(dir, GAPS_RECORDED_MARKER, path));
     if (err == ERR_OK && add_totals)
         err = state_dir_put(join_path(dir, CLUSTER_JOIN_MARKER, path), "", 0);
     if (err == ERR_OK && link(KEY_FILE, join_path(dir, KEY_FILE, path)) != 0 &&

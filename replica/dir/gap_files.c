@@ -2,6 +2,7 @@
 
 #include <assert.h>
 #include <fcntl.h>
+#include <stdio.h>
 #include <stdlib.h>
 #include <sys/stat.h>
 #include <unistd.h>
@@ -73,4 +74,31 @@ struct gap gap_downtime_until(uint64_t now_ms)
         alive_ms != 0 && now_ms > since_ms && now_ms - since_ms > GAP_DOWNTIME_MIN_MS;
 
     return gap_of_all(GAP_DOWN, is_gap ? since_ms : now_ms, now_ms);
+}
+
+static bool has_file(const char *dir, const char *name)
+{
+    char path[PATH_MAX + 8];
+
+    snprintf(path, sizeof path, "%s/%s", dir, name);
+    return access(path, R_OK) == 0;
+}
+
+bool gap_next_old_dir(const char *state_dir, bool for_restore, unsigned *next,
+                      char dir[PATH_MAX])
+{
+    enum { NUMBER_MAX = 99 };
+
+    while (*next < NUMBER_MAX * (for_restore ? 2 : 1)) {
+        const unsigned number = *next % NUMBER_MAX + 1;
+        const char separator = *next < NUMBER_MAX ? '/' : '.';
+
+        ++*next;
+        snprintf(dir, PATH_MAX, "%.*s%cold%.0u", PATH_MAX - 16, state_dir, separator,
+                 number > 1 ? number : 0);
+        /* A join does not move the lock file. */
+        if (has_file(dir, "log") && has_file(dir, "lock") == for_restore)
+            return true;
+    }
+    return false;
 }

@@ -2,14 +2,17 @@
  * working directory must be a state directory or, for reading, a backup. */
 #ifndef REPLICA_DIR_GAP_FILES_H
 #define REPLICA_DIR_GAP_FILES_H
+#include <limits.h>
 #include <sys/types.h>
 
 #include "common/ipc/ipc.h"
 #include "replica/dir/gap_list.h"
 
-#define GAPS_FILE           "gaps"
+#define GAPS_FILE            "gaps"
 /* Older releases can delete a backup only if its unknown files are in log/. */
-#define GAPS_FILE_IN_BACKUP "log/" GAPS_FILE
+#define GAPS_FILE_IN_BACKUP  "log/" GAPS_FILE
+/* Marks a directory that a join has set aside, once its usage is in GAPS_FILE. */
+#define GAPS_RECORDED_MARKER "gaps-recorded"
 
 /* Downtime up to this long counts as a restart, and is no gap. */
 enum { GAP_DOWNTIME_MIN_MS = 10 * 60 * 1000 };
@@ -37,5 +40,12 @@ void gap_stamp_write(const char *path, uint64_t ms);
 /* Returns the downtime of a node that has not run since GAP_STAMP_ALIVE. It is empty if it
  * is unknown or no longer than GAP_DOWNTIME_MIN_MS. */
 struct gap gap_downtime_until(uint64_t now_ms);
+
+/* Iterates over the directories with a log that was set aside from `state_dir`: old, old2 and
+ * so on inside it, and the same names as a suffix beside it. It finds those that the operator
+ * moved for a restore if `for_restore`, and otherwise those of joins. Start with *next at 0.
+ * Returns false when there are no more. */
+bool gap_next_old_dir(const char *state_dir, bool for_restore, unsigned *next,
+                      char dir[PATH_MAX]);
 
 #endif

@@ -3,7 +3,6 @@
 #include <fcntl.h>
 #include <limits.h>
 #include <stdio.h>
-#include <string.h>
 #include <unistd.h>
 
 #include "common/base/log.h"
@@ -13,10 +12,7 @@
 #include "replica/dir/state_dir.h"
 #include "replica/state/set_aside_log.h"
 
-enum { HEARTBEAT_MS = 60 * 1000, OLD_DIRS_MAX = 100 };
-
-/* Marks a directory that a join has set aside, once its usage is in the gaps file. */
-#define RECORDED_MARKER "gaps-recorded"
+enum { HEARTBEAT_MS = 60 * 1000 };
 
 /* ---- files ---- */
 
@@ -40,21 +36,6 @@ static enum err finish(struct gap_list *gaps, enum err err)
     }
     gap_list_clear(gaps);
     return err;
-}
-
-/* Formats PREFIXold for the number 1, then PREFIXold2 and so on. */
-static void format_old_dir(const char *prefix, unsigned number, char dir[PATH_MAX])
-{
-    snprintf(dir, PATH_MAX, "%.*sold%.0u", PATH_MAX - 16, prefix,
-             number > 1 ? number : 0);
-}
-
-static bool has_file(const char *dir, const char *name)
-{
-    char path[PATH_MAX + 32];
-
-    snprintf(path, sizeof path, "%s/%s", dir, name);
-    return access(path, R_OK) == 0;
 }
 
 /* ---- downtime ---- */
@@ -88,31 +69,29 @@ static void shorten_downtime(struct gap_recorder *r, uint64_t wall_ms)
 static enum err record_join(const char *dir, const struct core *core, uint64_t wall_ms)
 {
     const struct gap bounds = gap_of_all(GAP_JOIN, 0, wall_ms);
-    char marker[PATH_MAX + sizeof "/" RECORDED_MARKER];
+    char marker[PATH_MAX + sizeof "/" GAPS_RECORDED_MARKER];
     struct gap_list gaps = {0};
-    enum err err = load(&gaps);
+    enum err err;
 
+    snprintf(marker, sizeof marker, "%s/" GAPS_RECORDED_MARKER, dir);
+    if (access(marker, F_OK) == 0)
+        return ERR_OK;
+    err = load(&gaps);
     if (err == ERR_OK)
         err = set_aside_log_find_gaps(dir, core, &bounds, &gaps);
     err = finish(&gaps, err);
-    snprintf(marker, sizeof marker, "%s/" RECORDED_MARKER, dir);
     return err == ERR_OK ? state_dir_put(marker, "", 0) : err;
 }
 
 /* The node must have caught up, because the cluster may have the same blocks, as it does for
- * a clone of a member. A directory with a lock file was moved aside for a restore. */
+ * a clone of a member. */
 static enum err record_joins(const struct core *core, uint64_t wall_ms)
 {
+    char dir[PATH_MAX];
     enum err err = ERR_OK;
 
-    for (unsigned i = 1; i < OLD_DIRS_MAX && err == ERR_OK; i++) {
-        char dir[PATH_MAX];
-
-        format_old_dir("", i, dir);
-        if (has_file(dir, "log") && !has_file(dir, "lock") &&
-            !has_file(dir, RECORDED_MARKER))
-            err = record_join(dir, core, wall_ms);
-    }
+    for (unsigned next = 0; err == ERR_OK && gap_next_old_dir(".", false, &next, dir);)
+        err = record_join(dir, core, wall_ms);
     return err;
 }
 
@@ -161,20 +140,13 @@ static enum restore_outcome restore_outcome(const struct network *network,
 static enum err add_unreturned(const struct core *core, const struct gap *bounds,
                                struct gap_list *gaps)
 {
-    char beside[PATH_MAX + 1] = "";
-    const char *const prefixes[] = {"", beside};
+    char own[PATH_MAX], dir[PATH_MAX];
     enum err err = ERR_OK;
 
-    if (getcwd(beside, PATH_MAX) == NULL)
+    if (getcwd(own, sizeof own) == NULL)
         return err_errno("find", "the state directory");
-    memcpy(beside + strlen(beside), ".", 2);
-    for (unsigned i = 2; i < 2 * OLD_DIRS_MAX && err == ERR_OK; i++) {
-        char dir[PATH_MAX];
-
-        format_old_dir(prefixes[i % 2], i / 2, dir);
-        if (has_file(dir, "log") && has_file(dir, "lock"))
-            err = set_aside_log_find_gaps(dir, core, bounds, gaps);
-    }
+    for (unsigned next = 0; err == ERR_OK && gap_next_old_dir(own, true, &next, dir);)
+        err = set_aside_log_find_gaps(dir, core, bounds, gaps);
     return err;
 }
 

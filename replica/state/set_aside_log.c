@@ -99,15 +99,20 @@ enum err set_aside_log_find_gaps(const char *dir, const struct core *core,
     struct scan scan = {
         .core = core, .bounds = bounds, .decoder = {.fn = add_event, .arg = &scan}};
     struct gap skipped = *bounds, unreadable = *bounds;
+    const bool is_join = bounds->cause == GAP_JOIN;
     struct wal_end end = {0};
     const enum err read = read_log(dir, &scan, &end);
     enum err err = read == ERR_MEMORY ? read : ERR_OK;
 
+    /* A log that does not begin like this node's is that of a fresh installation. */
+    if (!is_join && scan.skipped_until_ms != 0 && end.first <= WAL_SEGMENT_HEADER)
+        return err;
     skipped.until_ms = min_u64(bounds->until_ms, scan.skipped_until_ms);
     unreadable.since_ms = max_u64(bounds->since_ms, scan.newest_ms);
     if (err == ERR_OK && end.first > WAL_SEGMENT_HEADER)
         err = gap_list_add(gaps, &skipped);
     for (size_t i = 0; i < scan.count && err == ERR_OK; i++)
         err = gap_list_add(gaps, &scan.gap[i]);
-    return err == ERR_OK && read != ERR_OK ? gap_list_add(gaps, &unreadable) : err;
+    return err == ERR_OK && read != ERR_OK && is_join ? gap_list_add(gaps, &unreadable)
+                                                      : err;
 }

@@ -7,6 +7,7 @@ from pathlib import Path
 from support.harness import TALLYCTL, eventually, free_port, run
 from support.http_api import api_settings, request, token, wait_serving
 from support.shifted_clock import DAY, HOUR
+from support.state_files import flip
 from support.timed_nodes import NOVEMBER, TimedTest, intervals, iso, wait_in_sync
 
 DECEMBER = NOVEMBER + 30 * DAY
@@ -148,6 +149,40 @@ class Restores(GapTest):
         self.assert_bill(node, 4, 101, "gaps in the state directory is damaged")
         gaps.write_text(f"\r\n{down}", encoding="ascii")
         self.assert_bill(node, 0, 101, "not running")
+
+    def test_a_restore_that_provably_loses_nothing_leaves_no_gap(self):
+        node = self.timed_node("pbx")
+        node.use("out", "201", 1)
+        backup = node.back_up()
+        self.pass_time(HOUR, node)
+        node.stop()
+        node.restore(backup, keep_old=True)
+        self.assertEqual(self.assert_bill(node.start(), 0, 1), "")
+        node.use("out", "201", 10)
+        self.pass_time(HOUR, node)
+        node.stop()
+        shutil.rmtree(node.state)
+        node.ctl("restore", backup, "--skip", "0")
+        self.assert_bill(node.start(), 4, 1, "restored")
+        node.use("out", "201", 10)
+        node.stop()
+        node.restore(backup, keep_old=True)
+        self.assert_bill(node.start(), 4, 1, "restored")
+
+    def test_a_former_state_directory_that_is_damaged_or_foreign_is_no_gap(self):
+        first, second = self.pair()
+        backup = second.back_up()
+        second.use("out", "301", 10)
+        fresh = self.timed_node("fresh")
+        fresh.use("out", "401", 100)
+        fresh.stop()
+        wait_in_sync(first, second)
+        second.stop()
+        flip(second.file("log", f"{1:016}.log"), 200)
+        os.rename(fresh.state, f"{second.state}.old2")
+        second.restore(backup, keep_old=True)
+        wait_in_sync(first, second.start())
+        self.assertEqual(self.assert_bill(second, 0, 11), "")
 
     def test_a_peer_closes_the_gap_even_if_it_returns_late(self):
         first, second = self.pair(settings="join-wait = 1s")

@@ -38,6 +38,7 @@ struct restore {
     bool voted;     /* it knows of people who have voted */
     bool skip_said; /* skip is what was asked for */
     bool has_match; /* the backup has a counter that matches --counter */
+    bool lossless;  /* the node has written nothing since the backup */
     int32_t skip;
     struct copy copy;
     struct place place;
@@ -469,7 +470,9 @@ static enum err fill(struct restore *r)
     if (err == ERR_OK && interrupt_seen())
         err = ERR_REFUSED;
     if (err == ERR_OK)
-        err = backup_gaps_restore(r->backup, json_get_unsigned(r->manifest, "made_ms"),
+        err = backup_gaps_restore(r->backup,
+                                  r->lossless ? UINT64_MAX
+                                              : json_get_unsigned(r->manifest, "made_ms"),
                                   &r->place);
     if (err == ERR_OK)
         err = place_put(&r->place, STATE_RESTORED, "", 0);
@@ -497,6 +500,7 @@ static enum ctl_exit make(struct restore *r)
     if (err == ERR_REFUSED)
         return advise_moving_aside(dir);
     if (err == ERR_OK) {
+        r->lossless = backup_gaps_loses_nothing(r->place.path, &r->end);
         err = fill(r);
         if (err != ERR_OK)
             place_undo(&r->place);
@@ -568,8 +572,9 @@ static void print_text(const struct restore *r)
                " counter%s: tallyctl log --tag '" SKIP_REASON "'\n",
                r->skip, ctl_plural((uint64_t)r->skip), r->skipped == 1 ? "" : "each of ",
                r->skipped, ctl_plural(r->skipped));
-    printf("reports      exit with 4 for the time since then%s\n",
-           r->shared ? ", unless a peer returns its usage" : "");
+    if (!r->lossless)
+        printf("reports      exit with 4 for the time since then%s\n",
+               r->shared ? ", unless a peer returns its usage" : "");
     puts(r->shared
              ? "next         start tallyd: it catches up with its peers before issuing "
                "numbers"

@@ -4,6 +4,7 @@
 
 #include "common/base/clock.h"
 #include "replica/dir/gap_files.h"
+#include "replica/disk/dir_snapshot.h"
 #include "replica/output/out.h"
 
 /* A damaged list of gaps must not prevent a backup or a restore. */
@@ -33,10 +34,45 @@ enum err backup_gaps_save(const struct place *backup)
     return save(backup, GAPS_FILE_IN_BACKUP, &gaps, load(GAPS_FILE, &gaps));
 }
 
-enum err backup_gaps_restore(const char *path, uint64_t made_ms,
+static enum err skip_frame(void *arg, const struct wal_frame *frame)
+{
+    (void)arg, (void)frame;
+    return ERR_OK;
+}
+
+static bool log_ends_at(const char *dir, const struct wal_mark *mark)
+{
+    char path[PATH_MAX + sizeof "/log"];
+    struct wal_end end;
+    struct disk *disk;
+    enum err err;
+
+    snprintf(path, sizeof path, "%s/log", dir);
+    if (disk_snapshot_open(path, &disk) != ERR_OK)
+        return false;
+    err = wal_scan(disk, NULL, skip_frame, NULL, &end);
+    disk_snapshot_close(disk);
+    return err == ERR_OK && !end.torn && end.mark.lsn == mark->lsn &&
+           end.mark.check == mark->check;
+}
+
+bool backup_gaps_loses_nothing(const char *state_dir, const struct wal_mark *end)
+{
+    char dir[PATH_MAX], alive[PATH_MAX + sizeof "/" GAP_STAMP_ALIVE];
+
+    for (unsigned next = 0; gap_next_old_dir(state_dir, true, &next, dir);) {
+        snprintf(alive, sizeof alive, "%s/" GAP_STAMP_ALIVE, dir);
+        if (gap_stamp_read(alive) + GAP_DOWNTIME_MIN_MS >= clock_wall_ms() &&
+            log_ends_at(dir, end))
+            return true;
+    }
+    return false;
+}
+
+enum err backup_gaps_restore(const char *path, uint64_t lost_since_ms,
                              const struct place *state_dir)
 {
-    const struct gap lost = gap_of_all(GAP_RESTORING, made_ms, clock_wall_ms());
+    const struct gap lost = gap_of_all(GAP_RESTORING, lost_since_ms, clock_wall_ms());
     char file[PATH_MAX + sizeof "/" GAPS_FILE_IN_BACKUP];
     struct gap_list gaps = {0};
     enum err err;

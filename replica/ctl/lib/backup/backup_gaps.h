@@ -5,13 +5,18 @@
 #include <stdint.h>
 
 #include "replica/ctl/lib/place.h"
+#include "replica/log/wal.h"
 
 /* Copies the gaps of the state directory, which must be the working directory. Call it before
  * place_settle(). Errors: as gap_file_save() */
 enum err backup_gaps_save(const struct place *backup);
-/* Copies the gaps of the backup at `path`, and adds the time from made_ms until now. The
- * caller syncs the directory. Errors: as gap_file_save() */
-enum err backup_gaps_restore(const char *path, uint64_t made_ms,
+/* Returns true if a restore to `state_dir` of a backup that ends at `end` provably loses
+ * nothing: the directory that was moved aside was in use minutes ago, and its log ends
+ * there too. */
+bool backup_gaps_loses_nothing(const char *state_dir, const struct wal_mark *end);
+/* Copies the gaps of the backup at `path`, and adds the time from lost_since_ms until now.
+ * The caller syncs the directory. Errors: as gap_file_save() */
+enum err backup_gaps_restore(const char *path, uint64_t lost_since_ms,
                              const struct place *state_dir);
 
 #endif
