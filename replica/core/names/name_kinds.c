@@ -20,8 +20,7 @@ static unsigned quota_kinds(const struct core *core, const struct msg_request *p
     const struct quota *unkeyed = quota_without_key(core, plain->name, plain->name_len);
     unsigned kinds;
 
-    /* A reset stores a record too, but does not make the name a quota. */
-    if (name == NULL || (name->periods == 0 && name->denials.total == 0))
+    if (name == NULL || !quota_name_is_used(name))
         return 0;
     kinds = name->keyed ? NAME_KEYED_QUOTA : NAME_QUOTA;
     if (unkeyed != NULL && unkeyed->windows != NULL)

@@ -74,6 +74,12 @@ struct quota_name {
     char name[];
 };
 
+/* A reset or a receipt stores a record too, but does not make the name a quota. */
+static inline bool quota_name_is_used(const struct quota_name *name)
+{
+    return name->periods != 0 || name->denials.total > 0;
+}
+
 /* The records of one name and key. */
 struct quota {
     struct quota_name *name;

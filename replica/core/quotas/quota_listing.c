@@ -116,7 +116,7 @@ size_t quotas_stats(const struct core *core, bool refused, uint64_t since_ms,
     if (name != NULL)
         name = ELMT_FROM_HH(name->hh.tbl, name->hh.tbl->tail);
     for (; name != NULL && count < size; name = name->hh.prev)
-        if ((name->denials.last_ms > since_ms) == refused)
+        if (quota_name_is_used(name) && (name->denials.last_ms > since_ms) == refused)
             limits[count++] = denials_describe(core, &name->denials,
                                                (struct core_limit){.name = name->name,
                                                                    .is_quota = true,

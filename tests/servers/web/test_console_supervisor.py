@@ -205,6 +205,13 @@ class Supervisor(ConsoleTest):
         self.wait_text("#notice", "201 in prepaid has now used 1 of 2")
         self.assertCountEqual(totals(), [("201", "none", 1), ("201", "per=day", 3), ("2010", "none", 1)])
 
+    def test_a_top_up_of_a_rolling_window_says_when_it_expires(self):
+        self.dial("attempts", "of=201", "max=3", "for=24h", "rolling=yes")
+        self.visit("quotas")
+        self.wait_text("li", "Falls ")
+        self.click('[aria-label="Top up 201 in attempts in 1 day"]')
+        self.wait_text("#correction-text", "The top-up expires with the oldest count")
+
     def credit(self, caller):
         """Returns the total that the prepaid recipe reads before it dials."""
         return call(self.server, "get", ["prepaid", "of=agi_callerid"],

@@ -810,6 +810,7 @@ Test(quotas, a_correction_is_applied_once_after_it_was_merged_reloaded_or_reset)
     cr_expect(run(payment).repeat);
     cr_expect_eq(total("a", 0), 0);
     cr_expect_eq(quotas_key_count(core), 0);
+    cr_expect_eq(quotas_stats(core, false, 0, &(struct core_limit){0}, 1), 0);
     payment.amount--;
     cr_expect_eq(run(payment).status, STATUS_ERROR);
     now_ms += CORE_RECEIPTS_MS;
