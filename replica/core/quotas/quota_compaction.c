@@ -269,6 +269,30 @@ static void expire_ids(struct run *run)
         write_sum(run->core, &run->sums[i]);
 }
 
+bool quota_receipt_has_expired(const struct core *core,
+                               const struct quota_record *receipt, uint64_t wall_ms)
+{
+    return receipt->value.since_s + core_receipts_ms(core) / 1000 < wall_ms / 1000;
+}
+
+/* Like the ids of counts, receipts expire by age or by their number. The sweep then drops them. */
+static void expire_receipts(const struct run *run)
+{
+    struct quota_index *index = run->index;
+    const uint64_t wall_ms = MUTANT(drop_receipts_by_wall)
+                                 ? core_wall(run->core)
+                                 : core_confirmed_wall(run->core);
+
+    for (size_t i = 0; i < BATCH_MAX && !MUTANT(keep_receipts); i++) {
+        struct quota_record *oldest = index->queue[QUOTA_RECEIPTS];
+
+        if (oldest == NULL || (index->queued[QUOTA_RECEIPTS] <= CORE_REQUESTS &&
+                               !quota_receipt_has_expired(run->core, oldest, wall_ms)))
+            return;
+        quota_index_requeue(index, oldest, QUOTA_SETTLED);
+    }
+}
+
 static void drop_denied(struct run *run)
 {
     for (size_t i = run->index->queued[QUOTA_DENIED]; i > 0; i--) {
@@ -349,7 +373,7 @@ void quotas_gather(struct core *core, size_t space)
                                    2 * (uint64_t)INTERVAL_MS);
     index->gathered_ms = now_ms;
     drop_denied(&run);
-    quota_receipts_expire(core, BATCH_MAX);
+    expire_receipts(&run);
     if (index->sweep_ms <= now_ms)
         index->sweep_ms = sweep(&run) ? now_ms : now_ms + INTERVAL_MS;
     expire_ids(&run);

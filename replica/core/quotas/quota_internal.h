@@ -128,8 +128,6 @@ unsigned quota_receipt_ops(const struct core *core, const struct quota_receipt *
  * correction's record. */
 void quota_receipt_put(struct core *core, const struct quota_receipt *receipt,
                        uint64_t rank, const struct quota_value *count);
-/* Hands up to `limit` expired receipts over to the sweep, which drops them. */
-void quota_receipts_expire(struct core *core, size_t limit);
 
 /* ---- quota_compaction.c ---- */
 
@@ -141,5 +139,7 @@ void quota_put(struct core *core, const struct quota_key *key, struct entry entr
 unsigned quota_drop_ops(const struct core *core, const struct quota_record *record);
 /* Adds ops to the pending block that drop all entries of the record. */
 void quota_drop(struct core *core, const struct quota_record *record);
+bool quota_receipt_has_expired(const struct core *core,
+                               const struct quota_record *receipt, uint64_t wall_ms);
 
 #endif

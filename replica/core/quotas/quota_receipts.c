@@ -39,12 +39,6 @@ static struct quota_key receipt_key(const struct msg_request *request)
     return quota_key_of(&reserved, &id);
 }
 
-static bool has_expired(const struct core *core, const struct quota_record *receipt,
-                        uint64_t wall_ms)
-{
-    return receipt->value.since_s + core_receipts_ms(core) / 1000 < wall_ms / 1000;
-}
-
 struct quota_receipt quota_receipt_find(const struct core *core,
                                         const struct msg_request *request)
 {
@@ -58,7 +52,8 @@ struct quota_receipt quota_receipt_find(const struct core *core,
     id = quota_key_id(&r.key);
     r.stored = quota_find_record(
         quota_index_find(quotas_index(core), r.key.bytes, r.key.prefix_len), &id);
-    r.is_repeat = r.stored != NULL && !has_expired(core, r.stored, core_wall(core));
+    r.is_repeat =
+        r.stored != NULL && !quota_receipt_has_expired(core, r.stored, core_wall(core));
     return r;
 }
 
@@ -80,21 +75,4 @@ void quota_receipt_put(struct core *core, const struct quota_receipt *receipt,
                                     .since_s = count->since_s,
                                     .number = count->number},
               NULL);
-}
-
-/* Like the ids of counts, receipts expire by age or by their number. */
-void quota_receipts_expire(struct core *core, size_t limit)
-{
-    struct quota_index *index = quotas_index(core);
-    const uint64_t wall_ms =
-        MUTANT(drop_receipts_by_wall) ? core_wall(core) : core_confirmed_wall(core);
-
-    for (; limit > 0 && !MUTANT(keep_receipts); limit--) {
-        struct quota_record *oldest = index->queue[QUOTA_RECEIPTS];
-
-        if (oldest == NULL || (index->queued[QUOTA_RECEIPTS] <= CORE_REQUESTS &&
-                               !has_expired(core, oldest, wall_ms)))
-            return;
-        quota_index_requeue(index, oldest, QUOTA_SETTLED);
-    }
 }

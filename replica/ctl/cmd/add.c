@@ -158,11 +158,10 @@ static enum ctl_exit print_result(struct ctl *ctl, const struct correction *c,
         return CTL_FAILED;
     }
     if (!ctl->json)
-        printf("%.*s %+" PRId32 ": the total is now %" PRId64 " (%s)%s, id %s\n",
+        printf("%.*s %+" PRId32 ": the total is now %" PRId64 " (%s), id %s\n",
                c->request.name_len, c->request.name, c->request.amount, c->response.total,
                status_name(c->response.status),
-               c->response.repeat ? ""
-                                  : quota_target_remark(&c->quota, c->request.amount),
+
                id);
     if (c->response.repeat) {
         ctl_complain(
@@ -214,7 +213,9 @@ const struct ctl_command ctl_add_command = {
         "nodes remember the id for 31 days, or with erase-history for keep-time if that\n"
         "is shorter. For a counter, retry on the same node, within 262,144 counts.\n\n"
         "Example: subtract three test calls\n"
-        "  tallyctl add tickets -3 --reason 'test calls on Monday'\n",
+        "  tallyctl add tickets -3 --reason 'test calls on Monday'\n"
+        "Example: credit a prepaid phone, whose quota has no period\n"
+        "  tallyctl add prepaid -60 --of 201 --per none --id payment-1042 --reason paid\n",
     .option = {{CTL_OPT_REASON, "the reason to log" CTL_REQUIRED},
                {CTL_OPT_ID, "any text, or the printed ID, for safe retries"},
                QUOTA_TARGET_OPTIONS},

@@ -45,15 +45,37 @@ static bool is_listed(struct ctl *ctl, const char *component, const char *name,
 
 /* ---- add, set and forget ---- */
 
+/* Only add takes --per none. set would have to read that total, which a get cannot name. */
+static bool names_no_period(const struct ctl_cmdline *cmdline)
+{
+    const char *per = cmdline->option[CTL_OPT_PER];
+
+    return per != NULL && strcmp(per, "none") == 0 &&
+           strcmp(cmdline->command, "add") == 0;
+}
+
+static enum ctl_exit parse_options(const struct ctl *ctl, const char *name,
+                                   struct quota_target *target)
+{
+    struct ctl_cmdline cmdline = *ctl->cmdline;
+    const struct ctl parsed = {.cmdline = &cmdline};
+
+    if (names_no_period(&cmdline)) {
+        if (cmdline.option[CTL_OPT_OF] == NULL || cmdline.option[CTL_OPT_FOR] != NULL)
+            return ctl_usage_error("--per none: expected a key in --of, and no --for");
+        cmdline.option[CTL_OPT_PER] = NULL;
+    }
+    target->given = (struct verb_args){0};
+    return ctl_component_parse_options(&parsed, &verb_specs[VERB_GET], name,
+                                       &target->given, &target->get);
+}
+
 static enum ctl_exit parse_target(struct ctl *ctl, const char *name,
                                   struct quota_target *target)
 {
     json_t *status;
-    enum ctl_exit code;
+    enum ctl_exit code = parse_options(ctl, name, target);
 
-    target->given = (struct verb_args){0};
-    code = ctl_component_parse_options(ctl, &verb_specs[VERB_GET], name, &target->given,
-                                       &target->get);
     if (code == CTL_OK)
         code = ctl_request(ctl, json_pack("{s:s}", "do", "status"), &status);
     if (code != CTL_OK)
@@ -61,7 +83,8 @@ static enum ctl_exit parse_target(struct ctl *ctl, const char *name,
     target->get.country =
         (uint16_t)json_get_number(json_object_get(status, "settings"), "country");
     json_decref(status);
-    if (target->get.for_ms == 0 && target->get.per == PER_NONE)
+    if (target->get.for_ms == 0 && target->get.per == PER_NONE &&
+        !names_no_period(ctl->cmdline))
         target->get.per = PER_ANY;
     randombytes_buf(&target->get.id, sizeof target->get.id);
     randombytes_buf(&target->get.correlation_id, sizeof target->get.correlation_id);
@@ -80,7 +103,8 @@ static bool check_first_total(void *arg, const json_t *item)
     return false;
 }
 
-/* Finds out what the node knows about a quota whose period the command line omits. */
+/* Finds out what the node knows about a quota for which the command line gives no
+ * duration and no calendar period. */
 static enum ctl_exit inspect_quota(struct ctl *ctl, const char *name,
                                    struct quota_target *target)
 {
@@ -89,7 +113,7 @@ static enum ctl_exit inspect_quota(struct ctl *ctl, const char *name,
 
     if (code != CTL_OK)
         return code;
-    target->period_unknown = true;
+    target->period_unknown = target->get.per == PER_ANY;
     target->is_prepaid =
         found.kinds >= 0 && (found.periods & ~(unsigned)NAME_PERIOD_NONE) == 0;
     (void)listing_each(ctl, "limits", name, check_first_total, target);
@@ -112,18 +136,9 @@ enum ctl_exit quota_target_parse(struct ctl *ctl, const char *name,
         return code;
     target->applies = true;
     code = parse_target(ctl, name, target);
-    return code == CTL_OK && target->get.per == PER_ANY ? inspect_quota(ctl, name, target)
-                                                        : code;
-}
-
-static bool opens_prepaid_quota(const struct quota_target *target, int64_t added)
-{
-    return target->period_unknown && target->is_prepaid && added < 0;
-}
-
-const char *quota_target_remark(const struct quota_target *target, int64_t added)
-{
-    return opens_prepaid_quota(target, added) ? " in a new quota without a period" : "";
+    return code == CTL_OK && (target->get.per == PER_ANY || names_no_period(ctl->cmdline))
+               ? inspect_quota(ctl, name, target)
+               : code;
 }
 
 enum { QUOTED_OPTION_SIZE = 32 + 4 * OF_MAX_BYTES };
@@ -156,11 +171,13 @@ void quota_target_suggest_period(const struct ctl *ctl, const struct quota_targe
                *of = quote_option("of", cmdline->option[CTL_OPT_OF], of_text),
                *missing = "--per month";
 
-    if (target->period_unknown && added != 0 && !opens_prepaid_quota(target, added)) {
-        ctl_complain("the quota %s had no totals to take a period from. If tallyctl "
-                     "quotas %s shows another period than your calls use, undo this and "
-                     "give the same --for or --per as they do, as in:",
-                     name, name);
+    if (target->period_unknown && added != 0) {
+        ctl_complain(
+            "the quota %s had no totals to take a period from; for prepaid credit, "
+            "tallyctl add --per none avoids this warning. If tallyctl "
+            "quotas %s shows another period than your calls use, undo this and "
+            "give the same --for or --per as they do, as in:",
+            name, name);
         ctl_complain("  tallyctl forget %s%s --quota", name, of);
     } else if (is_new_counter && (target->lacks_key ? added != 0 : added < 0)) {
         if (target->lacks_key) {

@@ -38,9 +38,6 @@ enum ctl_exit quota_target_parse(struct ctl *ctl, const char *name,
  * is_new_counter is true if it created a counter. */
 void quota_target_suggest_period(const struct ctl *ctl, const struct quota_target *target,
                                  int64_t added, bool is_new_counter);
-/* Returns text for the result of a correction that has added `added`: that it has created
- * a quota for prepaid credit, or "". */
-const char *quota_target_remark(const struct quota_target *target, int64_t added);
 /* Reads the total. Errors: CTL_FAILED, CTL_UNREACHABLE; the cause has been printed. */
 enum ctl_exit quota_target_read(const struct quota_target *target, int64_t *total);
 /* Warns that a command reduced or reset a total of 0, which suggests a mistyped key. */

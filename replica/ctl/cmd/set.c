@@ -84,9 +84,8 @@ static void print_text(const struct set_state *s)
                s->old_total);
         return;
     }
-    printf("%s: the total was %" PRId64 " and is now %" PRId64 " (%s)%s", s->name,
-           s->old_total, s->response.total, status_name(s->response.status),
-           quota_target_remark(&s->quota, s->target - s->old_total));
+    printf("%s: the total was %" PRId64 " and is now %" PRId64 " (%s)", s->name,
+           s->old_total, s->response.total, status_name(s->response.status));
     if (concurrent != 0)
         printf(", with %+" PRId64 " counted meanwhile", concurrent);
     putchar('\n');

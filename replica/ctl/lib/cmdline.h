@@ -61,7 +61,7 @@ struct ctl_option_row {
     X(BY, "by", 0, "N", NULL)                                   \
     X(OF, "of", 0, "KEY", NULL)                                 \
     X(FOR, "for", 0, "DURATION", NULL)                          \
-    X(PER, "per", 0, "UNIT", "hour day week month")             \
+    X(PER, "per", 0, "UNIT", "hour day week month none")        \
     X(QUOTA, "quota", 0, NULL, NULL)                            \
     X(IMPORT, "import", 0, "FILE", NULL)                        \
     X(REPLACE, "replace", 0, NULL, NULL)                        \

@@ -230,7 +230,7 @@ class Routes(ApiTest):
         self.start()
         schemas = description()["components"]["schemas"]
         options = {"by", "tag", "wait", "late", "once", "vote", "max", "of", "for", "per", "if", "default", "match",
-                   "value", "caller"}
+                   "value", "caller", "rolling"}
         for method, path, schema in (("POST", "/v1/counters/n", "Count"), ("PUT", "/v1/notes/n", "NoteWrite")):
             accepted = {option for option in options
                         if "does not take" not in self.ask(400, method, path, {option: []}, key="1").json["detail"]}

@@ -31,12 +31,10 @@ def total(node, *options):
 class FirstTopUp(ServerTest):
     def test_credit_for_a_new_phone_raises_no_warning(self):
         node = self.node().start()
-        first = top_up(node, "--of", "201")
-        self.assertRegex(first.stdout, r"is now -60 \(FINAL\) in a new quota without a period, id \w+\n$")
+        first = top_up(node, "--of", "201", "--per", "none")
         self.assertEqual(status(node, "prepaid", "of=201", "max=0"), "FINAL")
         others = [top_up(node, "--of", "202"), node.ctl("set", "prepaid", "-5", "--of", "203", "--reason", "paid")]
         self.assertEqual([done.stderr for done in (first, *others)], ["", "", ""])
-        self.assertNotIn("new quota", "".join(done.stdout for done in others))
         self.assertEqual(json.loads(node.ctl("--json", "status").stdout).get("warnings", []), [])
 
     def test_other_corrections_of_an_unused_key_or_quota_still_warn(self):
@@ -45,7 +43,21 @@ class FirstTopUp(ServerTest):
         for name, option in (("daily", "per=day"), ("capped", "max=5")):
             status(node, name, "of=201", option)
             self.assertIn("already at 0", node.ctl("add", name, "-1", "--of", "210", "--reason", "refund").stderr)
-        self.assertIn("no totals to take a period from", top_up(node, "--of", "201", amount=5).stderr)
+        self.assertIn("--per none avoids this warning", top_up(node, "--of", "201").stderr)
+
+    def test_per_none_names_the_total_without_a_period_and_only_add_takes_it(self):
+        avoid_midnight()
+        node = self.node().start()
+        status(node, "prepaid", "of=201", "per=day")
+        self.assertIn("with --per day", top_up(node, "--of", "201", "--per", "none").stderr)
+        for line in ("add prepaid -1 --reason x", "add prepaid -1 --reason x --of 201 --for 1h", "get prepaid --of 201",
+                     "set prepaid 0 --of 201", "count prepaid --of 201", "report prepaid",
+                     "when prepaid 9 --of 201 -- true"):
+            done = node.ctl("--per", "none", *line.split(), check=False)
+            self.assertNotEqual(done.returncode, 0, line)
+            self.assertRegex(done.stderr, "per.*: expected", line)
+        rows = map(json.loads, node.ctl("--json", "quotas").stdout.splitlines())
+        self.assertEqual({row["period"]: row["total"] for row in rows}, {"none": -60, "per=day": 1})
 
 
 @pytest.mark.sanitized
