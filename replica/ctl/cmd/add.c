@@ -107,7 +107,8 @@ static void print_json(const struct correction *c, const char *id, bool is_new)
     if (ok) {
         json_object_set_new(json, "number", json_integer(c->response.number));
         json_object_set_new(json, "total", json_integer(c->response.total));
-        if (c->response.repeat)
+        /* For a counter, a repeat prints the same object as the original. */
+        if (c->response.repeat && c->quota.applies)
             json_object_set_new(json, "repeat", json_true());
         if (is_new)
             json_object_set_new(json, "new", json_true());

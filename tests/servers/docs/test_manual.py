@@ -294,8 +294,9 @@ class Json(Cluster):
         self.ask("epoch", node, "epoch")  # Counts from here on may get FINAL numbers from etcd, though it is away.
         node.count("hits")
         run(AGICALL, node.url("count"), "hits", b"tag=\xff")
+        self.ask("add", node, "add", "hits", "2", "--reason", "a test")
         for _ in range(2):
-            self.ask("add", node, "add", "hits", "2", "--reason", "a test", "--id", "once")
+            self.ask("add", node, "add", "credit", "-2", "--of", "201", "--per=none", "--reason", "paid", "--id", "p")
         self.ask("add", node, "add", "hits-too", "2", "--reason", "a new counter")
         self.ask("count", node, "count", "hits", "--id", "once")
         self.ask("count", node, "count", "hits", "--id", "once")
