@@ -85,6 +85,14 @@ groups:
           summary: No nightly backup of {{ $labels.instance }} has succeeded in the last two days
           todo: Run journalctl -u 'tally-backup*' for the cause, and systemctl list-timers to check the schedule
 
+      - alert: TallyHistoryCutShort
+        expr: tally_history_cut_short == 1
+        for: 15m
+        labels: {severity: ticket}
+        annotations:
+          summary: "{{ $labels.instance }} has deleted history that is younger than keep-time ({{ $labels.cause }}), so reports cannot cover it"
+          todo: Run tallyctl status. Raise keep-size, free up disk space, or archive the log
+
       - alert: TallyNoCheckpoint
         expr: changes(tally_checkpoint_number[6h]) == 0 and increase(tally_log_written_bytes_total[6h]) > 2e8
         for: 15m

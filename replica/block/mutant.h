@@ -315,6 +315,11 @@
     X(keep_segment_open, "erase-history does not end segments")                      \
     X(keep_idle_checkpoint, "an idle node keeps an outdated checkpoint")             \
     X(count_padding, "the unused part of a segment counts towards keep-size")        \
+    X(count_padding_later, "the unused part counts once erase-history is off")       \
+    X(cut_unmeasured, "a start deletes segments before it has measured them")        \
+    X(delete_for_archive, "turning on the archive deletes the retained segments")    \
+    X(forget_unarchived, "a segment that the archive refused is not offered again")  \
+    X(cut_silently, "history is deleted before keep-time without a report")          \
     X(stop_at_padding, "a reader takes the unused part of a segment for damage")
 
 #define MUTANTS(X)     \

@@ -60,6 +60,18 @@ static const char *join_path(const char *dir, const char *name, char path[PATH_S
     return path;
 }
 
+bool cluster_join_next_archive(unsigned *number, char dir[CLUSTER_JOIN_ARCHIVE_SIZE])
+{
+    char path[PATH_SIZE];
+
+    while (++*number < ARCHIVES_MAX) {
+        archive_name(*number, dir);
+        if (access(join_path(dir, "log", path), F_OK) == 0)
+            return true;
+    }
+    return false;
+}
+
 bool cluster_join_find_marker(char dir[CLUSTER_JOIN_ARCHIVE_SIZE],
                               char marker[CLUSTER_JOIN_MARKER_SIZE])
 {

@@ -23,6 +23,9 @@ enum {
     CLUSTER_JOIN_ARCHIVE_SIZE = 16,
     CLUSTER_JOIN_MARKER_SIZE = CLUSTER_JOIN_ARCHIVE_SIZE + 32
 };
+/* Finds the next archive directory after the one numbered *number, which starts at 0.
+ * Returns false if there is none. */
+bool cluster_join_next_archive(unsigned *number, char dir[CLUSTER_JOIN_ARCHIVE_SIZE]);
 /* Looks for an archived pre-join log whose counter totals have yet to be added to the
  * cluster's. If there is one, returns true with its directory in `dir`, and in `marker`
  * the path of the file that flags it as pending. */

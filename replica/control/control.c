@@ -31,6 +31,7 @@
     X(voters)       \
     X(closed)       \
     X(kinds)        \
+    X(periods)      \
     X(checkpoint)   \
     X(epoch)        \
     X(invite)       \

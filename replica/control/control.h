@@ -47,6 +47,7 @@
  *       "programs_failed": the socket of [programs] could not be opened
  *       "lost_zone": the value of TZ in the process's environment if that names no time zone, so that times are UTC, or null
  *       "archive": null, or where old files of the log go: {"folder", "trouble": why it takes none, or null}
+ *       "history": as deploy/man/tallyctl-json.5 has it
  *       "calls": {"open", "taken", "refused", "failed", "resends", "workers_started", "states_started", "counts": asked of
  *       the state process, "answers": how long they took}, since the node was started; "refused_ms", "refused_from": how long ago the
  *       allow list in force refused one last, and its address, or null; "stopping": new calls are refused; "workers": {"wanted": how many
@@ -88,6 +89,8 @@
  *   {"do": "kinds", "name": NAME}
  *       "kinds", "periods": the results of core_name_kinds() and core_name_periods(); not for API clients.
  *       "means", "total": core_name_meaning() among counters and quotas. A node that is joining omits "total".
+ *   {"do": "periods"}
+ *       "periods": the result of core_quota_periods()
  *   {"do": "voters", "after": TEXT}
  *       "votes": {HASH: {COUNTER: number of voters in this page}}. If "more" is true, "last" is the next "after".
  *   {"do": "closed", "after": N}

@@ -13,6 +13,9 @@ unsigned core_name_kinds(const struct core *core, const char *name, uint8_t len)
 /* Returns the set of periods (enum name_period) in which the quota `name` is counted. */
 unsigned core_name_periods(const struct core *core, const char *name, uint8_t len);
 
+/* Returns the union of core_name_periods() over all quotas. It visits every name. */
+unsigned core_quota_periods(const struct core *core);
+
 struct name_meaning {
     unsigned kind; /* one enum name_kind, or 0 if the name has no total */
     int64_t total; /* a counter's total, the slots in use, or a quota's usage */

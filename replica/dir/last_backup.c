@@ -5,6 +5,8 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+enum { OVERDUE_MS = 48 * 60 * 60 * 1000 };
+
 struct last_backup last_backup_read(void)
 {
     struct stat st;
@@ -13,6 +15,11 @@ struct last_backup last_backup_read(void)
         return (struct last_backup){.attempted = false};
     return (struct last_backup){
         .attempted = true, .made_ms = st.st_mtime > 0 ? (uint64_t)st.st_mtime * 1000 : 0};
+}
+
+bool last_backup_is_overdue(struct last_backup last, uint64_t now_ms)
+{
+    return last.attempted && now_ms > last.made_ms + OVERDUE_MS;
 }
 
 /* The new file replaces the old one, which may belong to root. */

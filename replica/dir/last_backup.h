@@ -16,6 +16,9 @@ struct last_backup {
 };
 
 struct last_backup last_backup_read(void);
+/* Returns true if backups are attempted, but none has succeeded for two days. The alert
+ * TallyBackupOld has the same limit. */
+bool last_backup_is_overdue(struct last_backup last, uint64_t now_ms);
 /* Errors: ERR_IO, ERR_FULL, ERR_NOT_FOUND; all logged */
 enum err last_backup_write(uint64_t made_ms);
 

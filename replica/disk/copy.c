@@ -133,13 +133,14 @@ static int make_copy(int from, int to, const char *name, const char *temp_name,
     return result;
 }
 
-int disk_copy(int from, int to, const char *name, struct disk_copy_progress *progress)
+int disk_copy(int from, const char *source, int to, const char *name,
+              struct disk_copy_progress *progress)
 {
     char temp_name[TEMP_NAME_SIZE];
     uint64_t random_id;
     int fd, result, error;
 
-    if (linkat(from, name, to, name, 0) == 0)
+    if (linkat(from, source, to, name, 0) == 0)
         return 0;
     if (errno == ENOENT || errno == EEXIST)
         return -1;
@@ -147,7 +148,7 @@ int disk_copy(int from, int to, const char *name, struct disk_copy_progress *pro
         errno = EEXIST;
         return -1;
     }
-    fd = openat(from, name, O_RDONLY | O_CLOEXEC | O_NOFOLLOW);
+    fd = openat(from, source, O_RDONLY | O_CLOEXEC | O_NOFOLLOW);
     if (fd < 0)
         return -1;
     remove_stale_temps(to, name);

@@ -12,13 +12,14 @@ struct disk_copy_progress {
     atomic_uint chunks; /* incremented for each chunk read */
 };
 
-/* Copies `name` from directory descriptor `from` to directory descriptor `to`, never
- * replacing a file. On success the data is durable, but the caller must sync `to` to make
+/* Copies `source` in directory descriptor `from` to `name` in directory descriptor `to`,
+ * never replacing a file. On success the data is durable, but the caller must sync `to` to make
  * the directory entry durable. progress->cancel is checked between chunks.
  * Returns 0, or -1 with errno set:
  *   EEXIST     the name is taken
  *   ECANCELED  progress->cancel was set
  *   others     from open(), read(), write() or fsync() */
-int disk_copy(int from, int to, const char *name, struct disk_copy_progress *progress);
+int disk_copy(int from, const char *source, int to, const char *name,
+              struct disk_copy_progress *progress);
 
 #endif

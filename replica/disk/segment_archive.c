@@ -13,6 +13,7 @@
 
 #include "common/base/log.h"
 #include "replica/disk/copy.h"
+#include "replica/disk/disk.h"
 
 enum { CHUNK_BYTES = 64 * 1024 };
 
@@ -24,6 +25,7 @@ static const char subdir_link[] = ".archive";
 struct archive_job {
     int log, archive; /* directory descriptors */
     const char *name;
+    char archived_name[DISK_NAME_MAX + 1];
     struct disk_copy_progress *progress;
 };
 
@@ -72,9 +74,9 @@ static int open_file(int dir, const char *name)
 
 /* Returns true if directory `to` already has an identical copy of the file, and that copy
  * was synced successfully. */
-static bool has_identical_copy(int log, int to, const char *name)
+static bool has_identical_copy(const struct archive_job *a, int to)
 {
-    int original = open_file(log, name), copy = open_file(to, name);
+    int original = open_file(a->log, a->name), copy = open_file(to, a->archived_name);
     bool same =
         original >= 0 && copy >= 0 && same_bytes(original, copy) && fsync(copy) == 0;
 
@@ -89,11 +91,11 @@ static bool has_identical_copy(int log, int to, const char *name)
  * -1 with errno set; EEXIST means that a different file has the name. */
 static int copy_into(const struct archive_job *a, int to)
 {
-    if (disk_copy(a->log, to, a->name, a->progress) == 0)
+    if (disk_copy(a->log, a->name, to, a->archived_name, a->progress) == 0)
         return 0;
     if (errno != EEXIST)
         return -1;
-    if (has_identical_copy(a->log, to, a->name))
+    if (has_identical_copy(a, to))
         return 0;
     errno = EEXIST;
     return -1;
@@ -156,7 +158,7 @@ static int copy_into_new_subdir(const struct archive_job *a)
         return -1;
     log_warn("the archive already has %s from another log, which is kept: this log's "
              "segments now go to the subdirectory %s",
-             a->name, subdir);
+             a->archived_name, subdir);
     return 0;
 }
 
@@ -207,6 +209,14 @@ static enum err archive_file(const struct archive_job *a)
 enum err disk_archive_put(int log, int archive, const char *name,
                           struct disk_copy_progress *progress)
 {
-    return archive_file(&(struct archive_job){
-        .log = log, .archive = archive, .name = name, .progress = progress});
+    struct archive_job job = {
+        .log = log, .archive = archive, .name = name, .progress = progress};
+    const char *suffix = strrchr(name, '.');
+
+    if (suffix != NULL && strcmp(suffix, ".old") == 0)
+        snprintf(job.archived_name, sizeof job.archived_name, "%.*s.log",
+                 (int)strcspn(name, "-"), name);
+    else
+        snprintf(job.archived_name, sizeof job.archived_name, "%s", name);
+    return archive_file(&job);
 }

@@ -26,7 +26,8 @@ bool disk_archive_is_subdir(const char *name);
 /* Copies a file from the log directory to the archive; `log` and `archive` are directory
  * descriptors. This can block indefinitely, so call it from a dedicated thread. On ERR_OK
  * the copy is durable. The call is idempotent and safe to repeat after a crash: an
- * identical file in the archive is not stored again.
+ * identical file in the archive is not stored again. A retained segment, NUMBER-SECONDS.old,
+ * is stored under its original name, NUMBER.log.
  * Errors: ERR_NOT_FOUND  the file is not in the log directory
  *         ERR_REFUSED    the copy failed; errno has the cause
  * Errors are logged, except for a copy cancelled through progress->cancel. */

@@ -17,6 +17,7 @@ enum {
     /* Without erase-history, at most one segment per hour is removed for its age. Even a
      * wrong clock that lasts until it is confirmed then destroys little history. */
     EXPIRY_INTERVAL_MS = 3600 * 1000,
+    ARCHIVE_RETRY_MS = 60 * 1000, /* after the archive has refused a segment */
 };
 
 struct retained {
@@ -31,6 +32,12 @@ struct retention {
     struct retained *list; /* retained segments, oldest first */
     size_t count, capacity;
     uint64_t bytes; /* total size of the retained segments */
+    /* So many of the oldest segments still count with their whole file size. Finding their
+     * unused ends takes several reads each, which must not delay the start. */
+    size_t unmeasured;
+    struct retention_cut cut; /* not yet taken */
+    uint64_t
+        refused_ms; /* when the archive refused the oldest segment; 0 if it has not */
     uint64_t now_ms, checked_ms, expired_ms;
     uint64_t confirmed_ms; /* UINT64_MAX until it is set */
     /* the last request to create a file, saved for a retry if the disk is full */
@@ -81,23 +88,82 @@ static bool add_segment(struct retention *r, const struct retained *segment)
     return true;
 }
 
-/* Removes the oldest retained segment. If the file cannot be deleted, it is dropped from
- * the list anyway and ignored until the next start. */
-static enum err remove_oldest(struct retention *r)
+/* Returns the bytes of a segment that hold data. With `trim`, also frees the disk space of
+ * the rest. On a disk that cannot do that, the whole file counts. */
+static uint64_t used_bytes(const struct retention *r, const char *name, bool trim)
 {
-    struct retained oldest;
+    struct disk_file *file;
+    uint64_t size, used;
+
+    if (r->inner->ops->open(r->inner, name, &file) != ERR_OK)
+        return 0;
+    if (file->ops->size(file, &size) != ERR_OK)
+        size = 0;
+    if (file->ops->deallocate == NULL || MUTANT(count_padding) ||
+        (MUTANT(count_padding_later) && !r->limits.erase) ||
+        wal_segment_used(file, size, &used) != ERR_OK)
+        used = size;
+    else if (trim && used < size && wal_is_zero_from(file, used))
+        file->ops->deallocate(file, used, size - used);
+    file->ops->close(file);
+    return used;
+}
+
+static void measure_next(struct retention *r)
+{
+    struct retained *segment = &r->list[--r->unmeasured];
+    char name[DISK_NAME_MAX + 1];
+
+    format_name(segment, name);
+    r->bytes -= segment->size;
+    segment->size = used_bytes(r, name, false);
+    r->bytes += segment->size;
+}
+
+static void unlist_oldest(struct retention *r)
+{
+    assert(r->count > 0);
+    r->count--;
+    r->bytes -= r->list[0].size;
+    assert(r->count > 0 || r->bytes == 0); /* `bytes` is the sum of the listed sizes. */
+    memmove(r->list, r->list + 1, r->count * sizeof *r->list);
+    if (r->unmeasured > 0)
+        r->unmeasured--;
+}
+
+/* Deletes the oldest retained segment, or moves it to the archive. If the file cannot be
+ * removed, it is dropped from the list anyway and ignored until the next start.
+ * Errors: ERR_IO; with `archive`, also ERR_AGAIN and ERR_REFUSED, and the segment stays */
+static enum err remove_oldest(struct retention *r, bool archive)
+{
     char name[DISK_NAME_MAX + 1];
     enum err err;
 
     assert(r->count > 0);
-    oldest = r->list[0];
-    format_name(&oldest, name);
-    r->count--;
-    r->bytes -= oldest.size;
-    assert(r->count > 0 || r->bytes == 0); /* `bytes` is the sum of the listed sizes. */
-    memmove(r->list, r->list + 1, r->count * sizeof *r->list);
-    err = r->inner->ops->remove(r->inner, name, false);
+    format_name(&r->list[0], name);
+    err = r->inner->ops->remove(r->inner, name, archive);
+    if ((err == ERR_AGAIN || err == ERR_REFUSED) && !MUTANT(forget_unarchived))
+        return err;
+    unlist_oldest(r);
     return err == ERR_NOT_FOUND || err == ERR_EXISTS ? ERR_OK : err;
+}
+
+/* Returns true if there is a retained segment that may be deleted. */
+static bool may_delete(const struct retention *r)
+{
+    return r->count > 0 && !r->limits.archive;
+}
+
+/* Deletes the oldest segment whatever its age, and records that if it was not yet due. */
+static enum err cut_oldest(struct retention *r, enum retention_cause cause)
+{
+    const uint64_t now_ms = min_u64(r->now_ms, r->confirmed_ms);
+    const uint64_t released_ms = min_u64(r->list[0].seconds * 1000, r->now_ms);
+
+    if (r->limits.max_bytes > 0 && !MUTANT(cut_silently) &&
+        now_ms - min_u64(now_ms, released_ms) < r->limits.max_age_ms)
+        r->cut = (struct retention_cut){cause, released_ms, r->limits.max_bytes};
+    return remove_oldest(r, false);
 }
 
 /* Removes retained segments until the disk has `bytes` free or no retained segment is
@@ -106,9 +172,9 @@ static enum err reclaim_space(struct retention *r, uint64_t bytes)
 {
     enum err err = ERR_OK;
 
-    while (err == ERR_OK && r->count > 0 && !MUTANT(keep_old) &&
+    while (err == ERR_OK && may_delete(r) && !MUTANT(keep_old) &&
            r->inner->ops->room(r->inner) < bytes)
-        err = remove_oldest(r);
+        err = cut_oldest(r, RETENTION_FREE_SPACE);
     return err;
 }
 
@@ -130,27 +196,6 @@ static enum err retention_list(struct disk *disk,
     return inner->ops->list(inner, each, arg);
 }
 
-/* Returns the bytes that a segment counts towards the size limit. With `trim`, also frees the
- * disk space of the rest. */
-static uint64_t size_of(const struct retention *r, const char *name, bool trim)
-{
-    struct disk_file *file;
-    uint64_t size, used;
-
-    if (r->inner->ops->open(r->inner, name, &file) != ERR_OK)
-        return 0;
-    if (file->ops->size(file, &size) != ERR_OK)
-        size = 0;
-    if (!r->limits.erase || MUTANT(count_padding) ||
-        wal_segment_used(file, size, &used) != ERR_OK)
-        used = size;
-    if (trim && used < size && file->ops->deallocate != NULL &&
-        wal_is_zero_from(file, used))
-        file->ops->deallocate(file, used, size - used);
-    file->ops->close(file);
-    return used;
-}
-
 /* Returns the later of the wall clock and the confirmed time. A segment is dated with it, so
  * that a clock that has gone back cannot make the segment look old. */
 static uint64_t latest_time(const struct retention *r)
@@ -167,10 +212,13 @@ static enum err retention_remove(struct disk *disk, const char *name, bool archi
     char to[DISK_NAME_MAX + 1];
     enum err err;
 
-    if (!archive || r->limits.max_bytes == 0 ||
+    /* The archive takes one file at a time, and archive_retained() goes first. */
+    if (archive && r->limits.archive && r->count > 0)
+        return r->refused_ms != 0 ? ERR_REFUSED : ERR_AGAIN;
+    if (!archive || r->limits.archive || r->limits.max_bytes == 0 ||
         !wal_segment_number(name, &segment.number))
         return r->inner->ops->remove(r->inner, name, archive);
-    segment.size = size_of(r, name, true);
+    segment.size = used_bytes(r, name, true);
     format_name(&segment, to);
     err = r->inner->ops->rename(r->inner, name, to);
     return err == ERR_OK && !add_segment(r, &segment) ? ERR_MEMORY : err;
@@ -197,12 +245,12 @@ static enum err retention_made(struct disk *disk)
     enum err err = r->inner->ops->made(r->inner);
     uint64_t wanted = r->make.size + r->make.spare, before = r->bytes;
 
-    if (err != ERR_FULL || r->count == 0 || r->closing || MUTANT(keep_old))
+    if (err != ERR_FULL || !may_delete(r) || r->closing || MUTANT(keep_old))
         return err;
     assert(r->make.size > 0); /* retention_make() saved the request for this retry. */
     err = ERR_OK;
     while (err == ERR_OK && r->count > 0 && before - r->bytes < wanted)
-        err = remove_oldest(r);
+        err = cut_oldest(r, RETENTION_FREE_SPACE);
     if (err == ERR_OK)
         err = r->inner->ops->make(r->inner, &r->make);
     return err == ERR_OK ? ERR_AGAIN : err;
@@ -220,26 +268,45 @@ static uint64_t retention_free_space(struct disk *disk)
     const struct retention *r = retention_of(disk);
     uint64_t space = r->inner->ops->room(r->inner);
 
+    if (!may_delete(r))
+        return space;
     return space < UINT64_MAX - r->bytes ? space + r->bytes : UINT64_MAX;
 }
 
 /* ---- setup and periodic checks ---- */
 
+/* Returns 0 if the file cannot be opened. Sets *may_shrink if used_bytes() can return less. */
+static uint64_t file_size(const struct retention *r, const char *name, bool *may_shrink)
+{
+    struct disk_file *file;
+    uint64_t size;
+
+    if (r->inner->ops->open(r->inner, name, &file) != ERR_OK)
+        return 0;
+    if (file->ops->size(file, &size) != ERR_OK)
+        size = 0;
+    *may_shrink = file->ops->deallocate != NULL;
+    file->ops->close(file);
+    return size;
+}
+
 static enum err read_list(struct retention *r)
 {
     struct disk_listing listing;
     enum err err = disk_listing_read(r->inner, &listing);
+    bool may_shrink = false;
 
     for (size_t i = 0; i < listing.count && err == ERR_OK; i++) {
         struct retained segment;
 
         if (!retention_name_parse(listing.names[i], &segment.number, &segment.seconds))
             continue;
-        segment.size = size_of(r, listing.names[i], false);
+        segment.size = file_size(r, listing.names[i], &may_shrink);
         if (!add_segment(r, &segment))
             err = ERR_MEMORY;
     }
     disk_listing_free(&listing);
+    r->unmeasured = may_shrink ? r->count : 0;
     return err;
 }
 
@@ -265,7 +332,9 @@ enum err retention_open(struct disk *disk, const struct retention_limits *limits
     r->limits = *limits;
     r->now_ms = wall_ms;
     r->confirmed_ms = UINT64_MAX;
-    err = limits->max_bytes > 0 || limits->min_free_bytes > 0 ? read_list(r) : ERR_OK;
+    err = limits->max_bytes > 0 || limits->min_free_bytes > 0 || limits->archive
+              ? read_list(r)
+              : ERR_OK;
     if (err != ERR_OK)
         retention_close(r);
     else
@@ -280,6 +349,7 @@ struct disk *retention_disk(struct retention *r)
 
 void retention_set_limits(struct retention *r, const struct retention_limits *limits)
 {
+    assert(limits->archive == r->limits.archive);
     r->limits = *limits;
     r->checked_ms = 0;
 }
@@ -325,17 +395,72 @@ static bool expiry_due(struct retention *r)
     return true;
 }
 
+/* Moves retained segments to the archive. Afterwards, either none is left, or one is being
+ * copied, or the archive has refused it. */
+static enum err archive_retained(struct retention *r)
+{
+    enum err err = ERR_OK;
+
+    if (!has_elapsed(r->refused_ms, ARCHIVE_RETRY_MS, r->now_ms))
+        return ERR_OK;
+    while (err == ERR_OK && r->count > 0)
+        err = remove_oldest(r, !MUTANT(delete_for_archive));
+    r->refused_ms = err == ERR_REFUSED ? r->now_ms : 0;
+    return err == ERR_REFUSED || err == ERR_AGAIN ? ERR_OK : err;
+}
+
+static enum err delete_one_if_due(struct retention *r)
+{
+    r->checked_ms = 0; /* After a deletion, the next call checks again. */
+    if (r->bytes > r->limits.max_bytes)
+        return cut_oldest(r, RETENTION_KEEP_SIZE);
+    if (expiry_due(r))
+        return remove_oldest(r, false);
+    if (r->inner->ops->room(r->inner) < r->limits.min_free_bytes && !MUTANT(keep_old))
+        return cut_oldest(r, RETENTION_FREE_SPACE);
+    r->checked_ms = r->now_ms;
+    return ERR_OK;
+}
+
 enum err retention_enforce(struct retention *r, uint64_t wall_ms)
 {
     r->now_ms = wall_ms;
-    if (r->count == 0 || !has_elapsed(r->checked_ms, CHECK_INTERVAL_MS, wall_ms))
+    if (r->unmeasured > 0)
+        measure_next(r);
+    if (r->limits.archive)
+        return archive_retained(r);
+    if (r->count == 0 || (r->unmeasured > 0 && !MUTANT(cut_unmeasured)) ||
+        !has_elapsed(r->checked_ms, CHECK_INTERVAL_MS, wall_ms))
         return ERR_OK;
-    r->checked_ms = wall_ms;
-    if (r->bytes <= r->limits.max_bytes && !expiry_due(r) &&
-        (r->inner->ops->room(r->inner) >= r->limits.min_free_bytes || MUTANT(keep_old)))
-        return ERR_OK;
-    r->checked_ms = 0; /* More may need removing, so check again on the next call. */
-    return remove_oldest(r);
+    return delete_one_if_due(r);
+}
+
+bool retention_has_work(const struct retention *r)
+{
+    return r->unmeasured > 0;
+}
+
+void retention_retry_archive(struct retention *r)
+{
+    r->refused_ms = 0;
+}
+
+struct retention_cut retention_take_cut(struct retention *r)
+{
+    const struct retention_cut cut = r->cut;
+
+    r->cut.cause = RETENTION_NO_CUT;
+    return cut;
+}
+
+uint64_t retention_bytes(const struct retention *r)
+{
+    return r->bytes;
+}
+
+uint64_t retention_oldest(const struct retention *r)
+{
+    return r->count > 0 ? r->list[0].number : 0;
 }
 
 void retention_stop_retries(struct retention *r)

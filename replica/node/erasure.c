@@ -11,8 +11,9 @@ enum { SEGMENT_AGE_MS = 24 * 3600 * 1000, CHECKPOINT_AGE_MS = 3600 * 1000 };
 /* If released segments are not retained, the open segment itself holds the history. */
 static uint64_t segment_age_max(const struct retention_limits *keep)
 {
-    return keep->max_bytes == 0 ? max_u64(keep->max_age_ms, SEGMENT_AGE_MS)
-                                : SEGMENT_AGE_MS;
+    return keep->archive || keep->max_bytes == 0
+               ? max_u64(keep->max_age_ms, SEGMENT_AGE_MS)
+               : SEGMENT_AGE_MS;
 }
 
 static bool is_segment_due(const struct node *node, uint64_t wall_ms)

@@ -30,6 +30,11 @@ struct node {
     struct search search;
     struct clock_guard clock;
     uint64_t segment_ended_ms; /* see struct node_clock */
+    /* The cached start of the history, and the state of the log when it was read. */
+    struct history_cache {
+        uint64_t start_ms;
+        uint64_t oldest_retained, first_lsn, end_lsn;
+    } history;
     /* When the last checkpoint was made. If that was before this run: when the run began, with wall_ms 0. */
     struct node_time made;
     /* The last commit, and where the log ended then. */

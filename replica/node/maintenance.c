@@ -347,7 +347,7 @@ bool node_has_slice(const struct node *node)
 {
     return preallocation_has_work(&node->preallocation) ||
            adoption_has_work(&node->adoption) || has_needless(node) ||
-           search_goes_on(&node->search);
+           search_goes_on(&node->search) || retention_has_work(node->retention);
 }
 
 static uint64_t next_make(const struct node *node, uint64_t now_ms)
@@ -406,6 +406,7 @@ enum err node_maintain(struct node *node, struct node_time now, uint64_t *next_m
 void node_want_checkpoint(struct node *node)
 {
     node->preallocation.checkpoint_wanted = changed(node);
+    retention_retry_archive(node->retention);
 }
 
 bool node_busy(const struct node *node)

@@ -9,6 +9,7 @@
 #include "replica/block/mutant.h"
 #include "replica/core/checkpoint.h"
 #include "replica/core/peer_rules.h"
+#include "replica/log/history_start.h"
 #include "replica/node/recovery.h"
 
 /* A node without a log has nothing to lose, so it starts by trusting its clock. */
@@ -158,6 +159,26 @@ void node_set_keep(struct node *node, const struct retention_limits *keep)
     node->config.core.receipts_ms = receipts_ms_for(keep);
     core_set_receipts_ms(node->core, node->config.core.receipts_ms);
     retention_set_limits(node->retention, keep);
+}
+
+struct node_history node_history(struct node *node)
+{
+    struct history_cache *cache = &node->history;
+    const uint64_t oldest = retention_oldest(node->retention),
+                   first_lsn = wal_first(node->wal), end_lsn = wal_mark(node->wal).lsn;
+
+    if (cache->oldest_retained != oldest ||
+        (oldest == 0 && cache->first_lsn != first_lsn) ||
+        (cache->start_ms == 0 && cache->end_lsn != end_lsn))
+        *cache = (struct history_cache){history_start_ms(node->config.disk), oldest,
+                                        first_lsn, end_lsn};
+    return (struct node_history){cache->start_ms, retention_bytes(node->retention),
+                                 node->config.keep};
+}
+
+struct retention_cut node_take_history_cut(struct node *node)
+{
+    return retention_take_cut(node->retention);
 }
 
 struct core *node_core(struct node *node)

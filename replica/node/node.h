@@ -179,6 +179,17 @@ void node_end_earlier_calls(struct node *node);
 /* Returns what to save for the next run's config.clock. */
 struct node_clock node_clock(const struct node *node);
 
+/* The history in the log directory. That in an archive is not included. */
+struct node_history {
+    uint64_t start_ms; /* see log/history_start.h */
+    uint64_t retained_bytes;
+    struct retention_limits keep;
+};
+/* Reads from the disk, but only if the oldest segment has changed. */
+struct node_history node_history(struct node *node);
+/* As retention_take_cut(). */
+struct retention_cut node_take_history_cut(struct node *node);
+
 /* For workers to send as `heard`. */
 struct position node_position(const struct node *node);
 struct core *node_core(struct node *node);

@@ -5,10 +5,12 @@
 #include <string.h>
 #include <sys/statvfs.h>
 
+#include "common/base/clock.h"
 #include "common/base/log.h"
 #include "common/ipc/shmem.h"
 #include "replica/core/final_numbers.h"
 #include "replica/core/peer_rules.h"
+#include "replica/dir/history_cut.h"
 
 struct gauges {
     SHMEM_BUFFER(sizeof(struct gauges_view)) view;
@@ -79,6 +81,8 @@ static void view_of(struct node *node, const struct network *network,
         v->disk_free = (uint64_t)fs.f_bavail * fs.f_frsize;
     }
     v->backup = last_backup_read();
+    v->history = node_history(node);
+    v->history_cut = history_cut_read(&v->history.keep, clock_wall_ms());
     for (enum capacity_kind kind = 0; kind < CAPACITY_KINDS; kind++)
         v->capacity[kind] = capacity_of(node_core(node), kind);
     v->retained = capacity_retained(node_core(node));

@@ -67,6 +67,8 @@ struct gauges_view {
     uint64_t disk,
         disk_free; /* bytes of the state directory's file system, and for this node; 0, 0: not known */
     struct last_backup backup;
+    struct node_history history;
+    enum retention_cause history_cut;
     uint64_t checkpoint;    /* number of the last; 0: none */
     uint64_t checkpoint_ms; /* wall clock of its making; 0: before the process began */
     struct capacity capacity[CAPACITY_KINDS];

@@ -32,6 +32,12 @@ enum {
         4, /* the API process, and predecessors that have not been noticed to end */
 };
 
+struct history_warning {
+    struct retention_cut unsaved;
+    enum retention_cause logged; /* the cause that was logged last */
+    uint64_t log_due_ms, save_due_ms;
+};
+
 struct state {
     const struct conf *conf;
     struct disk *disk;
@@ -74,6 +80,7 @@ struct state {
     struct member_levels_file member_levels; /* as last saved */
     uint64_t clock_save_ms;                  /* when the clock file is written next */
     struct gap_recorder gaps;
+    struct history_warning history_warning;
     bool stopping;
     uint64_t end_ms; /* see is_over(); 0: workers are still heard */
     bool restored;   /* STATE_RESTORED is there */
@@ -126,6 +133,11 @@ void state_save_slots(struct state *s, uint64_t now_ms);
  * and the master does not know yet whether any worker has survived. Once it knows that
  * none has, this releases those slots. */
 bool state_awaits_old_workers(const struct state *s);
+
+/* ---- history_warning.c ---- */
+
+/* Reports history that node_maintain() has deleted before keep-time. */
+void state_report_history_cut(struct state *s, uint64_t now_ms);
 
 /* ---- publish.c ---- */
 

@@ -13,9 +13,6 @@
 #include "replica/health/status_listeners.h"
 #include "replica/node/node_time.h"
 
-/* Bytes that old log leaves free for all others on this file system. tallyctl doctor complains below half of it. */
-enum { LEFT_FREE = 512 * 1024 * 1024 };
-
 static uint8_t bits_for_master(const struct state *s)
 {
     return (uint8_t)((cluster_has_roster(&s->cluster) ? STATE_HAS_LIST : 0) |
@@ -108,10 +105,11 @@ enum err state_follow_cluster(struct state *s, bool reloaded)
 struct retention_limits state_limits_of(const struct state *s, uint64_t age_ms,
                                         size_t bytes, bool erase)
 {
-    return (struct retention_limits){.max_bytes = s->archive != NULL ? 0 : bytes,
+    return (struct retention_limits){.max_bytes = bytes,
                                      .max_age_ms = age_ms,
-                                     .min_free_bytes = LEFT_FREE,
-                                     .erase = erase};
+                                     .min_free_bytes = RETENTION_MIN_FREE_BYTES,
+                                     .erase = erase,
+                                     .archive = s->archive != NULL};
 }
 
 void state_take_written(struct state *s, unsigned copies, const struct conf_etcd *etcd,

@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "common/base/times.h"
+#include "replica/dir/history_cut.h"
 
 static void put_family(FILE *to, const char *name, const char *type, const char *help)
 {
@@ -204,6 +205,23 @@ static void put_retained(FILE *to, const struct retained_keys *retained)
                "Number of such keys at which new notes are refused.", retained->max);
 }
 
+static void put_history(FILE *to, const struct gauges_view *v)
+{
+    put_metric(to, "history_bytes", "gauge",
+               "Size of the old segments that count towards keep-size.",
+               v->history.retained_bytes);
+    if (v->history.start_ms != 0)
+        put_metric(to, "history_start_timestamp_seconds", "gauge",
+                   "Unix time of the oldest write in the state directory's history.",
+                   v->history.start_ms / 1000);
+    put_family(to, "history_cut_short", "gauge",
+               "1 while history is shorter than keep-time, by cause.");
+    for (enum retention_cause cause = RETENTION_KEEP_SIZE; cause <= RETENTION_FREE_SPACE;
+         cause++)
+        fprintf(to, "tally_history_cut_short{cause=\"%s\"} %d\n", history_cut_name(cause),
+                v->history_cut == cause);
+}
+
 static void put_state(FILE *to, const struct gauges_view *v)
 {
     put_metric(to, "joining", "gauge",
@@ -230,6 +248,7 @@ static void put_state(FILE *to, const struct gauges_view *v)
         put_metric(to, "backup_timestamp_seconds", "gauge",
                    "Unix time of the last nightly backup; 0 if none has succeeded.",
                    v->backup.made_ms / 1000);
+    put_history(to, v);
     put_metric(to, "forked_streams", "gauge",
                "Streams frozen because they forked; should be 0.", v->forks);
     put_metric(to, "counters", "gauge", "Number of counters.", v->counters);

@@ -16,6 +16,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "replica/log/history_start.h"
 #include "replica/log/wal.h"
 #include "tests/fuzz/quiet.h"
 #include "tests/lib/memory_disk.h"
@@ -300,6 +301,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     fill_disk(disk, mode, r);
     copy_disk(copy, disk);
     seen.count = 0;
+    (void)history_start_ms(disk);
     err = wal_scan(disk, NULL, see, &seen, &end);
     check(same_bytes(disk, copy));
     check_chain(disk, &seen);

@@ -56,6 +56,8 @@ tests:
       - {series: 'tally_disk_free_bytes{instance="a"}', values: '1.2e10-6e6x1600'}
       - {series: 'tally_disk_bytes{instance="a"}', values: '1e11x1600'}
       - {series: 'tally_backup_timestamp_seconds{instance="a"}', values: '0x1600'}
+      - {series: 'tally_history_cut_short{instance="a", cause="keep-size"}', values: '1x1600'}
+      - {series: 'tally_history_cut_short{instance="a", cause="free-space"}', values: '0x1600'}
       - {series: 'tally_peers{instance="a"}', values: '1x1600'}
       - {series: 'tally_peer_connected{instance="a", peer="b"}', values: '0x1600'}
       - {series: 'tally_peer_connected{instance="c", peer="b"}', values: '1x1600'}
@@ -99,6 +101,7 @@ tests:
           - {labels: '{alertname="TallyDiskFull"}', value: 1}
           - {labels: '{alertname="TallyDiskFilling"}', value: 1}
           - {labels: '{alertname="TallyBackupOld"}', value: 1}
+          - {labels: '{alertname="TallyHistoryCutShort"}', value: 1}
           - {labels: '{alertname="TallyNoCheckpoint"}', value: 1}
           - {labels: '{alertname="TallyKeysFull"}', value: 1}
           - {labels: '{alertname="TallyRetainedKeys"}', value: 1}

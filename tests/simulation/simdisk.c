@@ -56,6 +56,7 @@ struct aside {
 struct simdisk {
     struct disk disk; /* first */
     struct aside *aside;
+    bool archive_lost;
     bool keeps_renamed;
     struct rng rng;
     struct simdisk_watch watch;
@@ -665,6 +666,23 @@ static const struct disk_file_ops file_operations = {
     .forget = sim_forget,
 };
 
+/* Pages of zeros take no memory here anyway. */
+static void sim_deallocate(struct disk_file *file, uint64_t offset, uint64_t len)
+{
+    if (!simfile_zero(((struct simhandle *)file)->file, offset, len))
+        broken("data is deallocated");
+}
+
+static const struct disk_file_ops sparse_file_operations = {
+    .close = sim_close,
+    .size = sim_size,
+    .read = sim_read,
+    .write = sim_write,
+    .sync = sim_sync,
+    .forget = sim_forget,
+    .deallocate = sim_deallocate,
+};
+
 static enum err sim_open(struct disk *disk, const char *name, struct disk_file **file)
 {
     struct simdisk *d = sim(disk);
@@ -680,7 +698,7 @@ static enum err sim_open(struct disk *disk, const char *name, struct disk_file *
     h = must(malloc(sizeof *h));
     h->file = aside != NULL ? aside->file : simdisk_find(d, name);
     h->file->opened++;
-    h->base.ops = &file_operations;
+    h->base.ops = d->keeps_renamed ? &sparse_file_operations : &file_operations;
     *file = &h->base;
     return ERR_OK;
 }
@@ -711,10 +729,14 @@ static bool is_held(struct simfile *f)
     return number % 5 == 2 && f->removals++ < number % 3 + 1;
 }
 
-static enum err remove_aside(struct simdisk *d, struct aside **at)
+static enum err remove_aside(struct simdisk *d, struct aside **at, bool archive)
 {
     if (step(d) != GOES_ON)
         return ERR_IO;
+    if (archive && d->archive_lost)
+        return ERR_REFUSED;
+    d->counts.renamed_archived += archive;
+    d->counts.renamed_deleted += !archive;
     drop_aside(at);
     return ERR_OK;
 }
@@ -726,7 +748,7 @@ static enum err sim_remove(struct disk *disk, const char *name, bool archive)
     enum step next;
 
     if (*find_aside(d, name) != NULL)
-        return remove_aside(d, find_aside(d, name));
+        return remove_aside(d, find_aside(d, name), archive);
     next = step(d);
     check_name(name);
     if (next == DEAD)
@@ -1249,6 +1271,11 @@ static bool file_contains(const struct simfile *f, const char *text)
             return true;
     }
     return false;
+}
+
+void simdisk_lose_archive(struct simdisk *d, bool lost)
+{
+    d->archive_lost = lost;
 }
 
 bool simdisk_contains(const struct simdisk *d, const char *text)

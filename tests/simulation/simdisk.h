@@ -59,6 +59,7 @@ struct simdisk_counts {
     uint64_t make_errors, made_full, archive_refuses, flips, slow_syncs, half_made,
         evicted;
     uint64_t held; /* removals of files that could not be removed */
+    uint64_t renamed_archived, renamed_deleted; /* removals of renamed files */
     uint64_t pieces, failed_between_pieces, died_between_pieces;
 };
 
@@ -120,8 +121,11 @@ uint64_t simdisk_hash(const struct simdisk *d);
 /* Calls each() for every file that is seen, in the order of their names. */
 void simdisk_each(struct simdisk *d, void (*each)(void *arg, struct simfile *file),
                   void *arg);
-/* From now on, a renamed file keeps its contents. By default it keeps only its size. */
+/* From now on, a renamed file keeps its contents, and files can be deallocated. By default
+ * a renamed file keeps only its size. */
 void simdisk_keep_renamed(struct simdisk *d);
+/* While set, the archive refuses renamed files. */
+void simdisk_lose_archive(struct simdisk *d, bool lost);
 /* Returns true if any file, renamed or not, contains the text. */
 bool simdisk_contains(const struct simdisk *d, const char *text);
 /* NULL where there is none. */

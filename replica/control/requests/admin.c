@@ -1,5 +1,5 @@
 /* replica/control/requests/admin.c: The administrative requests: "close" a vote, list
- * "voters" and "closed" votes, report the "kinds" of a name,
+ * "voters" and "closed" votes, report the "kinds" of a name and the "periods" of all quotas,
  * write a "checkpoint", and start a new "epoch". */
 #include <sodium.h>
 #include <stdio.h>
@@ -102,6 +102,12 @@ static json_t *do_close(const struct control_view *view, const json_t *json)
 }
 
 /* API clients get only what "get" could also tell them. */
+static json_t *do_periods(const struct control_view *view, const json_t *json)
+{
+    (void)json;
+    return json_pack("{s:i}", "periods", (int)core_quota_periods(view->core));
+}
+
 static json_t *do_kinds(const struct control_view *view, const json_t *json)
 {
     const char *name = json_get_text(json, "name", "");
@@ -255,6 +261,8 @@ const struct control_request control_close_request = {
     .members = {"name", "forget", "all", "force"}};
 const struct control_request control_kinds_request = {
     .name = "kinds", .handler = do_kinds, .group_handler = do_kinds, .members = {"name"}};
+const struct control_request control_periods_request = {.name = "periods",
+                                                        .handler = do_periods};
 const struct control_request control_voters_request = {
     .name = "voters", .handler = do_voters, .members = {"after"}};
 const struct control_request control_closed_request = {

@@ -18,9 +18,11 @@
 #include "replica/core/capacity.h"
 #include "replica/core/final_numbers.h"
 #include "replica/core/peer_rules.h"
+#include "replica/dir/history_cut.h"
 #include "replica/dir/key.h"
 #include "replica/disk/archiver.h"
 #include "replica/health/health_report.h"
+#include "replica/health/notices.h"
 #include "replica/health/status_listeners.h"
 #include "replica/output/json_get.h"
 
@@ -174,6 +176,18 @@ static json_t *status_archive(void)
                      error != 0 ? json_string(strerror(error)) : json_null());
 }
 
+static json_t *status_history(struct node *node)
+{
+    const struct node_history h = node_history(node);
+
+    return json_pack("{s:o, s:o, s:o, s:o, s:s?}", "start_ms",
+                     h.start_ms != 0 ? control_json_u64(h.start_ms) : json_null(),
+                     "bytes", control_json_u64(h.retained_bytes), "keep_ms",
+                     control_json_u64(h.keep.max_age_ms), "keep_bytes",
+                     control_json_u64(h.keep.max_bytes), "cut_short",
+                     history_cut_name(history_cut_read(&h.keep, clock_wall_ms())));
+}
+
 static json_t *json_capacity(const struct core *core)
 {
     json_t *list = json_array();
@@ -235,6 +249,7 @@ static int status_cluster(json_t *status, const struct control_view *view)
         json_object_update(status, more) | status_clock(status, &view->figures.clock) |
         json_object_set_new(status, "erase_history",
                             json_boolean(view->figures.erases_history)) |
+        json_object_set_new(status, "history", status_history(view->node)) |
         json_object_set_new(status, "left_out",
                             json_pack("{s:b, s:b}", "metrics",
                                       view->about.metrics_left_out, "web",
@@ -370,7 +385,8 @@ static json_t *do_status(const struct control_view *view, const json_t *json)
                             json_boolean(f->checkpoint_postponed)) != 0 ||
         json_object_set_new(status, "limits", json_limits(view->core)) != 0 ||
         json_object_set_new(status, "asterisks", json_asterisks(view->core)) != 0 ||
-        status_settings(status) != 0 || status_listeners_add(status) != 0 ||
+        (view->node != NULL && status_settings(status) != 0) ||
+        status_listeners_add(status) != 0 ||
         status_commits(status, view->about.commits) != 0) {
         json_decref(status);
         status = NULL;
@@ -407,6 +423,12 @@ static bool redact_names(const struct control_view *view, json_t *status)
     return failed == 0;
 }
 
+static json_t *json_notices(const json_t *status, uint64_t now_ms)
+{
+    return json_pack("[o*, o*]", notice_of_history(status),
+                     notice_of_backup(last_backup_read(), now_ms));
+}
+
 /* Adds the node's health as tallyctl status judges it. Returns false if out of memory. */
 static bool add_health(const struct control_view *view, json_t *response)
 {
@@ -424,6 +446,9 @@ static bool add_health(const struct control_view *view, json_t *response)
         health = health_report(status, peers, &host, view->token->reads_nodes);
     failed = json_object_update(response, health) |
              json_object_set_new(response, "time_ms", control_json_u64(host.now_ms));
+    if (view->token->reads_nodes)
+        failed |=
+            json_object_set_new(response, "notices", json_notices(status, host.now_ms));
     json_decref(health);
     json_decref(peers);
     json_decref(status);

@@ -84,6 +84,16 @@ unsigned core_name_periods(const struct core *core, const char *name, uint8_t le
     return quota != NULL ? quota->periods : 0;
 }
 
+unsigned core_quota_periods(const struct core *core)
+{
+    unsigned periods = 0;
+
+    for (const struct quota_name *name = quotas_index(core)->names; name != NULL;
+         name = name->hh.next)
+        periods |= name->periods;
+    return periods;
+}
+
 static int64_t quota_used(const struct core *core, const char *name, uint8_t len)
 {
     const struct quota *quota = quota_without_key(core, name, len);

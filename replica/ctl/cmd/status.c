@@ -7,6 +7,7 @@
 #include "common/base/clock.h"
 #include "common/conf/conf.h"
 #include "replica/ctl/cmd/limits.h"
+#include "replica/ctl/cmd/status_history.h"
 #include "replica/ctl/lib/backup/backup_age.h"
 #include "replica/ctl/lib/ctl.h"
 #include "replica/ctl/lib/disk_space.h"
@@ -377,6 +378,7 @@ static void print_all_text(const struct ctl *ctl, const json_t *status,
     printf("node         %s\n", json_get_text(status, "node", "-"));
     print_process(status);
     print_host(h);
+    status_history_print(status);
     /* Scripts select lines by their labels, so a pipe gets all of them. */
     if (ctl->format == TABLE_PLAIN || ctl->cmdline->option[CTL_OPT_VERBOSE] != NULL) {
         print_identifiers(status);
@@ -436,6 +438,7 @@ static enum ctl_exit status_run(struct ctl *ctl)
     if (code != CTL_OK)
         return code;
     inspect_host(&h);
+    status_history_add(status);
     if (ctl->node.running)
         code = assess_health(ctl, status, &h);
     else

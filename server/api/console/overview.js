@@ -36,13 +36,14 @@ function nodeRow(node) {
         element("small", {}, node.self ? "This node" : `${node.address}\n${lagText(node)}`)));
 }
 
-/** @param {{severity: string, what: string, do: string}} problem */
+/** @param {{severity?: string, what: string, do: string}} problem */
 const problemRow = problem => element(
     "li", {className: problem.severity === "not ok" ? "danger" : ""},
     element("div", {}, element("p", {}, problem.what), element("small", {}, problem.do)));
 
 /** @param {Status} status */
-export function showStatus({node, version, numbers, verdict, peers, problems, nodes, calls, time_ms: timeMs}) {
+export function showStatus({node, version, numbers, verdict, peers, problems, notices = [], nodes, calls,
+                            time_ms: timeMs}) {
     const connected = peers.count > 0 ? `${peers.connected} of ${peers.count} peers are connected` : "";
     const summary = verdict === "ok" ? `${node} is counting` : problems ? plural(problems.length, "problem")
         : "ask your administrator to run tallyctl status";
@@ -50,6 +51,8 @@ export function showStatus({node, version, numbers, verdict, peers, problems, no
     $("#verdict").dataset.verdict = verdict;
     setText($("#verdict h3"), `${VERDICTS[verdict]}: ${[summary, connected].filter(Boolean).join(", ")}`);
     renderRows($("#verdict"), problems || [], problemRow);
+    $("#notices").hidden = notices.length === 0;
+    renderRows($("#notices"), notices, problemRow);
     setText($("#numbers"), numbers);
     setText($("#numbers-hint"), numbers === "FINAL" ? "Each number is unique" : "Duplicates are possible");
     setText($("#version"), `Tally ${version}`);

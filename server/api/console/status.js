@@ -13,6 +13,7 @@ import {$, refresh, setText} from "./dom.js";
  * @property {{count: number, connected: number}} peers
  * @property {number} time_ms
  * @property {{severity: string, what: string, do: string}[]} [problems]
+ * @property {{what: string, do: string}[]} [notices]
  * @property {ClusterNode[]} [nodes]
  * @property {{open: number, accepted: number}} [calls]
  */

@@ -104,6 +104,8 @@ class Joining(JoinTest):
         self.assertConsecutiveFinal([first, adds, drops], 5)
         self.assertEqual(drops.total("large"), 5000000000)
         self.assertEqual(run(TALLYCTL, "-d", drops.file("old"), "get", "hits").stdout, "1\n")
+        self.assertIn("\nbefore join  old/ in the state directory", drops.ctl("status", check=False).stdout)
+        self.assertNotIn("before join", first.ctl("status", check=False).stdout)
 
     def test_a_join_killed_at_any_step_can_be_rerun(self):
         first, second = self.machine(1), self.machine(2)

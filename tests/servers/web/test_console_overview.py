@@ -2,6 +2,8 @@
 
 import os
 import signal
+import struct
+import time
 
 from support.browser import DESKTOP, PHONE
 from support.cluster import Member
@@ -36,6 +38,24 @@ class Overview(ConsoleTest):
         self.wait_text("#sign-in .error", "wrong or has been revoked")
         self.assertEqual(self.window.run("return location.href"), f"http://127.0.0.1:{self.port}/")
         self.assertNotIn("secret-of", history())
+
+    def test_an_overdue_backup_and_a_short_history_are_shown_although_the_verdict_is_ok(self):
+        node = self.start(MONITOR)
+        call(node, "count", ["hits"])
+        node.ctl("backup", "--keep", "1", os.path.join(self.folder, "backups"))
+        self.open(PHONE, fragment="token=secret-of-monitor")
+        self.wait_text("#verdict", "OK: test is counting")
+        self.assertEqual(self.texts("#notices"), [])
+        os.utime(node.state + "/last-backup", (0, time.time() - 3 * 86400))
+        with open(node.state + "/history-cut", "wb") as file:
+            file.write(struct.pack("<QQQ", 1, int(time.time()) * 1000, 1 << 30))
+        self.wait_text("#notices", "nightly backup is overdue: the last one was made 3 d")
+        self.wait_text("#notices", "is shorter than keep-time")
+        self.wait_text("#verdict", "OK: test is counting")
+        self.check_layout("overview-warnings")
+        self.assertEqual(len(self.ask(200, "GET", "/v1/status", secret="secret-of-monitor").json["notices"]), 2)
+        self.assertNotIn("notices", self.ask(200, "GET", "/v1/status").json)
+        self.assert_described()
 
     def test_calls_and_limits_are_live_and_old_numbers_are_marked(self):
         node = self.start(MONITOR)

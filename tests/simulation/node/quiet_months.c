@@ -1,6 +1,7 @@
 /* tests/simulation/node/quiet_months.c: Simulates months of a quiet node (`sim --quiet`), an hour
  * at a time. The node is restarted and switched off, and its clock is wrong for less than a
- * day. It must lose nothing before its time, and with erase-history keep nothing long after. */
+ * day. It must lose nothing before its time, and with erase-history keep nothing long after.
+ * In the end its settings change, which must delete nothing without a report. */
 #include <inttypes.h>
 #include <sodium.h>
 #include <stdio.h>
@@ -287,6 +288,79 @@ static void run_day(struct months *x, bool nightly_off)
         run_hours(x, 8);
 }
 
+static void count_retained(void *arg, const char *name)
+{
+    uint64_t number, seconds;
+
+    *(uint64_t *)arg += retention_name_parse(name, &number, &seconds);
+}
+
+static uint64_t retained_files(const struct months *x)
+{
+    uint64_t count = 0;
+
+    require_ok(x->config.disk->ops->list(x->config.disk, count_retained, &count),
+               "a list");
+    return count;
+}
+
+/* Applies x->config.keep, and checks that no retained segment is deleted. */
+static void change_setting(struct months *x, bool by_restart, const char *change)
+{
+    const uint64_t deleted = simdisk_counts(x->disk)->renamed_deleted;
+
+    if (by_restart)
+        restart(x, 0);
+    else
+        node_set_keep(x->node, &x->config.keep);
+    run_hours(x, 2);
+    if (simdisk_counts(x->disk)->renamed_deleted != deleted)
+        broken("%s deletes history", change);
+}
+
+static void lower_keep_size(struct months *x)
+{
+    const struct retention_limits before = x->config.keep;
+    struct retention_limits lower = before;
+
+    if (node_take_history_cut(x->node).cause != RETENTION_NO_CUT)
+        broken("a cut is reported although history has only expired");
+    lower.max_bytes = node_history(x->node).retained_bytes - 1;
+    node_set_keep(x->node, &lower);
+    settle(x);
+    if (node_take_history_cut(x->node).cause != RETENTION_KEEP_SIZE)
+        broken("keep-size deletes history without a report");
+    node_set_keep(x->node, &before);
+}
+
+static void turn_on_archive(struct months *x)
+{
+    const uint64_t retained = retained_files(x);
+
+    /* No limit applies to segments that wait for the archive. */
+    x->config.keep = (struct retention_limits){.max_bytes = 1, .archive = true};
+    simdisk_lose_archive(x->disk, true);
+    change_setting(x, true, "turning on an archive that is missing");
+    simdisk_lose_archive(x->disk, false);
+    change_setting(x, false, "the return of the archive");
+    if (retained == 0 || simdisk_counts(x->disk)->renamed_archived != retained)
+        broken("%" PRIu64 " of %" PRIu64 " retained segments are archived",
+               simdisk_counts(x->disk)->renamed_archived, retained);
+}
+
+static void change_settings(struct months *x)
+{
+    x->config.keep.max_age_ms = 100 * KEEP_MS;
+    change_setting(x, rng_below(&x->rng, 2) == 0, "raising keep-time");
+    for (unsigned i = 0; i < 3; i++) {
+        x->config.keep.erase = !x->config.keep.erase;
+        change_setting(x, i == 0 || rng_below(&x->rng, 2) == 0,
+                       "switching erase-history");
+    }
+    lower_keep_size(x);
+    turn_on_archive(x);
+}
+
 /* While a jump is unconfirmed, expired keys must neither cause refusals nor pile up. */
 static void overfill_after_jump(struct months *x)
 {
@@ -366,6 +440,7 @@ static void run(const struct sim_options *options, struct sim_result *result)
     add_key(&x);
     while (x.now_ms < options->length_ms)
         run_day(&x, options->seed % 2 == 0);
+    change_settings(&x);
     overfill_after_jump(&x);
     stop(&x);
     simdisk_free(x.disk);

@@ -156,7 +156,7 @@ static void examine(struct doctor *d)
         doctor_sync,        doctor_clock,        doctor_descriptors, doctor_ports,
         doctor_protections, check_counter_limit, check_keys,         doctor_etcd,
         doctor_asterisk,    doctor_sounds,       doctor_listeners,   check_reload,
-        doctor_backup};
+        doctor_backup,      doctor_history};
 
     if (d->state == DOCTOR_STATE_EXISTS)
         processes_look(&d->processes);

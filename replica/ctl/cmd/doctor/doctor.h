@@ -44,6 +44,8 @@ void doctor_key(struct doctor *d);
 void doctor_room(struct doctor *d);
 void doctor_sync(struct doctor *d);
 void doctor_backup(struct doctor *d);
+/* replica/ctl/cmd/doctor/history.c: how much history the node keeps. */
+void doctor_history(struct doctor *d);
 /* replica/ctl/cmd/doctor/host.c: the machine. */
 void doctor_clock(struct doctor *d);
 void doctor_descriptors(struct doctor *d);

@@ -3,13 +3,12 @@
 #include <stdio.h>
 
 #include "common/base/clock.h"
-#include "replica/ctl/lib/backup/backup_policy.h"
 #include "replica/output/out.h"
 
 bool backup_age_format(struct last_backup last, char text[BACKUP_AGE_SIZE])
 {
     const uint64_t now_ms = clock_wall_ms();
-    const bool overdue = backup_policy_is_overdue(last, now_ms);
+    const bool overdue = last_backup_is_overdue(last, now_ms);
     const char *advice = overdue ? "; overdue: see journalctl -u 'tally-backup*'" : "";
     char span[CTL_SPAN_SIZE];
 

@@ -5,7 +5,7 @@
 #include "common/base/minmax.h"
 #include "replica/output/json_get.h"
 
-enum { RESERVE_BYTES = 1 << 30, OVERDUE_MS = 48 * 60 * 60 * 1000 };
+enum { RESERVE_BYTES = 1 << 30 };
 
 uint64_t backup_policy_sequence(const json_t *manifest, const char *name, const char *key)
 {
@@ -21,9 +21,4 @@ uint64_t backup_policy_sequence(const json_t *manifest, const char *name, const 
 uint64_t backup_policy_reserve(uint64_t bytes, uint64_t disk_bytes)
 {
     return max_u64(bytes, min_u64(RESERVE_BYTES, disk_bytes / 10));
-}
-
-bool backup_policy_is_overdue(struct last_backup last, uint64_t now_ms)
-{
-    return last.attempted && now_ms > last.made_ms + OVERDUE_MS;
 }

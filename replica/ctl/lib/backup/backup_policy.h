@@ -2,10 +2,7 @@
 #ifndef REPLICA_CTL_LIB_BACKUP_BACKUP_POLICY_H
 #define REPLICA_CTL_LIB_BACKUP_BACKUP_POLICY_H
 #include <jansson.h>
-#include <stdbool.h>
 #include <stdint.h>
-
-#include "replica/dir/last_backup.h"
 
 /* Returns the backup's position in the rotation of the node with the public key `key`,
  * counting from 1. Unlike a date, it orders backups even if the clock was wrong. Returns 0
@@ -17,9 +14,5 @@ uint64_t backup_policy_sequence(const json_t *manifest, const char *name,
 /* Returns the bytes that must remain free after a backup of `bytes` on a file system of
  * `disk_bytes`. They suffice for the node's next checkpoint, of which the backup has one. */
 uint64_t backup_policy_reserve(uint64_t bytes, uint64_t disk_bytes);
-
-/* Returns true if backups are attempted, but none has succeeded for two days. The alert
- * TallyBackupOld has the same limit. */
-bool backup_policy_is_overdue(struct last_backup last, uint64_t now_ms);
 
 #endif

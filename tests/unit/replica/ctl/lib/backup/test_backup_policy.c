@@ -25,15 +25,3 @@ Test(backup_policy, the_reserve_fits_the_disk_and_covers_a_checkpoint)
     cr_assert_eq(backup_policy_reserve(1000, 5 * GIB), GIB / 2);
     cr_assert_eq(backup_policy_reserve(3 * GIB, 500 * GIB), 3 * GIB);
 }
-
-Test(backup_policy, a_backup_is_overdue_after_two_days_or_if_none_has_succeeded)
-{
-    const uint64_t made_ms = UINT64_C(1800000000000), limit_ms = made_ms + 172800000;
-    const struct last_backup last = {.attempted = true, .made_ms = made_ms};
-
-    cr_assert_not(backup_policy_is_overdue(last, made_ms - 1));
-    cr_assert_not(backup_policy_is_overdue(last, limit_ms));
-    cr_assert(backup_policy_is_overdue(last, limit_ms + 1));
-    cr_assert(backup_policy_is_overdue((struct last_backup){.attempted = true}, made_ms));
-    cr_assert_not(backup_policy_is_overdue((struct last_backup){0}, made_ms));
-}

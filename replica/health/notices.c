@@ -1,0 +1,52 @@
+#include "replica/health/notices.h"
+
+#include <string.h>
+
+#include "replica/dir/history_cut.h"
+#include "replica/output/json_get.h"
+#include "replica/output/out.h"
+
+static json_t *notice(json_t *what, const char *remedy)
+{
+    return json_pack("{s:o, s:s}", "what", what, "do", remedy);
+}
+
+json_t *notice_of_history(const json_t *status)
+{
+    const json_t *history = json_object_get(status, "history");
+    const char *cause = json_get_text(history, "cut_short", NULL);
+    char size[CTL_SIZE_SIZE];
+
+    if (cause == NULL)
+        return NULL;
+    if (strcmp(cause, history_cut_name(RETENTION_FREE_SPACE)) == 0)
+        return notice(
+            json_string("history is shorter than keep-time: its oldest part was deleted "
+                        "because the disk was low on space"),
+            "keep more than 512 MiB free on the state directory's file system. To end this "
+            "warning before keep-time has passed, delete " HISTORY_CUT_FILE
+            " in the state directory");
+    ctl_format_size(json_get_unsigned(history, "keep_bytes"), size);
+    return notice(
+        json_sprintf("history is shorter than keep-time: its oldest part was deleted "
+                     "because it exceeded keep-size (%s)",
+                     size),
+        "raise keep-size or lower keep-time in [log] of tally.conf, and run: systemctl "
+        "reload tally");
+}
+
+json_t *notice_of_backup(struct last_backup last, uint64_t now_ms)
+{
+    static const char remedy[] = "run journalctl -u 'tally-backup*' for the cause";
+    char span[CTL_SPAN_SIZE];
+
+    if (!last_backup_is_overdue(last, now_ms))
+        return NULL;
+    if (last.made_ms == 0)
+        return notice(
+            json_string("the nightly backup is overdue: none has succeeded yet"), remedy);
+    ctl_format_span(now_ms - last.made_ms, span);
+    return notice(
+        json_sprintf("the nightly backup is overdue: the last one was made %s ago", span),
+        remedy);
+}
