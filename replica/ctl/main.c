@@ -8,6 +8,7 @@
 
 #include "common/base/log.h"
 #include "common/base/std_fds.h"
+#include "replica/control/settings_shm.h"
 #include "replica/ctl/cmd/commands.h"
 #include "replica/ctl/lib/client/command_warnings.h"
 #include "replica/ctl/lib/suggest.h"
@@ -25,6 +26,9 @@ static enum ctl_exit open_node(struct ctl *ctl, bool allows_api_socket)
         return code;
     snprintf(ctl->archive, sizeof ctl->archive, "%s", location.archive);
     ctl->country = location.country;
+    /* Requests to a stopped node run in this process, which then has to supply the country. */
+    if (location.country != 0 && control_settings_map() == ERR_OK)
+        control_settings_publish(&(struct control_settings){.country = location.country});
     denied = access(location.state_dir, X_OK) != 0 && errno == EACCES;
     if (denied && allows_api_socket && location.socket[0] != '\0') {
         ctl_node_open_socket(&ctl->node, location.socket);

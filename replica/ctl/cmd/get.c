@@ -54,6 +54,8 @@ static enum ctl_exit get_run(struct ctl *ctl)
             code = result; /* Continue: the remaining counters may exist. */
             continue;
         }
+        if (json_get_number(counter, "total") == 0)
+            (void)ctl_explain_unknown_country(ctl);
         if (cmdline->arg_count == 1 && !ctl->json)
             printf("%" JSON_INTEGER_FORMAT "\n", json_get_number(counter, "total"));
         else

@@ -70,7 +70,7 @@ static void report_prefix_match(struct ctl *ctl,
     const char *of = request->given.option[VERB_OPTION_OF].at;
     json_t *response;
 
-    if (of == NULL ||
+    if (of == NULL || !ctl->node.running ||
         ctl_node_try_request(&ctl->node,
                              json_pack("{s:s, s:s, s:o, s:s}", "do", "recall", "name",
                                        request->name, "of", ctl_key_to_json(of), "match",
@@ -106,7 +106,7 @@ static enum ctl_exit run_verb(struct ctl *ctl, enum verb verb, const char *arg,
     struct ctl_component_request request;
     enum ctl_exit code;
     json_t *response;
-    bool missing;
+    bool missing, explained;
 
     code = ctl_component_parse(ctl, verb_specs[verb].name, arg, &request);
     if (code == CTL_OK)
@@ -127,11 +127,12 @@ static enum ctl_exit run_verb(struct ctl *ctl, enum verb verb, const char *arg,
             return code;
         }
     }
+    explained = missing && ctl_explain_unknown_country(ctl);
     if (ctl->json || (!missing && verb != VERB_FORGET))
         print_value(ctl, request.name, response, value_only);
-    else if (missing)
+    else if (missing && !explained)
         report_missing(ctl, verb, &request);
-    else
+    else if (!missing)
         report_forgotten(&request);
     if (missing && !ctl->json)
         report_prefix_match(ctl, &request);

@@ -2,7 +2,6 @@
  * Until it is whole its file FORMAT says so, and neither tallyd nor tallyctl takes it for a node. */
 #include <errno.h>
 #include <fcntl.h>
-#include <fnmatch.h>
 #include <inttypes.h>
 #include <libgen.h>
 #include <pwd.h>
@@ -11,8 +10,10 @@
 #include <stdlib.h>
 #include <string.h>
 #include <sys/stat.h>
+#include <time.h>
 #include <unistd.h>
 
+#include "common/base/clock.h"
 #include "common/text/decimal.h"
 #include "replica/block/streams.h"
 #include "replica/ctl/cmd/restore/restored_log.h"
@@ -37,7 +38,6 @@ struct restore {
     bool shared;    /* made in a cluster: others hold what was counted since */
     bool voted;     /* it knows of people who have voted */
     bool skip_said; /* skip is what was asked for */
-    bool has_match; /* the backup has a counter that matches --counter */
     bool lossless;  /* the node has written nothing since the backup */
     int32_t skip;
     struct copy copy;
@@ -45,7 +45,7 @@ struct restore {
     struct key_pair key;
     struct key_pair former; /* with a new key: the one before, if has_former */
     bool has_former;
-    uint64_t skipped; /* counters */
+    struct counter_selection counters; /* those that --skip advances */
 };
 
 /* ---- what is asked for ---- */
@@ -82,10 +82,19 @@ static enum ctl_exit choose_key(struct restore *r)
         r->voted ? ", which cannot recognize previous voters" : "");
 }
 
+static bool time_codes_are_valid(const char *pattern)
+{
+    for (const char *at = strchr(pattern, '%'); at != NULL; at = strchr(at + 1, '%'))
+        if (!conf_page_pattern_valid((char[]){'%', at[1], '\0'}))
+            return false;
+    return true;
+}
+
 static enum ctl_exit read_words(struct restore *r)
 {
     const struct ctl_cmdline *words = r->ctl->cmdline;
-    const char *skip = words->option[CTL_OPT_SKIP];
+    const char *skip = words->option[CTL_OPT_SKIP],
+               *pattern = words->option[CTL_OPT_COUNTER];
     enum ctl_exit code = ctl_locate_node(r->ctl, &r->where);
 
     if (code != CTL_OK)
@@ -98,7 +107,10 @@ static enum ctl_exit read_words(struct restore *r)
     if (skip != NULL && !read_skip(skip, &r->skip))
         return ctl_usage_error("--skip %.64s: expected a number from 0 to %d", skip,
                                INT32_MAX);
-    if (skip == NULL && words->option[CTL_OPT_COUNTER] != NULL)
+    if (pattern != NULL && !time_codes_are_valid(pattern))
+        return ctl_usage_error(
+            "--counter %.100s: the time codes are %%Y, %%m, %%d, %%H and %%M", pattern);
+    if (skip == NULL && pattern != NULL)
         return ctl_usage_error(
             "--counter requires --skip N: it selects the counters to advance");
     return CTL_OK;
@@ -158,24 +170,13 @@ static bool is_last_node(const struct restore *r)
     return roster_live_count(&roster) == (roster_is_live(&roster, &self) ? 1 : 0);
 }
 
-static bool has_matching_counter(struct core *core, const char *pattern)
-{
-    for (const struct item *item = core_seek_counter(core, "", 0, false); item != NULL;
-         item = counters_next(item)) {
-        char name[NAME_MAX_BYTES + 1] = "";
-
-        memcpy(name, item->key, item->key_len);
-        if (fnmatch(pattern, name, 0) == 0)
-            return true;
-    }
-    return false;
-}
-
 /* Whether more than one node, or one with peers, has written it. */
 static enum err see_shared(struct restore *r)
 {
     static const struct public_key nobody;
     const char *pattern = r->ctl->cmdline->option[CTL_OPT_COUNTER];
+    const time_t now = (time_t)(clock_wall_ms() / 1000);
+    struct tm local = {.tm_mday = 1};
     char path[PATH_MAX + 8];
     struct disk *disk;
     struct look look;
@@ -191,9 +192,13 @@ static enum err see_shared(struct restore *r)
         return err;
     r->shared = core_streams(look.core)->provisional && !is_last_node(r);
     r->voted = core_has_voters(look.core);
-    r->has_match = pattern != NULL && has_matching_counter(look.core, pattern);
+    localtime_r(&now, &local);
+    if (!counter_selection_make(look.core, pattern, &local, &r->counters)) {
+        ctl_complain("nothing was restored: out of memory");
+        err = ERR_MEMORY;
+    }
     look_close(&look);
-    return ERR_OK;
+    return err;
 }
 
 static enum ctl_exit open_backup(struct restore *r)
@@ -307,18 +312,52 @@ static void warn_of_rollback(const struct restore *r)
         when, r->shared ? ", unless a peer still has the later changes" : "");
 }
 
-static enum ctl_exit check_counter_pattern(const struct restore *r)
+static bool has_time_codes(const struct restore *r)
 {
     const char *pattern = r->ctl->cmdline->option[CTL_OPT_COUNTER];
 
-    if (pattern == NULL || r->skip == 0 || r->has_match)
+    return pattern != NULL && strchr(pattern, '%') != NULL;
+}
+
+static enum ctl_exit check_counter_pattern(const struct restore *r)
+{
+    const char *pattern = r->ctl->cmdline->option[CTL_OPT_COUNTER];
+    const struct counter_selection *counters = &r->counters;
+
+    if (pattern == NULL || r->skip == 0)
         return CTL_OK;
-    ctl_complain(
-        "nothing was restored: no counter in the backup matches --counter %.100s. "
-        "Check the name. If the counter is newer than the backup, restore with "
-        "--skip 0 and advance it with tallyctl add",
-        pattern);
+    if (counters->count > 0) {
+        if (!counters->in_backup)
+            ctl_complain(
+                "warning: the backup has no counter %.100s for any date, so check "
+                "that name. %s is created",
+                pattern, counters->names[0]);
+        return CTL_OK;
+    }
+    if (counters->suggestion[0] != '\0')
+        ctl_complain("nothing was restored: no counter in the backup matches --counter "
+                     "%.100s. For a counter that is named by date, use --counter '%s'",
+                     pattern, counters->suggestion);
+    else
+        ctl_complain(
+            "nothing was restored: no counter in the backup matches --counter %.100s. "
+            "Check the name. If the counter is newer than the backup, restore with "
+            "--skip 0 and advance it with tallyctl add",
+            pattern);
     return CTL_FAILED;
+}
+
+static void warn_of_past_dates(const struct restore *r)
+{
+    const struct counter_selection *counters = &r->counters;
+
+    if (r->skip > 0 && counters->past_count > 0)
+        ctl_complain(
+            "warning: --skip also advances %zu counter%s of past dates, such as %s, "
+            "but none that began after the backup. To advance only the current "
+            "one, restore again with --counter '%s'",
+            counters->past_count, ctl_plural(counters->past_count), counters->past_name,
+            counters->past_pattern);
 }
 
 static const char why_skip[] =
@@ -432,15 +471,15 @@ static enum err write_restored(struct restore *r)
                                               : json_get_text(r->manifest, "node", ""),
         .segment_bytes = segment_bytes(r),
         .skip = r->skip,
-        .pattern = r->ctl->cmdline->option[CTL_OPT_COUNTER]};
+        .counters = &r->counters};
     enum err err;
 
     if (r->skip == 0 && !r->has_former)
         return ERR_OK;
-    err = restored_write(&restored, &r->skipped);
+    err = restored_write(&restored);
     if (err == ERR_RANGE)
         ctl_complain("--skip %" PRId32 ": a counter's total would exceed 2^62", r->skip);
-    if (err == ERR_OK && r->skip > 0 && r->skipped == 0)
+    if (err == ERR_OK && r->skip > 0 && r->counters.count == 0)
         ctl_complain("--skip: there is no counter, so none was corrected");
     return err;
 }
@@ -530,7 +569,8 @@ static void print_json(const struct restore *r)
     json_object_set_new(json, "new_key", json_boolean(r->key_path[0] == '\0'));
     json_object_set_new(json, "voters_known", json_boolean(knows_voters(r)));
     json_object_set_new(json, "skip", json_integer(r->skip));
-    json_object_set_new(json, "skipped", json_integer((json_int_t)r->skipped));
+    json_object_set_new(json, "skipped",
+                        json_integer(r->skip > 0 ? (json_int_t)r->counters.count : 0));
     json_object_set(json, "made_ms", json_object_get(r->manifest, "made_ms"));
     json_object_set(json, "position", json_object_get(r->manifest, "position"));
     json_object_set(json, "counts", json_object_get(r->manifest, "counts"));
@@ -552,6 +592,20 @@ static void print_key(const struct restore *r)
         puts("             previous voters are still recognized: the old key was found");
 }
 
+/* With time codes, the names show which date and time zone applied. */
+static void print_skipped(const struct restore *r)
+{
+    enum { NAMES_SHOWN = 5 };
+    const size_t count = r->counters.count;
+
+    printf("skipped      %" PRId32
+           " number%s on %s%zu counter%s: tallyctl log --tag '" SKIP_REASON "'\n",
+           r->skip, ctl_plural((uint64_t)r->skip), count == 1 ? "" : "each of ", count,
+           ctl_plural(count));
+    for (size_t i = 0; has_time_codes(r) && i < count && i <= NAMES_SHOWN; i++)
+        printf("             %s\n", i < NAMES_SHOWN ? r->counters.names[i] : "...");
+}
+
 static void print_text(const struct restore *r)
 {
     char when[CTL_TIME_SIZE];
@@ -568,10 +622,7 @@ static void print_text(const struct restore *r)
            json_get_number(r->manifest, "blocks"));
     print_key(r);
     if (r->skip > 0)
-        printf("skipped      %" PRId32 " number%s on %s%" PRIu64
-               " counter%s: tallyctl log --tag '" SKIP_REASON "'\n",
-               r->skip, ctl_plural((uint64_t)r->skip), r->skipped == 1 ? "" : "each of ",
-               r->skipped, ctl_plural(r->skipped));
+        print_skipped(r);
     if (!r->lossless)
         printf("reports      exit with 4 for the time since then%s\n",
                r->shared ? ", unless a peer returns its usage" : "");
@@ -601,6 +652,8 @@ static enum ctl_exit run(struct restore *r)
     if (code == CTL_OK)
         code = ask_skip(r);
     if (code == CTL_OK)
+        warn_of_past_dates(r);
+    if (code == CTL_OK)
         code = choose_owner(r);
     return code == CTL_OK ? make(r) : code;
 }
@@ -619,6 +672,7 @@ static enum ctl_exit restore_run(struct ctl *ctl)
         print_text(&r);
     copy_close(&r.copy);
     json_decref(r.manifest);
+    counter_selection_free(&r.counters);
     sodium_memzero(&r.key, sizeof r.key);
     sodium_memzero(&r.former, sizeof r.former);
     return code;
@@ -644,7 +698,7 @@ const struct ctl_command ctl_restore_command = {
     .option = {{CTL_OPT_KEY, "the node's private key"},
                {CTL_OPT_NEW_KEY, "generate a new key if the original is lost"},
                {CTL_OPT_SKIP, "advance counters by N to avoid reissuing numbers"},
-               {CTL_OPT_COUNTER, "with --skip: only counters matching, e.g., 'vote-*'"}},
+               {CTL_OPT_COUNTER, "with --skip: only these, e.g., 'tickets-%Y%m%d'"}},
     .without_node = true,
     .run = restore_run,
 };

@@ -1,10 +1,8 @@
 #include "replica/ctl/cmd/restore/restored_log.h"
 
-#include <fnmatch.h>
 #include <semaphore.h>
 #include <sodium.h>
 #include <stdio.h>
-#include <stdlib.h>
 #include <string.h>
 
 #include "replica/node/node.h"
@@ -12,17 +10,10 @@
 
 enum { TOGETHER = 1024 }; /* corrections between two commits */
 
-struct name {
-    uint8_t len;
-    char text[NAME_MAX_BYTES + 1];
-};
-
 struct writing {
     struct disk *disk;
     struct node *node;
     sem_t made;
-    struct name *names;
-    size_t count;
     enum status refused; /* of a correction; STATUS_FINAL: none was */
 };
 
@@ -88,52 +79,31 @@ static enum err maintain(struct writing *s, bool (*again)(const struct node *nod
 
 /* ---- what is corrected ---- */
 
-static enum err list_names(struct writing *s, const char *pattern)
-{
-    struct core *core = node_core(s->node);
-    const struct item *item = core_seek_counter(core, "", 0, false);
-    struct core_stats figures;
-
-    core_stats(core, &figures);
-    s->names = calloc(figures.items + 1, sizeof *s->names);
-    if (s->names == NULL)
-        return ERR_MEMORY;
-    for (; item != NULL; item = counters_next(item)) {
-        struct name *name = &s->names[s->count];
-
-        name->len = item->key_len;
-        memcpy(name->text, item->key, name->len);
-        name->text[name->len] = '\0';
-        if (pattern == NULL || fnmatch(pattern, name->text, 0) == 0)
-            s->count++;
-    }
-    return ERR_OK;
-}
-
-static enum err correct(struct writing *s, const struct name *name, int32_t numbers)
+static enum err correct(struct writing *s, const char *name, int32_t numbers)
 {
     struct msg_request request = {
         .verb = VERB_COUNT, .amount = numbers, .heard = node_position(s->node)};
 
     randombytes_buf(&request.id, sizeof request.id);
     id_mark_correction(&request.id);
-    request.name_len = name->len;
-    memcpy(request.name, name->text, name->len);
+    request.name_len = (uint8_t)strlen(name);
+    memcpy(request.name, name, request.name_len);
     request.tag_len = sizeof SKIP_REASON - 1;
     memcpy(request.tag, SKIP_REASON, request.tag_len);
     return node_count(s->node, &request, 0, node_time_now());
 }
 
-static enum err correct_all(struct writing *s, int32_t numbers)
+static enum err correct_all(struct writing *s, const struct counter_selection *counters,
+                            int32_t numbers)
 {
     enum err err = ERR_OK;
 
-    for (size_t i = 0; i < s->count && err == ERR_OK; i++) {
+    for (size_t i = 0; i < counters->count && err == ERR_OK; i++) {
         if (i % TOGETHER == 0)
             err = maintain(s, node_short);
         if (err == ERR_OK)
-            err = correct(s, &s->names[i], numbers);
-        if (err == ERR_OK && (i % TOGETHER == TOGETHER - 1 || i + 1 == s->count))
+            err = correct(s, counters->names[i], numbers);
+        if (err == ERR_OK && (i % TOGETHER == TOGETHER - 1 || i + 1 == counters->count))
             err = node_commit(s->node, node_time_now());
         if (err == ERR_OK && s->refused != STATUS_FINAL)
             err = s->refused == STATUS_DENIED ? ERR_RANGE : ERR_REFUSED;
@@ -157,18 +127,15 @@ static enum err run(struct writing *s, const struct restored *r)
     if (err == ERR_OK && r->former_key != NULL)
         err = inherit_voters(s, r->former_key);
     if (err == ERR_OK && r->skip > 0)
-        err = list_names(s, r->pattern);
-    if (err == ERR_OK)
-        err = correct_all(s, r->skip);
+        err = correct_all(s, r->counters, r->skip);
     return err == ERR_OK ? maintain(s, node_busy) : err;
 }
 
-enum err restored_write(const struct restored *restored, uint64_t *counters)
+enum err restored_write(const struct restored *restored)
 {
     struct writing s = {.refused = STATUS_FINAL};
     enum err err;
 
-    *counters = 0;
     sem_init(&s.made, 0, 0);
     err = disk_posix_open("log", on_made, &s.made, &s.disk);
     if (err != ERR_OK)
@@ -181,7 +148,5 @@ enum err restored_write(const struct restored *restored, uint64_t *counters)
         node_close(s.node);
     disk_posix_close(s.disk);
     sem_destroy(&s.made);
-    free(s.names);
-    *counters = s.count;
     return err;
 }

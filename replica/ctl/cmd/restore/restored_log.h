@@ -6,6 +6,7 @@
 
 #include "common/base/err.h"
 #include "replica/block/crypto.h"
+#include "replica/ctl/cmd/restore/counter_selection.h"
 
 /* The reason logged when tallyctl restore --skip raises a counter, to skip numbers issued
  * after the backup. */
@@ -22,15 +23,14 @@ struct restored {
     /* Amount to add to each counter (--skip), to skip numbers that callers may have heard
      * after the backup was made. */
     int32_t skip;
-    /* skip numbers only on counters that match this pattern; NULL for all */
-    const char *pattern;
+    const struct counter_selection *counters; /* those that are advanced by `skip` */
 };
 
 /* Appends the restore's blocks to the log, as a new stream (chain of blocks). The working
  * directory must be the state directory, and no tallyd may be using it. On ERR_OK
- * everything is durable, and *counters is the number of counters raised by --skip.
+ * everything is durable.
  * Errors: ERR_RANGE  a total would exceed 2^62
  *         ERR_FULL, and those of node_open() */
-enum err restored_write(const struct restored *restored, uint64_t *counters);
+enum err restored_write(const struct restored *restored);
 
 #endif

@@ -239,7 +239,9 @@ void command_warnings_check(struct ctl *ctl, const struct ctl_command *command)
     warning_set_handler(print_warning);
     check_values(ctl->cmdline, command);
     check_stored_key(ctl);
-    check_name(ctl, option[CTL_OPT_COUNTER], NAME_COUNTER);
+    /* restore interprets the time codes of --counter itself. */
+    if (strcmp(command->name, "restore") != 0)
+        check_name(ctl, option[CTL_OPT_COUNTER], NAME_COUNTER);
     check_name(ctl, option[CTL_OPT_NOTES], NAME_ANY_NOTE);
     for (size_t i = 0; i < sizeof name_arguments / sizeof *name_arguments; i++)
         if (strcmp(name_arguments[i].command, command->name) == 0 &&

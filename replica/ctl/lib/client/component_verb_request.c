@@ -59,6 +59,24 @@ enum ctl_exit ctl_component_parse(const struct ctl *ctl, const char *verb,
     return ctl_component_parse_options(ctl, row, parsed->name, &parsed->given, &request);
 }
 
+bool ctl_explain_unknown_country(const struct ctl *ctl)
+{
+    const char *of = ctl->cmdline->option[CTL_OPT_OF];
+    const bool by_prefix = ctl_cmdline_option(ctl->cmdline, "match") != NULL;
+
+    if (ctl->node.running || ctl->cmdline->option[CTL_OPT_DIR] == NULL || of == NULL ||
+        !key_is_phone(of, strlen(of), 0) || (of[strspn(of, " ")] == '+' && !by_prefix))
+        return false;
+    ctl_complain(
+        "%.128s was not found, but %s, so national and international formats do "
+        "not match each other. Give the number as tallyctl notes or quotas lists "
+        "it: usually in international format, with + and the country code",
+        of,
+        ctl->node.is_backup ? "a backup does not record the setting country"
+                            : "-d does not read country from tally.conf");
+    return true;
+}
+
 json_t *ctl_key_to_json(const char *text)
 {
     char key[OF_MAX_BYTES + 1], escaped[KEY_ESCAPED_SIZE];

@@ -42,4 +42,8 @@ json_t *ctl_component_to_json(const struct verb_spec *verb,
 /* Reports which string ctl_component_to_json() failed on. Returns CTL_USAGE. */
 enum ctl_exit ctl_component_reject_encoding(const struct verb_args *given);
 
+/* Call this after a lookup of --of has found nothing. If the cause may be that the node's
+ * country is unknown, as in a backup, says so on standard error and returns true. */
+bool ctl_explain_unknown_country(const struct ctl *ctl);
+
 #endif
