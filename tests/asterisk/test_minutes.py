@@ -21,6 +21,7 @@ from support.models.history_recorder import wait_final_writes
 from support.page import blocks_of
 
 DIAL = " same => n,Dial(PJSIP/${EXTEN}@trunk1,60,U(tally-answered))\n"
+PATH_PHONES = ("101", "102", "103", "104", "105", "106", "107", "108", "front-desk")
 SECONDS = "seconds,of=phone,per=month,unit=second"
 PREPAID = "prepaid,of=phone,max=0,unit=second"
 
@@ -61,7 +62,8 @@ class MinutesTest(Cluster):
             self.office.ami.events.clear()
 
     def node_logs(self):
-        return f"{super().node_logs()}--- Asterisk\n{self.office.pbx.log()[self.log_start:][-30000:]}"
+        log = re.sub(r".*AGI [RT]x .*\n", "", self.office.pbx.log()[self.log_start:])
+        return f"{super().node_logs()}--- Asterisk\n{log[-30000:]}"
 
     def use(self, *routes, **variables):
         """Route N takes the numbers that begin with N."""
@@ -76,9 +78,9 @@ class MinutesTest(Cluster):
                 for each in json.loads(self.node_.ctl("--json", "status", check=False).stdout)["warnings"]]
 
     def complaints(self):
-        """Returns Asterisk's warnings and errors, except those about SIP, which any cancelled call causes."""
+        """Returns Asterisk's warnings and errors, except those that any cancelled call or Macro() causes."""
         return [line for level in (" WARNING", " ERROR") for line in self.office.log_lines(level, self.log_start)
-                if "chan_pjsip.c" not in line]
+                if not re.search("chan_pjsip.c|app_macro.c", line)]
 
     def assertBilled(self, **quotas):
         self.office.wait_idle()
@@ -86,6 +88,11 @@ class MinutesTest(Cluster):
 
     def assertQuiet(self):
         self.assertEqual(self.complaints() + self.warnings(), [])
+
+    def call_on_every_path(self):
+        """Returns the carrier's dialogs by phone."""
+        return {phone: path(self.office, phone, number_on(0))
+                for phone, path in zip(PATH_PHONES, CALL_PATHS, strict=True)}
 
     def status_of(self, phone, route=0, **identity):
         """Places a call, hangs up at once, and returns its SIP status."""
@@ -98,8 +105,7 @@ class MinutesTest(Cluster):
 class Counting(MinutesTest):
     def test_every_call_path_is_counted_for_the_phone_that_caused_it(self):
         self.use(meter(SECONDS) + DIAL)
-        phones = ("101", "102", "103", "104", "105", "106", "front-desk")
-        calls = {phone: path(self.office, phone, number_on(0)) for phone, path in zip(phones, CALL_PATHS, strict=True)}
+        calls = self.call_on_every_path()
         self.assertBilled(seconds={phone: talk(call, 3) for phone, call in calls.items()})
         self.assertEqual(self.warnings(), [])
 
@@ -116,6 +122,18 @@ class Counting(MinutesTest):
         self.assertAlmostEqual(reported(self.node_, "seconds").pop("101"), sum(leg.duration + 0.5 for leg in legs),
                                delta=1.4)
         self.assertEqual(list(reported(self.node_, "seconds")), ["101"])
+
+    def test_a_transfer_by_feature_code_is_counted_for_the_phone_that_made_it(self):
+        self.use(meter("minutes,of=phone") + DIAL, " same => n,Dial(PJSIP/202,,T)\n")
+        self.assertEqual((call := self.office["101"].call(number_on(1))).result(), OK)
+        self.office.ami.wait(lambda: self.office.ami.find("BridgeEnter", BridgeNumChannels="2"), "the bridge")
+        call.press("*2")
+        eventually(lambda: "pbx-transfer" in self.office.pbx.log()[self.log_start:], 30, "Asterisk asks for the number")
+        call.press((number := number_on(0)) + "#")
+        carrier = self.office.answered(number)
+        call.hang_up()
+        carrier.hang_up()
+        self.assertBilled(minutes={"101": 1})
 
     def test_a_started_minute_counts_but_not_a_menu_or_an_unanswered_call(self):
         self.use(" same => n,Answer()\n same => n,Wait(1.5)\n" + meter(SECONDS) + DIAL,
@@ -170,19 +188,24 @@ class Counting(MinutesTest):
         self.assertEqual(self.warnings(), [])
 
     def test_call_records_are_those_of_a_route_without_minutes(self):
+        """Records vary with timing, even without minutes, if Asterisk replaces a channel during the call."""
+        paths = [path for path in CALL_PATHS if not re.search("forwarded|dialer|ringing", path.__name__)]
+
         def records(lines):
             self.use(lines + "exten => h,1,NoOp()\nexten => unused,1,NoOp()\n")
             start = len(self.office.ami.events)
-            for path in CALL_PATHS:
-                path(self.office, "101", number_on(0)).hang_up()
-                self.office.wait_idle()
+            calls = [path(self.office, phone, number_on(0)) for phone, path in zip(PATH_PHONES, paths)]
+            for call in calls:
+                talk(call)
+            self.office.wait_idle()
             fields = "Source Destination DestinationContext Channel DestinationChannel LastApplication Disposition"
             texts = (" ".join(record[name] for name in fields.split())
                      for record in self.office.pbx.flush_records(start))
             # Any U() becomes the last application of the dialed channel.
             return sorted(re.sub(r"-[0-9a-f]{8}|\d{5}\b", "", text).replace(" Return ", " AppDial ") for text in texts)
         self.maxDiff = None
-        self.pay("101", 1000)
+        for phone in PATH_PHONES:
+            self.pay(phone, 1000)
         self.assertEqual(records(meter(PREPAID) + DIAL), records(dial("trunk1", "")))
 
     def test_own_subroutines_get_their_arguments_and_can_reject_a_trunk(self):
@@ -282,6 +305,14 @@ class Trunks(MinutesTest):
         self.assertBilled(minutes={"101": 1})
         self.assertEqual(self.status_of("101"), BUSY)
 
+    def test_a_rolling_cap_denies_the_call_after_its_last_minute(self):
+        self.use(meter("minutes,of=phone,max=1,for=24h,rolling=yes") + DIAL)
+        self.assertEqual(self.status_of("101"), OK)
+        self.assertBilled(minutes={"101": 1})
+        self.assertEqual(self.status_of("101"), BUSY)
+        self.assertIn("/count,minutes,of=101,for=24h,rolling=yes,", self.office.pbx.log())
+        self.assertQuiet()
+
     def test_empty_options_are_absent(self):
         self.use(meter("minutes, of=phone,max=,per=,,longest=,trunk=") + DIAL)
         self.assertEqual(self.status_of("101"), OK)
@@ -308,12 +339,20 @@ class Credit(MinutesTest):
 
     def test_the_cut_off_survives_every_call_path(self):
         self.use(meter(PREPAID) + DIAL)
-        phones = ("101", "102", "103", "104", "105", "106", "front-desk")
-        for phone in phones:
+        for phone in PATH_PHONES:
             self.pay(phone, 5)
-        for call in [path(self.office, phone, number_on(0)) for phone, path in zip(phones, CALL_PATHS)]:
+        for call in self.call_on_every_path().values():
             self.assertCutOff(call, 5)
-        self.assertBilled(prepaid=dict.fromkeys(phones, 5))
+        self.assertBilled(prepaid=dict.fromkeys(PATH_PHONES, 5))
+
+    def test_the_dialplan_cannot_extend_the_cut_off_after_a_blind_transfer(self):
+        self.use(meter(PREPAID) + DIAL, " same => n,Set(TIMEOUT(absolute)=3600)\n same => n,Wait(3600)\n")
+        self.pay("101", 4)
+        call = self.office["101"].call(number := number_on(0))
+        carrier = self.office.answered(number)
+        call.result()
+        call.transfer(number_on(1))
+        self.assertCutOff(carrier, 4)
 
     def test_the_earliest_cut_off_applies(self):
         own = "exten => unused,1,NoOp()\n[own]\nexten => s,1,Set(TIMEOUT(absolute)=${ARG1})\n same => n,Return()\n"
@@ -333,6 +372,22 @@ class Credit(MinutesTest):
             self.assertEqual(self.status_of("101"), BUSY)
             call.hang_up()
         self.assertEqual([self.status_of("101") for _ in range(3)], 3 * [OK])
+
+    def test_a_call_that_is_transferred_while_it_rings_cannot_spend_the_credit_again(self):
+        self.use(meter(PREPAID) + DIAL)
+        self.pay("101", 1000)
+        first = self.office.transferred_outward_while_ringing("101", number_on(0))
+        self.assertEqual(self.status_of("101"), BUSY)
+        first.hang_up()
+        self.pay("102", 3)
+        ringing = self.office.ringing_outward("102", number_on(0))
+        second = self.office.direct("102", number_on(0))
+        self.assertCutOff(second, 3)
+        ringing.respond(OK)
+        self.assertCutOff(ringing, 1)
+        self.office.wait_idle()
+        self.assertLessEqual(reported(self.node_, "prepaid")["102"], 3 + 2)
+        self.assertEqual(self.warnings(), [])
 
     def test_concurrent_calls_share_the_credit(self):
         self.use(meter(PREPAID + ",calls=5,longest=4s") + DIAL)

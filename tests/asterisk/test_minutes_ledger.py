@@ -6,6 +6,7 @@ import concurrent.futures
 import itertools
 import math
 import random
+import shutil
 import time
 
 import pytest
@@ -48,16 +49,17 @@ class Ledger(Cluster):
         office.start().use(node, dict(enumerate(map(route, (
             "minutes,of=phone,max=100000,per=month", "prepaid,of=phone,max=0",
             "prepaid,of=phone,max=0,calls=3,longest=2s")))))
-        office["sim7"].respond = lambda number: self.sim_responses.get(number, OK)
+        self.addCleanup(shutil.copy, f"{office.pbx.root}/log/full", f"{node.folder}/asterisk.log")
+        office["sim7"].respond = lambda number: self.sim_responses[number] or office.carrier_response(number)
         return office
 
-    def new_number(self, phone, sim_response=OK):
+    def new_number(self, phone, sim_response=None):
         number = number_on(PREPAID[phone][0] if phone in PREPAID else 0)
         self.payers[number], self.sim_responses[number] = phone, sim_response
         return number
 
     def answered_call(self, office, phone, path, fails_over):
-        talk(path(office, phone, self.new_number(phone, UNAVAILABLE if fails_over else OK)), random.randint(1, 3))
+        talk(path(office, phone, self.new_number(phone, UNAVAILABLE if fails_over else None)), random.randint(1, 3))
 
     def busy_call(self, office, phone):
         self.assertGreater(office[phone].call(self.new_number(phone, BUSY)).result(), OK)

@@ -3,14 +3,15 @@
 The first digit of an outside number selects the route. Requires root."""
 
 import itertools
+import re
 import time
 
 from support.asterisk.pbx import BASE_INCLUDE, Pbx, read, write
-from support.asterisk.softphones import OK, REDIRECT, Softphones
+from support.asterisk.softphones import OK, REDIRECT, RINGING, Softphones
 from support.harness import eventually, free_port
 from support.reports import listing, sums
 
-PHONES = ("101", "102", "103", "104", "105", "106", "201", "202", "front-desk")
+PHONES = ("101", "102", "103", "104", "105", "106", "107", "108", "201", "202", "front-desk")
 TRUNKS = ("trunk1", "trunk2", "sim7", "sim8")
 RTP_PORTS = 300
 
@@ -57,6 +58,7 @@ class MeteredOffice:
               pjsip=read(pbx.folder, "pjsip.conf").partition("; Callers")[0] + endpoints +
               "[offline](endpoint)\naors = offline\n[offline]\ntype = aor\nmax_contacts = 1\n",
               modules=read(pbx.folder, "modules.conf") + "load = func_hangupcause.so\n",
+              features="[featuremap]\natxfer => *2\n",
               rtp=f"[general]\nrtpstart = {rtp + 1}\nrtpend = {rtp + RTP_PORTS - 2}\nstrictrtp = no\n")
         self.reset_parties()
 
@@ -74,10 +76,15 @@ class MeteredOffice:
         return self.phones[name]
 
     def reset_parties(self):
+        self.ringing = set()  # The numbers that nobody answers by themselves.
         for party in self.phones:
-            forwards = party.name in PHONES
-            party.respond = lambda number, forwards=forwards: (
-                REDIRECT if forwards and number[0] in "012345678" and len(number) > 3 else OK)
+            party.respond = self.phone_response if party.name in PHONES else self.carrier_response
+
+    def carrier_response(self, number):
+        return RINGING if number in self.ringing else OK
+
+    def phone_response(self, number):
+        return REDIRECT if re.fullmatch(r"[0-8]\d{5,}", number) else self.carrier_response(number)
 
     def use(self, node, routes, include=BASE_INCLUDE, **variables):
         """`routes` maps first digits to the lines of a route. Further contexts may follow the last line."""
@@ -126,6 +133,7 @@ class MeteredOffice:
     def from_dialer(self, phone, number, **fields):
         self.ami.send("Originate", Channel=f"Local/{number}@from-internal", Context="from-internal", Exten=f"9{number}",
                       Priority=1, Account=phone, CallerID="201", Codecs="ulaw", Async="yes", **fields)
+        self.wait_bridged(f"9{number}")
         return self.answered(number)
 
     def _talk(self, phone, number):
@@ -137,6 +145,7 @@ class MeteredOffice:
     def transferred_blindly(self, phone, number):
         """The phone calls outside, and transfers that call to a colleague."""
         self._talk(phone, number).transfer(f"9{number}")
+        self.wait_bridged(f"9{number}")
         return self.answered(number)
 
     def transferred_attended(self, phone, number):
@@ -146,6 +155,30 @@ class MeteredOffice:
     def transferred_outward(self, phone, number):
         """The phone transfers a colleague to the outside number."""
         self._talk(phone, f"9{number}").transfer(number)
+        return self.answered(number)
+
+    def _transfer_while_ringing(self, phone, first, second, callee):
+        """Asterisk replaces the channel that is dialing `second` with that of the party at `first`."""
+        call = self._talk(phone, first)
+        self.ringing.add(second)
+        consultation = self[phone].call(second)
+        ringing = self.phones.wait(lambda: "tag=" in consultation.remote and callee(), f"{second} rings")
+        call.transfer(second, replaces=consultation)
+        return ringing
+
+    def transferred_while_ringing(self, phone, number):
+        """The phone calls outside, and transfers that call before the colleague answers."""
+        self._transfer_while_ringing(phone, number, f"9{number}", lambda: self["202"].find(f"9{number}")).respond(OK)
+        self.wait_bridged(f"9{number}")
+        return self.answered(number)
+
+    def ringing_outward(self, phone, number):
+        """The phone transfers a colleague to the outside number, which is still ringing."""
+        return self._transfer_while_ringing(phone, f"9{number}", number, lambda: next(
+            (found for trunk in TRUNKS if (found := self[trunk].find(number)) and not found.status), None))
+
+    def transferred_outward_while_ringing(self, phone, number):
+        self.ringing_outward(phone, number).respond(OK)
         return self.answered(number)
 
     def parked(self, phone, number):
@@ -159,6 +192,7 @@ class MeteredOffice:
 
 CALL_PATHS = (MeteredOffice.direct, MeteredOffice.forwarded, MeteredOffice.from_dialer,
               MeteredOffice.transferred_blindly, MeteredOffice.transferred_attended, MeteredOffice.transferred_outward,
+              MeteredOffice.transferred_while_ringing, MeteredOffice.transferred_outward_while_ringing,
               MeteredOffice.parked)
 
 

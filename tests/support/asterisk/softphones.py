@@ -73,11 +73,17 @@ class Dialog:
     def hang_up(self):
         with self.party.phones.changed:
             if not self.status:
+                self.remote = self.remote.partition(";tag=")[0]
                 self.request("CANCEL", branch=self.id)
             elif not self.ended:
                 self.ended = time.monotonic()
                 self.request("BYE")
         return self.wait_ended()
+
+    def press(self, keys):
+        for key in keys:
+            self.request("INFO", "Content-Type: application/dtmf-relay\n", f"Signal={key}\nDuration=90\n")
+            time.sleep(3 * AUDIO_INTERVAL)  # Asterisk processes a queued key when the next frame arrives.
 
     def transfer(self, number, replaces=None):
         """A blind transfer, or an attended one if `replaces` is the party's second call. The party then hangs up."""
@@ -116,7 +122,7 @@ class Party:
     def send(self, head, body="", contact=None):
         body = body.replace("\n", "\r\n")
         head += f"Contact: <sip:{contact or self.name}@{self.address}>\n"
-        head += "Content-Type: application/sdp\n" * bool(body) + f"Content-Length: {len(body)}\n\n"
+        head += "Content-Type: application/sdp\n" * body.startswith("v=0") + f"Content-Length: {len(body)}\n\n"
         self.socket.sendto((head.replace("\n", "\r\n") + body).encode(), (HOST, self.phones.pbx_port))
 
     def reply(self, request, status, to=None, contact=None):
@@ -136,8 +142,10 @@ class Party:
             self._on_request(dialog, method, message)
 
     def _on_response(self, dialog, status, message):
-        if status >= OK and header(message, "CSeq") == "1 INVITE":
-            dialog.remote = header(message, "To")
+        if header(message, "CSeq") != "1 INVITE":
+            return
+        dialog.remote = header(message, "To")
+        if status >= OK:
             dialog.request("ACK", branch=status != OK and dialog.id)
             if not dialog.status:
                 dialog.set_status(status, message)
