@@ -17,7 +17,7 @@
 #include "common/ipc/shmem.h"
 #include "replica/health/status_listeners.h"
 #include "server/api/audit.h"
-#include "server/api/history_queue.h"
+#include "server/api/history_request.h"
 #include "server/api/imports.h"
 #include "server/api/response.h"
 #include "server/api/state_client.h"
@@ -56,8 +56,7 @@ enum { DISCARD_MAX = 16 * API_BODY_MAX };
 struct api_server {
     const struct conf *conf;
     struct http_connections connections;
-    struct imports imports;
-    struct history_queue history;
+    struct job_queue imports, history;
     char policy[WEB_POLICY_MAX]; /* Content-Security-Policy */
     unsigned in_progress;        /* exchanges whose headers have arrived */
     bool draining;               /* responses close their connections */
@@ -76,7 +75,7 @@ struct exchange {
     size_t awaited;
     bool is_import;
     struct import_upload import;
-    struct history_request history;
+    struct queued_job history;
     char target[];
 };
 
@@ -117,8 +116,8 @@ static void exchange_end(void *arg, struct MHD_Connection *connection, void **co
     x->server->in_progress -= x->has_headers;
     json_decref(x->request.calls);
     json_decref(x->results);
-    imports_release(&x->import);
-    history_queue_release(&x->history);
+    job_queue_release(&x->import.queued);
+    job_queue_release(&x->history);
     free(x->body);
     free(x);
     *context = NULL;
@@ -249,7 +248,7 @@ static size_t send_calls(struct exchange *x)
                                                      : STATE_LANE_SINGLE,
                                  x);
     calls = json_pack("[o]",
-                      history_queue_authorization(json_array_get(x->request.calls, 0)));
+                      history_request_authorization(json_array_get(x->request.calls, 0)));
     sent = state_client_send(calls, STATE_LANE_LISTING, x);
     json_decref(calls);
     return sent;
@@ -355,7 +354,7 @@ static void admit_import(struct exchange *x, const char *method, uint64_t length
 
     x->is_import = true;
     if (code != 0)
-        imports_reject(&x->import, code, x->request.error);
+        job_queue_fail(&x->import.queued, code, x->request.error);
     else
         imports_admit(&x->server->imports, &x->import, x->server->conf, &x->request,
                       length);
@@ -363,10 +362,10 @@ static void admit_import(struct exchange *x, const char *method, uint64_t length
 
 static enum MHD_Result handle_import(struct exchange *x)
 {
-    struct import_upload *import = &x->import;
+    struct queued_job *import = &x->import.queued;
 
     if (import->code == 0)
-        imports_start(&x->server->imports, import, x->connection);
+        job_queue_start(&x->server->imports, import, x->connection);
     if (import->code != 200)
         return import->code == 0 ? MHD_YES : reject(x, import->code, import->error);
     return respond_in_place(x, import->job.bytes, import->job.len);
@@ -376,18 +375,20 @@ static enum MHD_Result handle_import(struct exchange *x)
  * is only the authorization. */
 static enum MHD_Result handle_results(struct exchange *x)
 {
-    struct history_request *history = &x->history;
     json_t *node = json_array_get(x->results, 0);
+    const char *text;
+    unsigned code;
 
     if (x->request.kind != API_HISTORY || json_object_get(node, "log") == NULL ||
         x->request.if_absent)
         return respond(x, api_response_build(&x->request, x->results));
-    if (history->code == 0)
-        history_queue_start(&x->server->history, history,
-                            json_array_get(x->request.calls, 0), node, x->connection);
-    if (history->code != 200)
-        return history->code == 0 ? MHD_YES : reject(x, history->code, history->text);
-    return respond_in_place(x, history->text, strlen(history->text));
+    if (x->history.code == 0)
+        history_request_start(&x->server->history, &x->history,
+                              json_array_get(x->request.calls, 0), node, x->connection);
+    if (x->history.code == 0)
+        return MHD_YES;
+    code = history_request_result(&x->history, &text);
+    return code == 200 ? respond_in_place(x, text, strlen(text)) : reject(x, code, text);
 }
 
 static bool append_body(struct exchange *x, const char *bytes, size_t len)
@@ -505,8 +506,8 @@ enum err api_check_tls(const struct conf *conf, struct conf_error *error)
  * that its successor shares. */
 static int serve(struct api_server *server, struct MHD_Daemon *daemon, int term_fd)
 {
-    enum { LAUNCHER_FD = 3, IMPORT_FDS, HISTORY_FDS = IMPORT_FDS + IMPORTS_MAX };
-    struct pollfd fds[HISTORY_FDS + HISTORY_QUEUE_MAX] = {
+    enum { IMPORT_FDS = 3, HISTORY_FDS = IMPORT_FDS + JOB_QUEUE_POLLFDS };
+    struct pollfd fds[HISTORY_FDS + JOB_QUEUE_POLLFDS] = {
         {.fd = term_fd, .events = POLLIN},
         {.fd = -1},
         {.fd = MHD_get_daemon_info(daemon, MHD_DAEMON_INFO_EPOLL_FD)->epoll_fd,
@@ -519,9 +520,8 @@ static int serve(struct api_server *server, struct MHD_Daemon *daemon, int term_
         MHD_UNSIGNED_LONG_LONG wait_ms;
 
         state_client_poll(now_ms >= give_up_ms);
-        imports_poll(&server->imports, now_ms >= give_up_ms);
-        history_queue_poll(&server->history, now_ms >= give_up_ms);
-        server->history.helper.lost |= fds[LAUNCHER_FD].revents != 0;
+        job_queue_poll(&server->imports, &fds[IMPORT_FDS], now_ms >= give_up_ms);
+        job_queue_poll(&server->history, &fds[HISTORY_FDS], now_ms >= give_up_ms);
         if (!server->draining &&
             (fds[0].revents != 0 || server->imports.helper.lost ||
              server->history.helper.lost ||
@@ -534,9 +534,8 @@ static int serve(struct api_server *server, struct MHD_Daemon *daemon, int term_
         }
         (void)MHD_run(daemon);
         fds[1] = state_client_flush();
-        fds[LAUNCHER_FD] = helper_pollfd(&server->history.helper);
-        imports_pollfds(&server->imports, &fds[IMPORT_FDS]);
-        history_queue_pollfds(&server->history, &fds[HISTORY_FDS]);
+        job_queue_pollfds(&server->imports, &fds[IMPORT_FDS]);
+        job_queue_pollfds(&server->history, &fds[HISTORY_FDS]);
         if (server->in_progress > 0 && busy_ms < give_up_ms)
             busy_ms = now_ms;
         if (server->draining &&
@@ -563,7 +562,7 @@ int api_main(const struct conf *conf, int listen_fd)
     json_object_seed(0); /* Seeding reads a file, so it must precede the sandbox. */
     /* The launchers are forked before the TLS key is read, and before any token arrives. */
     if (sodium_init() < 0 || imports_open(&server.imports) != ERR_OK ||
-        history_queue_open(&server.history, conf) != ERR_OK)
+        history_request_open_queue(&server.history, conf) != ERR_OK)
         return 1;
     status_listeners_set_certificate(STATUS_CERTIFICATE_API, conf->api.cert);
     shmem_unmap_all(); /* The shared memory has totals and settings. */

@@ -1,0 +1,82 @@
+#include "server/api/history_request.h"
+
+#include <stdlib.h>
+#include <string.h>
+
+#include "common/text/decimal.h"
+#include "replica/dir/gap_files.h"
+#include "server/history/job.h"
+
+enum {
+    JOB_SECONDS = 30,
+    JOB_MEMORY_BYTES = 256 * 1024 * 1024,
+    RESPONSE_MAX = 12 * 1024 * 1024,
+};
+
+static const char failed_error[] =
+    "the history process has failed, or has exceeded its time or memory: try again with a "
+    "shorter range, or use tallyctl report or log";
+
+enum err history_request_open_queue(struct job_queue *queue, const struct conf *conf)
+{
+    *queue = (struct job_queue){
+        .helper = {.role = "history",
+                   .run = history_job_run,
+                   .arg = conf->archive_dir,
+                   .seconds = JOB_SECONDS,
+                   .memory_bytes = JOB_MEMORY_BYTES,
+                   .readable = {"log", GAPS_FILE,
+                                conf->archive_dir[0] != '\0' ? conf->archive_dir : NULL}},
+        .capacity = JOB_QUEUE_MAX,
+        .bytes_max = RESPONSE_MAX,
+        .full_error = "32 other queries of the history are in progress: try again later",
+        .failed_error = failed_error};
+    return helper_open(&queue->helper);
+}
+
+json_t *history_request_authorization(const json_t *call)
+{
+    return json_pack("{s:s, s:O, s:O*}", "do", "history", "token",
+                     json_object_get(call, "token"), "name",
+                     json_object_get(call, "name"));
+}
+
+/* The history process does not get the token's secret. */
+static bool append_input(struct helper_job *job, json_t *call, json_t *node)
+{
+    json_t *input = json_pack("{s:o, s:O}", "options", json_copy(call), "node", node);
+    char *text = json_object_del(json_object_get(input, "options"), "token") == 0
+                     ? json_dumps(input, JSON_COMPACT)
+                     : NULL;
+    const bool appended = text != NULL && helper_job_append(job, text, strlen(text));
+
+    free(text);
+    json_decref(input);
+    return appended;
+}
+
+void history_request_start(struct job_queue *queue, struct queued_job *request,
+                           json_t *call, json_t *node, struct MHD_Connection *connection)
+{
+    if (!job_queue_admit(queue, request))
+        return;
+    if (append_input(&request->job, call, node))
+        job_queue_start(queue, request, connection);
+    else
+        job_queue_fail(request, 503, "out of memory");
+}
+
+unsigned history_request_result(const struct queued_job *request, const char **text)
+{
+    const struct helper_job *job = &request->job;
+    uint64_t code;
+
+    *text = request->code == 200 ? failed_error : request->error;
+    if (request->code != 200)
+        return request->code;
+    if (job->len <= HISTORY_JOB_CODE_LEN ||
+        !decimal_parse(job->bytes, HISTORY_JOB_CODE_LEN, 599, &code) || code < 200)
+        return 503;
+    *text = job->bytes + HISTORY_JOB_CODE_LEN;
+    return (unsigned)code;
+}

@@ -1,0 +1,22 @@
+/* server/api/history_request.h: The requests that read the log. Once the state process has
+ * authorized one, it is relayed to and from a history process (server/history/job.h). */
+#ifndef SERVER_API_HISTORY_REQUEST_H
+#define SERVER_API_HISTORY_REQUEST_H
+#include <jansson.h>
+
+#include "common/conf/conf.h"
+#include "server/api/job_queue.h"
+
+/* As for helper_open(). */
+enum err history_request_open_queue(struct job_queue *queue, const struct conf *conf);
+/* Returns the request by which the state process authorizes `call`, or NULL if out of memory. */
+json_t *history_request_authorization(const json_t *call);
+/* Starts the job and suspends the connection, or fails the request. `node` is the state
+ * process's response. */
+void history_request_start(struct job_queue *queue, struct queued_job *request,
+                           json_t *call, json_t *node, struct MHD_Connection *connection);
+/* Returns the HTTP status of a request that has ended. *text is the response if that is 200,
+ * and otherwise the error message. It is valid until the request is released. */
+unsigned history_request_result(const struct queued_job *request, const char **text);
+
+#endif
