@@ -96,6 +96,7 @@ static const char *const canned[] = {
     "agi_enhanced: 0.0\nagi_accountcode: \nagi_threadid: 7\nagi_arg_1: a\n\n",
     "agi_network: yes\nagi_network_script: count\nagi_context: tally-request\nagi_extension: to-a\n\n",
     "200 result=1 (||2|1||tally-limit,s)\n",
+    "agi_network: yes\nagi_network_script: @warn\n",
 };
 
 struct run {

@@ -39,6 +39,14 @@ class Warnings(ServerTest):
         self.assertEqual(node.log().count(": ignored: "), 1)
         self.assertNotIn("4930123456", status.stdout + node.log())
 
+    def test_a_subroutine_can_raise_a_warning_of_printable_text(self):
+        node = self.node(scripts="").start()
+        for args in ["sim7", "not \x1b[2J counted: %s"], ["long", 1000 * "x"], []:
+            self.assertEqual(call(node, "@warn", args).variables, {})
+        eventually(lambda: len(warnings(node)) == 3, 10, "the warnings are listed")
+        self.assertIn("sim7: not ?[2J counted: %s", warnings(node))
+        self.assertEqual(node.ctl("status", check=False).returncode, 0)
+
     def test_inputs_without_effect_are_reported(self):
         node = self.node(scripts=SCRIPTS).start()
         for line, expected in (("count,seats,max=", "option max .* is empty"),
