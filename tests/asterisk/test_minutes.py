@@ -408,6 +408,26 @@ class Credit(MinutesTest):
         peer.kill()
         self.assertEqual([self.status_of("101", route) for route in (0, 1)], [OK, BUSY])
 
+    def test_each_side_of_a_partition_spends_the_credit_once(self):
+        members = self.cluster(2)
+        self.node_ = members[0]
+        self.pay("101", 2)
+        self.wait_same(members)
+        for member in members:
+            member.stop()
+        # The nodes run in turn, so neither learns of the other's calls.
+        for self.node_ in members:
+            self.node_.start()
+            self.use(meter("prepaid,of=phone,max=0") + DIAL)
+            self.assertEqual([self.status_of("101") for _ in range(3)], [OK, OK, BUSY])
+            self.office.wait_idle()
+            self.node_.stop()
+        for member in members:
+            member.start()
+        self.wait_same(members)
+        self.assertEqual(self.node_.ctl("get", "prepaid", "--of", "101").stdout, "2\n")
+        self.assertEqual(self.status_of("101"), BUSY)
+
     def test_prepaid_works_without_the_watcher(self):
         self.use(" same => n,Set(TALLY_WATCHER=no)\n" + meter(PREPAID) + DIAL)
         self.pay("101", 2)
