@@ -36,10 +36,11 @@ static const char *decode_utf16(struct document *document)
     return utf8.text == NULL ? "damaged or truncated UTF-16: save it as UTF-8" : NULL;
 }
 
-static const char *decode_vcard(struct document *document)
+static const char *decode_vcard(struct document *document,
+                                struct vcard_charsets *charsets)
 {
     struct text_buffer csv = {.max = INT32_MAX};
-    const char *what = vcard_to_csv(text_of(document), &csv);
+    const char *what = vcard_to_csv(text_of(document), charsets, &csv);
 
     return replace_text(document, &csv) != NULL ? too_large : what;
 }
@@ -66,13 +67,17 @@ static const char *decode_text(struct document *document, const char *encoding)
 {
     const bool is_utf16 = lenient_is_utf16(document->text, document->len);
     const char *what = is_utf16 ? decode_utf16(document) : NULL;
+    struct vcard_charsets charsets = {.ignore = !is_utf16 && encoding != NULL &&
+                                                strcasecmp(encoding, "utf-8") != 0};
 
     if (what != NULL)
         return what;
     what = vcard_is_file(text_of(document))
-               ? decode_vcard(document)
+               ? decode_vcard(document, &charsets)
                : file_type_check(document->text, document->len);
-    return what != NULL || is_utf16 ? what : decode_windows1252(document, encoding);
+    return what != NULL || is_utf16 || charsets.unknown
+               ? what
+               : decode_windows1252(document, encoding);
 }
 
 static const char *decode_workbook(struct document *document, const char *sheet)

@@ -5,14 +5,16 @@
 #include "common/base/minmax.h"
 #include "common/text/slice.h"
 
-static const char workbook[] =
-    "a workbook in the old .xls format, or one with a password: save "
-    "it as .xlsx without a password, or as CSV",
-                  compressed[] = "compressed: decompress it first",
-                  query[] = "an SQL dump or a formatted query result: export the rows as "
-                            "CSV, with sqlite3 -csv or mysql --batch",
-                  download[] = "a web page or XML, not a list: if it was downloaded, the "
-                               "server may have sent an error page";
+static const char
+    workbook[] = "a workbook in the old .xls format, or one with a password: save "
+                 "it as .xlsx without a password, or as CSV",
+    compressed[] = "compressed: decompress it first",
+    query[] = "an SQL dump or a formatted query result: export the rows as "
+              "CSV, with sqlite3 -csv or mysql --batch",
+    download[] = "a web page or XML, not a list: if it was downloaded, the "
+                 "server may have sent an error page",
+    phone_book[] =
+        "an XML phone book, which cannot be imported: export the contacts as CSV or vCard";
 
 static const struct {
     const char *prefix, *what;
@@ -28,8 +30,6 @@ static const struct {
     {"{\\rtf", "an RTF document: save it as plain text"},
     {"HTTP/1.", "an HTTP response with its headers: download only the body"},
     {"HTTP/2 ", "an HTTP response with its headers: download only the body"},
-    {"<!", download},
-    {"<?", download},
     {"PRAGMA foreign_keys", query},
     {"BEGIN TRANSACTION;", query},
     {"INSERT INTO ", query},
@@ -49,9 +49,41 @@ static bool starts_with_tag(struct slice text)
 
     if (text.len < 3 || text.at[0] != '<')
         return false;
-    while (at < text.len && (text.at[at] | 0x20) >= 'a' && (text.at[at] | 0x20) <= 'z')
+    while (at < text.len &&
+           (((text.at[at] | 0x20) >= 'a' && (text.at[at] | 0x20) <= 'z') ||
+            text.at[at] == '_'))
         at++;
     return at > 1 && slice_span(slice_from(text, at), " >/\r\n123456") > 0;
+}
+
+static bool contains(struct slice text, const char *word)
+{
+    for (; text.len > 0; text = slice_from(text, 1))
+        if (slice_starts_with(text, word))
+            return true;
+    return false;
+}
+
+/* Phones and routers each have their own schema, but name their elements alike:
+ * <YealinkIPPhoneDirectory>, <AddressBook>, <phonebooks>, <tbook>. */
+static bool is_phone_book(struct slice text)
+{
+    enum { SAMPLE = 4096 };
+    static const char *const words[] = {"phone", "book", "directory", "contact", "vcard"};
+
+    text.len = min_u64(text.len, SAMPLE);
+    while (slice_has_any(text, "<")) {
+        struct slice name;
+
+        text = slice_from(text, slice_find(text, "<") + 1);
+        name = (struct slice){text.at, slice_find(text, " \t\r\n<>")};
+        if (slice_equals(name, "html") || contains(name, "error"))
+            return false;
+        for (size_t i = 0; i < sizeof words / sizeof *words; i++)
+            if (contains(name, words[i]))
+                return true;
+    }
+    return false;
 }
 
 static bool is_json(struct slice text)
@@ -86,8 +118,9 @@ const char *file_type_check(const char *text, size_t len)
     for (size_t i = 0; i < sizeof signatures / sizeof *signatures; i++)
         if (slice_starts_with(start, signatures[i].prefix))
             return signatures[i].what;
-    if (starts_with_tag(start))
-        return download;
+    if (slice_starts_with(start, "<!") || slice_starts_with(start, "<?") ||
+        starts_with_tag(start))
+        return is_phone_book(start) ? phone_book : download;
     if (is_json(start))
         return "JSON: import a CSV file. If it was downloaded, the server may have sent an "
                "error";

@@ -1,24 +1,32 @@
 #include "common/import/decode/vcard.h"
 
 #include <ctype.h>
+#include <sodium.h>
 #include <stdlib.h>
 #include <string.h>
+
+#include "common/import/decode/code_page.h"
+#include "common/text/utf8.h"
 
 struct reader {
     struct slice rest;
     size_t line; /* number of lines read */
+    bool is_2_1; /* the last VERSION was 2.1 */
+    struct vcard_charsets *charsets;
 };
 
 struct property {
     size_t line;
     struct slice name;  /* without a group, such as Apple's "item1." */
     struct slice value; /* still folded and encoded */
-    bool quoted_printable;
+    struct slice charset;
+    bool quoted_printable, base64;
+    bool keeps_fold; /* the space that starts a further line is part of the value */
 };
 
 struct value {
     size_t len;
-    char text[TEXT_BUFFER_CELL_MAX];
+    char text[TEXT_BUFFER_CELL_MAX + 1];
 };
 
 /* ---- properties ---- */
@@ -40,17 +48,29 @@ static struct slice read_line(struct reader *r)
     return line;
 }
 
+static void read_parameter(struct slice text, struct property *p)
+{
+    if (slice_starts_with(text, "CHARSET=")) {
+        text = slice_from(text, strlen("CHARSET="));
+        text = slice_from(text, slice_span(text, "\""));
+        p->charset = (struct slice){text.at, slice_find(text, "\";:")};
+    }
+    p->quoted_printable |= slice_starts_with(text, "QUOTED-PRINTABLE");
+    p->base64 |=
+        slice_starts_with(text, "ENCODING=B") || slice_starts_with(text, ";BASE64");
+}
+
 /* Splits "group.NAME;PARAMETER=...:value". A line without a colon gets an empty name. */
 static void split_property(struct slice text, struct property *p)
 {
     bool quoted = false;
     size_t colon = 0;
 
-    p->quoted_printable = false;
+    p->quoted_printable = p->base64 = false;
+    p->charset.len = 0;
     for (; colon < text.len && (quoted || text.at[colon] != ':'); colon++) {
         quoted ^= text.at[colon] == '"';
-        p->quoted_printable |=
-            slice_starts_with(slice_from(text, colon), "QUOTED-PRINTABLE");
+        read_parameter(slice_from(text, colon), p);
     }
     p->name = (struct slice){text.at, colon < text.len ? slice_find(text, ";:") : 0};
     if (slice_has_any(p->name, "."))
@@ -76,6 +96,9 @@ static bool read_property(struct reader *r, struct property *p)
         last = read_line(r);
     text.len = (size_t)(last.at + last.len - text.at);
     split_property(slice_trim(text), p);
+    if (slice_equals(p->name, "VERSION"))
+        r->is_2_1 = slice_equals(slice_trim(p->value), "2.1");
+    p->keeps_fold = r->is_2_1;
     return true;
 }
 
@@ -94,7 +117,7 @@ static void put(struct value *value, char c)
 }
 
 /* Joins the lines of a value, and decodes quoted-printable. */
-static struct slice unfold(const struct property *p, struct value *out)
+static void unfold(const struct property *p, struct value *out)
 {
     struct slice in = p->value;
 
@@ -104,7 +127,7 @@ static struct slice unfold(const struct property *p, struct value *out)
         const size_t line_break = line_break_len(slice_from(in, is_escape));
 
         if (line_break > 0 || (is_escape && in.len == 1)) {
-            used = line_break + (is_escape || line_break < in.len);
+            used = line_break + (is_escape || (!p->keeps_fold && line_break < in.len));
         } else if (is_escape && in.len >= 3 && isxdigit((unsigned char)in.at[1]) &&
                    isxdigit((unsigned char)in.at[2])) {
             put(out, (char)strtol((char[]){in.at[1], in.at[2], '\0'}, NULL, 16));
@@ -114,6 +137,45 @@ static struct slice unfold(const struct property *p, struct value *out)
             used = 1;
         }
     }
+}
+
+/* Converts `raw` to UTF-8. Text that is valid UTF-8 has been converted since its CHARSET
+ * was written. */
+static void convert(const struct reader *r, struct slice charset, struct value *raw)
+{
+    const struct code_page *page = code_page_find(charset);
+    struct value in;
+
+    raw->text[raw->len] = '\0';
+    if (r->charsets->ignore || charset.len == 0 || utf8_valid(raw->text))
+        return;
+    if (page == NULL) {
+        /* Some programs label any text as UTF-8 or as ASCII. */
+        r->charsets->unknown |=
+            !slice_equals(charset, "UTF-8") && !slice_equals(charset, "US-ASCII");
+        return;
+    }
+    in = *raw;
+    raw->len = 0;
+    for (size_t i = 0; i < in.len && raw->len + UTF8_BYTES_MAX <= TEXT_BUFFER_CELL_MAX;
+         i++)
+        raw->len += utf8_encode(code_page_decode(page, in.text[i]), raw->text + raw->len);
+}
+
+/* Returns the text of a property, which is written to *out. */
+static struct slice decode(const struct reader *r, const struct property *p,
+                           struct value *out)
+{
+    uint8_t bytes[TEXT_BUFFER_CELL_MAX];
+    size_t len;
+
+    unfold(p, out);
+    if (p->base64 && sodium_base642bin(bytes, sizeof bytes, out->text, out->len, " \t",
+                                       &len, NULL, sodium_base64_VARIANT_ORIGINAL) == 0) {
+        memcpy(out->text, bytes, len);
+        out->len = len;
+    }
+    convert(r, p->charset, out);
     return slice_trim((struct slice){out->text, out->len});
 }
 
@@ -137,7 +199,8 @@ static void add_component(struct value *name, struct slice text, int wanted)
             if (c == 'n' || c == 'N')
                 c = ' ';
         }
-        if (wanted != WHOLE_VALUE && component != wanted)
+        if ((wanted != WHOLE_VALUE && component != wanted) ||
+            (c == ' ' && (needs_space || name->len == 0)))
             continue;
         if (needs_space)
             put(name, ' ');
@@ -148,26 +211,43 @@ static void add_component(struct value *name, struct slice text, int wanted)
 
 /* ---- cards ---- */
 
+/* In version 2.1, a whole card may follow the property AGENT. Reads the next property, and
+ * sets *is_agent if it starts such a card. */
+static bool read_own_property(struct reader *r, struct property *p, bool *is_agent)
+{
+    const bool follows_agent = slice_equals(p->name, "AGENT") && p->value.len == 0;
+
+    if (!read_property(r, p))
+        return false;
+    *is_agent = follows_agent && is_delimiter(p, "BEGIN");
+    return true;
+}
+
 /* Reads to the end of a card, and finds its name: FN, or else N, or else ORG. Returns
  * false if the file ends first. */
 static bool read_card(struct reader *r, struct value *name)
 {
     enum { FAMILY, GIVEN, MIDDLE };
     struct value full, parts, company, raw;
-    struct property p;
+    struct property p = {.line = 0};
+    bool is_agent, in_agent = false;
 
     full.len = parts.len = company.len = 0;
-    while (read_property(r, &p)) {
+    while (read_own_property(r, &p, &is_agent)) {
+        if (in_agent ? !is_delimiter(&p, "BEGIN") : is_agent) {
+            in_agent = !is_delimiter(&p, "END");
+            continue;
+        }
         if (is_delimiter(&p, "END") || is_delimiter(&p, "BEGIN")) {
             *name = *(full.len > 0 ? &full : parts.len > 0 ? &parts : &company);
             return true;
         }
         if (slice_equals(p.name, "FN") && full.len == 0) {
-            add_component(&full, unfold(&p, &raw), WHOLE_VALUE);
+            add_component(&full, decode(r, &p, &raw), WHOLE_VALUE);
         } else if (slice_equals(p.name, "ORG") && company.len == 0) {
-            add_component(&company, unfold(&p, &raw), 0);
+            add_component(&company, decode(r, &p, &raw), 0);
         } else if (slice_equals(p.name, "N") && parts.len == 0) {
-            const struct slice text = unfold(&p, &raw);
+            const struct slice text = decode(r, &p, &raw);
 
             add_component(&parts, text, GIVEN);
             add_component(&parts, text, MIDDLE);
@@ -177,14 +257,39 @@ static bool read_card(struct reader *r, struct value *name)
     return false;
 }
 
-/* Drops what is dialed after the call is answered, since no caller ID contains it. */
-static struct slice phone_number(const struct property *p, struct value *raw)
+/* Decodes the escapes of a URI, such as %2B for +, in place. */
+static size_t unescape_uri(char *text, size_t len)
 {
-    struct slice number = unfold(p, raw);
+    size_t out = 0;
 
-    if (slice_starts_with(number, "tel:"))
+    for (size_t i = 0; i < len; i++)
+        if (text[i] == '%' && i + 2 < len && isxdigit((unsigned char)text[i + 1]) &&
+            isxdigit((unsigned char)text[i + 2])) {
+            text[out++] =
+                (char)strtol((char[]){text[i + 1], text[i + 2], '\0'}, NULL, 16);
+            i += 2;
+        } else {
+            text[out++] = text[i];
+        }
+    return out;
+}
+
+/* Drops what is dialed after the call is answered, since no caller ID contains it. Phones
+ * write a pause as a comma or p, and a wait as a semicolon or w. */
+static struct slice phone_number(const struct reader *r, const struct property *p,
+                                 struct value *raw)
+{
+    struct slice number = decode(r, p, raw), rest;
+
+    if (slice_starts_with(number, "tel:")) {
         number = slice_from(number, 4);
+        number.len = unescape_uri(raw->text + (number.at - raw->text), number.len);
+    }
     number.len = slice_find(number, ",;\\");
+    rest = slice_from(number, slice_find(number, "pPwW"));
+    if (slice_has_any((struct slice){number.at, number.len - rest.len}, SLICE_DIGITS) &&
+        slice_span(rest, SLICE_DIGITS "pPwW*# ") == rest.len)
+        number.len -= rest.len;
     return number;
 }
 
@@ -196,33 +301,40 @@ bool vcard_is_file(struct slice text)
                              "BEGIN:VCARD");
 }
 
-const char *vcard_to_csv(struct slice text, struct text_buffer *csv)
+const char *vcard_to_csv(struct slice text, struct vcard_charsets *charsets,
+                         struct text_buffer *csv)
 {
     static const char header[] = "Phone,Name";
-    struct reader r = {.rest = text};
-    struct value name = {.len = 0}, raw;
-    struct property p;
+    struct reader r = {.rest = text, .charsets = charsets};
+    struct value owner = {.len = 0}, agent = {.len = 0}, *name = &owner, raw;
+    struct property p = {.line = 0};
     size_t line = 1;
+    bool is_agent;
 
     text_buffer_add(csv, header, strlen(header));
-    while (read_property(&r, &p)) {
+    while (read_own_property(&r, &p, &is_agent)) {
         struct reader ahead = r;
         struct slice number;
 
-        if (is_delimiter(&p, "BEGIN") && !read_card(&ahead, &name))
-            return "a truncated vCard file: its last contact lacks END:VCARD";
-        if (is_delimiter(&p, "END"))
-            name.len = 0;
+        if (is_delimiter(&p, "BEGIN")) {
+            name = is_agent ? &agent : &owner;
+            if (!read_card(&ahead, name))
+                return "a truncated vCard file: its last contact lacks END:VCARD";
+        }
+        if (is_delimiter(&p, "END")) {
+            name->len = 0;
+            name = &owner;
+        }
         if (!slice_equals(p.name, "TEL"))
             continue;
-        number = phone_number(&p, &raw);
+        number = phone_number(&r, &p, &raw);
         if (number.len == 0)
             continue;
         text_buffer_repeat(csv, '\n', p.line - line);
         line = p.line;
         text_buffer_add_cell(csv, number);
         text_buffer_add(csv, ",", 1);
-        text_buffer_add_cell(csv, (struct slice){name.text, name.len});
+        text_buffer_add_cell(csv, (struct slice){name->text, name->len});
     }
     text_buffer_add(csv, "\n", 1);
     return line > 1 ? NULL : "a vCard file in which no contact has a phone number";

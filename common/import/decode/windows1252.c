@@ -1,20 +1,11 @@
 #include "common/import/decode/windows1252.h"
 
+#include "common/import/decode/code_page.h"
 #include "common/text/utf8.h"
-
-/* The code points of the bytes 0x80 to 0x9f; the other bytes are their own code points.
- * The five unassigned bytes stand for control characters, as they do in Windows. */
-static const uint16_t code_points[32] = {
-    0x20ac, 0x0081, 0x201a, 0x0192, 0x201e, 0x2026, 0x2020, 0x2021,
-    0x02c6, 0x2030, 0x0160, 0x2039, 0x0152, 0x008d, 0x017d, 0x008f,
-    0x0090, 0x2018, 0x2019, 0x201c, 0x201d, 0x2022, 0x2013, 0x2014,
-    0x02dc, 0x2122, 0x0161, 0x203a, 0x0153, 0x009d, 0x017e, 0x0178};
 
 static uint32_t code_point(char byte)
 {
-    const uint8_t c = (uint8_t)byte;
-
-    return c >= 0x80 && c < 0xa0 ? code_points[c - 0x80] : c;
+    return code_page_decode(code_page_windows1252, byte);
 }
 
 static size_t ascii_span(struct slice text)

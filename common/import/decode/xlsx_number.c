@@ -4,7 +4,10 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <strings.h>
 #include <time.h>
+
+#include "common/text/name.h"
 
 enum { DAY_S = 24 * 3600, PATTERN_MAX = 32 };
 /* Serial numbers of days: 1970-01-01 in both date systems, and 10000-01-01. */
@@ -12,11 +15,16 @@ enum { EPOCH_1900 = 25569, EPOCH_1904 = 24107, DAYS_MAX = 2958466 };
 /* A spreadsheet keeps 15 digits, and replaces any further ones with zeros. */
 #define EXACT_MAX 1e15
 
+/* One section of a format code. */
 struct format {
     bool has_date, has_time, has_month_or_minute;
-    bool is_plain; /* it has decimals, a percentage or a condition: ignore `pattern` */
+    bool has_condition, is_met;
+    bool is_plain; /* it has decimals or a percentage: ignore `prefix` and `zeros` */
+    bool in_word;  /* the last literal character is part of a word */
+    size_t digits; /* placeholders for digits */
+    size_t zeros; /* of those, the first 0 and all after it: the least number of digits */
     size_t len;
-    char pattern[PATTERN_MAX]; /* literal digits and +; Z for the placeholder 0; and # */
+    char prefix[PATTERN_MAX]; /* the literal digits and + before the first placeholder */
 };
 
 const char *xlsx_number_builtin_format(unsigned long id)
@@ -28,18 +36,18 @@ const char *xlsx_number_builtin_format(unsigned long id)
     return "";
 }
 
-static void add_to_pattern(struct format *f, char c)
-{
-    if (f->len < PATTERN_MAX)
-        f->pattern[f->len++] = c;
-    else
-        f->is_plain = true;
-}
-
+/* The digits of a label, as in "Q1 " or "24h: ", are no prefix. */
 static void add_literal(struct format *f, char c)
 {
-    if (c == '+' || (c >= '0' && c <= '9'))
-        add_to_pattern(f, c);
+    const bool is_letter = (c | 0x20) >= 'a' && (c | 0x20) <= 'z';
+
+    if (f->digits > 0)
+        return;
+    f->in_word = is_letter || (f->in_word && is_digit(c));
+    if (is_letter)
+        f->len = 0;
+    else if (!f->in_word && (c == '+' || is_digit(c)) && f->len < PATTERN_MAX)
+        f->prefix[f->len++] = c;
 }
 
 static void add_symbol(struct format *f, char c)
@@ -48,18 +56,37 @@ static void add_symbol(struct format *f, char c)
     f->has_time |= strchr("hHsS", c) != NULL;
     f->has_month_or_minute |= c == 'm' || c == 'M';
     f->is_plain |= strchr(".%E/", c) != NULL;
-    if (c == '0')
-        add_to_pattern(f, 'Z');
-    else if (c == '#' || c == '?')
-        add_to_pattern(f, '#');
-    else
+    if (strchr("0#?@", c) == NULL) {
         add_literal(f, c);
+        return;
+    }
+    f->digits++;
+    f->zeros += c == '0' || f->zeros > 0;
 }
 
-/* Parses the first section of a format code, which applies to positive numbers. */
-static struct format parse_format(const char *at)
+/* Reads what follows a "[": a condition such as <=9999, elapsed hours, a color or a locale. */
+static void add_bracket(struct format *f, const char *text, double number)
 {
+    const size_t len = strspn(text, "<=>");
+    const double bound = strtod(text + len, NULL);
+
+    f->has_time |= *text == 'h' || *text == 'H';
+    if (len == 0)
+        return;
+    f->has_condition = true;
+    f->is_met = memchr(text,
+                       number < bound   ? '<'
+                       : number > bound ? '>'
+                                        : '=',
+                       len) != NULL;
+}
+
+/* Parses the section at *code, and advances to the semicolon or NUL that ends it. */
+static struct format parse_section(const char **code, double number)
+{
+    static const char general[] = "General";
     struct format f = {.len = 0};
+    const char *at = *code;
     bool quoted = false;
 
     for (; *at != '\0' && (quoted || *at != ';'); at++)
@@ -72,39 +99,42 @@ static struct format parse_format(const char *at)
         } else if ((*at == '_' || *at == '*') && at[1] != '\0') {
             at++; /* The next character is padding. */
         } else if (*at == '[' && strchr(at, ']') != NULL) {
-            f.is_plain |= strchr("<=>", at[1]) != NULL;
-            f.has_time |= at[1] == 'h' || at[1] == 'H';
+            add_bracket(&f, at + 1, number);
             at = strchr(at, ']');
+        } else if (strncasecmp(at, general, strlen(general)) == 0) {
+            add_symbol(&f, '#');
+            at += strlen(general) - 1;
         } else {
             add_symbol(&f, *at);
         }
+    *code = at;
     return f;
 }
 
-/* Fills the placeholders from the right. The first one takes all remaining digits. */
+/* Returns the section that applies to a number that is not negative. Without a condition,
+ * the second of three sections is for negative numbers. */
+static struct format parse_format(const char *code, double number)
+{
+    for (size_t i = 0; i < 3; i++, code++) {
+        const struct format f = parse_section(&code, number);
+        const bool is_last = *code == '\0' || strcmp(code, ";@") == 0;
+
+        if (f.has_condition ? f.is_met : i != 1 || is_last)
+            return f;
+        if (is_last)
+            break;
+    }
+    return (struct format){.len = 0};
+}
+
 static void format_integer(uint64_t number, const struct format *f,
                            char text[XLSX_NUMBER_SIZE])
 {
-    char *const end = text + XLSX_NUMBER_SIZE, *to = end;
-    size_t first = 0;
+    const bool is_plain =
+        f->is_plain || f->digits == 0 || f->zeros >= PATTERN_MAX || number == 0;
 
-    while (first < f->len && f->pattern[first] != 'Z' && f->pattern[first] != '#')
-        first++;
-    if (f->is_plain || first == f->len || number == 0) {
-        snprintf(text, XLSX_NUMBER_SIZE, "%llu", (unsigned long long)number);
-        return;
-    }
-    *--to = '\0';
-    for (size_t i = f->len; i-- > 0;)
-        if (f->pattern[i] != 'Z' && f->pattern[i] != '#') {
-            *--to = f->pattern[i];
-        } else if (number > 0 || f->pattern[i] == 'Z') {
-            do {
-                *--to = (char)('0' + number % 10);
-                number /= 10;
-            } while (i == first && number > 0);
-        }
-    memmove(text, to, (size_t)(end - to));
+    snprintf(text, XLSX_NUMBER_SIZE, "%.*s%0*llu", is_plain ? 0 : (int)f->len, f->prefix,
+             is_plain ? 0 : (int)f->zeros, (unsigned long long)number);
 }
 
 static void format_time(double days, bool has_date, bool from_1904,
@@ -144,10 +174,10 @@ static void format_decimal(double number, char text[XLSX_NUMBER_SIZE])
 bool xlsx_number_format(const char *value, const char *format, bool from_1904,
                         char text[XLSX_NUMBER_SIZE])
 {
-    const struct format f = parse_format(format);
-    const bool has_date = f.has_date || (f.has_month_or_minute && !f.has_time);
     char *end;
     const double number = strtod(value, &end);
+    const struct format f = parse_format(format, number);
+    const bool has_date = f.has_date || (f.has_month_or_minute && !f.has_time);
 
     if (end == value || *end != '\0')
         return false;

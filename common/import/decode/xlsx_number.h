@@ -10,8 +10,8 @@ enum { XLSX_NUMBER_SIZE = 64 };
 
 /* Returns a format code of the same kind as the built-in format `id`. */
 const char *xlsx_number_builtin_format(unsigned long id);
-/* Writes a date as in ISO 8601, and an integer with the zeros, digits and + that its format
- * adds. Other formatting, such as rounding and currency symbols, is ignored. `from_1904`
+/* Writes a date as in ISO 8601, and an integer with the leading zeros and the prefix, such as
+ * +49, that its format adds. Other formatting, such as rounding and units, is ignored. `from_1904`
  * is the workbook's date system. Returns false if `value` is not a number. */
 bool xlsx_number_format(const char *value, const char *format, bool from_1904,
                         char text[XLSX_NUMBER_SIZE]);
