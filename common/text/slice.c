@@ -17,9 +17,12 @@ struct slice slice_from(struct slice text, size_t count)
 
 size_t slice_span(struct slice text, const char *set)
 {
+    /* Most sets start with the digits, and most of the text is digits. */
+    const size_t skipped = *set == '0' && strncmp(set, SLICE_DIGITS, 10) == 0 ? 10 : 0;
     size_t at = 0;
 
-    while (at < text.len && is_in(text.at[at], set))
+    while (at < text.len &&
+           ((size_t)(text.at[at] - '0') < skipped || is_in(text.at[at], set + skipped)))
         at++;
     return at;
 }
