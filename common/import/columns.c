@@ -3,72 +3,18 @@
 #include <string.h>
 
 #include "common/base/minmax.h"
-#include "common/text/name.h"
+#include "common/import/error_message.h"
+#include "common/import/phone_column.h"
 
-enum {
-    MESSAGE_ROWS_MAX = 10, /* a longer file is not taken for an error message */
-    LOOKUPS_MAX = 200,     /* the rows that are compared with stored notes */
-};
+enum { LOOKUPS_MAX = 200 }; /* the rows that are compared with stored notes */
 
 struct chooser {
-    struct survey survey;
+    const struct survey *survey;
     struct columns *out;
     const struct import_options *options;
     const struct stored_lookup *stored;
     struct import_refusal *refusal;
 };
-
-/* ---- error messages in place of a list ---- */
-
-/* Returns true for an error message or a sentence. */
-static bool is_message(struct slice text)
-{
-    static const char error_words[] =
-        "bad cannot denied error exceeded expired failed failure fehler forbidden found "
-        "invalid limit maintenance moved not please refused requests required timed "
-        "timeout unable unauthorized unavailable upstream";
-    size_t words = 1, last = 0;
-
-    for (size_t i = 1; i < text.len; i++)
-        if (text.at[i - 1] == ' ' && text.at[i] != ' ') {
-            words++;
-            last = i;
-        }
-    if (words == 1)
-        return text.len > 0 && text.at[0] >= 'A' && text.at[0] <= 'Z' &&
-               !slice_has_any(text, SLICE_DIGITS "-_") &&
-               column_titles_has_word(text, "error forbidden unauthorized");
-    return words >= 6 || column_titles_has_word(text, error_words) ||
-           (slice_span(slice_from(text, text.len - 1), ".!") > 0 && text.at[last] >= 'a');
-}
-
-/* A download that failed, or a command that printed an error, yields a few lines of prose
- * without any number. */
-static bool check_not_message(const struct survey *s, struct lines lines,
-                              struct import_refusal *refusal)
-{
-    struct csv_row row;
-
-    if (s->rows > MESSAGE_ROWS_MAX || s->header.filled >= 3)
-        return true;
-    for (size_t i = 0; i < s->width; i++)
-        if (s->column[i].numbers > 0)
-            return true;
-    while (survey_next(s, &lines, &row)) {
-        /* In prose, a space follows each comma. */
-        const bool prose =
-            row.count == 1 || (slice_has_any(row.cell[0], " ") &&
-                               memmem(row.raw.at, row.raw.len, ", ", 2) != NULL);
-
-        if (prose && !row.quoted[0] && is_message(slice_trim(row.raw)))
-            return import_refuse(
-                refusal,
-                "line %u looks like a message, not a key: \"%.*s\". If it is a "
-                "key, put it in quotes",
-                row.line, (int)text_cut(row.raw.at, row.raw.len, 100), row.raw.at);
-    }
-    return true;
-}
 
 /* ---- evidence ---- */
 
@@ -93,7 +39,7 @@ static bool choose(struct column_list *list, size_t column)
 /* Returns true if the table has only two columns, and perhaps a third with expiry times. */
 static bool is_pair(const struct chooser *c)
 {
-    const struct survey *s = &c->survey;
+    const struct survey *s = c->survey;
 
     for (size_t i = s->first + 2; i < s->width; i++)
         if (s->column[i].filled > 0 &&
@@ -107,12 +53,12 @@ static bool is_pair(const struct chooser *c)
  * Unless `value` is COLUMNS_NONE, their stored values must be in that column too. */
 static bool is_stored(const struct chooser *c, size_t key, size_t value)
 {
-    const size_t stride = c->survey.column[key].filled / LOOKUPS_MAX + 1;
-    struct lines lines = c->survey.data;
+    const size_t stride = c->survey->column[key].filled / LOOKUPS_MAX + 1;
+    struct lines lines = c->survey->data;
     size_t seen = 0, tried = 0, found = 0;
     struct csv_row row;
 
-    while (survey_next(&c->survey, &lines, &row)) {
+    while (survey_next(c->survey, &lines, &row)) {
         struct slice stored;
 
         if (csv_cell(&row, key).len == 0 || seen++ % stride != 0)
@@ -133,7 +79,7 @@ static int find_best(const struct chooser *c,
     int highest = 0;
 
     choose(best, COLUMNS_NONE);
-    for (size_t i = 0; i < min_u64(c->survey.width, COLUMNS_NONE); i++) {
+    for (size_t i = 0; i < min_u64(c->survey->width, COLUMNS_NONE); i++) {
         const int rank = is_free(c->out, i) ? rank_of(c, i) : 0;
 
         if (rank > highest) {
@@ -172,17 +118,17 @@ enum { KEY_SHORT_NUMBERS = 1, KEY_PHONES, KEY_TITLED_NUMBER, KEY_TITLED_KEY };
 
 static int rank_as_key(const struct chooser *c, size_t i)
 {
-    const struct survey_column *column = &c->survey.column[i];
+    const struct survey_column *column = &c->survey->column[i];
 
     if (column->title == TITLE_KEY)
-        return c->survey.column[c->survey.first].title == TITLE_NUMBER ? 0
-                                                                       : KEY_TITLED_KEY;
+        return c->survey->column[c->survey->first].title == TITLE_NUMBER ? 0
+                                                                         : KEY_TITLED_KEY;
     if (column->title == TITLE_NUMBER &&
         survey_is_most(column->with_digit, column->filled))
         return KEY_TITLED_NUMBER;
-    if (column->title == TITLE_UNKNOWN && survey_is_most(column->phones, c->survey.rows))
+    if (column->title == TITLE_UNKNOWN && survey_is_most(column->phones, c->survey->rows))
         return KEY_PHONES;
-    return i != c->survey.first && survey_is_most(column->numbers, c->survey.rows)
+    return i != c->survey->first && survey_is_most(column->numbers, c->survey->rows)
                ? KEY_SHORT_NUMBERS
                : 0;
 }
@@ -198,7 +144,7 @@ enum reading { READ_FIRST, READ_RIVAL, READ_EITHER };
 /* Weighs the first column against a rival whose title says that it holds keys. */
 static enum reading weigh_titled(const struct chooser *c, size_t i)
 {
-    const struct survey_column *first = &c->survey.column[i];
+    const struct survey_column *first = &c->survey->column[i];
     const bool has_codes =
         first->filled > 0 && 10 * first->with_digit >= 9 * first->filled;
 
@@ -215,7 +161,7 @@ static enum reading weigh_titled(const struct chooser *c, size_t i)
         if (is_pair(c)) /* In "extension,number", the number is the value. */
             return has_codes ? READ_FIRST : READ_EITHER;
         return survey_is_most(first->numbers, first->filled) &&
-                       csv_cell(&c->survey.header, i).len > 0
+                       csv_cell(&c->survey->header, i).len > 0
                    ? READ_EITHER
                    : READ_RIVAL;
     default:
@@ -226,23 +172,24 @@ static enum reading weigh_titled(const struct chooser *c, size_t i)
 /* Weighs the first column against a rival that merely holds numbers. */
 static enum reading weigh_untitled(const struct chooser *c, size_t i, size_t rival_index)
 {
-    const struct survey_column *first = &c->survey.column[i],
-                               *rival = &c->survey.column[rival_index];
+    const struct survey_column *first = &c->survey->column[i],
+                               *rival = &c->survey->column[rival_index];
     const bool is_label =
         is_prose(first) ||
         (first->title == TITLE_NAME && !survey_is_most(first->with_digit, first->filled));
-    const bool has_phones = rank_as_key(c, rival_index) == KEY_PHONES;
+    const bool is_no_key =
+        first->title == TITLE_EXPIRY || first->title == TITLE_ADDED ||
+        (first->title == TITLE_INDEX && rival_index == i + 1 && !is_pair(c));
 
-    if (has_phones && first->title == TITLE_INDEX && rival_index == i + 1 && !is_pair(c))
+    if (rank_as_key(c, rival_index) == KEY_PHONES &&
+        (is_no_key || (is_label && c->out->value.count == 0)))
         return is_stored(c, i, COLUMNS_NONE) ? READ_FIRST : READ_RIVAL;
     if (c->out->value.count > 0)
         return READ_FIRST;
-    if (is_label && has_phones)
-        return is_stored(c, i, COLUMNS_NONE) ? READ_FIRST : READ_RIVAL;
     /* A phone book has names before numbers, but so has a list of people to call. */
     return is_label || (first->title == TITLE_VALUE && rival->title == TITLE_EXTENSION) ||
-                   (survey_is_most(first->names, c->survey.rows) &&
-                    survey_is_most(rival->phones, c->survey.rows))
+                   (survey_is_most(first->names, c->survey->rows) &&
+                    survey_is_most(rival->phones, c->survey->rows))
                ? READ_EITHER
                : READ_FIRST;
 }
@@ -252,13 +199,13 @@ static bool choose_key(const struct chooser *c)
     struct columns *out = c->out;
     struct column_list rivals;
     const int rank = find_best(c, rank_as_key, &rivals);
-    size_t first = c->survey.first;
+    size_t first = c->survey->first;
     enum reading reading;
 
     while (first + 1 < COLUMNS_NONE && !is_free(out, first))
         first++;
-    if (rank == 0 && is_prose(&c->survey.column[first]) && is_free(out, first + 1) &&
-        c->survey.column[first + 1].filled > 0)
+    if (rank == 0 && is_prose(&c->survey->column[first]) && is_free(out, first + 1) &&
+        c->survey->column[first + 1].filled > 0)
         return settle(c, &out->key, (struct column_list){2, {first, first + 1}});
     if (rank == 0 || (rivals.at[0] == first && (rank <= KEY_PHONES || is_pair(c))))
         return choose(&out->key, first);
@@ -268,9 +215,6 @@ static bool choose_key(const struct chooser *c)
         return settle(c, &out->key, rivals);
     if (reading == READ_EITHER)
         return settle(c, &out->key, (struct column_list){2, {first, rivals.at[0]}});
-    if (column_titles_is_phone(csv_cell(&c->survey.header, rivals.at[0])) ||
-        (rank == KEY_PHONES && !is_pair(c)))
-        out->other_key = rivals.at[0];
     return choose(&out->key, first);
 }
 
@@ -279,7 +223,7 @@ static bool choose_key(const struct chooser *c)
 static int rank_as_value(const struct chooser *c, size_t i)
 {
     enum { UNFIT, REMARK, FILLED, LABEL, VALUE };
-    const struct survey *s = &c->survey;
+    const struct survey *s = c->survey;
     const bool is_row_label = i < c->out->key.at[0] && s->header.filled >= 2 &&
                               csv_cell(&s->header, i).len == 0;
 
@@ -302,13 +246,33 @@ static int rank_as_value(const struct chooser *c, size_t i)
 
 static bool choose_value(const struct chooser *c)
 {
-    const size_t first = c->survey.first;
+    const size_t first = c->survey->first;
     struct column_list candidates;
 
     if (c->out->key.at[0] == first && is_free(c->out, first + 1) && is_pair(c))
         return choose(&c->out->value, first + 1);
     (void)find_best(c, rank_as_value, &candidates);
     return settle(c, &c->out->value, candidates);
+}
+
+/* If the option value-column answers a question, the keys stay in the column that was chosen
+ * before that question, unless the stored keys are those of the column chosen now. */
+static void keep_key_of_question(const struct chooser *c)
+{
+    struct columns before = *c->out;
+    struct import_refusal ignored;
+    struct chooser trial = *c;
+    struct column_list values;
+
+    trial.out = &before;
+    trial.refusal = &ignored;
+    choose(&before.key, COLUMNS_NONE);
+    choose(&before.value, COLUMNS_NONE);
+    if (!choose_key(&trial) || !is_free(c->out, before.key.at[0]))
+        return;
+    (void)find_best(&trial, rank_as_value, &values);
+    if (values.count > 1 && !is_stored(c, c->out->key.at[0], COLUMNS_NONE))
+        c->out->key = before.key;
 }
 
 /* ---- expiry times ---- */
@@ -324,13 +288,13 @@ static bool is_future(const struct chooser *c, struct slice cell, enum date_orde
 
 static bool has_future_time(const struct chooser *c, size_t column)
 {
-    struct lines lines = c->survey.data;
+    struct lines lines = c->survey->data;
     struct csv_row row;
 
-    if (c->survey.column[column].filled == 0 ||
-        c->survey.column[column].title == TITLE_ADDED)
+    if (c->survey->column[column].filled == 0 ||
+        c->survey->column[column].title == TITLE_ADDED)
         return false;
-    while (survey_next(&c->survey, &lines, &row))
+    while (survey_next(c->survey, &lines, &row))
         if (is_future(c, csv_cell(&row, column), DATE_NO_SLASHES))
             return true;
     return false;
@@ -340,13 +304,14 @@ enum { EXPIRY_OF_OTHER = 1, EXPIRY_OF_NOTE };
 
 static bool is_about_note(const struct chooser *c, size_t i)
 {
-    return column_titles_is_about_note(csv_cell(&c->survey.header, i), c->options->name,
-                                       csv_cell(&c->survey.header, c->out->key.at[0]).at);
+    return column_titles_is_about_note(
+        csv_cell(&c->survey->header, i), c->options->name,
+        csv_cell(&c->survey->header, c->out->key.at[0]).at);
 }
 
 static int rank_as_expiry(const struct chooser *c, size_t i)
 {
-    if (c->survey.column[i].title != TITLE_EXPIRY)
+    if (c->survey->column[i].title != TITLE_EXPIRY)
         return 0;
     return is_about_note(c, i) ? EXPIRY_OF_NOTE : EXPIRY_OF_OTHER;
 }
@@ -360,11 +325,11 @@ struct time_counts {
 static struct time_counts count_times(const struct chooser *c, size_t column)
 {
     struct time_counts counts = {0};
-    struct lines lines = c->survey.data;
+    struct lines lines = c->survey->data;
     struct csv_row row;
     size_t others = 0;
 
-    while (survey_next(&c->survey, &lines, &row)) {
+    while (survey_next(c->survey, &lines, &row)) {
         const struct slice cell = csv_cell(&row, column);
         const bool future =
             is_future(c, cell, DATE_DAY_FIRST) || is_future(c, cell, DATE_MONTH_FIRST);
@@ -393,9 +358,9 @@ static bool ask_until(const struct chooser *c, size_t column)
  * or if most times are in the future and none of the notes is stored without one. */
 static bool choose_untitled_until(const struct chooser *c, size_t column)
 {
-    const struct csv_row *header = &c->survey.header;
+    const struct csv_row *header = &c->survey->header;
     const struct time_counts counts = count_times(c, column);
-    const size_t filled = c->survey.column[column].filled;
+    const size_t filled = c->survey->column[column].filled;
     const bool is_harmless =
         counts.future == filled ||
         (survey_is_most(counts.future, filled) && counts.stored + counts.permanent == 0);
@@ -423,18 +388,32 @@ static bool check_unused_until(const struct chooser *c, size_t column)
     return !survey_is_most(counts.expiring, counts.stored) || ask_until(c, column);
 }
 
+/* In "contract,expires", the date is what the dialplan wants to look up. Beside phone numbers
+ * under an unknown title, it is that only if their stored notes are permanent. */
+static bool is_date_the_value(const struct chooser *c, size_t key, size_t column)
+{
+    bool eligible[COLUMNS_NONE] = {false};
+    struct time_counts counts;
+
+    eligible[key] = c->survey->column[key].title == TITLE_UNKNOWN;
+    if (phone_column_find(c->survey, eligible, c->options->country) != key)
+        return true;
+    counts = count_times(c, column);
+    return counts.stored + counts.permanent > 2 * counts.expiring;
+}
+
 /* On entry, out->other_until is the third column if that has a time in the future. */
 static bool choose_until(const struct chooser *c)
 {
-    const struct survey *s = &c->survey;
+    const struct survey *s = c->survey;
     struct columns *out = c->out;
     const size_t key = out->key.at[0], third = out->other_until;
     struct column_list titled;
     const int rank = find_best(c, rank_as_expiry, &titled);
 
-    /* In "contract,expires", the date is what the dialplan wants to look up. */
     if (titled.count == 1 && titled.at[0] == s->first + 1 && key == s->first &&
-        c->options->value == NULL && rank_as_key(c, key) <= KEY_PHONES && is_pair(c))
+        c->options->value == NULL && rank_as_key(c, key) <= KEY_PHONES && is_pair(c) &&
+        is_date_the_value(c, key, titled.at[0]))
         return true;
     if (rank == EXPIRY_OF_NOTE) {
         out->until = titled.at[0];
@@ -454,7 +433,7 @@ static bool choose_until(const struct chooser *c)
 static bool choose_date_order(const struct chooser *c)
 {
     struct columns *out = c->out;
-    struct lines lines = c->survey.data;
+    struct lines lines = c->survey->data;
     size_t count[DATE_ORDERS] = {0};
     struct csv_row row;
 
@@ -463,8 +442,8 @@ static bool choose_date_order(const struct chooser *c)
             c->options->date_order[0] == 'd' ? DATE_DAY_FIRST : DATE_MONTH_FIRST;
         return true;
     }
-    while (c->survey.column[out->until].dates > 0 &&
-           survey_next(&c->survey, &lines, &row))
+    while (c->survey->column[out->until].dates > 0 &&
+           survey_next(c->survey, &lines, &row))
         count[datetime_order_of(csv_cell(&row, out->until).at)]++;
     out->date_order = DATE_AMBIGUOUS;
     if (count[DATE_DAY_FIRST] > 4 * count[DATE_MONTH_FIRST])
@@ -492,7 +471,7 @@ static const char *unless_none(const char *option)
 static bool apply_options(const struct chooser *c)
 {
     const struct import_options *o = c->options;
-    const struct survey *s = &c->survey;
+    const struct survey *s = c->survey;
     struct columns *out = c->out;
     struct column_list until;
 
@@ -520,7 +499,7 @@ static bool apply_options(const struct chooser *c)
 static bool choose_columns(const struct chooser *c)
 {
     const struct import_options *o = c->options;
-    const struct survey *s = &c->survey;
+    const struct survey *s = c->survey;
     struct columns *out = c->out;
 
     if (survey_is_export(&s->header) && o->key == NULL && o->value == NULL) {
@@ -531,15 +510,33 @@ static bool choose_columns(const struct chooser *c)
         out->other_until = s->first + 2;
         out->width = max_u64(out->width, s->first + 3);
     }
-    return (out->key.count > 0 || choose_key(c)) &&
-           (o->until != NULL || choose_until(c)) &&
+    if (out->key.count == 0 && !choose_key(c))
+        return false;
+    if (o->key == NULL && out->value.count > 0 && out->name == COLUMNS_NONE)
+        keep_key_of_question(c);
+    return (o->until != NULL || choose_until(c)) &&
            (out->value.count > 0 || o->value != NULL || choose_value(c)) &&
            choose_date_order(c);
 }
 
+/* An option or a title such as "Target" declares phone numbers to be values. */
+static size_t find_other_phones(const struct chooser *c)
+{
+    const struct columns *out = c->out;
+    bool eligible[COLUMNS_NONE];
+
+    for (size_t i = 0; i < COLUMNS_NONE; i++)
+        eligible[i] = c->options->key == NULL && !columns_is_key(out, i) &&
+                      i != out->until &&
+                      !(c->options->value != NULL && column_list_has(&out->value, i)) &&
+                      !(c->survey->column[i].title == TITLE_VALUE &&
+                        out->value_title == TITLE_VALUE);
+    return phone_column_find(c->survey, eligible, c->options->country);
+}
+
 static void describe_columns(const struct chooser *c)
 {
-    const struct survey *s = &c->survey;
+    const struct survey *s = c->survey;
     struct columns *out = c->out;
     const struct survey_column *keys = &s->column[out->key.at[0]],
                                *values = &s->column[out->value.at[0]];
@@ -554,6 +551,11 @@ static void describe_columns(const struct chooser *c)
         out->phone_title |= column_titles_is_phone(csv_cell(&s->header, out->key.at[i]));
     out->prefix_title = out->key.count == 1 &&
                         column_titles_is_prefix(csv_cell(&s->header, out->key.at[0]));
+    out->code_title =
+        keys->title == TITLE_UNKNOWN || keys->title == TITLE_VALUE ||
+        (keys->title == TITLE_OTHER &&
+         column_titles_has_word(csv_cell(&s->header, out->key.at[0]), "code country"));
+    out->other_phones = find_other_phones(c);
     out->value_optional =
         out->value.count == 0 || values->title == TITLE_DESCRIPTION ||
         values->title == TITLE_REMARK || (values->title == TITLE_NAME && out->numbers) ||
@@ -569,27 +571,27 @@ bool columns_detect(struct columns *columns, struct lines lines,
                     const struct import_options *options,
                     const struct stored_lookup *stored, struct import_refusal *refusal)
 {
-    struct chooser c = {
-        .out = columns, .options = options, .stored = stored, .refusal = refusal};
-    const struct survey *s = &c.survey;
+    struct survey survey;
+    const struct survey *s = &survey;
+    const struct chooser c = {s, columns, options, stored, refusal};
     bool ok;
 
-    survey_begin(&c.survey, lines);
-    survey_list(&c.survey, options);
-    *columns = (struct columns){.separator = s->separator,
+    survey_begin(&survey, lines);
+    survey_list(&survey, options);
+    refusal->table = survey_table(s);
+    *columns = (struct columns){.table = survey_table(s),
                                 .header_line = s->header.line,
-                                .header = s->header.raw,
-                                .data_line = s->data.number + 1,
                                 .name = COLUMNS_NONE,
                                 .until = COLUMNS_NONE,
-                                .other_key = COLUMNS_NONE,
+                                .other_phones = COLUMNS_NONE,
                                 .other_until = COLUMNS_NONE,
                                 .width = s->width,
                                 .rows = s->rows,
                                 .phones = s->phones};
     if (s->rows == 0 && !survey_is_export(&s->header))
         return true;
-    ok = check_not_message(s, lines, refusal) && apply_options(&c) && choose_columns(&c);
+    ok =
+        error_message_check(s, lines, refusal) && apply_options(&c) && choose_columns(&c);
     if (ok)
         describe_columns(&c);
     columns->used = min_u64(columns->width, CSV_COLUMNS_MAX);
@@ -609,14 +611,4 @@ const char *columns_use(const struct columns *columns, size_t column)
     if (column == columns->until)
         return "expiry time";
     return column == columns->name ? "name" : "ignored";
-}
-
-void columns_header(const struct columns *columns, struct csv_row *header)
-{
-    header->count = header->used = header->filled = 0;
-    if (columns->header_line != 0) {
-        struct lines lines = lines_of(columns->header.at, columns->header.len);
-
-        (void)csv_next(&lines, columns->separator, header);
-    }
 }

@@ -17,23 +17,23 @@ struct stored_lookup {
 };
 
 struct columns {
-    char separator;
+    struct table_position table;
     unsigned header_line; /* 0 if there is no header */
-    struct slice header;  /* that line's text */
-    unsigned data_line;   /* rows before this line are the header or headings */
     /* The first element of an empty list is COLUMNS_NONE. */
     struct column_list key, extra_keys, value;
     /* Each of these may be COLUMNS_NONE. Only an export has a column of note names. */
     size_t name, until;
-    size_t other_key, other_until; /* doubtful enough for a warning */
+    size_t other_phones; /* has phone numbers that are not declared to be values */
+    size_t other_until;  /* has dates that may be expiry times */
     enum date_order date_order;
     size_t width; /* a row with more cells is malformed */
     size_t used;  /* number of columns, up to the last that has any data */
     size_t rows;  /* number of data rows */
     enum column_title key_title, value_title;
     bool phone_title, prefix_title; /* what the header calls the keys */
-    bool phones;                    /* the first column has mostly full phone numbers */
-    bool numbers;                   /* the keys are numbers */
+    bool code_title;         /* it is unknown, or could stand above dialing codes */
+    bool phones;             /* the first column has mostly full phone numbers */
+    bool numbers;            /* the keys are numbers */
     bool paths, value_paths; /* most keys, or values, look like AstDB's "/family/key" */
     bool value_optional;     /* values are descriptions, so an empty one stands for 1 */
 };
@@ -47,7 +47,5 @@ bool columns_detect(struct columns *columns, struct lines lines,
 bool columns_is_key(const struct columns *columns, size_t column);
 /* Describes a column for a preview: "key", "value", "expiry time", "ignored" or the like. */
 const char *columns_use(const struct columns *columns, size_t column);
-/* Splits the header into its titles. *header has no cells if there is none. */
-void columns_header(const struct columns *columns, struct csv_row *header);
 
 #endif

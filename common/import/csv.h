@@ -6,8 +6,11 @@
 #include "common/import/lines.h"
 
 enum {
-    CSV_ROW_MAX = 4096, /* bytes */
-    CSV_COLUMNS_MAX = 128,
+    /* A cell is cut to this many bytes, which is still too long for any value, and for any
+     * key with its escapes. */
+    CSV_CELL_MAX = 520,
+    CSV_ROW_MAX = 32768,    /* bytes of a row's cells after they are cut */
+    CSV_COLUMNS_MAX = 1024, /* further columns are ignored */
 };
 
 struct csv_row {
@@ -17,7 +20,8 @@ struct csv_row {
     size_t count;      /* number of cells */
     size_t used;       /* the same without trailing empty cells */
     size_t filled;     /* number of cells that are not empty */
-    /* NUL-terminated, without quotes or the escapes of csv_escape(); points into `text` */
+    /* NUL-terminated, without quotes or the escapes of csv_escape(); points into `text`.
+     * A line break within a cell is one \n. */
     struct slice cell[CSV_COLUMNS_MAX];
     bool quoted[CSV_COLUMNS_MAX];
     char text[CSV_ROW_MAX + CSV_COLUMNS_MAX];
@@ -27,5 +31,10 @@ struct csv_row {
 bool csv_next(struct lines *lines, char separator, struct csv_row *row);
 /* Returns a cell, counted from 0, or an empty string if the row is shorter. */
 struct slice csv_cell(const struct csv_row *row, size_t column);
+/* Replaces the line breaks in `cell`, which is text of the row, with spaces. */
+void csv_join_lines(struct csv_row *row, struct slice cell);
+/* Returns true if most further lines of a quoted cell look like rows, as they do between
+ * two stray quotation marks. */
+bool csv_hides_rows(struct slice cell, char separator);
 
 #endif

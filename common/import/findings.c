@@ -33,17 +33,29 @@ static const struct {
          "each matches only a caller ID in its own format, unless you set country in [node] of tally.conf and reload"},
     [FINDING_TWO_FIELDS] = {"two_fields", "a key that seems to be two fields",
                             "separate them with a comma"},
-    [FINDING_TEXT] = {"text", "a key that is text in a list of phone numbers",
-                      "write it with + and the country code, or it matches no caller"},
+    [FINDING_TEXT] =
+        {"text", "a key that is text in a list of phone numbers",
+         "it matches no caller unless you write it with + and the country code, or complete it with --prepend"},
+    [FINDING_SPELLING] =
+        {"spelling", "a phone number that is stored as text because of its punctuation",
+         "use --keys phone to make it match callers, or confirm with --keys as-is"},
+    [FINDING_SEVERAL] =
+        {"several", "several phone numbers in one key",
+         "use --keys phone to store each number, or confirm with --keys as-is"},
+    [FINDING_RANGE] =
+        {"range", "a key that may be a range or a list",
+         "give each number or prefix a line of its own, or confirm with --keys as-is"},
+    [FINDING_SHORT_CODE] =
+        {"short_code", "a short code that is probably a prefix",
+         "use --prefixes to match the numbers that start with it, or confirm with --keys as-is"},
     [FINDING_NOT_A_PREFIX] =
         {"not_a_prefix", "a key that is not the start of a phone number",
          "choose another column, or write it with + and the country code"},
     [FINDING_BARE_PREFIX] =
         {"bare_prefix", "a prefix that may be national or international",
          "use --prepend + for country codes, --prepend 0 for area codes that lack their 0, or --prepend none"},
-    [FINDING_NUMBER_IS_VALUE] =
-        {"number_is_value", "a phone number that is not the key",
-         "choose its column with --key-column to look up callers, or confirm the present one"},
+    [FINDING_NUMBER_IS_VALUE] = {"number_is_value", "a phone number that is not the key",
+                                 ""},
     [FINDING_UNUSED_DATE] =
         {"unused_date", "a date that is not used as the expiry time",
          "choose its column with --expiry-column, or confirm with --expiry-column none"},
@@ -54,6 +66,9 @@ static const struct {
         {"overrides", "a key that an earlier line has with another value",
          "the last line wins, so check whether --key-column should choose another column"},
     [FINDING_NO_NAME] = {"no_name", "no name", "the value is 1"},
+    [FINDING_ERROR_VALUE] =
+        {"error_value", "a spreadsheet's error in place of the value",
+         "a stored note keeps its value, and a new one gets the default"},
     [FINDING_LOOKALIKE] = {"lookalike", "an unusual character", "it is stored unchanged"},
 };
 
@@ -91,7 +106,8 @@ const char *finding_text(enum finding_kind kind)
     return kinds[kind].text;
 }
 
-const char *finding_advice(enum finding_kind kind)
+const char *findings_advice(const struct findings *findings, enum finding_kind kind)
 {
-    return kinds[kind].advice;
+    return findings->kind[kind].advice[0] != '\0' ? findings->kind[kind].advice
+                                                  : kinds[kind].advice;
 }

@@ -25,6 +25,10 @@ enum finding_kind {
     FINDING_NATIONAL,
     FINDING_TWO_FIELDS,
     FINDING_TEXT,
+    FINDING_SPELLING,
+    FINDING_SEVERAL,
+    FINDING_RANGE,
+    FINDING_SHORT_CODE,
     FINDING_NOT_A_PREFIX,
     FINDING_BARE_PREFIX,
     FINDING_NUMBER_IS_VALUE,
@@ -32,6 +36,7 @@ enum finding_kind {
     FINDING_ASSUMED_EXPIRY,
     FINDING_OVERRIDES,
     FINDING_NO_NAME,
+    FINDING_ERROR_VALUE,
     FINDING_LOOKALIKE,
     FINDING_KINDS
 };
@@ -44,6 +49,7 @@ struct finding {
         unsigned line;
         char text[65];           /* usually the key; may be empty, or invalid UTF-8 */
     } example[FINDING_EXAMPLES]; /* the first lines */
+    char advice[128];            /* replaces the usual advice, unless it is empty */
 };
 
 /* Zero-initialize it. */
@@ -63,6 +69,6 @@ const char *finding_name(enum finding_kind kind);
 /* Returns a phrase that follows "3 lines with", such as "no key". */
 const char *finding_text(enum finding_kind kind);
 /* Returns what to do about it, or "". */
-const char *finding_advice(enum finding_kind kind);
+const char *findings_advice(const struct findings *findings, enum finding_kind kind);
 
 #endif

@@ -49,11 +49,8 @@ static bool make_request(const struct import_source *source, struct import_line 
     if (verb_parse_request(&verb_specs[VERB_REMEMBER], VERB_IN_CTL, &l->given,
                            &l->request, l->error))
         return l->row.until.len == 0 || parse_expiry(source, l);
-    /* A line break in a value may hide other lines, so only its length is harmless. */
     l->row.finding =
-        l->row.value.len > TEXT_MAX_BYTES && !slice_has_any(l->row.value, "\r\n")
-            ? FINDING_NO_VALUE
-            : FINDING_MALFORMED;
+        l->row.value.len > TEXT_MAX_BYTES ? FINDING_NO_VALUE : FINDING_MALFORMED;
     return false;
 }
 

@@ -4,10 +4,12 @@
 #include <string.h>
 
 #include "common/import/guards.h"
+#include "common/text/utf8.h"
 
-static_assert(TEXT_BUFFER_CELL_MAX == CSV_ROW_MAX + 1 &&
+static_assert((int)TEXT_BUFFER_CELL_MAX > (int)CSV_CELL_MAX &&
+                  (int)CSV_CELL_MAX - UTF8_BYTES_MAX > TEXT_MAX_BYTES &&
                   (int)TEXT_BUFFER_COLUMNS_MAX == (int)CSV_COLUMNS_MAX,
-              "a row that a decoder has shortened must be refused");
+              "a cell that was shortened must not be stored");
 
 /* ---- stored notes ---- */
 
@@ -18,8 +20,12 @@ static struct plan_note *find_stored(struct importer *im, struct slice key)
 
     if (name == NULL)
         return NULL;
-    line.row = (struct notes_file_row){
-        .name = {name, strlen(name)}, .of = key, .value = {"1", 1}};
+    /* The row's cells are not used, and too large to clear for each key. */
+    line.row.name = (struct slice){name, strlen(name)};
+    line.row.of = key;
+    line.row.value = (struct slice){"1", 1};
+    line.row.until = (struct slice){"", 0};
+    line.row.error = line.row.skipped = NULL;
     import_line_parse(&im->source, &line);
     if (!line.accepted)
         return NULL;
@@ -35,6 +41,7 @@ static struct stored_note look_up(void *arg, struct slice cell)
     const struct plan_note *note =
         find_stored(im, notes_file_complete_key(&im->options, cell, key));
 
+    im->uses_stored = true;
     if (note == NULL)
         return (struct stored_note){.value = {"", 0}};
     return (struct stored_note){plan_old_value(&im->plan, note), note->ends_ms != 0};
@@ -132,6 +139,7 @@ bool importer_plan(struct importer *im)
 {
     const struct stored_lookup stored = {look_up, im};
     const struct slice text = {im->document.text, im->document.len};
+    bool ok;
 
     if (!notes_file_init(&im->source.rows, &im->options, text, &stored, &im->refusal) ||
         !plan_lines(im))
@@ -141,8 +149,10 @@ bool importer_plan(struct importer *im)
             "many rows lack a key or a valid value: if that is normal for this file, "
             "set a limit with --max-delete";
     im->deletes = im->options.replace && im->why_kept == NULL;
-    return key_check_finish(&im->keys, &im->source.rows, &im->findings, &im->refusal) &&
-           guards_check(im);
+    im->fetch = NULL; /* The plan has the notes of all lines, and must no longer move. */
+    ok = key_check_finish(&im->keys, &im->source.rows, &im->findings, &im->refusal);
+    im->uses_stored |= im->keys.is_doubtful;
+    return ok && guards_check(im);
 }
 
 void importer_free(struct importer *im)

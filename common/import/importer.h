@@ -34,6 +34,7 @@ struct importer {
     struct plan plan;
     struct findings findings;
     struct key_check keys;
+    bool uses_stored;     /* stored notes have had a say in how the file is read */
     bool deletes;         /* the obsolete notes are to be deleted */
     const char *why_kept; /* why they are not, although `replace` is set; or NULL */
     struct import_refusal refusal; /* why a function has returned false */

@@ -3,9 +3,12 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "common/base/minmax.h"
 #include "common/request/key_shape.h"
 #include "common/text/name.h"
 #include "common/text/phone.h"
+
+enum { SAMPLE_LINES = 1000 };
 
 /* ---- each key ---- */
 
@@ -63,8 +66,19 @@ static void check_split(struct key_check *check, const struct notes_file *file,
     }
 }
 
-static enum finding_kind kind_of(const struct notes_file *file, struct slice key,
-                                 enum key_shape shape)
+/* Returns the shape that text would have without its punctuation. */
+static enum key_shape shape_of_digits(struct slice key, unsigned country)
+{
+    char buffer[KEY_CELL_DIGITS_SIZE];
+    const struct slice digits = key_cell_digits(key, buffer);
+
+    return digits.len == 0 || key_shape_is_date(key) || key_cell_has_other_notation(key)
+               ? KEY_SHAPE_TEXT
+               : key_shape_of(digits, country);
+}
+
+static enum finding_kind kind_of(const struct notes_file *file,
+                                 const struct notes_file_row *row, enum key_shape shape)
 {
     static const enum finding_kind kinds[KEY_SHAPES] = {
         [KEY_SHAPE_FRAGMENT] = FINDING_FRAGMENT,
@@ -73,11 +87,79 @@ static enum finding_kind kind_of(const struct notes_file *file, struct slice key
         [KEY_SHAPE_JOINED] = FINDING_TWO_FIELDS,
         [KEY_SHAPE_TEXT] = FINDING_TEXT};
 
+    const struct slice key = row->of;
+
     if (file->options->prefixes && shape != KEY_SHAPE_PREFIX &&
         shape != KEY_SHAPE_TRUNK_PREFIX)
         return FINDING_NOT_A_PREFIX;
-    return file->columns.prefix_title && key.at[key.len - 1] != '*' ? FINDING_FRAGMENT
-                                                                    : kinds[shape];
+    if (file->columns.prefix_title && key.at[key.len - 1] != '*')
+        return FINDING_FRAGMENT;
+    if (row->numbers == KEY_CELL_SEVERAL)
+        return FINDING_SEVERAL;
+    if (row->numbers != KEY_CELL_ONE &&
+        (shape == KEY_SHAPE_TEXT || kinds[shape] == FINDING_NONE))
+        return FINDING_RANGE;
+    if (shape == KEY_SHAPE_TEXT &&
+        key_shape_matches_callers(shape_of_digits(key, file->options->country)))
+        return FINDING_SPELLING;
+    return kinds[shape];
+}
+
+/* Returns true for a key that is meant as a phone number, although it is stored as text.
+ * Under a title such as "Voucher", only a whole number counts. */
+static bool is_meant_as_number(const struct notes_file *file,
+                               const struct notes_file_row *row)
+{
+    const struct slice key = row->of,
+                       start = {key.at, slice_span(key, SLICE_DIGITS " +-()/.")};
+
+    if (key_shape_is_date(key) || key_cell_has_other_notation(key))
+        return false;
+    if (file->columns.key_title == TITLE_UNKNOWN &&
+        (key_shape_is_phone(start) || key.at[key.len - 1] == '*'))
+        return start.len > 0;
+    return row->numbers >= KEY_CELL_RANGE ||
+           key_cell_is_whole(key, file->options->country);
+}
+
+/* Finds the keys that may be prefixes without their star: 4915, +1212555, (0)1511. */
+static void check_code(struct key_check *check, const struct notes_file *file,
+                       const struct notes_file_row *row, enum key_shape shape,
+                       struct findings *findings)
+{
+    char buffer[KEY_CELL_DIGITS_SIZE];
+    const struct slice key = row->of;
+    const bool is_marked = key.at[0] == '+' || key.at[0] == '(';
+    const struct slice text = is_marked ? key_cell_digits(key, buffer) : key;
+    const size_t digits = text.len - slice_span(text, "+");
+
+    if (shape == KEY_SHAPE_PREFIX || shape == KEY_SHAPE_FRAGMENT || digits == 0 ||
+        digits > SHORT_CODE_DIGITS_MAX || key_cell_is_whole(key, file->options->country))
+        return;
+    check->marked_codes += is_marked;
+    if (is_marked || short_codes_add(&check->codes, key, &row->cells))
+        findings_add(findings, FINDING_SHORT_CODE, row->line, key);
+}
+
+static void check_other_phones(struct key_check *check, const struct notes_file *file,
+                               const struct notes_file_row *row, enum key_shape shape,
+                               struct findings *findings)
+{
+    const struct slice cell = csv_cell(&row->cells, file->columns.other_phones);
+
+    if (file->columns.other_phones == COLUMNS_NONE)
+        return;
+    if (cell.len > 0)
+        findings_add(findings, FINDING_NUMBER_IS_VALUE, row->line,
+                     (struct slice){cell.at, slice_find(cell, "\n")});
+    if (check->lines <= SAMPLE_LINES)
+        check->sampled_phones += shape == KEY_SHAPE_PREFIX ||
+                                 row->numbers == KEY_CELL_SEVERAL ||
+                                 (shape == KEY_SHAPE_NUMBER &&
+                                  (file->columns.phone_title ||
+                                   slice_span(row->of, SLICE_DIGITS) < row->of.len)) ||
+                                 (!key_shape_is_date(row->of) &&
+                                  key_cell_is_whole(row->of, file->options->country));
 }
 
 void key_check_add(struct key_check *check, const struct notes_file *file,
@@ -88,6 +170,7 @@ void key_check_add(struct key_check *check, const struct notes_file *file,
     struct slice other;
     char number[PHONE_SIZE];
     enum key_shape shape;
+    enum finding_kind kind;
 
     /* The other formats say which field is the key. */
     if (file->format != NOTES_FILE_LIST || row->of.len == 0)
@@ -95,7 +178,13 @@ void key_check_add(struct key_check *check, const struct notes_file *file,
     check->lines++;
     check->stored += plan->notes[note].value_len > 0;
     shape = key_shape_of(row->of, file->options->country);
-    findings_add(findings, kind_of(file, row->of, shape), row->line, row->of);
+    kind = kind_of(file, row, shape);
+    /* A stored key has been confirmed as one number. */
+    if (kind != FINDING_RANGE || shape == KEY_SHAPE_TEXT ||
+        plan->notes[note].value_len == 0)
+        findings_add(findings, kind, row->line, row->of);
+    check_other_phones(check, file, row, shape, findings);
+    check_code(check, file, row, shape, findings);
     other = csv_cell(&row->cells, file->columns.other_until);
     if (other.len > 0)
         findings_add(findings,
@@ -113,34 +202,63 @@ void key_check_add(struct key_check *check, const struct notes_file *file,
         if (file->options->country == 0 && number[0] == '0')
             findings_add(findings, FINDING_NATIONAL, row->line, row->of);
     }
+    check->dialable += key_shape_matches_callers(shape) ||
+                       (shape == KEY_SHAPE_TEXT && is_meant_as_number(file, row));
     if (key_shape_matches_callers(shape))
         return;
     if (check->others++ == 0)
         check->first_other = note;
-    other = csv_cell(&row->cells, file->columns.other_key);
-    if (other.len > 0)
-        findings_add(findings, FINDING_NUMBER_IS_VALUE, row->line, other);
     check_split(check, file, row, findings);
 }
 
 /* ---- the whole list ---- */
 
-static bool ask(const struct key_check *check, const struct notes_file *file,
-                enum finding_kind kind, const struct finding *finding,
+/* What a kind of finding leads to if most lines have it. */
+enum verdict {
+    NORMAL, /* nothing */
+    WARN,
+    DOUBT, /* a warning and a question, unless the keys are stored */
+    REFUSE, /* a question in place of the import, unless the keys are stored or confirmed */
+};
+
+static void ask(const struct key_check *check, const struct notes_file *file,
+                enum finding_kind kind, const struct findings *findings,
                 struct import_refusal *refusal)
 {
-    char key[24], joined[48] = "";
+    const struct finding *finding = &findings->kind[kind];
+    char key[24], other[48] = "", confirm[96] = "";
 
     snprintf(key, sizeof key, "%zu", file->columns.key.at[0] + 1);
-    if (kind == FINDING_SPLIT)
-        snprintf(joined, sizeof joined, "%zu,%zu", check->head + 1, check->tail + 1);
-    import_refuse(refusal,
-                  "line %u: %s is %s (%zu of %zu lines): %s%s%s. "
-                  "If the keys are right as they are, confirm them with --key-column %s",
+    if (kind == FINDING_SPELLING || kind == FINDING_SEVERAL) {
+        import_ask(refusal, "keys", "phone", "as-is");
+    } else if (kind == FINDING_SHORT_CODE) {
+        import_ask(refusal, "prefixes", "true", "");
+    } else if (kind == FINDING_BARE_PREFIX) {
+        import_ask(refusal, "prepend", "+",
+                   phone_dials_bare_digits(file->options->country) ? "none" : "0");
+    } else if (kind == FINDING_NUMBER_IS_VALUE) {
+        snprintf(other, sizeof other, "%zu", file->columns.other_phones + 1);
+        import_ask(refusal, "key-column", other, key);
+    } else {
+        if (kind == FINDING_SPLIT)
+            snprintf(other, sizeof other, "%zu,%zu", check->head + 1, check->tail + 1);
+        snprintf(
+            confirm, sizeof confirm,
+            "%s%.20s. If the keys are right as they are, confirm them with --key-column %.4s",
+            kind == FINDING_SPLIT ? " " : "", other, key);
+        import_ask(refusal, "key-column", key, other);
+    }
+    import_refuse(refusal, "line %u: %s is %s (%zu of %zu lines): %s%s",
                   finding->example[0].line, finding->example[0].text, finding_text(kind),
-                  finding->count, check->lines, finding_advice(kind),
-                  kind == FINDING_SPLIT ? " " : "", joined, key);
-    return import_ask(refusal, "key-column", key, joined);
+                  finding->count, check->lines, findings_advice(findings, kind), confirm);
+}
+
+/* Returns true for the kinds that the option keys=as-is confirms. */
+static bool is_about_spelling(enum finding_kind kind)
+{
+    return kind == FINDING_TEXT || kind == FINDING_SPELLING ||
+           kind == FINDING_SHORT_CODE || kind == FINDING_FRAGMENT ||
+           kind == FINDING_INCOMPLETE || kind == FINDING_TWO_FIELDS;
 }
 
 static bool has_international(const struct findings *findings)
@@ -151,52 +269,88 @@ static bool has_international(const struct findings *findings)
     return false;
 }
 
-bool key_check_finish(const struct key_check *check, const struct notes_file *file,
+/* Keeps the finding about a column of phone numbers only if the keys are something else.
+ * Returns true in that case. */
+static bool misses_phones(const struct key_check *check, const struct columns *columns,
+                          struct finding *finding)
+{
+    if (2 * check->sampled_phones > min_u64(check->lines, SAMPLE_LINES))
+        finding->count = 0;
+    snprintf(
+        finding->advice, sizeof finding->advice,
+        "use --key-column %zu to look up callers, or confirm the keys with --key-column %zu",
+        columns->other_phones + 1, columns->key.at[0] + 1);
+    return finding->count > 0;
+}
+
+bool key_check_finish(struct key_check *check, const struct notes_file *file,
                       struct findings *findings, struct import_refusal *refusal)
 {
+    const struct import_options *options = file->options;
     const struct columns *columns = &file->columns;
     struct finding *found = findings->kind;
+    const bool as_is = import_keys_are(options, "as-is");
+    const bool is_update = 2 * check->stored > check->lines;
     const bool has_phones = columns->phone_title || 2 * check->others <= check->lines;
+    const bool is_dialable = 2 * check->dialable > check->lines;
     const bool has_prefixes = has_phones || columns->prefix_title ||
                               found[FINDING_FRAGMENT].example[0].text[0] == '+';
+    const bool has_codes =
+        2 * check->marked_codes > check->lines ||
+        short_codes_are_prefixes(&check->codes, columns, options->country);
     const bool is_mixed = has_international(findings);
-    const bool is_update = 2 * check->stored > check->lines;
-    /* For each kind: whether it is reported if a few lines have it or if most do, and
-     * whether it then suggests a misread layout. */
+    const bool has_rival = misses_phones(check, columns, &found[FINDING_NUMBER_IS_VALUE]);
+    const enum verdict for_text = has_phones ? REFUSE : is_dialable ? DOUBT : NORMAL;
+    /* For each kind: its verdict if at most half of the lines have it, and if more do. */
     const struct {
         enum finding_kind kind;
-        bool few, most, asks;
+        enum verdict few, most;
     } rules[] = {
-        {FINDING_SPLIT, false, true, true},
-        {FINDING_OVERRIDES, true, true, true},
-        {FINDING_TWO_FIELDS, true, true, true},
-        {FINDING_TRUNK_PREFIX, true, true, true},
-        {FINDING_NOT_A_PREFIX, true, true, true},
-        {FINDING_FRAGMENT, has_prefixes, true, has_prefixes},
-        {FINDING_TEXT, has_phones, has_phones, true},
-        {FINDING_INCOMPLETE, true, true, columns->phone_title},
-        {FINDING_NATIONAL, is_mixed, is_mixed, false},
-        {FINDING_NUMBER_IS_VALUE, false, true, false},
+        {FINDING_NUMBER_IS_VALUE, DOUBT, DOUBT},
+        {FINDING_SPLIT, NORMAL, REFUSE},
+        {FINDING_OVERRIDES, WARN, REFUSE},
+        {FINDING_TWO_FIELDS, WARN, REFUSE},
+        {FINDING_TRUNK_PREFIX, WARN, REFUSE},
+        {FINDING_NOT_A_PREFIX, WARN, REFUSE},
+        {FINDING_FRAGMENT, has_prefixes ? WARN : NORMAL, has_prefixes ? REFUSE : WARN},
+        {FINDING_SPELLING, has_phones ? WARN : for_text, for_text},
+        {FINDING_SEVERAL, WARN, has_phones ? REFUSE : DOUBT},
+        {FINDING_RANGE, has_phones || is_dialable ? WARN : NORMAL,
+         has_phones || is_dialable ? WARN : NORMAL},
+        {FINDING_SHORT_CODE, NORMAL, has_codes ? DOUBT : NORMAL},
+        {FINDING_TEXT, has_phones ? WARN : for_text, for_text},
+        {FINDING_INCOMPLETE, WARN, columns->phone_title ? REFUSE : WARN},
+        {FINDING_NATIONAL, is_mixed ? WARN : NORMAL, is_mixed ? WARN : NORMAL},
     };
 
-    for (size_t i = 0; i < sizeof rules / sizeof *rules && check->lines > 0; i++) {
-        struct finding *finding = &found[rules[i].kind];
+    for (size_t i = 0; i < sizeof rules / sizeof *rules; i++) {
+        const enum finding_kind kind = rules[i].kind;
         /* Other keys with a star decide a tie. */
         const bool is_most =
-            2 * finding->count + (rules[i].kind == FINDING_FRAGMENT && check->has_star) >
+            2 * found[kind].count + (kind == FINDING_FRAGMENT && check->has_star) >
             check->lines;
+        const enum verdict verdict = found[kind].count == 0 ? NORMAL
+                                     : is_most              ? rules[i].most
+                                                            : rules[i].few;
 
-        if (!(is_most ? rules[i].most : rules[i].few))
-            finding->count = 0;
-        else if (is_most && rules[i].asks && !is_update && file->options->key == NULL)
-            return ask(check, file, rules[i].kind, finding, refusal);
+        check->is_doubtful |= verdict >= DOUBT;
+        if (verdict == NORMAL || (verdict == DOUBT && is_update) ||
+            (as_is && is_about_spelling(kind))) {
+            found[kind].count = 0;
+        } else if (verdict == DOUBT && check->question.option == NULL) {
+            ask(check, file, kind, findings, &check->question);
+        } else if (verdict == REFUSE && !is_update && options->key == NULL && !as_is) {
+            /* The likeliest cause of odd keys is that the phone numbers are elsewhere. */
+            ask(check, file,
+                has_rival && kind != FINDING_SPLIT ? FINDING_NUMBER_IS_VALUE : kind,
+                findings, refusal);
+            return false;
+        }
     }
-    if (found[FINDING_BARE_PREFIX].count == 0 || !file->options->interactive || is_update)
+    if (found[FINDING_BARE_PREFIX].count == 0 || !options->interactive)
         return true;
-    import_refuse(refusal, "line %u: %s is %s: %s",
-                  found[FINDING_BARE_PREFIX].example[0].line,
-                  found[FINDING_BARE_PREFIX].example[0].text,
-                  finding_text(FINDING_BARE_PREFIX), finding_advice(FINDING_BARE_PREFIX));
-    return import_ask(refusal, "prepend", "+",
-                      phone_dials_bare_digits(file->options->country) ? "none" : "0");
+    check->is_doubtful = true;
+    if (!is_update)
+        ask(check, file, FINDING_BARE_PREFIX, findings, refusal);
+    return is_update;
 }

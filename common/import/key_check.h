@@ -1,8 +1,9 @@
-/* common/import/key_check.h: Finds the keys of a list that would match no caller. A few are
- * findings. If most are odd, the layout was probably misread, which is a question. No I/O. */
+/* common/import/key_check.h: Checks the result of an import: whether calls would find its
+ * keys. A few odd keys are findings. If most are odd, there is a question. No I/O. */
 #ifndef COMMON_IMPORT_KEY_CHECK_H
 #define COMMON_IMPORT_KEY_CHECK_H
 #include "common/import/plan.h"
+#include "common/import/short_codes.h"
 
 /* Zero-initialize it. */
 struct key_check {
@@ -11,15 +12,26 @@ struct key_check {
     size_t others;      /* lines whose key is neither a phone number nor a prefix */
     size_t first_other; /* index in the plan of the first such note */
     size_t head, tail;  /* the columns of the first number that is split */
-    bool has_star;      /* some key is a prefix */
+    size_t dialable;    /* lines whose key is written like a phone number or a prefix */
+    size_t sampled_phones; /* of the first lines, those whose key can be a caller's */
+    bool has_star;         /* some key is a prefix */
+    size_t marked_codes;   /* lines with a short code after + or ( */
+    struct short_codes codes;
+
+    /* key_check_finish() sets the remaining members. */
+    bool is_doubtful; /* there is a question, or stored notes have answered it */
+    /* A question about a reading that may well be intended. Its `option` is NULL if there is
+     * none. The plan stands, and has a finding that says the same. */
+    struct import_refusal question;
 };
 
 /* Checks the row that was added to the plan last. */
 void key_check_add(struct key_check *check, const struct notes_file *file,
                    const struct plan *plan, const struct notes_file_row *row,
                    struct findings *findings);
-/* Drops the findings that are normal for this kind of list. Returns false for a question. */
-bool key_check_finish(const struct key_check *check, const struct notes_file *file,
+/* Drops the findings that are normal for this kind of list. Returns false for a question
+ * that must be answered first. */
+bool key_check_finish(struct key_check *check, const struct notes_file *file,
                       struct findings *findings, struct import_refusal *refusal);
 
 #endif

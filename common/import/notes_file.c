@@ -52,7 +52,7 @@ static bool has_family(const struct notes_file *r, size_t column, const char *fa
     struct lines lines = r->lines;
     struct csv_row row;
 
-    while (csv_next(&lines, r->columns.separator, &row)) {
+    while (csv_next(&lines, r->columns.table.separator, &row)) {
         const char *path = csv_cell(&row, column).at;
 
         if (path[0] == '/' && strncmp(path + 1, family, len) == 0 &&
@@ -103,7 +103,7 @@ bool notes_file_init(struct notes_file *r, const struct import_options *options,
     struct lines ahead = lines_of(text.at, text.len);
     struct slice line;
 
-    *r = (struct notes_file){.lines = ahead, .options = options};
+    *r = (struct notes_file){.lines = ahead, .options = options, .stored = *stored};
     if (!lines_next(&ahead, &line))
         return import_refuse(refusal, "the file contains no notes");
     if (!is_database_show(r->lines))
@@ -153,7 +153,7 @@ static void parse_show_row(struct notes_file *r, struct notes_file_row *row)
     const struct slice line = row->cells.raw;
     struct slice path, value;
 
-    if (line.len > CSV_ROW_MAX) {
+    if (line.len > NOTES_FILE_TEXT_MAX) {
         row->error = "the line is too long";
     } else if (lines_split_astdb(line, &path, &value)) {
         set_astdb_entry(row, path, value);
@@ -171,8 +171,10 @@ static void parse_astdb_table_row(const struct notes_file *r, struct notes_file_
     const struct slice line = slice_trim(row->cells.raw);
     const size_t bar = slice_find(line, "|");
 
+    if (line.len > NOTES_FILE_TEXT_MAX)
+        row->error = "the line is too long";
     /* By default sqlite3 quotes nothing, so the value is the rest of the line. */
-    if (r->columns.separator == '|' && line.at[0] == '/' && bar < line.len)
+    else if (r->columns.table.separator == '|' && line.at[0] == '/' && bar < line.len)
         set_astdb_entry(row, slice_trim((struct slice){line.at, bar}),
                         slice_trim(slice_from(line, bar + 1)));
     else if (row->cells.used <= 2 && row->cells.count >= 2 &&
@@ -196,6 +198,11 @@ static void reject_key(struct notes_file_row *row, const char *why)
              (int)text_cut(row->of.at, row->of.len, 64), row->of.at, why);
     reject(row, FINDING_NOT_A_KEY, row->message);
 }
+
+static const char several_error[] =
+    "is more than a number: use --keys phone to store each number, or put the same separator between key and value on every line";
+static const char range_error[] =
+    "is a range or a list, which cannot be stored: give each number or prefix a line of its own. If it is one key, use --keys as-is";
 
 /* Removes the comment from "0305550101 # lottery". */
 static void strip_comment(struct notes_file_row *row, struct slice value)
@@ -248,8 +255,7 @@ static void append_to_key(struct notes_file_row *row, struct slice text)
     row->key[row->of.len] = '\0';
 }
 
-/* Sets the key to its cells, with `glue` between them. The result fits, because the row
- * has a separator between any two cells. */
+/* Sets the key to its cells, with `glue` of up to one byte between them. */
 static void join_cells(const struct columns *columns, struct notes_file_row *row,
                        struct slice glue)
 {
@@ -277,11 +283,19 @@ static void join_key(const struct notes_file *r, struct notes_file_row *row)
     const struct columns *columns = &r->columns;
     size_t phones = key_shape_is_phone(row->of);
     bool complete = row->of.len > 0;
+    const char *why = NULL;
 
     for (size_t i = 1; i < columns->key.count; i++) {
         const struct slice part = csv_cell(&row->cells, columns->key.at[i]);
 
-        complete = complete && part.len > 0;
+        /* In a rate deck, the row without a city code has the rate of the country. */
+        complete = complete && (part.len > 0 || r->options->prefixes);
+        if (key_shape_is_error_value(part))
+            why = "contains a spreadsheet's error value: correct the cell";
+        else if (r->options->prefixes && key_cell_is_code_range(part) &&
+                 !import_keys_are(r->options, "as-is"))
+            why = range_error;
+        csv_join_lines(&row->cells, part);
         phones += key_shape_is_phone(part);
     }
     join_cells(columns, row, empty);
@@ -289,6 +303,8 @@ static void join_key(const struct notes_file *r, struct notes_file_row *row)
         return;
     if (!complete) {
         row->error = "a part of the key is missing";
+    } else if (why != NULL) {
+        reject_key(row, why);
     } else if (phones > 1) {
         row->error =
             "the key would join two whole numbers: name the second column with --extra-keys";
@@ -319,69 +335,97 @@ static void join_value(const struct columns *columns, struct notes_file_row *row
     row->value = (struct slice){row->joined, (size_t)(to - row->joined)};
 }
 
-/* Google Contacts separates several numbers in one cell with this. */
-static const char number_separator[] = " ::: ";
-
 struct row_keys {
     unsigned count;
     bool has_main; /* key[0] is in the key columns, and not one of the extra keys */
     struct slice key[NOTES_FILE_PARTS_MAX];
 };
 
-static void add_keys(struct row_keys *keys, struct slice cell)
+static void add_keys(const struct notes_file *r, struct row_keys *keys, struct slice cell)
 {
-    /* Leave a place for each further column. A cell that is not split is rejected. */
-    while (keys->count + 1 + COLUMN_LIST_MAX < NOTES_FILE_PARTS_MAX) {
-        const char *colon = memchr(cell.at, ':', cell.len);
-        const size_t before = colon != NULL ? (size_t)(colon - cell.at) : 0;
-        const struct slice first = {cell.at, before > 0 ? before - 1 : 0};
+    /* Leave a place for each further column. A cell that may have been cut is not split. */
+    const bool may_split = cell.len + UTF8_BYTES_MAX <= CSV_CELL_MAX;
 
-        if (first.len == 0 ||
-            !slice_starts_with(slice_from(cell, first.len), number_separator) ||
-            !slice_has_any(first, SLICE_DIGITS))
-            break;
-        keys->key[keys->count++] = first;
-        cell = slice_from(cell, first.len + strlen(number_separator));
-    }
+    while (cell.len > 0 && may_split &&
+           keys->count + 1 + r->columns.extra_keys.count < NOTES_FILE_PARTS_MAX)
+        keys->key[keys->count++] = key_cell_take(
+            &cell, import_keys_are(r->options, "phone"), r->options->country);
     if (cell.len > 0)
         keys->key[keys->count++] = cell;
 }
 
 /* Lists the keys of a row that are not empty. A joined key is listed as its first cell. */
-static void find_keys(const struct columns *columns, const struct csv_row *cells,
+static void find_keys(const struct notes_file *r, const struct csv_row *cells,
                       struct row_keys *keys)
 {
+    const struct columns *columns = &r->columns;
     const struct slice first = csv_cell(cells, columns->key.at[0]);
 
     keys->count = 0;
     if (columns->key.count == 1)
-        add_keys(keys, first);
+        add_keys(r, keys, first);
     for (size_t i = 0; i < columns->key.count && keys->count == 0; i++)
         if (csv_cell(cells, columns->key.at[i]).len > 0)
             keys->key[keys->count++] = first;
     keys->has_main = keys->count > 0;
     for (size_t i = 0; i < columns->extra_keys.count; i++)
-        add_keys(keys, csv_cell(cells, columns->extra_keys.at[i]));
+        add_keys(r, keys, csv_cell(cells, columns->extra_keys.at[i]));
 }
 
-/* Removes the extension from "0305550101 x12" or "0305550101 ext. 12", since no caller ID
- * contains it. */
-static struct slice without_extension(struct slice key)
+static bool has_error_value(const struct columns *columns, const struct csv_row *cells)
 {
-    const struct slice number = {key.at, slice_find(key, "xXeE")};
-    struct slice rest = slice_from(key, number.len);
+    for (size_t i = 0; i < columns->value.count; i++)
+        if (key_shape_is_error_value(csv_cell(cells, columns->value.at[i])))
+            return true;
+    return false;
+}
 
-    if (rest.len == 0 || number.len == 0 || number.at[number.len - 1] != ' ')
-        return key;
-    if (slice_starts_with(rest, "ext"))
-        rest = slice_from(rest, 3);
-    else if (slice_starts_with(rest, "x"))
-        rest = slice_from(rest, 1);
-    rest = slice_from(rest, slice_span(rest, ". "));
-    return rest.len > 0 && slice_span(rest, SLICE_DIGITS) == rest.len &&
-                   key_shape_is_phone(slice_trim(number))
-               ? slice_trim(number)
-               : key;
+/* An error value counts as an empty cell, except that it never replaces a stored value.
+ * `fallback` is empty if the row needs a value. */
+static void replace_error_value(const struct notes_file *r, struct notes_file_row *row,
+                                struct slice fallback)
+{
+    struct slice stored;
+
+    if (fallback.len == 0 || r->options->list_unknown) {
+        snprintf(
+            row->message, sizeof row->message, "the value is %s",
+            strstr(row->value.at, XLSX_NO_RESULT) != NULL
+                ? "a formula without a result: open the workbook in a spreadsheet, and save it"
+                : "a spreadsheet's error value, such as #N/A: correct the cell");
+        reject(row, FINDING_NO_VALUE, row->message);
+        return;
+    }
+    stored = r->stored.find(r->stored.arg, row->of).value;
+    *(char *)mempcpy(row->joined, stored.at, stored.len) = '\0';
+    row->value = stored.len > 0 ? (struct slice){row->joined, stored.len} : fallback;
+    row->finding = FINDING_ERROR_VALUE;
+}
+
+/* Returns the value of a row that has none, or an empty string if it needs one. */
+static struct slice default_value(const struct notes_file *r, const struct csv_row *cells)
+{
+    const char *given = r->options->default_value;
+
+    if (given != NULL)
+        return (struct slice){given, strlen(given)};
+    return r->columns.value_optional || cells->count == 1 ? one : empty;
+}
+
+/* A line break becomes a space, unless two stray quotation marks may enclose whole rows. */
+static void join_value_lines(const struct columns *columns, struct notes_file_row *row)
+{
+    for (size_t i = 0; i < columns->value.count; i++) {
+        const struct slice cell = csv_cell(&row->cells, columns->value.at[i]);
+
+        if (!slice_has_any(cell, "\n"))
+            continue;
+        if (slice_has_any(row->cells.raw, "\r\n") &&
+            csv_hides_rows(cell, columns->table.separator))
+            row->error =
+                "its quoted value seems to contain further rows: check the quotation marks";
+        csv_join_lines(&row->cells, cell);
+    }
 }
 
 static void parse_list_row(struct notes_file *r, struct notes_file_row *row)
@@ -394,19 +438,19 @@ static void parse_list_row(struct notes_file *r, struct notes_file_row *row)
     bool is_main;
 
     row->name = (struct slice){r->options->name, strlen(r->options->name)};
-    find_keys(columns, &row->cells, &keys);
+    find_keys(r, &row->cells, &keys);
     row->part = r->part;
     r->part = row->error == NULL && row->part + 1 < keys.count ? row->part + 1 : 0;
     is_main = row->part == 0 && keys.has_main;
     if (columns->value.count > 1)
         join_value(columns, row);
-    if (row->value.len == 0 &&
-        (given != NULL || columns->value_optional || row->cells.count == 1))
-        row->value = fallback;
+    if (row->value.len == 0)
+        row->value = default_value(r, &row->cells);
     if (row->part < keys.count && keys.key[row->part].len > 0) {
         row->of = keys.key[row->part];
+        csv_join_lines(&row->cells, row->of);
         if (!is_main || columns->key.count == 1)
-            row->of = without_extension(row->of);
+            row->of = key_cell_without_extension(row->of);
         row->cells.text[row->of.at + row->of.len - row->cells.text] = '\0';
     }
     if (is_main && columns->key.at[0] == 0 && columns->key.count == 1 &&
@@ -439,10 +483,10 @@ static void parse_table_row(struct notes_file *r, struct notes_file_row *row)
 
     if (cells->error != NULL) {
         row->error = cells->error;
-    } else if (row->line < columns->data_line) {
+    } else if (row->line <= columns->table.data.number) {
         row->skipped = "it is a heading";
-    } else if (cells->raw.len == columns->header.len &&
-               memcmp(cells->raw.at, columns->header.at, cells->raw.len) == 0) {
+    } else if (cells->raw.len == columns->table.header.len &&
+               memcmp(cells->raw.at, columns->table.header.at, cells->raw.len) == 0) {
         row->skipped = "it repeats the header";
     } else if (is_show_line(cells->raw)) {
         parse_show_row(r, row);
@@ -456,6 +500,7 @@ static void parse_table_row(struct notes_file *r, struct notes_file_row *row)
         if (cells->used > columns->width)
             row->error =
                 "too many columns: put a value that contains the separator in quotes";
+        join_value_lines(columns, row);
         if (r->format == NOTES_FILE_LIST)
             parse_list_row(r, row);
         if (row->skipped != NULL || is_verbatim(r, cells))
@@ -466,22 +511,25 @@ static void parse_table_row(struct notes_file *r, struct notes_file_row *row)
             reject(row, FINDING_DAMAGED, key_shape_mangled_error);
         else if (row->error == NULL && key_shape_is_mangled(row->value))
             reject(row, FINDING_NO_VALUE, key_shape_mangled_error);
-        else if (row->error == NULL && strstr(row->value.at, XLSX_NO_RESULT) != NULL)
-            reject(
-                row, FINDING_NO_VALUE,
-                "the value is a formula without a result: open the workbook in a spreadsheet, and save it");
+        else if (row->error == NULL && has_error_value(columns, cells))
+            replace_error_value(
+                r, row, r->format == NOTES_FILE_LIST ? default_value(r, cells) : empty);
     }
 }
 
 /* ---- all formats ---- */
 
-/* Checks the text of the file: an export may contain other bytes as escapes. */
-static bool is_utf8(struct slice raw)
+/* Only the cells in use count. They may have other bytes as escapes, as in an export. */
+static bool is_utf8(const struct notes_file_row *row)
 {
-    char text[CSV_ROW_MAX + 1];
+    const struct slice raw = row->cells.raw;
+    char text[NOTES_FILE_TEXT_MAX + 1];
 
-    if (raw.len > CSV_ROW_MAX)
-        return true; /* The row is rejected for its length. */
+    if (utf8_valid(row->name.at) && utf8_valid(row->of.at) && utf8_valid(row->value.at) &&
+        utf8_valid(row->until.at))
+        return true;
+    if (raw.len > NOTES_FILE_TEXT_MAX)
+        return false;
     memcpy(text, raw.at, raw.len);
     text[raw.len] = '\0';
     return utf8_valid(text);
@@ -504,14 +552,18 @@ static void validate_row(const struct notes_file *r, struct notes_file_row *row)
 {
     if (memchr(row->cells.raw.at, 0, row->cells.raw.len) != NULL)
         row->error = "it contains a NUL byte";
-    else if (!is_utf8(row->cells.raw))
+    else if (!is_utf8(row))
         row->error = "it is not UTF-8: save the file as UTF-8";
     else if (row->error != NULL)
         return;
     else if (row->name.len == 0)
         row->error = "there is no name";
     else if (!is_verbatim(r, &row->cells) && key_shape_check(row->of) != NULL)
-        reject_key(row, key_shape_check(row->of));
+        reject_key(row, key_cell_count(row->of, r->options->country) == KEY_CELL_SEVERAL
+                            ? several_error
+                            : key_shape_check(row->of));
+    else if (row->finding == FINDING_ERROR_VALUE)
+        return;
     else if (row->value.len == 0)
         reject(row, FINDING_NO_VALUE, "there is no value");
     else if (r->columns.value_title == TITLE_NAME && r->columns.numbers &&
@@ -526,7 +578,7 @@ static void validate_row(const struct notes_file *r, struct notes_file_row *row)
 /* Returns true for a comment that is also a valid row, such as "#1 Pizza,0305550101". */
 static bool may_be_data(const struct columns *columns, const struct csv_row *cells)
 {
-    return columns->key.at[0] != 0 && cells->line >= columns->data_line &&
+    return columns->key.at[0] != 0 && cells->line > columns->table.data.number &&
            key_shape_is_number(csv_cell(cells, columns->key.at[0]));
 }
 
@@ -539,6 +591,7 @@ static bool read_row(struct notes_file *r, struct notes_file_row *row)
     row->name = row->of = row->value = row->until = empty;
     row->error = row->skipped = row->detail = NULL;
     row->finding = FINDING_NONE;
+    row->numbers = KEY_CELL_ONE;
     row->part = 0;
     if (r->format == NOTES_FILE_DATABASE_SHOW) {
         if (!lines_next(&r->lines, &cells->raw))
@@ -548,9 +601,10 @@ static bool read_row(struct notes_file *r, struct notes_file_row *row)
         return true;
     }
     do {
-        if (!csv_next(&r->lines, r->columns.separator, cells))
+        if (!csv_next(&r->lines, r->columns.table.separator, cells))
             return false;
-        is_comment = survey_is_comment(cells, r->columns.separator, r->columns.phones);
+        is_comment =
+            survey_is_comment(cells, r->columns.table.separator, r->columns.phones);
     } while (cells->line == r->columns.header_line ||
              (is_comment && !may_be_data(&r->columns, cells)));
     row->line = cells->line;
@@ -564,13 +618,15 @@ static bool read_row(struct notes_file *r, struct notes_file_row *row)
     return true;
 }
 
-struct slice notes_file_complete_key(const struct import_options *options,
-                                     struct slice cell, char buffer[NOTES_FILE_KEY_SIZE])
+/* Applies the options prepend and prefixes. */
+static struct slice extend_key(const struct import_options *options, struct slice cell,
+                               char buffer[NOTES_FILE_KEY_SIZE])
 {
     const bool is_bare =
         options->prepend != NULL && strcmp(options->prepend, "none") != 0 &&
         slice_span(slice_from(cell, slice_span(cell, "(")), "123456789") > 0 &&
-        key_shape_is_number(cell);
+        (key_shape_is_number(cell) ||
+         (key_shape_is_date(cell) && import_keys_are(options, "phone")));
     const bool needs_star =
         options->prefixes && cell.len > 0 && cell.at[cell.len - 1] != '*';
     const char *head = is_bare ? options->prepend : "";
@@ -581,6 +637,38 @@ struct slice notes_file_complete_key(const struct import_options *options,
     memmove(buffer + head_len, cell.at, cell.len);
     stpcpy((char *)mempcpy(buffer, head, head_len) + cell.len, needs_star ? "*" : "");
     return (struct slice){buffer, head_len + cell.len + needs_star};
+}
+
+static struct slice drop_punctuation(const struct import_options *options,
+                                     struct slice key, char buffer[NOTES_FILE_KEY_SIZE])
+{
+    char text[KEY_CELL_DIGITS_SIZE];
+    const struct slice digits =
+        import_keys_are(options, "phone") ? key_cell_digits(key, text) : empty;
+
+    if (digits.len == 0 || !slice_has_any(digits, SLICE_DIGITS) ||
+        key_is_phone(key.at, key.len, options->country))
+        return key;
+    memcpy(buffer, digits.at, digits.len + 1);
+    return (struct slice){buffer, digits.len};
+}
+
+struct slice notes_file_complete_key(const struct import_options *options,
+                                     struct slice cell, char buffer[NOTES_FILE_KEY_SIZE])
+{
+    return drop_punctuation(options, extend_key(options, cell, buffer), buffer);
+}
+
+/* Refuses a key in which the digits of two numbers would be run together. One that is stored
+ * as text may be what a dialplan looks up, such as a caller and a DID with a slash. */
+static void count_numbers(const struct import_options *options,
+                          struct notes_file_row *row)
+{
+    row->numbers = key_cell_count(row->of, options->country);
+    if (row->numbers >= KEY_CELL_RANGE &&
+        (import_keys_are(options, "phone") ||
+         key_is_phone(row->of.at, row->of.len, options->country)))
+        reject_key(row, range_error);
 }
 
 bool notes_file_next(struct notes_file *r, struct notes_file_row *row)
@@ -599,7 +687,12 @@ bool notes_file_next(struct notes_file *r, struct notes_file_row *row)
             validate_row(r, row);
         if (row->error != NULL && row->finding == FINDING_NONE)
             row->finding = FINDING_MALFORMED;
-        row->of = notes_file_complete_key(r->options, row->of, row->key);
+        row->of = extend_key(r->options, row->of, row->key);
+        if (r->format == NOTES_FILE_LIST && row->error == NULL && row->skipped == NULL &&
+            !import_keys_are(r->options, "as-is"))
+            count_numbers(r->options, row);
+        if (row->numbers == KEY_CELL_ONE)
+            row->of = drop_punctuation(r->options, row->of, row->key);
         return true;
     }
     return false;

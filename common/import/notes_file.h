@@ -8,8 +8,11 @@
 #define COMMON_IMPORT_NOTES_FILE_H
 #include "common/import/columns.h"
 #include "common/import/findings.h"
+#include "common/import/key_cell.h"
 
-enum { NOTES_FILE_KEY_SIZE = IMPORT_PREPEND_MAX + CSV_ROW_MAX + sizeof "*" };
+/* The longest text of joined cells, and the longest line of AstDB. */
+enum { NOTES_FILE_TEXT_MAX = COLUMN_LIST_MAX * (CSV_CELL_MAX + 1) };
+enum { NOTES_FILE_KEY_SIZE = IMPORT_PREPEND_MAX + NOTES_FILE_TEXT_MAX + sizeof "*" };
 enum { NOTES_FILE_PARTS_MAX = 16 }; /* keys of one line */
 
 enum notes_file_format {
@@ -23,6 +26,7 @@ enum notes_file_format {
 struct notes_file {
     struct lines lines;
     const struct import_options *options; /* not copied */
+    struct stored_lookup stored;
     enum notes_file_format format;
     struct columns columns; /* all zero for "database show" */
     unsigned part;          /* which of the next line's keys is due, counted from 0 */
@@ -39,21 +43,22 @@ struct notes_file_row {
     const char *error;   /* why the row is rejected; NULL if it is not */
     const char *skipped; /* what the row is, if it is neither a note nor an error */
     enum finding_kind finding;
+    enum key_cell_numbers numbers; /* in the key of a list */
     const char *detail; /* what the finding shows in place of the key, or NULL */
     struct csv_row cells;
     char key[NOTES_FILE_KEY_SIZE]; /* storage for `of`, if it differs from its cell */
-    char joined[CSV_ROW_MAX + 1];  /* storage for a value of several columns */
-    char message[256];             /* storage for `error` */
+    char joined[NOTES_FILE_TEXT_MAX + 1]; /* storage for `value`, if it is not one cell */
+    char message[256];                    /* storage for `error` */
 };
 
-/* Starts parsing `text`, which must remain valid until parsing ends. Fails if the whole
+/* Starts parsing `text`, which like stored->arg must remain valid until parsing ends. Fails if the whole
  * file is unusable. */
 bool notes_file_init(struct notes_file *r, const struct import_options *options,
                      struct slice text, const struct stored_lookup *stored,
                      struct import_refusal *refusal);
 
 /* Returns the key that a cell stands for, as a NUL-terminated string in `buffer` if the
- * options prepend or prefixes change it. The cell may be in `buffer`. */
+ * options prepend, prefixes or keys change it. The cell may be in `buffer`. */
 struct slice notes_file_complete_key(const struct import_options *options,
                                      struct slice cell, char buffer[NOTES_FILE_KEY_SIZE]);
 

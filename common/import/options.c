@@ -37,6 +37,18 @@ static const char *check_date_order(const char *text)
                                                                 : "expected dmy or mdy";
 }
 
+bool import_keys_are(const struct import_options *options, const char *kind)
+{
+    return options->keys != NULL && strcmp(options->keys, kind) == 0;
+}
+
+static const char *check_keys(const char *text)
+{
+    return strcmp(text, "phone") == 0 || strcmp(text, "as-is") == 0
+               ? NULL
+               : "expected phone or as-is";
+}
+
 static const char *check_encoding(const char *text)
 {
     return strcasecmp(text, "utf-8") == 0 || strcasecmp(text, "windows-1252") == 0
@@ -70,6 +82,7 @@ const char *import_option_set(struct import_options *options, const char *name,
         {"expiry-column", .text = &options->until},
         {"date-order", .text = &options->date_order, .check = check_date_order},
         {"prepend", .text = &options->prepend, .check = check_prepend},
+        {"keys", .text = &options->keys, .check = check_keys},
         {"encoding", .text = &options->encoding, .check = check_encoding},
         {"sheet", .text = &options->sheet},
         {"max-delete", .text = &options->max_delete, .check = check_limit},

@@ -6,6 +6,8 @@
 #include <stddef.h>
 #include <stdint.h>
 
+#include "common/import/column_samples.h"
+
 /* A column is given by its title, or by its number from 1. Commas separate several. */
 struct import_options {
     const char *key;        /* key-column: several are the parts of one key */
@@ -14,6 +16,7 @@ struct import_options {
     const char *until;      /* expiry-column: one, or "none" */
     const char *date_order; /* date-order: "dmy" or "mdy" */
     const char *prepend;    /* prepend: "+", "0", "+49" or the like; or "none" */
+    const char *keys;       /* keys: "phone" or "as-is" */
     const char *encoding;   /* encoding: "utf-8" or "windows-1252" */
     const char *sheet;      /* sheet: its name, or its number from 1 */
     const char *max_delete; /* max-delete: "N" or "N%" */
@@ -25,8 +28,9 @@ struct import_options {
     const char *default_value; /* stands for the missing values of a list; or NULL */
     unsigned country;          /* the node's country calling code, or 0 */
     uint64_t now_ms;
-    bool over_http;   /* the node will read the keys of an export like any client's */
-    bool interactive; /* ask about bare prefixes, where a scheduled job gets a warning */
+    bool over_http;    /* the node will read the keys of an export like any client's */
+    bool list_unknown; /* the caller has not said which notes are stored */
+    bool interactive;  /* ask about bare prefixes, where a scheduled job gets a warning */
 };
 
 extern const char import_unknown_option[];
@@ -34,6 +38,9 @@ extern const char import_unknown_option[];
  * Returns NULL, import_unknown_option, or a static phrase such as "expected dmy or mdy". */
 const char *import_option_set(struct import_options *options, const char *name,
                               const char *value);
+
+/* Returns true if the option keys has the value `kind`. */
+bool import_keys_are(const struct import_options *options, const char *kind);
 
 /* Converts a value of max-delete to a number of notes. Returns false if it is invalid. */
 bool import_parse_limit(const char *text, uint64_t stored, uint64_t *limit);
@@ -45,7 +52,8 @@ struct import_refusal {
     char message[IMPORT_MESSAGE_SIZE]; /* may quote the file */
     const char *option;                /* the name of the option that answers it */
     char answer[IMPORT_ANSWERS]
-               [16]; /* its likeliest values; "" for a flag, or if unused */
+               [16];             /* its likeliest values; "" for a flag, or if unused */
+    struct table_position table; /* has the columns that a question offers */
 };
 
 /* Sets the message, and returns false. */

@@ -41,6 +41,30 @@ static void find_separators(struct slice line, size_t offset[sizeof separators])
     }
 }
 
+/* Reads the next line, and the lines that a quoted cell adds to it under any separator. */
+static bool next_record(struct lines *lines, struct slice *line)
+{
+    const struct lines before = *lines;
+    size_t quotes = 0;
+    struct csv_row row;
+
+    if (!lines_next(lines, line))
+        return false;
+    for (size_t i = 0; i < line->len; i++)
+        quotes += line->at[i] == '"';
+    for (size_t i = 0; quotes % 2 == 1 && i < sizeof separators - 1; i++) {
+        struct lines ahead = before;
+
+        if (csv_next(&ahead, separators[i], &row) && row.error == NULL &&
+            row.raw.at == line->at && row.raw.len > line->len) {
+            *lines = ahead;
+            *line = row.raw;
+            break;
+        }
+    }
+    return true;
+}
+
 /* Returns the separator that occurs on the most lines, since values may contain the
  * others. In a tie, it is the one that follows a phone number or an AstDB path. */
 static char detect_separator(struct lines lines)
@@ -48,7 +72,7 @@ static char detect_separator(struct lines lines)
     size_t count[sizeof separators] = {0}, after_key[sizeof separators] = {0}, best = 1;
     struct slice line;
 
-    for (size_t seen = 0; seen < SAMPLE_ROWS && lines_next(&lines, &line);) {
+    for (size_t seen = 0; seen < SAMPLE_ROWS && next_record(&lines, &line);) {
         size_t offset[sizeof separators];
         const size_t nearest = slice_find(line, separators);
         bool is_key;
@@ -115,6 +139,7 @@ static void count_cell(struct survey_column *column, struct slice cell, unsigned
     column->comments += cell.at[0] == '#' || slice_starts_with(cell, "//");
     if (comment != NULL && comment > cell.at)
         cell.len = (size_t)(comment - cell.at);
+    cell.len = slice_find(cell, "\n"); /* Further lines may hold further numbers. */
     column->filled++;
     column->with_digit += has_digit;
     if (!has_digit)
@@ -164,6 +189,11 @@ void survey_begin(struct survey *s, struct lines lines)
     count_rows(s, SAMPLE_ROWS);
     first = &s->column[s->first];
     s->phones = survey_is_most(first->phones, first->filled - first->comments);
+}
+
+struct table_position survey_table(const struct survey *s)
+{
+    return (struct table_position){s->separator, s->header.raw, s->data};
 }
 
 /* ---- columns that options name ---- */
@@ -264,12 +294,16 @@ bool survey_is_export(const struct csv_row *header)
            survey_find_title(header, "value") != COLUMNS_NONE;
 }
 
-static bool is_named_by(const struct csv_row *row, const char *option)
+/* Returns how many of the titles that an option names are in the row. */
+static size_t count_titles(const struct csv_row *row, const char *option)
 {
     struct csv_row parts;
+    size_t found = 0;
 
     split_option(row, option, &parts);
-    return parts.count > 0 && survey_find_title(row, parts.cell[0].at) != COLUMNS_NONE;
+    for (size_t i = 0; i < parts.count && strcmp(option, "none") != 0; i++)
+        found += survey_find_title(row, parts.cell[i].at) != COLUMNS_NONE;
+    return found;
 }
 
 static struct slice first_text(const struct csv_row *row)
@@ -289,13 +323,22 @@ static bool has_number(const struct csv_row *row)
     return false;
 }
 
+/* Returns true for the title of a column that describes a key, and is rarely a key itself. */
+static bool is_label_title(enum column_title title)
+{
+    return title == TITLE_NAME || title == TITLE_DESCRIPTION || title == TITLE_REMARK ||
+           title == TITLE_EXPIRY || title == TITLE_ADDED;
+}
+
 /* A row has titles if it announces a column of phone numbers, or if it consists of known
- * titles and is wider than the rows above it, which have up to `cells_above` cells. In a
- * phone book, any text above the numbers counts as known. */
+ * titles and is wider than the rows above it, which have up to `cells_above` cells. Any word
+ * announces phone numbers if it is their only one, and a title such as "Name" is beside it.
+ * In a phone book, any text above the numbers counts as known. */
 static bool has_titles(const struct survey *s, const struct csv_row *row,
                        size_t cells_above)
 {
     const bool has_names = survey_is_most(s->column[s->first].names, s->rows);
+    bool has_label = false, announces = false;
     size_t known = 0, above_phones = 0;
 
     for (size_t i = 0; i < row->used; i++) {
@@ -308,40 +351,91 @@ static bool has_titles(const struct survey *s, const struct csv_row *row,
             survey_is_most(column->numbers, column->filled / 2) &&
             (row->filled > 1 || is_word))
             return true;
-        if (title != TITLE_UNKNOWN)
+        if (title != TITLE_UNKNOWN) {
             known += is_word;
-        else
-            above_phones +=
-                is_word && has_names && survey_is_most(column->phones, column->filled);
+            has_label |= is_word && is_label_title(title);
+        } else if (is_word && survey_is_most(column->phones, column->filled)) {
+            above_phones += has_names;
+            announces |= column->last_digitless <= row->line &&
+                         !slice_equals(row->cell[i], "anonymous");
+        }
     }
     if (row->filled == 1)
         return cells_above == 0 && known == 1 &&
                !slice_has_any(first_text(row), " -_/@.");
-    return known > 0 && known + above_phones == row->filled && cells_above < row->filled;
+    return cells_above < row->filled &&
+           ((has_label && announces) ||
+            (known > 0 && known + above_phones == row->filled));
+}
+
+/* Reads the next row as a header, in which a title may be wrapped. */
+static bool next_titles(const struct survey *s, struct lines *lines, struct csv_row *row)
+{
+    if (!survey_next(s, lines, row))
+        return false;
+    for (size_t i = 0; i < row->used; i++)
+        csv_join_lines(row, row->cell[i]);
+    return true;
 }
 
 static void set_header(struct survey *s, struct lines before)
 {
-    (void)survey_next(s, &before, &s->header);
+    (void)next_titles(s, &before, &s->header);
     s->data = before;
 }
 
-/* Looks for known titles above the first number. A heading may contain such words too,
- * so a row of several titles is preferred, and otherwise the last one. */
-static void find_titled_header(struct survey *s, const struct import_options *options)
+/* Looks for the row with the most titles that the options name, whatever is above it. */
+static void find_named_header(struct survey *s, const struct import_options *options)
+{
+    const char *const columns[] = {options->key, options->value, options->extra_keys,
+                                   options->until};
+    struct lines lines = s->data, before = lines;
+    struct csv_row row;
+    size_t most = 0;
+
+    for (size_t i = 0; i <= HEADINGS_MAX && next_titles(s, &lines, &row);
+         i++, before = lines) {
+        size_t found = 0;
+
+        for (size_t o = 0; o < sizeof columns / sizeof *columns && !has_number(&row); o++)
+            found += count_titles(&row, columns[o]);
+        if (found > most ||
+            (found > 0 && found == most && s->header.filled == 1 && row.filled > 1)) {
+            most = found;
+            set_header(s, before);
+        }
+    }
+}
+
+/* Returns true for a row that may be a heading although it has a number: "Account,100234". */
+static bool is_labeled_number(const struct csv_row *row)
+{
+    for (size_t i = 0; i < row->used; i++)
+        if (key_shape_is_phone(row->cell[i]))
+            return false;
+    return !slice_has_any(first_text(row), SLICE_DIGITS);
+}
+
+/* Looks for known titles above the data. A heading may contain such words too, so a row of
+ * several titles is preferred, and otherwise the last one. Below a number, only a row that is
+ * wider than all above it qualifies. */
+static void find_titled_header(struct survey *s)
 {
     size_t cells_above = 0;
     struct lines lines = s->data, before = lines;
     struct csv_row row;
+    bool below_number = false;
 
-    for (size_t i = 0; i <= HEADINGS_MAX && survey_next(s, &lines, &row); i++) {
+    for (size_t i = 0; i <= HEADINGS_MAX && next_titles(s, &lines, &row); i++) {
         const struct slice label = first_text(&row);
+        const bool is_data = has_number(&row) && label.at[label.len - 1] != ':';
 
-        if ((has_number(&row) && label.at[label.len - 1] != ':') ||
+        if ((is_data && (s->header.filled > 0 || !is_labeled_number(&row))) ||
             key_shape_is_error_value(label))
             return;
-        if (survey_is_export(&row) || is_named_by(&row, options->key) ||
-            is_named_by(&row, options->value) || has_titles(s, &row, cells_above)) {
+        below_number |= is_data;
+        if (!is_data && (!below_number || row.filled > cells_above) &&
+            (survey_is_export(&row) || has_titles(s, &row, cells_above))) {
             set_header(s, before);
             if (row.filled > 1 || !slice_has_any(label, " "))
                 return;
@@ -413,7 +507,9 @@ void survey_take_header(struct survey *s)
 
 void survey_list(struct survey *s, const struct import_options *options)
 {
-    find_titled_header(s, options);
+    find_named_header(s, options);
+    if (s->header.filled == 0)
+        find_titled_header(s);
     if (s->header.filled < 2)
         find_untitled_header(s, options->key);
     count_rows(s, SIZE_MAX);

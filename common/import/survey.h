@@ -40,6 +40,7 @@ void survey_begin(struct survey *s, struct lines lines);
 void survey_take_header(struct survey *s);
 /* Finds the header and the headings of a list of notes, and surveys all rows below them. */
 void survey_list(struct survey *s, const struct import_options *options);
+struct table_position survey_table(const struct survey *s);
 /* Reads the next row that is neither malformed nor a comment. */
 bool survey_next(const struct survey *s, struct lines *lines, struct csv_row *row);
 /* Returns true for the comments that lines_next() cannot tell from data: "; text" unless

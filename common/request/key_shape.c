@@ -155,10 +155,40 @@ bool key_shape_is_mangled_key(struct slice text)
 
 bool key_shape_is_error_value(struct slice text)
 {
-    static const char *const values[] = {"#DIV/0!", "#ERROR!", "#N/A",     "#NAME?",
-                                         "#NULL!",  "#NUM!",   "#REF!",    "#VALUE!",
-                                         "#BEZUG!", "#NV",     "#WERT!",   "#ZAHL!",
-                                         "#N/D",    "#NOM?",   "#VALEUR!", "#CALC!"};
+    static const char *const values[] = {"#DIV/0!",
+                                         "#ERROR!",
+                                         "#N/A",
+                                         "#NAME?",
+                                         "#NULL!",
+                                         "#NUM!",
+                                         "#REF!",
+                                         "#VALUE!",
+                                         "#BEZUG!",
+                                         "#NV",
+                                         "#WERT!",
+                                         "#ZAHL!",
+                                         "#N/D",
+                                         "#NOM?",
+                                         "#VALEUR!",
+                                         "#CALC!",
+                                         "#SPILL!",
+                                         "#FIELD!",
+                                         "#BLOCKED!",
+                                         "#CONNECT!",
+                                         "#BUSY!",
+                                         "#UNKNOWN!",
+                                         "#GETTING_DATA",
+                                         "#N/B",
+                                         "#WAARDE!",
+                                         "#VERW!",
+                                         "#VALOR!",
+                                         "#VALORE!",
+                                         "#RIF!",
+                                         "#NOME?",
+                                         "#\302\241REF!",
+                                         "#\302\241VALOR!",
+                                         "#\302\241DIV/0!",
+                                         "#\302\277NOMBRE?"};
 
     if (text.len == 0 || text.at[0] != '#')
         return false;
@@ -212,7 +242,7 @@ static bool is_range(struct slice text)
                                         "to", "bis",          "~"};
 
     for (size_t at = 3; at < text.len; at++) {
-        if (is_digit(text.at[at]))
+        if (is_digit(text.at[at]) || text.at[at] == ' ')
             continue;
         for (size_t i = 0; i < sizeof marks / sizeof *marks; i++)
             if (slice_starts_with(slice_from(text, at), marks[i]) &&

@@ -6,6 +6,7 @@
 
 #include "common/base/clock.h"
 #include "common/import/listed_note.h"
+#include "common/request/key.h"
 #include "common/text/decimal.h"
 #include "replica/output/json_get.h"
 #include "server/api/import_json.h"
@@ -19,6 +20,7 @@ struct settings {
 static const char *set_option(struct settings *settings, const char *name,
                               const char *value)
 {
+    settings->options.list_unknown &= strcmp(name, "stored") != 0;
     if (strcmp(name, "stored") == 0)
         return decimal_parse(value, strlen(value), UINT32_MAX, &settings->stored)
                    ? NULL
@@ -105,6 +107,18 @@ static bool add_stored(struct importer *im, struct slice *rest, size_t count)
     return true;
 }
 
+/* The job cannot fetch a stored note, so it tells the client which ones it has looked for. */
+static void record_key(void *keys, const char *name, const struct msg_request *request)
+{
+    char key[KEY_ESCAPED_SIZE];
+
+    (void)name;
+    if (request->of.len == 0 || json_object_size(keys) > IMPORT_JSON_KEYS_MAX)
+        return;
+    key_escape(request->of.bytes, request->of.len, key);
+    json_object_set_new(keys, key, json_true());
+}
+
 bool import_job_run(const void *unused, char *input, size_t len, FILE *output)
 {
     struct slice rest = {input, len};
@@ -114,8 +128,10 @@ bool import_job_run(const void *unused, char *input, size_t len, FILE *output)
                     .country = (unsigned)json_get_unsigned(header, "country"),
                     .now_ms = clock_wall_ms(),
                     .over_http = true,
+                    .list_unknown = true,
                     .interactive = true}};
-    struct importer im = {.deletes = false};
+    json_t *keys = json_object();
+    struct importer im = {.fetch = record_key, .arg = keys};
     bool planned =
         read_query(&settings, json_object_get(header, "query"), im.refusal.message);
     bool written;
@@ -131,7 +147,8 @@ bool import_job_run(const void *unused, char *input, size_t len, FILE *output)
     } else {
         free(input);
     }
-    written = import_json_write(&im, planned, output);
+    written = keys != NULL && import_json_write(&im, planned, keys, output);
+    json_decref(keys);
     importer_free(&im);
     json_decref(header);
     return written;

@@ -69,19 +69,15 @@ static void put_columns(struct json_stream *w, const struct notes_file *rows,
                         bool planned)
 {
     const struct columns *columns = &rows->columns;
-    struct lines lines = rows->lines;
-    struct csv_row header, row = {.count = 0};
+    struct column_samples samples;
 
-    columns_header(columns, &header);
-    while (columns->used > 0 && csv_next(&lines, columns->separator, &row))
-        if (row.line >= columns->data_line && row.line > columns->header_line)
-            break;
+    column_samples_read(&columns->table, !planned, &samples);
     begin_array(w, "columns");
     for (size_t i = 0; i < columns->used; i++)
         put(w, NULL,
             json_pack("{s:o, s:o, s:s*}", "title",
-                      excerpt(csv_cell(&header, i).at, CELL_BYTES), "example",
-                      excerpt(csv_cell(&row, i).at, CELL_BYTES), "use",
+                      excerpt(samples.at[i].title, CELL_BYTES), "example",
+                      excerpt(samples.at[i].example, CELL_BYTES), "use",
                       planned ? columns_use(columns, i) : NULL));
     end_array(w);
 }
@@ -121,21 +117,23 @@ static void put_document(struct json_stream *w, const struct document *document)
     put(w, "assumed_encoding", json_boolean(document->assumed_encoding));
 }
 
-static void put_refusal(struct json_stream *w, const struct import_refusal *refusal)
+static void put_refusal(struct json_stream *w, const char *name,
+                        const struct import_refusal *refusal)
 {
     json_t *answers = json_array();
 
     for (size_t i = 0; i < IMPORT_ANSWERS; i++)
         if (refusal->answer[i][0] != '\0')
             json_array_append_new(answers, excerpt(refusal->answer[i], CELL_BYTES));
-    put(w, "refusal",
+    put(w, name,
         json_pack("{s:o, s:s*, s:o}", "message",
                   excerpt(refusal->message, IMPORT_MESSAGE_SIZE), "option",
                   refusal->option, "answers", answers));
 }
 
-static json_t *finding_json(enum finding_kind kind, const struct finding *finding)
+static json_t *finding_json(const struct findings *findings, enum finding_kind kind)
 {
+    const struct finding *finding = &findings->kind[kind];
     json_t *examples = json_array();
 
     for (size_t i = 0; i < min_u64(finding->count, FINDING_EXAMPLES); i++)
@@ -148,7 +146,7 @@ static json_t *finding_json(enum finding_kind kind, const struct finding *findin
                      : finding_is_refused(kind) ? "refused"
                                                 : "skipped",
                      "count", (json_int_t)finding->count, "text", finding_text(kind),
-                     "advice", finding_advice(kind), "examples", examples);
+                     "advice", findings_advice(findings, kind), "examples", examples);
 }
 
 static void put_findings(struct json_stream *w, const struct findings *findings)
@@ -156,7 +154,7 @@ static void put_findings(struct json_stream *w, const struct findings *findings)
     begin_array(w, "findings");
     for (enum finding_kind kind = FINDING_NONE; kind < FINDING_KINDS; kind++)
         if (findings->kind[kind].count > 0)
-            put(w, NULL, finding_json(kind, &findings->kind[kind]));
+            put(w, NULL, finding_json(findings, kind));
     end_array(w);
     begin_array(w, "countries");
     for (int code = 1; code < FINDING_COUNTRIES; code++)
@@ -164,6 +162,22 @@ static void put_findings(struct json_stream *w, const struct findings *findings)
             put(w, NULL,
                 json_pack("{s:i, s:I}", "code", code, "keys",
                           (json_int_t)findings->by_country[code]));
+    end_array(w);
+}
+
+static void put_dependency(struct json_stream *w, json_t *keys)
+{
+    const char *key;
+    json_t *unused;
+
+    put(w, "depends_on_stored", json_true());
+    if (json_object_size(keys) > IMPORT_JSON_KEYS_MAX)
+        return;
+    begin_array(w, "stored_keys");
+    json_object_foreach(keys, key, unused)
+    {
+        put(w, NULL, json_string(key));
+    }
     end_array(w);
 }
 
@@ -235,7 +249,7 @@ static void put_deletions(struct json_stream *w, const struct importer *im, bool
     end_array(w);
 }
 
-bool import_json_write(const struct importer *im, bool planned, FILE *file)
+bool import_json_write(const struct importer *im, bool planned, json_t *keys, FILE *file)
 {
     struct json_stream w = {.file = file, .is_first = true};
 
@@ -243,7 +257,11 @@ bool import_json_write(const struct importer *im, bool planned, FILE *file)
     put_columns(&w, &im->source.rows, planned);
     put_lists(&w, im);
     put_document(&w, &im->document);
+    if (im->uses_stored)
+        put_dependency(&w, keys);
     if (planned) {
+        if (im->keys.question.option != NULL)
+            put_refusal(&w, "question", &im->keys.question);
         put_findings(&w, &im->findings);
         put_notes(&w, im);
         put_deletions(&w, im, true);
@@ -251,7 +269,7 @@ bool import_json_write(const struct importer *im, bool planned, FILE *file)
         if (im->why_kept != NULL)
             put(&w, "why_kept", json_string(im->why_kept));
     } else {
-        put_refusal(&w, &im->refusal);
+        put_refusal(&w, "refusal", &im->refusal);
     }
     fputc('}', file);
     return !w.failed;

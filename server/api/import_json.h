@@ -5,8 +5,11 @@
 
 #include "common/import/importer.h"
 
+enum { IMPORT_JSON_KEYS_MAX = 500 }; /* the most that a plan lists as "stored_keys" */
+
 /* Writes the plan, or else the refusal. Long arrays are streamed, so they take no memory.
+ * `keys` is an object whose members are named after the keys that the importer has looked up.
  * Returns false if the output is incomplete. */
-bool import_json_write(const struct importer *im, bool planned, FILE *file);
+bool import_json_write(const struct importer *im, bool planned, json_t *keys, FILE *file);
 
 #endif

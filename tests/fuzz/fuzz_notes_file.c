@@ -50,6 +50,7 @@ static void run(struct import_options options, const uint8_t *data, size_t size)
     /* Allocate no spare byte, so that AddressSanitizer catches a read past the end. */
     char *bytes = malloc(size > 0 ? size : 1);
     struct importer im = {.options = options};
+    struct column_samples samples;
 
     if (bytes == NULL || !plan_add_stored(&im.plan, "cf", (struct slice){"201", 3},
                                           (struct slice){"a", 1}, size % 3))
@@ -63,6 +64,7 @@ static void run(struct import_options options, const uint8_t *data, size_t size)
         check_lines(&im);
     else if (im.refusal.message[0] == '\0')
         abort();
+    column_samples_read(&im.refusal.table, true, &samples);
     importer_free(&im);
 }
 
@@ -75,6 +77,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
         {.name = "cf", .key = "number", .until = "3"},
         {.name = "cf", .extra_keys = "2,3", .value = "5,4", .prepend = "0"},
         {.name = "cf", .key = "2,1", .until = "none", .prefixes = true, .prepend = "+49"},
+        {.name = "cf", .keys = "phone", .extra_keys = "3"},
     };
 
     for (size_t i = 0; i < sizeof cases / sizeof *cases; i++)

@@ -46,6 +46,7 @@ void text_buffer_repeat(struct text_buffer *buffer, char c, size_t count)
 void text_buffer_add_cell(struct text_buffer *buffer, struct slice cell)
 {
     const bool quoted = slice_has_any(cell, ",;|\"");
+    const char *const start = cell.at + slice_span(cell, " \r\n\t");
 
     text_buffer_repeat(buffer, '"', quoted);
     while (cell.len > 0) {
@@ -57,8 +58,13 @@ void text_buffer_add_cell(struct text_buffer *buffer, struct slice cell)
             text_buffer_repeat(buffer, '"', 2);
             cell = slice_from(cell, 1);
         } else if (cell.len > 0) {
-            text_buffer_repeat(buffer, ' ', 1);
-            cell = slice_from(cell, slice_span(cell, "\r\n\t"));
+            const struct slice gap = {cell.at, slice_span(cell, "\r\n\t")};
+            const bool is_inner =
+                cell.at > start && slice_span(cell, " \r\n\t") < cell.len;
+
+            text_buffer_repeat(buffer,
+                               is_inner && slice_has_any(gap, "\r\n") ? '\v' : ' ', 1);
+            cell = slice_from(cell, gap.len);
         }
     }
     text_buffer_repeat(buffer, '"', quoted);

@@ -6,16 +6,28 @@
 #include "common/base/array.h"
 #include "common/base/minmax.h"
 #include "common/import/decode/xlsx_number.h"
+#include "common/request/key_shape.h"
 #include "common/text/utf8.h"
 
 enum { FORMAT_IDS = 65536, FORMAT_CODE_MAX = 255 };
+/* A stray cell far to the right must not inflate a long sheet. Rows are padded beyond
+ * this many columns only while that adds less than this many bytes. */
+enum { PADDED_COLUMNS = 128, PADDING_BYTES = 32 * 1024 * 1024 };
 
-enum cell_kind { CELL_NUMBER, CELL_SHARED, CELL_BOOLEAN, CELL_TEXT };
+enum cell_kind {
+    CELL_NUMBER,
+    CELL_SHARED,
+    CELL_BOOLEAN,
+    CELL_ERROR,
+    CELL_INLINE,
+    CELL_TEXT
+};
 
 struct cell {
     enum cell_kind kind;
     size_t column, style;
     bool has_formula, in_text;
+    bool is_complete; /* it has its content, so ignore further text */
     bool in_phonetic; /* Japanese text may be followed by its pronunciation. */
     size_t len;
     char text[TEXT_BUFFER_CELL_MAX + 1];
@@ -85,12 +97,28 @@ static void enter_or_leave(struct cell *cell, const char *name, bool entering)
         cell->has_formula = true;
 }
 
+/* A cell may have both a value <v> and an inline string <is>. Its type says which counts,
+ * and the other one is used only if that is missing. */
+static void choose_content(struct cell *cell, const char *name)
+{
+    const bool is_inline = is(name, "is");
+
+    if (!is_inline && !is(name, "v"))
+        return;
+    cell->is_complete = cell->len > 0 && is_inline != (cell->kind == CELL_INLINE);
+    if (cell->is_complete)
+        return;
+    cell->len = 0;
+    if (is_inline)
+        cell->kind = CELL_INLINE;
+}
+
 static void on_text(void *arg, struct slice text)
 {
     struct cell *cell = &((struct xlsx_sheet_reader *)arg)->cell;
     const size_t len = min_u64(text.len, TEXT_BUFFER_CELL_MAX - cell->len);
 
-    if (cell->in_text && !cell->in_phonetic) {
+    if (cell->in_text && !cell->in_phonetic && !cell->is_complete) {
         memcpy(cell->text + cell->len, text.at, len);
         cell->len += len;
     }
@@ -180,14 +208,16 @@ static void start_cell(struct xlsx_sheet_reader *r, const char **attributes)
     cell->column = max_u64(column, r->next_column + 1) - 1;
     r->next_column = cell->column + 1;
     cell->style = number_attribute(attributes, "s");
-    cell->has_formula = false;
+    cell->has_formula = cell->is_complete = false;
     cell->len = 0;
     if (is(type, "") || is(type, "n"))
         cell->kind = CELL_NUMBER;
     else
-        cell->kind = is(type, "s")   ? CELL_SHARED
-                     : is(type, "b") ? CELL_BOOLEAN
-                                     : CELL_TEXT;
+        cell->kind = is(type, "s")           ? CELL_SHARED
+                     : is(type, "b")         ? CELL_BOOLEAN
+                     : is(type, "e")         ? CELL_ERROR
+                     : is(type, "inlineStr") ? CELL_INLINE
+                                             : CELL_TEXT;
 }
 
 /* Returns NULL if the cell refers to a string that does not exist. */
@@ -197,8 +227,11 @@ static const char *cell_value(struct xlsx_sheet_reader *r, char number[XLSX_NUMB
     const char *text = take_text(&r->cell), *format = string_at(&r->styles, cell->style);
 
     /* A formula that was never calculated must not pass for an empty cell. */
-    if (*text == '\0')
-        return cell->has_formula && cell->kind != CELL_TEXT ? XLSX_NO_RESULT : "";
+    if (*text == '\0' && cell->kind != CELL_ERROR)
+        return cell->has_formula && cell->kind < CELL_INLINE ? XLSX_NO_RESULT : "";
+    if (cell->kind == CELL_ERROR)
+        return key_shape_is_error_value((struct slice){text, strlen(text)}) ? text
+                                                                            : "#ERROR!";
     if (cell->kind == CELL_SHARED)
         return string_at(&r->strings, strtoul(text, NULL, 10));
     if (cell->kind == CELL_BOOLEAN)
@@ -246,6 +279,7 @@ static void on_sheet_start(void *arg, const char *name, const char **attributes)
             max_u64(min_u64(number_attribute(attributes, "r"), INT32_MAX), r->row + 1);
         r->next_column = 0;
     } else {
+        choose_content(&r->cell, name);
         enter_or_leave(&r->cell, name, true);
     }
 }
@@ -314,7 +348,9 @@ void xlsx_sheet_read(struct xlsx_sheet_reader *r, const char *path,
     xml_archive_parse(r->archive, path, &handlers, r);
     r->csv = NULL;
     if (r->archive->error == XML_ARCHIVE_OK)
-        pad_rows((struct slice){rows.text, rows.len}, r->width, csv);
+        pad_rows((struct slice){rows.text, rows.len},
+                 min_u64(r->width, max_u64(PADDED_COLUMNS, PADDING_BYTES / r->line)),
+                 csv);
     if (csv->failed)
         r->archive->error = XML_ARCHIVE_TOO_LARGE;
     free(rows.text);

@@ -396,6 +396,7 @@ static bool choose_columns(struct totals_file *t, const struct import_options *o
     survey_begin(&s, t->lines);
     skip_headings(t, &s);
     survey_take_header(&s);
+    refusal->table = survey_table(&s);
     if (!survey_resolve(&s, "key-column", options->key, 1, &name, refusal) ||
         !survey_resolve(&s, "value-column", options->value, 1, &total, refusal))
         return false;

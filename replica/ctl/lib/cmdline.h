@@ -73,6 +73,7 @@ struct ctl_option_row {
     X(SHEET, "sheet", 0, "SHEET", NULL)                         \
     X(ENCODING, "encoding", 0, "NAME", NULL)                    \
     X(PREPEND, "prepend", 0, "DIGITS", NULL)                    \
+    X(KEYS, "keys", 0, "KIND", "phone as-is")                   \
     X(MAX_DELETE, "max-delete", 0, "N", NULL)                   \
     X(PREFIXES, "prefixes", 0, NULL, NULL)                      \
     X(NOTES, "notes", 0, "[NOTE]", NULL)                        \

@@ -1,5 +1,5 @@
 // Asks the node for the plan of an import, and carries the plan out in batches.
-import {batches, list, may, nodeTimeMs, request, sentence, writePath} from "./api.js";
+import {batches, list, listAll, may, nodeTimeMs, request, sentence, writePath} from "./api.js";
 import {notifyWritten, plural} from "./dom.js";
 
 /**
@@ -7,13 +7,17 @@ import {notifyWritten, plural} from "./dom.js";
  * @typedef {{line?: number, of?: string, key?: string, value: string, ends_ms?: number}} Change
  * @typedef {{outcome: string, count: number, text: string, advice: string, examples: Line[]}} Finding
  * @typedef {{lines: string[], complete: boolean}} Stored The stored notes of a list, as lines of JSON.
+ * @typedef {{message: string, option?: string, answers: string[]}} Question
  * @typedef {object} Plan ImportPlan in openapi.json.
  * @property {{title: string, example: string, use?: string}[]} columns
  * @property {string[]} lists
  * @property {string[]} sheets
  * @property {number} [sheet]
  * @property {boolean} [assumed_encoding]
- * @property {{message: string, option?: string, answers: string[]}} [refusal]
+ * @property {Question} [refusal]
+ * @property {Question} [question]
+ * @property {boolean} [depends_on_stored]
+ * @property {string[]} [stored_keys]
  * @property {Finding[]} findings
  * @property {{code: number, keys: number}[]} countries
  * @property {Change[]} notes
@@ -26,6 +30,7 @@ import {notifyWritten, plural} from "./dom.js";
 
 const BODY_MIB = 96, TIMEOUT_MS = 660000; // The API allows 10 minutes for the upload, and one for the plan.
 const STORED_SAMPLE = 10000; // Adding a few notes to a huge list must not download all of it.
+const PARALLEL_LOOKUPS = 5;
 
 /** @type {Plan} */
 export const EMPTY_PLAN = {columns: [], lists: [], sheets: [], findings: [], countries: [], notes: [], errors: [],
@@ -37,27 +42,75 @@ export const countDeletions = plan => plan.delete_before.length + plan.delete_af
 /** @param {Uint8Array} bytes */
 const isWorkbook = bytes => String.fromCharCode(...bytes.subarray(0, 4)) === "PK\x03\x04";
 
-/** @param {string} name @param {boolean} all @param {AbortSignal} signal @returns {Promise<Stored>} */
+/** @param {object} note */
+const storedLine = note => `${JSON.stringify(note, ["of", "value", "value_hex", "ends_ms"])}\n`;
+
+/**
+ * Reads the whole list, or else its start. It never reads much more than fits into a request.
+ * @param {string} name @param {boolean} all @param {AbortSignal} signal @returns {Promise<Stored>}
+ */
 export async function readStored(name, all, signal) {
     const lines = /** @type {string[]} */ ([]);
+    let size = 0;
 
     writePath("imports", name);
     if (!all && !may("read", name))
         return {lines, complete: false};
     for await (const note of list("notes", {name}, signal)) {
-        if (!all && lines.length === STORED_SAMPLE)
+        if (all ? size > BODY_MIB * 2 ** 20 : lines.length === STORED_SAMPLE)
             return {lines, complete: false};
-        lines.push(`${JSON.stringify(note, ["of", "value", "value_hex", "ends_ms"])}\n`);
+        lines.push(storedLine(note));
+        size += lines[lines.length - 1].length;
     }
     return {lines, complete: true};
+}
+
+/** @param {string} name @param {string[]} keys @param {AbortSignal} signal @returns {Promise<string[]>} */
+async function lookUp(name, keys, signal) {
+    const notes = [];
+
+    for (let i = 0; i < keys.length; i += PARALLEL_LOOKUPS)
+        notes.push(...await Promise.all(keys.slice(i, i + PARALLEL_LOOKUPS)
+            .map(of => listAll("notes", {name, of}, signal))));
+    return notes.flat().map(storedLine);
+}
+
+/**
+ * Returns the plan that the whole stored list gives. If `stored` is only its start, this reads the notes that the
+ * plan depends on: one by one if they are few, and otherwise the whole list.
+ * @param {string} name @param {string | Uint8Array} content @param {Stored} stored
+ * @param {import("./api.js").Query} choices @param {AbortSignal} signal @returns {Promise<Plan>}
+ */
+export async function fetchPlan(name, content, stored, choices, signal) {
+    const known = new Set();
+    let plan = await requestPlan(name, content, stored, choices);
+
+    while (plan.depends_on_stored && !stored.complete && may("read", name)) {
+        if (!plan.stored_keys) {
+            const whole = await readStored(name, true, signal);
+
+            // A question is safe to show, and its answer may make the stored notes unnecessary.
+            return !whole.complete && (plan.refusal || plan.question) ? plan
+                : requestPlan(name, content, whole, choices);
+        }
+        const keys = plan.stored_keys.filter(key => !known.has(key));
+        const lines = await lookUp(name, keys, signal);
+
+        if (lines.length === 0)
+            break;
+        keys.forEach(key => known.add(key));
+        stored = {lines: stored.lines.concat(lines), complete: false};
+        plan = await requestPlan(name, content, stored, choices);
+    }
+    return plan;
 }
 
 /**
  * @param {string} name @param {string | Uint8Array} content @param {Stored} stored
  * @param {import("./api.js").Query} choices @returns {Promise<Plan>}
  */
-export async function fetchPlan(name, content, stored, choices) {
-    const query = {...choices, stored: stored.lines.length}, {encoding} = choices;
+async function requestPlan(name, content, stored, choices) {
+    const query = {...choices, stored: may("read", name) ? `${stored.lines.length}` : ""}, {encoding} = choices;
 
     // The browser knows more encodings than the node. Pasted text and workbooks are in Unicode.
     if (encoding && (typeof content === "string" || isWorkbook(content))) {

@@ -8,35 +8,44 @@ import {countDeletions} from "./import_plan.js";
 const PREVIEW_LINES = 5, COUNTRIES_SHOWN = 8;
 /** @type {Record<string, string>} */
 const ANSWERS = {"+": "Country codes: prepend +", "0": "Area codes: prepend 0", none: "Prepend nothing",
-                 dmy: "Day first", mdy: "Month first"};
+                 dmy: "Day first", mdy: "Month first", phone: "Keys are phone numbers",
+                 "as-is": "Keep the keys as they are", true: "Keys are prefixes"};
 
 /** @param {string} name */
 export const field = name => $(`#import-${name}`);
 
 /** Replaces the options of tallyctl in a message with the labels of their fields. @param {string} text */
-const withLabels = text => sentence(text.replace(/--([a-z-]+)/g, (option, name) =>
-    field(name) ? `“${$("span", field(name).parentElement).textContent}”` : option));
+const withLabels = text => sentence(text.replace(/--keys (phone|as-is)/g, (_, kind) => `“${ANSWERS[kind]}”`)
+    .replace(/--([a-z-]+)/g, (option, name) =>
+        field(name) ? `“${$("span", field(name).parentElement).textContent}”` : option));
 
 /** @param {Plan} plan @param {string} number From 1, or "none". */
 export function columnLabel(plan, number) {
     const column = plan.columns[Number(number) - 1];
 
-    return number === "none" ? "None" : column ? `${number}: ${column.title || column.example}` : `Column ${number}`;
+    if (!column)
+        return number === "none" ? "None" : `Column ${number}`;
+    const {title, example} = column;
+    return `${number}: ${title && example ? `${title} (${example})` : title || example}`;
 }
 
 /** @param {Plan} plan @param {(option: string, value: string) => void} choose */
 function answerButtons(plan, choose) {
-    const {option = "", answers = []} = plan.refusal || {};
+    const {option = "", answers = []} = plan.refusal || plan.question || {};
     /** @param {string} value */
     const label = value => option.endsWith("-column")
         ? value.split(",").map(number => columnLabel(plan, number)).join(" and ")
         : option === "sheet" ? plan.sheets[Number(value) - 1] : ANSWERS[value] || value;
+    /** @param {string} name @param {string} value */
+    const button = (name, value) =>
+        element("button", {type: "button", onclick: () => choose(name, value)}, label(value));
+    const others = option === "sheet" ? plan.sheets : option.endsWith("-column") ? plan.columns : [];
+    const values = new Set([...option === "sheet" ? [] : answers, ...others.map((_, i) => `${i + 1}`)]);
 
+    if (option === "prefixes")
+        return [button(option, answers[0]), button("keys", "as-is")];
     // A single answer only overrides a warning, which a button would seem to recommend.
-    if (answers.length < 2)
-        return [];
-    return (option === "sheet" ? plan.sheets.map((_, i) => `${i + 1}`) : answers).map(
-        value => element("button", {type: "button", onclick: () => choose(option, value)}, label(value)));
+    return answers.length < 2 ? [] : [...values].map(value => button(option, value));
 }
 
 /** @param {import("./import_plan.js").Finding} finding */
@@ -75,13 +84,14 @@ function summary(plan, isCompared) {
 }
 
 /** @param {Plan} plan */
-function errorText({refusal, errors, counts}) {
-    const more = counts.refused - errors.length;
+function errorText({refusal, question, errors, counts}) {
+    const more = counts.refused - errors.length, asked = refusal || question;
 
     // Buttons take the place of the options that answer a question.
-    if (refusal)
-        return withLabels(refusal.answers.length < 2 ? refusal.message
-            : refusal.message.replace(/: (choose with|choose one with|use) --.*/, ". Choose one"));
+    if (asked)
+        return withLabels(refusal && refusal.answers.length < 2 ? asked.message
+            : asked.message.replace(/: (choose with|choose one with|use) --.*/,
+                                    asked.option === "key-column" ? ". Choose the column of keys" : ". Choose one"));
     return errors.map(({line, text}) => withLabels(`line ${line}: ${text}`)).join("\n") +
         (more > 0 ? `\nAnd ${plural(more, "more invalid line")}.` : "");
 }
@@ -103,7 +113,7 @@ export function showPlan(plan, isCompared, choose) {
         return element("tr", {}, ...cells.map(text => element("td", {}, element("bdi", {}, text))));
     }));
     setText(field("summary"), isEmpty ? "" : summary(plan, isCompared));
-    field("submit").disabled = isEmpty;
+    field("submit").disabled = isEmpty || Boolean(plan.question);
     field("submit").classList.toggle("danger", deletions > 0);
     field("submit").textContent = isEmpty ? "Import"
         : `Import ${plural(plan.notes.length, "note")}${deletions > 0 ? `, delete ${deletions.toLocaleString()}` : ""}`;

@@ -7,7 +7,7 @@ import {caseWarning, newListWarning} from "./note_checks.js";
 const FILE_MIB = 32;
 const TYPING_MS = 200; // pause after which a change is previewed
 const COLUMN_OPTIONS = ["key-column", "extra-keys", "value-column", "expiry-column"];
-const FILE_OPTIONS = ["sheet", "from", "encoding", "date-order", "prepend"];
+const FILE_OPTIONS = ["sheet", "from", "encoding", "date-order", "prepend", "keys"];
 const TEXT_OPTIONS = [...FILE_OPTIONS, "default-value", "max-delete"], FLAGS = ["prefixes", "replace", "utc"];
 
 const dialog = $("#importer");
@@ -36,6 +36,8 @@ function readChoices() {
 function choose(option, value) {
     if (COLUMN_OPTIONS.includes(option))
         columns[option] = value;
+    else if (FLAGS.includes(option))
+        field(option).checked = true;
     else
         field(option).value = value;
     if (option === "sheet")
@@ -89,11 +91,11 @@ async function loadPlan(signal) {
     signal.throwIfAborted();
     const name = listName(), choices = readChoices();
     const stored = await readStored(name, field("replace").checked, signal);
-    let next = await fetchPlan(name, source, stored, choices);
+    let next = await fetchPlan(name, source, stored, choices, signal);
 
     // An export of a single list may be imported under another name.
     if (!choices.from && next.lists.length === 1 && next.lists[0] !== name)
-        next = await fetchPlan(name, source, stored, {...choices, from: next.lists[0]});
+        next = await fetchPlan(name, source, stored, {...choices, from: next.lists[0]}, signal);
     else if (next.refusal && next.lists.length > 1 && !next.lists.includes(choices.from || name))
         next.refusal = {message: "the file has several lists: choose one with --from", answers: []};
     signal.throwIfAborted();

@@ -69,6 +69,16 @@ class Plans(ImportTest):
                 findings = self.plan(f"030 1234567\n030 1234568\n{key}")["findings"]
                 self.assertEqual([each["examples"] for each in findings], [[{"line": 3, "text": key}]])
 
+    def test_a_doubtful_plan_has_its_notes_a_question_and_the_keys_that_could_answer_it(self):
+        self.start()
+        content = "Account Number,Name,Line\n100234,Anna,+49305550101\n"
+        plan = self.plan(content)
+        self.assertEqual(([note["of"] for note in plan["notes"]], plan["question"]["answers"], plan["stored_keys"]),
+                         (["100234"], ["3", "1"], ["100234"]))
+        self.assertNotIn("question", self.plan('{"of":"100234","value":"a"}\n' + content, "stored=1"))
+        self.assertNotIn("depends_on_stored", self.plan(NUMBER))
+        self.assert_described()
+
     def test_times_are_in_the_node_s_zone(self):
         with mock.patch.dict(os.environ, TZ="Asia/Tokyo"):
             self.start()

@@ -291,7 +291,7 @@ OTHER_COMMAND_OPTIONS = {
     "quotas": "format",
     "report": "by of per for kind since until month sum format",
     "notes": "format import key-column value-column expiry-column prefixes replace yes "
-             "extra-keys date-order prepend max-delete sheet encoding",
+             "extra-keys date-order prepend keys max-delete sheet encoding",
     "peers": "format", "restore": "key new-key skip counter", "retire": "undo reason", "set": "reason",
     "status": "verbose", "token": "lan address", "top": "", "verify": "", "version": "", "votes": "format",
     "watch": "from limit events run"}

@@ -48,7 +48,8 @@ class FormatTest(ApiTest):
                                   *(f"--{name}={value}" for name, value in options.items()), content=content)
         self.assertEqual((result, self.notes("ctl")), (code, expected), output)
         self.assertIn(says, output)
-        plan = self.ask(200, "POST", f"/v1/imports/web?utc=true&{urllib.parse.urlencode(options)}", content).json
+        plan = self.ask(200, "POST", f"/v1/imports/web?utc=true&stored=0&{urllib.parse.urlencode(options)}",
+                        content).json
         if expected:
             self.ask(200, "POST", "/v1/notes/web",
                      {"notes": [{"of": note["of"], "value": note["value"]} for note in plan["notes"]]})
@@ -117,6 +118,39 @@ class Workbooks(FormatTest):
                  '<x:rPh><x:t>C</x:t></x:rPh></x:is></x:c></x:row></x:sheetData></x:worksheet>')
         self.check(with_part(workbook({"List": []}), SHEET, [sheet.encode()]), {A: "A B_x0041_"})
 
+    def test_a_format_adds_only_leading_zeros_or_a_prefix(self):
+        cases = (('"0"General', 305550101, "0305550101"), ('"+49 "General', 305550101, "+49305550101"),
+                 (r"[<=9999]0;\0#", 305550101, "0305550101"), (r"[<=9999]0;\0#", 201, "201"),
+                 (r"[<=9999999]###\-####;\(0##\)\ ###\-####", 305550101, "0305550101"),
+                 ("[>999]00000;[Red]-0;000", 7, "007"), ('0" / 24h"', 5, "5"), ('"24h: "0', 5, "5"),
+                 ('"+"00" (0)"000000000', 49305550101, "+49305550101"), ("0", 2.75, "2.75"), ("#,##0,", 1234, "1234"))
+        rows = [[201 + i, Formatted(number, code)] for i, (code, number, _) in enumerate(cases)]
+        self.check(workbook({"List": [["Extension", "Value"], *rows]}),
+                   {str(201 + i): shown for i, (_, _, shown) in enumerate(cases)})
+
+    def test_a_cell_with_a_value_and_an_inline_string_gives_one_of_them(self):
+        cells = (f'<c t="inlineStr"><v>{B}</v><is><t>{A}</t></is></c><c t="inlineStr"><is><t>a</t></is><v>x</v></c>',
+                 f'<c><v>{B}</v><is><t>{C}</t></is></c><c t="inlineStr"><v>b</v></c>')
+        sheet = f"<w>{''.join(f'<row>{each}</row>' for each in cells)}</w>"
+        self.check(with_part(workbook({"List": []}), SHEET, [sheet.encode()]), {A: "a", B: "b"})
+
+    def test_an_error_value_never_replaces_a_stored_note(self):
+        for title, code, new in (("Target", 1, {}), ("Name", 0, {B: "1"})):
+            book = workbook({"List": [["Phone", title], [A, "#N/A"], [B, "#DIV/0!"], [C, 203]]})
+            self.check(book, {**dict.fromkeys(new and (A, B), "1"), C: "203"}, code, "spreadsheet's error")
+            self.server.ctl("remember", "ctl=201", "--of", A)
+            self.ctl("notes", "ctl", "--import", "-", "--replace", "--max-delete=9", "--yes", content=book)
+            self.assertEqual(self.notes("ctl"), {A: "201", **new, C: "203"})
+            # Without the stored notes, the route cannot know whether it would replace one.
+            self.assertEqual([note["of"] for note in self.ask(200, "POST", "/v1/imports/ctl", book).json["notes"]], [C])
+        sheet = f'<w><row><c><v>{A}</v></c><c t="e"><v>#NEWKIND</v></c></row></w>'
+        self.check(with_part(workbook({"List": []}), SHEET, [sheet.encode()]), {A: "1"}, says="spreadsheet's error")
+
+    def test_each_line_of_a_cell_is_a_key_and_unused_cells_cost_no_row(self):
+        rows = [["Phone\nnumber", "Name", "Notes"], ["030 5550101\n030 5550102\n", "a", 400 * "a pasted mail,\n"],
+                [C, "c", *1500 * [None], "stray"]]
+        self.check(workbook({"List": rows}), {A: "a", B: "a", C: "c"}, **{"key-column": "Phone number"})
+
     def test_damaged_workbooks_and_other_archives_are_refused(self):
         book = workbook({"List": [[A]]})
         self.check(book[:-100], {}, 1, "truncated")
@@ -146,6 +180,23 @@ class VCards(FormatTest):
                 ("uri-4.0", {A: "Zoë with a folded name", B: "Zoë with a folded name"})):
             with self.subTest(name):
                 self.check((SEEDS / "vcard" / name).read_bytes(), expected)
+
+    def test_names_and_numbers_are_decoded_as_their_version_and_parameters_say(self):
+        def card(version, lines, phone=f"+{A}"):
+            return f"BEGIN:VCARD\r\nVERSION:{version}\r\n".encode() + lines + f"\r\nTEL:{phone}\r\nEND:VCARD".encode()
+        for version, line, name in (
+                ("2.1", b"FN;CHARSET=windows-1250;ENCODING=QUOTED-PRINTABLE:Ji=F8=ED Dvo=F8=E1k", "Jiří Dvořák"),
+                ("2.1", "N;CHARSET=KOI8-R:Ли;Анна".encode("koi8-r"), "Анна Ли"),
+                ("2.1", "FN;CHARSET=windows-1251:Анна".encode(), "Анна"),
+                ("2.1", b"FN:Anna\r\n Berg", "Anna Berg"), ("3.0", b"FN:An\r\n na", "Anna"),
+                ("2.1", b"FN;ENCODING=BASE64:QW5uYQ==\r\n", "Anna"), ("3.0", b"N: ; ;;;\r\nORG:Bakery", "Bakery")):
+            with self.subTest(line):
+                self.check(card(version, line), {A: name})
+        for phone in (f"+{A}p12", f"+{A}w12#", f"tel:%2B{A};ext=12"):
+            self.check(card("4.0", b"FN:a", phone), {A: "a"})
+        self.check(card("2.1", b"AGENT:\r\n" + card("2.1", b"FN:b", f"+{B}") + b"\r\nFN:a"), {A: "a", B: "b"})
+        self.check(card("2.1", "FN;CHARSET=GB2312:安".encode("gb2312")), {}, 1, "not UTF-8")
+        self.check(card("2.1", b"FN;CHARSET=windows-1252:J\xf6rg"), {A: "Jörg"}, encoding="windows-1252")
 
     def test_lines_are_numbered_as_in_the_file(self):
         cards = f"BEGIN:VCARD\nFN:a\nTEL:+{A}\nEND:VCARD\nBEGIN:VCARD\nTEL:4.93E+11\nFN:b\nEND:VCARD\n"

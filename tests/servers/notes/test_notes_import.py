@@ -195,6 +195,15 @@ class NotesImport(Cluster):
             self.assertNotIn(b"look up callers", self.load(node, data, "--key-column", "1").stderr, data)
         self.assertEqual(self.load(node, b"extension,forward\n201,+49305550101\n").stderr, b"")
 
+    def test_a_question_lists_every_column_with_its_title_and_a_sample(self):
+        node = self.node(scripts="").start()
+        self.assertIn(b"column 1 (Phone): 0305550101\ntallyctl: column 2 (First): Anna\n"
+                      b"tallyctl: column 3 (Last): Li\ntallyctl: column 4: x y\n",
+                      self.load(node, b'Phone,First,Last,\n0305550101,Anna,,\n0305550102,Na,Li,"x\ny"\n').stderr)
+        self.assertIn(b"column 2: Leitung, 0305550101\n", self.load(node, b"Wer,Leitung\nAnna,0305550101\n").stderr)
+        self.assertIn(b"column 3 (Votes): 8\n",
+                      self.ctl(node, "import", "-", data=b"Name,Calls,Votes\na,7,8\n").stderr)
+
     def test_joined_columns_give_the_number_of_a_caller_or_are_refused(self):
         node = self.node(scripts="", node="country = 1").start()
         done = self.load(node, b"212,555-0100\n213,555.0101\n(214),555-0102\n+44,20-7946-0104\n2026-11,201\n"

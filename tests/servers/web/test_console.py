@@ -397,6 +397,43 @@ class Console(ConsoleTest):
         self.wait_text("#import-findings", 'Only the sheet "New"')
         self.confirm_import("book", {"49407654321": "y"})
 
+    def test_an_import_asks_where_tallyctl_warns(self):
+        self.start(node="country = 91")
+        self.open(PHONE)
+        self.sign_in()
+        self.upload("crm", b"Account Number,Name,Contact\n100234,Anna,98765-43210\n")
+        self.wait("#import-answers button", lambda texts: texts == [
+            "3: Contact (98765-43210)", "1: Account Number (100234)", "2: Name (Anna)"])
+        self.assertEqual(self.texts("#import-submit:enabled"), [])
+        self.check_layout("import-doubt")
+        self.click("#import-answers button")
+        self.wait_text("#import-answers", "Keys are phone numbers")
+        self.click("#import-answers button")
+        self.confirm_import("crm", {"919876543210": "Anna"})
+        for name, button, key in (("rates", "first", "91987*"), ("prices", "last", "91987")):
+            self.upload(name, b"91987,0.02\n")
+            self.wait_text("#import-answers", "Keys are prefixes")
+            self.click(f"#import-answers button:{button}-child")
+            if name == "rates":
+                self.wait_text("#import-answers", "Country codes")
+                self.click("#import-answers button")
+            self.confirm_import(name, {"+" * (name == "rates") + key: "0.02"})
+
+    def test_stored_notes_at_the_end_of_a_long_list_decide_as_in_tallyctl(self):
+        node = self.start(node=list_corpus.COUNTRY)
+        year, numbers = time.gmtime().tm_year + 2, [f"+4930{20000000 + i}" for i in range(10600)]
+        listed = "phone,reason,until\n" + "".join(f"{number},spam,{year}-01-01\n" for number in numbers)
+        subprocess.run([TALLYCTL, "-c", node.conf, "notes", "list", "--import", "-", "--yes"], input=listed.encode(),
+                       stdout=subprocess.DEVNULL, check=True)
+        self.open(DESKTOP)
+        self.sign_in()
+        # The console looks up a few keys one by one, and reads the whole list for many.
+        for count in (20, 600):
+            rows = "".join(f"{number},spam,{year}-06-01\n" for number in numbers[-count:])
+            self.upload("list", f"phone,reason,Review on\n{rows}".encode())
+            self.wait_text("#importer .error", "expiry times may be in column 3", 60)
+            self.window.press(ESCAPE)
+
     def test_an_import_replaces_a_list_within_its_limit(self):
         self.start(node=list_corpus.COUNTRY)
         for path in ("crm", "crm/0301234567", "crm/0305550101"):

@@ -121,6 +121,7 @@ static bool read_entries(struct import *import)
     if (!totals_file_init(&totals, import->file.document.text, import->file.document.len,
                           &import->file.options, &import->file.refusal)) {
         ctl_complain("%s", import->file.refusal.message);
+        read_file_list_columns(&import->file.refusal);
         return false;
     }
     while (ok && totals_file_next(&totals, &row))

@@ -108,6 +108,7 @@ static enum ctl_exit make_plan(struct import *import)
     if (ok || import->lookup != CTL_OK)
         return import->lookup;
     ctl_complain("nothing was changed: %s", file->refusal.message);
+    read_file_list_columns(&file->refusal);
     return CTL_FAILED;
 }
 

@@ -164,7 +164,7 @@ static void print_findings(const struct findings *findings)
 {
     for (enum finding_kind kind = FINDING_NONE; kind < FINDING_KINDS; kind++) {
         const struct finding *finding = &findings->kind[kind];
-        const char *advice = finding_advice(kind);
+        const char *advice = findings_advice(findings, kind);
         char examples[FINDING_EXAMPLES * (sizeof finding->example->text + 32)];
         size_t len = 0;
 
@@ -216,7 +216,7 @@ static void print_columns(const struct columns *columns)
 {
     struct csv_row header;
 
-    columns_header(columns, &header);
+    column_samples_header(&columns->table, &header);
     if (columns->header_line != 0)
         printf("Line %u is treated as a header.\n", columns->header_line);
     for (size_t i = 0; i < columns->used; i++) {

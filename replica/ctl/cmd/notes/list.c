@@ -77,7 +77,7 @@ static enum ctl_exit notes_run(struct ctl *ctl)
     static const enum ctl_option import_options[] = {
         CTL_OPT_YES,           CTL_OPT_REPLACE,  CTL_OPT_KEY_COLUMN, CTL_OPT_VALUE_COLUMN,
         CTL_OPT_EXPIRY_COLUMN, CTL_OPT_PREFIXES, CTL_OPT_EXTRA_KEYS, CTL_OPT_DATE_ORDER,
-        CTL_OPT_PREPEND,       CTL_OPT_SHEET,    CTL_OPT_ENCODING};
+        CTL_OPT_PREPEND,       CTL_OPT_SHEET,    CTL_OPT_ENCODING,   CTL_OPT_KEYS};
     const char *name = ctl->cmdline->arg_count > 0 ? ctl->cmdline->arg[0] : NULL;
     const char *format = ctl->cmdline->option[CTL_OPT_FORMAT];
     const char *file = ctl->cmdline->option[CTL_OPT_IMPORT];
@@ -125,6 +125,7 @@ const struct ctl_command ctl_notes_command = {
                {CTL_OPT_ENCODING, "utf-8 or windows-1252, if the detected one is wrong"},
                {CTL_OPT_DATE_ORDER, "dmy or mdy, for dates such as 6/7/2027"},
                {CTL_OPT_PREPEND, "complete bare digits with +, 0 or +49; or none"},
+               {CTL_OPT_KEYS, "phone ignores any punctuation; as-is confirms odd keys"},
                {CTL_OPT_PREFIXES, "store each key as a prefix, such as 0900*"},
                {CTL_OPT_REPLACE, "also delete the keys that are not in the file"},
                {CTL_OPT_MAX_DELETE, "change nothing if that deletes over N, or N%"},

@@ -105,3 +105,20 @@ enum ctl_exit read_file_open(const struct ctl *ctl, const char *arg, struct impo
                  im->refusal.message);
     return CTL_FAILED;
 }
+
+void read_file_list_columns(const struct import_refusal *refusal)
+{
+    struct column_samples samples;
+
+    if (refusal->option == NULL || strstr(refusal->option, "-column") == NULL)
+        return;
+    column_samples_read(&refusal->table, true, &samples);
+    for (size_t i = 0; i < samples.count; i++) {
+        const struct column_sample *column = &samples.at[i];
+        const bool has_title = column->title[0] != '\0';
+
+        ctl_complain("column %zu%s%s%s: %s", i + 1, has_title ? " (" : "", column->title,
+                     has_title ? ")" : "",
+                     column->example[0] != '\0' ? column->example : "(empty)");
+    }
+}

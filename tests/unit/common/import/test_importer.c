@@ -39,10 +39,12 @@ static void describe(const struct importer *im, FILE *out)
     for (enum finding_kind kind = FINDING_NONE; kind < FINDING_KINDS; kind++)
         if (im->findings.kind[kind].count > 0)
             fprintf(out, "!%s ", finding_name(kind));
+    if (im->keys.question.option != NULL)
+        fprintf(out, "?%s=%s ", im->keys.question.option, im->keys.question.answer[0]);
 }
 
 /* `expected` lists "KEY=VALUE", "@EXPIRY", "-DELETED" and "!FINDING". A question is
- * "?OPTION", and any other refusal is "?". */
+ * "?OPTION", and any other refusal is "?". A question beside a plan is "?OPTION=ANSWER". */
 static void expect(const char *text, const char *expected)
 {
     struct importer im = {.options = options};
@@ -97,9 +99,11 @@ Test(importer, only_an_unreadable_key_or_many_gaps_stop_deletions)
 Test(importer, row_numbers_are_no_keys_but_speed_dial_codes_are)
 {
     expect("id,did,destination\n1,2125550101,201\n", "12125550101=201");
-    expect("1,2125550101\n2,2125550102\n", "1=2125550101 2=2125550102");
+    expect("1,2125550101\n2,2125550102\n",
+           "1=2125550101 2=2125550102 !number_is_value ?key-column=2");
     expect("Nr,target,name\n1,2125550101,a\n", "1=2125550101");
-    expect("slot,did,destination\n1,2125550101,201\n", "1=201 !number_is_value");
+    expect("slot,did,destination\n1,2125550101,201\n",
+           "1=201 !number_is_value ?key-column=2");
     expect("Name,Anschluss\nAnna,2125550101\n", "12125550101=Anna");
     expect("language,de\ntimeout,30\n", "language=de timeout=30");
     expect("spam,2125550101\nspam,2125550102\nspam,2125550103\n", "?key-column");
@@ -212,4 +216,188 @@ Test(importer, bare_prefixes_are_completed_or_pointed_out)
     options.country = 49;
     options.prepend = "0";
     expect("4922,a\n030,b\n", "04922*=a 030*=b");
+}
+
+Test(importer, phone_numbers_that_are_not_the_keys_are_pointed_out_whatever_their_title)
+{
+    static const char accounts[] =
+        "Customer Number,Name,Contact\n100234,Anna,212-555-0101\n";
+
+    expect(accounts, "100234=Anna !number_is_value ?key-column=3");
+    expect("Account Number,Mobile\n1002345678,+12125550101\n",
+           "11002345678=+12125550101 !number_is_value ?key-column=2");
+    expect("Room,Name,Line\n7,Anna,21-25-55-0101 x12\n",
+           "7=Anna !number_is_value ?key-column=3");
+    expect("Extension,Target\n201,2125550101\n", "201=2125550101");
+    expect("Phone,Name,Fax\n2125550101,Anna,2125550102\n", "12125550101=Anna");
+    expect("Room,Name,Host,Rate,Since\n7,Anna,192.168.10.111,0.2125550101,1700000000\n",
+           "7=Anna");
+    options.value = "Name";
+    expect(accounts, "100234=Anna !number_is_value ?key-column=3");
+    options.value = "Contact";
+    expect(accounts, "100234=212-555-0101");
+    options.value = NULL;
+    options.key = "1";
+    expect(accounts, "100234=Anna");
+    options.key = NULL;
+    stored[0] = "100234";
+    expect(accounts, "100234=Anna");
+}
+
+Test(importer, the_answer_to_a_question_about_values_keeps_the_keys)
+{
+    static const char book[] = "First Name,Last Name,Team,DID\nAnna,Berg,a,2125550101\n";
+
+    expect(book, "?value-column");
+    options.value = "1";
+    expect(book, "12125550101=Anna");
+    options.value = "3";
+    expect(book, "12125550101=a");
+    /* No question precedes this option. */
+    expect("Name,x,Team,DID\nAnna,,a,2125550101\n",
+           "Anna=a !number_is_value ?key-column=4");
+    stored[0] = "Anna";
+    expect(book, "Anna=a");
+}
+
+Test(importer, an_unknown_title_above_the_phone_numbers_changes_no_other_column)
+{
+    static const char *const layouts[][3] = {
+        {"", ",Expires\n2125550101,2027-06-30\n", "12125550101=1 @1814313600"},
+        {"Name,Team,", "\nAnna,a,2125550101\n", "12125550101=Anna"},
+        {"Reason,", "\nspam,2125550101\n", "12125550101=spam"},
+        {"Added,", ",Name\n2020-01-01,2125550101,Anna\n", "12125550101=Anna"},
+        {"", ",Name,Address 1\n2125550101,Anna,x\n", "12125550101=Anna"}};
+    char text[100];
+
+    for (size_t i = 0; i < 2 * sizeof layouts / sizeof *layouts; i++) {
+        snprintf(text, sizeof text, "%s%s%s", layouts[i / 2][0],
+                 i % 2 == 0 ? "Phone" : "DID", layouts[i / 2][1]);
+        expect(text, layouts[i / 2][2]);
+    }
+    expect("status,open\nsales,2125550101\n",
+           "status=open sales=2125550101 !number_is_value ?key-column=2");
+    stored[0] = "12125550101";
+    expect("DID,Expires\n2125550101,2027-06-30\n", "12125550101=2027-06-30");
+}
+
+Test(importer, a_whole_file_in_a_local_spelling_is_pointed_out_until_it_is_confirmed)
+{
+    options.country = 91;
+    expect("98765-43210\n", "98765-43210=1 !spelling ?keys=phone");
+    expect("Phone\n98765-43210\n", "?keys");
+    expect("555-0100\n", "555-0100=1 !text ?key-column=1");
+    expect("192.168.10.111\n2026-12-24\n", "192.168.10.111=1 2026-12-24=1");
+    expect("Voucher,Value\n1234-5678,5\n", "1234-5678=5");
+    options.key = "1";
+    expect("98765-43210\n", "98765-43210=1 !spelling ?keys=phone");
+    options.keys = "phone";
+    expect("98765-43210\n9876-54-32-11\n+44 (0)20 7946 0104\nvip\n",
+           "919876543210=1 919876543211=1 442079460104=1 vip=1");
+    options.keys = "as-is";
+    expect("98765-43210\n", "98765-43210=1");
+    options.keys = NULL;
+    stored[0] = "98765-43210";
+    expect("98765-43210\n", "98765-43210=1");
+}
+
+Test(importer, dialing_codes_are_pointed_out_but_extensions_and_identifiers_are_not)
+{
+    expect("Code,Country\n1,a\n44,b\n447,c\n33,d\n",
+           "1=a 44=b 447=c 33=d !short_code ?prefixes=true");
+    expect("NPANXX,Rate\n212540,0.004\n", "212540=0.004 !short_code ?prefixes=true");
+    expect("1212555,a\n1213555,b\n1305555,c\n",
+           "1212555=a 1213555=b 1305555=c !short_code ?prefixes=true");
+    expect("+1212555,a\n", "1212555=a !short_code ?prefixes=true");
+    expect("(0)1511,a\n", "(0)1511=a !short_code ?prefixes=true");
+    expect("201,a\n202,b\n600,c\n", "201=a 202=b 600=c");
+    expect("Extension,Name\n21,a\n302,b\n4003,c\n", "21=a 302=b 4003=c");
+    expect("Code,Credit\n482130,5\n193822,5\n771029,5\n", "482130=5 193822=5 771029=5");
+    options.keys = "as-is";
+    expect("NPANXX,Rate\n212540,0.004\n", "212540=0.004");
+}
+
+Test(importer, two_numbers_are_never_run_together_silently)
+{
+    expect(GOOD "+1 212 555 0100-0199,c\n", GOOD_NOTES "!not_a_key");
+    expect(GOOD "030 5550100-199,c\n+49 30 5550100-199,c\n",
+           GOOD_NOTES "0305550100199=c 49305550100199=c !range");
+    expect(GOOD "2125550103/2125550104,c\n",
+           GOOD_NOTES "2125550103/2125550104=c !several");
+    expect("\"2125550101\n2125550102\",a\n", "12125550101=a 12125550102=a");
+    expect("\"+1 212\n555 0101\",a\n", "12125550101=a");
+    expect("+65 9123-9145,a\n+49 89 12345-67,b\n", "+6591239145=a 49891234567=b");
+    options.keys = "phone";
+    expect("\"212 555 0101 212 555 0102, 212-555-0103/212-555-0104\",a\n",
+           "12125550101=a 12125550102=a 12125550103=a 12125550104=a");
+    expect(GOOD "212-555-0100/01,c\n", GOOD_NOTES "212-555-0100/01=c !range");
+    expect(GOOD "212 555 0100 - 212 555 0199,c\n", GOOD_NOTES "!not_a_key");
+    options.keys = NULL;
+    options.prefixes = true;
+    expect("+93,a\n+9370-9379,b\n+9370/9371,b\n+9370..9379,b\n", "+93*=a !not_a_key");
+    expect("+44-70,a\n+420-455,b\n+1-212-555,c\n", "+4470*=a +420455*=b +1212555*=c");
+    expect("+9370-79,a\n", "+937079*=a !range");
+    options.key = "1,2";
+    expect("+93,,a\n+93,70-79,b\n+93,72,c\n", "+93*=a +9372*=c !not_a_key");
+}
+
+Test(importer, an_error_value_never_replaces_a_stored_note)
+{
+    stored[0] = "12125550101";
+    options.replace = true;
+    expect("Phone,Name\n2125550101,#N/A\n2125550102,#SPILL!\n",
+           "12125550101=old 12125550102=1 !error_value");
+    expect("Phone,Target\n2125550101,#REF!\n2125550102,7\n2125550103,8\n",
+           "12125550102=7 12125550103=8 !no_value");
+    options.list_unknown = true;
+    expect("Phone,Name\n2125550101,#N/A\n2125550102,a\n2125550103,b\n",
+           "12125550102=a 12125550103=b !no_value");
+}
+
+static char *repeated(const char *before, const char *text, size_t count,
+                      const char *after)
+{
+    static char result[100000];
+    char *to = stpcpy(result, before);
+
+    for (size_t i = 0; i < count; i++)
+        to = stpcpy(to, text);
+    stpcpy(to, after);
+    return result;
+}
+
+Test(importer, an_unused_column_costs_no_row)
+{
+    expect(repeated("Notes;Phone;Name\n\"Dear Bo,\n", "a line, and more\n", 3000,
+                    "2125550199\n\";2125550101;a\n"),
+           "12125550101=a");
+    expect(repeated("Phone,Name,Notes\n2125550101,a,", "x", 50000, "\n"),
+           "12125550101=a");
+    expect("Phone,Name,Notes\n2125550101,a,\xc8\xe2\xe0\xed\n", "12125550101=a");
+    options.value = "300";
+    expect(repeated("2125550101", ",x", 298, ",a,x\n"), "12125550101=a");
+}
+
+Test(importer, a_value_may_have_several_lines_unless_they_look_like_rows)
+{
+    expect("2125550101,\"calls daily,\r\nsells wine, too\"\n",
+           "12125550101=calls daily, sells wine, too");
+    expect("2125550100,\"x\n2125550103,y\"\n" GOOD, GOOD_NOTES "!malformed");
+    expect(repeated("Phone,Name,Notes\n2125550100,x,\"x\n", ",a,no phone\n", 400,
+                    "2125550102,b,5\"\n"),
+           "12125550102=b !no_key !malformed");
+}
+
+Test(importer, a_heading_may_have_a_number)
+{
+    static const char deck[] =
+        "Carrier,,\nAccount,100234,\n\nCountry,Prefix,Rate\nUK,+44,2\n";
+
+    options.prefixes = true;
+    options.key = "Prefix";
+    options.value = "Rate";
+    expect(deck, "+44*=2");
+    options.key = "2";
+    options.value = "3";
+    expect(deck, "+44*=2");
 }

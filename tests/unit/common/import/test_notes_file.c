@@ -108,10 +108,10 @@ Test(notes_file, a_first_line_without_digits_is_a_header_if_all_keys_have_digits
 Test(notes_file, a_quoted_cell_may_contain_separators_and_newlines)
 {
     expect_rows("cf", "0301,\"a\nb, \"\"c\"\"\"\n0302,5\" nail\n",
-                "1 cf/0301=a\nb, \"c\"|3 cf/0302=5\" nail|");
+                "1 cf/0301=a b, \"c\"|3 cf/0302=5\" nail|");
     expect_rows("cf", "0301,\"a\n0302,b\n",
                 "1! a quotation mark is missing|2 cf/0302=b|");
-    expect_rows("cf", "0301,\"a\"\"\nb\"\n", "1 cf/0301=a\"\nb|");
+    expect_rows("cf", "0301,\"a\"\"\nb\"\n", "1 cf/0301=a\" b|");
     expect_rows("cf", "\"=\"\"0301\"\"\",\"\"\"\"\n=\"0302\",\"\"\n",
                 "1 cf/0301=\"|2! there is no value|");
 }
@@ -132,7 +132,7 @@ Test(notes_file, a_tallyctl_export_is_accepted_even_after_a_spreadsheet_resaved_
 
 Test(notes_file, invalid_input_is_rejected_with_the_reason)
 {
-    static char too_long[CSV_ROW_MAX + 16];
+    static char too_long[2 * CSV_ROW_MAX];
 
     expect_rows(
         "cf", "4,93012E+11;201\n0301;2\n",
@@ -146,7 +146,8 @@ Test(notes_file, invalid_input_is_rejected_with_the_reason)
                 "1 cf/1=2|2! expected a line in the format of \"database show\"|");
     cr_expect(strstr(parse_rows(NULL, "0301,201\n"), "give its name") != NULL);
     cr_expect(strstr(parse_rows("cf", "\n \n"), "contains no notes") != NULL);
-    memset(too_long, '1', sizeof too_long - 1);
+    for (size_t i = 0; i < sizeof too_long - 1; i++)
+        too_long[i] = i % CSV_CELL_MAX == 1 ? ',' : '1';
     expect_rows("cf", too_long, "1! the line is too long|");
 }
 
