@@ -5,6 +5,7 @@ import os
 import re
 import shutil
 import subprocess
+import tempfile
 from datetime import datetime, timezone
 
 from support.harness import ServerTest, call, eventually, free_port, run
@@ -45,7 +46,7 @@ class TimedNode(JoiningNode):
         self.ctl("cluster", "join", token, "--no-install", *options)
 
     def back_up(self) -> str:
-        path = os.path.join(self.folder, f"backup-{len(os.listdir(self.folder))}")
+        path = os.path.join(tempfile.mkdtemp(dir=self.folder), "backup")
         self.ctl("backup", "--with-key", path)
         return path
 
