@@ -229,13 +229,14 @@
     X(slide_quota, "each count of a quota ends at a time of its own")                    \
     X(fold_any, "a node makes a sum of other nodes' counts, too")
 
-#define QUOTAS_MUTANTS(X)                                                          \
-    X(quota_fix_rolling, "a rolling count joins the open window")                  \
-    X(quota_round_down, "the expiry of a rolling count is rounded down")           \
-    X(quota_keep_rolling, "a rolling count lasts two periods")                     \
-    X(quota_guess_rolling, "a rolling count is taken for a countdown")             \
-    X(quota_overdraw, "a count with max=0 is not checked against concurrent ones") \
-    X(quota_skip_receipt, "the id of a correction expires like that of a count")   \
+#define QUOTAS_MUTANTS(X)                                                            \
+    X(quota_fix_rolling, "a rolling count joins the open window")                    \
+    X(quota_round_down, "the expiry of a rolling count is rounded down")             \
+    X(quota_keep_rolling, "a rolling count lasts two periods")                       \
+    X(quota_guess_rolling, "a rolling count is taken for a countdown")               \
+    X(quota_overdraw, "a count with max=0 is not checked against concurrent ones")   \
+    X(sync_one_way, "a count is merged before a peer's duplicate of it has arrived") \
+    X(quota_skip_receipt, "the id of a correction expires like that of a count")     \
     X(quota_share_receipts, "the id of one key's correction is a repeat for another")
 #define JOINS_MUTANTS(X)                                                                \
     X(invite_twice, "an invitation lets in a second machine")                           \

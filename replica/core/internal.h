@@ -139,7 +139,7 @@ bool core_fits(const struct core *core, size_t ops, size_t space);
  * result. */
 enum core_verdict core_await(struct core *core, const struct msg_request *request,
                              uint64_t completion_id, struct msg_response *response);
-/* Returns true if every member is reachable and holds everything that this node holds, so
+/* Returns true if every member is reachable and holds the same blocks as this node, so
  * that none can receive an older write later. */
 bool core_all_in_sync(const struct core *core);
 /* Returns true if this node wrote block `at`, every member holds it, and this node holds

@@ -305,7 +305,7 @@ void core_set_responsive(struct core *core, struct own_position agreed,
 
 /* Reports up to which position the members have acknowledged this node's log blocks:
  * `reachable` considers only reachable members, and `all` every member. `in_sync` is true
- * if every member is reachable and holds everything that this node holds. Returns true if
+ * if every member is reachable and holds the same blocks as this node. Returns true if
  * core_respond() has a response ready, or a held request may proceed. */
 bool core_set_agreed(struct core *core, struct own_position reachable,
                      struct own_position all, bool in_sync);

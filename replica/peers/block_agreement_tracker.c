@@ -202,6 +202,15 @@ static uint64_t update_responsive(const struct peers *p, uint64_t now_ms)
     return core_awaits_agreement(core) ? next_ms : UINT64_MAX;
 }
 
+/* Returns true if this node and the peer hold the same blocks, as of the peer's latest HAVE. */
+static bool is_in_sync(const struct peers *p, struct peer *peer)
+{
+    const struct agreement *a = &peer->agreement;
+
+    return peer->here && peer->heard_have && peer_lacks(p, peer) == 0 &&
+           ((a->count == 0 && a->complete && !a->has_newer) || MUTANT(sync_one_way));
+}
+
 uint64_t agreement_update(const struct peers *p, uint64_t now_ms)
 {
     struct core *core = node_core(p->config.node);
@@ -219,7 +228,7 @@ uint64_t agreement_update(const struct peers *p, uint64_t now_ms)
         caught_up = caught_up && peer->agreement.current_round > 0;
         current_ms = min_u64(current_ms, peer->agreement.current_ms);
         all = earlier(all, peer->agreement.agreed);
-        in_sync = in_sync && peer->here && peer->heard_have && peer_lacks(p, peer) == 0;
+        in_sync = in_sync && is_in_sync(p, peer);
         if (is_reachable(p, peer, now_ms))
             reachable = earlier(reachable, peer->agreement.agreed);
     }

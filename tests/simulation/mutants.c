@@ -62,6 +62,7 @@ static const uint64_t noticed_by[MUTANT_COUNT] = {
     [MUTANT_free_remote_after_boot] = 10,
     [MUTANT_quota_rank_by_clock] = 15,
     [MUTANT_quota_round_down] = 19,
+    [MUTANT_sync_one_way] = 71,
     [MUTANT_no_freeze] = 68,
     [MUTANT_forget_moved] = 56,
     [MUTANT_keep_mark] = 4,

@@ -238,7 +238,8 @@ static void write_sum(struct core *core, const struct sum *sum)
 
 /* Request ids expire by age or, like those of counters, by their number. Age alone does
  * not merge a count that some member lacks: that member may have written a reset which
- * ranks between the count and its sum, and would then cancel both. */
+ * ranks between the count and its sum, and would then cancel both. It may also have counted
+ * a retry, which only the unmerged record reveals as a duplicate. */
 static bool id_has_expired(const struct run *run, const struct quota_record *record)
 {
     if (record->value.since_s == 0 || run->index->queued[QUOTA_RECENT] > CORE_REQUESTS)
