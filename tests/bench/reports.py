@@ -61,11 +61,11 @@ def write_table(kind: str, events: int) -> str:
 
 
 def group_in_sqlite(path: str, events: int) -> float:
-    """Return the CPU time that SQLite takes to group the rows by day and key."""
+    """Return the CPU time that SQLite takes to group the rows by local day and key, as a report does."""
     started = time.thread_time()
     with contextlib.closing(sqlite3.connect(path)) as database:
-        rows = database.execute("SELECT date(time_ms / 1000, 'unixepoch') AS day, key, sum(amount) FROM events "
-                                "WHERE name = 'calls' GROUP BY day, key").fetchall()
+        rows = database.execute("SELECT date(time_ms / 1000, 'unixepoch', 'localtime') AS day, key, sum(amount) "
+                                "FROM events WHERE name = 'calls' GROUP BY day, key").fetchall()
     used = time.thread_time() - started
     if sum(amount for *_, amount in rows) != events:
         raise Failed("SQLite's rows do not add up")
