@@ -6,46 +6,21 @@
 
 enum { VARINT_MAX_BYTES = 10 };
 
-struct reader reader_of(const void *bytes, size_t len)
-{
-    return (struct reader){.at = bytes, .left = len};
-}
+extern inline struct reader reader_of(const void *bytes, size_t len);
+extern inline const uint8_t *read_bytes(struct reader *r, size_t len);
+extern inline void read_copy(struct reader *r, void *to, size_t len);
+extern inline uint8_t read_u8(struct reader *r);
+extern inline uint64_t read_varint(struct reader *r);
+extern inline int64_t read_svarint(struct reader *r);
 
 uint64_t reader_remaining(const struct reader *r)
 {
     return r->left + (r->source != NULL ? r->source->left : 0);
 }
 
-/* This is out of line, so that the common path of read_bytes() stays small. */
-__attribute__((cold, noinline)) static bool refill(struct reader *r, size_t len)
+__attribute__((cold, noinline)) bool reader_refill(struct reader *r, size_t len)
 {
     return r->source != NULL && len <= reader_remaining(r) && r->source->refill(r, len);
-}
-
-const uint8_t *read_bytes(struct reader *r, size_t len)
-{
-    const uint8_t *at;
-
-    if (r->bad || (len > r->left && !refill(r, len))) {
-        r->bad = true;
-        return NULL;
-    }
-    at = r->at;
-    if (len >
-        0) /* an empty reader may stand at NULL, where C allows no arithmetic at all */
-        r->at += len;
-    r->left -= len;
-    return at;
-}
-
-void read_copy(struct reader *r, void *to, size_t len)
-{
-    const uint8_t *from = read_bytes(r, len);
-
-    if (from != NULL)
-        memcpy(to, from, len);
-    else
-        memset(to, 0, len);
 }
 
 static inline uint64_t read_little(struct reader *r, size_t len)
@@ -57,19 +32,6 @@ static inline uint64_t read_little(struct reader *r, size_t len)
         return 0;
     memcpy(&v, from, len);
     return le64toh(v);
-}
-
-static inline uint8_t next_byte(struct reader *r)
-{
-    if (r->bad || r->left == 0)
-        return (uint8_t)read_little(r, 1);
-    r->left--;
-    return *r->at++;
-}
-
-uint8_t read_u8(struct reader *r)
-{
-    return next_byte(r);
 }
 
 bool read_bool(struct reader *r)
@@ -101,7 +63,7 @@ static uint64_t read_varint_bytewise(struct reader *r)
     uint64_t v = 0;
 
     for (unsigned i = 0; i < VARINT_MAX_BYTES; i++) {
-        uint8_t byte = next_byte(r);
+        uint8_t byte = read_u8(r);
 
         if (r->bad)
             return 0;
@@ -118,33 +80,38 @@ static uint64_t read_varint_bytewise(struct reader *r)
     return 0;
 }
 
-/* The loop handles a well-formed number of up to 63 bits that is all in the buffer. */
-uint64_t read_varint(struct reader *r)
+/* Joins the low seven bits of each byte. */
+static uint64_t join_septets(uint64_t word)
 {
-    const size_t len = r->left < VARINT_MAX_BYTES ? r->left : VARINT_MAX_BYTES - 1;
-    uint64_t v = 0;
+    word = (word & 0x007f007f007f007f) | (word & 0x7f007f007f007f00) >> 1;
+    word = (word & 0x00003fff00003fff) | (word & 0x3fff00003fff0000) >> 2;
+    return (word & 0x000000000fffffff) | (word & 0x0fffffff00000000) >> 4;
+}
 
-    for (size_t i = 0; i < len && !r->bad && (i == 0 || r->at[i] != 0); i++) {
-        v |= (uint64_t)(r->at[i] & 0x7f) << (7 * i);
-        if ((r->at[i] & 0x80) == 0) {
-            r->at += i + 1;
-            r->left -= i + 1;
-            return v;
-        }
-    }
-    return read_varint_bytewise(r);
+/* A well-formed number of up to nine bytes is decoded without a loop, if the buffer has as many. */
+uint64_t read_long_varint(struct reader *r)
+{
+    uint64_t word, ends, v;
+    size_t len;
+
+    if (r->bad || r->left <= sizeof word)
+        return read_varint_bytewise(r);
+    memcpy(&word, r->at, sizeof word);
+    word = le64toh(word);
+    ends = ~word & 0x8080808080808080; /* a bit for each byte that ends a number */
+    len = ends != 0 ? (size_t)__builtin_ctzll(ends) / 8 + 1 : sizeof word + 1;
+    if (r->at[len - 1] == 0 || r->at[len - 1] >= 0x80)
+        return read_varint_bytewise(r);
+    v = ends != 0 ? join_septets(word & (ends ^ (ends - 1)))
+                  : join_septets(word) | (uint64_t)r->at[sizeof word] << 56;
+    r->at += len;
+    r->left -= len;
+    return v;
 }
 
 static uint64_t zigzag(int64_t v)
 {
     return ((uint64_t)v << 1) ^ (v < 0 ? UINT64_MAX : 0);
-}
-
-int64_t read_svarint(struct reader *r)
-{
-    uint64_t v = read_varint(r);
-
-    return (int64_t)(v >> 1) ^ -(int64_t)(v & 1);
 }
 
 bool reader_done(const struct reader *r)

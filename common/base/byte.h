@@ -7,6 +7,7 @@
 #include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
+#include <string.h>
 
 struct reader;
 
@@ -24,22 +25,74 @@ struct reader {
     bool bad; /* something was not there, or not canonical; all reads give 0 since */
 };
 
-struct reader reader_of(const void *bytes, size_t len);
-uint8_t read_u8(struct reader *r);
 bool read_bool(struct reader *r); /* one byte, 0 or 1; anything else is not canonical */
 uint16_t read_u16(struct reader *r);
 uint32_t read_u32(struct reader *r);
 uint64_t read_u64(struct reader *r);
-uint64_t read_varint(struct reader *r);
-int64_t read_svarint(struct reader *r); /* zigzag */
-/* The next len bytes, in place: good for as long as the buffer is. NULL when there are fewer. */
-const uint8_t *read_bytes(struct reader *r, size_t len);
-/* Copies len bytes to `to`, zeros where there are fewer. */
-void read_copy(struct reader *r, void *to, size_t len);
 /* Returns the number of unread bytes, including those of the source. */
 uint64_t reader_remaining(const struct reader *r);
 /* Everything was read, and nothing was wrong. */
 bool reader_done(const struct reader *r);
+
+/* The functions below are inline, because a scan of the log spends much of its time in them. These
+ * two handle their rare cases. */
+bool reader_refill(struct reader *r, size_t len);
+uint64_t read_long_varint(struct reader *r);
+
+inline struct reader reader_of(const void *bytes, size_t len)
+{
+    return (struct reader){.at = bytes, .left = len};
+}
+
+/* The next len bytes, in place: good for as long as the buffer is. NULL when there are fewer. */
+inline const uint8_t *read_bytes(struct reader *r, size_t len)
+{
+    const uint8_t *at;
+
+    if (r->bad || (len > r->left && !reader_refill(r, len))) {
+        r->bad = true;
+        return NULL;
+    }
+    at = r->at;
+    if (len > 0) /* An empty reader may be at NULL, where C allows no arithmetic. */
+        r->at += len;
+    r->left -= len;
+    return at;
+}
+
+/* Copies len bytes to `to`, zeros where there are fewer. */
+inline void read_copy(struct reader *r, void *to, size_t len)
+{
+    const uint8_t *from = read_bytes(r, len);
+
+    if (from != NULL)
+        memcpy(to, from, len);
+    else
+        memset(to, 0, len);
+}
+
+inline uint8_t read_u8(struct reader *r)
+{
+    const uint8_t *at = read_bytes(r, 1);
+
+    return at != NULL ? *at : 0;
+}
+
+inline uint64_t read_varint(struct reader *r)
+{
+    if (r->bad || r->left == 0 || *r->at >= 0x80)
+        return read_long_varint(r);
+    r->left--;
+    return *r->at++;
+}
+
+/* Reads a varint in zigzag encoding. */
+inline int64_t read_svarint(struct reader *r)
+{
+    const uint64_t v = read_varint(r);
+
+    return (int64_t)(v >> 1) ^ -(int64_t)(v & 1);
+}
 
 struct writer {
     uint8_t *start;

@@ -116,7 +116,7 @@ struct block_cursor block_ops(const struct block *block)
                                  .op.format = block->format};
 }
 
-static void next_group(struct block_cursor *c)
+static inline void next_group(struct block_cursor *c)
 {
     struct reader *r = &c->reader;
 
@@ -124,14 +124,20 @@ static void next_group(struct block_cursor *c)
     c->op.key_len = read_u8(r);
     c->op.key = (const char *)read_bytes(r, c->op.key_len);
     c->op.before = read_svarint(r);
-    c->op.value = 0;
-    c->op.kind = OP_ADD;
     c->ops = read_varint(r);
     c->groups--;
     if (c->ops == 0) /* An empty group would be a second encoding of the same block. */
         r->bad = true;
 }
 
+/* Like op_amount(), in two's complement. The most negative value has no negation. */
+static uint64_t amount_of(const struct op *op)
+{
+    return op->kind == OP_REPEATED ? -(uint64_t)op->value : (uint64_t)op_amount(op);
+}
+
+/* c->op has what the ops of a group share, and the total before the next one. The members are
+ * stored one by one, because copying a struct that was just written stalls the CPU. */
 bool block_next_op(struct block_cursor *c, struct op *op)
 {
     struct reader *r = &c->reader;
@@ -141,34 +147,51 @@ bool block_next_op(struct block_cursor *c, struct op *op)
     if (c->ops == 0 || r->bad)
         return false;
     c->ops--;
-    /* Unsigned, for a block's numbers are not to be trusted before it is looked at. */
-    c->op.before = (int64_t)((uint64_t)c->op.before + (uint64_t)op_amount(&c->op));
-    c->op.kind = read_u8(r);
-    get_id(r, &c->op.id);
-    c->op.value = read_svarint(r);
-    c->op.text_len = read_u8(r);
-    c->op.text = (const char *)read_bytes(r, c->op.text_len);
-    *op = c->op;
+    op->component = c->op.component;
+    op->kind = read_u8(r);
+    op->key_len = c->op.key_len;
+    op->key = c->op.key;
+    get_id(r, &op->id);
+    op->value = read_svarint(r);
+    op->before = c->op.before;
+    op->text_len = read_u8(r);
+    op->text = (const char *)read_bytes(r, op->text_len);
+    op->epoch = c->op.epoch;
+    op->format = c->op.format;
+    /* Unsigned, because the numbers of a block that has not been checked may overflow. */
+    c->op.before = (int64_t)((uint64_t)op->before + amount_of(op));
     return !r->bad;
 }
 
+size_t block_list_ops(const struct block *block, struct op ops[BLOCK_OPS_MAX])
+{
+    struct block_cursor c = block_ops(block);
+    size_t count = 0;
+
+    while (count < BLOCK_OPS_MAX && block_next_op(&c, &ops[count]))
+        count++;
+    return count;
+}
+
 /* Every op must be one that this version can apply: what is stored is applied, here and at
- * every recovery. */
-static enum err check_ops(const struct block *block)
+ * every recovery. `ops` may be NULL. */
+static enum err check_ops(const struct block *block, struct op *ops, size_t *count)
 {
     struct block_cursor c = block_ops(block);
     const struct component *component;
+    struct op scratch, *op = ops != NULL ? ops : &scratch;
     uint8_t needed = 0;
     enum err err;
-    struct op op;
 
-    while (block_next_op(&c, &op)) {
-        if (op_format(&op) > needed)
-            needed = op_format(&op);
-        component = component_by_number(op.component);
+    for (*count = 0; block_next_op(&c, op); op += ops != NULL) {
+        assert(*count + 1 < BLOCK_OPS_MAX);
+        ++*count;
+        if (op_format(op) > needed)
+            needed = op_format(op);
+        component = component_by_number(op->component);
         if (component == NULL)
             return ERR_VERSION;
-        err = component->check(&op);
+        err = component->check(op);
         if (err != ERR_OK)
             return err;
     }
@@ -207,10 +230,10 @@ bool block_peek_head(const uint8_t *bytes, size_t len, struct block_head *head)
     return !r.bad;
 }
 
-enum err block_decode(const uint8_t *bytes, size_t len, const struct crypto *crypto,
-                      struct block *block)
+static enum err decode_head(const uint8_t *bytes, size_t len, struct block *block)
 {
     static const struct hash none;
+    static const struct block empty;
     struct reader r;
 
     if (len > BLOCK_MAX)
@@ -219,7 +242,7 @@ enum err block_decode(const uint8_t *bytes, size_t len, const struct crypto *cry
         return ERR_MALFORMED;
     if (!is_format(bytes[0]))
         return bytes[0] > BLOCK_FORMAT ? ERR_VERSION : ERR_MALFORMED;
-    memset(block, 0, sizeof *block);
+    *block = empty;
     block->format = bytes[0];
     r = reader_of(bytes + 1, len - 1 - SIGNATURE_BYTES);
     get_id(&r, &block->stream);
@@ -239,12 +262,31 @@ enum err block_decode(const uint8_t *bytes, size_t len, const struct crypto *cry
     block->ops = r.at;
     block->ops_len = r.left;
     block->signature = bytes + len - SIGNATURE_BYTES;
+    return ERR_OK;
+}
+
+enum err block_decode_ops(const uint8_t *bytes, size_t len, struct block *block,
+                          struct op ops[BLOCK_OPS_MAX], size_t *count)
+{
+    const enum err err = decode_head(bytes, len, block);
+
+    return err == ERR_OK ? check_ops(block, ops, count) : err;
+}
+
+enum err block_decode(const uint8_t *bytes, size_t len, const struct crypto *crypto,
+                      struct block *block)
+{
+    const enum err err = decode_head(bytes, len, block);
+    size_t count;
+
+    if (err != ERR_OK)
+        return err;
     crypto->hash(&block->digest, bytes, len - SIGNATURE_BYTES);
     if (block->format == BLOCK_FORMAT_SIGNED_APART)
         block->hash = block->digest;
     else
         chain_hash(crypto, &block->digest, block->signature, &block->hash);
-    return check_ops(block);
+    return check_ops(block, NULL, &count);
 }
 
 bool block_signed(const struct block *block, const struct crypto *crypto,

@@ -91,6 +91,13 @@ struct block {
 enum err block_decode(const uint8_t *bytes, size_t len, const struct crypto *crypto,
                       struct block *block);
 
+/* The most ops that a block can have. */
+enum { BLOCK_OPS_MAX = BLOCK_MAX / (1 + ID_BYTES + 1 + 1) };
+/* Like block_decode(), for a reader of many blocks that does not verify them: it computes no
+ * hashes, and stores the ops, which saves parsing them again. */
+enum err block_decode_ops(const uint8_t *bytes, size_t len, struct block *block,
+                          struct op ops[BLOCK_OPS_MAX], size_t *count);
+
 /* Whether the block's own signature is by this key. */
 bool block_signed(const struct block *block, const struct crypto *crypto,
                   const struct public_key *key);
@@ -116,6 +123,8 @@ struct block_cursor {
 };
 struct block_cursor block_ops(const struct block *block);
 bool block_next_op(struct block_cursor *cursor, struct op *op);
+/* Stores all ops of a decoded block, and returns their number. */
+size_t block_list_ops(const struct block *block, struct op ops[BLOCK_OPS_MAX]);
 
 /* Writing, in this order: head, then per group block_put_group and its block_put_ops, then seal. */
 void block_put_head(struct writer *w, const struct block *head);

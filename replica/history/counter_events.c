@@ -88,7 +88,9 @@ static void emit_vote(struct decoder *d, struct event event, const struct vote *
     event.reverses = change == EVENT_WITHDRAW;
     event.number = vote->number;
     event.final = EVENT_FINAL_NONE;
-    decoder_emit(d, &event);
+    if ((d->kinds == 0 || (d->kinds & 1U << EVENT_COUNTER) != 0) &&
+        note_filter_selects(&d->filter, event.name, event.of, &event.id))
+        decoder_deliver(d, &event);
 }
 
 /* No record says which of a voter's votes counts. The node's own table decides that. */

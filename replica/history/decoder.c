@@ -1,5 +1,6 @@
 #include "replica/history/decoder_internal.h"
 
+#include <stdlib.h>
 #include <string.h>
 
 #include "replica/core/limits/limit_index.h"
@@ -56,32 +57,70 @@ static void decode_note(struct decoder *d, const struct op *op, struct event *ev
     decoder_emit(d, event);
 }
 
-bool decoder_read(struct decoder *d, const struct block *block,
-                  const struct stream *stream)
+/* Most ops have the name of their predecessor, and matching a pattern is slow. */
+static void match_name(struct decoder *d, struct msg_text name)
 {
-    struct block_cursor cursor = block_ops(block);
-    struct op op;
+    if (name.len == d->last_name_len && name.len > 0 &&
+        memcmp(name.bytes, d->last_name, name.len) == 0)
+        return;
+    memcpy(d->last_name, name.bytes, name.len);
+    d->last_name_len = name.len;
+    d->last_name_matches = note_filter_matches_name(&d->filter, name);
+    d->name_seen = d->name_seen || d->last_name_matches;
+}
 
-    for (size_t i = 0; d->err == ERR_OK && block_next_op(&cursor, &op); i++) {
-        struct event event = {.block = block,
-                              .stream = stream,
-                              .id = op.id,
-                              .name = note_op_name(&op),
-                              .of = note_op_key(&op),
-                              .text = {"", 0},
-                              .counted_ms = block->stamp_ms,
-                              .op_index = i};
+/* `next` is the block's next op, or NULL. */
+static void decode_op(struct decoder *d, const struct op *op, const struct op *next,
+                      struct event *event)
+{
+    event->id = op->id;
+    note_op_split(op, &event->name, &event->of);
+    match_name(d, event->name);
+    /* A vote can withdraw one of another counter, so its name does not matter yet. */
+    if (op->component == COMPONENT_COUNTER || op->component == COMPONENT_VOTING)
+        counter_events_decode(d, op, event);
+    else if (d->last_name_matches && op->component == COMPONENT_LIMITS)
+        decode_limits(d, op, event);
+    else if (d->last_name_matches && note_op_is_change(op, next))
+        decode_note(d, op, event);
+}
 
-        d->name_seen = d->name_seen || note_filter_matches_name(&d->filter, event.name);
-        if (op.component == COMPONENT_COUNTER || op.component == COMPONENT_VOTING)
-            counter_events_decode(d, &op, &event);
-        else if (op.component == COMPONENT_LIMITS)
-            decode_limits(d, &op, &event);
-        else if (note_filter_matches(&d->filter, &op, &cursor))
-            decode_note(d, &op, &event);
+static void begin_event(struct event *event, const struct block *block,
+                        const struct stream *stream, size_t op_index)
+{
+    /* Copying this is faster than clearing the event. */
+    static const struct event blank = {.text = {"", 0}};
+
+    *event = blank;
+    event->block = block;
+    event->stream = stream;
+    event->counted_ms = block->stamp_ms;
+    event->op_index = op_index;
+}
+
+bool decoder_read_ops(struct decoder *d, const struct block *block, const struct op *ops,
+                      size_t count, const struct stream *stream)
+{
+    struct event event;
+
+    for (size_t i = 0; i < count && d->err == ERR_OK; i++) {
+        begin_event(&event, block, stream, i);
+        decode_op(d, &ops[i], i + 1 < count ? &ops[i + 1] : NULL, &event);
     }
     quota_events_end_block(d);
     return d->err == ERR_OK;
+}
+
+bool decoder_read(struct decoder *d, const struct block *block,
+                  const struct stream *stream)
+{
+    if (d->ops == NULL)
+        d->ops = malloc(BLOCK_OPS_MAX * sizeof *d->ops);
+    if (d->ops == NULL) {
+        d->err = ERR_MEMORY;
+        return false;
+    }
+    return decoder_read_ops(d, block, d->ops, block_list_ops(block, d->ops), stream);
 }
 
 void decoder_clear(struct decoder *d)
@@ -89,4 +128,6 @@ void decoder_clear(struct decoder *d)
     quota_events_clear(d);
     counter_events_clear(d);
     d->doubtful_ms = 0;
+    free(d->ops);
+    d->ops = NULL;
 }

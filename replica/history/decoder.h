@@ -17,9 +17,14 @@ struct decoder {
     /* The time of the latest count that blocks before the first one read might withdraw: a
      * vote, or a quota's count that was dropped together with unknown records. 0 if none. */
     uint64_t doubtful_ms;
+    struct op *ops;            /* a buffer for decoder_read() */
+    char last_name[UINT8_MAX]; /* of the last op */
+    uint8_t last_name_len;
+    bool last_name_matches;
     struct voters *voters;
     struct shared_count *shared_counts;
     struct logged_quota *quotas;
+    struct logged_record *quota_records;
     /* These two lists are empty between blocks. */
     struct logged_quota *changed_quotas;
     struct dropped_claim *dropped_claims;
@@ -29,6 +34,9 @@ struct decoder {
  * d->err is set. */
 bool decoder_read(struct decoder *d, const struct block *block,
                   const struct stream *stream);
+/* Like decoder_read(), for a block whose ops have been parsed already. */
+bool decoder_read_ops(struct decoder *d, const struct block *block, const struct op *ops,
+                      size_t count, const struct stream *stream);
 void decoder_clear(struct decoder *d);
 
 #endif

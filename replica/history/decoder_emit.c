@@ -4,7 +4,8 @@
 bool decoder_selects(const struct decoder *d, const struct event *event)
 {
     return (d->kinds == 0 || (d->kinds & 1U << event->kind) != 0) &&
-           note_filter_selects(&d->filter, event->name, event->of, &event->id);
+           d->last_name_matches &&
+           note_filter_matches_key(&d->filter.keys, event->of, &event->id);
 }
 
 void decoder_deliver(struct decoder *d, const struct event *event)

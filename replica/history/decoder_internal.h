@@ -4,7 +4,7 @@
 #include "replica/history/decoder.h"
 #include "replica/history/table_hash.h"
 
-/* Returns true if the event's kind, name and key are selected. */
+/* Returns true if the event's kind, name and key are selected. It must have the name of the current op. */
 bool decoder_selects(const struct decoder *d, const struct event *event);
 /* Delivers an event that is known to be selected. */
 void decoder_deliver(struct decoder *d, const struct event *event);

@@ -26,14 +26,14 @@ static struct key_load *find_or_add_load(struct load_sweep *s,
 {
     struct key_load *load;
 
-    HASH_FIND(hh, s->loads, key, sizeof *key, load);
+    HASH_FIND(hh, s->loads, key, report_key_size(key), load);
     if (load != NULL)
         return load;
     load = malloc(sizeof *load);
     if (load == NULL)
         return NULL;
     *load = (struct key_load){.key = *key};
-    HASH_ADD(hh, s->loads, key, sizeof *key, load);
+    HASH_ADD(hh, s->loads, key, report_key_size(key), load);
     if (load->hh.tbl != NULL)
         return load;
     free(load);
@@ -60,8 +60,11 @@ static bool add_load(struct report *r, struct key_load *load, uint64_t to_ms)
         struct report_row *row = load->row;
         uint64_t length_ms;
 
-        if (row == NULL || ms >= row->end_ms)
-            row = load->row = report_row_at(r, load->key, ms);
+        if (row == NULL || ms >= row->end_ms) {
+            struct report_key key = load->key;
+
+            row = load->row = report_row_at(r, &key, ms);
+        }
         if (row == NULL)
             return false;
         length_ms = min_u64(to_ms, row->end_ms) - ms;

@@ -5,17 +5,13 @@
 
 #include "replica/block/component.h"
 
-struct msg_text note_op_name(const struct op *op)
+void note_op_split(const struct op *op, struct msg_text *name, struct msg_text *key)
 {
-    return (struct msg_text){op->key, (uint8_t)strnlen(op->key, op->key_len)};
-}
-
-struct msg_text note_op_key(const struct op *op)
-{
-    const size_t name_len = note_op_name(op).len,
+    const size_t name_len = strnlen(op->key, op->key_len),
                  start = name_len + (name_len < op->key_len);
 
-    return (struct msg_text){op->key + start, (uint8_t)(op->key_len - start)};
+    *name = (struct msg_text){op->key, (uint8_t)name_len};
+    *key = (struct msg_text){op->key + start, (uint8_t)(op->key_len - start)};
 }
 
 static bool equals(struct msg_text text, const char *bytes, size_t len)
@@ -31,14 +27,13 @@ static bool is_internal(struct msg_text key)
 
 /* Version 0.2.0 logged a copy of the old value directly before a write with late=fail.
  * Its id begins with the complement of the write's id (FORMAT.md). */
-static bool is_undo_entry(const struct op *op, struct block_cursor rest)
+static bool is_undo_entry(const struct op *op, const struct op *next)
 {
     enum { UNDO_ID_BYTES = 12 };
-    struct op claim;
-    bool is_undo = block_next_op(&rest, &claim) && claim.kind == OP_CLAIM;
+    bool is_undo = next != NULL && next->kind == OP_CLAIM;
 
     for (size_t i = 0; is_undo && i < UNDO_ID_BYTES; i++)
-        is_undo = (op->id.byte[i] ^ claim.id.byte[i]) == UINT8_MAX;
+        is_undo = (op->id.byte[i] ^ next->id.byte[i]) == UINT8_MAX;
     return is_undo;
 }
 
@@ -80,12 +75,12 @@ bool note_filter_selects(const struct note_filter *filter, struct msg_text name,
 
 /* Every change puts an entry, which is empty for a deletion. Drops only remove entries
  * that were replaced or have expired. */
-bool note_filter_matches(const struct note_filter *filter, const struct op *op,
-                         const struct block_cursor *rest)
+bool note_op_is_change(const struct op *op, const struct op *next)
 {
+    struct msg_text name, key;
+
+    note_op_split(op, &name, &key);
     return op->component == COMPONENT_NOTES &&
-           (op->kind == OP_PUT || op->kind == OP_CLAIM) &&
-           !is_internal(note_op_key(op)) &&
-           note_filter_selects(filter, note_op_name(op), note_op_key(op), &op->id) &&
-           !is_undo_entry(op, *rest);
+           (op->kind == OP_PUT || op->kind == OP_CLAIM) && !is_internal(key) &&
+           !is_undo_entry(op, next);
 }

@@ -18,13 +18,11 @@ bool note_filter_matches_name(const struct note_filter *filter, struct msg_text 
 /* Returns true if the name and key of the entry with this id match. */
 bool note_filter_selects(const struct note_filter *filter, struct msg_text name,
                          struct msg_text key, const struct id *id);
-/* Returns true if the op changes a matching note. `rest` has the block's remaining ops. */
-bool note_filter_matches(const struct note_filter *filter, const struct op *op,
-                         const struct block_cursor *rest);
 
-/* Return the name and the key of the note that an op changes. They point into the op. The
- * key of a global note is empty. */
-struct msg_text note_op_name(const struct op *op);
-struct msg_text note_op_key(const struct op *op);
+/* Returns true if the op stores or deletes a note. `next` is the block's next op, or NULL. */
+bool note_op_is_change(const struct op *op, const struct op *next);
+/* Gets the name and the key that an op changes. They point into the op. The key of a counter or a
+ * global note is empty. */
+void note_op_split(const struct op *op, struct msg_text *name, struct msg_text *key);
 
 #endif

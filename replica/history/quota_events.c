@@ -14,23 +14,33 @@
 #include "replica/core/core.h"
 #include "replica/core/quotas/quota_record.h"
 
+/* uthash lets a bucket grow to ten entries before it expands a table, and following them costs
+ * more than all other decoding. */
+#undef HASH_INITIAL_NUM_BUCKETS
+#undef HASH_INITIAL_NUM_BUCKETS_LOG2
+#define HASH_INITIAL_NUM_BUCKETS_LOG2 13U
+#define HASH_INITIAL_NUM_BUCKETS      (1U << HASH_INITIAL_NUM_BUCKETS_LOG2)
+
 /* A count is denied while its caller waits. Later drops are housekeeping, possibly after a
  * reset that has not reached this log yet. */
 enum { DENIAL_MAX_MS = CORE_QUOTA_IDS_MS / 2 };
 
 /* A record that has been put and not yet dropped. */
 struct logged_record {
-    struct id id;
+    UT_hash_handle hh;
+    struct record_key {
+        struct id id;
+        const struct logged_quota *quota;
+    } key;
     struct quota_value value;
     uint64_t rank, stamp_ms, ends_ms;
     /* More than 1 if a retry reached another node, or while a sum is being rewritten. */
     size_t copies;
     struct position put_at;
-    UT_hash_handle hh;
 };
 
 struct logged_quota {
-    struct logged_record *records;
+    size_t records; /* in decoder.quota_records */
     uint64_t reset_rank;
     /* What the current block has done to the quota: */
     struct block_balance {
@@ -57,8 +67,12 @@ struct dropped_claim {
 static struct logged_quota *find_or_add_quota(struct decoder *d, const struct op *op)
 {
     const unsigned len = (unsigned)op->key_len - ID_BYTES;
-    struct logged_quota *quota;
+    struct logged_quota *quota = d->changed_quotas;
 
+    /* Compaction changes many records of one quota in a row. */
+    if (quota != NULL && quota->hh.keylen == len &&
+        memcmp(quota->prefix, op->key, len) == 0)
+        return quota;
     HASH_FIND(hh, d->quotas, op->key, len, quota);
     if (quota != NULL)
         return quota;
@@ -73,36 +87,40 @@ static struct logged_quota *find_or_add_quota(struct decoder *d, const struct op
     return NULL;
 }
 
-static struct logged_record *find_record(const struct logged_quota *quota,
+static struct logged_record *find_record(const struct decoder *d,
+                                         const struct logged_quota *quota,
                                          const struct id *id)
 {
+    const struct record_key key = {*id, quota};
     struct logged_record *record;
 
-    HASH_FIND(hh, quota->records, id, sizeof *id, record);
+    HASH_FIND(hh, d->quota_records, &key, sizeof key, record);
     return record;
 }
 
 /* ---- puts ---- */
 
-static bool add_record(struct logged_quota *quota, const struct op *op,
+static bool add_record(struct decoder *d, struct logged_quota *quota, const struct op *op,
                        const struct quota_value *value, const struct block *block)
 {
     struct logged_record *record = malloc(sizeof *record);
 
     if (record == NULL)
         return false;
-    *record = (struct logged_record){.id = op->id,
+    *record = (struct logged_record){.key = {op->id, quota},
                                      .value = *value,
                                      .rank = (uint64_t)op->before,
                                      .stamp_ms = block->stamp_ms,
                                      .ends_ms = (uint64_t)op->value,
                                      .copies = 1,
                                      .put_at = {block->stream, block->number}};
-    HASH_ADD(hh, quota->records, id, sizeof record->id, record);
-    if (record->hh.tbl != NULL)
-        return true;
-    free(record);
-    return false;
+    HASH_ADD(hh, d->quota_records, key, sizeof record->key, record);
+    if (record->hh.tbl == NULL) {
+        free(record);
+        return false;
+    }
+    quota->records++;
+    return true;
 }
 
 /* A record has its request's id, or one derived from that and the period, if the request
@@ -119,9 +137,6 @@ static bool is_correction(const struct id *id, uint64_t period)
 static void emit_count(struct decoder *d, const struct op *op,
                        const struct quota_value *value, struct event *event)
 {
-    char encoded[QUOTA_VALUE_MAX];
-    const uint8_t len = quota_value_write(value, NULL, encoded);
-
     /* A correction has no maximum, and checking that is cheaper than checking the id. */
     event->change = value->max == 0 && is_correction(&op->id, value->type) ? EVENT_CORRECT
                                                                            : EVENT_COUNT;
@@ -129,16 +144,16 @@ static void emit_count(struct decoder *d, const struct op *op,
     event->max = value->max;
     event->period = value->type;
     event->ends_ms = (uint64_t)op->value;
-    if (len < op->text_len)
-        event->text = (struct msg_text){op->text + len, (uint8_t)(op->text_len - len)};
     decoder_deliver(d, event);
 }
 
 static void decode_put(struct decoder *d, struct logged_quota *quota, const struct op *op,
                        struct event *event)
 {
-    const struct quota_value value = quota_value_read(op->text, op->text_len);
-    struct logged_record *record = find_record(quota, &op->id);
+    struct msg_text reason;
+    const struct quota_value value =
+        quota_value_read_reason(op->text, op->text_len, &reason);
+    struct logged_record *record = find_record(d, quota, &op->id);
 
     if (value.since_s == 0) {
         quota->balance.has_sum = true;
@@ -150,13 +165,14 @@ static void decode_put(struct decoder *d, struct logged_quota *quota, const stru
             quota->balance.unexplained += (uint64_t)record->value.amount;
             record->value = value;
         }
-    } else if (!add_record(quota, op, &value, event->block)) {
+    } else if (!add_record(d, quota, op, &value, event->block)) {
         d->err = ERR_MEMORY;
     } else if (value.type == QUOTA_RESET) {
         quota->reset_rank = max_u64(quota->reset_rank, (uint64_t)op->before);
         event->change = EVENT_RESET;
         decoder_deliver(d, event);
     } else if (!quota_is_marker(value.type) && value.since_s != 0) {
+        event->text = reason;
         emit_count(d, op, &value, event);
     }
 }
@@ -212,7 +228,7 @@ static bool replaces_unknown_sum(const struct logged_record *record,
 static void decode_drop(struct decoder *d, struct logged_quota *quota,
                         const struct event *event)
 {
-    struct logged_record *record = find_record(quota, &event->id);
+    struct logged_record *record = find_record(d, quota, &event->id);
     const uint64_t now_ms = event->block->stamp_ms;
 
     if (record == NULL || replaces_unknown_sum(record, event->block)) {
@@ -226,7 +242,8 @@ static void decode_drop(struct decoder *d, struct logged_quota *quota,
         if (may_be_denied(record, now_ms))
             add_claim(d, quota, record, event);
     }
-    HASH_DEL(quota->records, record);
+    HASH_DEL(d->quota_records, record);
+    quota->records--;
     free(record);
 }
 
@@ -283,7 +300,7 @@ void quota_events_end_block(struct decoder *d)
     for (quota = d->changed_quotas; quota != NULL; quota = next) {
         next = quota->next_changed;
         quota->balance = (struct block_balance){.listed = false};
-        if (quota->records != NULL)
+        if (quota->records > 0)
             continue;
         assert(d->quotas != NULL);
         HASH_DEL(d->quotas, quota);
@@ -293,25 +310,19 @@ void quota_events_end_block(struct decoder *d)
     d->changed_quotas = NULL;
 }
 
-static void free_quota(struct logged_quota *quota)
-{
-    struct logged_record *record = quota->records, *next;
-
-    HASH_CLEAR(hh, quota->records);
-    for (; record != NULL; record = next) {
-        next = record->hh.next;
-        free(record);
-    }
-    free(quota);
-}
-
 void quota_events_clear(struct decoder *d)
 {
+    struct logged_record *record = d->quota_records, *next_record;
     struct logged_quota *quota = d->quotas, *next;
 
+    HASH_CLEAR(hh, d->quota_records);
+    for (; record != NULL; record = next_record) {
+        next_record = record->hh.next;
+        free(record);
+    }
     HASH_CLEAR(hh, d->quotas);
     for (; quota != NULL; quota = next) {
         next = quota->hh.next;
-        free_quota(quota);
+        free(quota);
     }
 }

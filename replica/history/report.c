@@ -29,7 +29,7 @@ bool report_add(struct report *r, const struct event *event)
     if (r->rereading || event->amount == 0 || event->counted_ms == 0 ||
         event->counted_ms < r->since_ms || event->counted_ms >= r->until_ms)
         return true;
-    row = report_row_at(r, key, event->counted_ms);
+    row = report_row_at(r, &key, event->counted_ms);
     if (row == NULL)
         return false;
     sum = event->change == EVENT_CORRECT ? &row->corrections : &row->amount;

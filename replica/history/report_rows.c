@@ -26,20 +26,21 @@ void report_find_period(struct report *r, uint64_t ms)
     }
 }
 
-struct report_row *report_row_at(struct report *r, struct report_key key, uint64_t ms)
+struct report_row *report_row_at(struct report *r, struct report_key *key, uint64_t ms)
 {
+    const unsigned size = report_key_size(key);
     struct report_row *row;
 
     report_find_period(r, ms);
-    key.start_ms = r->start_ms;
-    HASH_FIND(hh, r->rows, &key, sizeof key, row);
+    key->start_ms = r->start_ms;
+    HASH_FIND(hh, r->rows, key, size, row);
     if (row != NULL)
         return row;
     row = malloc(sizeof *row);
     if (row == NULL)
         return NULL;
-    *row = (struct report_row){.key = key, .end_ms = r->end_ms};
-    HASH_ADD(hh, r->rows, key, sizeof key, row);
+    *row = (struct report_row){.key = *key, .end_ms = r->end_ms};
+    HASH_ADD(hh, r->rows, key, size, row);
     if (row->hh.tbl != NULL)
         return row;
     free(row);

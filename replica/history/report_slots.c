@@ -51,16 +51,18 @@ static struct slot *find_or_add_slot(struct slot_tracker *t,
                                      const struct event *event)
 {
     const struct slot_key key = {event->id, event->acquired, *limit};
+    const unsigned size =
+        (unsigned)offsetof(struct slot_key, limit) + report_key_size(limit);
     struct slot *slot;
 
-    HASH_FIND(hh, t->slots, &key, sizeof key, slot);
+    HASH_FIND(hh, t->slots, &key, size, slot);
     if (slot != NULL)
         return slot;
     slot = malloc(sizeof *slot);
     if (slot == NULL)
         return NULL;
     *slot = (struct slot){.key = key, .end_ms = UINT64_MAX};
-    HASH_ADD(hh, t->slots, key, sizeof key, slot);
+    HASH_ADD(hh, t->slots, key, size, slot);
     if (slot->hh.tbl != NULL)
         return slot;
     free(slot);

@@ -30,7 +30,8 @@ static bool is_total(int64_t number)
     return number >= -TOTAL_MAX && number <= TOTAL_MAX;
 }
 
-struct quota_value quota_value_read(const char *bytes, uint8_t len)
+struct quota_value quota_value_read_reason(const char *bytes, uint8_t len,
+                                           struct msg_text *reason)
 {
     struct reader r = reader_of(bytes, len);
     struct quota_value value = {.type = QUOTA_LEGACY};
@@ -50,9 +51,18 @@ struct quota_value quota_value_read(const char *bytes, uint8_t len)
     } else if (value.amount <= 0) {
         r.bad = true;
     }
+    *reason = (struct msg_text){"", 0};
     if (r.bad || !is_total(value.amount) || !is_total(value.number) || value.max < 0)
         return (struct quota_value){.type = QUOTA_LEGACY, .amount = 1, .number = 1};
+    *reason = (struct msg_text){(const char *)r.at, (uint8_t)r.left};
     return value;
+}
+
+struct quota_value quota_value_read(const char *bytes, uint8_t len)
+{
+    struct msg_text reason;
+
+    return quota_value_read_reason(bytes, len, &reason);
 }
 
 struct quota_key quota_key_of(const struct msg_request *request, const struct id *id)

@@ -57,6 +57,9 @@ uint8_t quota_value_write(const struct quota_value *value, const struct msg_text
                           char bytes[QUOTA_VALUE_MAX]);
 /* Decodes a value. Like version 0.1.0, it takes malformed bytes for a count of 1. */
 struct quota_value quota_value_read(const char *bytes, uint8_t len);
+/* Like quota_value_read(), but also gets the reason, which points into `bytes`. */
+struct quota_value quota_value_read_reason(const char *bytes, uint8_t len,
+                                           struct msg_text *reason);
 
 /* The key of a record: NAME "\0" OF "\0" "c", and an id. */
 struct quota_key {

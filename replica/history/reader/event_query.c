@@ -31,7 +31,8 @@ static bool decode_block(void *arg, const struct history_block *block)
 
     q->count = 0;
     q->decoder.doubtful_ms = 0;
-    return decoder_read(&q->decoder, block->block, block->stream);
+    return decoder_read_ops(&q->decoder, block->block, block->ops, block->op_count,
+                            block->stream);
 }
 
 /* A node without peers denies a count or a second vote before it logs them. */

@@ -158,13 +158,17 @@ static const struct number_lookup_block *next_buffered(const struct scan *s, boo
 
 static void deliver_buffered(struct scan *s, bool at_end)
 {
+    struct op *ops = s->history->ops;
     const struct number_lookup_block *buffered;
 
     while ((buffered = next_buffered(s, at_end)) != NULL) {
-        deliver(s, &(struct history_block){.block = &buffered->block,
-                                           .numbers = buffered->numbers,
-                                           .before = buffered->before,
-                                           .after = buffered->after});
+        deliver(s,
+                &(struct history_block){.block = &buffered->block,
+                                        .ops = ops,
+                                        .op_count = block_list_ops(&buffered->block, ops),
+                                        .numbers = buffered->numbers,
+                                        .before = buffered->before,
+                                        .after = buffered->after});
         number_lookup_drop(&s->lookup);
     }
 }
@@ -205,9 +209,12 @@ static struct wal_mark mark_after(const struct wal_frame *frame)
 static enum err read_block(struct scan *s, const struct wal_frame *frame)
 {
     struct block decoded;
-    struct history_block block = {
-        .block = &decoded, .before = s->read, .after = mark_after(frame)};
-    const enum err err = reader_decode(s->history, frame, &decoded);
+    struct history_block block = {.block = &decoded,
+                                  .ops = s->history->ops,
+                                  .before = s->read,
+                                  .after = mark_after(frame)};
+    const enum err err =
+        reader_decode(s->history, frame, &decoded, s->history->ops, &block.op_count);
 
     if (err != ERR_OK && err != ERR_MEMORY)
         history_host_error(&s->history->options.host,
@@ -345,11 +352,14 @@ static enum err replay_frame(void *arg, const struct wal_frame *frame)
 {
     struct scan *s = arg;
     struct block decoded;
-    struct history_block block = {.block = &decoded, .after = mark_after(frame)};
+    struct op *ops = s->history->replayed_ops;
+    struct history_block block = {
+        .block = &decoded, .ops = ops, .after = mark_after(frame)};
 
     if (frame->lsn >= s->range.limit)
         return ERR_AGAIN;
-    if (!is_block(frame) || reader_decode(s->history, frame, &decoded) != ERR_OK)
+    if (!is_block(frame) ||
+        reader_decode(s->history, frame, &decoded, ops, &block.op_count) != ERR_OK)
         return ERR_OK;
     block.stream = find_stream(s, &decoded);
     return s->fn(s->arg, &block) ? ERR_OK : ERR_AGAIN;

@@ -31,6 +31,8 @@ struct history_options {
 /* The pointers are valid only during the callback. The block has no hashes. */
 struct history_block {
     const struct block *block;
+    const struct op *ops;
+    size_t op_count;
     const struct stream *stream; /* names the block's node; NULL if unknown */
     const struct number_lookup_count *numbers; /* one for each op, or NULL */
     struct wal_mark before, after;             /* log positions around the block */

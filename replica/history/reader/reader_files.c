@@ -65,19 +65,10 @@ uint64_t reader_written_ms(const struct history_seek_segment *segment)
     return segment->bound_ms != UINT64_MAX ? segment->bound_ms : segment->newest_ms;
 }
 
-static void skip_hash(struct hash *hash, const void *bytes, size_t len)
-{
-    (void)hash;
-    (void)bytes;
-    (void)len;
-}
-
 enum err reader_decode(struct history *h, const struct wal_frame *frame,
-                       struct block *block)
+                       struct block *block, struct op ops[BLOCK_OPS_MAX], size_t *count)
 {
-    /* Hashing would take most of the time of a report. */
-    static const struct crypto without_hashes = {.hash = skip_hash};
-    const enum err err = block_decode(frame->bytes, frame->len, &without_hashes, block);
+    const enum err err = block_decode_ops(frame->bytes, frame->len, block, ops, count);
 
     return err == ERR_OK && !stream_table_add(&h->table, block) ? ERR_MEMORY : err;
 }

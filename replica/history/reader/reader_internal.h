@@ -28,6 +28,9 @@ struct history {
     struct coverage coverage;
     uint64_t reported_gap_ms; /* the end of the last gap that was reported */
     bool start_checked;       /* any gap before the oldest segment has been reported */
+
+    /* The ops of the current block. A replay has its own. */
+    struct op ops[BLOCK_OPS_MAX], replayed_ops[BLOCK_OPS_MAX];
 };
 
 /* ---- reader_files.c ---- */
@@ -48,9 +51,9 @@ size_t reader_last_safe_start(const struct history *h,
 /* Returns the latest time at which the log before this segment can have been written. On a
  * node that writes no blocks of its own, this is an estimate from its peers' timestamps. */
 uint64_t reader_written_ms(const struct history_seek_segment *segment);
-/* Decodes a block without computing its hashes, and adds its stream to the table. */
+/* Like block_decode_ops(), but also adds the block's stream to the table. */
 enum err reader_decode(struct history *h, const struct wal_frame *frame,
-                       struct block *block);
+                       struct block *block, struct op ops[BLOCK_OPS_MAX], size_t *count);
 
 /* ---- reader_start.c ---- */
 

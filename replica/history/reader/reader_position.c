@@ -56,6 +56,7 @@ static enum err validate_frame(void *arg, const struct wal_frame *frame)
     const uint64_t after = frame->lsn + WAL_FRAME_HEADER + frame->len;
     struct position position;
     struct block block;
+    size_t count;
     enum err err = ERR_OK;
 
     if (after > at->lsn) {
@@ -66,7 +67,7 @@ static enum err validate_frame(void *arg, const struct wal_frame *frame)
     v->seen_earlier = true;
     v->found = after == at->lsn && frame->check == at->check;
     if (block_peek(frame->bytes, frame->len, &position) && position.number == 1)
-        err = reader_decode(v->history, frame, &block);
+        err = reader_decode(v->history, frame, &block, v->history->ops, &count);
     return err == ERR_OK && after == at->lsn ? ERR_AGAIN : err;
 }
 

@@ -97,18 +97,17 @@ struct taking {
 static bool take(void *arg, const struct history_block *block)
 {
     struct taking *t = arg;
-    struct block_cursor cursor = block_ops(block->block);
-    struct op op;
 
     t->changes->more = HASH_COUNT(t->changes->table) >= CHANGES_MOST;
-    while (!t->changes->more && t->memory && block_next_op(&cursor, &op)) {
-        struct change *change = op_is_count(&op) || op_amount(&op) != 0
-                                    ? change_of(t->changes, &op, &t->memory)
+    for (size_t i = 0; i < block->op_count && !t->changes->more && t->memory; i++) {
+        const struct op *op = &block->ops[i];
+        struct change *change = op_is_count(op) || op_amount(op) != 0
+                                    ? change_of(t->changes, op, &t->memory)
                                     : NULL;
 
         if (change != NULL) {
-            change->counts += op_is_count(&op);
-            change->amount += op_amount(&op);
+            change->counts += op_is_count(op);
+            change->amount += op_amount(op);
             change->known = false;
         }
     }
