@@ -154,7 +154,7 @@ static json_t *covered_json(struct history_context *c, const struct event_query 
         .until_ms = query->until_ms,
         .kinds = query->kinds == 0 && query->is_report ? COMPLETENESS_REPORT_KINDS
                                                        : query->kinds,
-        .names = events->decoder.filter,
+        .names = events->names,
         .now_ms = json_get_unsigned(c->node, "time_ms"),
         .peers = json_object_get(c->node, "peers"),
         .catching_up = json_get_true(c->node, "catching_up")};

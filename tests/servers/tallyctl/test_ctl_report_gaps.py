@@ -79,6 +79,7 @@ class Joins(GapTest):
             first.use("out", "201", 1)
             first.use("other", "201", 1)
             second.use("out", "301", 10)
+            second.ctl("count", f"tickets-{iso(self.clock.now())[:10]}")
             self.clock.elapse(DAY)
         second.join_cluster_of(first, "--add")
         second.use("out", "301", 100)
@@ -90,16 +91,18 @@ class Joins(GapTest):
         warnings = self.assert_bill(second, 4, 103, "old/")
         self.assert_intervals(intervals("own usage", warnings), (start, start + 2 * DAY))
         self.assertEqual(self.assert_bill(second, 0, 3, name="other"), "")
+        self.assert_bill(second, 4, 0, "own usage", name="tickets-%Y-%m-%d")
         self.assertEqual(self.assert_bill(second, 0, 100, since=start + 2 * DAY + HOUR), "")
-        for command in "export --all", "log --name out", "log --all --limit 1 --since 30d":
+        for command in "export", "export --all", "log --name out", "log --all --limit 1 --since 30d":
             self.assertIn("own usage", second.ctl(*command.split()).stderr)
-        for command in "export", "log --name other", "log --all --limit 1":
-            self.assertEqual(second.ctl(*command.split()).stderr, "")
+        for command in "export --counter out", "log --name other", "log --all --limit 1":
+            self.assertNotIn("own usage", second.ctl(*command.split()).stderr)
 
         wait_serving(port)
         report = request(port, "GET", f"/v1/reports/out?since={iso(NOVEMBER)}", secret="secret-of-all").json
         (warning,), covered = report["warnings"], report["covered"][-1]
         self.assertEqual((warning["type"], warning["until_ms"]), ("lost_in_join", covered["since_ms"]))
+        self.assertNotIn("warnings", request(port, "GET", "/v1/reports/other", secret="secret-of-all").json)
 
         backup = second.back_up()
         self.assertEqual(run(TALLYCTL, "-d", backup, "report", "out", check=False).returncode, 4)
