@@ -8,6 +8,7 @@
 #include "replica/ctl/lib/ctl.h"
 #include "replica/health/notices.h"
 #include "replica/log/history_start.h"
+#include "replica/log/read_with_archive.h"
 
 static json_t *history_from_files(void)
 {
@@ -34,27 +35,56 @@ void status_history_add(json_t *status)
         json_object_set_new(status, "history", history_from_files());
 }
 
-static void print_reach(const json_t *status, const json_t *history)
+/* Returns the start of the history that includes the archive, or 0 if that is unknown. The
+ * search opens every archived segment, so it is skipped if there may be too many. */
+static uint64_t start_with_archive_ms(const json_t *archive, uint64_t archived_bytes)
 {
-    const uint64_t start_ms = json_get_unsigned(history, "start_ms"),
-                   bytes = json_get_unsigned(history, "bytes"), now_ms = clock_wall_ms();
-    char when[CTL_TIME_SIZE], span[CTL_SPAN_SIZE], used[CTL_SIZE_SIZE],
-        max[CTL_SIZE_SIZE];
+    enum { ARCHIVE_GIB_MAX = 16, TIMEOUT_S = 2 };
+    const char *dir = json_get_text(archive, "folder", NULL);
+    uint64_t start_ms = 0;
+    struct disk *disk;
+
+    if (dir == NULL || json_get_text(archive, "trouble", NULL) != NULL ||
+        archived_bytes >> 30 >= ARCHIVE_GIB_MAX ||
+        with_archive_open("log", &disk) != ERR_OK)
+        return 0;
+    if (with_archive_add(disk, dir, TIMEOUT_S) == 0)
+        start_ms = history_start_ms(disk);
+    with_archive_close(disk);
+    return start_ms;
+}
+
+static void print_start(uint64_t start_ms)
+{
+    const uint64_t now_ms = clock_wall_ms();
+    char when[CTL_TIME_SIZE], span[CTL_SPAN_SIZE];
 
     ctl_format_time(start_ms, when);
     ctl_format_span(now_ms > start_ms ? now_ms - start_ms : 0, span);
-    ctl_format_size(bytes, used);
-    ctl_format_size(json_get_unsigned(history, "keep_bytes"), max);
     if (start_ms == 0)
-        fputs("history      none in the state directory", stdout);
+        fputs("history      none", stdout);
     else
         printf("history      since %s (%s)", when, span);
-    if (json_is_object(json_object_get(status, "archive"))) {
-        if (json_get_number(json_object_get(status, "log"), "first") > 0)
-            fputs("; older segments go to the archive", stdout);
-    } else if (bytes > 0) {
+}
+
+static void print_reach(const json_t *status, const json_t *history)
+{
+    const json_t *archive = json_object_get(status, "archive");
+    const uint64_t released = json_get_unsigned(json_object_get(status, "log"), "first"),
+                   bytes = json_get_unsigned(history, "bytes");
+    const uint64_t archived_ms =
+        released > 0 ? start_with_archive_ms(archive, released) : 0;
+    char used[CTL_SIZE_SIZE], max[CTL_SIZE_SIZE];
+
+    print_start(archived_ms != 0 ? archived_ms : json_get_unsigned(history, "start_ms"));
+    ctl_format_size(bytes, used);
+    ctl_format_size(json_get_unsigned(history, "keep_bytes"), max);
+    if (archived_ms != 0)
+        fputs(", including the archive", stdout);
+    else if (released > 0 && !json_is_null(archive))
+        fputs(" in the state directory; an archive may reach further", stdout);
+    else if (bytes > 0)
         printf("; old segments use %s of %s", used, max);
-    }
     putchar('\n');
 }
 

@@ -154,7 +154,7 @@ class Changes(RetentionTest):
         eventually(lambda: not retained(node), 20, "the later segments have moved")
         self.assert_complete()
         self.ctl("verify")
-        self.assertIn("older segments go to the archive", self.ctl("status").stdout)
+        self.assertRegex(self.ctl("status").stdout, r"\nhistory +since 2037-03-02T09:46.*, including the archive\n")
 
     def test_retained_segments_outlast_every_limit_while_the_archive_is_missing(self):
         node, archive = self.start(), os.path.join(self.small_disk(32 * MIB), "archive")
@@ -167,6 +167,7 @@ class Changes(RetentionTest):
         self.settle()
         self.assertEqual(retained(node), before)
         self.assertEqual(status(node)["archive"]["trouble"], "No such file or directory")
+        self.assertIn("an archive may reach further", self.ctl("status", check=False).stdout)
         os.mkdir(archive)
         with open(os.path.join(archive, f"{2:016}.log"), "w", encoding="ascii") as file:
             file.write("another log's segment")
@@ -185,7 +186,8 @@ class Warnings(RetentionTest):
         self.assertEqual(first, json.loads(self.ctl("--json", "export").stdout.splitlines()[0])["time_ms"])
         self.clock.elapse(DAY)
         self.fill(2)
-        self.assertRegex(self.ctl("status").stdout, r"\nhistory +since 2037-03-02T.* \(24 h\); old segments use .* of 6")
+        self.assertRegex(self.ctl("status").stdout,
+                         r"\nhistory +since 2037-03-02T.* \(24 h\); old segments use .* of 6")
         self.wait_metric(f"tally_history_start_timestamp_seconds {first // 1000}")
         self.clock.elapse(DAY + HOUR)
         later = eventually(lambda: (start := status(node)["history"]["start_ms"]) > first and start, 10, "it expires")
