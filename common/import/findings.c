@@ -48,6 +48,9 @@ static const struct {
     [FINDING_SHORT_CODE] =
         {"short_code", "a short code that is probably a prefix",
          "use --prefixes to match the numbers that start with it, or confirm with --keys as-is"},
+    [FINDING_WITHHELD] =
+        {"withheld", "a placeholder for a withheld number",
+         "it matches no caller: see \"Reject withheld numbers\" in recipes.md"},
     [FINDING_NOT_A_PREFIX] =
         {"not_a_prefix", "a key that is not the start of a phone number",
          "choose another column, or write it with + and the country code"},

@@ -205,12 +205,14 @@ struct bounds {
 static struct bounds bounds_at(struct slice cell, size_t at, size_t mark_len)
 {
     char head_buffer[KEY_CELL_DIGITS_SIZE], tail_buffer[KEY_CELL_DIGITS_SIZE];
-    struct bounds b = {.head = {cell.at, at}, .tail = slice_from(cell, at + mark_len)};
+    struct bounds b = {
+        .mark = '-', .head = {cell.at, at}, .tail = slice_from(cell, at + mark_len)};
     struct slice from, to;
 
-    b.mark = slice_has_any((struct slice){cell.at + at, mark_len}, "/") ? '/'
-             : slice_span(slice_from(cell, at), " ") == mark_len        ? ' '
-                                                                        : '-';
+    if (slice_has_any((struct slice){cell.at + at, mark_len}, "/"))
+        b.mark = '/';
+    else if (slice_span(slice_from(cell, at), " ") == mark_len)
+        b.mark = ' ';
     b.tail.len = slice_find(b.tail, b.mark == ' ' ? " -/*" : "-/*");
     while (b.group < at && is_digit(cell.at[at - b.group - 1]))
         b.group++;

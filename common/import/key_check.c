@@ -141,6 +141,16 @@ static void check_code(struct key_check *check, const struct notes_file *file,
         findings_add(findings, FINDING_SHORT_CODE, row->line, key);
 }
 
+/* In a list of phone numbers, "anonymous" or 0000000000 is meant to stand for a caller. */
+static bool is_withheld(const struct notes_file *file, struct slice key,
+                        enum key_shape shape)
+{
+    return (file->columns.phones || file->columns.phone_title) &&
+           (shape == KEY_SHAPE_WORD || key_shape_is_phone(key)) &&
+           voter_is_withheld(&(struct voter_text){
+               .at = key.at, .len = key.len, .country = file->options->country});
+}
+
 static void check_other_phones(struct key_check *check, const struct notes_file *file,
                                const struct notes_file_row *row, enum key_shape shape,
                                struct findings *findings)
@@ -209,6 +219,8 @@ void key_check_add(struct key_check *check, const struct notes_file *file,
     if (check->others++ == 0)
         check->first_other = note;
     check_split(check, file, row, findings);
+    if (plan->notes[note].value_len == 0 && is_withheld(file, row->of, shape))
+        findings_add(findings, FINDING_WITHHELD, row->line, row->of);
 }
 
 /* ---- the whole list ---- */
@@ -258,7 +270,8 @@ static bool is_about_spelling(enum finding_kind kind)
 {
     return kind == FINDING_TEXT || kind == FINDING_SPELLING ||
            kind == FINDING_SHORT_CODE || kind == FINDING_FRAGMENT ||
-           kind == FINDING_INCOMPLETE || kind == FINDING_TWO_FIELDS;
+           kind == FINDING_INCOMPLETE || kind == FINDING_TWO_FIELDS ||
+           kind == FINDING_WITHHELD;
 }
 
 static bool has_international(const struct findings *findings)
@@ -319,6 +332,7 @@ bool key_check_finish(struct key_check *check, const struct notes_file *file,
          has_phones || is_dialable ? WARN : NORMAL},
         {FINDING_SHORT_CODE, NORMAL, has_codes ? DOUBT : NORMAL},
         {FINDING_TEXT, has_phones ? WARN : for_text, for_text},
+        {FINDING_WITHHELD, WARN, WARN},
         {FINDING_INCOMPLETE, WARN, columns->phone_title ? REFUSE : WARN},
         {FINDING_NATIONAL, is_mixed ? WARN : NORMAL, is_mixed ? WARN : NORMAL},
     };

@@ -412,14 +412,17 @@ static struct slice default_value(const struct notes_file *r, const struct csv_r
     return r->columns.value_optional || cells->count == 1 ? one : empty;
 }
 
-/* A line break becomes a space, unless two stray quotation marks may enclose whole rows. */
+/* A tab becomes a space. So does a line break, unless two stray quotation marks may enclose whole rows. */
 static void join_value_lines(const struct columns *columns, struct notes_file_row *row)
 {
     for (size_t i = 0; i < columns->value.count; i++) {
         const struct slice cell = csv_cell(&row->cells, columns->value.at[i]);
 
-        if (!slice_has_any(cell, "\n"))
+        if (!slice_has_any(cell, "\n\t"))
             continue;
+        for (size_t at = 0; at < cell.len; at++)
+            if (cell.at[at] == '\t')
+                row->cells.text[cell.at + at - row->cells.text] = ' ';
         if (slice_has_any(row->cells.raw, "\r\n") &&
             csv_hides_rows(cell, columns->table.separator))
             row->error =
@@ -476,6 +479,13 @@ static bool is_verbatim(const struct notes_file *r, const struct csv_row *cells)
            cells->quoted[r->columns.value.at[0]];
 }
 
+/* Returns true for a prefix that has been converted to floating point, such as 447.0. */
+static bool is_mangled_prefix(const struct notes_file *r, struct slice key)
+{
+    return r->options->prefixes && slice_span(key, "123456789") > 0 &&
+           slice_equals(slice_from(key, slice_span(key, SLICE_DIGITS)), ".0");
+}
+
 static void parse_table_row(struct notes_file *r, struct notes_file_row *row)
 {
     const struct columns *columns = &r->columns;
@@ -506,7 +516,7 @@ static void parse_table_row(struct notes_file *r, struct notes_file_row *row)
         if (row->skipped != NULL || is_verbatim(r, cells))
             return;
         /* In a single column, the comma of 4,93012E+11 looks like a separator. */
-        if (key_shape_is_mangled_key(row->of) ||
+        if (key_shape_is_mangled_key(row->of) || is_mangled_prefix(r, row->of) ||
             (slice_has_any(cells->raw, "E") && key_shape_is_mangled(cells->raw)))
             reject(row, FINDING_DAMAGED, key_shape_mangled_error);
         else if (row->error == NULL && key_shape_is_mangled(row->value))
@@ -548,9 +558,22 @@ static const char *find_lookalike(const struct notes_file *r,
     return found != NULL ? found : key_shape_lookalike(row->value);
 }
 
+/* An export may end an unused cell with a NUL. Several are damage, which may hide rows. */
+static bool has_nul(const struct notes_file_row *row)
+{
+    const struct slice raw = row->cells.raw,
+                       used[] = {row->name, row->of, row->value, row->until};
+    const char *first = memchr(raw.at, 0, raw.len);
+
+    for (size_t i = 0; first != NULL && i < sizeof used / sizeof *used; i++)
+        if (memchr(used[i].at, 0, used[i].len) != NULL)
+            return true;
+    return first != NULL && (row->error != NULL || first != memrchr(raw.at, 0, raw.len));
+}
+
 static void validate_row(const struct notes_file *r, struct notes_file_row *row)
 {
-    if (memchr(row->cells.raw.at, 0, row->cells.raw.len) != NULL)
+    if (has_nul(row))
         row->error = "it contains a NUL byte";
     else if (!is_utf8(row))
         row->error = "it is not UTF-8: save the file as UTF-8";
@@ -562,14 +585,12 @@ static void validate_row(const struct notes_file *r, struct notes_file_row *row)
         reject_key(row, key_cell_count(row->of, r->options->country) == KEY_CELL_SEVERAL
                             ? several_error
                             : key_shape_check(row->of));
-    else if (row->finding == FINDING_ERROR_VALUE)
-        return;
     else if (row->value.len == 0)
         reject(row, FINDING_NO_VALUE, "there is no value");
-    else if (r->columns.value_title == TITLE_NAME && r->columns.numbers &&
-             row->value.at == one.at)
+    else if (row->finding == FINDING_NONE && r->columns.value_title == TITLE_NAME &&
+             r->columns.numbers && row->value.at == one.at)
         row->finding = FINDING_NO_NAME; /* A phone book would display the 1. */
-    else if (!is_verbatim(r, &row->cells))
+    else if (row->finding == FINDING_NONE && !is_verbatim(r, &row->cells))
         row->detail = find_lookalike(r, row);
     if (row->detail != NULL)
         row->finding = FINDING_LOOKALIKE;

@@ -235,6 +235,9 @@ class Encodings(FormatTest):
         self.check(content, {A: value, B: "Café", C: "KÃ¶ln"}, encoding="Windows-1252")
         self.assertEqual(self.ctl("notes", "ctl", "--import", "-", "--encoding=koi8-r", content=content)[0], 2)
 
+    def test_one_nul_in_an_unused_cell_costs_no_row(self):
+        self.check(f"Phone,Name,Notes\n{A},a,x\0\n{B},b\0,x\n{C},c,x\0\0y\n".encode(), {A: "a"}, 1, "line 3")
+
     def test_damaged_utf_8_and_other_alphabets_are_not_taken_for_it(self):
         self.check(f"{A};Köln\n{B};Kö".encode()[:-1], {A: "Köln"}, 1, "not UTF-8")
         self.check(f"{A};Ivan\n{B};Иван\n".encode("cp1251"), {A: "Ivan"}, 1, "not UTF-8")

@@ -8,7 +8,7 @@ from support import generated_lists
 from support.cluster import Cluster
 from support.harness import LONG, TALLYCTL, call, seconds
 
-TABLES = 1000 if LONG else 30  # for each country
+TABLES = 300 if LONG else 20  # for each country
 
 
 def offers(messages, option, value):

@@ -185,8 +185,11 @@ Test(importer, an_ignored_column_does_not_make_expiring_notes_permanent)
 
 Test(importer, a_withheld_number_in_the_first_line_is_not_a_header)
 {
-    expect("anonymous,c\n" GOOD, "anonymous=c 12125550101=a 12125550102=b");
-    expect("Anonymous\n2125550101\n", "Anonymous=1 12125550101=1");
+    expect("anonymous,c\n" GOOD, "anonymous=c 12125550101=a 12125550102=b !withheld");
+    expect("Anonymous\n2125550101\n", "Anonymous=1 12125550101=1 !withheld");
+    expect(GOOD "0000000000,c\n0,d\n", GOOD_NOTES "0000000000=c 0=d !withheld");
+    stored[0] = "anonymous";
+    expect(GOOD "anonymous,c\n", GOOD_NOTES "anonymous=c");
 }
 
 Test(importer, a_column_shows_the_order_of_day_and_month)
@@ -336,6 +339,7 @@ Test(importer, two_numbers_are_never_run_together_silently)
     options.prefixes = true;
     expect("+93,a\n+9370-9379,b\n+9370/9371,b\n+9370..9379,b\n", "+93*=a !not_a_key");
     expect("+44-70,a\n+420-455,b\n+1-212-555,c\n", "+4470*=a +420455*=b +1212555*=c");
+    expect("+93,a\n447.0,b\n", "+93*=a !damaged");
     expect("+9370-79,a\n", "+937079*=a !range");
     options.key = "1,2";
     expect("+93,,a\n+93,70-79,b\n+93,72,c\n", "+93*=a +9372*=c !not_a_key");
@@ -382,6 +386,7 @@ Test(importer, a_value_may_have_several_lines_unless_they_look_like_rows)
 {
     expect("2125550101,\"calls daily,\r\nsells wine, too\"\n",
            "12125550101=calls daily, sells wine, too");
+    expect(GOOD "2125550103,a\tb\n", GOOD_NOTES "12125550103=a b");
     expect("2125550100,\"x\n2125550103,y\"\n" GOOD, GOOD_NOTES "!malformed");
     expect(repeated("Phone,Name,Notes\n2125550100,x,\"x\n", ",a,no phone\n", 400,
                     "2125550102,b,5\"\n"),
