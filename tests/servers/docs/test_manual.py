@@ -330,7 +330,7 @@ class Json(Cluster):
         self.ask("votes", node, "votes")
         self.ask("votes", node, "votes", "entries")
         self.ask("log --all", node, "log", "--all")
-        self.ask("report", node, "report", "tries")
+        self.ask("report", node, "report", "tries", "--by", "month", "--until", "tomorrow 00:01")
         self.ask("report", node, "report", "trunk")
         self.ask("get", node, "get", "hits")
         self.ask("counters", node, "counters", "--all")
