@@ -165,6 +165,25 @@ class Counting(MinutesTest):
             call.hang_up()
         self.assertBilled(minutes={"campaign": 1, "Müller & Co GmbH x": 2, "room-7": 1})
 
+    def test_a_named_payer_pays_for_follow_me_but_not_for_a_later_transfer_or_forward(self):
+        follow_me = " same => n,Set(_TALLY_PAYER=201)\n same => n,Dial(%s)\n"
+        self.use(meter("minutes,of=phone") + DIAL, follow_me % "Local/0${EXTEN:1}@from-internal",
+                 follow_me % "PJSIP/9${EXTEN}@202", follow_me % "PJSIP/0${EXTEN:1}@102")
+        for route in 1, 3:
+            self.office["trunk2"].call(number := number_on(route))
+            self.office.answered(f"0{number[1:]}").hang_up()
+        self.office["trunk2"].call(number := number_on(2))
+        self.office.wait_bridged(f"9{number}")
+        self.office["202"].gets(f"9{number}").transfer(outside := number_on(0))
+        self.office.answered(outside).hang_up()
+        # 101 transfers a colleague to the extension that follows 201.
+        call = self.office["101"].call(colleague := number_on(9))
+        call.result()
+        self.office.wait_bridged(colleague)
+        call.transfer(number := number_on(1))
+        self.office.answered(f"0{number[1:]}").hang_up()
+        self.assertBilled(minutes={"201": 2, "102": 1, "202": 1})
+
     def test_calls_without_a_phone_connect_beyond_a_cap_but_have_no_credit(self):
         self.use(meter("minutes,of=phone,max=1") + DIAL, meter(PREPAID) + DIAL,
                  example("quotas.md", "count,outbound").replace("max=100", "max=1"),
