@@ -25,11 +25,36 @@ struct dir_snapshot {
     struct disk_listing listing;
     /* one entry per file name in the snapshot's directory listing */
     struct pinned_file *files;
+    size_t pins_left; /* how many more files it may hold open */
 };
 
 static struct dir_snapshot *snapshot_of(struct disk *disk)
 {
     return (struct dir_snapshot *)disk;
+}
+
+static bool has_suffix(const char *name, const char *suffix)
+{
+    size_t len = strlen(name), suffix_len = strlen(suffix);
+
+    return len > suffix_len && strcmp(name + len - suffix_len, suffix) == 0;
+}
+
+static bool is_retained(const char *name)
+{
+    return has_suffix(name, ".old");
+}
+
+/* Holds a listed file open, unless too many are. */
+static enum err pin(struct dir_snapshot *s, size_t i)
+{
+    enum err err;
+
+    if (s->pins_left == 0)
+        return ERR_OK;
+    err = s->inner->ops->open(s->inner, s->listing.names[i], &s->files[i].inner);
+    s->pins_left -= err == ERR_OK;
+    return err;
 }
 
 /* ---- disk operations ---- */
@@ -66,6 +91,8 @@ static enum err snapshot_open(struct disk *disk, const char *name,
     struct dir_snapshot *s = snapshot_of(disk);
     size_t i = disk_listing_find(&s->listing, name);
 
+    if (i < s->listing.count && s->files[i].inner == NULL && is_retained(name))
+        (void)pin(s, i);
     if (i == s->listing.count || s->files[i].inner == NULL)
         return s->inner->ops->open(s->inner, name, file);
     s->files[i].file.ops = &pinned_ops;
@@ -90,19 +117,12 @@ static const struct disk_ops snapshot_ops = {
 
 /* ---- taking the snapshot ---- */
 
-static bool has_suffix(const char *name, const char *suffix)
-{
-    size_t len = strlen(name), suffix_len = strlen(suffix);
-
-    return len > suffix_len && strcmp(name + len - suffix_len, suffix) == 0;
-}
-
 /* Returns true for log segments, checkpoints and obsolete segments kept as .old files.
  * Temporary files are excluded: they are about to be renamed, and nothing reads them. */
 static bool is_log_file(const char *name)
 {
     return has_suffix(name, ".log") || has_suffix(name, ".checkpoint") ||
-           has_suffix(name, ".old");
+           is_retained(name);
 }
 
 /* Returns how many files the snapshot may hold open: half the descriptor limit, leaving
@@ -114,19 +134,17 @@ static size_t max_open_files(void)
     return getrlimit(RLIMIT_NOFILE, &limit) == 0 ? (size_t)limit.rlim_cur / 2 : 0;
 }
 
-/* Opens the listed files. Returns ERR_AGAIN if one has been removed since the listing.
+/* Opens the segments and checkpoints. Returns ERR_AGAIN if one has been removed since the listing.
  * Other errors are ignored here and surface when the file is used. */
 static enum err open_files(struct dir_snapshot *s)
 {
-    size_t max = max_open_files();
-
+    s->pins_left = max_open_files();
     s->files = calloc(s->listing.count + 1, sizeof *s->files);
     if (s->files == NULL)
         return ERR_MEMORY;
-    for (size_t i = 0; i < s->listing.count && i < max; i++)
-        if (is_log_file(s->listing.names[i]) &&
-            s->inner->ops->open(s->inner, s->listing.names[i], &s->files[i].inner) ==
-                ERR_NOT_FOUND)
+    for (size_t i = 0; i < s->listing.count; i++)
+        if (!is_retained(s->listing.names[i]) && is_log_file(s->listing.names[i]) &&
+            pin(s, i) == ERR_NOT_FOUND)
             return ERR_AGAIN;
     return ERR_OK;
 }

@@ -4,7 +4,10 @@
  * A running node removes old checkpoints and segments. A reader that lists the files
  * first and opens them later could miss some, and mistake a healthy log for a corrupt
  * one. The snapshot therefore opens all files up front. They stay readable, and keep
- * their disk space, until it is closed. */
+ * their disk space, until it is closed.
+ *
+ * Retained segments (.old files) can number thousands, and most readers need few. Each is held
+ * from its first use, and may be gone before that. */
 #ifndef REPLICA_DISK_DIR_SNAPSHOT_H
 #define REPLICA_DISK_DIR_SNAPSHOT_H
 #include "common/base/err.h"

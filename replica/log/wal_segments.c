@@ -37,7 +37,8 @@ bool wal_segment_number(const char *name, uint64_t *number)
 {
     char expected[DISK_NAME_MAX + 1];
 
-    if (sscanf(name, "%16" SCNu64, number) != 1)
+    /* The first test spares most other names the slow second one. */
+    if (strchr(name, '-') != NULL || sscanf(name, "%16" SCNu64, number) != 1)
         return false;
     wal_segment_name(*number, expected);
     return strcmp(name, expected) == 0;
