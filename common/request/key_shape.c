@@ -282,6 +282,15 @@ static bool has_number_after_text(struct slice text)
            !key_shape_is_number(text);
 }
 
+bool key_shape_is_number_with_text(struct slice text)
+{
+    char buffer[KEY_SHAPE_SIZE];
+
+    text = visible(text, buffer);
+    return !is_pattern(text) && !is_range(text) &&
+           (has_text_after_number(text) || has_number_after_text(text));
+}
+
 const char *key_shape_check(struct slice text)
 {
     char buffer[KEY_SHAPE_SIZE];
@@ -297,7 +306,7 @@ const char *key_shape_check(struct slice text)
     if (is_range(text))
         return "is a range, which cannot be stored: list its numbers, or write prefixes, "
                "such as 0900*";
-    if (has_text_after_number(text) || has_number_after_text(text))
+    if (key_shape_is_number_with_text(text))
         return "is more than a number: put the same separator between key and value on "
                "every line";
     return NULL;

@@ -51,6 +51,9 @@ extern const char key_shape_mangled_error[];
 /* Returns true for what a spreadsheet saves in place of a failed formula, such as #N/A. */
 bool key_shape_is_error_value(struct slice text);
 
+/* Returns true for a number with text before or after it, such as "030 5550100 Anna". */
+bool key_shape_is_number_with_text(struct slice text);
+
 /* If the text is a pattern, a range, an error value or more than one number, returns a
  * static phrase that follows it in an error message. Otherwise returns NULL. */
 const char *key_shape_check(struct slice text);

@@ -189,11 +189,11 @@ bool control_component_request(const char *name, struct control_request *request
     if (component == NULL || (verb != NULL && verb->calls_only))
         return false;
     if (verb == NULL)
-        *request =
-            (struct control_request){.handler = do_list,
-                                     .for_tokens = true,
-                                     .members = {"after", "name", "limit", "search",
-                                                 "distinct", "only", "of", "exhausted"}};
+        *request = (struct control_request){.handler = do_list,
+                                            .for_tokens = true,
+                                            .members = {"after", "name", "limit",
+                                                        "search", "distinct", "only",
+                                                        "of", "exhausted", "sort"}};
     else if (!verb->writes)
         *request = (struct control_request){.handler = do_read};
     else

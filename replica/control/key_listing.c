@@ -136,14 +136,15 @@ struct filter {
     const char *only;   /* "slots", "quotas", or "" for both */
     int distinct;       /* list only the first key of each name */
     int exhausted;      /* list only quotas that have reached their maximum */
+    const char *sort;   /* "fullest", or NULL for the order of the keys */
 };
 
 static bool read_filter(const json_t *json, struct filter *f)
 {
     *f = (struct filter){.limit = CONTROL_LISTED_MAX, .search = "", .only = ""};
-    return json_unpack((json_t *)json, "{s?I, s?s, s?s, s?b, s?b}", "limit", &f->limit,
-                       "search", &f->search, "only", &f->only, "distinct", &f->distinct,
-                       "exhausted", &f->exhausted) == 0 &&
+    return json_unpack((json_t *)json, "{s?I, s?s, s?s, s?b, s?b, s?s}", "limit",
+                       &f->limit, "search", &f->search, "only", &f->only, "distinct",
+                       &f->distinct, "exhausted", &f->exhausted, "sort", &f->sort) == 0 &&
            f->limit >= 1 && f->limit <= CONTROL_LISTED_MAX;
 }
 
@@ -268,6 +269,37 @@ static bool list_key(struct listing *l, const struct listed_key *item)
     return json_array_append_new(l->items, json_listed(item)) == 0;
 }
 
+static double fullness_of(const json_t *quota)
+{
+    return (double)json_get_number(quota, "amount") /
+           (double)json_get_number(quota, "max");
+}
+
+/* Keeps the quotas that have used the largest part of their maximum, fullest first. */
+static bool rank_quota(struct listing *l, const struct listed_key *item)
+{
+    const size_t limit = (size_t)l->filter.limit;
+    size_t low = 0, high = json_array_size(l->items);
+    double fullness;
+
+    if (item->max <= 0 || !is_selected(item, &l->filter))
+        return true;
+    fullness = (double)item->amount / (double)item->max;
+    if (high == limit && fullness_of(json_array_get(l->items, high - 1)) >= fullness)
+        return true;
+    while (low < high) {
+        const size_t middle = low + (high - low) / 2;
+
+        if (fullness_of(json_array_get(l->items, middle)) >= fullness)
+            low = middle + 1;
+        else
+            high = middle;
+    }
+    if (json_array_size(l->items) == limit)
+        json_array_remove(l->items, limit - 1);
+    return json_array_insert_new(l->items, low, json_listed(item)) == 0;
+}
+
 /* Lists the note of the item's name that a recall with match=prefix would find, if any. */
 static bool list_match(struct listing *l, const struct listed_key *item)
 {
@@ -323,8 +355,9 @@ static json_t *fill_page(struct listing *l, visit_fn *visit, const char *member)
     l->items = json_array();
     while (next_readable(l->view, l->component, &l->limits, &l->cursor, &item) &&
            matches_name(&item, l->name)) {
-        more =
-            json_array_size(l->items) == (size_t)l->filter.limit || scanned++ == SCAN_MAX;
+        more = (json_array_size(l->items) == (size_t)l->filter.limit &&
+                l->filter.sort == NULL) ||
+               scanned++ == SCAN_MAX;
         if (more)
             break;
         memcpy(l->cursor.bytes, item.key, item.key_len);
@@ -364,6 +397,10 @@ static const char *read_listing(const json_t *json, struct listing *l)
                "and true or false as \"distinct\" and \"exhausted\"";
     if (l->filter.exhausted && strcmp(l->filter.only, "quotas") != 0)
         return "\"exhausted\": only a listing of quotas takes this option";
+    if (l->filter.sort != NULL &&
+        (strcmp(l->filter.sort, "fullest") != 0 ||
+         strcmp(l->filter.only, "quotas") != 0 || l->filter.distinct))
+        return "\"sort\": expected fullest, in a listing of quotas without \"distinct\"";
     if (of != NULL && l->component != &notes_component)
         return "\"of\": only a listing of notes takes this option";
     if (of != NULL && json_string_length(of) == 0)
@@ -407,8 +444,8 @@ json_t *control_list_keys(const struct control_view *view,
         return list_matches(&l, of);
     if (strcmp(l.filter.only, "slots") == 0 && !find_limits_in_use(view, &l.limits))
         return NULL;
-    response =
-        scan_page(&l, list_key, *l.filter.only != '\0' ? l.filter.only : component->name);
+    response = scan_page(&l, l.filter.sort != NULL ? rank_quota : list_key,
+                         *l.filter.only != '\0' ? l.filter.only : component->name);
     free(l.limits.limit);
     return response;
 }

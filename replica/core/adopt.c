@@ -324,6 +324,7 @@ void core_take_over(struct core *core, struct core *old)
     move_copies(core, old);
     streams_follow(&core->streams, &old->streams);
     core->config.stream = old->config.stream;
+    core->adoptions = old->adoptions + 1;
     core->sealed_end = old->sealed_end;
     core->stream_lost = old->stream_lost;
     core->open = old->open;

@@ -6,6 +6,7 @@
 #include <assert.h>
 
 #include "replica/block/mutant.h"
+#include "replica/core/counter_revision.h"
 #include "replica/core/parts.h"
 
 void core_remember(struct core *core, const struct op *op, struct item *item,
@@ -86,6 +87,8 @@ bool core_apply_to_counter(struct core *core, const struct op *op,
     if (core_own_key(core, from->node) && !from->sealed_here && !core->adopting &&
         (from->stream->own > 0 || !MUTANT(forget_lost)))
         remember_own(core, op, item, from);
+    if (op->kind != OP_VOTE && id_is_correction(&op->id))
+        core_revise_counter(core, op->key, op->key_len);
     core->ops++;
     return true;
 }

@@ -38,6 +38,13 @@ struct quota_usage {
 size_t core_quota_usage(const struct core *core, const char *name, uint8_t len,
                         struct quota_usage *usage, size_t size);
 
+/* Returns true if calls have counted the quota with another for= than the request's, and not
+ * with that one. It then writes both periods. Only the first totals are examined. */
+bool core_quota_has_other_duration(const struct core *core,
+                                   const struct msg_request *request,
+                                   char given[NAME_PERIOD_TEXT_SIZE],
+                                   char counted[NAME_PERIOD_TEXT_SIZE]);
+
 /* Returns the kinds that the request reads or removes, or 0 if it creates what it names
  * and so always takes effect. */
 unsigned core_request_kinds(const struct core *core, const struct msg_request *request);

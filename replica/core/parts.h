@@ -33,6 +33,7 @@
 enum { GATHER_MAX = BLOCK_MAX / (BLOCK_OP_MAX - TAG_MAX_BYTES) };
 
 enum { WRITTEN_ID_BUCKETS = 1024 };
+enum { REVISION_BUCKETS = 1024 };
 
 static inline size_t written_id_bucket(const struct id *id)
 {
@@ -100,6 +101,9 @@ struct core {
     bool
         saves_known; /* checkpoints have it for good: all members have said once that they can read that */
     uint64_t blocks, ops;
+    /* For counter_revision.h: the checkpoints that this run has adopted, and the corrections
+     * since the last one, by a hash of the counter's name. */
+    uint32_t adoptions, corrections[REVISION_BUCKETS];
 
     /* The block that gathers. It is of group_mark: items with another mark are not in it. */
     uint64_t group_mark;

@@ -21,6 +21,7 @@
 #include "server/api/imports.h"
 #include "server/api/response.h"
 #include "server/api/state_client.h"
+#include "server/api/today_cache.h"
 #include "server/process/http_connections.h"
 #include "server/process/sandbox.h"
 #include "server/web/embedded_files.h"
@@ -57,6 +58,7 @@ struct api_server {
     const struct conf *conf;
     struct http_connections connections;
     struct job_queue imports, history;
+    struct today_cache today;
     char policy[WEB_POLICY_MAX]; /* Content-Security-Policy */
     unsigned in_progress;        /* exchanges whose headers have arrived */
     bool draining;               /* responses close their connections */
@@ -76,6 +78,7 @@ struct exchange {
     bool is_import;
     struct import_upload import;
     struct queued_job history;
+    uint64_t history_began_ms;
     char target[];
 };
 
@@ -234,6 +237,11 @@ static void exchange_take_result(void *arg, size_t index, json_t *response)
     MHD_resume_connection(x->connection);
 }
 
+static bool reads_log(const struct exchange *x)
+{
+    return x->request.kind == API_HISTORY || x->request.kind == API_TODAY;
+}
+
 /* Returns the number of responses to wait for. */
 static size_t send_calls(struct exchange *x)
 {
@@ -241,7 +249,7 @@ static size_t send_calls(struct exchange *x)
     json_t *calls;
     size_t sent;
 
-    if (kind != API_HISTORY)
+    if (!reads_log(x))
         return state_client_send(x->request.calls,
                                  kind == API_LISTING ? STATE_LANE_LISTING
                                  : kind == API_BATCH ? STATE_LANE_BATCH
@@ -371,24 +379,53 @@ static enum MHD_Result handle_import(struct exchange *x)
     return respond_in_place(x, import->job.bytes, import->job.len);
 }
 
+static enum MHD_Result respond_from_cache(const struct exchange *x, const json_t *node)
+{
+    json_t *summary = today_cache_response(&x->server->today, node);
+    char *body = json_dumps(summary, JSON_COMPACT);
+
+    json_decref(summary);
+    return respond(
+        x, (struct api_response){.code = 200, .type = "application/json", .body = body});
+}
+
+/* The first summary of today that is finished serves all the clients that wait for one. */
+static enum MHD_Result share_today(struct exchange *x, const char *summary,
+                                   const json_t *node)
+{
+    if (!today_cache_store(&x->server->today, summary,
+                           clock_mono_ms() - x->history_began_ms))
+        return reject(x, 503, "out of memory");
+    job_queue_cancel_shared(&x->server->history);
+    return respond_from_cache(x, node);
+}
+
 /* Continues after the state process has responded. For a query of the history, that response
  * is only the authorization. */
 static enum MHD_Result handle_results(struct exchange *x)
 {
     json_t *node = json_array_get(x->results, 0);
+    const bool is_today = x->request.kind == API_TODAY;
     const char *text;
     unsigned code;
 
-    if (x->request.kind != API_HISTORY || json_object_get(node, "log") == NULL ||
-        x->request.if_absent)
+    if (!reads_log(x) || json_object_get(node, "log") == NULL || x->request.if_absent)
         return respond(x, api_response_build(&x->request, x->results));
-    if (x->history.code == 0)
+    if (is_today && today_cache_is_current(&x->server->today, node))
+        return respond_from_cache(x, node);
+    if (x->history.code == 0) {
+        x->history.is_shared = is_today;
+        x->history_began_ms = clock_mono_ms();
         history_request_start(&x->server->history, &x->history,
                               json_array_get(x->request.calls, 0), node, x->connection);
+    }
     if (x->history.code == 0)
         return MHD_YES;
     code = history_request_result(&x->history, &text);
-    return code == 200 ? respond_in_place(x, text, strlen(text)) : reject(x, code, text);
+    if (code != 200)
+        return reject(x, code, text);
+    return is_today ? share_today(x, text, node)
+                    : respond_in_place(x, text, strlen(text));
 }
 
 static bool append_body(struct exchange *x, const char *bytes, size_t len)

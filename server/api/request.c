@@ -34,6 +34,7 @@ static const struct route {
     {"POST", "/v1/imports", NAME, API_IMPORT, "import", VERB_RECALL, NULL},
     {"GET", "/v1/reports", NAME, API_HISTORY, "report", VERB_RECALL, NULL},
     {"GET", "/v1/events", NONE, API_HISTORY, "events", VERBS, NULL},
+    {"GET", "/v1/today", NONE, API_TODAY, "today", VERBS, NULL},
     {"GET", "/v1/limits", NONE, API_LISTING, "limits", VERBS, "slots"},
     {"GET", "/v1/quotas", NONE, API_LISTING, "limits", VERBS, "quotas"},
     {"DELETE", "/v1/quotas", NAME_AND_KEY, API_WRITE, "reset", VERB_FORGET, NULL},
@@ -267,6 +268,9 @@ static unsigned build_calls(struct api_request *request, json_t *call,
     request->plain_text |= json_object_del(call, "format") == 0;
     if (error != NULL)
         return reject(request, 400, error);
+    /* All clients share its result. The two members are "do" and "token". */
+    if (route->kind == API_TODAY && json_object_size(call) > 2)
+        return reject(request, 400, "this route takes no options");
     if (route->kind == API_BATCH)
         return split_batch(request, call);
     return json_array_append(request->calls, call) == 0

@@ -35,7 +35,15 @@ struct api_http {
     size_t body_len;
 };
 
-enum api_kind { API_READ, API_LISTING, API_WRITE, API_BATCH, API_IMPORT, API_HISTORY };
+enum api_kind {
+    API_READ,
+    API_LISTING,
+    API_WRITE,
+    API_BATCH,
+    API_IMPORT,
+    API_HISTORY,
+    API_TODAY
+};
 
 struct api_request {
     enum api_kind kind;

@@ -92,6 +92,21 @@ void history_context_prepare(struct history_context *c, struct event_query *even
     events->names = (struct note_filter){.name = query->name, .keys = query->keys};
 }
 
+static void ignore_problem(void *arg, enum history_problem problem, const char *message)
+{
+    (void)arg, (void)problem, (void)message;
+}
+
+void history_context_prepare_lookup(struct history_context *c, struct event_query *events,
+                                    enum event_kind kind)
+{
+    history_context_prepare(c, events);
+    events->options.host.report = ignore_problem;
+    events->options.filter = (struct history_filter){.has_since = true};
+    events->options.checks_whole_range = false;
+    events->kinds = 1U << kind;
+}
+
 /* ---- the response ---- */
 
 /* Returns the time from which the log is complete. The time before its first block is not

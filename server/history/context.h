@@ -22,6 +22,10 @@ json_t *history_context_fail(struct history_context *c, unsigned code, const cha
 json_t *history_context_read_failed(struct history_context *c, enum err err);
 /* Sets the options, kinds and names of *events from the query. */
 void history_context_prepare(struct history_context *c, struct event_query *events);
+/* Prepares *events for a lookup of one kind in the whole log. That is beyond the query's range,
+ * so the reader's problems are not reported. */
+void history_context_prepare_lookup(struct history_context *c, struct event_query *events,
+                                    enum event_kind kind);
 /* Returns the start of the range. By default, it is the start of the log that was read. */
 uint64_t history_context_since_ms(const struct history_context *c,
                                   const struct event_query *events);

@@ -4,9 +4,11 @@
 #include <string.h>
 
 #include "common/base/minmax.h"
-#include "common/conf/section_token.h"
 #include "replica/control/request_handler.h"
 #include "replica/history/reader/event_tail.h"
+#include "server/history/note_runs.h"
+#include "server/history/previous_values.h"
+#include "server/history/rights.h"
 
 struct page {
     const struct history_query *query;
@@ -14,38 +16,14 @@ struct page {
     struct event_query events;
     /* It has one more event than the limit if there are more. That one is not shown. */
     struct event_tail tail;
+    struct note_runs runs;
     size_t delivered;
-    json_t *list; /* of the events, newest first */
+    uint64_t first_lsn; /* of the oldest event in the list */
+    json_t *list;       /* of the events, newest first */
     char last[HISTORY_CURSOR_SIZE];
 };
 
 /* ---- selection ---- */
-
-static void add_grants(struct conf_tokens *rights, const json_t *token,
-                       enum conf_right right)
-{
-    const json_t *patterns = json_object_get(token, conf_right_names[right]);
-
-    for (size_t i = 0;
-         i < json_array_size(patterns) && rights->grant_count < CONF_GRANTS_MAX; i++) {
-        const char *pattern = json_string_value(json_array_get(patterns, i));
-        struct conf_grant *grant = &rights->grant[rights->grant_count++];
-
-        *grant = (struct conf_grant){.right = right,
-                                     .is_prefix = strchr(pattern, '*') != NULL};
-        snprintf(grant->stem, sizeof grant->stem, "%.*s", (int)strcspn(pattern, "*"),
-                 pattern);
-    }
-    rights->token[0].end = rights->grant_count;
-}
-
-static bool may_see(const struct conf_tokens *rights, struct msg_text name)
-{
-    return conf_token_allows(rights, rights->token, CONF_RIGHT_HISTORY, name.bytes,
-                             name.len) &&
-           conf_token_allows(rights, rights->token, CONF_RIGHT_READ, name.bytes,
-                             name.len);
-}
 
 static bool is_routine(const struct event *event)
 {
@@ -76,11 +54,15 @@ static bool is_before(const struct event *event, struct history_cursor cursor)
 
 static bool is_selected(void *arg, const struct event *event)
 {
-    const struct page *page = arg;
+    struct page *page = arg;
+    const struct history_query *query = page->query;
+    const bool is_in_page = is_before(event, query->before);
 
-    return !(page->query->changes && is_routine(event)) &&
-           is_before(event, page->query->before) && may_see(&page->rights, event->name) &&
-           matches_search(&page->query->search, event);
+    return !(query->changes && is_routine(event)) &&
+           history_rights_allow(&page->rights, event->name.bytes, event->name.len) &&
+           matches_search(&query->search, event) &&
+           !(query->fold && note_runs_absorb(&page->runs, event, is_in_page)) &&
+           is_in_page;
 }
 
 /* ---- the response ---- */
@@ -96,22 +78,28 @@ static bool add_event(void *arg, const struct event *event)
 
     if (page->delivered++ == 0 && has_more(page))
         return true;
-    if (json_array_size(page->list) == 0)
+    if (json_array_size(page->list) == 0) {
+        page->first_lsn = event->after.lsn;
         history_cursor_format((struct history_cursor){event->after.lsn, event->index},
                               page->last);
-    return json_array_insert_new(page->list, 0, event_json(event)) == 0;
+    }
+    return note_runs_expand(&page->runs, event, page->list);
 }
 
-/* Returns NULL if out of memory. */
-static json_t *page_json(struct page *page)
+static enum err list_events(struct history_context *c, struct page *page)
 {
     page->list = json_array();
     event_tail_deliver(&page->tail);
-    if (page->events.stopped) {
-        json_decref(page->list);
-        return NULL;
-    }
-    return json_pack("{s:o, s:b, s:s*}", "events", page->list, "more", has_more(page),
+    if (page->events.stopped)
+        return ERR_MEMORY;
+    return c->query.previous ? previous_values_add(c, page->list, page->first_lsn)
+                             : ERR_OK;
+}
+
+/* Returns NULL if out of memory. */
+static json_t *page_json(const struct page *page)
+{
+    return json_pack("{s:O, s:b, s:s*}", "events", page->list, "more", has_more(page),
                      "last", page->tail.count > 0 ? page->last : NULL);
 }
 
@@ -126,6 +114,7 @@ static enum err read_page(struct history_context *c, struct page *page)
                                         .arg = page};
     page->tail =
         (struct event_tail){.query = &page->events, .wanted = c->query.limit + 1};
+    page->runs.kept = c->query.limit + 1;
     history_context_prepare(c, &page->events);
     range.limit = min_u64(range.limit, c->query.before.lsn);
     err = event_query_open(&page->events);
@@ -141,11 +130,14 @@ json_t *history_events_response(struct history_context *c)
     if (page == NULL)
         return history_context_read_failed(c, ERR_MEMORY);
     page->query = &c->query;
-    add_grants(&page->rights, json_object_get(c->node, "rights"), CONF_RIGHT_HISTORY);
-    add_grants(&page->rights, json_object_get(c->node, "rights"), CONF_RIGHT_READ);
+    history_rights_load(&page->rights, c->node);
     err = read_page(c, page);
+    if (err == ERR_OK)
+        err = list_events(c, page);
     response = err == ERR_OK ? history_context_finish(c, &page->events, page_json(page))
                              : history_context_read_failed(c, err);
+    json_decref(page->list);
+    note_runs_clear(&page->runs);
     event_tail_clear(&page->tail);
     event_query_close(&page->events);
     free(page);

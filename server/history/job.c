@@ -7,6 +7,7 @@
 #include "replica/output/json_text.h"
 #include "server/history/events_response.h"
 #include "server/history/report_response.h"
+#include "server/history/today_response.h"
 
 static json_t *respond(struct history_context *c, json_t *options)
 {
@@ -16,6 +17,8 @@ static json_t *respond(struct history_context *c, json_t *options)
         c->code = 400;
         return NULL;
     }
+    if (c->query.is_today)
+        return history_today_response(c);
     return c->query.is_report ? history_report_response(c) : history_events_response(c);
 }
 

@@ -71,17 +71,36 @@ void history_cursor_format(struct history_cursor cursor, char text[HISTORY_CURSO
     snprintf(text, HISTORY_CURSOR_SIZE, "%" PRIx64 "-%" PRIx64, cursor.lsn, cursor.index);
 }
 
+static const char *parse_flag(bool *flag, const json_t *value)
+{
+    *flag = json_is_true(value);
+    return json_is_boolean(value) ? NULL : "expected true or false";
+}
+
+/* The current month ends now, like any range without "until". */
+static const char *parse_month(const struct parser *p, const char *text)
+{
+    struct history_query *query = p->query;
+    uint64_t end_ms;
+
+    if (!datetime_parse_month(text, false, p->now_ms, &query->since_ms, &end_ms))
+        return "expected a month such as 2026-11, this or last";
+    query->has_since = true;
+    query->has_until = end_ms <= p->now_ms;
+    if (query->has_until)
+        query->until_ms = end_ms;
+    return NULL;
+}
+
 static const char *parse_report_option(struct history_query *query, const char *name,
                                        const json_t *value, const char *text)
 {
     if (strcmp(name, "by") == 0)
         return report_parse_unit(text, &query->by) ? NULL : "expected hour, day or month";
-    if (strcmp(name, "sum") == 0) {
-        query->sum = json_is_true(value);
-        return json_is_boolean(value) ? NULL : "expected true or false";
-    }
+    if (strcmp(name, "sum") == 0)
+        return parse_flag(&query->sum, value);
     if (strcmp(name, "per") != 0 && strcmp(name, "for") != 0)
-        return "no such option: expected by, since, until, kind, of, per, for or sum";
+        return "no such option: expected by, since, until, month, kind, of, per, for or sum";
     if (query->period != 0)
         return "\"per\" and \"for\" are mutually exclusive";
     if (strcmp(name, "per") == 0) {
@@ -102,12 +121,14 @@ static const char *parse_events_option(const struct parser *p, const char *name,
                                      : "expected text";
     if (strcmp(name, "before") == 0)
         return parse_cursor(&query->before, text);
-    if (strcmp(name, "changes") == 0) {
-        query->changes = json_is_true(value);
-        return json_is_boolean(value) ? NULL : "expected true or false";
-    }
+    if (strcmp(name, "changes") == 0)
+        return parse_flag(&query->changes, value);
+    if (strcmp(name, "fold") == 0)
+        return parse_flag(&query->fold, value);
+    if (strcmp(name, "previous") == 0)
+        return parse_flag(&query->previous, value);
     if (strcmp(name, "limit") != 0)
-        return "no such option: expected name, kind, of, search, changes, since, until, limit or before";
+        return "no such option: expected name, kind, of, search, changes, fold, previous, since, until, limit or before";
     if (json_integer_value(value) < 1 || json_integer_value(value) > HISTORY_EVENTS_MAX)
         return "expected a number from 1 to 500";
     query->limit = (size_t)json_integer_value(value);
@@ -133,6 +154,8 @@ static const char *parse_option(const struct parser *p, const char *name,
 
     if (strcmp(name, "do") == 0)
         return NULL;
+    if (strcmp(name, "month") == 0 && query->is_report)
+        return parse_month(p, text);
     if (strcmp(name, "name") == 0) {
         query->name = text;
         return name_valid(text, strlen(text)) ? NULL : "expected a name";
@@ -159,15 +182,17 @@ bool history_query_parse(struct history_query *query, json_t *options, unsigned 
                          uint64_t now_ms, char error[HISTORY_ERROR_SIZE])
 {
     const struct parser parser = {query, country, now_ms};
-    const char *name;
+    const char *request = json_get_text(options, "do", ""), *name;
+    const bool is_today = strcmp(request, "today") == 0;
     const json_t *value;
 
-    *query = (struct history_query){
-        .is_report = strcmp(json_get_text(options, "do", ""), "report") == 0,
-        .until_ms = now_ms + 1,
-        .by = CALENDAR_DAY,
-        .limit = HISTORY_EVENTS_MAX,
-        .before.lsn = UINT64_MAX};
+    *query =
+        (struct history_query){.is_report = is_today || strcmp(request, "report") == 0,
+                               .is_today = is_today,
+                               .until_ms = now_ms + 1,
+                               .by = CALENDAR_DAY,
+                               .limit = HISTORY_EVENTS_MAX,
+                               .before.lsn = UINT64_MAX};
     json_object_foreach(options, name, value)
     {
         const char *expected = parse_option(&parser, name, value);
@@ -177,6 +202,12 @@ bool history_query_parse(struct history_query *query, json_t *options, unsigned 
                      (int)text_cut(name, strlen(name), NAME_MAX_BYTES), name, expected);
             return false;
         }
+    }
+    if (json_object_get(options, "month") != NULL &&
+        (json_object_get(options, "since") != NULL ||
+         json_object_get(options, "until") != NULL)) {
+        snprintf(error, HISTORY_ERROR_SIZE, "\"month\" excludes \"since\" and \"until\"");
+        return false;
     }
     if (!query->has_until && query->since_ms > query->until_ms)
         query->until_ms = query->since_ms;

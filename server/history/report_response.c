@@ -53,6 +53,15 @@ static json_t *intervals_json(struct history_context *c, uint64_t since_ms)
         "the range has more than 10,000 intervals: shorten it with \"since\" and \"until\", or choose a longer unit with \"by\"");
 }
 
+json_t *history_report_calendar(struct history_context *c, uint64_t since_ms)
+{
+    json_t *intervals = intervals_json(c, since_ms);
+
+    return intervals != NULL ? json_pack("{s:o, s:o}", "intervals", intervals,
+                                         "time_zone", time_zone_json())
+                             : NULL;
+}
+
 static json_t *rows_json(const struct report *report)
 {
     json_t *rows = json_array();
@@ -74,7 +83,7 @@ static uint64_t oldest_slot_ms(void *arg)
 
 static json_t *compute(struct history_context *c, struct report_query *q)
 {
-    json_t *intervals;
+    json_t *response;
     enum err err;
 
     history_context_prepare(c, &q->events);
@@ -88,13 +97,13 @@ static json_t *compute(struct history_context *c, struct report_query *q)
         return history_context_fail(
             c, 503,
             "the report has more than 50,000 rows: shorten the range, add up the keys with sum=true, select one with \"of\", or use tallyctl report");
-    intervals = intervals_json(c, history_context_since_ms(c, &q->events));
-    if (intervals == NULL)
+    response = history_report_calendar(c, history_context_since_ms(c, &q->events));
+    if (response == NULL)
         return NULL;
-    return history_context_finish(c, &q->events,
-                                  json_pack("{s:o, s:o, s:o}", "rows",
-                                            rows_json(&q->report), "intervals", intervals,
-                                            "time_zone", time_zone_json()));
+    if (json_object_set_new(response, "rows", rows_json(&q->report)) == 0)
+        return history_context_finish(c, &q->events, response);
+    json_decref(response);
+    return history_context_read_failed(c, ERR_MEMORY);
 }
 
 json_t *history_report_response(struct history_context *c)

@@ -7,7 +7,9 @@
 #include "common/request/refusal.h"
 #include "replica/control/remarks.h"
 #include "replica/control/request_handler.h"
+#include "replica/control/token_access.h"
 #include "replica/control/verb_options.h"
+#include "replica/core/counter_revision.h"
 #include "replica/core/name_kinds.h"
 #include "replica/output/json_get.h"
 
@@ -16,6 +18,7 @@ static const char *check_members(const json_t *json)
 {
     const json_int_t amount = json_get_number(json, "by");
     const json_t *reason = json_object_get(json, "reason");
+    const json_t *revision = json_object_get(json, "if_revision");
 
     if (amount == 0 || amount < INT32_MIN || amount > INT32_MAX)
         return "\"by\": expected the amount to add, a nonzero whole number from "
@@ -23,6 +26,8 @@ static const char *check_members(const json_t *json)
     if (json_string_length(json_object_get(json, "id")) == 0)
         return "the header Idempotency-Key is missing: without it, a retry would correct "
                "the total twice";
+    if (revision != NULL && json_string_length(revision) != ID_HEX)
+        return "\"if_revision\": expected the revision from GET /v1/counters?names=NAME";
     return reason == NULL || json_is_string(reason) ? NULL : "\"reason\": expected text";
 }
 
@@ -129,6 +134,53 @@ static const char *find_target(const struct core *core, const struct target *tar
     return *is_quota ? check_period(core, target) : NULL;
 }
 
+/* Warns if calls have used other durations than the request's, but not that one. Durations can
+ * be computed, so this is no reason to refuse. */
+static void warn_of_duration(const struct control_view *view,
+                             const struct msg_request *get)
+{
+    char given[NAME_PERIOD_TEXT_SIZE], counted[NAME_PERIOD_TEXT_SIZE], message[256];
+    const char *next;
+
+    if (get->for_ms == 0 || !token_may_list(view, get->name, get->name_len, &next) ||
+        !core_quota_has_other_duration(view->core, get, given, counted))
+        return;
+    snprintf(message, sizeof message,
+             "check the duration: calls have counted this quota with %s, not %s", counted,
+             given);
+    remarks_warn(WARNING_AMBIGUOUS, message);
+}
+
+/* A retry passes, because its own first attempt has changed the revision. */
+static bool has_revision(const struct core *core, const struct msg_request *request,
+                         const char *expected)
+{
+    const struct id revision =
+        core_counter_revision(core, request->name, request->name_len);
+    char text[ID_HEX + 1];
+
+    id_format(&revision, text);
+    return strcmp(text, expected) == 0 || core_remembers_count(core, &request->id);
+}
+
+/* Checks the option if_revision. Returns NULL, or the response that refuses the request. */
+static json_t *check_revision(const struct control_view *view,
+                              const struct msg_request *request, bool is_quota,
+                              const char *expected)
+{
+    if (is_quota)
+        return control_invalid("\"if_revision\": only a counter has a revision");
+    if (!has_revision(view->core, request, expected))
+        return json_pack(
+            "{s:s, s:s, s:s}", "status", status_name(STATUS_DENIED), "type",
+            REFUSAL_TYPE_MISMATCH, "error",
+            "nothing was changed: the counter has been corrected since it was "
+            "read, or the node has restarted. Read it again");
+    /* The request may wait in the write queue, and another must not pass meanwhile. */
+    core_revise_counter(node_core(view->node), request->name, request->name_len);
+    return NULL;
+}
+
 static struct msg_request build_request(const struct control_view *view,
                                         const json_t *json)
 {
@@ -151,7 +203,9 @@ static struct msg_request build_request(const struct control_view *view,
 static json_t *do_correct(const struct control_view *view, const json_t *json)
 {
     const struct control_ask *node = &view->about.ask;
-    const char *invalid = check_members(json);
+    const char *invalid = check_members(json),
+               *revision = json_get_text(json, "if_revision", NULL);
+    json_t *refusal;
     struct msg_request request;
     struct target target;
     char error[VERB_ERROR_SIZE];
@@ -176,6 +230,11 @@ static json_t *do_correct(const struct control_view *view, const json_t *json)
                          json_sprintf("nothing was changed: %.*s %s", target.get.name_len,
                                       target.get.name, missing));
     request = build_request(view, json);
+    refusal =
+        revision != NULL ? check_revision(view, &request, is_quota, revision) : NULL;
+    if (refusal != NULL)
+        return refusal;
+    warn_of_duration(view, &target.get);
     if (target.period == 0)
         target.get.per = PER_ANY;
     if (is_quota)
@@ -190,4 +249,4 @@ const struct control_request control_correct_request = {
     .for_tokens = true,
     .corrects = true,
     .verb = &verb_specs[VERB_GET],
-    .members = {"by", "reason", "id", "wait", "force"}};
+    .members = {"by", "reason", "id", "wait", "force", "if_revision"}};

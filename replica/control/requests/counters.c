@@ -9,6 +9,8 @@
 #include "replica/control/token_access.h"
 #include "replica/control/verb_options.h"
 #include "replica/core/closed_counters.h"
+#include "replica/core/counter_revision.h"
+#include "replica/output/json_get.h"
 
 /* Returns the first counter whose name is >= `name`, or > `name` if `exclusive` is
  * true. */
@@ -226,6 +228,23 @@ static json_t *list_page(const struct control_view *view, const struct item *ite
     return response;
 }
 
+/* Returns the revisions of the listed counters, by name. */
+static json_t *json_revisions(const struct core *core, const json_t *counters)
+{
+    json_t *revisions = json_object();
+
+    for (size_t i = 0; i < json_array_size(counters); i++) {
+        const char *name = json_get_text(json_array_get(counters, i), "name", "");
+        const struct id revision =
+            core_counter_revision(core, name, (uint8_t)strlen(name));
+        char text[ID_HEX + 1];
+
+        id_format(&revision, text);
+        json_object_set_new(revisions, name, json_string(text));
+    }
+    return revisions;
+}
+
 static json_t *counters_named(const struct control_view *view, const json_t *names)
 {
     json_t *list, *value;
@@ -242,8 +261,10 @@ static json_t *counters_named(const struct control_view *view, const json_t *nam
         if (item != NULL && skip_unreadable(view, item) == item)
             json_array_append_new(list, json_counter(view, item));
     }
-    return json_pack("{s:o, s:b, s:o*}", "counters", list, "more", 0, "catching_up",
-                     core_is_behind(view->core) ? json_true() : NULL);
+    /* Only HTTP clients can make a conditional correction. */
+    return json_pack("{s:o, s:b, s:o*, s:o*}", "counters", list, "more", 0, "revisions",
+                     view->token != NULL ? json_revisions(view->core, list) : NULL,
+                     "catching_up", core_is_behind(view->core) ? json_true() : NULL);
 }
 
 static json_t *do_counters(const struct control_view *view, const json_t *json)

@@ -27,15 +27,22 @@ static bool has_history_right(const struct control_view *view, const char *name)
     return false;
 }
 
+static json_t *request_without_token(struct control_view view, const json_t *request)
+{
+    view.about.tokens = NULL;
+    view.token = NULL;
+    return control_do(&view, request);
+}
+
 /* Returns when the oldest slot in use was acquired: now_ms if the name has none, and 0 if
- * that is unknown. */
+ * that is unknown. Without a name it considers all limits, whatever the token's rights, because
+ * the summary of today is computed once for all tokens. */
 static uint64_t oldest_slot_ms(const struct control_view *view, const json_t *json,
                                uint64_t now_ms)
 {
-    json_t *request =
-        json_pack("{s:s, s:s, s:O, s:O}", "do", "limits", "only", "slots", "name",
-                  json_object_get(json, "name"), "token", json_object_get(json, "token"));
-    json_t *listing = request != NULL ? control_do(view, request) : NULL;
+    json_t *request = json_pack("{s:s, s:s, s:O*}", "do", "limits", "only", "slots",
+                                "name", json_object_get(json, "name"));
+    json_t *listing = request != NULL ? request_without_token(*view, request) : NULL;
     uint64_t oldest_ms = json_is_false(json_object_get(listing, "more")) ? now_ms : 0;
     const json_t *slot;
     size_t i;

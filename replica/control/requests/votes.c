@@ -19,7 +19,7 @@ struct vote_page {
     const struct control_view *view;
     const char *name; /* of the only vote to list, or NULL */
     char hash[VOTE_HASH_SIZE];
-    json_t *rows; /* by hash; "counters" is an object until finish() */
+    json_t *rows; /* by hash; they get "counters" in finish() */
     size_t cursor, voters, items;
     bool failed;
 };
@@ -32,11 +32,12 @@ static bool may_read(const struct vote_page *page, const char *name)
 }
 
 static json_t *add_row(struct vote_page *page, const char *hash, const char *name,
-                       bool closed)
+                       const struct closed_vote_info *closed)
 {
-    json_t *row = json_pack("{s:s?, s:s, s:b, s:i, s:{}}", "name",
+    json_t *row = json_pack("{s:s?, s:s, s:b, s:b, s:i, s:{}}", "name",
                             name != NULL && may_read(page, name) ? name : NULL, "hash",
-                            hash, "closed", closed, "voters", 0, "counters");
+                            hash, "closed", closed != NULL, "forgotten",
+                            closed != NULL && closed->forgotten, "voters", 0, "results");
 
     page->items++;
     page->failed |= json_object_set_new(page->rows, hash, row) != 0;
@@ -48,8 +49,8 @@ static void add_counter(struct vote_page *page, json_t *row, const char *counter
     char hash[VOTE_HASH_SIZE];
 
     page->items++;
-    page->failed |=
-        json_object_set_new(json_object_get(row, "counters"), counter, json_null()) != 0;
+    page->failed |= json_object_set_new(json_object_get(row, "results"), counter,
+                                        json_integer(1)) != 0;
     /* Without vote=, a vote has the name of its counter. */
     vote_hash_of_name(counter, hash);
     if (strcmp(hash, json_get_text(row, "hash", "")) == 0)
@@ -64,7 +65,7 @@ static bool add_voter(void *arg, const struct id *voter, const char *counter)
                            (page->voters >= PAGE_VOTERS || page->items >= PAGE_ITEMS);
     struct closed_vote_info closed;
     char hash[VOTE_HASH_SIZE];
-    json_t *row;
+    json_t *row, *result;
 
     page->cursor = bucket;
     if (ends_page)
@@ -75,11 +76,14 @@ static bool add_voter(void *arg, const struct id *voter, const char *counter)
         return true;
     row = json_object_get(page->rows, hash);
     if (row == NULL && core_find_closed_vote(page->view->core, voter, &closed))
-        row = add_row(page, hash, closed.name, true);
+        row = add_row(page, hash, closed.name, &closed);
     else if (row == NULL)
-        row = add_row(page, hash, page->name, false);
+        row = add_row(page, hash, page->name, NULL);
     json_integer_set(json_object_get(row, "voters"), json_get_number(row, "voters") + 1);
-    if (json_object_get(json_object_get(row, "counters"), counter) == NULL)
+    result = json_object_get(json_object_get(row, "results"), counter);
+    if (result != NULL)
+        json_integer_set(result, json_integer_value(result) + 1);
+    else
         add_counter(page, row, counter);
     return !page->failed;
 }
@@ -116,7 +120,7 @@ static bool list_closed(struct vote_page *page)
             continue;
         vote_hash_of_name(closed.name, hash);
         if (json_object_get(page->rows, hash) == NULL)
-            add_row(page, hash, closed.name, true);
+            add_row(page, hash, closed.name, &closed);
     }
     return false;
 }
@@ -131,7 +135,7 @@ static json_t *finish(struct vote_page *page)
     {
         json_t *counters = json_array();
 
-        json_object_foreach(json_object_get(row, "counters"), counter, unused)
+        json_object_foreach(json_object_get(row, "results"), counter, unused)
         {
             page->failed |= json_array_append_new(counters, json_string(counter)) != 0;
         }

@@ -106,6 +106,37 @@ size_t core_quota_usage(const struct core *core, const char *name, uint8_t len,
     return count;
 }
 
+bool core_quota_has_other_duration(const struct core *core,
+                                   const struct msg_request *request,
+                                   char given[NAME_PERIOD_TEXT_SIZE],
+                                   char counted[NAME_PERIOD_TEXT_SIZE])
+{
+    enum { SCAN_MAX = 1000 };
+    const size_t prefix_len = request->name_len + 1U;
+    char cursor[UINT8_MAX] = "";
+    struct listed_key item = {.key_len = (uint8_t)prefix_len};
+
+    quota_period_format(QUOTA_DURATION + request->for_ms, given);
+    *counted = '\0';
+    memcpy(cursor, request->name, request->name_len);
+    for (size_t i = 0;
+         i < SCAN_MAX && limits_component.next(core, cursor, item.key_len, &item) &&
+         item.key_len > prefix_len && memcmp(item.key, cursor, prefix_len) == 0;
+         i++) {
+        memcpy(cursor, item.key, item.key_len);
+        /* A total that only top-ups have changed may be an earlier typo. */
+        if (item.hidden || item.period.len <= strlen("for=") ||
+            memcmp(item.period.bytes, "for=", strlen("for=")) != 0 ||
+            (item.amount <= 0 && item.max == 0))
+            continue;
+        snprintf(counted, NAME_PERIOD_TEXT_SIZE, "%.*s", item.period.len,
+                 item.period.bytes);
+        if (strcmp(counted, given) == 0)
+            return false;
+    }
+    return *counted != '\0';
+}
+
 size_t quotas_stats(const struct core *core, bool refused, uint64_t since_ms,
                     struct core_limit *limits, size_t size)
 {

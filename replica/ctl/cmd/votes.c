@@ -8,15 +8,14 @@
 
 /* ---- collecting. `votes` maps each vote's hash to its row. ---- */
 
-/* Returns the vote's row, which is added if necessary. Its "counters" are the keys of an
- * object until finish_row(). */
+/* Returns the vote's row, which is added if necessary. It gets "counters" in finish_row(). */
 static json_t *row_of(json_t *votes, const char *hash)
 {
     if (json_object_get(votes, hash) == NULL)
         json_object_set_new(votes, hash,
                             json_pack("{s:n, s:s, s:b, s:b, s:i, s:{}}", "name", "hash",
                                       hash, "closed", false, "forgotten", false, "voters",
-                                      0, "counters"));
+                                      0, "results"));
     return json_object_get(votes, hash);
 }
 
@@ -36,12 +35,15 @@ static json_t *confirm_name(json_t *votes, const char *name)
 static void add_voters(json_t *votes, const char *hash, json_t *counters)
 {
     json_t *row = row_of(votes, hash), *sum = json_object_get(row, "voters"), *voters;
+    json_t *results = json_object_get(row, "results");
     const char *counter;
 
     json_object_foreach(counters, counter, voters)
     {
         json_integer_set(sum, json_integer_value(sum) + json_integer_value(voters));
-        json_object_set_new(json_object_get(row, "counters"), counter, json_null());
+        json_object_set_new(
+            results, counter,
+            json_integer(json_get_number(results, counter) + json_integer_value(voters)));
         /* Without vote=, a vote has the name of its counter. */
         confirm_name(votes, counter);
     }
@@ -107,13 +109,10 @@ static json_t *sorted_keys(json_t *object)
     return array;
 }
 
-/* Replaces the row's counters by a sorted array. Calling it again changes nothing. */
+/* Adds the names of the row's counters as a sorted array. Calling it again changes nothing. */
 static void finish_row(json_t *row)
 {
-    json_t *counters = json_object_get(row, "counters");
-
-    if (json_is_object(counters))
-        json_object_set_new(row, "counters", sorted_keys(counters));
+    json_object_set_new(row, "counters", sorted_keys(json_object_get(row, "results")));
 }
 
 /* ---- output ---- */

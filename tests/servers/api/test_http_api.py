@@ -48,6 +48,10 @@ OPERATIONS = [
     ("GET", "/v1/quotas?name=mine&exhausted=true", None, "read"),
     ("GET", "/v1/reports/mine", None, "history read"),
     ("GET", "/v1/events?name=mine", None, "history read"),
+    ("GET", "/v1/events?name=mine&fold=true&previous=true", None, "history read"),
+    ("GET", "/v1/reports/mine?month=this", None, "history read"),
+    ("GET", "/v1/today", None, None),  # It needs history on any name, and lists only the permitted ones.
+    ("GET", "/v1/quotas?name=mine&sort=fullest", None, "read"),
     ("GET", "/v1/limits?name=mine", None, "read"),
     ("GET", "/v1/quotas?name=mine", None, "read"),
     ("DELETE", "/v1/quotas/mine", None, "write"),

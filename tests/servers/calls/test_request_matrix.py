@@ -296,7 +296,7 @@ OTHER_COMMAND_OPTIONS = {
     "status": "verbose", "token": "lan address", "top": "", "verify": "", "version": "", "votes": "format",
     "watch": "from limit events run"}
 OTHER_ROUTES = {"GET /v1/reports/{name}", "GET /v1/events", "GET /v1/usage", "POST /v1/corrections/{name}",
-                "GET /v1/votes", "DELETE /v1/votes/{name}",
+                "GET /v1/votes", "DELETE /v1/votes/{name}", "GET /v1/today",
                 "POST /v1/keys", "POST /v1/imports/{name}", "GET /v1/status", "GET /v1/token", "GET /v1/openapi.json"}
 
 

@@ -1,0 +1,29 @@
+#include "replica/core/counter_revision.h"
+
+#include "replica/core/parts.h"
+
+static size_t bucket_of(const char *name, uint8_t len)
+{
+    const struct id hash = id_of_text(name, len, "", 0);
+
+    return ((size_t)hash.byte[0] << 8 | hash.byte[1]) % REVISION_BUCKETS;
+}
+
+struct id core_counter_revision(const struct core *core, const char *name, uint8_t len)
+{
+    const uint32_t counts[] = {core->adoptions, core->corrections[bucket_of(name, len)]};
+
+    /* Each run of a node has its own stream. */
+    return id_of_text((const char *)core->config.stream.byte, ID_BYTES,
+                      (const char *)counts, sizeof counts);
+}
+
+void core_revise_counter(struct core *core, const char *name, uint8_t len)
+{
+    core->corrections[bucket_of(name, len)]++;
+}
+
+bool core_remembers_count(const struct core *core, const struct id *id)
+{
+    return requests_find(core->requests, id) != NULL;
+}
