@@ -1,5 +1,5 @@
-"""Benchmarks of ten consoles: the node's CPU usage while they are open on 100,000 counters and 100,000 quota keys, and
-the latency of calls while they request a month of history."""
+"""Benchmarks of ten consoles: the node's CPU usage while they are open on 100,000 counters and 100,000 quota keys, or
+on the first page with a month of history, and the latency of calls while they request that month."""
 
 import contextlib
 import math
@@ -23,16 +23,19 @@ from support.limit_callers import LimitCall
 
 CONSOLES, SLOTS = 10, 30
 POLL_S, ROWS = 2, 50  # as in server/api/console
+RANKING_PAGE_S, TODAY_S = 10, 15  # as in overview.js and today.js
 SCAN_MAX = 16000  # counters that one page covers
 
 
 class Console:
-    """Makes the requests of one console (status.js, usage.js and counters.js)."""
+    """Makes the requests of one console (status.js, overview.js and counters.js)."""
 
     def __init__(self, port: int) -> None:
         self.connection = connect(port)
         self.names: list[str] = []
         self.polls_until_search = 0
+        self.polls_until_ranking = 0
+        self.polls_until_today = 0
 
     def get(self, route: str, **query: object) -> dict:
         send(self.connection, "GET", f"/v1/{route}?{urlencode(query)}", secret="secret-of-console")
@@ -47,11 +50,28 @@ class Console:
             pages.append(self.get(route, **query, after=pages[-1]["last"]))
         return pages
 
-    def overview(self) -> None:
+    def first_page(self, *rankings: tuple[str, str]) -> dict:
+        """Returns the usage. Each ranking is a route and its order."""
         self.get("status")
-        self.get("usage")
-        if sum(len(page["slots"]) for page in self.pages("limits")) != SLOTS:
-            raise Failed(f"the limits do not list {SLOTS} slots")
+        self.polls_until_ranking -= 1
+        if self.polls_until_ranking <= 0:
+            pages = min(len(self.pages(route, sort=order, limit=5)) for route, order in rankings)
+            self.polls_until_ranking = pages * RANKING_PAGE_S // POLL_S
+        return self.get("usage")
+
+    def overview(self) -> None:
+        """Shows the first page with a token that lacks the right history."""
+        usage = self.first_page(("quotas", "fullest"), ("counters", "total"))
+        if sum(limit["in_use"] for limit in usage["limits"]) != SLOTS:
+            raise Failed(f"the limits do not have {SLOTS} slots in use")
+
+    def today(self) -> None:
+        self.first_page(("quotas", "fullest"))
+        self.polls_until_today -= 1
+        if self.polls_until_today <= 0:
+            if not self.get("today")["limits"]:
+                raise Failed("the summary of today has no limit")
+            self.polls_until_today = TODAY_S // POLL_S
 
     def counters(self) -> None:
         self.get("status")
@@ -75,15 +95,24 @@ def fill_quotas(node: Tally, keys: int) -> None:
                     raise Failed(f"a quota was not counted: {response}")
 
 
+def cpu_with_jobs(node: Tally) -> float:
+    """Returns the node's CPU time, including that of finished history jobs (cutime and cstime in proc(5))."""
+    ticks = 0
+    for launcher in node.pids("history launcher"):
+        with open(f"/proc/{launcher}/stat", encoding="utf-8") as file:
+            ticks += sum(map(int, file.read().rpartition(")")[2].split()[13:15]))
+    return node.cpu() + ticks / os.sysconf("SC_CLK_TCK")
+
+
 def cpu_percent(node: Tally, port: int, view: str, polls: int, interval_s: float) -> float:
     """Returns the CPU usage of all the node's processes while the consoles show a view, or none if it is ""."""
     clients = [Console(port) for _ in range(CONSOLES)]
-    before, started = node.cpu(), time.monotonic()
+    before, started = cpu_with_jobs(node), time.monotonic()
     for turn, client in enumerate(clients * polls, 1):
         if view:
             getattr(client, view)()
         time.sleep(max(0, started + turn * interval_s / CONSOLES - time.monotonic()))
-    used = node.cpu() - before
+    used = cpu_with_jobs(node) - before
     for client in clients:
         client.connection.close()
     return 100 * used / (polls * POLL_S)  # A late poll must not lower the result.
@@ -103,8 +132,9 @@ def consoles(report, settings) -> None:
         for number in range(settings.few_rounds):
             report.say(f"{CONSOLES} consoles, round {number + 1} of {settings.few_rounds}")
             for view, series in usage.items():
-                # A round includes one search of all counters by each console.
-                series.add(cpu_percent(node, port, view, math.ceil(keys / SCAN_MAX), POLL_S if settings.full else 0.1))
+                # A round includes one search of all counters, or one ranking, by each console.
+                polls = math.ceil(keys / SCAN_MAX) * (RANKING_PAGE_S // POLL_S if view == "overview" else 1)
+                series.add(cpu_percent(node, port, view, polls, POLL_S if settings.full else 0.1))
     for view in ("overview", "counters"):
         report.row("consoles", f"{CONSOLES} consoles showing the {view}, {keys:,} counters and quota keys each: CPU",
                    usage[view], usage[""], "none", "below 5 %", "%")
@@ -140,7 +170,7 @@ def p99_of_calls(node: Tally, seconds: float) -> float:
 def history(report: Report, settings) -> None:
     """The events are those of a limit, whose report reads the log twice."""
     events = settings.lines or (1000000 if settings.full else 2000)
-    alone, beside, waits = Series(), Series(), Series()
+    alone, beside, waits, idle, first_page = (Series() for _ in range(5))
     port, node = free_port(), Tally()
     shutil.move(write_month("limit", events), node.state)
     os.chmod(node.state, 0o700)
@@ -148,6 +178,9 @@ def history(report: Report, settings) -> None:
     os.sync()  # Writing the month back would delay the calls' syncs.
     with node:
         wait_serving(port)
+        for view, series, polls in (("", idle, 5), ("today", first_page, 60)):
+            report.say(f"{CONSOLES} consoles show {'the first page' if view else 'nothing'}")
+            series.add(cpu_percent(node, port, view, polls, POLL_S if settings.full else 0.01))
         waits.add(longest_wait(port, events // 2))
         p99_of_calls(node, min(1, settings.seconds))  # Warm-up.
         for number in range(settings.rounds):
@@ -155,6 +188,8 @@ def history(report: Report, settings) -> None:
             alone.add(p99_of_calls(node, settings.seconds))
             with months_requested(port):
                 beside.add(p99_of_calls(node, settings.seconds))
+    report.row("history", f"{CONSOLES} consoles showing the first page, {events:,} events in the month: CPU",
+               first_page, idle, "none", "below 5 %", "%")
     what = f"{CONSOLES} consoles request a month of {events:,} events, {RATE:,} calls/s"
     report.row("history", f"{what}: p99 of a call", beside, alone, "no console", "1.5 or less", "ms")
     report.row("history", f"{what}: longest wait for a report", waits, unit="s")

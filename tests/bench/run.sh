@@ -40,7 +40,7 @@
 #                      http       durable counts over HTTP against the UNIX socket; calls beside 1,000 slow HTTP clients
 #                      mixed      HTTP requests with half reads against counts alone, on a disk whose sync takes 5 ms
 #                      consoles   ten open consoles on 100,000 counters and 100,000 quota keys: the node's CPU
-#                      history    calls while ten consoles request a month of a million events: p99
+#                      history    ten consoles on a month of a million events: the first page's CPU, and p99 of calls
 #                      contention eight clients of three nodes increment one note by compare-and-set
 #                      replace    import a million lines, then --replace with 1 % changed: CPU time, peak memory and log
 #                      lists      import, replace, export and delete ten million numbers against one million, during

@@ -1,5 +1,6 @@
 """A base class for tests of the console in a real browser. Set TALLY_SCREENSHOTS to a directory to keep screenshots."""
 
+import calendar
 import contextlib
 import os
 import tempfile
@@ -7,10 +8,18 @@ import unittest
 from pathlib import Path
 
 from support import browser
-from support.harness import eventually
-from support.http_api import ADMIN, ApiTest
+from support.browser import DESKTOP, PHONE
+from support.harness import call, eventually, free_port
+from support.http_api import ADMIN, ApiTest, api_settings, token, wait_serving
+from support.limit_callers import LimitCall, in_use
+from support.shifted_clock import HOUR, ShiftedClock
 
 TAB, ENTER, ESCAPE = "\ue004", "\ue007", "\ue00c"
+MONDAY = calendar.timegm((2027, 3, 8, 0, 0, 0))
+TOKENS = (token("anna", read="*", write="*", history="*", correct="*") +
+          token("ben", read="*", history="tickets", correct="song") + token("cleo", correct="prepaid") +
+          token("dora", read="*"))
+PREPAID = "[script prepaid]\ncounter = prepaid\nof = ${callerid}\nby = ${arg1}\n"  # from recipes.md
 
 
 class ConsoleTest(ApiTest):
@@ -97,3 +106,38 @@ class ConsoleTest(ApiTest):
 
     def values(self, name):
         return {key: note["value"] for key, note in self.notes(name).items()}
+
+
+class SupervisorTest(ConsoleTest):
+    """Has a node whose clock the test sets, and tokens with different rights."""
+
+    def setUp(self):
+        super().setUp()
+        self.port, self.tls, self.responses = free_port(), None, []
+        self.server = self.node(workers=1, node="country = 49", scripts=PREPAID + api_settings(self.port, TOKENS))
+        self.clock = ShiftedClock(self.server, MONDAY + 9 * HOUR)
+        self.server.start()
+        wait_serving(self.port)
+
+    def dial(self, *args):
+        return call(self.server, "count", args).variables
+
+    def vote(self, counter, voter, vote="song"):
+        return self.dial(counter, f"once=0305550{voter}", f"vote={vote}")["TALLY_STATUS"]
+
+    def hold_trunk(self, calls, start, seconds):
+        self.clock.set(start)
+        held = [LimitCall(self.server, "trunk=3") for _ in range(calls)]
+        self.clock.set(start + seconds)
+        for each in held:
+            each.end()
+        eventually(lambda: in_use(self.server, "trunk") == 0, 20, "the slots are free")
+
+    def visit(self, page, size=DESKTOP, secret="secret-of-anna"):
+        self.open(size, fragment=page)
+        self.sign_in(secret)
+
+    def check_both_layouts(self, name):
+        for size, dark in ((PHONE, True), (DESKTOP, False)):
+            self.window.resize(*size, dark)
+            self.check_layout(name)

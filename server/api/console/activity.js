@@ -1,76 +1,106 @@
 // The Activity page: the changes in the node's log, newest first.
-import {HISTORY_TIMEOUT_MS, request} from "./api.js";
+import {eventRow, findUndone} from "./activity_rows.js";
+import {ApiError, HISTORY_TIMEOUT_MS, may, request} from "./api.js";
 import {downloadForSpreadsheet, spreadsheetCell} from "./csv.js";
-import {$, element, focusRow, formatTime, historyLink, notify, onClick, periodText, plural, refresh,
-        setText} from "./dom.js";
-import {gapsIn, warningsOf} from "./history_series.js";
+import {$, element, focusRow, formatTime, notify, onClick, plural, refresh, setText} from "./dom.js";
+import {gapTexts, warningsOf} from "./history_series.js";
+import {confirmRestoreAll} from "./restore.js";
 
-/**
- * @typedef {{time_ms: number, node?: string, kind: string, op: string, name: string, of?: string, period?: string,
- *            amount?: number, text?: string, ends_ms?: number}} LogEvent
- */
+/** @typedef {import("./activity_rows.js").LogEvent} LogEvent @typedef {import("./api.js").Query} Query */
 
-const PAGE_EVENTS = 100;
-/** @type {Record<string, string>} */
-const VERBS = {count: "Counted", correct: "Corrected by", withdraw: "Count withdrawn:", reset: "Reset",
-               retire: "Hidden", show: "Shown again", acquire: "Call began", release: "Call ended", remember: "Set to",
-               forget: "Deleted", close: "Closed"};
+const PAGE_EVENTS = 100, PAGE_MAX = 500;
 
 const section = $("#activity-view"), form = $("form", section), more = $(".more", section);
 /** What is shown. Further pages continue its query, whatever the form says by then. */
-let shown = {query: /** @type {import("./api.js").Query} */ ({}), events: /** @type {LogEvent[]} */ ([]), last: ""};
+let shown = {query: /** @type {Query} */ ({}), events: /** @type {LogEvent[]} */ ([]), last: ""};
 
-/** @param {LogEvent} event */
-function eventRow({time_ms: timeMs, node, kind, op, name, of, period, amount, text, ends_ms: endsMs}) {
-    const number = amount ? amount.toLocaleString([], {signDisplay: op === "count" ? "auto" : "always"}) : "";
-    const subject = element("bdi", {className: "key"}, name);
-    const details = [period ? `${kind} ${periodText(period)}` : kind, node && `on ${node}`,
-                     kind === "note" && endsMs && `expires ${formatTime(endsMs)}`];
+/** @param {Query} query @param {AbortSignal} [signal] */
+const requestEvents = (query, signal) =>
+    request("GET", "events", {limit: PAGE_EVENTS, ...query}, undefined, {timeoutMs: HISTORY_TIMEOUT_MS, signal});
 
-    return element("li", {}, element(
-        "div", {className: "event"},
-        element("small", {}, formatTime(timeMs, "medium")),
-        element("p", {}, kind === "note" || kind === "vote" ? subject : historyLink({kind, name, of, period}, subject),
-                of ? " " : "", of ? element("bdi", {}, of) : "",
-                element("small", {}, details.filter(Boolean).join(", "))),
-        element("p", {className: "change"}, [VERBS[op] || op, number].filter(Boolean).join(" "), text ? " " : "",
-                text ? element(op === "remember" ? "span" : "small", {}, element("bdi", {}, text)) : "")));
+/**
+ * In a very long log, looking up previous values can exceed the node's time limit.
+ * @param {Query} query @param {AbortSignal} [signal]
+ */
+const fetchPage = (query, signal) => requestEvents({...query, previous: true}, signal).catch(error => {
+    if (!(error instanceof ApiError) || error.problem.status !== 503)
+        throw error;
+    return requestEvents(query, signal).then(page => ({...page, lacksPrevious: true}));
+});
+
+/**
+ * Requests the next changes of a run. A relative start has moved since the run was listed, so it is left out.
+ * @param {Query} query That of the page with the run. @param {string} before @param {number} limit
+ */
+const runQuery = (query, before, limit) => ({...query, since: "", fold: false, kind: "note", before, limit});
+
+/**
+ * Yields all changes of a run, newest first.
+ * @param {Query} query @param {import("./activity_rows.js").Run} run @param {AbortSignal} [signal]
+ * @returns {AsyncGenerator<LogEvent>}
+ */
+async function* changesOfRun(query, run, signal) {
+    for (let left = run.changes, page = {last: run.before, more: true, events: []}; left > 0 && page.more;) {
+        page = await requestEvents(runQuery(query, page.last, Math.min(left, PAGE_MAX)), signal);
+        left -= page.events.length;
+        yield* page.events;
+    }
 }
 
-/** Says which part of the range the log lacks, so that it does not pass for a quiet time. @param {any} page */
-function coverageText(page) {
-    const explained = (page.warnings || []).filter((/** @type {any} */ warning) => "since_ms" in warning);
-    const gaps = gapsIn(page, [...page.covered, ...explained].sort((a, b) => a.since_ms - b.since_ms));
+/** @param {LogEvent} event The first of a run. @param {Query} query */
+function runRow({name, run}, query) {
+    const list = element("ul", {}), showMore = element("button", {}, "Show more");
+    const restoreAll = element("button", {hidden: !may("write", name), ariaLabel: `Restore all in ${name}`},
+                               "Restore all");
+    const parts = [run.changes > run.deletions && `${(run.changes - run.deletions).toLocaleString()} set`,
+                   run.deletions > 0 && `${run.deletions.toLocaleString()} deleted`];
+    const position = {before: run.before};
 
-    return gaps.map(gap => gap.since_ms === page.since_ms ? `The log has nothing before ${formatTime(gap.until_ms)}.`
-        : `The log lacks ${formatTime(gap.since_ms)} to ${formatTime(gap.until_ms)}.`).join(" ");
+    onClick(showMore, async () => {
+        const page = await fetchPage(runQuery(query, position.before,
+                                              Math.min(run.changes - list.children.length, PAGE_EVENTS)));
+        list.append(...page.events.map((/** @type {LogEvent} */ event) => eventRow(event)));
+        Object.assign(position, {before: page.last});
+        showMore.hidden = !page.more || list.children.length >= run.changes;
+    });
+    restoreAll.onclick = () => confirmRestoreAll(name, signal => changesOfRun({...query, previous: true}, run, signal));
+    return element("li", {className: "run"}, element(
+        "details", {ontoggle: () => list.children.length === 0 && showMore.click()},
+        element("summary", {}, element(
+            "div", {className: "event"}, element("small", {}, formatTime(run.last_ms, "medium")),
+            element("p", {}, element("bdi", {className: "key"}, name), element("small", {}, "list")),
+            element("p", {className: "change"}, plural(run.changes, "change"),
+                    element("small", {}, parts.filter(Boolean).join(", ")))), element("span", {className: "actions"})),
+        element("footer", {}, restoreAll), list, element("footer", {}, showMore)));
 }
-
-/** @param {import("./api.js").Query} query @param {AbortSignal} [signal] */
-const fetchPage = (query, signal) =>
-    request("GET", "events", {...query, limit: PAGE_EVENTS}, undefined, {timeoutMs: HISTORY_TIMEOUT_MS, signal});
 
 /** @param {any} page */
 function appendPage(page) {
-    const {search, changes} = shown.query, count = shown.events.push(...page.events);
-    const noun = changes ? "change" : "event";
+    shown.events.push(...page.events);
+    const {search, changes} = shown.query, noun = changes ? "change" : "event";
+    const count = shown.events.reduce((sum, event) => sum + (event.run ? event.run.changes : 1), 0);
+    const undone = findUndone(shown.events);
 
     shown.last = page.last;
-    $("ul", section).append(...page.events.map(eventRow));
+    $("ul", section).append(...page.events.map((/** @type {LogEvent} */ event) => event.run
+        ? runRow(event, shown.query) : eventRow(event, undone.has(event))));
     more.hidden = !page.more;
     $("#activity-download").disabled = count === 0;
     setText($(".summary", section), [
         count > 0 ? `${page.more ? "The latest " : ""}${plural(count, noun)}.`
             : search ? `No ${noun} matches “${search}”.` : `No ${noun}s.`,
-        search && changes && "To see calls too, choose Changes and calls.", !page.more && coverageText(page),
-        ...warningsOf(page), count > 0 && "Times are in your browser's time zone.",
+        search && changes && "To see calls too, choose Changes and calls.",
+        shown.query.since && !page.more && "To see earlier ones, choose Whole log.",
+        ...page.more ? [] : gapTexts(page),
+        ...warningsOf(page), page.lacksPrevious && "Previous values could not be looked up.",
+        count > 0 && "Times are in your browser's time zone.",
     ].filter(Boolean).join(" "));
 }
 
 /** @param {AbortSignal} signal */
 export async function loadActivity(signal) {
     const {search, since, what} = form.elements;
-    const query = {search: search.value.trim(), since: since.value, changes: what.value === "changes"};
+    const query = {search: search.value.trim(), since: since.value, changes: what.value === "changes", fold: true};
 
     more.hidden = true;
     setText($(".summary", section), "Reading the log…");
@@ -95,8 +125,13 @@ onClick(more, async () => {
     if (more.hidden && !$(":focus", section))
         focusRow(section, shown.events.length);
 });
-$("#activity-download").onclick = () => {
-    const lines = shown.events.map(event => [
+onClick($("#activity-download"), async () => {
+    const {query, events: rows} = shown, events = [];
+
+    for (const row of rows)
+        for await (const event of row.run ? changesOfRun(query, row.run) : [row])
+            events.push(event);
+    const lines = events.map(event => [
         new Date(event.time_ms).toISOString(),
         ...[event.node, event.kind, event.op, event.name, event.of, event.period]
             .map(text => spreadsheetCell(text || "")),
@@ -104,4 +139,4 @@ $("#activity-download").onclick = () => {
 
     downloadForSpreadsheet("activity", ["time\tnode\tkind\top\tname\tof\tperiod\tamount\ttext", ...lines]);
     notify(`Downloaded the ${plural(lines.length, "row")} shown.`);
-};
+});

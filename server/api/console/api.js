@@ -42,8 +42,8 @@ export const mayHistory = name => may("history", name) && may("read", name);
 
 export const newIdempotencyKey = () => `console:${crypto.getRandomValues(new Uint32Array(4)).join("-")}`;
 
-/** Turns an error of the API into a sentence. The option "of" is labelled Key in the console. @param {string} text */
-export const sentence = text => text.replace(/^"(\w+)":/, (_, option) => option === "of" ? "key:" : `${option}:`)
+/** Turns an error of the API into a sentence. The option "of" has another label in the console. @param {string} text */
+export const sentence = text => text.replace(/^"of":/, "number or name:").replace(/^"(\w+)":/, "$1:")
     .replace(/^./, first => first.toUpperCase()).replace(/\.?$/, ".");
 
 /** Parses a response. A total that may be too large for a number becomes a string. @param {string} text */
@@ -84,7 +84,9 @@ export async function request(method, path, query = {}, body = undefined,
             session.changed.add(path.slice("notes/".length));
     }
     const result = await response.text().then(parseJson).catch(() => null);
-    clockOffsetMs = Date.parse(response.headers.get("Date") || "") - Date.now() || 0;
+    // The header Date would do too, but a proxy may replace it.
+    if (path === "status" && result && response.ok)
+        clockOffsetMs = result.time_ms - Date.now();
     if (result && response.ok)
         return result;
     if (!result && response.status === 413)
@@ -124,6 +126,37 @@ export async function listAll(route, query, signal) {
     for await (const item of list(route, query, signal))
         items.push(item);
     return items;
+}
+
+/**
+ * Returns a function that yields the items of a listing, and reuses them for `pageMs` per page. The cost of polling
+ * then does not grow with the amount of data.
+ * @param {string} route @param {Query} query @param {number} pageMs
+ * @returns {(signal: AbortSignal) => Promise<any[]>}
+ */
+export function pacedListing(route, query, pageMs) {
+    let items = /** @type {any[]} */ ([]), dueMs = 0;
+
+    return async signal => {
+        const fresh = [];
+        let pages = 0;
+
+        if (performance.now() < dueMs)
+            return items;
+        for await (const item of list(route, query, signal, () => pages++))
+            fresh.push(item);
+        dueMs = performance.now() + pages * pageMs;
+        return items = fresh;
+    };
+}
+
+/** Returns the option `for` with which a note expires at this time, by the node's clock. @param {number} [endsMs] */
+export function remaining(endsMs) {
+    const seconds = Math.round((Number(endsMs) - nodeTimeMs()) / 1000);
+
+    if (seconds <= 1) // The node's time is only known to the second.
+        throw new Error("Not saved: this note has expired. Choose a new expiry.");
+    return endsMs ? `${seconds}s` : undefined;
 }
 
 /** @param {string} text */

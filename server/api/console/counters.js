@@ -43,7 +43,7 @@ async function search(signal, onPage) {
 }
 
 /** @param {Counter[]} counters @returns {Promise<Counter[]>} */
-async function updateTotals(counters) {
+export async function updateTotals(counters) {
     const updated = [];
 
     for (let i = 0; i < counters.length; i += NAMES_PER_REQUEST) {
@@ -118,7 +118,8 @@ function showCounters(all, text) {
     setText($(".summary", section), session.token.read.length === 0 ? "Your token may not read counters."
         : counters.length === 0 ? (text ? `Nothing matches “${text}”.` : "There are no counters yet.")
         : `${isComplete ? "" : "The first "}${plural(counters.length, "counter")}` +
-          (isVote && isComplete ? `, ${sum.toLocaleString()} in total` : ""));
+          (isVote && isComplete ? `, ${sum.toLocaleString()} in total` : "") +
+          (isVote ? ". These are lifetime totals: they include earlier votes and corrections." : ""));
 }
 
 /**

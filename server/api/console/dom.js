@@ -1,7 +1,7 @@
 // Elements, dialogs and messages that all views share. Data is inserted as text, never as markup.
 import {mayHistory, sentence} from "./api.js";
 
-const NOTICE_MS = 6000;
+const NOTICE_MS = 6000, UNDO_MS = 30000;
 let noticeTimer = 0;
 
 /** @param {string} selector @param {ParentNode} parent @returns {any} */
@@ -52,11 +52,27 @@ export function periodText(period) {
 /** @param {import("./api.js").Item} item */
 export const describe = item => item.of ? `${item.of} in ${item.name}` : item.name;
 
-/** @param {string} text */
-export function notify(text) {
+/** @param {string} text @param {number} durationMs */
+export function notify(text, durationMs = NOTICE_MS) {
     clearTimeout(noticeTimer);
     $("#notice").textContent = text;
-    noticeTimer = setTimeout(() => $("#notice").replaceChildren(), NOTICE_MS);
+    $("#undo").hidden = true;
+    noticeTimer = setTimeout(() => $("#notice").replaceChildren(), durationMs);
+}
+
+/** Adds the button Undo to the message that notifyWritten() has just shown. @param {() => Promise<void>} undo */
+export function offerUndo(undo) {
+    const button = $("#undo");
+
+    notify($("#notice").textContent, UNDO_MS);
+    $($("#warning").hidden ? "#toast" : "#warning").append(button);
+    button.hidden = false;
+    // The button stays after a failure, so that the user can retry.
+    onClick(button, () => undo().catch(error => {
+        notify("");
+        warn(error.message);
+        offerUndo(undo);
+    }).finally(refresh));
 }
 
 /** Shows a message until it is dismissed, or until the next write succeeds. @param {string} text "" for none. */
@@ -82,9 +98,12 @@ export function notifyWritten(text, {status, found, warnings = []}, notFound = "
 /** Returns the options in a URL such as #history?name=trunk. @returns {Record<string, string>} */
 export const urlOptions = () => Object.fromEntries(new URLSearchParams(location.hash.replace(/^[^?]*/, "")));
 
-/** @param {Record<string, string | number | undefined>} options */
-export const historyUrl = options => "#history?" + new URLSearchParams(
+/** @param {string} view @param {Record<string, string | number | undefined>} options */
+export const viewUrl = (view, options) => `#${view}?` + new URLSearchParams(
     Object.entries(options).filter(([, value]) => value).map(([name, value]) => [name, String(value)]));
+
+/** @param {Record<string, string | number | undefined>} options */
+export const historyUrl = options => viewUrl("history", options);
 
 /**
  * Makes `content` a link to an item's history, if the token may see that.

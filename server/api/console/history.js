@@ -149,7 +149,7 @@ function showReport(report, options) {
     setText($(".summary", section), [
         ...warningsOf(report, zone),
         rows.length === 0 && `The log has nothing for the ${options.kind} ${describe(options)} in this time.`,
-        isLimit && !options.of && rows.some(row => row.of) && "Peaks are those of the fullest key.",
+        isLimit && !options.of && rows.some(row => row.of) && "Peaks are those of the fullest phone or caller.",
         `Hours and days are in ${zone}.`].filter(Boolean).join(" "));
 }
 

@@ -1,6 +1,6 @@
 // Turns a report of the node into one point for each hour or day. It does not touch the page.
 import {sentence} from "./api.js";
-import {formatSpan} from "./dom.js";
+import {formatSpan, formatTime} from "./dom.js";
 
 /**
  * @typedef {{since_ms: number, until_ms: number}} Span
@@ -40,6 +40,19 @@ export function gapsIn({since_ms: sinceMs, until_ms: untilMs}, covered) {
         sinceMs = Math.max(sinceMs, part.until_ms);
     }
     return gaps;
+}
+
+/**
+ * Says which parts of the range the log lacks, so that they do not pass for a quiet time. Parts that a warning
+ * explains are left to warningsOf().
+ * @param {Span & {covered: Span[], warnings?: Warning[]}} response
+ */
+export function gapTexts(response) {
+    const explained = /** @type {Span[]} */ ((response.warnings || []).filter(warning => "since_ms" in warning));
+
+    return gapsIn(response, [...response.covered, ...explained].sort((a, b) => a.since_ms - b.since_ms)).map(
+        gap => gap.since_ms === response.since_ms ? `The log has nothing before ${formatTime(gap.until_ms)}.`
+            : `The log lacks ${formatTime(gap.since_ms)} to ${formatTime(gap.until_ms)}.`);
 }
 
 /**

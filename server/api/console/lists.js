@@ -6,6 +6,7 @@ import {$, confirmAction, notify, notifyWritten, plural, setText, showError} fro
 /** @typedef {import("./api.js").Item} Item */
 
 const PROGRESS_NOTES = 10000; // interval between reports of progress
+const RESTORE_HINT = "Activity can restore only the values that are still in the log.";
 
 /**
  * Returns the number of notes of each name. The node has to scan them all.
@@ -68,7 +69,7 @@ async function deleteNotes(notes, total, signal) {
 }
 
 /** Returns a signal that is aborted when the confirmation is closed. */
-function untilClosed() {
+export function untilClosed() {
     const controller = new AbortController(), dialog = $("#confirm");
     // The event is delivered late, and may belong to the dialog's previous use.
     const onClose = () => dialog.open || controller.abort();
@@ -83,7 +84,7 @@ export function confirmDeleteSelection(notes) {
 
     confirmAction("Delete", plural(total, "note"),
                   `The selected notes of ${names.length > 3 ? plural(names.length, "list") : names.join(", ")} ` +
-                  "will be deleted on all nodes. This cannot be undone.", () => deleteNotes(notes, total, signal));
+                  `will be deleted on all nodes. ${RESTORE_HINT}`, () => deleteNotes(notes, total, signal));
 }
 
 /** Reads the list first, and deletes exactly the notes that the confirmation has counted. @param {string} name */
@@ -98,7 +99,7 @@ export async function confirmDeleteList(name) {
         total = notes.length;
         setText($("#confirm-title"), `Delete ${plural(total, "note")}?`);
         setText($("#confirm-text"), `The whole list ${name} will be deleted on all nodes, including notes that a ` +
-                                    "search hides. This cannot be undone: export the list to keep a copy.");
+                                    `search hides. ${RESTORE_HINT} Export the list to keep a copy.`);
         $("#confirm-submit").disabled = total === 0;
     } catch (error) {
         if (!signal.aborted)

@@ -1,6 +1,7 @@
 // The console's entry point: signing in and out, and keeping the current view up to date.
 import {loadActivity} from "./activity.js";
 import {nodeTimeMs, request, session} from "./api.js";
+import {loadBill} from "./bill.js";
 import {loadCounters} from "./counters.js";
 import {$, formatTime, onSubmit, refresh, setText, showError, urlOptions, warn} from "./dom.js";
 import {loadHistory} from "./history.js";
@@ -8,6 +9,7 @@ import {loadNotes, loadSwitches} from "./notes.js";
 import {loadOverview, showStatus} from "./overview.js";
 import {POLL_MS, watchStatus} from "./status.js";
 import {loadLimits, loadQuotas} from "./usage.js";
+import {loadVoteResults} from "./vote_results.js";
 import {loadVotes} from "./votes.js";
 
 const SCAN_MS = 10000; // interval for the views that make the node scan a table
@@ -15,20 +17,30 @@ const SCAN_PAUSE = 20; // After a slow scan, the pause is this many times as lon
 
 /**
  * A view that is not live shows when it was loaded. One without `pollMs` reads the log, which is so costly that only
- * the user reloads it.
- * @type {{name: string, load: (signal: AbortSignal, isPoll: boolean) => Promise<void>, pollMs?: number}[]}
+ * the user reloads it. `tab` is the link in the header that leads to the view, if that has another name.
+ * @type {{name: string, load: (signal: AbortSignal, isPoll: boolean) => Promise<void>, pollMs?: number,
+ *         tab?: string}[]}
  */
 const VIEWS = [
-    {name: "overview", load: loadOverview, pollMs: POLL_MS}, {name: "counters", load: loadCounters, pollMs: POLL_MS},
-    {name: "votes", load: loadVotes, pollMs: SCAN_MS}, {name: "notes", load: loadNotes, pollMs: SCAN_MS},
-    {name: "switches", load: loadSwitches, pollMs: POLL_MS}, {name: "limits", load: loadLimits, pollMs: POLL_MS},
-    {name: "quotas", load: loadQuotas, pollMs: SCAN_MS}, {name: "activity", load: loadActivity},
+    {name: "overview", load: loadOverview, pollMs: POLL_MS},
+    {name: "counters", load: loadCounters, pollMs: POLL_MS},
+    {name: "votes", load: loadVotes, pollMs: SCAN_MS},
+    {name: "vote", load: loadVoteResults, pollMs: POLL_MS, tab: "votes"},
+    {name: "notes", load: loadNotes, pollMs: SCAN_MS, tab: "lists"},
+    {name: "switches", load: loadSwitches, pollMs: POLL_MS},
+    {name: "limits", load: loadLimits, pollMs: POLL_MS},
+    {name: "quotas", load: loadQuotas, pollMs: SCAN_MS},
+    {name: "bill", load: loadBill, tab: "quotas"},
+    {name: "activity", load: loadActivity},
     {name: "history", load: loadHistory}];
 
 let loading = new AbortController();
 let isWaiting = false; // The view has not been loaded, because the page is hidden.
 
-const currentView = () => VIEWS.find(each => location.hash.split("?")[0] === `#${each.name}`) || VIEWS[0];
+function currentView() {
+    const [name] = location.hash.slice(1).split("?");
+    return VIEWS.find(each => each.name === name) || VIEWS.find(each => each.tab === name) || VIEWS[0];
+}
 
 /** @param {number} delayMs @param {AbortSignal} signal */
 function schedulePoll(delayMs, signal) {
@@ -44,7 +56,7 @@ function schedulePoll(delayMs, signal) {
 /** Shows and loads the view that the URL names. A view that polls is retried if it fails. @param {boolean} isPoll */
 async function showView(isPoll = false) {
     const view = currentView(), section = $(`#${view.name}-view`), beganMs = performance.now();
-    const tab = view.name === "history" ? `${urlOptions().kind}s` : view.name;
+    const tab = view.name === "history" ? `${urlOptions().kind}s` : view.tab || view.name;
     let failed = false;
 
     loading.abort();

@@ -4,7 +4,6 @@ import {$} from "./dom.js";
 
 const SAMPLE_KEYS = 20; // how many keys show whether a list holds phone numbers
 const PHONE_KINDS = ["number", "prefix", "incomplete", "trunk_prefix"];
-const WITHHELD = /^(anonymous|private|restricted|unavailable|unknown|withheld)$/i;
 /** @type {Record<string, string>} What is wrong with each kind of key that POST /v1/keys reports. */
 const DOUBTS = {
     fragment: "is too short for a phone number. To match all numbers that start with it, end it with *.",
@@ -12,13 +11,14 @@ const DOUBTS = {
     trunk_prefix: "has a 0 after its country code, so it matches no caller. Remove that 0.",
     joined: "seems to be two fields, so it may match no caller.",
     float: "looks like a number that a spreadsheet has rounded, so it matches no caller.",
+    withheld: "does not match callers who withhold their number. The dialplan must handle them.",
 };
 
 /** @param {string[]} keys @returns {Promise<{kind: string, of?: string, key?: string, problem?: string}[]>} */
 export const describeKeys = async keys => (await request("POST", "keys", {}, {keys})).keys;
 
 /** Returns a reason to doubt a quota's key, which is never a prefix, or "". @param {string} key @param {string} kind */
-export const keyDoubt = (key, kind) => kind === "prefix" ? "A quota has no prefixes, so this key matches no caller."
+export const keyDoubt = (key, kind) => kind === "prefix" ? "A quota has no prefixes, so this matches no caller."
     : kind === "fragment" ? `${key} is too short for a phone number.` : kind in DOUBTS ? `${key} ${DOUBTS[kind]}` : "";
 
 /** Returns the keys of a list's first notes, or null if the token may not read it. @param {string} name */
@@ -58,17 +58,14 @@ export const newListWarning = name => caseWarning(name) ||
 async function keyWarning(key, sample) {
     const [{kind, problem}] = await describeKeys([key]);
 
-    if (problem && problem.startsWith("is more than a number")) // The node's advice is about lines in a file.
-        throw new Error(`${key} is more than a number: enter one number as the key, and any text as the value.`);
+    if (kind === "number_with_text") // The node's advice is about lines in a file.
+        throw new Error(`${key} is more than a number: enter one number, and put any text as the value.`);
     if (problem && kind !== "invalid") // The write explains what is invalid.
         throw new Error(`${key} ${problem}.`);
     if (kind in DOUBTS)
         return `${key} ${DOUBTS[kind]}`;
-    if (WITHHELD.test(key))
-        return `${key} does not match callers who withhold their number: they find no note. The dialplan must ` +
-            "handle them.";
     return (kind === "word" || kind === "text") && await arePhoneNumbers(sample)
-        ? `${key} is not a phone number, unlike the other keys of this list, so it may match no caller.` : "";
+        ? `${key} is not a phone number, unlike the others in this list, so it may match no caller.` : "";
 }
 
 /**

@@ -1,10 +1,11 @@
 // The views of notes and switches. A switch is a note that has no key and the value on or off.
-import {ApiError, listAll, may, nodeTimeMs, putNote, request, session, writePath} from "./api.js";
+import {ApiError, listAll, may, putNote, remaining, request, session, writePath} from "./api.js";
 import {$, EXPIRIES, confirmAction, describe, element, formatTime, notifyWritten, onClick, openDialog, plural,
         questionsOf, refresh, renderRows, rowButton, setOptions, setText, showError} from "./dom.js";
 import {openImporter} from "./importer.js";
 import {confirmDeleteList, confirmDeleteSelection, countNotes, exportNotes} from "./lists.js";
 import {caseWarning, noteWarnings} from "./note_checks.js";
+import {offerRestore} from "./restore.js";
 import {SearchView, callerOf} from "./search.js";
 import {createCheckbox, selectedNotes, showSelection} from "./selection.js";
 
@@ -33,23 +34,16 @@ function defaultName() {
     return view.select.value || (names.length === 1 ? names[0].value : "");
 }
 
-/** @param {import("./api.js").Item} note */
+/** @param {import("./api.js").Item & Partial<Note>} note It has no value if the token may not read it. */
 function confirmDelete(note) {
     confirmAction("Delete", "note", `${describe(note)} will be deleted on all nodes.`, async () => {
         const path = writePath("notes", note.name);
         $("#editor").close();
-        notifyWritten(`Deleted ${describe(note)}.`, await request("DELETE", path, {of: note.of}),
-                      `Nothing was deleted: there is no note ${describe(note)}.`);
+        const result = await request("DELETE", path, {of: note.of});
+        notifyWritten(`Deleted ${describe(note)}.`, result, `Nothing was deleted: there is no note ${describe(note)}.`);
+        if (result.found && note.value)
+            offerRestore({...note, value: note.value}, "");
     });
-}
-
-/** Returns the duration after which the note expires, by the node's clock. @param {number} endsMs */
-function remaining(endsMs) {
-    const seconds = Math.round((endsMs - nodeTimeMs()) / 1000);
-
-    if (seconds <= 1) // The node's time is only known to the second.
-        throw new Error("Not saved: this note has expired. Choose a new expiry.");
-    return `${seconds}s`;
 }
 
 /** @param {Note} [note] The note to edit; without it, one is added. */
@@ -92,6 +86,8 @@ function openEditor(note) {
             return false;
         notifyWritten(`Saved ${describe(item)}.`,
                       await putNote({...item, value: text, for: duration}, expected).catch(offerOverwrite));
+        if (note && expected === note.value)
+            offerRestore(note, text);
     });
     (note ? value : name.value ? key : name).focus();
 }
@@ -166,8 +162,7 @@ function switchRow(note) {
     const button = element("button", {disabled: !may("write", note.name), ariaLabel: note.name}, isOn ? "On" : "Off");
     const row = element("li", {}, element("div", {}, element("bdi", {className: "key"}, note.name),
                                           element("small", {}, expiryText(note))), button);
-    const flip = async () => putNote({name: note.name, value, for: note.ends_ms ? remaining(note.ends_ms) : undefined},
-                                     note.value);
+    const flip = async () => putNote({name: note.name, value, for: remaining(note.ends_ms)}, note.value);
 
     button.setAttribute("role", "switch");
     button.setAttribute("aria-checked", String(isOn));
@@ -197,7 +192,7 @@ export async function loadSwitches(signal) {
         suggestNames(notes.map(note => note.name));
     renderRows($("#switches-view"), switches, switchRow);
     setText($("#switches-view .summary"), switches.length > 0 ? ""
-        : "There are no switches that you may see. A switch is a note without a key whose value is on or off.");
+        : "There are no switches that you may see. A switch is a setting such as night mode, which is on or off.");
 }
 
 $("#add").onclick = () => openEditor();

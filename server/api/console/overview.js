@@ -1,12 +1,19 @@
-// The overview: the node's health, its calls, the nodes of its cluster, and the fullest limits.
+// The overview: the node's health, how today is going, and the details of the nodes.
+import {pacedListing, request} from "./api.js";
 import {addCallSample} from "./call_chart.js";
-import {$, element, formatSpan, plural, renderRows, setText} from "./dom.js";
+import {$, element, formatSpan, formatTime, historyLink, periodText, plural, renderRows, setText} from "./dom.js";
+import {gapTexts, warningsOf} from "./history_series.js";
 import {VERDICTS} from "./status.js";
-import {deniedRow, fetchLimits, limitRow} from "./usage.js";
+import {latestToday, maySeeToday} from "./today.js";
+import {trunkRow, trunksOf} from "./trunks.js";
+import {denialsIn, deniedRow, usageRow} from "./usage.js";
 
 /** @typedef {import("./status.js").Status} Status @typedef {import("./status.js").ClusterNode} ClusterNode */
 
-const LIMITS_SHOWN = 5;
+const TRUNKS_SHOWN = 8, ROWS_SHOWN = 5;
+const PAGE_MS = 10000; // Each page of a ranking makes the node scan thousands of totals.
+const fullestQuotas = pacedListing("quotas", {sort: "fullest", limit: ROWS_SHOWN}, PAGE_MS);
+const highestCounters = pacedListing("counters", {sort: "total", limit: ROWS_SHOWN}, PAGE_MS);
 /** @type {Record<string, string[]>} The verdict and label of a node's state. Any other state is not OK. */
 const STATES = {"serving": ["ok", "Serving"], "connected": ["ok", "Connected"],
                 "catching-up": ["attention", "Catching up"], "unreachable": ["not ok", "Unreachable"],
@@ -53,8 +60,8 @@ export function showStatus({node, version, numbers, verdict, peers, problems, no
     renderRows($("#verdict"), problems || [], problemRow);
     $("#notices").hidden = notices.length === 0;
     renderRows($("#notices"), notices, problemRow);
-    setText($("#numbers"), numbers);
-    setText($("#numbers-hint"), numbers === "FINAL" ? "Each number is unique" : "Duplicates are possible");
+    setText($("#numbers"), numbers === "FINAL" ? "Unique" : "May repeat");
+    setText($("#numbers-hint"), `Status ${numbers} in the dialplan`);
     setText($("#version"), `Tally ${version}`);
     for (const each of document.querySelectorAll(".needs-nodes"))
         each.toggleAttribute("hidden", !nodes);
@@ -66,17 +73,60 @@ export function showStatus({node, version, numbers, verdict, peers, problems, no
     }
 }
 
+/**
+ * @template T
+ * @param {string} selector @param {T[]} items @param {(item: T) => HTMLElement} createRow
+ * @param {string} empty The text if there are no items. @param {number} shown
+ */
+function showPanel(selector, items, createRow, empty, shown) {
+    renderRows($(selector), items.slice(0, shown), createRow);
+    setText($(`${selector} > .hint`), items.length === 0 ? empty
+        : items.length > shown ? `${shown} of ${items.length.toLocaleString()} are shown.` : "");
+}
+
+/** @param {{name: string, amount: number | string}} counter */
+const counterRow = ({name, amount}) => element("li", {}, element("div", {}, element(
+    "p", {className: "usage"}, element("bdi", {className: "key"}, historyLink({kind: "counter", name}, name)),
+    element("span", {}, BigInt(amount).toLocaleString()))));
+
+/**
+ * Without the log, the current totals stand in for today's.
+ * @param {import("./today.js").Today} today @param {AbortSignal} signal
+ */
+async function showCounters({counters, report, error}, signal) {
+    const usesTotals = !maySeeToday() || Boolean(error);
+    const rows = !usesTotals ? counters : (await highestCounters(signal))
+        .map(({name, total}) => ({name, amount: total})).sort((a, b) => Number(BigInt(b.amount) - BigInt(a.amount)));
+
+    setText($("#busiest h3"), usesTotals ? "Highest counters" : "Busiest counters today");
+    showPanel("#busiest", rows.slice(0, ROWS_SHOWN), counterRow,
+              usesTotals ? "There are no counters yet." : report ? "No counts today." : "", ROWS_SHOWN);
+}
+
+/** @param {AbortSignal} signal */
+async function showQuotas(signal) {
+    const quotas = (await fullestQuotas(signal)).sort((a, b) => b.amount / b.max - a.amount / a.max);
+
+    showPanel("#nearest", quotas.slice(0, ROWS_SHOWN),
+              quota => usageRow("quota", quota, [`${quota.name} ${periodText(quota.period)}`]),
+              "No quota with a maximum is in use.", ROWS_SHOWN);
+}
+
+/** @param {import("./today.js").Today} today */
+const remarksOn = ({report, error}) => error ? `Today's numbers are not available. ${error}`
+    : !maySeeToday() ? "These are the current values. To see the whole day, your token needs the right history."
+    : !report ? "Reading today's log…"
+    : [`Today's numbers are from ${formatTime(report.until_ms, "medium")}.`, ...gapTexts(report),
+       ...warningsOf(report)].join(" ");
+
 /** @param {AbortSignal} signal */
 export async function loadOverview(signal) {
-    const {limits, denied} = await fetchLimits(signal);
-    const fullness = (/** @type {import("./usage.js").Usage} */ limit) => limit.max ? limit.amount / limit.max : 0;
+    const today = latestToday(), usage = await request("GET", "usage");
 
-    $("#denied").hidden = denied.length === 0;
-    renderRows($("#denied"), denied.slice(0, LIMITS_SHOWN), deniedRow);
-    setText($("#denied .hint"), denied.length <= LIMITS_SHOWN ? ""
-        : `${LIMITS_SHOWN} of ${denied.length.toLocaleString()} limits and quotas`);
-    setText($("#slots"), limits.reduce((sum, limit) => sum + limit.amount, 0).toLocaleString());
-    renderRows($("#fullest"), limits.sort((a, b) => fullness(b) - fullness(a)).slice(0, LIMITS_SHOWN), limitRow);
-    setText($("#fullest .hint"), limits.length === 0 ? "No calls in the limits that you may see."
-        : limits.length > LIMITS_SHOWN ? `${LIMITS_SHOWN} of ${limits.length.toLocaleString()} limits` : "");
+    signal.throwIfAborted();
+    showPanel("#trunks", trunksOf(usage.limits, today), trunkRow, "No calls in the limits that you may see.",
+              TRUNKS_SHOWN);
+    showPanel("#denied", denialsIn(usage), deniedRow, "No calls were denied.", ROWS_SHOWN);
+    setText($("#today-remarks"), remarksOn(today));
+    await Promise.all([showQuotas(signal), showCounters(today, signal)]);
 }

@@ -1,10 +1,13 @@
 // The views of call limits and quotas.
-import {listAll, may, mayHistory, request, writePath} from "./api.js";
+import {listAll, may, mayHistory, request} from "./api.js";
 import {openTopUp} from "./corrections.js";
-import {$, confirmAction, describe, element, formatTime, historyLink, notifyWritten, periodText, plural, renderRows,
-        rowButton, setText} from "./dom.js";
+import {$, element, formatTime, historyLink, periodText, plural, renderRows, rowButton, setText,
+        viewUrl} from "./dom.js";
 import {openNewKey} from "./new_key.js";
+import {confirmReset} from "./quota_reset.js";
+import {amountText} from "./quota_totals.js";
 import {SearchView, searchTerms} from "./search.js";
+import {latestToday} from "./today.js";
 
 /**
  * @typedef {import("./api.js").Item & {amount: number, max?: number}} Usage
@@ -20,11 +23,13 @@ const quotas = new SearchView("quotas", quotaRow,
 let knownQuotas = [];
 
 $("#top-up-new").onclick = () => openNewKey(quotas.select.value, quotas.input.value.trim(), knownQuotas);
+$("#open-bill").onclick = () =>
+    location.hash = viewUrl("bill", {name: quotas.select.value || (knownQuotas.length === 1 ? knownQuotas[0] : "")});
 
 /** @param {string} kind @param {Usage & {period?: string}} usage @param {string[]} details */
-function usageRow(kind, {name, of, period, amount, max}, details) {
+export function usageRow(kind, {name, of, period, amount, max}, details) {
     const full = max !== undefined && amount >= max;
-    const text = amount.toLocaleString() + (max === undefined ? "" : ` of ${max.toLocaleString()}`);
+    const text = amountText(amount, {max, period});
 
     return element("li", {}, element(
         "div", {className: full ? "danger" : ""},
@@ -36,7 +41,7 @@ function usageRow(kind, {name, of, period, amount, max}, details) {
 }
 
 /** @param {Usage & {denied?: number}} limit */
-export const limitRow = limit => usageRow("limit", limit, [
+const limitRow = limit => usageRow("limit", limit, [
     limit.of ? limit.name : "", limit.denied ? `${plural(limit.denied, "call")} denied today at this node` : ""]);
 
 /** @param {Denials} denials */
@@ -47,16 +52,21 @@ export const deniedRow = ({kind, name, denied_today: count, last_denied_ms: last
     element("small", {}, (kind === "limit" ? "Limit" : "Quota") +
             (lastMs ? `, last at ${new Date(lastMs).toLocaleTimeString([], {timeStyle: "short"})}` : ""))));
 
-/** Returns those that have denied calls today. @param {string} kind @param {any[]} items */
-const denying = (kind, items) => items.filter(item => item.denied_today > 0)
-    .map(({name, denied_today, last_denied_ms}) => ({kind, name, denied_today, last_denied_ms}));
-/** @param {Denials} a @param {Denials} b */
-const mostFirst = (a, b) => b.denied_today - a.denied_today;
+/**
+ * Returns those that have denied calls today, most first.
+ * @param {{limits?: any[], quotas: any[]}} usage The response to GET /v1/usage. @returns {Denials[]}
+ */
+export const denialsIn = ({limits = [], quotas: names}) =>
+    [...limits.map(item => ({...item, kind: "limit"})), ...names.map(item => ({...item, kind: "quota"}))]
+        .filter(item => item.denied_today > 0).sort((a, b) => b.denied_today - a.denied_today)
+        .map(({kind, name, denied_today, last_denied_ms}) => ({kind, name, denied_today, last_denied_ms}));
 
-/** Returns the limits, sorted by name and key, and today's denials by limits and quotas. @param {AbortSignal} signal */
-export async function fetchLimits(signal) {
+/** Returns the limits, sorted by name and key. @param {AbortSignal} signal */
+async function fetchLimits(signal) {
     const [slots, usage] = await Promise.all([listAll("limits", {}, signal), request("GET", "usage")]);
     const inUse = new Set(slots.map(slot => slot.name));
+    const known = new Set(usage.limits.map((/** @type {Usage} */ limit) => limit.name));
+    const isForgotten = (/** @type {{name: string}} */ limit) => !known.has(limit.name);
     /** @type {Map<string, Usage & {denied?: number}>} */
     const limits = new Map();
 
@@ -66,22 +76,21 @@ export async function fetchLimits(signal) {
         limits.set(id, {name, of, max, amount: amount + 1});
     }
     // Denials are not counted by key, so a limit whose keys are in use shows them only in the overview.
-    for (const {name, max, denied_today: denied} of usage.limits)
+    for (const {name, max, denied_today: denied} of [...latestToday().limits.filter(isForgotten), ...usage.limits])
         if (!inUse.has(name) || limits.has(`${name} `))
             limits.set(`${name} `, {name, max: max || undefined, amount: 0, ...limits.get(`${name} `), denied});
     signal.throwIfAborted();
-    return {limits: [...limits].sort(([a], [b]) => a < b ? -1 : 1).map(([, limit]) => limit),
-            denied: [...denying("limit", usage.limits), ...denying("quota", usage.quotas)].sort(mostFirst)};
+    return [...limits].sort(([a], [b]) => a < b ? -1 : 1).map(([, limit]) => limit);
 }
 
 /** @param {AbortSignal} signal */
 export async function loadLimits(signal) {
-    const {limits} = await fetchLimits(signal);
+    const limits = await fetchLimits(signal);
 
     renderRows($("#limits-view"), limits, limitRow);
     setText($("#limits-view .summary"),
             limits.length > 0 ? "Calls in progress, updated automatically"
-                              : "No calls in the limits that you may see since this node started.");
+                              : "No calls in the limits that you may see.");
 }
 
 /** @param {Quota} quota */
@@ -90,17 +99,12 @@ function quotaRow(quota) {
     const change = quota.period.startsWith("for=") ? "Falls" : "Resets";
     const row = usageRow("quota", quota, [`${quota.name} ${periodText(quota.period)}`,
                                           quota.ends_ms ? `${change} ${formatTime(quota.ends_ms)}` : ""]);
-    const reset = async () => notifyWritten(
-        `Reset ${describe(quota)}.`, await request("DELETE", writePath("quotas", quota.name), {of: quota.of}),
-        `Nothing was reset: ${describe(quota)} has no total.`);
-    const confirmReset = () => confirmAction("Reset", "quota",
-                                             `The total of ${describe(quota)} will be 0 in all its periods.`, reset);
     const period = quota.period === "none" ? "" : periodText(quota.period);
 
     row.append(element(
         "span", {className: "actions"},
         may("correct", quota.name) ? rowButton("Top up", quota, () => openTopUp(quota), period) : "",
-        may("write", quota.name) ? rowButton("Reset", quota, confirmReset) : ""));
+        may("write", quota.name) ? rowButton("Reset", quota, () => confirmReset(quota)) : ""));
     return row;
 }
 
@@ -116,7 +120,7 @@ function showQuotaLinks(names) {
 /** @param {AbortSignal} signal @param {boolean} isPoll */
 export async function loadQuotas(signal, isPoll) {
     const [names, usage] = await Promise.all([quotas.loadNames(signal), request("GET", "usage")]);
-    const denied = denying("quota", usage.quotas).sort(mostFirst).slice(0, QUOTA_NAMES_MAX)
+    const denied = denialsIn({quotas: usage.quotas}).slice(0, QUOTA_NAMES_MAX)
         .map(each => `${each.name} (${each.denied_today.toLocaleString()})`);
 
     setText($("#quotas-denied"), denied.length > 0 ? `Calls denied today at this node: ${denied.join(", ")}` : "");

@@ -1,22 +1,25 @@
 // The view of votes, and the dialog that closes one. Until a vote is closed, the node stores only a hash of its name.
 import {list, may, request, session, writePath} from "./api.js";
-import {$, confirmAction, element, notifyWritten, openDialog, plural, renderRows, setText} from "./dom.js";
+import {$, confirmAction, element, notifyWritten, openDialog, plural, renderRows, setText, viewUrl} from "./dom.js";
 
-/** @typedef {{name: string | null, hash: string, closed: boolean, voters: number, counters: string[]}} Vote */
+/**
+ * @typedef {{name: string | null, hash: string, closed: boolean, forgotten: boolean, voters: number,
+ *            counters: string[], results: Map<string, number>}} Vote
+ */
 
 const COUNTERS_SHOWN = 6;
 const PAGE_MS = 10000; // Each page makes the node scan voters, so a listing is reused this long for each of its pages.
 
 const section = $("#votes-view");
-const cached = {votes: /** @type {Vote[]} */ ([]), dueMs: 0};
+const cached = {votes: /** @type {Vote[]} */ ([]), dueMs: 0, pages: 0};
 
 /** @param {string} a @param {string} b */
-const naturalOrder = (a, b) => a.localeCompare(b, "en", {numeric: true});
+export const naturalOrder = (a, b) => a.localeCompare(b, "en", {numeric: true});
 /** @param {Vote} vote */
-const titleOf = vote => vote.name || `Vote for ${patternOf(vote) || vote.counters[0]}`;
+export const titleOf = vote => vote.name || `Vote for ${patternOf(vote) || countersText(vote)}`;
 
-/** Returns the search that finds a vote's counters, such as song-*, or "". @param {Vote} vote */
-function patternOf({counters}) {
+/** Returns what a vote's counters have in common, such as song-*, or "". @param {Vote} vote */
+export function patternOf({counters}) {
     let [prefix] = /^.*[-._]/.exec(counters[0] || "") || [""];
 
     while (!counters.every(name => name.startsWith(prefix)))
@@ -25,22 +28,28 @@ function patternOf({counters}) {
 }
 
 /** Returns all votes, open ones first. A vote may be on several pages. @param {AbortSignal} signal */
-async function fetchVotes(signal) {
+export async function fetchVotes(signal) {
     /** @type {Map<string, Vote>} */
     const votes = new Map();
     let pages = 0;
 
     for await (const part of list("votes", {}, signal, () => pages++)) {
-        const vote = votes.get(part.hash) || {...part, voters: 0};
-        votes.set(part.hash, {hash: part.hash, name: vote.name || part.name, closed: vote.closed || part.closed,
-                              voters: vote.voters + part.voters,
-                              counters: [...new Set([...vote.counters, ...part.counters])].sort(naturalOrder)});
+        const vote = votes.get(part.hash) || {...part, voters: 0, results: new Map()};
+
+        for (const [counter, voters] of Object.entries(part.results))
+            vote.results.set(counter, (vote.results.get(counter) || 0) + voters);
+        votes.set(part.hash, {...vote, name: vote.name || part.name, closed: vote.closed || part.closed,
+                              forgotten: vote.forgotten || part.forgotten, voters: vote.voters + part.voters,
+                              counters: [...vote.results.keys()].sort(naturalOrder)});
     }
-    cached.dueMs = performance.now() + pages * PAGE_MS;
+    Object.assign(cached, {pages, dueMs: performance.now() + pages * PAGE_MS});
     cached.votes = [...votes.values()].sort(
         (a, b) => Number(a.closed) - Number(b.closed) || naturalOrder(titleOf(a), titleOf(b)));
     return cached.votes;
 }
+
+/** Returns the number of requests that the last listing took. */
+export const votePages = () => cached.pages;
 
 /**
  * Returns the closed votes of these counters, and the counters that belong to no vote.
@@ -104,13 +113,9 @@ const countersText = ({counters}) => counters.slice(0, COUNTERS_SHOWN).join(", "
 
 /** @param {Vote} vote */
 function voteRow(vote) {
-    const title = titleOf(vote), search = vote.counters.length === 1 ? vote.counters[0] : patternOf(vote);
+    const title = titleOf(vote);
     const mayClose = !vote.closed && (vote.name ? may("correct", vote.name) : session.token.correct.length > 0);
-    const showResults = () => {
-        $("#counters-view input").value = search;
-        addEventListener("hashchange", () => $("#counters-view h2").focus(), {once: true});
-        location.hash = "counters";
-    };
+    const showResults = () => location.hash = viewUrl("vote", {id: vote.hash});
 
     return element(
         "li", {className: vote.closed ? "closed" : ""},
@@ -118,7 +123,7 @@ function voteRow(vote) {
                 element("p", {}, element("bdi", {className: "key"}, title), " ",
                         element("span", {className: "tag"}, vote.closed ? "Closed" : "Open")),
                 element("small", {className: "voters"}), element("small", {}, countersText(vote))),
-        search ? element("button", {onclick: showResults, ariaLabel: `Results of ${title}`}, "Results") : "",
+        element("button", {onclick: showResults, ariaLabel: `Results of ${title}`}, "Results"),
         mayClose ? element("button", {className: "danger", ariaLabel: `Close ${title}`,
                                       onclick: () => openClose(vote)}, "Close") : "");
 }

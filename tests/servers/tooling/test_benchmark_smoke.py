@@ -17,7 +17,8 @@ ROWS = ("hits.*512 at a time: calls/s", "2,000 waiting", "1,024 outstanding: p99
         "late=fail.: per applied increment", "1 % changed: log", "delete 5,000 numbers: peak memory",
         "consoles showing the counters", "notes: peak memory of a backup", "join: longest call",
         "rolling counts of one key", "rolling counts from a checkpoint",
-        "listing 2,000 quota keys", "report of a limit", "request a month.*p99 of a call", "half reads")
+        "listing 2,000 quota keys", "report of a limit", "request a month.*p99 of a call", "half reads",
+        "consoles showing the first page")
 
 
 class Benchmark(ServerTest):

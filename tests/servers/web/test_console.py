@@ -85,9 +85,9 @@ class Console(ConsoleTest):
         self.open(PHONE)
         self.sign_in()
         self.click('[aria-label="Edit a in agent"]')
-        # The node's clock has to advance too: the console parses it from the Date header of every response.
-        self.window.run("const {now, parse} = Date; Date.now = () => now() + 3600_000;"
-                        "Date.parse = text => parse(text) + 3600_000")
+        # The node's clock has to advance too: the console reads it from every status.
+        self.window.run("const {now} = Date, {parse} = JSON; Date.now = () => now() + 3600_000; JSON.parse = text =>"
+                        "parse(text, (name, value) => name === 'time_ms' ? value + 3600_000 : value)")
         self.fill("#note-value", "202" + ENTER)
         self.wait_text("#editor .error", "has expired")
         self.window.press(ESCAPE)
@@ -138,7 +138,7 @@ class Console(ConsoleTest):
         self.click("#add")
         self.fill("#note-value", "spam")
         self.fill("#note-key", "Tel. 030 23125003" + ENTER)
-        self.wait_text("#editor .error", "enter one number as the key")
+        self.wait_text("#editor .error", "enter one number, and")
         self.fill("#note-key", "030 23125003 (Miller)" + ENTER)
         self.wait_text(".question", "not a phone number")
 
@@ -165,7 +165,7 @@ class Console(ConsoleTest):
         self.wait_text("#quotas-denied", "hotline (1)")
         self.click('[href="#overview"]')
         self.wait_text("#denied li", "1 denied")
-        self.click('[href="#notes"]')
+        self.click('[href="#lists"]')
         self.wait_text(".summary", "There are no notes")
         self.put("agent/a", "201")
         self.wait_keys("a")
@@ -292,7 +292,7 @@ class Console(ConsoleTest):
         self.fill("#note-name", "private" + TAB + "666" + TAB + "x" + ENTER)
         self.wait_text("#editor .error", "may not change private")
         self.fill("#note-name", "blacklist" + TAB + "k" * 129 + ENTER)
-        self.wait_text("#editor .error", "Key: expected")
+        self.wait_text("#editor .error", "Number or name: expected")
         self.fill("#note-key", "666")
         self.check_layout("editor")
         self.click("#note-delete")

@@ -66,7 +66,7 @@ class Setups(ConsoleTest):
         self.wait_text("#nodes", "Serving")
 
     def block_a_number(self):
-        self.click('[href="#notes"]')
+        self.click('[href="#lists"]')
         self.click("#add")
         self.window.press("blacklist" + TAB + "0301234567" + TAB + "spam" + ENTER)
         self.wait_text(".question", "There is no list blacklist yet")

@@ -1,51 +1,19 @@
 """Tests the console's history, activity and actions in a real browser, against a node that has run for two days."""
 
-import calendar
-
-from support.browser import DESKTOP, HOSTILE, PHONE
-from support.console import ENTER, TAB, ConsoleTest
-from support.harness import call, eventually, free_port
-from support.http_api import api_settings, token, wait_serving
+from support.browser import HOSTILE, PHONE
+from support.console import ENTER, MONDAY, TAB, SupervisorTest
+from support.harness import call, eventually
+from support.http_api import wait_serving
 from support.limit_callers import LimitCall, in_use
-from support.shifted_clock import DAY, HOUR, ShiftedClock
+from support.shifted_clock import DAY, HOUR
 
 LEFT, HOME, END = "\ue012", "\ue011", "\ue010"
-MONDAY = calendar.timegm((2027, 3, 8, 0, 0, 0))
-TOKENS = (token("anna", read="*", write="*", history="*", correct="*") +
-          token("ben", read="*", history="tickets", correct="song") + token("cleo", correct="prepaid"))
 CALLER = "030 1234567"
-PREPAID = "[script prepaid]\ncounter = prepaid\nof = ${callerid}\nby = ${arg1}\n"  # from recipes.md
 
 
-class Supervisor(ConsoleTest):
-    def setUp(self):
-        super().setUp()
-        self.port, self.tls, self.responses = free_port(), None, []
-        self.server = self.node(workers=1, node="country = 49", scripts=PREPAID + api_settings(self.port, TOKENS))
-        self.clock = ShiftedClock(self.server, MONDAY + 9 * HOUR)
-        self.server.start()
-        wait_serving(self.port)
-
-    def dial(self, *args):
-        return call(self.server, "count", args).variables
-
+class Supervisor(SupervisorTest):
     def dial_out(self):
         return self.dial("outbound", f"of={CALLER}", "max=2", "per=month")["TALLY_STATUS"]
-
-    def vote(self, counter, voter, vote="song"):
-        return self.dial(counter, f"once=0305550{voter}", f"vote={vote}")["TALLY_STATUS"]
-
-    def hold_trunk(self, calls, start, seconds):
-        self.clock.set(start)
-        held = [LimitCall(self.server, "trunk=3") for _ in range(calls)]
-        self.clock.set(start + seconds)
-        for each in held:
-            each.end()
-        eventually(lambda: in_use(self.server, "trunk") == 0, 20, "the slots are free")
-
-    def visit(self, page, size=DESKTOP, secret="secret-of-anna"):
-        self.open(size, fragment=page)
-        self.sign_in(secret)
 
     def lose_next_response(self):
         self.window.run("""const send = fetch;
@@ -55,11 +23,6 @@ class Supervisor(ConsoleTest):
                 window.fetch = send;
                 throw new Error("lost");
             });""")
-
-    def check_both_layouts(self, name):
-        for size, dark in ((PHONE, True), (DESKTOP, False)):
-            self.window.resize(*size, dark)
-            self.check_layout(name)
 
     def test_five_tasks_need_no_shell(self):
         self.hold_trunk(1, MONDAY + 10 * HOUR, 600)
@@ -82,7 +45,7 @@ class Supervisor(ConsoleTest):
     def top_up_a_quota(self):
         self.click('[aria-label="Top up 49301234567 in outbound per month"]')
         self.window.press("1" + TAB + "paid for more")
-        self.wait_text("#correction-text", "has used 2 of 2 per month. This lowers that to 1.")
+        self.wait_text("#correction-text", "has used 2 of 2 per month. Afterwards it has used 1 of 2 per month.")
         self.check_both_layouts("top-up")
         self.window.press(ENTER)
         self.wait_text("li", "1 of 2")
@@ -102,8 +65,10 @@ class Supervisor(ConsoleTest):
         self.check_both_layouts("votes")
         self.assertEqual([self.vote("song-1", 104), self.vote("act-1", 104, "act")], ["DENIED", "FINAL"])
         self.click('[aria-label="Results of song"]')
-        self.wait_text("#counters-closed", "The vote song is closed.")
+        self.wait_text("#vote-state", "Closed")
         self.check_both_layouts("closed-vote")
+        self.click("#vote-totals")
+        self.wait_text("#counters-closed", "The vote song is closed.")
 
     def reset_the_tickets(self):
         self.fill("#counters-view input", ENTER)
@@ -117,9 +82,9 @@ class Supervisor(ConsoleTest):
     def see_what_changed(self):
         self.click('[href="#activity"]')
         self.wait(".change", lambda texts: [text.split() for text in texts] == [
-            "Corrected by -41 anna".split(), ["Closed"], "Corrected by -1 anna: paid for more".split()])
-        self.wait_text(".summary", "The log has nothing before Mar 8, 2027")
+            "Corrected by -41 anna".split(), ["Closed"], "Topped up by 1 anna: paid for more".split()])
         self.wait_text(".summary", "Times are in your browser's time zone")
+        self.wait_text(".summary", "The log has nothing before Mar 8, 2027")
         self.check_both_layouts("activity")
         self.window.act('[name="what"] [value="all"]', "click")
         self.fill('[name="search"]', "+49 30 1234567" + ENTER)
@@ -127,7 +92,7 @@ class Supervisor(ConsoleTest):
 
     def see_that_the_trunk_was_full_yesterday(self):
         self.click('[href="#limits"]')
-        self.wait_text("#limits-view .summary", "No calls")  # This text moves the link.
+        self.wait_text("#limits-view li", "trunk")  # This text moves the link.
         self.click('[href="#history?kind=limit"]')
         self.wait_text("h2", "History of a limit")
         self.fill('#history-view [name="name"]', "trunk" + ENTER)
@@ -238,7 +203,7 @@ class Supervisor(ConsoleTest):
             self.window.press(ENTER)
             self.wait_text("#correction-text", f"{key} is new in prepaid")
             self.window.press("30" + ENTER)
-            self.wait_text("#notice", f"{key} in prepaid has now used -30 in total.")
+            self.wait_text("#notice", f"{key} in prepaid now has 30 left.")
             self.assertEqual(self.credit(caller), "-30")
         self.assertEqual(self.window.run("return document.activeElement.id"), "top-up-new")
 
@@ -248,7 +213,7 @@ class Supervisor(ConsoleTest):
         self.click("#correction .cancel")
         self.click("#top-up-new")
         self.fill("#new-key-of", "0049 30 1234567" + ENTER)
-        self.wait_text("#correction-text", "49301234567 in prepaid has used -30 in total.")
+        self.wait_text("#correction-text", "49301234567 in prepaid has 30 left.")
 
     def test_a_new_key_is_topped_up_in_the_chosen_period_even_if_that_has_no_totals_now(self):
         def count(*options):
@@ -269,7 +234,7 @@ class Supervisor(ConsoleTest):
         self.window.press("5")
         self.check_both_layouts("top-up-new")
         self.window.press(ENTER)
-        self.wait_text("#notice", "has now used -5 per day.")
+        self.wait_text("#notice", "now has 5 extra per day.")
         self.assertEqual([count("per=day"), count("per=month")], ["-4", "1"])
 
     def test_a_token_that_may_not_read_tops_up_the_duration_that_it_names(self):
@@ -283,43 +248,35 @@ class Supervisor(ConsoleTest):
         self.window.press(ENTER)
         self.wait_text("#correction-text", "may not read the total of 202 in prepaid")
         self.window.press("60" + ENTER)
-        self.wait_text("#notice", "202 in prepaid has now used -60 in 90 minutes.")
+        self.wait_text("#notice", "202 in prepaid now has 60 extra in 90 minutes.")
         self.assertEqual([self.dial("prepaid", "of=202", period)["TALLY_NUMBER"] for period in ("for=90m", "for=24h")],
                          ["-59", "1"])
 
-    def test_the_confirmation_points_out_a_duration_that_no_call_has_used(self):
-        def top_up(key, duration):
+    def test_a_top_up_in_a_duration_that_no_call_has_used_is_pointed_out_and_undone(self):
+        def choose(key, duration):
             self.click("#top-up-new")
             self.fill("#new-key-duration", duration)
             self.fill("#new-key-of", key + ENTER)
 
         self.dial("outbound", "of=201", "for=24h")
-        self.dial("outbound", "of=201", "per=month")
-        self.ask(200, "POST", "/v1/corrections/outbound", {"of": "203", "for": "24m", "by": -9},
-                 secret="secret-of-anna", key="a-mistake")
         self.visit("quotas")
-        self.wait_text(".summary", "3 quotas")
+        self.wait_text(".summary", "1 quota")
         self.click("#top-up-new")
         self.window.press("202" + TAB + "For" + TAB + "24m" + ENTER)
-        self.wait_text("#correction-warning", "calls have counted outbound with for=1d, not for=24m.")
-        self.check_both_layouts("top-up-warning")
-        self.click("#correction .cancel")
-        top_up("203", "24m")
-        self.wait_text("#correction-text", "203 in outbound has used -9")
-        self.wait_text("#correction-warning", "not for=24m.")
-        self.click("#correction .cancel")
-        top_up("201", "24h")
-        self.wait_text("#correction-text", "201 in outbound has used 1 in 1 day.")
-        self.click("#correction .cancel")
-        top_up("201", "1 decade")
-        self.wait_text("#correction-warning", "not for=1 decade.")
-        self.click("#correction .cancel")
-        top_up("202", "24 hours")
         self.wait_text("#correction-text", "202 is new in outbound")
-        self.assertEqual(self.texts("#correction-warning"), [])
+        self.window.press("9" + ENTER)
+        self.wait_text("#warning", "calls have counted this quota with for=1d, not for=24m.")
+        self.check_both_layouts("top-up-warning")
+        self.click("#undo")
+        self.wait_text("#notice", "Undone: 202 in outbound has now used 0")
+        self.wait_text(".summary", "2 quotas")
+        choose("201", "24 hours")
+        self.wait_text("#correction-text", "201 in outbound has used 1 ")
         self.window.press("5" + ENTER)
-        self.wait_text("#notice", "has now used -5")
-        self.assertEqual(self.dial("outbound", "of=202", "for=24h")["TALLY_NUMBER"], "-4")
+        self.wait_text("#notice", "now has 4 extra")
+        self.assertEqual(self.dial("outbound", "of=201", "for=24h")["TALLY_NUMBER"], "-3")
+        self.click('[href="#activity"]')
+        self.wait("#activity-view .actions", lambda texts: texts == ["Undo", "Undo", "Undone"])
 
     def test_a_period_that_the_node_doubts_is_topped_up_only_after_a_confirmation(self):
         self.ask(200, "POST", "/v1/corrections/prepaid", {"of": "201", "per": "month", "by": -9},
@@ -428,7 +385,7 @@ class Supervisor(ConsoleTest):
         self.click('[href="#counters"]')
         self.wait_keys("tickets", "song-1")
         self.assertEqual((self.texts("li a"), self.texts("li button")), (["tickets"], ["Compare"]))
-        self.click("li a")
+        self.click("#counters-view li a")
         self.click('[data-range="month"]')
         self.wait_text("#history-headline", "7 counted in the last 30 days")
         self.assertEqual(len(self.texts("#history-plot > div")), 30)

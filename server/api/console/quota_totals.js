@@ -1,0 +1,36 @@
+// Reads the totals of a quota's key, and puts them into words. A negative total is credit.
+import {listAll} from "./api.js";
+import {periodText} from "./dom.js";
+
+/** @typedef {import("./usage.js").Quota} Quota */
+
+/** Returns the options that select a total in a correction. @param {{of?: string, period?: string}} total */
+export function targetOf({of, period = ""}) {
+    const [option, value] = period === "none" && of ? ["per", "none"] : period.split("=");
+    return {of, ...value && {[option]: value}};
+}
+
+/** Returns the key's totals in all periods. @param {import("./api.js").Item} item @returns {Promise<Quota[]>} */
+export async function readTotals({name, of}) {
+    // The node searches the stored bytes, so the search ends before an escaped one.
+    const matches = await listAll("quotas", {name, search: (of || "").split("\\")[0]}, new AbortController().signal);
+    return matches.filter(total => total.of === of);
+}
+
+/**
+ * Returns a total as in "2 of 5" or "437 left".
+ * @param {number} amount @param {{max?: number, period?: string}} quota
+ */
+export function amountText(amount, {max, period}) {
+    if (amount >= 0)
+        return amount.toLocaleString() + (max === undefined ? "" : ` of ${max.toLocaleString()}`);
+    // Until a call has given the maximum of a period, only the credit on top of it is known.
+    return `${((max || 0) - amount).toLocaleString()} ${max === undefined && period !== "none" ? "extra" : "left"}`;
+}
+
+/**
+ * Returns what follows "has", as in "used 2 of 5 per day" or "437 left".
+ * @param {number} amount @param {Quota} quota
+ */
+export const balanceText = (amount, quota) => `${amount < 0 ? "" : "used "}${amountText(amount, quota)}` +
+    (amount < 0 && quota.period === "none" ? "" : ` ${periodText(quota.period)}`);
