@@ -302,6 +302,7 @@
     X(drop_notes_by_wall, "expired notes are deleted by the wall clock")             \
     X(drop_quotas_by_wall, "expired quotas are deleted by the wall clock")           \
     X(drop_receipts_by_wall, "receipts are deleted by the wall clock")               \
+    X(match_todays_period, "a repeat without a period misses an older receipt")      \
     X(keep_receipts, "receipts of corrections are never deleted")                    \
     X(outlast_keep_time, "erase-history does not shorten the life of receipts")      \
     X(drop_segments_by_wall, "retained segments are deleted by the wall clock")      \

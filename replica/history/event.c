@@ -63,7 +63,7 @@ uint64_t event_period_per(const char *unit)
     for (uint64_t i = 0; i < CALENDAR_UNITS; i++)
         if (strcmp(unit, verb_calendar_units[i]) == 0)
             return QUOTA_CALENDAR + i;
-    return 0;
+    return strcmp(unit, "none") == 0 ? QUOTA_ENDLESS : 0;
 }
 
 uint64_t event_period_for(const char *duration)

@@ -86,7 +86,7 @@ json_t *event_key_json(struct msg_text of);
 /* Returns a quota's period as listings show it, such as "per=day". */
 json_t *event_period_json(uint64_t period);
 /* Return the period of a quota that is counted with this per= or for=, or 0 if the text is
- * not a valid value. */
+ * not a valid value. The unit "none" names the total without a period. */
 uint64_t event_period_per(const char *unit);
 uint64_t event_period_for(const char *duration);
 

@@ -105,7 +105,7 @@ static const char *parse_report_option(struct history_query *query, const char *
         return "\"per\" and \"for\" are mutually exclusive";
     if (strcmp(name, "per") == 0) {
         query->period = event_period_per(text);
-        return query->period != 0 ? NULL : "expected hour, day, week or month";
+        return query->period != 0 ? NULL : "expected hour, day, week, month or none";
     }
     query->period = event_period_for(text);
     return query->period != 0 ? NULL : "expected a duration such as 24h";

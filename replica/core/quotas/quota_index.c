@@ -46,14 +46,20 @@ struct quota *quota_index_find(const struct quota_index *index, const char *pref
     return quota;
 }
 
-struct quota_record *quota_find_record(const struct quota *quota, const struct id *id)
+struct quota_record *quota_find_by_prefix(const struct quota *quota, const struct id *id,
+                                          size_t len)
 {
     struct quota_record *record = quota != NULL ? RB_ROOT(&quota->ids) : NULL;
     int order;
 
-    while (record != NULL && (order = memcmp(id->byte, record->id.byte, ID_BYTES)) != 0)
+    while (record != NULL && (order = memcmp(id->byte, record->id.byte, len)) != 0)
         record = order < 0 ? RB_LEFT(record, by_id) : RB_RIGHT(record, by_id);
     return record;
+}
+
+struct quota_record *quota_find_record(const struct quota *quota, const struct id *id)
+{
+    return quota_find_by_prefix(quota, id, ID_BYTES);
 }
 
 struct quota_key quota_record_key(const struct quota *quota, const struct id *id)

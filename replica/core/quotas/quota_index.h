@@ -142,6 +142,9 @@ struct quota *quota_index_find(const struct quota_index *index, const char *pref
                                uint8_t prefix_len);
 /* `quota` may be NULL. */
 struct quota_record *quota_find_record(const struct quota *quota, const struct id *id);
+/* Finds any record whose id begins with the first `len` bytes of `id`. */
+struct quota_record *quota_find_by_prefix(const struct quota *quota, const struct id *id,
+                                          size_t len);
 struct quota_name *quota_index_find_name(const struct quota_index *index,
                                          const char *name, size_t len);
 /* Finds a name, or adds it if it is missing. Returns NULL if out of memory. */

@@ -120,8 +120,10 @@ struct quota_receipt {
     const struct quota_record *stored; /* NULL if there is none */
     bool is_repeat;                    /* `stored` has not expired */
 };
+/* `period` is the one that the request names or, if it names none, that the node has chosen. */
 struct quota_receipt quota_receipt_find(const struct core *core,
-                                        const struct msg_request *request);
+                                        const struct msg_request *request,
+                                        uint64_t period);
 /* Returns the number of ops that quota_receipt_put() adds. */
 unsigned quota_receipt_ops(const struct core *core, const struct quota_receipt *receipt);
 /* Adds the receipt, if it applies, to the pending block. `count` is the value of the

@@ -11,6 +11,8 @@
 #include "replica/block/mutant.h"
 #include "replica/core/internal.h"
 
+enum { DIGEST_BYTES = 10 }; /* of a receipt's id */
+
 /* No request can name this key, because it is a control character. */
 static const struct msg_text reserved_key = {"\1", 1};
 
@@ -21,37 +23,43 @@ static bool is_correction(const struct msg_request *request)
     return request->tag_len > 0 && request->waits;
 }
 
-/* One id may correct several keys and periods, so a receipt's id depends on all three. */
-static struct quota_key receipt_key(const struct msg_request *request)
+/* One id may correct several keys and periods. A receipt's id is therefore a hash of the
+ * correction's id and key, followed by the period, which fits into the remaining bytes. */
+static struct quota_key receipt_key(const struct msg_request *request, uint64_t period)
 {
     const struct key_spellings *s = request->key_spellings;
     const struct msg_text of = s != NULL ? (struct msg_text){s->key[s->canonical].bytes,
                                                              s->key[s->canonical].len}
                                          : request->of;
-    const struct id in_period =
-        quota_derive_id(&request->id, request->for_ms << 8 | request->per);
-    const struct id id =
-        id_of_text((const char *)in_period.byte, ID_BYTES, of.len > 0 ? of.bytes : "",
+    struct id id =
+        id_of_text((const char *)request->id.byte, ID_BYTES, of.len > 0 ? of.bytes : "",
                    MUTANT(quota_share_receipts) ? 0 : of.len);
     struct msg_request reserved = *request;
 
+    for (size_t i = DIGEST_BYTES; i < ID_BYTES; i++, period >>= 8)
+        id.byte[i] = (uint8_t)period;
     reserved.of = reserved_key;
     return quota_key_of(&reserved, &id);
 }
 
 struct quota_receipt quota_receipt_find(const struct core *core,
-                                        const struct msg_request *request)
+                                        const struct msg_request *request,
+                                        uint64_t period)
 {
     struct quota_receipt r = {.applies =
                                   is_correction(request) && !MUTANT(quota_skip_receipt)};
+    /* Without a period, the original may have gone to another total than the node would
+     * choose today, so a receipt of any period matches. */
+    const bool any_period = request->per == PER_ANY && !MUTANT(match_todays_period);
     struct id id;
 
     if (!r.applies)
         return r;
-    r.key = receipt_key(request);
+    r.key = receipt_key(request, period);
     id = quota_key_id(&r.key);
-    r.stored = quota_find_record(
-        quota_index_find(quotas_index(core), r.key.bytes, r.key.prefix_len), &id);
+    r.stored = quota_find_by_prefix(
+        quota_index_find(quotas_index(core), r.key.bytes, r.key.prefix_len), &id,
+        any_period ? DIGEST_BYTES : ID_BYTES);
     r.is_repeat =
         r.stored != NULL && !quota_receipt_has_expired(core, r.stored, core_wall(core));
     return r;

@@ -604,7 +604,8 @@ enum core_verdict quotas_submit(struct core *core, const struct msg_request *req
 {
     struct target t = target_of(core, request);
     const struct quota_record *record = find_record(core, &t, request);
-    const struct quota_receipt receipt = quota_receipt_find(core, request);
+    const struct quota_receipt receipt = quota_receipt_find(
+        core, request, request->per == PER_ANY ? t.period : period_of(request));
     const struct id id = quota_key_id(&t.key), receipt_id = quota_key_id(&receipt.key);
     struct msg_request resolved = *request;
 

@@ -45,14 +45,13 @@ class FirstTopUp(ServerTest):
             self.assertIn("already at 0", node.ctl("add", name, "-1", "--of", "210", "--reason", "refund").stderr)
         self.assertIn("--per none avoids this warning", top_up(node, "--of", "201").stderr)
 
-    def test_per_none_names_the_total_without_a_period_and_only_add_takes_it(self):
+    def test_per_none_names_the_total_without_a_period_and_other_requests_refuse_it(self):
         avoid_midnight()
         node = self.node().start()
         status(node, "prepaid", "of=201", "per=day")
         self.assertIn("with --per day", top_up(node, "--of", "201", "--per", "none").stderr)
         for line in ("add prepaid -1 --reason x", "add prepaid -1 --reason x --of 201 --for 1h", "get prepaid --of 201",
-                     "set prepaid 0 --of 201", "count prepaid --of 201", "report prepaid",
-                     "when prepaid 9 --of 201 -- true"):
+                     "set prepaid 0 --of 201", "count prepaid --of 201", "when prepaid 9 --of 201 -- true"):
             done = node.ctl("--per", "none", *line.split(), check=False)
             self.assertNotEqual(done.returncode, 0, line)
             self.assertRegex(done.stderr, "per.*: expected", line)
@@ -87,6 +86,17 @@ class RepeatedTopUp(ServerTest):
         top_up(node, *key, "--id", ids[0])
         self.assertEqual(total(node, *key), -60)
 
+    def test_a_repeat_adds_nothing_whether_or_not_it_names_the_period(self):
+        node = self.start()
+        for key, period in enumerate((("--per", "none"), ("--per", "month"), ("--for", "24h"))):
+            status(node, "prepaid", f"of=k{key}", *([] if "none" in period else [f"{period[0][2:]}={period[1]}"]))
+            for payment, forms in enumerate(((period, ()), ((), period))):
+                done = [top_up(node, "--of", f"k{key}", "--id", f"p{payment}", *form) for form in forms]
+                self.assertEqual(["nothing was added" in each.stderr for each in done], [False, True], forms)
+            self.assertEqual(total(node, "--of", f"k{key}"), -119)
+        rows = node.ctl("--json", "report", "prepaid", "--per", "none").stdout.splitlines()
+        self.assertEqual([(row["of"], row["corrections"]) for row in map(json.loads, rows)], [("k0", -120)])
+
     def test_erase_history_shortens_that_to_keep_time_from_a_start_or_a_reload(self):
         log = "keep-time = 2d\nerase-history = yes"
         node = self.start(log=log)
@@ -102,7 +112,7 @@ class RepeatedTopUp(ServerTest):
 
     def test_an_idempotency_key_lasts_as_long_and_belongs_to_one_amount(self):
         port = free_port()
-        self.start(scripts=api_settings(port, token("shop", correct="prepaid")))
+        self.start(scripts=api_settings(port, token("shop", correct="prepaid", read="prepaid", history="prepaid")))
         wait_serving(port)
 
         def correct(amount):
@@ -113,6 +123,9 @@ class RepeatedTopUp(ServerTest):
         self.clock.set(START + 30 * DAY)
         self.assertEqual(correct(-60).json, {"number": -60, "total": 0, "status": "FINAL", "repeat": True})
         self.assertEqual(correct(-50).code, 422)
+        for period, rows in (("day", 1), ("none", 0)):
+            report = request(port, "GET", f"/v1/reports/prepaid?per={period}&since=31d", secret="secret-of-shop")
+            self.assertEqual(len(report.json["rows"]), rows)
 
 
 @pytest.mark.cluster

@@ -148,15 +148,18 @@ static struct msg_response request(struct months *x, enum verb verb, const char 
     return x->response;
 }
 
-/* Tops up a quota of the key, always with the same id. Returns true if that is a repeat. */
-static bool top_up(struct months *x, const struct key *key)
+/* Tops up a quota of the key, always with the same id, and with or without its period.
+ * Returns true if that is a repeat. */
+static bool top_up(struct months *x, const struct key *key, bool names_period)
 {
     const struct msg_request r = {.verb = VERB_COUNT,
                                   .id = id_of_text("p", 1, key->of, strlen(key->of)),
                                   .heard = node_position(x->node),
                                   .amount = -1,
                                   .waits = true,
-                                  .for_ms = key->ends_ms - key->written_ms,
+                                  .for_ms =
+                                      names_period ? key->ends_ms - key->written_ms : 0,
+                                  .per = names_period ? PER_NONE : PER_ANY,
                                   .of = {key->of, (uint8_t)strlen(key->of)},
                                   .name_len = 1,
                                   .name = "p",
@@ -195,7 +198,8 @@ static void check_key(struct months *x, struct key *key)
     if (START_MS + x->now_ms < key->written_ms + KEEP_MS &&
         !simdisk_contains(x->disk, key->of))
         broken("the history of %s is deleted before keep-time", key->of);
-    if (START_MS + x->now_ms < key->written_ms + KEEP_MS && !top_up(x, key))
+    if (START_MS + x->now_ms < key->written_ms + KEEP_MS &&
+        !top_up(x, key, x->now_ms / DAY_MS % 2 == 0))
         broken("the top-up for %s is applied again before keep-time", key->of);
     if (START_MS + x->now_ms < deadline_ms)
         return;
@@ -246,7 +250,7 @@ static void add_key(struct months *x)
     snprintf(key->of, sizeof key->of, "caller-%03u-x", (unsigned)x->figure[KEYS]++);
     request(x, VERB_REMEMBER, key->of, for_ms);
     request(x, VERB_COUNT, key->of, for_ms);
-    top_up(x, key);
+    top_up(x, key, true);
     run_seconds(x, 3);
 }
 

@@ -23,8 +23,6 @@ static enum ctl_exit parse_options(const char *const *option, struct report_quer
         return ctl_usage_error("--kind %s: expected counter, quota or limit", kind);
     if (per != NULL && duration != NULL)
         return ctl_usage_error("--per and --for are mutually exclusive");
-    if (per != NULL && strcmp(per, "none") == 0)
-        return ctl_usage_error("--per none: expected hour, day, week or month");
     r->sums_keys = option[CTL_OPT_SUM] != NULL;
     if (per != NULL)
         r->period = event_period_per(per);
