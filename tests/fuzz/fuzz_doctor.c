@@ -9,6 +9,7 @@
 #include "common/base/tcp_listener.h"
 #include "replica/ctl/cmd/doctor/freepbx.h"
 #include "replica/ctl/cmd/doctor/hidden_hook.h"
+#include "replica/ctl/cmd/doctor/outbound_rules.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 
@@ -42,6 +43,15 @@ static char *show_context(const char *context)
     return strdup(found != NULL ? found : "");
 }
 
+static void check_rules(const char *globals, const struct doctor_trunks *trunks)
+{
+    struct doctor d = {.lines = json_array()};
+
+    doctor_outbound_rules(&d, globals, show_context, trunks);
+    assert(json_array_size(d.lines) == 0 || strcasestr(globals, "TALLY_") != NULL);
+    json_decref(d.lines);
+}
+
 static void check_console(const char *text)
 {
     const struct doctor_dialplan p = doctor_parse_console(text, text, text);
@@ -49,6 +59,7 @@ static void check_console(const char *text)
 
     dialplan = text;
     trunks = doctor_read_trunks(show_context);
+    check_rules(text, &trunks);
     assert(doctor_parse_setting(text + strspn(text, " ")) == DOCTOR_SETTING_NONE ||
            strchr(text, '=') != NULL);
     assert(trunks.has_subroutine || !(trunks.is_hooked || trunks.follows_channels));

@@ -47,10 +47,12 @@ def reported(node, name):
 class MeteredOffice:
     """Every party answers, except that a phone forwards a call for an outside number to that number."""
 
+    phone_names = PHONES
+
     def __init__(self, release):
         self.pbx = pbx = Pbx(release, "")
         pbx.callees.close()
-        self.phones = Softphones(pbx.sip_port, PHONES + TRUNKS)
+        self.phones = Softphones(pbx.sip_port, self.phone_names + TRUNKS)
         endpoints = self.phones.endpoints(lambda name: "from-pstn" if name in TRUNKS else "from-internal")
         rtp = free_port(RTP_PORTS)
         write(pbx.folder, extensions="[globals]\n#include globals_custom.conf\n#include extensions_custom.conf\n",
@@ -78,7 +80,7 @@ class MeteredOffice:
     def reset_parties(self):
         self.ringing = set()  # The numbers that nobody answers by themselves.
         for party in self.phones:
-            party.respond = self.phone_response if party.name in PHONES else self.carrier_response
+            party.respond = self.phone_response if party.name in self.phone_names else self.carrier_response
 
     def carrier_response(self, number):
         return RINGING if number in self.ringing else OK

@@ -25,6 +25,7 @@ from support.limit_callers import in_use
 
 CONFIGS = os.path.join(ROOT, "tests", "asterisk")
 BASE_INCLUDE, FREEPBX_INCLUDE = "extensions_tally.conf", "extensions_tally_freepbx.conf"
+OVERRIDE_INCLUDE = "extensions_tally_freepbx_override.conf"
 _rtp_sequence = itertools.count()
 
 
@@ -146,6 +147,7 @@ class Pbx:
               pjsip=read(self.folder, "pjsip.conf").replace("@SIP_PORT@", str(self.sip_port))
               .replace("@CALLEES_PORT@", str(self.callees.port)),
               extensions=self.expand(read(self.folder, "extensions.conf")), extensions_custom="", globals_custom="",
+              extensions_override_freepbx="",
               rtp=f"[general]\nrtpstart = {rtp_port + 1}\nrtpend = {rtp_port + 78}\nstrictrtp = no\n", pjproject="",
               cdr="[general]\nunanswered = yes\n", cdr_manager="[general]\nenabled = yes\n")
         self.pid = self.ami = None
@@ -186,6 +188,7 @@ class Pbx:
     def expand(self, dialplan):
         call = r"Macro(\1,\2)" if self.release == 16 else r"Gosub(macro-\1,s,1(\2))"
         leave = "MacroExit()" if self.release == 16 else "Return()"
+        dialplan = re.sub(r"(?m)^@(1[67])(.*\n)", lambda line: line[2] * (int(line[1]) == self.release), dialplan)
         return re.sub(r"(?m)\bCALL\(([\w-]+),?(.*)\)$", call, dialplan).replace("LEAVE()", leave)
 
     def use(self, node, custom, includes=(BASE_INCLUDE, FREEPBX_INCLUDE), **variables):

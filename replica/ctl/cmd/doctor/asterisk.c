@@ -311,7 +311,7 @@ void doctor_asterisk(struct doctor *d)
     int code;
 
     check_last_limits(d);
-    doctor_blacklist(d);
+    (void)doctor_number_list(d, "blacklist", "blacklist");
     if (d->conf == NULL || d->conf->workers == 0)
         return;
     code = run_console("module show", &modules);

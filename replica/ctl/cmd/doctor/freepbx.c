@@ -8,128 +8,24 @@
 #include "common/text/name.h"
 #include "common/text/phone.h"
 #include "replica/ctl/cmd/doctor/hidden_hook.h"
+#include "replica/ctl/cmd/doctor/outbound_rules.h"
 #include "replica/ctl/lib/client/paged_entry_listing.h"
-
-#define FREEPBX_FILE "extensions_tally_freepbx.conf"
-
-enum { CONTEXTS_MAX = 64, CONTEXT_NAME_SIZE = sizeof "macro-" + NAME_MAX_BYTES };
 
 /* ---- the dialplan ---- */
 
-static const char *next_line(const char *line)
-{
-    line += strcspn(line, "\n");
-    return line + (*line == '\n');
-}
-
-static bool begins_with(const char *text, const char *prefix)
-{
-    return strncasecmp(text, prefix, strlen(prefix)) == 0;
-}
-
-/* A breadth-first search for the contexts that one context leads to. */
-struct search {
-    const char *goal;
-    bool found;
-    char context[CONTEXTS_MAX][CONTEXT_NAME_SIZE];
-    size_t count;
-};
-
-/* Queues the context `prefix` + name[0..len), unless it has been queued before. */
-static void add_context(struct search *s, const char *prefix, const char *name,
-                        size_t len)
-{
-    char context[CONTEXT_NAME_SIZE];
-
-    if (!name_valid(name, len))
-        return;
-    snprintf(context, sizeof context, "%s%.*s", prefix, (int)len, name);
-    s->found = s->found || strcmp(context, s->goal) == 0;
-    for (size_t i = 0; i < s->count; i++)
-        if (strcmp(s->context[i], context) == 0)
-            return;
-    if (s->count < CONTEXTS_MAX)
-        memcpy(s->context[s->count++], context, strlen(context) + 1);
-}
-
-/* Adds the contexts that an application names, as in Gosub(x,s,1), GotoIf(1?x,s,1), Macro(x)
- * or MacroIf(1?x). */
-static void add_targets(struct search *s, const char *application)
-{
-    const bool is_macro =
-        memmem(application, strcspn(application, "\n"), "Macro", strlen("Macro")) != NULL;
-
-    for (const char *at = application;
-         *(at += strcspn(at, "(?:\n")) != '\0' && *at != '\n';) {
-        const size_t len = strcspn(++at, ",()?: \n");
-
-        if (is_macro)
-            add_context(s, "macro-", at, len);
-        if (at[len] == ',')
-            add_context(s, "", at, len);
-    }
-}
-
-/* A line of a context begins with its priority, as in "2. Return()", unless it has a label or
- * starts an extension. Such a plain line cannot be reached after a return, unless the
- * dialplan jumps by number. An empty line ends the context.
- * Source: Asterisk main/pbx.c, show_dialplan_helper(). */
-static void search_context(struct search *s, const char *line)
-{
-    bool returned = false, jumps = false;
-
-    for (; *line != '\0' && *line != '\n'; line = next_line(line)) {
-        const char *dot = memmem(line, strcspn(line, "\n"), ". ", 2),
-                   *application = dot != NULL ? dot + 2 : "",
-                   *quote = line + strcspn(line, "'\n");
-
-        if (begins_with(line + strspn(line, " "), "Include =>") && *quote == '\'')
-            add_context(s, "", quote + 1, strcspn(quote + 1, "',\n"));
-        if (returned && !jumps && line + strspn(line, " 0123456789") == dot)
-            continue;
-        add_targets(s, application);
-        jumps = jumps || begins_with(application, "Goto");
-        returned =
-            begins_with(application, "Return(") || begins_with(application, "MacroExit(");
-    }
-}
-
-/* Returns false if the context does not exist. Otherwise searches it, unless `s` is NULL. */
-static bool read_context(doctor_show_context *show, struct doctor_trunks *t,
-                         const char *name, struct search *s)
-{
-    char *output = t->console_failed ? NULL : show(name);
-    const char *heading = output != NULL ? strstr(output, "[ Context '") : NULL;
-    const bool exists = heading != NULL;
-
-    t->console_failed = output == NULL;
-    if (exists && s != NULL)
-        search_context(s, next_line(heading));
-    free(output);
-    return exists;
-}
-
-static bool leads_to(doctor_show_context *show, struct doctor_trunks *t, const char *from,
-                     const char *to)
-{
-    struct search s = {.goal = to};
-
-    add_context(&s, "", from, strlen(from));
-    for (size_t i = 0; i < s.count && !s.found; i++)
-        read_context(show, t, s.context[i], &s);
-    return s.found;
-}
-
 struct doctor_trunks doctor_read_trunks(doctor_show_context *show)
 {
+    struct dialplan_console console = {.show = show};
     struct doctor_trunks t = {0};
 
-    t.has_subroutine = read_context(show, &t, "tally-trunk", NULL);
+    t.has_subroutine = dialplan_exists(&console, "tally-trunk");
     if (t.has_subroutine) {
-        t.is_hooked = leads_to(show, &t, FREEPBX_TRUNK_HOOK, "tally-trunk");
-        t.follows_channels = leads_to(show, &t, "tally-trunk", "tally-outbound") &&
-                             read_context(show, &t, "tally-outbound", NULL);
+        t.is_hooked = dialplan_leads_to(&console, FREEPBX_TRUNK_HOOK, "tally-trunk");
+        t.follows_channels =
+            dialplan_leads_to(&console, "tally-trunk", "tally-outbound") &&
+            dialplan_exists(&console, "tally-outbound");
     }
+    t.console_failed = console.failed;
     return t;
 }
 
@@ -243,6 +139,7 @@ bool doctor_trunks(struct doctor *d, const char *globals, doctor_show_context *s
             " with the current versions, keep "
             "your TALLY= line, and reload the dialplan",
             "an include file is from an older release: a transfer can release the slot of a busy trunk");
+    doctor_outbound_rules(d, globals, show, &t);
     if (!has_limit)
         return t.has_subroutine;
     if (!t.has_subroutine)
@@ -261,7 +158,7 @@ bool doctor_trunks(struct doctor *d, const char *globals, doctor_show_context *s
     return t.has_subroutine;
 }
 
-/* ---- the blacklist ---- */
+/* ---- lists of phone numbers ---- */
 
 /* Without `country`, an international number is stored as its digits, and a prefix keeps
  * its form. */
@@ -271,14 +168,20 @@ static bool is_international(const char *key)
            (key[strspn(key, "0123456789")] == '\0' && phone_may_be_international(key));
 }
 
-/* Unlike listing_each(), this prints no error if the node cannot list its notes. */
-static bool has_international_numbers(struct doctor *d)
+/* Unlike listing_each(), this prints no error if the node cannot list its notes. Returns
+ * false in that case. */
+static bool find_international_number(struct doctor *d, const char *name, bool *is_empty,
+                                      bool *found)
 {
+    const bool has_country =
+        json_get_number(json_object_get(d->status, "settings"), "country") != 0;
     json_t *page = NULL;
-    bool found = false;
+    bool listed;
 
+    *is_empty = true;
+    *found = false;
     do {
-        json_t *request = listing_request("notes", "blacklist", page);
+        json_t *request = listing_request("notes", name, page);
         const json_t *note;
         size_t i;
 
@@ -287,20 +190,27 @@ static bool has_international_numbers(struct doctor *d)
         (void)ctl_node_try_request(&d->ctl->node, request, CTL_TIMEOUT_MS, &page);
         json_array_foreach(json_object_get(page, "notes"), i, note)
         {
-            found = found || is_international(json_get_text(note, "of", ""));
+            *is_empty = false;
+            *found = *found ||
+                     (!has_country && is_international(json_get_text(note, "of", "")));
         }
-    } while (!found && json_get_true(page, "more"));
+    } while (!*found && (*is_empty || !has_country) && json_get_true(page, "more"));
+    listed = json_is_array(json_object_get(page, "notes"));
     json_decref(page);
-    return found;
+    return listed;
 }
 
-void doctor_blacklist(struct doctor *d)
+bool doctor_number_list(struct doctor *d, const char *check, const char *name)
 {
-    if (d->status != NULL &&
-        json_get_number(json_object_get(d->status, "settings"), "country") == 0 &&
-        has_international_numbers(d))
+    bool is_empty, found;
+
+    if (d->status == NULL || !find_international_number(d, name, &is_empty, &found))
+        return true;
+    if (found)
         doctor_say(
-            d, "blacklist",
+            d, check,
             "set country in [node] of tally.conf to your calling code, such as 49, and run: systemctl reload tally",
-            "it has international numbers, which match no caller ID in national format, because country is not set");
+            "the list %s has international numbers, which match no number in national format, because country is not set",
+            name);
+    return !is_empty;
 }

@@ -2,17 +2,17 @@
  * are set up as in deploy/docs/freepbx.md, but have no effect. */
 #ifndef REPLICA_CTL_CMD_DOCTOR_FREEPBX_H
 #define REPLICA_CTL_CMD_DOCTOR_FREEPBX_H
+#include "replica/ctl/cmd/doctor/dialplan_search.h"
 #include "replica/ctl/cmd/doctor/doctor.h"
 
-/* Returns the output of the console command "dialplan show CONTEXT", which the caller frees,
- * or NULL if the console fails. Contexts are read one by one, because no call can advance
- * while Asterisk lists its dialplan, which on FreePBX has tens of thousands of lines. */
-typedef char *doctor_show_context(const char *context);
+#define FREEPBX_FILE "extensions_tally_freepbx.conf"
 
 /* `globals` is the output of "dialplan show globals". Returns true if the include file for
  * FreePBX is loaded, and the console still responds. */
 bool doctor_trunks(struct doctor *d, const char *globals, doctor_show_context *show);
-void doctor_blacklist(struct doctor *d);
+/* Reports under `check` if the notes `name` have numbers that calls cannot match. Returns
+ * false if the node has no such notes. */
+bool doctor_number_list(struct doctor *d, const char *check, const char *name);
 
 struct doctor_trunks {
     bool console_failed;   /* the other members are then unreliable */

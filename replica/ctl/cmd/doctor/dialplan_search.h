@@ -1,0 +1,38 @@
+/* replica/ctl/cmd/doctor/dialplan_search.h: Reads the loaded dialplan through Asterisk's
+ * console, and follows its jumps from one context to another. */
+#ifndef REPLICA_CTL_CMD_DOCTOR_DIALPLAN_SEARCH_H
+#define REPLICA_CTL_CMD_DOCTOR_DIALPLAN_SEARCH_H
+#include <stdbool.h>
+#include <string.h>
+
+/* Returns the output of the console command "dialplan show CONTEXT", which the caller frees,
+ * or NULL if the console fails. Contexts are read one by one, because no call can advance
+ * while Asterisk lists its dialplan, which on FreePBX has tens of thousands of lines. */
+typedef char *doctor_show_context(const char *context);
+
+struct dialplan_console {
+    doctor_show_context *show;
+    bool
+        failed; /* No further command is sent, and every context appears to be missing. */
+};
+
+/* Returns the lines of a context, or of EXTENSION@CONTEXT, which the caller frees, or NULL
+ * if it does not exist. */
+char *dialplan_read(struct dialplan_console *console, const char *context);
+bool dialplan_exists(struct dialplan_console *console, const char *context);
+/* Returns true if `from` names the context `to`, directly or through other contexts. */
+bool dialplan_leads_to(struct dialplan_console *console, const char *from,
+                       const char *to);
+
+static inline const char *next_line(const char *line)
+{
+    line += strcspn(line, "\n");
+    return line + (*line == '\n');
+}
+
+static inline bool begins_with(const char *text, const char *prefix)
+{
+    return strncasecmp(text, prefix, strlen(prefix)) == 0;
+}
+
+#endif

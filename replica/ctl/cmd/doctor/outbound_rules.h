@@ -1,0 +1,12 @@
+/* replica/ctl/cmd/doctor/outbound_rules.h: tallyctl doctor checks the settings of FreePBX's
+ * outbound rules (deploy/docs/freepbx.md), and lists the rules that are in force. */
+#ifndef REPLICA_CTL_CMD_DOCTOR_OUTBOUND_RULES_H
+#define REPLICA_CTL_CMD_DOCTOR_OUTBOUND_RULES_H
+#include "replica/ctl/cmd/doctor/freepbx.h"
+
+/* `globals` is the output of "dialplan show globals". Without any rule, this sends no
+ * console command. */
+void doctor_outbound_rules(struct doctor *d, const char *globals,
+                           doctor_show_context *show, const struct doctor_trunks *trunks);
+
+#endif

@@ -1,0 +1,357 @@
+"""The outbound rules of deploy/docs/freepbx.md, with SIP calls through dialplans structured like FreePBX 17 and 16."""
+
+import json
+import os
+import re
+import shlex
+import signal
+import time
+
+import pytest
+
+from support.asterisk.freepbx_office import EXTENSIONS, FREEPBX_PATHS, FreepbxOffice
+from support.asterisk.metered_office import number_on, reported, talk
+from support.asterisk.one_asterisk import doctor_findings
+from support.asterisk.pbx import BASE_INCLUDE, FREEPBX_INCLUDE, read, write
+from support.asterisk.softphones import OK, UNAVAILABLE
+from support.harness import ROOT, ServerTest, alive, avoid_midnight, eventually
+
+GUIDE = read(ROOT, "deploy", "docs", "freepbx.md")
+RELEASED = [os.path.join(ROOT, "tests", "released", "asterisk-ce8e617", name) for name in (BASE_INCLUDE, FREEPBX_INCLUDE)]
+ALL_RULES = dict(re.findall(r"(?m)^    (TALLY_(?:BARRED|MONTHLY_\w+|PREPAID|FRAUD_CAP))=(.*)", GUIDE))
+LISTED, LOCKED = "telephone-number is disabled", "your extension is disabled"
+NO_CALLS, NO_MINUTES = "calling is disabled", "vm-youhave vm-no minutes"
+FORBIDDEN = 403
+
+
+class RulesTest(ServerTest):
+    """The tests of a class share one Asterisk. Each test has its own node."""
+
+    release = 17
+
+    @classmethod
+    def setUpClass(cls):
+        cls.office = FreepbxOffice(cls.release)
+        cls.addClassCleanup(cls.office.close)
+
+    def setUp(self):
+        super().setUp()
+        avoid_midnight()
+        if not self.office.pbx.pid or not alive(self.office.pbx.pid):
+            self.office.start()
+        self.ami, self.log_start = self.office.ami, len(self.office.pbx.log())
+        self.node_ = self.node(scripts="", workers=1)
+        with open(self.node_.conf, "a", encoding="utf-8") as file:
+            file.write("\n[node]\ncountry = 49\n")
+        self.node_.start()
+        self.addCleanup(self.end_calls)
+
+    def end_calls(self):
+        self.office.reset_parties()
+        eventually(lambda: time.sleep(0.1) or not self.ami.cli("channel request hangup all").strip(), 30,
+                   "all channels end")
+        for party in self.office.phones:
+            party.received.clear()
+        for family in "CF", "CFB":
+            self.ami.cli(f"database deltree {family}")
+        self.ami.events.clear()
+
+    def node_logs(self):
+        log = re.sub(r".*AGI [RT]x .*\n", "", self.office.pbx.log()[self.log_start:])
+        return f"{super().node_logs()}--- Asterisk\n{log[-20000:]}"
+
+    def use(self, custom="", **settings):
+        self.office.use(self.node_, custom, **settings)
+
+    def in_seconds(self):
+        """Returns include files whose rules count seconds in place of minutes."""
+        text = read(ROOT, "deploy", "asterisk", FREEPBX_INCLUDE)
+        write(self.folder, seconds=text.replace("Gosub(tally-minutes,s,1(${ARG1},", "Gosub(tally-minutes,s,1(${ARG1},unit=second,"))
+        return BASE_INCLUDE, os.path.join(self.folder, "seconds.conf")
+
+    def run_guide_command(self, start):
+        self.node_.ctl(*shlex.split(re.search(rf"(?m)^ *tallyctl ({start}.*)", GUIDE)[1]))
+
+    def connects(self, phone, number=None):
+        """Places a call, and hangs up as soon as a carrier has answered."""
+        call = self.office[phone].call(number or number_on(0))
+        self.assertEqual(call.result(), OK)
+        call.hang_up()
+
+    def refusal(self, phone, number=None):
+        """Places a call that must reach no trunk, and returns what the caller hears after the apology."""
+        start, dialed = len(self.office.pbx.flush_log()), len(self.ami.find("DialBegin"))
+        self.assertEqual(self.office[phone].call(number or number_on(0)).result(), FORBIDDEN)
+        self.assertEqual([event for event in self.ami.find("DialBegin")[dialed:] if "trunk" in event["DestChannel"]], [])
+        return " ".join(re.findall(r"Playing '([^'.]*)", self.office.pbx.flush_log()[start:])[2:])
+
+    def requests(self, start):
+        return re.findall(r'AGI\("[^"]*", "agi://[^/]*/([^@"][^"]*)', self.office.pbx.flush_log()[start:])
+
+    def warnings(self):
+        return [f"{each['name']}: {each['advice']}"
+                for each in json.loads(self.node_.ctl("--json", "status", check=False).stdout)["warnings"]]
+
+    def doctor(self):
+        return doctor_findings(self.node_, self.folder, self.office.pbx.chroot, self.office.pbx.ami_port, "rules")
+
+    def assertBilled(self, **quotas):
+        self.office.wait_idle()
+        self.assertEqual({name: reported(self.node_, name) for name in quotas}, quotas)
+
+    def assertQuiet(self):
+        lines = [line for level in (" WARNING", " ERROR") for line in self.office.log_lines(level, self.log_start)
+                 if not re.search("chan_pjsip.c|app_macro.c|already in use|pbx_config.c|is locked", line)]
+        self.assertEqual(lines + self.warnings(), [])
+
+
+class Charging(RulesTest):
+    def test_every_call_path_is_charged_once_to_its_extension_with_the_carriers_time(self):
+        self.use(includes=self.in_seconds(), TALLY_MONTHLY_CALLS=100, TALLY_MONTHLY_MINUTES=500)
+        calls = {phone: getattr(self.office, path)(phone, number_on(0))
+                 for phone, path in zip(EXTENSIONS[:len(FREEPBX_PATHS)], FREEPBX_PATHS)}
+        calls["no-phone"] = self.office.ring_group_from_outside(number_on(0))
+        self.assertBilled(minutes={phone: talk(call) for phone, call in calls.items()}, outbound=dict.fromkeys(calls, 1))
+        self.assertEqual(self.warnings(), [])
+
+    def test_second_device_is_charged_to_its_user_and_a_forged_caller_id_to_nobody(self):
+        self.use("[from-pstn-custom]\nexten => _0X.,1,Goto(from-internal,${EXTEN},1)\n", TALLY_MONTHLY_CALLS=1)
+        self.connects("99101")
+        for _ in range(2):
+            self.assertEqual(self.office.from_outside(number_on(0)).result(), OK)
+        self.assertEqual(reported(self.node_, "outbound"), {"101": 1, "no-phone": 2})
+
+    def test_call_counts_once_over_two_trunks_and_not_at_all_if_both_are_full(self):
+        self.use(TALLY_MONTHLY_CALLS=5, TALLY_MONTHLY_MINUTES=5, TALLY_FRAUD_CAP="5,for=1h", TALLY_MAX_1=1, TALLY_MAX_2=1)
+        self.office["trunk1"].respond = lambda _: UNAVAILABLE
+        second = self.office.direct("101", number_on(0))
+        self.office.reset_parties()
+        time.sleep(1)  # The watcher releases the slot of the failed attempt.
+        first = self.office.direct("102", number_on(0))
+        self.assertEqual(self.office["103"].call(number_on(0)).result(), UNAVAILABLE)
+        self.assertEqual([call.hang_up().party.name for call in (first, second)], ["trunk1", "trunk2"])
+        self.assertBilled(**dict.fromkeys(("outbound", "minutes", "toll-fraud"), {"101": 1, "102": 1}))
+        self.assertQuiet()
+
+    def test_phone_that_transfers_its_outside_call_to_another_number_pays_for_both(self):
+        self.use(TALLY_MONTHLY_CALLS=5, TALLY_MONTHLY_MINUTES=5)
+        call = self.office["101"].call(first := number_on(0))
+        self.office.answered(first)
+        call.transfer(second := number_on(0))
+        self.office.answered(second).hang_up()
+        self.assertBilled(outbound={"101": 2}, minutes={"101": 2})
+
+    def test_custom_trunk_is_metered_without_the_override_and_keeps_its_own_subroutine(self):
+        self.use("[own]\nexten => s,1,UserEvent(Sent,What: own ${ARG1})\n same => n,Return()\n", override=False,
+                 CUSTOM_1="yes", TRUNK_OPTIONS="TU(own^a)", TALLY_MONTHLY_MINUTES=5)
+        self.connects("101")
+        self.assertBilled(minutes={"101": 1})
+        self.assertTrue(self.ami.find("UserEvent", What="own a"))
+
+    def test_call_counts_once_if_a_custom_trunk_leads_back_to_the_routes(self):
+        self.use("[from-internal-custom]\nexten => 5000,1,Gosub(route,s,1(3))\n same => n,CALL(dialout-trunk,3,0301,,off)\n",
+                 CUSTOM_3="yes", OUT_3="AMP:Local/$OUTNUM$@from-internal", TRUNK_3="Local/NUMBER@from-internal",
+                 TALLY_MONTHLY_CALLS=5, TALLY_MONTHLY_MINUTES=5)
+        self.connects("101", "5000")
+        self.assertBilled(outbound={"101": 1}, minutes={"101": 1})
+        self.assertQuiet()
+
+    def test_override_keeps_the_e_mail_and_the_music_of_a_route(self):
+        for notify, settings in ("call", {}), ("call", {"TALLY_MONTHLY_MINUTES": 5}), ("", {"TALLY_PREPAID": 201}):
+            self.ami.events.clear()
+            self.use("[macro-dialout-trunk-predial-hook]\nexten => s,1,Set(DIAL_TRUNK_MOH=jazz)\n"
+                     " same => n,Gosub(tally-trunk,s,1)\n same => n,LEAVE()\n", NOTIFY=notify, **settings)
+            self.office.direct("101", number := number_on(0)).hang_up()
+            self.assertEqual([event["What"] for event in self.ami.find("UserEvent", UserEvent="Sent")],
+                             ["music jazz"] * (self.release == 17) + [f"e-mail {number}|1"] * bool(notify))
+        self.assertBilled(minutes={"101": 1})
+
+    def test_without_rules_requests_and_call_records_are_those_of_the_last_release(self):
+        def observe(**setup):
+            self.use(TALLY_LIMIT_1="carrier=30", **setup)
+            log_start, start = len(self.office.pbx.flush_log()), len(self.ami.events)
+            for path in "direct", "follow_me_hunt":
+                getattr(self.office, path)("101", "0301234" + str(len(path))).hang_up()
+                self.office.wait_idle()
+                self.office["trunk1"].received.clear()
+            fields = "Source", "Destination", "DestinationContext", "LastApplication", "Disposition"
+            records = sorted([*(record[name] for name in fields), re.sub(r"\d{10}", "TIME", record["LastData"])[:60]]
+                             for record in self.office.pbx.flush_records(start))
+            self.ami.events.clear()
+            return [request.rstrip(",") for request in self.requests(log_start)], records
+        released = observe(includes=RELEASED, override=False)
+        self.assertEqual(released[0], ["limit,carrier=30"] * 2)
+        self.assertEqual(observe(), released)
+        self.assertEqual(observe(override=False), released)
+
+
+class Refusing(RulesTest):
+    def test_barred_numbers_match_whatever_the_trunk_adds_or_strips(self):
+        self.run_guide_command("remember barred=.*\\*")
+        self.node_.ctl("remember", "barred=yes", "--of", "+49 30 7654321")
+        for dial_rules in {"STRIP_1": 1, "PREPEND_1": "01013"}, {"STRIP_1": 2}:
+            self.use(TALLY_BARRED=ALL_RULES["TALLY_BARRED"], **dial_rules)
+            self.assertEqual(self.refusal("101", "09001234567"), LISTED)
+        self.assertEqual(self.refusal("101", "0049307654321"), LISTED)
+        self.use(TALLY_BARRED='"barred"', PREPEND_1="030")
+        self.assertEqual(self.refusal("101", "7654321"), LISTED)
+        self.use(TALLY_BARRED="barred", PREPEND_1="0900")
+        self.connects("101", "0307654322")
+        self.assertQuiet()
+
+    def test_monthly_calls_have_a_default_and_exceptions(self):
+        self.use(TALLY_MONTHLY_CALLS='"1, 1102=0, 102=2, 103=unlimited, 104=0"')
+        for phone in "101", "102", "102", "103", "103", "103":
+            self.connects(phone)
+        self.assertEqual({self.refusal(phone) for phone in ("101", "102", "104")}, {NO_CALLS})
+        self.use(TALLY_MONTHLY_CALLS="102=3")
+        self.connects("101")
+        self.connects("102")
+        self.assertBilled(outbound={"101": 1, "102": 3, "103": 3})
+        self.assertQuiet()
+
+    def test_monthly_minutes_cut_a_call_off_and_then_refuse_without_counting_a_call(self):
+        self.use(includes=self.in_seconds(), TALLY_MONTHLY_MINUTES="2,102=unlimited", TALLY_MONTHLY_CALLS="unlimited")
+        capped, free = self.office.direct("101", number_on(0)), self.office.direct("102", number_on(0))
+        capped.wait_ended()
+        seconds = talk(free, 3)
+        self.office.wait_idle()
+        self.assertEqual(self.refusal("101"), NO_MINUTES)
+        self.assertBilled(minutes={"101": 2, "102": seconds}, outbound={"101": 1, "102": 1})
+        self.assertQuiet()
+
+    def test_prepaid_extension_needs_credit_has_one_call_and_fails_closed(self):
+        self.use(TALLY_PREPAID=ALL_RULES["TALLY_PREPAID"])
+        self.assertEqual(self.refusal("201"), NO_MINUTES)
+        self.run_guide_command("add prepaid")
+        self.office["trunk1"].respond = lambda _: UNAVAILABLE
+        call = self.office.direct("201", number_on(0))
+        self.assertEqual(self.refusal("201"), "simul-call-limit-reached")
+        call.hang_up()
+        self.connects("101")
+        self.assertBilled(prepaid={"201": 1})
+        self.assertQuiet()
+        self.node_.kill()
+        self.assertEqual(self.refusal("201"), "please-try-call-later")
+        self.connects("101")
+
+    @pytest.mark.long
+    def test_one_prepaid_minute_ends_a_forwarded_call_within_that_minute(self):
+        self.use(TALLY_PREPAID="101")
+        self.node_.ctl("add", "prepaid", "-1", "--of", "101", "--per", "none", "--reason", "paid")
+        call = self.office.follow_me_from_outside("101", number_on(0))
+        eventually(lambda: time.sleep(0.5) or call.ended, 70, "the call is cut off")
+        self.assertAlmostEqual(call.duration, 59.5, delta=0.5)
+        self.assertBilled(prepaid={"101": 1})
+
+    def test_fraud_cap_locks_an_extension_on_all_routes_until_one_reset(self):
+        self.use(TALLY_FRAUD_CAP="2,for=1h,route=1&3")
+        for route in "0", "0", "0", "00", "00":
+            self.connects("201", number_on(route))
+        self.assertEqual([self.refusal("201", number_on(route)) for route in ("00", "0")], [LOCKED, LOCKED])
+        self.connects("102", number_on("00"))
+        self.run_guide_command("forget toll-fraud")
+        for route in "0", "00", "00":
+            self.connects("201", number_on(route))
+        self.assertEqual(self.refusal("201", number_on("00")), LOCKED)
+        self.assertQuiet()
+
+    def test_lock_outlasts_the_window_and_a_restart(self):
+        self.use(TALLY_FRAUD_CAP="1,for=4s")
+        self.connects("101")
+        self.assertEqual(self.refusal("101"), LOCKED)
+        self.node_.stop()
+        self.node_.start()
+        time.sleep(4)
+        self.assertEqual(self.refusal("101"), LOCKED)
+
+    def test_emergency_call_of_a_locked_prepaid_extension_ignores_a_frozen_node(self):
+        self.use(TALLY_FRAUD_CAP="0,for=1h")
+        self.assertEqual(self.refusal("201"), LOCKED)
+        self.node_.ctl("remember", "barred=yes", "--of", "112")
+        self.use(**ALL_RULES)
+        os.killpg(self.node_.master.pid, signal.SIGSTOP)
+        start = len(self.office.pbx.flush_log())
+        call = self.office.direct("201", "112")
+        self.assertEqual(self.ami.get(self.office.wait_bridged("112"), "TIMEOUT(absolute)"), "0")
+        call.hang_up()
+        self.office.wait_idle()
+        self.assertEqual(self.requests(start), [])
+
+    def test_emergency_call_after_a_failed_route_is_not_metered(self):
+        self.use("[from-internal-custom]\nexten => 5000,1,Gosub(route,s,1(2))\n"
+                 " same => n,CALL(dialout-trunk,2,0301,,off)\n same => n,Goto(112,1)\n", TALLY_MONTHLY_MINUTES=1)
+        self.office["trunk2"].respond = lambda _: UNAVAILABLE
+        self.connects("101", "5000")
+        self.assertBilled(minutes={})
+        self.assertQuiet()
+
+
+class Reporting(RulesTest):
+    def test_doctor_lists_the_rules_of_the_guide(self):
+        self.use()
+        self.assertEqual(self.doctor(), "")
+        self.use(**ALL_RULES)
+        self.assertIn("the list barred, which has no numbers", self.doctor())
+        self.run_guide_command("remember barred=")
+        self.assertEqual(re.findall(r"(?m)^ok [a-z ]+: (.*)|^(?=.)", self.doctor()), list(ALL_RULES.values()))
+        self.assertEqual(len(ALL_RULES), 5)
+
+    def test_doctor_and_status_report_the_same_invalid_settings_and_calls_go_out(self):
+        for invalid in ({"TALLY_BARRED": "0900*", "TALLY_MONTHLY_CALLS": "1,000", "TALLY_MONTHLY_MINUTES": "8h",
+                         "TALLY_PREPAID": "yes", "TALLY_FRAUD_CAP": "10"},
+                        {"TALLY_MONTHLY_CALLS": "201:5", "TALLY_FRAUD_CAP": "10,for=1h,route=3,4"}):
+            self.use(**invalid)
+            self.connects("101")
+            self.assertCountEqual(re.findall(r"(?m)^FAIL (\w+)=.* is invalid$", self.doctor()), invalid)
+            self.assertCountEqual({warning.split(":")[0] for warning in self.warnings()}, invalid)
+            self.node_.stop()
+            self.node_.start()
+
+    def test_doctor_reports_a_route_an_extension_and_a_setting_that_do_not_exist(self):
+        self.use(TALLY_FRAUD_CAP="10,for=1h,route=3&14", TALLY_PREPAID="201,999", TALLY_MONTHLY_CALLS="888,777=666",
+                 TALLY_MONTLY_MINUTES=5)
+        findings = self.doctor()
+        self.assertEqual(re.findall(r"(?m)^(\w+) \w+ names the (\w+ \d+)", findings),
+                         [("ok", "extension 777"), ("ok", "extension 999"), ("FAIL", "route 14")])
+        self.assertIn("TALLY_MONTLY_MINUTES=5 is not a setting", findings)
+
+    def test_doctor_reports_rules_that_no_call_reaches(self):
+        for setup, cause in (({"includes": [BASE_INCLUDE]}, "not loaded"), ({"includes": RELEASED}, "older release"),
+                             ({"custom": "[macro-dialout-trunk-predial-hook]\nexten => s,1,LEAVE()"}, "never calls"),
+                             ({"update": (r"\((macro-)?dialout-trunk-predial-hook", "(other")}, "does not run")):
+            self.use(TALLY_MONTHLY_CALLS=5, **setup)
+            self.assertRegex(self.doctor(), f"^FAIL no outbound rule applies.*{cause}.*$")
+
+    def test_calls_connect_and_doctor_and_status_report_it_if_minutes_cannot_be_counted(self):
+        renamed = {"update": ("sub-send-obroute-email", "sub-trunk-answer")}
+        for setup, cause in (({"override": False}, "is not loaded"), (renamed, "does not reach"),
+                             ({"includes": (RELEASED[0], FREEPBX_INCLUDE)}, "older release")):
+            self.use(TALLY_MONTHLY_MINUTES=5, **setup)
+            self.office.direct("101", number_on(0)).hang_up()
+            self.assertRegex(self.doctor(), f"^FAIL no minutes are counted.*{cause}.*$")
+            eventually(lambda: re.search("(?m)^minutes: .*counted: (run tallyctl doctor|ext.* older release)",
+                                         "\n".join(self.warnings())), 20, "status warns")
+            self.node_.stop()
+            self.node_.start()
+
+    def test_minutes_are_counted_if_freepbx_drops_its_own_subroutine(self):
+        self.use(TALLY_MONTHLY_MINUTES=5, override=False, update=(r"(?m)U\(sub-send-obroute-email.*$", ")"))
+        self.connects("101")
+        self.assertBilled(minutes={"101": 1})
+        self.assertEqual(self.doctor(), "ok minutes a month: 5")
+
+
+@pytest.mark.long
+class ChargingOn16(Charging):
+    release = 16
+
+
+@pytest.mark.long
+class RefusingOn16(Refusing):
+    release = 16
+
+
+@pytest.mark.long
+class ReportingOn16(Reporting):
+    release = 16
