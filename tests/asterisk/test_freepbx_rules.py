@@ -17,7 +17,8 @@ from support.asterisk.softphones import OK, UNAVAILABLE
 from support.harness import ROOT, ServerTest, alive, avoid_midnight, eventually
 
 GUIDE = read(ROOT, "deploy", "docs", "freepbx.md")
-RELEASED = [os.path.join(ROOT, "tests", "released", "asterisk-ce8e617", name) for name in (BASE_INCLUDE, FREEPBX_INCLUDE)]
+RELEASED = [os.path.join(ROOT, "tests", "released", "asterisk-ce8e617", name)
+            for name in (BASE_INCLUDE, FREEPBX_INCLUDE)]
 ALL_RULES = dict(re.findall(r"(?m)^    (TALLY_(?:BARRED|MONTHLY_\w+|PREPAID|FRAUD_CAP))=(.*)", GUIDE))
 LISTED, LOCKED = "telephone-number is disabled", "your extension is disabled"
 NO_CALLS, NO_MINUTES = "calling is disabled", "vm-youhave vm-no minutes"
@@ -66,7 +67,7 @@ class RulesTest(ServerTest):
     def in_seconds(self):
         """Returns include files whose rules count seconds in place of minutes."""
         text = read(ROOT, "deploy", "asterisk", FREEPBX_INCLUDE)
-        write(self.folder, seconds=text.replace("Gosub(tally-minutes,s,1(${ARG1},", "Gosub(tally-minutes,s,1(${ARG1},unit=second,"))
+        write(self.folder, seconds=text.replace("(${ARG1},of=", "(${ARG1},unit=second,of="))
         return BASE_INCLUDE, os.path.join(self.folder, "seconds.conf")
 
     def run_guide_command(self, start):
@@ -82,7 +83,7 @@ class RulesTest(ServerTest):
         """Places a call that must reach no trunk, and returns what the caller hears after the apology."""
         start, dialed = len(self.office.pbx.flush_log()), len(self.ami.find("DialBegin"))
         self.assertEqual(self.office[phone].call(number or number_on(0)).result(), FORBIDDEN)
-        self.assertEqual([event for event in self.ami.find("DialBegin")[dialed:] if "trunk" in event["DestChannel"]], [])
+        self.assertNotRegex(str(self.ami.find("DialBegin")[dialed:]), "PJSIP/trunk")
         return " ".join(re.findall(r"Playing '([^'.]*)", self.office.pbx.flush_log()[start:])[2:])
 
     def requests(self, start):
@@ -111,7 +112,8 @@ class Charging(RulesTest):
         calls = {phone: getattr(self.office, path)(phone, number_on(0))
                  for phone, path in zip(EXTENSIONS[:len(FREEPBX_PATHS)], FREEPBX_PATHS)}
         calls["no-phone"] = self.office.ring_group_from_outside(number_on(0))
-        self.assertBilled(minutes={phone: talk(call) for phone, call in calls.items()}, outbound=dict.fromkeys(calls, 1))
+        self.assertBilled(minutes={phone: talk(call) for phone, call in calls.items()},
+                          outbound=dict.fromkeys(calls, 1))
         self.assertEqual(self.warnings(), [])
 
     def test_second_device_is_charged_to_its_user_and_a_forged_caller_id_to_nobody(self):
@@ -122,7 +124,8 @@ class Charging(RulesTest):
         self.assertEqual(reported(self.node_, "outbound"), {"101": 1, "no-phone": 2})
 
     def test_call_counts_once_over_two_trunks_and_not_at_all_if_both_are_full(self):
-        self.use(TALLY_MONTHLY_CALLS=5, TALLY_MONTHLY_MINUTES=5, TALLY_FRAUD_CAP="5,for=1h", TALLY_MAX_1=1, TALLY_MAX_2=1)
+        self.use(TALLY_MONTHLY_CALLS=5, TALLY_MONTHLY_MINUTES=5, TALLY_FRAUD_CAP="5,for=1h",
+                 TALLY_MAX_1=1, TALLY_MAX_2=1)
         self.office["trunk1"].respond = lambda _: UNAVAILABLE
         second = self.office.direct("101", number_on(0))
         self.office.reset_parties()
@@ -149,7 +152,8 @@ class Charging(RulesTest):
         self.assertTrue(self.ami.find("UserEvent", What="own a"))
 
     def test_call_counts_once_if_a_custom_trunk_leads_back_to_the_routes(self):
-        self.use("[from-internal-custom]\nexten => 5000,1,Gosub(route,s,1(3))\n same => n,CALL(dialout-trunk,3,0301,,off)\n",
+        self.use("[from-internal-custom]\nexten => 5000,1,Gosub(route,s,1(3))\n"
+                 " same => n,CALL(dialout-trunk,3,0301,,off)\n",
                  CUSTOM_3="yes", OUT_3="AMP:Local/$OUTNUM$@from-internal", TRUNK_3="Local/NUMBER@from-internal",
                  TALLY_MONTHLY_CALLS=5, TALLY_MONTHLY_MINUTES=5)
         self.connects("101", "5000")

@@ -1,4 +1,4 @@
-"""Test fixture: the office of metered_office.py behind a dialplan structured like FreePBX's, with its further call paths.
+"""Test fixture: the office of metered_office.py behind a dialplan structured like FreePBX's, with more call paths.
 
 Numbers that begin with 0 take the route 2, over trunk1 and then trunk2. Those with 00 take the route 3."""
 
@@ -75,7 +75,8 @@ class FreepbxOffice(MeteredOffice):
             self.ami.cli(f"database put AMPUSER/{user} device {device}")
         return self
 
-    def use(self, node, custom="", override=True, update=("", ""), includes=(BASE_INCLUDE, FREEPBX_INCLUDE), **variables):
+    def use(self, node, custom="", override=True, update=("", ""), includes=(BASE_INCLUDE, FREEPBX_INCLUDE),
+            **variables):
         """`update` is a regular expression and its replacement in FreePBX's own dialplan."""
         write(os.path.join(self.pbx.root, "etc"), extensions=re.sub(*update, self.shape),
               extensions_override_freepbx=read(ROOT, "deploy", "asterisk", OVERRIDE_INCLUDE) if override else "")

@@ -71,6 +71,9 @@ struct doctor_dialplan {
  * "dialplan show tally-watch". */
 struct doctor_dialplan doctor_parse_console(const char *modules, const char *globals,
                                             const char *context);
+/* replica/ctl/cmd/doctor/number_list.c: reports under `check` if the notes `name` have numbers
+ * that calls cannot match. Returns false if the node has no such notes. */
+bool doctor_number_list(struct doctor *d, const char *check, const char *name);
 /* replica/ctl/cmd/doctor/sounds.c: the sounds that scripts play, if Asterisk is on this
  * machine. */
 void doctor_sounds(struct doctor *d);

@@ -1,4 +1,4 @@
-/* replica/ctl/cmd/doctor/freepbx.h: tallyctl doctor finds trunk limits and blacklists that
+/* replica/ctl/cmd/doctor/freepbx.h: tallyctl doctor finds trunk limits that
  * are set up as in deploy/docs/freepbx.md, but have no effect. */
 #ifndef REPLICA_CTL_CMD_DOCTOR_FREEPBX_H
 #define REPLICA_CTL_CMD_DOCTOR_FREEPBX_H
@@ -10,9 +10,6 @@
 /* `globals` is the output of "dialplan show globals". Returns true if the include file for
  * FreePBX is loaded, and the console still responds. */
 bool doctor_trunks(struct doctor *d, const char *globals, doctor_show_context *show);
-/* Reports under `check` if the notes `name` have numbers that calls cannot match. Returns
- * false if the node has no such notes. */
-bool doctor_number_list(struct doctor *d, const char *check, const char *name);
 
 struct doctor_trunks {
     bool console_failed;   /* the other members are then unreliable */
