@@ -5,12 +5,7 @@
 #include <string.h>
 
 #include "common/base/array.h"
-#include "common/base/minmax.h"
 #include "replica/block/block.h"
-
-/* How many dates are sampled in a segment, and how many a seek needs. A call writes up to
- * four blocks: the start of a stream, a count, and the acquisition and release of a slot. */
-enum { SAMPLES_MAX = 8, SAMPLES_MIN = 5 };
 
 struct index_builder {
     struct history_seek_index *index;
@@ -25,8 +20,8 @@ static struct history_seek_segment *add_segment(struct history_seek_index *index
         return NULL;
     assert(index->segments != NULL);
     assert(index->count == 0 || index->segments[index->count - 1].mark.lsn < mark->lsn);
-    index->segments[index->count] = (struct history_seek_segment){
-        .mark = *mark, .bound_ms = UINT64_MAX, .earliest_ms = UINT64_MAX};
+    index->segments[index->count] =
+        (struct history_seek_segment){.mark = *mark, .bound_ms = UINT64_MAX};
     return &index->segments[index->count++];
 }
 
@@ -57,29 +52,13 @@ static enum err index_frame(void *arg, const struct wal_mark *mark,
         return ERR_MEMORY;
     if (!block_peek_head(frame->bytes, frame->len, &head))
         return ERR_OK;
-    if (segment->samples == 0)
-        segment->newest_ms = max_u64(segment->newest_ms, head.stamp_ms);
+    if (head.stamp_ms > segment->newest_ms)
+        segment->newest_ms = head.stamp_ms;
     if (!is_own(builder, &head.position.stream))
         return ERR_OK;
-    if (segment->samples++ == 0)
-        segment->bound_ms = head.stamp_ms;
-    segment->earliest_ms = min_u64(segment->earliest_ms, head.stamp_ms);
-    segment->latest_ms = max_u64(segment->latest_ms, head.stamp_ms);
-    return segment->samples < SAMPLES_MAX ? ERR_OK : ERR_AGAIN;
-}
-
-/* Completes a segment that has too few dates with those of the next one. Whatever precedes a
- * segment precedes the next one too. */
-static void borrow_dates(struct history_seek_segment *segment,
-                         const struct history_seek_segment *next)
-{
-    if (segment->bound_ms == UINT64_MAX)
-        segment->bound_ms = next->bound_ms;
-    if (segment->samples >= SAMPLES_MIN)
-        return;
-    segment->earliest_ms = min_u64(segment->earliest_ms, next->earliest_ms);
-    segment->latest_ms = max_u64(segment->latest_ms, next->latest_ms);
-    segment->samples += next->samples;
+    segment->bound_ms = head.stamp_ms;
+    segment->is_dated = true;
+    return ERR_AGAIN;
 }
 
 enum err history_seek_build(struct history_seek_index *index, struct disk *disk,
@@ -94,8 +73,12 @@ enum err history_seek_build(struct history_seek_index *index, struct disk *disk,
     for (const struct stream *s = streams->table; s != NULL; s = s->hh.next)
         index->single_node = index->single_node && has_key(s, own);
     err = wal_look(disk, index_frame, &builder, &end);
+    /* bound_ms is the time by which all of the log before a segment had been written.
+     * Where it is unknown, use the next segment's: whatever precedes a segment precedes
+     * the next one too. */
     for (size_t i = index->count; i-- > 1;)
-        borrow_dates(&index->segments[i - 1], &index->segments[i]);
+        if (index->segments[i - 1].bound_ms == UINT64_MAX)
+            index->segments[i - 1].bound_ms = index->segments[i].bound_ms;
     return err;
 }
 
@@ -117,42 +100,47 @@ bool history_seek_covers(const struct history_seek_index *index, uint64_t since_
                                 is_before(&index->segments[0], since_ms));
 }
 
+/* Among the first segments that are all dated well before `ms`, returns the one with the latest
+ * date, or 0 if there is none. */
+static size_t latest_before(const struct history_seek_index *index, uint64_t ms)
+{
+    size_t latest = 0;
+
+    for (size_t i = 0; i < index->count && is_before(&index->segments[i], ms); i++)
+        if (index->segments[i].is_dated &&
+            index->segments[i].bound_ms >= index->segments[latest].bound_ms)
+            latest = i;
+    return latest;
+}
+
 size_t history_seek_since(const struct history_seek_index *index, uint64_t since_ms)
 {
-    uint64_t latest_ms = 0;
-    size_t start = 0;
+    const size_t outside = latest_before(index, since_ms);
 
-    for (size_t i = 0; i < index->count; i++) {
-        const struct history_seek_segment *segment = &index->segments[i];
-
-        if (segment->samples < SAMPLES_MIN ||
-            segment->latest_ms + HISTORY_SKEW_MS > since_ms)
-            break;
-        if (segment->latest_ms >= latest_ms) {
-            start = i;
-            latest_ms = segment->latest_ms;
-        }
-    }
-    return start;
+    return outside > 0 ? latest_before(index, index->segments[outside].bound_ms) : 0;
 }
 
 size_t history_seek_until(const struct history_seek_index *index, uint64_t until_ms,
                           uint64_t now_ms)
 {
-    uint64_t earliest_ms = now_ms + HISTORY_SKEW_MS;
+    uint64_t outside_ms = now_ms + HISTORY_SKEW_MS;
     size_t end = index->count;
 
     for (size_t i = index->count; index->single_node && i-- > 0;) {
         const struct history_seek_segment *segment = &index->segments[i];
 
-        if (segment->earliest_ms < HISTORY_SKEW_MS ||
-            segment->earliest_ms - HISTORY_SKEW_MS < until_ms)
+        if (!segment->is_dated)
+            continue;
+        if (segment->bound_ms > outside_ms || segment->bound_ms < HISTORY_SKEW_MS ||
+            segment->bound_ms - HISTORY_SKEW_MS < until_ms)
             break;
-        if (segment->samples >= SAMPLES_MIN && segment->earliest_ms <= earliest_ms) {
-            end = i;
-            earliest_ms = segment->earliest_ms;
-        }
+        outside_ms = segment->bound_ms;
+        end = i;
     }
+    while (end < index->count &&
+           (!index->segments[end].is_dated ||
+            index->segments[end].bound_ms < outside_ms + HISTORY_SKEW_MS))
+        end++;
     return end;
 }
 

@@ -1,6 +1,10 @@
 /* replica/history/seek.h: An index of where and when each log segment starts,
  * used to find a point in time or the most recent counts without reading the whole log.
- * Read-only. */
+ * Read-only.
+ *
+ * Any date may come from a wrong clock. A seek therefore relies only on dates that ascend. Beyond
+ * the first date that is outside the range, it includes at least one segment and HISTORY_SKEW_MS
+ * more. A correctly dated block can be missed only if the clock was wrong for longer than both. */
 #ifndef REPLICA_HISTORY_SEEK_H
 #define REPLICA_HISTORY_SEEK_H
 #include <stdbool.h>
@@ -25,10 +29,7 @@ struct history_seek_segment {
     uint64_t bound_ms;
     /* Newest timestamp among the segment's first blocks, from any node. */
     uint64_t newest_ms;
-    /* The earliest and the latest date of the first few blocks that this node wrote from
-     * here on, and how many those are. A single date may come from a wrong clock. */
-    uint64_t earliest_ms, latest_ms;
-    unsigned samples;
+    bool is_dated; /* bound_ms is the date of a block in this segment */
 };
 
 /* A zero-initialised index is empty. */
@@ -50,13 +51,12 @@ void history_seek_clear(struct history_seek_index *index);
 /* Returns true if the oldest segment is the log's first, or is dated before since_ms. */
 bool history_seek_covers(const struct history_seek_index *index, uint64_t since_ms);
 /* Returns the index of the segment at which to start reading in order to see every count
- * made at or after since_ms. It never seeks to a date that is earlier than a preceding one.
+ * made at or after since_ms.
  * 0 may also mean that the index does not reach back that far. */
 size_t history_seek_since(const struct history_seek_index *index, uint64_t since_ms);
 /* Returns the index of the first segment from which on there is no count older than
  * until_ms. Returns index->count if there is no such segment, or if the node has peers,
- * whose blocks can arrive late. It never seeks across dates that descend or lie after
- * now_ms. */
+ * whose blocks can arrive late. A date after now_ms is not trusted. */
 size_t history_seek_until(const struct history_seek_index *index, uint64_t until_ms,
                           uint64_t now_ms);
 /* Returns the index of the last segment that starts at or before `lsn`, or 0 if none

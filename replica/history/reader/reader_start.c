@@ -74,7 +74,7 @@ static bool reaches_span(const struct history *h, const struct history_seek_inde
     const size_t max_segments = h->options.checks_whole_range ? 0 : h->span.max_segments;
 
     return (index->count > 0 && is_first_segment(&index->segments[0])) ||
-           (max_segments > 0 && max_segments < count_before(index, limit)) ||
+           (max_segments > 0 && max_segments <= count_before(index, limit)) ||
            history_seek_since(index, h->span.since_ms) > 0;
 }
 
@@ -108,14 +108,15 @@ static enum err index_span(struct history *h, uint64_t limit,
 /* ---- the span ---- */
 
 static size_t choose_start(struct history *h, const struct history_seek_index *index,
-                           uint64_t limit)
+                           uint64_t limit, bool has_more)
 {
     const size_t by_time = history_seek_since(index, h->span.since_ms),
                  count = count_before(index, limit),
                  max_segments = h->span.max_segments > 0 ? h->span.max_segments : count,
                  by_count = count - (size_t)min_u64(count, max_segments);
 
-    h->extent.has_older = by_count > by_time;
+    h->extent.has_older = by_count > by_time || (by_time == 0 && has_more &&
+                                                 !is_first_segment(&index->segments[0]));
     return (size_t)min_u64(max_u64(by_time, by_count),
                            reader_last_safe_start(h, index, limit - 1));
 }
@@ -140,7 +141,7 @@ enum err reader_seek(struct history *h, const struct history_range *range)
     assert(!h->has_position && range->limit > 0);
     coverage_clear(&h->coverage);
     if (err == ERR_OK && index.count > 0) {
-        const size_t start = choose_start(h, &index, range->limit);
+        const size_t start = choose_start(h, &index, range->limit, has_more);
         const struct history_seek_segment *segment = &index.segments[start];
 
         h->coverage.from_start = is_first_segment(segment);

@@ -74,6 +74,25 @@ class WrongClock(RangeTest):
                 for command in "export", "export --all", "report tickets", "log --limit 30":
                     self.assertEqual(total(node, f"{command} --since 12h --until 6h"), 23, command)
 
+    def test_a_segment_that_begins_under_a_wrong_clock_is_read(self) -> None:
+        for name, error in ("years-ahead", 400 * DAY), ("days-ahead", 2 * DAY + HOUR), ("behind", -20 * HOUR):
+            with self.subTest(name):
+                node = self.node(name=name, workers=1)
+                clock = ShiftedClock(node, int(time.time()) - 9 * DAY)
+                node.start()
+                for day in range(9):
+                    call(node, "count", ["tickets"])
+                    if day == 3:
+                        clock.set(clock.now() + error)
+                        self.fill_segment(node)
+                        clock.set(clock.now() - error)
+                        call(node, "count", ["tickets"])
+                    elif day not in (4, 5):
+                        self.fill_segment(node)
+                    clock.set(clock.now() + DAY)
+                for command in "report tickets", "export --counter tickets":
+                    self.assertEqual(total(node, f"{command} --since 150h --until 110h"), 3, command)
+
     def test_a_call_under_a_clock_that_was_ahead_does_not_extend_a_report(self) -> None:
         node = self.node(workers=1)
         clock = ShiftedClock(node, int(time.time()) + 1000 * DAY)
@@ -219,5 +238,7 @@ class Options(RangeTest):
             self.assertIn(warning, node.ctl(*words.split()).stderr)
         for words in "export --name tickets --until 1h", "log --counter tick*", "log --notes menu --of 201", "log --notes":
             self.assertEqual(node.ctl(*words.split()).stderr, "", words)
+        node.ctl("count", time.strftime("day-%Y%m%d", time.localtime(time.time() - 2 * DAY)))
+        self.assertEqual(node.ctl("export", "--counter", "day-%Y%m%d").stderr, "", "only today's name is new")
         node.stop()
         self.assertIn("matches tikets", node.ctl("export", "--name", "tikets").stderr)

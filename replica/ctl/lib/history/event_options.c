@@ -1,5 +1,6 @@
 #include "replica/ctl/lib/history/event_options.h"
 
+#include <fnmatch.h>
 #include <string.h>
 
 #include "common/base/clock.h"
@@ -80,7 +81,7 @@ const char *event_options_typed_name(const struct ctl *ctl)
 void event_options_check_name(struct ctl *ctl, const struct event_query *q,
                               const char *typed)
 {
-    const char *name = q->names.name;
+    const char *name = q->names.name, *all_dates;
     struct unknown_name lookup;
     bool has_suggestion;
     int kinds;
@@ -95,6 +96,11 @@ void event_options_check_name(struct ctl *ctl, const struct event_query *q,
         return;
     lookup = unknown_name_check(&ctl->node, name);
     has_suggestion = lookup.suggestion[0] != '\0';
+    /* Today's name does not exist before the first call of the day. */
+    all_dates = time_codes_pattern(typed);
+    if (all_dates != NULL &&
+        (!has_suggestion || fnmatch(all_dates, lookup.suggestion, 0) == 0))
+        return;
     ctl_complain("this node has no %s named %s%s%s%s",
                  q->kinds == 1U << EVENT_NOTE ? "note" : "counter, quota or limit", name,
                  has_suggestion ? ": did you mean " : "", lookup.suggestion,
