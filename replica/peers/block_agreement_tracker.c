@@ -42,6 +42,7 @@ static void adopt_latest_have(const struct core *core, struct peer *peer, uint64
 
     a->held = held_by(core_streams(core), peer);
     a->pending_ms = now_ms;
+    a->pending_wall_ms = a->latest_wall_ms;
     a->pending_round = peer->round;
     a->has_newer = false;
     a->complete = true;
@@ -81,6 +82,7 @@ static void remove_received(const struct core *core, struct agreement *a)
         a->agreed = a->held;
     if (count == 0 && a->complete) {
         a->current_ms = a->pending_ms;
+        a->current_wall_ms = a->pending_wall_ms;
         a->current_round = a->pending_round;
     }
 }
@@ -90,6 +92,8 @@ void agreement_on_have(struct peer *peer, const struct core *core)
     const struct own_position held = held_by(core_streams(core), peer);
 
     peer->agreement.has_newer = true;
+    peer->agreement.latest_wall_ms =
+        min_u64(core_wall(core), peer->wall_ms != 0 ? peer->wall_ms : UINT64_MAX);
     /* The peer holds less than before: it has lost its disk. */
     if (own_position_before(held, peer->agreement.held))
         peer->agreement.held = held;

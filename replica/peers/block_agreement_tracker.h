@@ -34,6 +34,9 @@ struct agreement {
     uint64_t slots_until_ms; /* the peer's call slots count until then */
     uint64_t blocks_seen;    /* blocks that it had sent at the last update */
     uint64_t current_ms;     /* this node holds all that the peer held then; 0: never */
+    /* When the peer sent its latest HAVE, the one in `missing`, and the one of current_ms: the
+     * earlier of the two nodes' wall clocks, which no later step of a clock changes. */
+    uint64_t latest_wall_ms, pending_wall_ms, current_wall_ms;
     /* HAVE messages, by peer.round: the one in `missing`, the last one whose blocks this
      * node all holds (0: none), and the oldest that agreement_is_caught_up() accepts. */
     uint64_t pending_round, current_round, required_round;

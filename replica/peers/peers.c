@@ -676,6 +676,7 @@ void peers_figures(const struct peers *p, size_t index, struct peer_figures *fig
     figures->ahead = peer_is_ahead(p, peer);
     figures->caught_up = agreement_is_caught_up(peer);
     figures->synced_ms = peer->agreement.current_ms;
+    figures->synced_wall_ms = peer->agreement.current_wall_ms;
     figures->reads = peer->reads;
     figures->took_ms = peer->took_ms;
     figures->log_bytes = backlog_bytes(p, peer);

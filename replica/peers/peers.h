@@ -190,14 +190,15 @@ struct peer_figures {
     bool
         too_far; /* it lacks what this node's log no longer has, and is offered a checkpoint */
     uint64_t fetched,
-        fetch_bytes;      /* of a checkpoint that is fetched from it; 0 of 0: none is */
-    uint64_t heard_ms;    /* when last; 0: never */
-    bool known;           /* it has said in this conversation what it holds */
-    uint64_t lacks;       /* blocks that it does not hold yet, as its last HAVE says */
-    uint64_t ahead;       /* blocks that it holds and this node lacks, likewise */
-    bool caught_up;       /* see agreement_is_caught_up() */
-    uint64_t synced_ms;   /* this node holds all that the peer held then; 0: never */
-    uint64_t restored_ms; /* its value of peers_set_restored() */
+        fetch_bytes;    /* of a checkpoint that is fetched from it; 0 of 0: none is */
+    uint64_t heard_ms;  /* when last; 0: never */
+    bool known;         /* it has said in this conversation what it holds */
+    uint64_t lacks;     /* blocks that it does not hold yet, as its last HAVE says */
+    uint64_t ahead;     /* blocks that it holds and this node lacks, likewise */
+    bool caught_up;     /* see agreement_is_caught_up() */
+    uint64_t synced_ms; /* this node holds all that the peer held then; 0: never */
+    uint64_t synced_wall_ms; /* the same moment as a Unix time */
+    uint64_t restored_ms;    /* its value of peers_set_restored() */
     bool was_joining; /* since this node started, it has been joining or had no blocks */
     uint8_t reads;    /* its read level; 0 if unknown */
     uint64_t log_bytes; /* of the log, from the first that stays for it */

@@ -175,7 +175,7 @@ static enum err settle_restore(struct gap_recorder *r, const struct core *core,
 
 /* ---- the heartbeat ---- */
 
-static void save_synced(const struct network *network, struct node_time now)
+static void save_synced(const struct network *network)
 {
     const uint64_t saved_ms = gap_stamp_read(GAP_STAMP_SYNCED);
     uint64_t synced_ms = UINT64_MAX;
@@ -184,11 +184,9 @@ static void save_synced(const struct network *network, struct node_time now)
         struct network_peer peer;
 
         network_peer(network, i, &peer);
-        synced_ms = min_u64(
-            synced_ms, peer.figures.synced_ms == 0
-                           ? saved_ms
-                           : now.wall_ms - min_u64(now.wall_ms,
-                                                   now.mono_ms - peer.figures.synced_ms));
+        synced_ms =
+            min_u64(synced_ms,
+                    peer.figures.synced_ms == 0 ? saved_ms : peer.figures.synced_wall_ms);
     }
     if (synced_ms == UINT64_MAX)
         (void)unlink(GAP_STAMP_SYNCED);
@@ -204,7 +202,7 @@ static void beat(struct gap_recorder *r, const struct network *network,
         r->downtime_unsaved && save_downtime(&r->downtime) != ERR_OK;
     r->beat_ms = now.wall_ms;
     gap_stamp_write(GAP_STAMP_ALIVE, now.wall_ms);
-    save_synced(network, now);
+    save_synced(network);
 }
 
 /* ---- the interface ---- */

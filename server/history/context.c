@@ -171,6 +171,7 @@ static json_t *covered_json(struct history_context *c, const struct event_query 
                                                        : query->kinds,
         .names = events->names,
         .now_ms = json_get_unsigned(c->node, "time_ms"),
+        .missing_until_ms = history_extent(events->history)->missing_until_ms,
         .peers = json_object_get(c->node, "peers"),
         .catching_up = json_get_true(c->node, "catching_up")};
     const uint64_t end_ms = min_u64(range.until_ms, range.now_ms + 1);

@@ -13,7 +13,7 @@ from support.joined_cluster import JoiningNode
 from support.shifted_clock import DAY, HOUR, ShiftedClock
 
 NOVEMBER = 24776 * DAY  # 2037-11-01, in UTC
-TIME = r"(\d{4}-\d\d-\d\d \d\d:\d\d:\d\d)\S*"
+TIME = r"(\d{4}-\d\d-\d\d \d\d:\d\d(?::\d\d)?)\S*"
 
 
 def iso(time: int) -> str:
@@ -23,7 +23,7 @@ def iso(time: int) -> str:
 def intervals(message: str, text: str) -> list[tuple[int, int]]:
     """Returns the times, in seconds, of each "`message` from TIME to TIME" in the text."""
     return [tuple(int(datetime.fromisoformat(f"{time}+00:00").timestamp()) for time in times)
-            for times in re.findall(f"{message} from {TIME} to {TIME}", text)]
+            for times in re.findall(f"{message} from (?:about )?{TIME} to {TIME}", text)]
 
 
 class TimedNode(JoiningNode):

@@ -1,7 +1,23 @@
 /* replica/control/requests/peers.c: The "peers" request: this node's view of the other nodes. */
+#include "common/base/clock.h"
+#include "common/base/minmax.h"
 #include "replica/control/request_handler.h"
 
 /* `uses_etcd` is true if this node is configured to get FINAL numbers from etcd. */
+/* The monotonic clock stands still while a machine is suspended, so it measures only the lag of
+ * a peer that is in contact. */
+static json_t *synced_json(const struct peer_figures *f, uint64_t now_ms)
+{
+    const uint64_t wall_ms = clock_wall_ms(), age_ms = now_ms - f->synced_ms;
+
+    if (f->synced_ms == 0)
+        return json_null();
+    if (f->connected && age_ms <= PEERS_SILENT_MS)
+        return control_json_u64(age_ms);
+    return control_json_u64(
+        max_u64(age_ms, wall_ms - min_u64(wall_ms, f->synced_wall_ms)));
+}
+
 static json_t *json_peer(const struct network_peer *peer, uint64_t now_ms, bool uses_etcd)
 {
     const struct peer_figures *f = &peer->figures;
@@ -25,7 +41,7 @@ static json_t *json_peer(const struct network_peer *peer, uint64_t now_ms, bool 
         control_json_u64(f->log_bytes), "clock_skew_ms",
         f->skew_known ? json_integer(f->skew_ms) : json_null(), "ack_ms",
         f->ack_known ? control_json_u64(f->ack_ms) : json_null(), "synced_ms",
-        f->synced_ms == 0 ? json_null() : control_json_u64(now_ms - f->synced_ms));
+        synced_json(f, now_ms));
 }
 
 static json_t *do_peers(const struct control_view *view, const json_t *json)

@@ -4,6 +4,7 @@
 #include <string.h>
 #include <time.h>
 
+#include "common/base/clock.h"
 #include "common/conf/conf.h"
 
 /* A pattern may be longer than the names that it matches. */
@@ -36,7 +37,7 @@ void time_codes_expand(struct ctl_cmdline *cmdline, const struct ctl_command *co
     static char args[CTL_MANY_ARGS][WORD_SIZE], values[OPTIONS][WORD_SIZE];
     static char *arg_list[CTL_MANY_ARGS + 1];
     const bool all = command->time_codes == CTL_TIME_CODES_ALL_ARGS;
-    const time_t now = time(NULL);
+    const time_t now = (time_t)(clock_wall_ms() / 1000);
     struct tm tm;
 
     /* With --import, tallyctl notes writes. */

@@ -26,7 +26,8 @@ static void add(struct check *c, enum shortfall_cause cause, uint64_t since_ms,
     struct completeness *result = c->result;
     struct shortfall *added;
 
-    if (max_u64(since_ms, c->query->since_ms) >= min_u64(until_ms, c->query->until_ms))
+    if (max_u64(since_ms, c->query->since_ms) >= min_u64(until_ms, c->query->until_ms) ||
+        (cause == SHORTFALL_DOWN && until_ms <= c->query->missing_until_ms))
         return;
     if (!ARRAY_RESERVE(result->shortfall, result->count, result->capacity)) {
         c->err = ERR_MEMORY;
@@ -109,7 +110,8 @@ static void add_stopped(struct check *c)
     const uint64_t synced_ms = gap_stamp_read(GAP_STAMP_SYNCED),
                    end_ms = synced_ms != 0 ? synced_ms : c->query->cluster_log_end_ms;
 
-    add(c, SHORTFALL_DOWN, downtime.since_ms, downtime.until_ms, "");
+    if (downtime.since_ms < downtime.until_ms)
+        add(c, SHORTFALL_DOWN, downtime.since_ms, UINT64_MAX, "");
     if (end_ms != 0 && c->query->until_ms != UINT64_MAX)
         add(c, SHORTFALL_STOPPED, end_ms, UINT64_MAX, "");
 }
@@ -126,23 +128,22 @@ static int compare_starts(const void *left, const void *right)
                                 : strcmp(a->peer, b->peer);
 }
 
-/* A join leaves a gap for each name, and a query of many names would list them all. */
-static void merge_overlapping(struct completeness *result)
+/* A join leaves a gap for each name, so a query of many names gets one that spans them. */
+static void merge_joins(struct completeness *result)
 {
+    struct shortfall *join = NULL;
     size_t kept = 0;
 
     for (size_t i = 0; i < result->count; i++) {
-        const struct shortfall *next = &result->shortfall[i];
-        struct shortfall *same = NULL;
+        const struct shortfall next = result->shortfall[i];
 
-        for (size_t j = 0; j < kept; j++)
-            if (result->shortfall[j].cause == next->cause && next->peer[0] == '\0' &&
-                result->shortfall[j].until_ms >= next->since_ms)
-                same = &result->shortfall[j];
-        if (same != NULL)
-            same->until_ms = max_u64(same->until_ms, next->until_ms);
-        else
-            result->shortfall[kept++] = *next;
+        if (next.cause == SHORTFALL_JOIN && join != NULL) {
+            join->until_ms = max_u64(join->until_ms, next.until_ms);
+            continue;
+        }
+        if (next.cause == SHORTFALL_JOIN)
+            join = &result->shortfall[kept];
+        result->shortfall[kept++] = next;
     }
     result->count = kept;
 }
@@ -160,7 +161,7 @@ enum err completeness_check(const struct completeness_query *query,
     if (result->count > 0)
         qsort(result->shortfall, result->count, sizeof *result->shortfall,
               compare_starts);
-    merge_overlapping(result);
+    merge_joins(result);
     return c.err;
 }
 
@@ -194,6 +195,40 @@ bool completeness_next_covered(const struct completeness *result, uint64_t end_m
     return *since_ms < *until_ms;
 }
 
+static void format_minute(uint64_t ms, char out[CTL_TIME_SIZE])
+{
+    enum {
+        MINUTE_LEN = sizeof "2026-11-23 15:04" - 1,
+        SECONDS_LEN = sizeof ":05.678" - 1
+    };
+
+    ctl_format_clock(ms, out);
+    if (strlen(out) >= MINUTE_LEN + SECONDS_LEN)
+        memmove(out + MINUTE_LEN, out + MINUTE_LEN + SECONDS_LEN,
+                strlen(out + MINUTE_LEN + SECONDS_LEN) + 1);
+}
+
+/* A stopped node's directory may be a copy, while the node itself runs elsewhere. */
+static void describe_downtime(const struct shortfall *down,
+                              char message[SHORTFALL_MESSAGE_SIZE])
+{
+    char since[CTL_TIME_SIZE], until[CTL_TIME_SIZE];
+
+    format_minute(down->since_ms, since);
+    if (down->until_ms == UINT64_MAX) {
+        snprintf(
+            message, SHORTFALL_MESSAGE_SIZE,
+            "the node is not running in this state directory, and last ran there at about %s",
+            since);
+        return;
+    }
+    format_minute(down->until_ms, until);
+    snprintf(
+        message, SHORTFALL_MESSAGE_SIZE,
+        "the node was not running from about %s to %s: calls may have passed unrecorded",
+        since, until);
+}
+
 void shortfall_describe(const struct shortfall *shortfall, bool name_peer,
                         char message[SHORTFALL_MESSAGE_SIZE])
 {
@@ -212,9 +247,7 @@ void shortfall_describe(const struct shortfall *shortfall, bool name_peer,
     }
     switch (shortfall->cause) {
     case SHORTFALL_DOWN:
-        snprintf(message, size,
-                 "the node was not running %s: calls may have passed unrecorded",
-                 interval);
+        describe_downtime(shortfall, message);
         break;
     case SHORTFALL_JOIN:
         snprintf(message, size,

@@ -21,6 +21,9 @@ struct completeness_query {
     unsigned kinds;              /* a bit for each event_kind; 0 selects all */
     struct note_filter names;
     uint64_t now_ms;
+    /* The reader has reported that the log is incomplete up to this time, or 0. Downtime
+     * before it is not worth naming. */
+    uint64_t missing_until_ms;
 
     /* Of a running node: the list in its response to "peers". NULL if it is stopped. */
     const json_t *peers;

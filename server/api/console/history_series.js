@@ -24,7 +24,8 @@ import {formatSpan, formatTime} from "./dom.js";
 
 /** @type {Record<string, (when: string) => string>} Warnings whose times the page formats itself. */
 const GAP_TEXTS = {
-    node_down: when => `The node was not running ${when}, so calls may have passed unrecorded.`,
+    node_down: when => `The node was not running ${when.replace("from", "from about")},` +
+        " so calls may have passed unrecorded.",
     lost_in_join: when => `This node's own usage ${when} is missing, because it joined the cluster afterwards.`,
     lost_in_restore: when => `Usage ${when} is missing, because the node was restored from a backup.`,
 };

@@ -51,12 +51,23 @@ class Downtime(GapTest):
             outages.append((self.clock.now(), self.clock.now() + seconds))
             self.clock.elapse(seconds)
             if seconds > HOUR:
-                self.assert_intervals(intervals("not running", self.assert_bill(node, 0, 1)), *outages[2:])
+                self.assert_bill(node, 0, 1, f"last ran there at about {iso(outages[-1][0])[:13].replace('T', ' ')}")
             node.start()
         self.assert_intervals(intervals("not running", self.assert_bill(node, 0, 1)), *outages[2:])
         self.assertEqual(self.assert_bill(node, 0, 1, until=outages[2][0] - 120), "")
         self.assertEqual(node.ctl("export", "--all").stderr, "")
         self.assertIn("not running", node.ctl("export", "--all", "--since", "1d").stderr)
+
+    def test_a_dated_name_has_only_the_gaps_of_its_date(self):
+        node = self.timed_node("pbx")
+        node.stop()
+        self.clock.elapse(HOUR)
+        node.start().ctl("count", "tickets-20371102")
+        self.assertIn("not running from about 2037-11-02 09:00 to", node.ctl("report", "tickets-%Y%m%d").stderr)
+        self.pass_time(DAY, node)
+        node.ctl("count", "tickets-20371103")
+        self.assertEqual(node.ctl("report", "tickets-%Y%m%d").stderr, "")
+        self.assertIn("not running", node.ctl("report", "tickets-%Y%m%d", "--since", "7d").stderr)
 
     def test_a_clock_that_is_ahead_at_the_start_leaves_no_downtime(self):
         node = self.timed_node("pbx")
@@ -91,7 +102,7 @@ class Joins(GapTest):
         warnings = self.assert_bill(second, 4, 103, "old/")
         self.assert_intervals(intervals("own usage", warnings), (start, start + 2 * DAY))
         self.assertEqual(self.assert_bill(second, 0, 3, name="other"), "")
-        self.assert_bill(second, 4, 0, "own usage", name="tickets-%Y-%m-%d")
+        self.assertEqual(self.assert_bill(second, 4, 0, name="tickets-%Y-%m-%d").count("own usage"), 1)
         self.assertEqual(self.assert_bill(second, 0, 100, since=start + 2 * DAY + HOUR), "")
         for command in "export", "export --all", "log --name out", "log --all --limit 1 --since 30d":
             self.assertIn("own usage", second.ctl(*command.split()).stderr)
@@ -264,5 +275,16 @@ class Peers(GapTest):
             self.assert_bill(first, 4, 1, "second is not connected: any calls that it took after")
             self.assertEqual(self.assert_bill(first, 0, 1, until=synced - 120), "")
             self.assertIn("second is not connected", first.ctl("export", "--all").stderr)
+            first.stop()
+            first.start()
+
+    def test_a_step_of_the_wall_clock_does_not_move_the_start_of_a_peers_gap(self):
+        first, second = self.pair()
+        synced = self.clock.now()
+        second.stop()
+        self.clock.set(synced + 10 * HOUR)
+        for _ in range(2):
+            eventually(lambda: first.report("out", NOVEMBER, synced + HOUR)[0] == 4, what="the peer is missed")
+            self.assert_bill(first, 0, 0, until=synced - 120)
             first.stop()
             first.start()

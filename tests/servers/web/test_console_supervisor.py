@@ -137,7 +137,7 @@ class Supervisor(SupervisorTest):
 
         self.visit("history?kind=limit&name=trunk")
         self.wait_text("#history-headline", "Full for an unknown time in the last 24 hours (incomplete data)")
-        self.wait_text("#history-view .summary", "The node was not running from Mar 9, 2027, 8:")
+        self.wait_text("#history-view .summary", "The node was not running from about Mar 9, 2027, 8:")
         self.assertEqual([len(self.texts(f"#history-plot .{part}")) for part in ("gap", "full")], [11, 2])
         rows = self.download("#history-download").decode("ascii").splitlines()
         self.assertEqual(rows[14:16], ["2027-03-09 08:00,3,3,3,,,incomplete and approximate",

@@ -182,7 +182,11 @@ class BillingHistory:
         assert "missing" not in warnings or may_lack, f"{what}: no event explains the gap"
         assert "is complete from" not in warnings or hours.start < self.cut_until, f"{what}: nothing cut the log"
         named = [range(since // HOUR, until // HOUR + 1) for since, until in intervals("not running", warnings)]
-        assert named == [outage for outage in self.outages if overlaps(hours, outage)], f"{what}: {self.outages}"
+        outages = [outage for outage in self.outages if overlaps(hours, outage)]
+        # Outages from before the start of a log that was cut go unnamed.
+        unnamed = outages[:len(outages) - len(named)]
+        assert unnamed + named == outages, f"{what}: {self.outages}"
+        assert not unnamed or ("is complete from" in warnings and unnamed[-1].stop <= self.cut_until), what
         self.verdicts[code, got == expected] += 1
 
     def check_random_ranges(self) -> None:

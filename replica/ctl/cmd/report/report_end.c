@@ -21,13 +21,8 @@ enum ctl_exit report_check_end(struct ctl *ctl, const struct event_query *query)
     const struct history_filter *filter = &query->options.filter;
     const bool has_peers = history_has_several_nodes(query->history);
     const uint64_t last_ms = history_extent(query->history)->last_ms;
-    const char *kind = ctl->cmdline->option[CTL_OPT_KIND];
-    struct completeness_query range = gap_warnings_query(
-        filter, kind != NULL ? event_kind_bit(kind) : COMPLETENESS_REPORT_KINDS,
-        query->names.name);
 
     if (!ctl->node.running)
         warn_of_log_end(filter, last_ms, has_peers);
-    range.cluster_log_end_ms = has_peers ? last_ms : 0;
-    return gap_warnings_for_report(ctl, range);
+    return gap_warnings_for_report(ctl, query, ctl->typed->arg[0]);
 }

@@ -624,7 +624,7 @@ static void print_text(const struct restore *r)
     if (r->skip > 0)
         print_skipped(r);
     if (!r->lossless)
-        printf("reports      exit with 4 for the time since then%s\n",
+        printf("reports      exit with 4 for the time from the backup to now%s\n",
                r->shared ? ", unless a peer returns its usage" : "");
     puts(r->shared
              ? "next         start tallyd: it catches up with its peers before issuing "

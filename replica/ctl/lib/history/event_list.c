@@ -98,7 +98,7 @@ static void print_warnings(struct ctl *ctl, const struct event_query *q)
     /* A job that resumes has read too little to know the name. */
     if (ctl->cmdline->option[CTL_OPT_FROM] == NULL)
         event_options_check_name(ctl, q, event_options_typed_name(ctl));
-    gap_warnings_for_listing(ctl, &q->options.filter, q->kinds, q->names.name);
+    gap_warnings_for_listing(ctl, q, event_options_typed_name(ctl));
 }
 
 static enum ctl_exit print_events(struct listing *l)
