@@ -41,7 +41,8 @@ static void check_call(const struct api_http *http, const struct api_request *re
 {
     const char *name = json_get_text(call, "do", "");
     const bool writes = strcmp(name, "count") == 0 || strcmp(name, "remember") == 0 ||
-                        strcmp(name, "forget") == 0 || strcmp(name, "reset") == 0;
+                        strcmp(name, "forget") == 0 || strcmp(name, "reset") == 0 ||
+                        strcmp(name, "correct") == 0 || strcmp(name, "close") == 0;
 
     require(writes == (request->kind == API_WRITE || request->kind == API_BATCH));
     require((writes || request->kind == API_IMPORT || strcmp(name, "keys") == 0) ==
