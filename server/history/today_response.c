@@ -116,9 +116,9 @@ static enum err read_recent_limits(struct history_context *c, struct today *t)
 
 static void add_to(json_t *item, const char *member, int64_t amount)
 {
-    json_integer_set(
-        json_object_get(item, member),
-        (json_int_t)((uint64_t)json_get_number(item, member) + (uint64_t)amount));
+    const uint64_t sum = (uint64_t)json_get_number(item, member) + (uint64_t)amount;
+
+    json_integer_set(json_object_get(item, member), (json_int_t)sum);
 }
 
 static bool add_limit_hour(const struct today *t, const struct report_row *row)

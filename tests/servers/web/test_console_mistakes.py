@@ -3,6 +3,7 @@
 from support.browser import DESKTOP, PHONE
 from support.console import ENTER, SupervisorTest
 from support.harness import call
+from support.http_api import ADMIN
 
 
 class Mistakes(SupervisorTest):
@@ -125,6 +126,21 @@ class Mistakes(SupervisorTest):
         self.click('[aria-label="Undo 501 in prepaid"]')
         self.confirm("Afterwards it has 437 left.")
         self.assertEqual(self.credit(), 437)
+
+    def test_a_token_without_history_undoes_its_last_change_to_a_note(self):
+        self.put("forward/0305550111", "201")
+        self.visit("notes", secret=ADMIN)  # This is the older link to Lists.
+        self.click('[aria-label="Edit 49305550111 in forward"]')
+        self.fill("#note-value", "999" + ENTER)
+        self.wait_text("li", "999")
+        self.click("#undo")
+        self.wait_text("li", "201")
+        self.click('[aria-label="Delete 49305550111 in forward"]')
+        self.confirm("will be deleted")
+        self.assertEqual(self.recall("forward", "of=0305550111"), "")
+        self.click("#undo")
+        self.wait_text("#notice", "Restored")
+        self.assertEqual(self.recall("forward", "of=0305550111"), "201")
 
     def test_a_retry_does_not_undo_the_reset_of_a_colleague(self):
         self.dial("tickets", "by=57")
