@@ -392,11 +392,10 @@ static bool check_unused_until(const struct chooser *c, size_t column)
  * under an unknown title, it is that only if their stored notes are permanent. */
 static bool is_date_the_value(const struct chooser *c, size_t key, size_t column)
 {
-    bool eligible[COLUMNS_NONE] = {false};
     struct time_counts counts;
 
-    eligible[key] = c->survey->column[key].title == TITLE_UNKNOWN;
-    if (phone_column_find(c->survey, eligible, c->options->country) != key)
+    if (c->survey->column[key].title != TITLE_UNKNOWN ||
+        phone_column_judge(c->survey, key, c->options->country) == PHONES_UNLIKELY)
         return true;
     counts = count_times(c, column);
     return counts.stored + counts.permanent > 2 * counts.expiring;
@@ -519,19 +518,36 @@ static bool choose_columns(const struct chooser *c)
            choose_date_order(c);
 }
 
-/* An option or a title such as "Target" declares phone numbers to be values. */
-static size_t find_other_phones(const struct chooser *c)
+static bool may_hold_codes(const struct survey *s, size_t i)
 {
-    const struct columns *out = c->out;
+    return s->column[i].title == TITLE_UNKNOWN || s->column[i].title == TITLE_VALUE ||
+           (s->column[i].title == TITLE_OTHER &&
+            column_titles_has_word(csv_cell(&s->header, i), "code country"));
+}
+
+/* Looks for the column that calls would need as the key, unless an option confirms the keys.
+ * An option or a title such as "Target" declares numbers to be values. */
+static void find_other_keys(const struct chooser *c)
+{
+    const struct import_options *o = c->options;
+    const struct survey *s = c->survey;
+    struct columns *out = c->out;
+    const struct survey_column *keys = &s->column[out->key.at[0]];
     bool eligible[COLUMNS_NONE];
 
+    if (o->key != NULL || import_keys_are(o, "as-is"))
+        return;
     for (size_t i = 0; i < COLUMNS_NONE; i++)
-        eligible[i] = c->options->key == NULL && !columns_is_key(out, i) &&
-                      i != out->until &&
-                      !(c->options->value != NULL && column_list_has(&out->value, i)) &&
-                      !(c->survey->column[i].title == TITLE_VALUE &&
-                        out->value_title == TITLE_VALUE);
-    return phone_column_find(c->survey, eligible, c->options->country);
+        eligible[i] =
+            !columns_is_key(out, i) && i != out->until &&
+            !(o->value != NULL && column_list_has(&out->value, i)) &&
+            !(s->column[i].title == TITLE_VALUE && out->value_title == TITLE_VALUE);
+    out->other_phones = phone_column_find(s, eligible, out->key.at[0], o->country);
+    for (size_t i = 0; i < COLUMNS_NONE; i++)
+        eligible[i] &= may_hold_codes(s, i);
+    if (out->other_phones == COLUMNS_NONE &&
+        !survey_is_most(keys->with_digit, keys->filled))
+        out->other_codes = phone_column_find_codes(s, eligible);
 }
 
 static void describe_columns(const struct chooser *c)
@@ -551,11 +567,8 @@ static void describe_columns(const struct chooser *c)
         out->phone_title |= column_titles_is_phone(csv_cell(&s->header, out->key.at[i]));
     out->prefix_title = out->key.count == 1 &&
                         column_titles_is_prefix(csv_cell(&s->header, out->key.at[0]));
-    out->code_title =
-        keys->title == TITLE_UNKNOWN || keys->title == TITLE_VALUE ||
-        (keys->title == TITLE_OTHER &&
-         column_titles_has_word(csv_cell(&s->header, out->key.at[0]), "code country"));
-    out->other_phones = find_other_phones(c);
+    out->code_title = may_hold_codes(s, out->key.at[0]);
+    find_other_keys(c);
     out->value_optional =
         out->value.count == 0 || values->title == TITLE_DESCRIPTION ||
         values->title == TITLE_REMARK || (values->title == TITLE_NAME && out->numbers) ||
@@ -584,6 +597,7 @@ bool columns_detect(struct columns *columns, struct lines lines,
                                 .name = COLUMNS_NONE,
                                 .until = COLUMNS_NONE,
                                 .other_phones = COLUMNS_NONE,
+                                .other_codes = COLUMNS_NONE,
                                 .other_until = COLUMNS_NONE,
                                 .width = s->width,
                                 .rows = s->rows,

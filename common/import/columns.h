@@ -23,8 +23,8 @@ struct columns {
     struct column_list key, extra_keys, value;
     /* Each of these may be COLUMNS_NONE. Only an export has a column of note names. */
     size_t name, until;
-    size_t other_phones; /* has phone numbers that are not declared to be values */
-    size_t other_until;  /* has dates that may be expiry times */
+    size_t other_phones, other_codes; /* would suit calls better than the key column */
+    size_t other_until;               /* has dates that may be expiry times */
     enum date_order date_order;
     size_t width; /* a row with more cells is malformed */
     size_t used;  /* number of columns, up to the last that has any data */

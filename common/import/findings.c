@@ -35,7 +35,7 @@ static const struct {
                             "separate them with a comma"},
     [FINDING_TEXT] =
         {"text", "a key that is text in a list of phone numbers",
-         "it matches no caller unless you write it with + and the country code, or complete it with --prepend"},
+         "it matches no caller: remove any words, and add the country code in the file or with --prepend"},
     [FINDING_SPELLING] =
         {"spelling", "a phone number that is stored as text because of its punctuation",
          "use --keys phone to make it match callers, or confirm with --keys as-is"},
@@ -59,6 +59,7 @@ static const struct {
          "use --prepend + for country codes, --prepend 0 for area codes that lack their 0, or --prepend none"},
     [FINDING_NUMBER_IS_VALUE] = {"number_is_value", "a phone number that is not the key",
                                  ""},
+    [FINDING_CODE_IS_VALUE] = {"code_is_value", "a dialing code that is not the key", ""},
     [FINDING_UNUSED_DATE] =
         {"unused_date", "a date that is not used as the expiry time",
          "choose its column with --expiry-column, or confirm with --expiry-column none"},

@@ -53,13 +53,14 @@ struct slice key_cell_digits(struct slice cell, char digits[KEY_CELL_DIGITS_SIZE
     return (struct slice){digits, len};
 }
 
-/* `number` starts with a country code. No North American area code starts with 0 or 1. */
+/* `number` starts with a country code. No North American area code or exchange starts with 0 or 1. */
 static bool is_possible(const char *number)
 {
     const size_t len = strlen(number);
 
     return len >= NATIONAL_DIGITS_MIN && len < PHONE_SIZE &&
-           (number[0] != '1' || number[1] > '1') && phone_may_be_international(number);
+           (number[0] != '1' || (number[1] > '1' && number[4] > '1')) &&
+           phone_may_be_international(number);
 }
 
 bool key_cell_is_whole(struct slice cell, unsigned country)
@@ -84,11 +85,16 @@ bool key_cell_is_whole(struct slice cell, unsigned country)
 
 bool key_cell_has_other_notation(struct slice cell)
 {
+    enum { YEAR_DIGITS = 4 };
     const size_t dot = slice_span(cell, SLICE_DIGITS);
     char text[INET_ADDRSTRLEN] = "";
     struct in_addr address;
     struct slice decimals;
 
+    if (dot == YEAR_DIGITS && cell.len > YEAR_DIGITS + 1 + YEAR_DIGITS &&
+        slice_starts_with(cell, "20") &&
+        slice_span(slice_from(cell, dot + 1), SLICE_DIGITS) == cell.len - dot - 1)
+        return true;
     if (dot == 0 || dot == cell.len || cell.at[dot] != '.')
         return false;
     decimals = slice_from(cell, dot + 1);

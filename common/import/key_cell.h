@@ -20,7 +20,8 @@ struct slice key_cell_digits(struct slice cell, char digits[KEY_CELL_DIGITS_SIZE
 /* Returns true for a phone number with its area code, however it is punctuated. Unlike
  * key_shape_of(), it also requires a length that the number's country uses. */
 bool key_cell_is_whole(struct slice cell, unsigned country);
-/* Returns true for an IPv4 address or a decimal fraction, whose digits are no phone number. */
+/* Returns true for an IPv4 address, a decimal fraction, or a year with a serial number, whose
+ * digits are no phone number. */
 bool key_cell_has_other_notation(struct slice cell);
 /* A cell that ends in a star is judged as a prefix. */
 enum key_cell_numbers key_cell_count(struct slice cell, unsigned country);

@@ -3,12 +3,9 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "common/base/minmax.h"
 #include "common/request/key_shape.h"
 #include "common/text/name.h"
 #include "common/text/phone.h"
-
-enum { SAMPLE_LINES = 1000 };
 
 /* ---- each key ---- */
 
@@ -133,8 +130,8 @@ static void check_code(struct key_check *check, const struct notes_file *file,
     const struct slice text = is_marked ? key_cell_digits(key, buffer) : key;
     const size_t digits = text.len - slice_span(text, "+");
 
-    if (shape == KEY_SHAPE_PREFIX || shape == KEY_SHAPE_FRAGMENT || digits == 0 ||
-        digits > SHORT_CODE_DIGITS_MAX || key_cell_is_whole(key, file->options->country))
+    if (shape == KEY_SHAPE_PREFIX || digits == 0 || digits > SHORT_CODE_DIGITS_MAX ||
+        key_cell_is_whole(key, file->options->country))
         return;
     check->marked_codes += is_marked;
     if (is_marked || short_codes_add(&check->codes, key, &row->cells))
@@ -151,25 +148,14 @@ static bool is_withheld(const struct notes_file *file, struct slice key,
                .at = key.at, .len = key.len, .country = file->options->country});
 }
 
-static void check_other_phones(struct key_check *check, const struct notes_file *file,
-                               const struct notes_file_row *row, enum key_shape shape,
-                               struct findings *findings)
+static void check_other_column(const struct notes_file_row *row, size_t column,
+                               enum finding_kind kind, struct findings *findings)
 {
-    const struct slice cell = csv_cell(&row->cells, file->columns.other_phones);
+    const struct slice cell = csv_cell(&row->cells, column);
 
-    if (file->columns.other_phones == COLUMNS_NONE)
-        return;
-    if (cell.len > 0)
-        findings_add(findings, FINDING_NUMBER_IS_VALUE, row->line,
+    if (cell.len > 0 && slice_has_any(cell, SLICE_DIGITS))
+        findings_add(findings, kind, row->line,
                      (struct slice){cell.at, slice_find(cell, "\n")});
-    if (check->lines <= SAMPLE_LINES)
-        check->sampled_phones += shape == KEY_SHAPE_PREFIX ||
-                                 row->numbers == KEY_CELL_SEVERAL ||
-                                 (shape == KEY_SHAPE_NUMBER &&
-                                  (file->columns.phone_title ||
-                                   slice_span(row->of, SLICE_DIGITS) < row->of.len)) ||
-                                 (!key_shape_is_date(row->of) &&
-                                  key_cell_is_whole(row->of, file->options->country));
 }
 
 void key_check_add(struct key_check *check, const struct notes_file *file,
@@ -193,8 +179,11 @@ void key_check_add(struct key_check *check, const struct notes_file *file,
     if (kind != FINDING_RANGE || shape == KEY_SHAPE_TEXT ||
         plan->notes[note].value_len == 0)
         findings_add(findings, kind, row->line, row->of);
-    check_other_phones(check, file, row, shape, findings);
-    check_code(check, file, row, shape, findings);
+    check_other_column(row, file->columns.other_phones, FINDING_NUMBER_IS_VALUE,
+                       findings);
+    check_other_column(row, file->columns.other_codes, FINDING_CODE_IS_VALUE, findings);
+    if (kind != FINDING_FRAGMENT)
+        check_code(check, file, row, shape, findings);
     other = csv_cell(&row->cells, file->columns.other_until);
     if (other.len > 0)
         findings_add(findings,
@@ -233,12 +222,21 @@ enum verdict {
     REFUSE, /* a question in place of the import, unless the keys are stored or confirmed */
 };
 
+/* Returns true for the kinds that the option keys=as-is confirms. */
+static bool is_about_spelling(enum finding_kind kind)
+{
+    return kind == FINDING_TEXT || kind == FINDING_SPELLING ||
+           kind == FINDING_SHORT_CODE || kind == FINDING_FRAGMENT ||
+           kind == FINDING_INCOMPLETE || kind == FINDING_TWO_FIELDS ||
+           kind == FINDING_WITHHELD;
+}
+
 static void ask(const struct key_check *check, const struct notes_file *file,
                 enum finding_kind kind, const struct findings *findings,
                 struct import_refusal *refusal)
 {
     const struct finding *finding = &findings->kind[kind];
-    char key[24], other[48] = "", confirm[96] = "";
+    char key[24], other[48] = "", confirm[112] = "";
 
     snprintf(key, sizeof key, "%zu", file->columns.key.at[0] + 1);
     if (kind == FINDING_SPELLING || kind == FINDING_SEVERAL) {
@@ -248,30 +246,24 @@ static void ask(const struct key_check *check, const struct notes_file *file,
     } else if (kind == FINDING_BARE_PREFIX) {
         import_ask(refusal, "prepend", "+",
                    phone_dials_bare_digits(file->options->country) ? "none" : "0");
-    } else if (kind == FINDING_NUMBER_IS_VALUE) {
-        snprintf(other, sizeof other, "%zu", file->columns.other_phones + 1);
+    } else if (kind == FINDING_NUMBER_IS_VALUE || kind == FINDING_CODE_IS_VALUE) {
+        snprintf(other, sizeof other, "%zu",
+                 1 + (kind == FINDING_CODE_IS_VALUE ? file->columns.other_codes
+                                                    : file->columns.other_phones));
         import_ask(refusal, "key-column", other, key);
     } else {
         if (kind == FINDING_SPLIT)
             snprintf(other, sizeof other, "%zu,%zu", check->head + 1, check->tail + 1);
-        snprintf(
-            confirm, sizeof confirm,
-            "%s%.20s. If the keys are right as they are, confirm them with --key-column %.4s",
-            kind == FINDING_SPLIT ? " " : "", other, key);
+        snprintf(confirm, sizeof confirm,
+                 "%s%.20s. If the keys are right as they are, confirm them with %s %.5s",
+                 kind == FINDING_SPLIT ? " " : "", other,
+                 is_about_spelling(kind) ? "--keys" : "--key-column",
+                 is_about_spelling(kind) ? "as-is" : key);
         import_ask(refusal, "key-column", key, other);
     }
     import_refuse(refusal, "line %u: %s is %s (%zu of %zu lines): %s%s",
                   finding->example[0].line, finding->example[0].text, finding_text(kind),
                   finding->count, check->lines, findings_advice(findings, kind), confirm);
-}
-
-/* Returns true for the kinds that the option keys=as-is confirms. */
-static bool is_about_spelling(enum finding_kind kind)
-{
-    return kind == FINDING_TEXT || kind == FINDING_SPELLING ||
-           kind == FINDING_SHORT_CODE || kind == FINDING_FRAGMENT ||
-           kind == FINDING_INCOMPLETE || kind == FINDING_TWO_FIELDS ||
-           kind == FINDING_WITHHELD;
 }
 
 static bool has_international(const struct findings *findings)
@@ -282,18 +274,32 @@ static bool has_international(const struct findings *findings)
     return false;
 }
 
-/* Keeps the finding about a column of phone numbers only if the keys are something else.
- * Returns true in that case. */
-static bool misses_phones(const struct key_check *check, const struct columns *columns,
-                          struct finding *finding)
+/* Sets the advice that depends on the file or on the country. */
+static void advise(const struct notes_file *file, struct finding *found)
 {
-    if (2 * check->sampled_phones > min_u64(check->lines, SAMPLE_LINES))
-        finding->count = 0;
+    const struct columns *columns = &file->columns;
+
     snprintf(
-        finding->advice, sizeof finding->advice,
+        found[FINDING_NUMBER_IS_VALUE].advice, sizeof found->advice,
         "use --key-column %zu to look up callers, or confirm the keys with --key-column %zu",
         columns->other_phones + 1, columns->key.at[0] + 1);
-    return finding->count > 0;
+    snprintf(
+        found[FINDING_CODE_IS_VALUE].advice, sizeof found->advice,
+        "use --key-column %zu and --prefixes to look up numbers, or confirm the keys with --key-column %zu",
+        columns->other_codes + 1, columns->key.at[0] + 1);
+    if (phone_dials_bare_digits(file->options->country))
+        snprintf(found[FINDING_BARE_PREFIX].advice, sizeof found->advice,
+                 "use --prepend + for country codes, or --prepend none for area codes");
+}
+
+static bool has_prefix_codes(const struct key_check *check, const struct notes_file *file)
+{
+    if (2 * check->marked_codes > check->lines)
+        return true;
+    if (file->columns.phone_title)
+        return short_codes_are_evident(&check->codes);
+    return file->columns.code_title &&
+           short_codes_are_likely(&check->codes, file->options->country);
 }
 
 bool key_check_finish(struct key_check *check, const struct notes_file *file,
@@ -308,11 +314,8 @@ bool key_check_finish(struct key_check *check, const struct notes_file *file,
     const bool is_dialable = 2 * check->dialable > check->lines;
     const bool has_prefixes = has_phones || columns->prefix_title ||
                               found[FINDING_FRAGMENT].example[0].text[0] == '+';
-    const bool has_codes =
-        2 * check->marked_codes > check->lines ||
-        short_codes_are_prefixes(&check->codes, columns, options->country);
     const bool is_mixed = has_international(findings);
-    const bool has_rival = misses_phones(check, columns, &found[FINDING_NUMBER_IS_VALUE]);
+    const bool has_rival = found[FINDING_NUMBER_IS_VALUE].count > 0;
     const enum verdict for_text = has_phones ? REFUSE : is_dialable ? DOUBT : NORMAL;
     /* For each kind: its verdict if at most half of the lines have it, and if more do. */
     const struct {
@@ -320,6 +323,7 @@ bool key_check_finish(struct key_check *check, const struct notes_file *file,
         enum verdict few, most;
     } rules[] = {
         {FINDING_NUMBER_IS_VALUE, DOUBT, DOUBT},
+        {FINDING_CODE_IS_VALUE, DOUBT, DOUBT},
         {FINDING_SPLIT, NORMAL, REFUSE},
         {FINDING_OVERRIDES, WARN, REFUSE},
         {FINDING_TWO_FIELDS, WARN, REFUSE},
@@ -330,13 +334,14 @@ bool key_check_finish(struct key_check *check, const struct notes_file *file,
         {FINDING_SEVERAL, WARN, has_phones ? REFUSE : DOUBT},
         {FINDING_RANGE, has_phones || is_dialable ? WARN : NORMAL,
          has_phones || is_dialable ? WARN : NORMAL},
-        {FINDING_SHORT_CODE, NORMAL, has_codes ? DOUBT : NORMAL},
+        {FINDING_SHORT_CODE, NORMAL, has_prefix_codes(check, file) ? DOUBT : NORMAL},
         {FINDING_TEXT, has_phones ? WARN : for_text, for_text},
         {FINDING_WITHHELD, WARN, WARN},
         {FINDING_INCOMPLETE, WARN, columns->phone_title ? REFUSE : WARN},
         {FINDING_NATIONAL, is_mixed ? WARN : NORMAL, is_mixed ? WARN : NORMAL},
     };
 
+    advise(file, found);
     for (size_t i = 0; i < sizeof rules / sizeof *rules; i++) {
         const enum finding_kind kind = rules[i].kind;
         /* Other keys with a star decide a tie. */

@@ -8,14 +8,13 @@
 /* Zero-initialize it. */
 struct key_check {
     size_t lines;
-    size_t stored;      /* lines whose key is already stored */
-    size_t others;      /* lines whose key is neither a phone number nor a prefix */
-    size_t first_other; /* index in the plan of the first such note */
-    size_t head, tail;  /* the columns of the first number that is split */
-    size_t dialable;    /* lines whose key is written like a phone number or a prefix */
-    size_t sampled_phones; /* of the first lines, those whose key can be a caller's */
-    bool has_star;         /* some key is a prefix */
-    size_t marked_codes;   /* lines with a short code after + or ( */
+    size_t stored;       /* lines whose key is already stored */
+    size_t others;       /* lines whose key is neither a phone number nor a prefix */
+    size_t first_other;  /* index in the plan of the first such note */
+    size_t head, tail;   /* the columns of the first number that is split */
+    size_t dialable;     /* lines whose key is written like a phone number or a prefix */
+    bool has_star;       /* some key is a prefix */
+    size_t marked_codes; /* lines with a short code after + or ( */
     struct short_codes codes;
 
     /* key_check_finish() sets the remaining members. */

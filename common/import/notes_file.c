@@ -571,6 +571,13 @@ static bool has_nul(const struct notes_file_row *row)
     return first != NULL && (row->error != NULL || first != memrchr(raw.at, 0, raw.len));
 }
 
+static void reject_invalid_key(const struct notes_file *r, struct notes_file_row *row)
+{
+    row->numbers = key_cell_count(row->of, r->options->country);
+    reject_key(row, row->numbers == KEY_CELL_SEVERAL ? several_error
+                                                     : key_shape_check(row->of));
+}
+
 static void validate_row(const struct notes_file *r, struct notes_file_row *row)
 {
     if (has_nul(row))
@@ -582,9 +589,7 @@ static void validate_row(const struct notes_file *r, struct notes_file_row *row)
     else if (row->name.len == 0)
         row->error = "there is no name";
     else if (!is_verbatim(r, &row->cells) && key_shape_check(row->of) != NULL)
-        reject_key(row, key_cell_count(row->of, r->options->country) == KEY_CELL_SEVERAL
-                            ? several_error
-                            : key_shape_check(row->of));
+        reject_invalid_key(r, row);
     else if (row->value.len == 0)
         reject(row, FINDING_NO_VALUE, "there is no value");
     else if (row->finding == FINDING_NONE && r->columns.value_title == TITLE_NAME &&

@@ -1,9 +1,9 @@
 #include "common/import/phone_column.h"
 
-#include <stdint.h>
 #include <stdio.h>
 
 #include "common/import/key_cell.h"
+#include "common/import/short_codes.h"
 #include "common/request/key_shape.h"
 
 enum { SAMPLE_CELLS = 200 };
@@ -19,53 +19,111 @@ static bool lacks_zero(struct slice cell, unsigned country)
            key_cell_is_whole((struct slice){text, (size_t)len}, country);
 }
 
-static bool is_phone(struct slice cell, bool has_phone_title, unsigned country)
+static enum phone_evidence judge_whole_number(struct slice cell, unsigned country)
+{
+    char code[16];
+
+    if (slice_span(cell, SLICE_DIGITS) < cell.len)
+        return key_shape_of(cell, country) == KEY_SHAPE_NUMBER ? PHONES_EVIDENT
+                                                               : PHONES_LIKELY;
+    snprintf(code, sizeof code, "%u", country);
+    return cell.at[0] == '0' || slice_starts_with(cell, code) ? PHONES_EVIDENT
+                                                              : PHONES_POSSIBLE;
+}
+
+static enum phone_evidence judge_cell(struct slice cell, bool has_phone_title,
+                                      unsigned country)
 {
     char buffer[KEY_SHAPE_SIZE];
 
     cell = key_cell_without_extension(key_cell_take(&cell, true, country));
     cell = key_shape_clean(cell, buffer);
     if (key_shape_is_date(cell) || key_cell_has_other_notation(cell))
-        return false;
-    if (!key_shape_is_number(cell)) /* The node finds the number in a SIP address. */
-        return key_shape_of(cell, country) == KEY_SHAPE_NUMBER;
-    return key_shape_is_phone(cell) &&
-           (has_phone_title || cell.at[0] == '+' || key_cell_is_whole(cell, country) ||
-            lacks_zero(cell, country));
+        return PHONES_UNLIKELY;
+    /* The node also finds the number in a SIP address. */
+    if (!key_shape_is_number(cell) || cell.at[cell.len - 1] == '*')
+        return key_shape_matches_callers(key_shape_of(cell, country)) ? PHONES_EVIDENT
+                                                                      : PHONES_UNLIKELY;
+    if (!key_shape_is_phone(cell))
+        return PHONES_UNLIKELY;
+    if (has_phone_title || cell.at[0] == '+')
+        return PHONES_EVIDENT;
+    if (key_cell_is_whole(cell, country))
+        return judge_whole_number(cell, country);
+    return lacks_zero(cell, country) ? PHONES_POSSIBLE : PHONES_UNLIKELY;
 }
 
-size_t phone_column_find(const struct survey *s, const bool eligible[COLUMNS_NONE],
-                         unsigned country)
+/* Reads the next row that has a digit in the column, unless the sample is complete. */
+static bool next_sample(const struct survey *s, size_t column, struct lines *lines,
+                        size_t *seen, struct csv_row *row)
 {
-    uint8_t wanted[COLUMNS_NONE] = {0}, seen[COLUMNS_NONE] = {0},
-            phones[COLUMNS_NONE] = {0};
-    size_t missing = 0, best = COLUMNS_NONE, most = 0;
+    while (*seen < SAMPLE_CELLS && *seen < s->column[column].with_digit &&
+           survey_next(s, lines, row))
+        if (slice_has_any(csv_cell(row, column), SLICE_DIGITS)) {
+            ++*seen;
+            return true;
+        }
+    return false;
+}
+
+enum phone_evidence phone_column_judge(const struct survey *s, size_t column,
+                                       unsigned country)
+{
+    const bool has_title = column_titles_is_phone(csv_cell(&s->header, column));
+    size_t seen = 0, count[PHONES_EVIDENT + 1] = {0};
     struct lines lines = s->data;
     struct csv_row row;
 
     /* A number in a few of many comments does not make a column of numbers. */
-    for (size_t i = 0; i < COLUMNS_NONE; i++)
-        if (eligible[i] && 10 * s->column[i].with_digit >= s->rows) {
-            wanted[i] =
-                (uint8_t)(s->column[i].with_digit < SAMPLE_CELLS ? s->column[i].with_digit
-                                                                 : SAMPLE_CELLS);
-            missing += wanted[i];
-        }
-    while (missing > 0 && survey_next(s, &lines, &row))
-        for (size_t i = 0; i < row.used; i++)
-            if (seen[i] < wanted[i] && slice_has_any(row.cell[i], SLICE_DIGITS)) {
-                seen[i]++;
-                missing--;
-                phones[i] += is_phone(row.cell[i],
-                                      s->column[i].title == TITLE_NUMBER &&
-                                          column_titles_is_phone(csv_cell(&s->header, i)),
-                                      country);
-            }
-    for (size_t i = 0; i < COLUMNS_NONE; i++)
-        if (survey_is_most(phones[i], seen[i]) &&
-            s->column[i].with_digit * phones[i] / seen[i] > most) {
-            most = s->column[i].with_digit * phones[i] / seen[i];
+    if (10 * s->column[column].with_digit < s->rows)
+        return PHONES_UNLIKELY;
+    while (next_sample(s, column, &lines, &seen, &row))
+        count[judge_cell(row.cell[column], has_title, country)]++;
+    if (survey_is_most(count[PHONES_EVIDENT], seen))
+        return PHONES_EVIDENT;
+    if (survey_is_most(count[PHONES_EVIDENT] + count[PHONES_LIKELY], seen))
+        return PHONES_LIKELY;
+    return 10 * count[PHONES_UNLIKELY] < seen ? PHONES_POSSIBLE : PHONES_UNLIKELY;
+}
+
+size_t phone_column_find(const struct survey *s, const bool eligible[COLUMNS_NONE],
+                         size_t key, unsigned country)
+{
+    enum phone_evidence highest = phone_column_judge(s, key, country);
+    size_t best = COLUMNS_NONE;
+
+    if (highest == PHONES_EVIDENT)
+        return COLUMNS_NONE;
+    for (size_t i = 0; i < COLUMNS_NONE; i++) {
+        const enum phone_evidence evidence =
+            eligible[i] ? phone_column_judge(s, i, country) : PHONES_UNLIKELY;
+
+        if (evidence > highest ||
+            (evidence == highest && best != COLUMNS_NONE &&
+             s->column[i].with_digit > s->column[best].with_digit)) {
+            highest = evidence;
             best = i;
         }
+    }
     return best;
+}
+
+size_t phone_column_find_codes(const struct survey *s, const bool eligible[COLUMNS_NONE])
+{
+    for (size_t i = 0; i < COLUMNS_NONE; i++) {
+        struct short_codes codes = {.count = 0};
+        struct lines lines = s->data;
+        struct csv_row row;
+        size_t seen = 0;
+
+        if (!eligible[i] || !survey_is_most(s->column[i].numbers, s->rows) ||
+            survey_is_most(s->column[i].ordinals, s->rows))
+            continue;
+        while (next_sample(s, i, &lines, &seen, &row))
+            (void)short_codes_add(
+                &codes, slice_from(row.cell[i], slice_span(row.cell[i], "+")), &row);
+        if (2 * codes.count > seen && short_codes_are_evident(&codes))
+            return i;
+    }
+    return COLUMNS_NONE;
 }

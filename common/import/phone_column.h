@@ -1,12 +1,23 @@
-/* common/import/phone_column.h: Recognizes columns of phone numbers by a sample of their
- * cells. No I/O. `country` is the node's country calling code, or 0. */
+/* common/import/phone_column.h: Recognizes columns of phone numbers or dialing codes by a
+ * sample of their cells. No I/O. `country` is the node's country calling code, or 0. */
 #ifndef COMMON_IMPORT_PHONE_COLUMN_H
 #define COMMON_IMPORT_PHONE_COLUMN_H
 #include "common/import/survey.h"
 
-/* Of the columns for which `eligible` is true, returns the one with the most phone numbers,
- * or COLUMNS_NONE. Most of its cells with a digit must be phone numbers. */
+enum phone_evidence {
+    PHONES_UNLIKELY,
+    PHONES_POSSIBLE, /* nearly all cells have the digits of one, as account numbers may */
+    PHONES_LIKELY,   /* most are punctuated, but in a way that the node stores as text */
+    PHONES_EVIDENT,  /* most are written as one, or the title says so */
+};
+
+enum phone_evidence phone_column_judge(const struct survey *s, size_t column,
+                                       unsigned country);
+/* Returns the fullest of the eligible columns whose cells are more evidently phone numbers
+ * than those of `key`, or COLUMNS_NONE. */
 size_t phone_column_find(const struct survey *s, const bool eligible[COLUMNS_NONE],
-                         unsigned country);
+                         size_t key, unsigned country);
+/* Returns the first eligible column of dialing codes, or COLUMNS_NONE. */
+size_t phone_column_find_codes(const struct survey *s, const bool eligible[COLUMNS_NONE]);
 
 #endif

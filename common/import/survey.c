@@ -351,6 +351,10 @@ static bool has_titles(const struct survey *s, const struct csv_row *row,
             survey_is_most(column->numbers, column->filled / 2) &&
             (row->filled > 1 || is_word))
             return true;
+        if (title == TITLE_VALUE && is_word && row->filled > max_u64(cells_above, 1) &&
+            survey_is_most(column->phones, column->filled) &&
+            column->last_digitless <= row->line)
+            return true;
         if (title != TITLE_UNKNOWN) {
             known += is_word;
             has_label |= is_word && is_label_title(title);

@@ -4,6 +4,7 @@
 #include <stdint.h>
 #include <stdio.h>
 #include <string.h>
+#include <strings.h>
 
 #include "common/request/key.h"
 #include "common/text/lenient_conf_lexer.h"
@@ -155,47 +156,27 @@ bool key_shape_is_mangled_key(struct slice text)
 
 bool key_shape_is_error_value(struct slice text)
 {
-    static const char *const values[] = {"#DIV/0!",
-                                         "#ERROR!",
-                                         "#N/A",
-                                         "#NAME?",
-                                         "#NULL!",
-                                         "#NUM!",
-                                         "#REF!",
-                                         "#VALUE!",
-                                         "#BEZUG!",
-                                         "#NV",
-                                         "#WERT!",
-                                         "#ZAHL!",
-                                         "#N/D",
-                                         "#NOM?",
-                                         "#VALEUR!",
-                                         "#CALC!",
-                                         "#SPILL!",
-                                         "#FIELD!",
-                                         "#BLOCKED!",
-                                         "#CONNECT!",
-                                         "#BUSY!",
-                                         "#UNKNOWN!",
-                                         "#GETTING_DATA",
-                                         "#N/B",
-                                         "#WAARDE!",
-                                         "#VERW!",
-                                         "#VALOR!",
-                                         "#VALORE!",
-                                         "#RIF!",
-                                         "#NOME?",
-                                         "#\302\241REF!",
-                                         "#\302\241VALOR!",
-                                         "#\302\241DIV/0!",
-                                         "#\302\277NOMBRE?"};
+    /* Excel translates them. A form such as #WORD! would not do, since #SPAM! is a comment. */
+    static const char values[] =
+        "#N/A #NAME? #NULL! #NUM! #REF! #VALUE! #ERROR! #CALC! #SPILL! #FIELD! "
+        "#BLOCKED! #CONNECT! #BUSY! #UNKNOWN! #GETTING_DATA #NV #BEZUG! #WERT! #ZAHL! "
+        "#NOM? #VALEUR! #NOMBRE! #N/D #\302\241REF! #\302\241VALOR! #\302\277NOMBRE? "
+        "#VALOR! #NOME? #VALORE! #RIF! #N/B #WAARDE! #VERW! #NAAM? #N/D! #ARG! #ADR! "
+        "#NAZWA? #SAKNAS! #V\303\204RDEFEL! #REFERENS! #NAMN? #I/T #VERDI! #NAVN? "
+        "#\320\235/\320\224 #\320\227\320\235\320\220\320\247! "
+        "#\320\241\320\241\320\253\320\233\320\232\320\220! "
+        "#\320\230\320\234\320\257? #\320\247\320\230\320\241\320\233\320\236! "
+        "#\320\237\320\243\320\241\320\242\320\236! ";
 
-    if (text.len == 0 || text.at[0] != '#')
+    if (text.len == strlen("Err:502") &&
+        slice_starts_with(text, "Err:5")) /* LibreOffice */
+        return consists_of(slice_from(text, strlen("Err:")), SLICE_DIGITS);
+    if (text.len < strlen("#NV") || text.at[0] != '#')
         return false;
-    for (size_t i = 0; i < sizeof values / sizeof *values; i++)
-        if (slice_equals(text, values[i]))
+    for (const char *at = values; *at != '\0'; at += strcspn(at, " ") + 1)
+        if (strcspn(at, " ") == text.len && strncasecmp(at, text.at, text.len) == 0)
             return true;
-    return false;
+    return slice_equals(slice_from(text, text.len - strlen("/0!")), "/0!"); /* #DIV/0! */
 }
 
 /* Recognizes the patterns of Asterisk (_0900X.), SQL (0900%), shells (0900??) and regular
@@ -299,8 +280,8 @@ const char *key_shape_check(struct slice text)
         return NULL;
     text = visible(text, buffer);
     if (key_shape_is_error_value(text))
-        return "is a spreadsheet's error value: format its column as text, and enter the "
-               "key again";
+        return "is a spreadsheet's error value: correct its formula, or format its column as "
+               "text and enter the key again";
     if (is_pattern(text))
         return "is a pattern, which cannot be stored: write a prefix, such as 0900*";
     if (is_range(text))

@@ -27,7 +27,8 @@ DIALING_CODES = ["1", "20", "33", "336", "44", "447", "49", "4915", "55", "61", 
 TITLES = {"phone": ("Phone", "DID", "Contact", "Leitung"), "name": ("Name", "Who", "Inhaber"),
           "row": ("ID", "Pos", "Seq"), "account": ("Account Number", "Konto", "Ref"),
           "comment": ("Comment", "Misc", "Sonstiges"), "added": ("Added", "When", "Stand"),
-          "code": ("Code", "Dial", "Kennzahl"), "rate": ("Value", "Rate", "Cost")}
+          "code": ("Code", "Dial", "Kennzahl"), "rate": ("Value", "Rate", "Cost"),
+          "country": ("Description", "Land", "Zone")}
 
 
 class GeneratedList(NamedTuple):
@@ -47,7 +48,7 @@ def contacts(draw: random.Random, country: int, count: int) -> tuple[dict, list,
     national, ordinary, local = COUNTRIES[country]
     spelling, endings = draw.choice(ordinary + local), draw.sample(range(10000), count)
     columns = {"phone": [fill(spelling, each) for each in endings], "name": draw.sample(NAMES, count)}
-    first_account = draw.choice([1001, 100234, 10023456])
+    first_account = draw.choice([1001, 100234, 10023456, 200230000000])
     others = {"row": list(range(1, count + 1)), "account": [first_account + 7 * i for i in range(count)],
               "comment": draw.choices(COMMENTS, k=count), "added": [f"2024-03-{10 + i}" for i in range(count)]}
     columns |= {kind: cells for kind, cells in others.items() if draw.random() < 0.35}
@@ -57,6 +58,8 @@ def contacts(draw: random.Random, country: int, count: int) -> tuple[dict, list,
 def rates(draw: random.Random, count: int) -> tuple[dict, list, bool]:
     codes, plus = draw.sample(DIALING_CODES, count), draw.choice(["", "+"])
     columns = {"code": [plus + code for code in codes], "rate": [f"0.0{11 + i}" for i in range(count)]}
+    if draw.random() < 0.5:
+        columns["country"] = draw.sample(NAMES, count)
     return columns, [f"+{code}{'2' * (11 - len(code))}" for code in codes], False
 
 

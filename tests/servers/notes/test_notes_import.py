@@ -204,6 +204,15 @@ class NotesImport(Cluster):
         self.assertIn(b"column 3 (Votes): 8\n",
                       self.ctl(node, "import", "-", data=b"Name,Calls,Votes\na,7,8\n").stderr)
 
+    def test_standard_error_names_the_option_that_helps(self):
+        node = self.node(scripts="", node="country = 1").start()
+        for data, options, advice in (
+                (b'Phone,Name\n"212-555-0172, 212-555-0173",a\n', [], b"--keys phone"),
+                (b"212,NY\n", ["--prefixes"], b"or --prepend none for area codes"),
+                (b"Destination,Code,Rate\nUK,44,0.01\nFrance,33,0.02\n", ["--value-column=3"],
+                 b"--key-column 2 and --prefixes")):
+            self.assertIn(advice, self.load(node, data, *options).stderr)
+
     def test_joined_columns_give_the_number_of_a_caller_or_are_refused(self):
         node = self.node(scripts="", node="country = 1").start()
         done = self.load(node, b"212,555-0100\n213,555.0101\n(214),555-0102\n+44,20-7946-0104\n2026-11,201\n"

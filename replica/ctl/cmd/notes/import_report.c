@@ -175,8 +175,7 @@ static void print_findings(const struct findings *findings)
                                     "%sline %u%s%s", i > 0 ? "; " : "", example->line,
                                     example->text[0] != '\0' ? ": " : "", example->text);
         }
-        /* A single refused line has been printed, and needs no summary. */
-        if (finding->count > 0 && (findings->refused > 1 || !finding_is_refused(kind)))
+        if (finding->count > 0)
             ctl_complain("warning: %s %zu line%s with %s (%s%s)%s%s",
                          finding_is_stored(kind) ? "accepted" : "left out",
                          finding->count, finding->count > 1 ? "s" : "",

@@ -231,6 +231,12 @@ Test(importer, phone_numbers_that_are_not_the_keys_are_pointed_out_whatever_thei
            "11002345678=+12125550101 !number_is_value ?key-column=2");
     expect("Room,Name,Line\n7,Anna,21-25-55-0101 x12\n",
            "7=Anna !number_is_value ?key-column=3");
+    expect("Ref,Name,Line\n4282387012,a,(212) 555-0101\n",
+           "14282387012=a !number_is_value ?key-column=3");
+    expect("Ref,Name,Line\n4280387012,a,2125550101\n",
+           "14280387012=a !number_is_value ?key-column=3");
+    expect("DID,Name,Line\n2125550102,a,2125550101\n", "12125550102=a");
+    expect("Team,Forward\nsales,+12125550101\n", "sales=+12125550101");
     expect("Extension,Target\n201,2125550101\n", "201=2125550101");
     expect("Phone,Name,Fax\n2125550101,Anna,2125550102\n", "12125550101=Anna");
     expect("Room,Name,Host,Rate,Since\n7,Anna,192.168.10.111,0.2125550101,1700000000\n",
@@ -313,6 +319,14 @@ Test(importer, dialing_codes_are_pointed_out_but_extensions_and_identifiers_are_
            "1212555=a 1213555=b 1305555=c !short_code ?prefixes=true");
     expect("+1212555,a\n", "1212555=a !short_code ?prefixes=true");
     expect("(0)1511,a\n", "(0)1511=a !short_code ?prefixes=true");
+    expect("234\n252\n371\n216\n", "234=1 252=1 371=1 216=1 !short_code ?prefixes=true");
+    expect("cuba,53\nchad,235\nmali,223\n",
+           "cuba=53 chad=235 mali=223 !code_is_value ?key-column=2");
+    expect("anna,30\nbo,45\ncy,90\n", "anna=30 bo=45 cy=90");
+    expect("220\n221\n223\n", "220=1 221=1 223=1");
+    expect("101\n102\n103\n201\n202\n203\n301\n302\n303\n",
+           "101=1 102=1 103=1 201=1 202=1 203=1 301=1 302=1 303=1");
+    expect("2026-100000,a\n", "2026-100000=a");
     expect("201,a\n202,b\n600,c\n", "201=a 202=b 600=c");
     expect("Extension,Name\n21,a\n302,b\n4003,c\n", "21=a 302=b 4003=c");
     expect("Code,Credit\n482130,5\n193822,5\n771029,5\n", "482130=5 193822=5 771029=5");
@@ -353,6 +367,8 @@ Test(importer, an_error_value_never_replaces_a_stored_note)
            "12125550101=old 12125550102=1 !error_value");
     expect("Phone,Target\n2125550101,#REF!\n2125550102,7\n2125550103,8\n",
            "12125550102=7 12125550103=8 !no_value");
+    expect("Phone,Name\n2125550101,#DEL/0!\n2125550102,Err:502\n2125550103,#SPAM!\n",
+           "12125550101=old 12125550102=1 12125550103=#SPAM! !error_value");
     options.list_unknown = true;
     expect("Phone,Name\n2125550101,#N/A\n2125550102,a\n2125550103,b\n",
            "12125550102=a 12125550103=b !no_value");
@@ -405,4 +421,14 @@ Test(importer, a_heading_may_have_a_number)
     options.key = "2";
     options.value = "3";
     expect(deck, "+44*=2");
+}
+
+Test(importer, an_option_for_spellings_does_not_hide_the_column_of_phone_numbers)
+{
+    static const char text[] = "CPF;Nome;Celular\n614.332.112-35;a;(11) 91234-5600\n";
+
+    options.country = 55;
+    expect(text, "614.332.112-35=a !spelling !number_is_value ?key-column=3");
+    options.keys = "phone";
+    expect(text, "5561433211235=a !number_is_value ?key-column=3");
 }
