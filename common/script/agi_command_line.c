@@ -9,7 +9,7 @@ static void add_quoted(struct draft *line, const struct draft *word)
     draft_puts(line, "\"");
     for (size_t i = 0; i < word->count; i++) {
         const struct script_piece *p = &word->piece[i];
-        char escaped[2 * CONF_LINE_MAX];
+        char escaped[2 * SCRIPT_LINE_MAX];
         struct agi_command command = agi_command_of(escaped, sizeof escaped);
         if (p->from != SCRIPT_TEXT) {
             draft_piece(line, p);
@@ -23,7 +23,7 @@ static void add_quoted(struct draft *line, const struct draft *word)
 
 void agi_line_add_word(struct draft *line, const struct word *word)
 {
-    char text[2 * CONF_LINE_MAX + 2];
+    char text[2 * SCRIPT_LINE_MAX + 2];
     struct agi_command command = agi_command_of(text, sizeof text);
     const char *fixed;
     size_t len;

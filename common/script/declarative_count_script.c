@@ -38,7 +38,7 @@ static enum err find_line(struct compiler *c, const struct conf_script *source,
 static enum err check_line(struct compiler *c, const struct conf_line *line,
                            struct step_draft *draft)
 {
-    char text[CONF_LINE_MAX + 16];
+    char text[SCRIPT_LINE_MAX + 16];
     struct script_step step = {0};
     enum err err;
 
@@ -58,14 +58,14 @@ static enum err check_line(struct compiler *c, const struct conf_line *line,
 /* Builds the text of the count step, such as "count by=1 id=${arg.id} ...". Options that
  * the script does not set are taken from the AGI() arguments. */
 static enum err build_count_step(struct compiler *c, const struct conf_script *source,
-                                 struct step_draft *draft, char text[CONF_LINE_MAX + 1])
+                                 struct step_draft *draft, char text[SCRIPT_LINE_MAX + 1])
 {
-    int len = snprintf(text, CONF_LINE_MAX + 1, "count");
+    int len = snprintf(text, SCRIPT_LINE_MAX + 1, "count");
     enum err err = ERR_OK;
 
     for (enum verb_option o = 0; o < VERB_OPTIONS && err == ERR_OK; o++) {
         const char *name = verb_options[o].name;
-        const size_t capacity = CONF_LINE_MAX + 1 - (size_t)len;
+        const size_t capacity = SCRIPT_LINE_MAX + 1 - (size_t)len;
         const struct conf_line *line;
 
         if (!verb_accepts(&verb_specs[VERB_COUNT], VERB_IN_CALL, o))
@@ -77,7 +77,7 @@ static enum err build_count_step(struct compiler *c, const struct conf_script *s
             break;
         len += line != NULL ? snprintf(text + len, capacity, " %s=%s", name, line->value)
                             : snprintf(text + len, capacity, " %s=${arg.%s}", name, name);
-        if (len > CONF_LINE_MAX)
+        if (len > SCRIPT_LINE_MAX)
             err = compiler_refuse(c, ERR_TOO_LONG,
                                   "the combined options of this count are too long");
     }
@@ -122,7 +122,7 @@ enum err declarative_expand(struct compiler *c, const struct conf_script *source
                             struct step_draft *draft, struct conf_script *steps)
 {
     const struct conf_line *first_option = NULL;
-    char count[CONF_LINE_MAX + 1];
+    char count[SCRIPT_LINE_MAX + 1];
     bool has_steps = false, has_counter = false;
     enum err err;
 

@@ -6,7 +6,11 @@
 #include "common/script/table.h"
 
 enum {
-    DRAFT_PIECES_MAX = CONF_LINE_MAX, /* of one line: each takes a byte of it at least */
+    /* The step that a script's options are expanded to also passes on each option that the script
+     * does not set. This limit must grow with every new option, or working scripts would exceed it. */
+    SCRIPT_LINE_MAX = CONF_LINE_MAX + sizeof " rolling=${arg.rolling}" - 1,
+    DRAFT_PIECES_MAX =
+        SCRIPT_LINE_MAX, /* of one line: each takes a byte of it at least */
 };
 
 /* What may stand in a line depends on where it stands. */
@@ -35,12 +39,12 @@ enum err compiler_no_memory(struct compiler *c);
 struct draft {
     struct script_piece piece[DRAFT_PIECES_MAX];
     size_t count;
-    char bytes[4 * CONF_LINE_MAX +
+    char bytes[4 * SCRIPT_LINE_MAX +
                64]; /* escaped twice over, and the command's own words */
     size_t len;
 };
 
-/* There is room for all that a line of CONF_LINE_MAX bytes can become. */
+/* There is room for all that a line of SCRIPT_LINE_MAX bytes can become. */
 void draft_text(struct draft *d, const char *text, size_t len);
 void draft_puts(struct draft *d, const char *text);
 void draft_piece(struct draft *d, const struct script_piece *piece);

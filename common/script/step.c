@@ -132,7 +132,7 @@ static enum script_sets classify_variable(const char *name, const struct draft *
 
 static enum err compile_set_variable(struct compiler *c, struct step_draft *s)
 {
-    char name[CONF_LINE_MAX + 1];
+    char name[SCRIPT_LINE_MAX + 1];
     enum err err = rule_text(c, s->place[0], "the variable's name", name, sizeof name);
 
     if (err != ERR_OK)
@@ -167,7 +167,7 @@ static enum err compile_verbose(struct compiler *c, struct step_draft *s)
 
 static enum err compile_exec(struct compiler *c, struct step_draft *s)
 {
-    char name[CONF_LINE_MAX + 1];
+    char name[SCRIPT_LINE_MAX + 1];
     enum err err = rule_text(c, s->place[0], "the application", name, sizeof name);
 
     if (err != ERR_OK)
@@ -415,9 +415,9 @@ enum err step_compile(struct compiler *c, const char *text, struct step_draft *s
     const char *options[OPTIONS_MAX];
     enum err err;
 
-    if (strlen(text) > CONF_LINE_MAX)
+    if (strlen(text) > SCRIPT_LINE_MAX)
         return compiler_refuse(c, ERR_TOO_LONG, "a step must be at most %d bytes",
-                               CONF_LINE_MAX);
+                               SCRIPT_LINE_MAX);
     if (strchr(text, '\n') != NULL)
         return compiler_refuse(c, ERR_MALFORMED, "a step must be one line");
     if (row == NULL)

@@ -18,7 +18,7 @@ bool word_fixed(const struct word *w, const char **text, size_t *len)
 static enum err lex_variable(struct compiler *c, const char **at, struct draft *d)
 {
     const char *name = *at + 2, *end = strchr(name, '}');
-    char text[CONF_LINE_MAX + 1];
+    char text[SCRIPT_LINE_MAX + 1];
     struct script_piece piece;
     enum err err;
 

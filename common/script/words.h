@@ -20,7 +20,7 @@ struct words {
     size_t count;
 };
 
-/* The words of a line of at most CONF_LINE_MAX bytes. options: the names that may stand before a "=", or NULL; OPTIONS_MAX
+/* The words of a line of at most SCRIPT_LINE_MAX bytes. options: the names that may stand before a "=", or NULL; OPTIONS_MAX
  * of them. Errors, told: ERR_MALFORMED; those of variable_find(). */
 enum err words_lex(struct compiler *c, const char *at, const char *const *options,
                    struct words *words);

@@ -3,6 +3,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "common/script/draft.h"
 #include "common/script/script.h"
 #include "tests/unit/scripts.h"
 
@@ -280,7 +281,7 @@ Test(script, mistakes_in_what_it_fixes_are_told_with_their_line)
 /* conf_parse() refuses these before; a configuration made otherwise must not slip through. */
 Test(script, two_of_one_name_and_lines_too_long_are_refused)
 {
-    static char long_step[CONF_LINE_MAX + 2], name[] = "step", answer[] = "answer";
+    static char long_step[SCRIPT_LINE_MAX + 2], name[] = "step", answer[] = "answer";
     struct conf_line line[2] = {{name, answer, 3}, {name, long_step, 7}};
     struct conf_script scripts[2] = {{"s", 2, &line[0], 1}, {"s", 6, &line[0], 1}};
     struct conf conf = {
@@ -292,9 +293,9 @@ Test(script, two_of_one_name_and_lines_too_long_are_refused)
     cr_assert_str_eq(error.text, "f:6: script s is defined twice");
     strcpy(scripts[1].name, "t");
     scripts[1].lines = &line[1];
-    memset(long_step, 'x', CONF_LINE_MAX + 1);
+    memset(long_step, 'x', SCRIPT_LINE_MAX + 1);
     cr_assert_eq(script_compile(&conf, &table, &error), ERR_TOO_LONG);
-    cr_assert_str_eq(error.text, "f:7: a step must be at most 198 bytes");
+    cr_assert_str_eq(error.text, "f:7: a step must be at most 221 bytes");
     strcpy(long_step, "answer\nhangup");
     cr_assert_eq(script_compile(&conf, &table, &error), ERR_MALFORMED);
     cr_assert_str_eq(error.text, "f:7: a step must be one line");
