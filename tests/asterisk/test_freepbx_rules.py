@@ -298,6 +298,9 @@ class Reporting(RulesTest):
         self.use(**ALL_RULES)
         self.assertIn("the list barred, which has no numbers", self.doctor())
         self.run_guide_command("remember barred=")
+        self.run_guide_command("add prepaid")
+        self.connects("201")  # Its slot makes Tally set a global variable of its own.
+        eventually(lambda: "TALLY_PBX_" in self.ami.cli("dialplan show globals"), 20, "the watcher starts")
         self.assertEqual(re.findall(r"(?m)^ok [a-z ]+: (.*)|^(?=.)", self.doctor()), list(ALL_RULES.values()))
         self.assertEqual(len(ALL_RULES), 5)
 

@@ -34,10 +34,10 @@ static const struct rule {
          "10,for=1h,route=3&4", "toll fraud cap"},
 };
 
-/* The other global variables that the include files use. */
-static const char *const other_prefixes[] = {
-    "TALLY_LIMIT_",    "TALLY_MAX_",   "TALLY_TIMEOUT=",         "TALLY_WATCHER=",
-    "TALLY_REVISION=", "TALLY_PAYER=", "TALLY_MULTICAST_LEAKS=", NULL};
+/* A variable TALLY_* with one of these in its name was probably meant to be a rule. Others
+ * may belong to the watcher, or to the administrator's own dialplan. */
+static const char *const rule_words[] = {"BAR",   "CALL", "MINUTE", "MONTH", "PAID",
+                                         "FRAUD", "CAP",  "ROUTE",  NULL};
 
 /* ---- the settings ---- */
 
@@ -59,13 +59,16 @@ static void warn_if_unknown(struct doctor *d, const char *line)
 {
     const char *equals = line + strcspn(line, "=\n");
     char shown[SHOWN_MAX];
+    bool resembles_rule = false;
 
     if (!begins_with(line, "TALLY_") || *equals != '=' ||
         strchr("\r\n", equals[1]) != NULL)
         return;
-    for (const char *const *prefix = other_prefixes; *prefix != NULL; prefix++)
-        if (begins_with(line, *prefix))
-            return;
+    for (const char *const *word = rule_words; *word != NULL; word++)
+        for (const char *at = line; at < equals; at++)
+            resembles_rule = resembles_rule || begins_with(at, *word);
+    if (!resembles_rule)
+        return;
     doctor_copy_line(shown, sizeof shown, line);
     doctor_warn(d, CHECK,
                 "%s is not a setting of Tally: check its spelling in freepbx.md", shown);
