@@ -189,6 +189,13 @@ static inline bool msg_has_max(const struct msg_request *count)
     return count->max > 0 || count->max_is_zero;
 }
 
+/* A count's soft-max=N is sent as the `max` -1 - N, which older state processes take for none.
+ * Returns N, or 0 if the count has no soft maximum. */
+static inline int64_t msg_soft_max(const struct msg_request *count)
+{
+    return count->max < -1 && count->max >= -1 - TOTAL_MAX ? -1 - count->max : 0;
+}
+
 /* Returns true if the options of a count or get make it a request for a quota. */
 static inline bool msg_names_quota(const struct msg_request *request)
 {

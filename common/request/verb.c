@@ -48,6 +48,9 @@ const struct verb_option_spec verb_options[VERB_OPTIONS] = {
                              "a rolling window: each count expires on its own",
                              "expected yes or no; the length of the window goes in for",
                              false},
+    [VERB_OPTION_SOFT_MAX] = {"soft-max", "N",
+                              "the maximum to show for a quota, without denying",
+                              "expected a number from 0 to 4611686018427387904", true},
     [VERB_OPTION_IF] = {"if", "OLD", "only if the current value is OLD; empty: if unset",
                         NOTE_EXPECTED_TEXT, false},
     [VERB_OPTION_DEFAULT] = {"default", "TEXT", "value to return if nothing is stored",
@@ -92,7 +95,8 @@ const struct verb_spec verb_specs[VERBS] = {
                                  [VERB_OPTION_OF] = VERB_ANYWHERE,
                                  [VERB_OPTION_FOR] = VERB_ANYWHERE,
                                  [VERB_OPTION_PER] = VERB_ANYWHERE,
-                                 [VERB_OPTION_ROLLING] = VERB_ANYWHERE}},
+                                 [VERB_OPTION_ROLLING] = VERB_ANYWHERE,
+                                 [VERB_OPTION_SOFT_MAX] = VERB_IN_CALL}},
     [VERB_GET] = {.number = VERB_GET,
                   .name = "get",
                   .name_member = "name",
@@ -176,10 +180,17 @@ static const struct combination_rule {
      .unless = VERB_HAS(FOR),
      .rejects = VERB_HAS(ROLLING),
      .message = "requires for, the length of the window, such as 24h"},
+    {.when = VERB_HAS(SOFT_MAX),
+     .unless = QUOTA_OPTIONS,
+     .rejects = VERB_HAS(SOFT_MAX),
+     .message = "requires a quota: add of, for or per"},
+    {.when = VERB_HAS(MAX),
+     .rejects = VERB_HAS(SOFT_MAX),
+     .message = "cannot be combined with max"},
     {.verb = &verb_specs[VERB_COUNT],
      .when = QUOTA_OPTIONS,
      .rejects = ~(QUOTA_OPTIONS | VERB_HAS(ROLLING) | VERB_HAS(BY) | VERB_HAS(ID) |
-                  VERB_HAS(MAX)),
+                  VERB_HAS(MAX) | VERB_HAS(SOFT_MAX)),
      .hides_value = true,
      .message = "a count with of, for or per accepts only by, id and max"},
     {.when = VERB_HAS(VOTE),
@@ -377,6 +388,10 @@ const char *verb_parse_option(enum verb_option option, const char *text, size_t 
     case VERB_OPTION_MAX:
         valid = parse_digits(text, len, TOTAL_MAX, &request->max);
         request->max_is_zero = valid && request->max == 0;
+        break;
+    case VERB_OPTION_SOFT_MAX:
+        valid = parse_digits(text, len, TOTAL_MAX, &request->max);
+        request->max = valid ? -1 - request->max : -1;
         break;
     case VERB_OPTION_TAG:
         valid = parse_tag(text, len, request);

@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "common/request/verb.h"
+#include "common/script/draft.h"
 
 /* Each %s stands for the options of that verb. */
 static const char ready_made[] =
@@ -94,7 +95,7 @@ static const char ready_made[] =
     "step = set-variable TALLY_ERROR ${error}\n";
 
 /* Formats " NAME=${arg.NAME}" for each option that a call can pass to the verb. */
-static void format_options(enum verb verb, char text[CONF_LINE_MAX])
+static void format_options(enum verb verb, char text[SCRIPT_LINE_MAX])
 {
     size_t len = 0;
 
@@ -103,15 +104,15 @@ static void format_options(enum verb verb, char text[CONF_LINE_MAX])
         const char *name = verb_options[o].name;
 
         if (verb_accepts(&verb_specs[verb], VERB_IN_CALL, o))
-            len += (size_t)snprintf(text + len, CONF_LINE_MAX - len, " %s=${arg.%s}",
+            len += (size_t)snprintf(text + len, SCRIPT_LINE_MAX - len, " %s=${arg.%s}",
                                     name, name);
-        assert(len < CONF_LINE_MAX);
+        assert(len < SCRIPT_LINE_MAX);
     }
 }
 
 const char *script_ready_made(char text[SCRIPT_READY_TEXT_SIZE])
 {
-    char count[CONF_LINE_MAX], get[CONF_LINE_MAX];
+    char count[SCRIPT_LINE_MAX], get[SCRIPT_LINE_MAX];
 
     static_assert(sizeof ready_made + sizeof count + sizeof get <= SCRIPT_READY_TEXT_SIZE,
                   "the scripts fit");

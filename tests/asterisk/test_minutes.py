@@ -356,6 +356,21 @@ class Credit(MinutesTest):
         self.assertEqual([self.status_of(phone, 1) for phone in ("101", "102")], [BUSY, OK])
         self.assertEqual(self.complaints(), [])
 
+    def test_lists_and_status_show_the_maximum_and_the_denied_calls(self):
+        self.use(meter("minutes,of=phone,max=1,per=month") + DIAL, meter(PREPAID) + DIAL,
+                 meter("trunk1,max=1,per=day,unit=second,cutoff=no") + DIAL)
+        self.pay("102", 10)
+        self.assertEqual(self.status_of("101"), OK)
+        seconds = talk(self.office.direct("101", number_on(2)), 2)
+        self.assertBilled(minutes={"101": 1}, trunk1={"": seconds})
+        self.assertEqual(re.findall(r"\d+ of \d+", self.node_.ctl("quotas").stdout), ["1 of 1", f"{seconds} of 1"])
+        for route, name in enumerate(("minutes", "prepaid", "trunk1")):
+            self.assertEqual(self.status_of("101", route), BUSY)
+            self.assertRegex(self.node_.ctl("status", check=False).stdout,
+                             rf"{name}\b.*denied callers|denied callers.*{name}")
+        self.assertBilled(minutes={"101": 1}, trunk1={"": seconds}, prepaid={})
+        self.assertQuiet()
+
     def test_the_cut_off_survives_every_call_path(self):
         self.use(meter(PREPAID) + DIAL)
         for phone in PATH_PHONES:
@@ -427,6 +442,15 @@ class Credit(MinutesTest):
         peer.kill()
         self.assertEqual([self.status_of("101", route) for route in (0, 1)], [OK, BUSY])
 
+    def test_a_pair_counts_the_call_that_exceeds_a_cap(self):
+        self.node_, peer = members = self.cluster(2)
+        wait_final_writes(members)
+        self.use(meter("seconds,of=phone,max=1,unit=second,cutoff=no") + DIAL)
+        seconds = talk(self.office.direct("101", number_on(0)), 2)
+        self.assertBilled(seconds={"101": seconds})
+        self.wait_same(members)
+        self.assertIn(f"{seconds} of 1", peer.ctl("quotas").stdout)
+
     def test_each_side_of_a_partition_spends_the_credit_once(self):
         members = self.cluster(2)
         self.node_ = members[0]
@@ -497,7 +521,7 @@ class Outages(MinutesTest):
             text = text.replace(old, new)
         with open(path := os.path.join(self.folder, "include.conf"), "w", encoding="utf-8") as file:
             file.write(text)
-        self.use(meter(SECONDS) + DIAL, include=path)
+        self.use(meter(SECONDS + ",max=1000") + DIAL, include=path)
 
     def booking_commands(self):
         return [line.partition("run: ")[2] for line in self.office.log_lines("not confirmed", self.log_start)]

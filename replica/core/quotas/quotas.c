@@ -491,7 +491,7 @@ count_new(struct core *core, const struct target *t, const struct quota_record *
     value = (struct quota_value){
         .type = type,
         .amount = request->amount,
-        .max = request->max > 0 ? request->max : 0,
+        .max = request->max > 0 ? request->max : msg_soft_max(request),
         .since_s = now_s(core),
         .number = response->total + request->amount,
         .stale_s = type == QUOTA_ENDLESS ? stale_time_of(core, t, request) : 0};
@@ -663,7 +663,7 @@ static void check_race(const struct core *core, const struct target *t,
                        struct quota_record *record, const struct msg_request *request,
                        struct msg_response *response)
 {
-    const int64_t max = record->value.max;
+    const int64_t max = msg_soft_max(request) > 0 ? 0 : record->value.max;
     /* The period may have ended while the count waited. */
     const uint64_t wall_ms = record->ends_ms != 0
                                  ? min_u64(core_wall(core), record->ends_ms - 1)

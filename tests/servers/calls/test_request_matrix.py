@@ -19,7 +19,7 @@ from support.request_interfaces import client_request, command, route, script, w
 # A valid value for each option of common/request/verb.h.
 OPTIONS = {"by": 3, "id": "order-1", "tag": "red", "wait": "1s", "late": "fail", "once": "4930123456", "vote": "poll",
            "max": 6, "of": "k1", "for": "2h", "per": "month", "if": "old", "default": "fallback", "match": "prefix",
-           "rolling": "yes"}
+           "rolling": "yes", "soft-max": 2}
 SYNTAXES = ("y%Y", "agi_callerid", "x-agi_callerid", "${callerid}")
 
 COUNTER, VOTE, UNKNOWN = "counter", "vote", "unknown"
@@ -119,6 +119,11 @@ def rolls(cell, option):
     """A fixed window of a week would not end at a multiple of a thousandth of it."""
     return cell.send(**option, **{"for": "7d"}).served and any(
         row["period"] == "for=7d" and row["ends_ms"] % 604800 == 0 for row in cell.stored("quotas"))
+
+
+def shows_soft_max(cell, option):
+    return cell.send(**option, by=3, per="day").served and any(
+        (row["period"], row["amount"], row.get("max")) == ("per=day", 3, 2) for row in cell.stored("quotas"))
 
 
 def reads(cell, option):
@@ -230,7 +235,8 @@ def with_wait(effects):
 
 COUNT = for_all_kinds({None: adds(1), "by": adds(3), "id": adds(1, requests=2), "tag": logs_tag, "wait": is_parsed,
                        "late": is_parsed, "once": adds(1, requests=2), "vote": joins_vote, "max": stops_at_max,
-                       "of": changes_quota, "for": changes_quota, "per": changes_quota, "rolling": rolls})
+                       "of": changes_quota, "for": changes_quota, "per": changes_quota, "rolling": rolls,
+                       "soft-max": shows_soft_max})
 GET = {None: (reads, [COUNTER, QUOTA]), "of": (reads, [KEYED_QUOTA]), "for": (reads_period, [QUOTA]),
        "per": (reads_period, [QUOTA]), "rolling": (reads_rolling, [QUOTA])}
 RECALL = {**keyed(reads, NOTES), "default": (reads_default, [NOTE]), "match": (reads_prefix, [KEYED_NOTE])}
@@ -250,7 +256,8 @@ SCRIPTS = table(script, [
     ("limit", for_all_kinds({None: takes_slot, "of": takes_slot}), {"value": 9}), ("free", keyed(removes, LIMITS)),
     ("hits/{}", only(COUNT, "once", "vote")), ("vote/{}", only(COUNT, "once", "vote"), {}, "-1")])
 COMMANDS = table(command, [
-    ("count {}", without(COUNT, "wait", "late")), ("get {}", GET), ("recall {}", without(RECALL, "default")),
+    ("count {}", without(COUNT, "wait", "late", "soft-max")), ("get {}", GET),
+    ("recall {}", without(RECALL, "default")),
     ("remember {}", without(REMEMBER, "id"), NEW), ("forget {}", keyed(removes, NOTES, QUOTAS)),
     ("forget {} --quota", keyed(removes, QUOTAS)), ("forget {} --all --yes", plain(removes, *NOTES, *QUOTAS)),
     ("add {} 2 --reason test", {**plain(corrects(), COUNTER, QUOTA), **CORRECT, "id": (
@@ -268,10 +275,11 @@ WAITING_COMMANDS = table(waiting_command, [
 READING_COMMANDS = [operation for title, operation in (COMMANDS | WAITING_COMMANDS).items() if title.split()[0] in
                     "get recall counters notes quotas limits log export when watch".split()]
 CLIENT_REQUESTS = table(client_request, [
-    ("count", with_wait(without(COUNT, "late"))), ("get", GET), ("recall", without(RECALL, "default")),
+    ("count", with_wait(without(COUNT, "late", "soft-max"))), ("get", GET),
+    ("recall", without(RECALL, "default")),
     ("remember", with_wait(REMEMBER), NEW), ("forget", with_wait(FORGET))])
 ROUTES = table(route, [
-    ("POST /v1/counters/{name}", with_wait(without(COUNT, "late"))), ("GET /v1/counters/{name}", GET),
+    ("POST /v1/counters/{name}", with_wait(without(COUNT, "late", "soft-max"))), ("GET /v1/counters/{name}", GET),
     ("GET /v1/notes/{name}", without(RECALL, "default")), ("PUT /v1/notes/{name}", with_wait(REMEMBER), NEW),
     ("POST /v1/notes/{name}", with_wait(REMEMBER), NEW), ("DELETE /v1/notes/{name}", with_wait(FORGET)),
     ("DELETE /v1/quotas/{name}", with_wait(keyed(removes, QUOTAS))),
@@ -420,7 +428,8 @@ class Matrix(ServerTest):
 class Completeness(ServerTest):
     def test_every_option_of_a_verb_has_a_row(self):
         with open(os.path.join(ROOT, "common", "request", "verb.h"), encoding="utf-8") as file:
-            self.assertCountEqual(re.findall(r"(?m)^ +verb_option_(\w+)", file.read().lower()), OPTIONS)
+            names = re.findall(r"(?m)^ +verb_option_(\w+)", file.read().lower())
+        self.assertCountEqual([name.replace("_", "-") for name in names], OPTIONS)
 
     def test_every_built_in_script_has_a_row(self):
         self.assertCountEqual(re.findall(r'"\[script (\w+)]\\n"', text_of("common", "script", "ready.c")),

@@ -47,6 +47,10 @@ class Warnings(ServerTest):
         self.assertIn("sim7: not ?[2J counted: %s", warnings(node))
         self.assertEqual(node.ctl("status", check=False).returncode, 0)
 
+    def test_a_script_of_options_with_long_values_loads_and_counts(self):
+        node = self.node(scripts="[script long]\nid = ${uniqueid}-${threadid}\ntag = ${callerid}-${dnid}\n")
+        self.assertEqual(call(node.start(), "long").variables["TALLY_STATUS"], "FINAL")
+
     def test_inputs_without_effect_are_reported(self):
         node = self.node(scripts=SCRIPTS).start()
         for line, expected in (("count,seats,max=", "option max .* is empty"),
