@@ -132,7 +132,8 @@ class Counting(MinutesTest):
         call.press((number := number_on(0)) + "#")
         carrier = self.office.answered(number)
         call.hang_up()
-        carrier.hang_up()
+        for party in carrier, self.office["202"].received[-1]:
+            party.hang_up()
         self.assertBilled(minutes={"101": 1})
 
     def test_a_started_minute_counts_but_not_a_menu_or_an_unanswered_call(self):
