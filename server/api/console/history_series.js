@@ -52,7 +52,9 @@ export function gapTexts(response) {
     const explained = /** @type {Span[]} */ ((response.warnings || []).filter(warning => "since_ms" in warning));
 
     return gapsIn(response, [...response.covered, ...explained].sort((a, b) => a.since_ms - b.since_ms)).map(
-        gap => gap.since_ms === response.since_ms ? `The log has nothing before ${formatTime(gap.until_ms)}.`
+        gap => gap.since_ms === response.since_ms && gap.until_ms === response.until_ms
+            ? "The log has nothing from this time."
+            : gap.since_ms === response.since_ms ? `The log has nothing before ${formatTime(gap.until_ms)}.`
             : `The log lacks ${formatTime(gap.since_ms)} to ${formatTime(gap.until_ms)}.`);
 }
 

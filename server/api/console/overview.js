@@ -100,7 +100,7 @@ async function showCounters({counters, report, error}, signal) {
 
     setText($("#busiest h3"), usesTotals ? "Highest counters" : "Busiest counters today");
     showPanel("#busiest", rows.slice(0, ROWS_SHOWN), counterRow,
-              usesTotals ? "There are no counters yet." : report ? "No counts today." : "", ROWS_SHOWN);
+              usesTotals ? "No counters that you may see." : report ? "No counts that you may see." : "", ROWS_SHOWN);
 }
 
 /** @param {AbortSignal} signal */
@@ -109,7 +109,7 @@ async function showQuotas(signal) {
 
     showPanel("#nearest", quotas.slice(0, ROWS_SHOWN),
               quota => usageRow("quota", quota, [`${quota.name} ${periodText(quota.period)}`]),
-              "No quota with a maximum is in use.", ROWS_SHOWN);
+              "None with a maximum that you may see.", ROWS_SHOWN);
 }
 
 /** @param {import("./today.js").Today} today */
@@ -126,7 +126,7 @@ export async function loadOverview(signal) {
     signal.throwIfAborted();
     showPanel("#trunks", trunksOf(usage.limits, today), trunkRow, "No calls in the limits that you may see.",
               TRUNKS_SHOWN);
-    showPanel("#denied", denialsIn(usage), deniedRow, "No calls were denied.", ROWS_SHOWN);
+    showPanel("#denied", denialsIn(usage), deniedRow, "None in the limits and quotas that you may see.", ROWS_SHOWN);
     setText($("#today-remarks"), remarksOn(today));
     await Promise.all([showQuotas(signal), showCounters(today, signal)]);
 }

@@ -118,8 +118,12 @@ class Mistakes(SupervisorTest):
         self.click('[aria-label="Reset 502 in calls"]')
         self.confirm("has used 2 of 2 per month")
         self.check_both_layouts("undo")
+        self.assertEqual(self.dial("calls", "of=502", "max=2", "per=month")["TALLY_NUMBER"], "1")
         self.click("#undo")
         self.wait_text("#notice", "Undone")
+        bill, = self.ask(200, "GET", "/v1/reports/calls?by=month&month=this", secret="secret-of-anna").json["rows"]
+        self.assertEqual((bill["amount"], bill["corrections"]), (3, 0))
+        self.assertEqual(call(self.server, "get", ["calls", "of=502"]).variables["TALLY_TOTAL"], "3")
         self.assertEqual(self.dial("calls", "of=502", "max=2", "per=month")["TALLY_STATUS"], "DENIED")
         self.click('[href="#activity"]')
         self.wait_text(".change", "Took back 437")

@@ -51,8 +51,10 @@ class Numbers(SupervisorTest):
         self.wait_text("#bill h3", "May 2027 (so far)")
         self.window.act('[name="month"] [value="2027-03"]', "click")
         self.wait_text("#bill-gaps", "The log has nothing before Mar 8, 2027")
+        self.window.act('[name="month"] [value="2027-01"]', "click")
+        self.wait("#bill-gaps", lambda texts: texts == ["The log has nothing from this time."])
         self.fill('#bill-view [name="name"]', "typo" + ENTER)
-        self.wait_text("#bill-view .summary", "no usage of typo in March 2027")
+        self.wait_text("#bill-view .summary", "no usage of typo in January 2027")
 
     def test_the_first_page_shows_the_day_after_a_restart_and_current_values_without_history(self):
         self.dial("tickets", "by=500")
