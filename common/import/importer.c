@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "common/import/guards.h"
+#include "common/import/list_row.h"
 #include "common/text/utf8.h"
 
 static_assert((int)TEXT_BUFFER_CELL_MAX > (int)CSV_CELL_MAX &&
@@ -39,7 +40,7 @@ static struct stored_note look_up(void *arg, struct slice cell)
     struct importer *im = arg;
     char key[NOTES_FILE_KEY_SIZE];
     const struct plan_note *note =
-        find_stored(im, notes_file_complete_key(&im->options, cell, key));
+        find_stored(im, list_row_key_of(&im->options, cell, key));
 
     im->uses_stored = true;
     if (note == NULL)

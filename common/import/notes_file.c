@@ -1,18 +1,13 @@
 #include "common/import/notes_file.h"
 
-#include <stdio.h>
 #include <string.h>
 #include <strings.h>
 
-#include "common/import/column_titles.h"
-#include "common/import/decode/xlsx_number.h"
-#include "common/request/key.h"
+#include "common/import/list_row.h"
 #include "common/request/key_shape.h"
-#include "common/text/name.h"
-#include "common/text/phone.h"
 #include "common/text/utf8.h"
 
-static const struct slice empty = {"", 0}, one = {"1", 1};
+static const struct slice empty = {"", 0};
 
 /* ---- format detection ---- */
 
@@ -145,7 +140,7 @@ static void set_astdb_entry(struct notes_file_row *row, struct slice path,
     row->value = copy_text(value, &to);
     /* Asterisk's BLACKLIST() tests only whether the key exists. */
     if (value.len == 0 && strcmp(row->name.at, "blacklist") == 0)
-        row->value = one;
+        row->value = list_row_one;
 }
 
 static void parse_show_row(struct notes_file *r, struct notes_file_row *row)
@@ -185,290 +180,6 @@ static void parse_astdb_table_row(const struct notes_file *r, struct notes_file_
 }
 
 /* ---- lists and exports ---- */
-
-static void reject(struct notes_file_row *row, enum finding_kind kind, const char *error)
-{
-    row->finding = kind;
-    row->error = error;
-}
-
-static void reject_key(struct notes_file_row *row, const char *why)
-{
-    snprintf(row->message, sizeof row->message, "%.*s %s",
-             (int)text_cut(row->of.at, row->of.len, 64), row->of.at, why);
-    reject(row, FINDING_NOT_A_KEY, row->message);
-}
-
-static const char several_error[] =
-    "is more than a number: use --keys phone to store each number, or put the same separator between key and value on every line";
-static const char range_error[] =
-    "is a range or a list, which cannot be stored: give each number or prefix a line of its own. If it is one key, use --keys as-is";
-
-/* Removes the comment from "0305550101 # lottery". */
-static void strip_comment(struct notes_file_row *row, struct slice value)
-{
-    const size_t hash = slice_find(row->of, "#");
-    const struct slice key = slice_trim((struct slice){row->of.at, hash});
-
-    if (hash == row->of.len || key.len == hash || !key_shape_is_number(key))
-        return;
-    row->cells.text[key.at + key.len - row->cells.text] = '\0';
-    row->of = key;
-    row->value = value;
-    row->until = empty;
-    row->error = NULL;
-}
-
-/* Finds text that has strayed into a list of numbers, such as a subheading or a total. */
-static void check_among_numbers(const struct notes_file *r, struct notes_file_row *row,
-                                bool is_main)
-{
-    const struct slice key = row->of;
-    const bool is_titled = r->columns.key_title == TITLE_NUMBER;
-    bool is_label;
-
-    if (!r->columns.numbers || (r->options->key != NULL && is_main) ||
-        key_shape_is_number(key) || slice_equals(key, "*") ||
-        key.at[key.len - 1] == '>' || key_shape_check(key) != NULL)
-        return;
-    is_label = (row->cells.filled == 1 &&
-                (slice_has_any(key, " [") || key.at[key.len - 1] == ':')) ||
-               (key_shape_is_name(key) && column_titles_is_sum_label(key));
-    if (is_titled && (slice_equals(key, "dest") || slice_equals(key, "blocked"))) {
-        row->skipped = "it is a setting of FreePBX's blacklist";
-    } else if (slice_has_any(key, SLICE_DIGITS)) {
-        if (is_label)
-            reject_key(
-                row,
-                "is not a number, unlike the other keys: to store it, use --key-column");
-    } else if (is_label || is_titled) {
-        row->skipped = "its key is not a number, unlike the others";
-        row->finding = FINDING_WORD;
-    }
-}
-
-static void append_to_key(struct notes_file_row *row, struct slice text)
-{
-    memmove(row->key, row->of.at, row->of.len);
-    memcpy(row->key + row->of.len, text.at, text.len);
-    row->of = (struct slice){row->key, row->of.len + text.len};
-    row->key[row->of.len] = '\0';
-}
-
-/* Sets the key to its cells, with `glue` of up to one byte between them. */
-static void join_cells(const struct columns *columns, struct notes_file_row *row,
-                       struct slice glue)
-{
-    row->of = key_shape_clean(csv_cell(&row->cells, columns->key.at[0]), row->key);
-    for (size_t i = 1; i < columns->key.count; i++) {
-        append_to_key(row, glue);
-        append_to_key(row, csv_cell(&row->cells, columns->key.at[i]));
-    }
-}
-
-/* Returns true if the key was joined from a country code and a number with its leading 0. */
-static bool joins_trunk_prefix(const struct notes_file *r,
-                               const struct notes_file_row *row)
-{
-    char number[PHONE_SIZE];
-
-    return slice_starts_with(csv_cell(&row->cells, r->columns.key.at[1]), "0") &&
-           voter_parse_number(row->of.at, row->of.len, r->options->country, number) ==
-               VOTER_NUMBER_PLAIN &&
-           phone_has_trunk_zero(number);
-}
-
-static void join_key(const struct notes_file *r, struct notes_file_row *row)
-{
-    const struct columns *columns = &r->columns;
-    size_t phones = key_shape_is_phone(row->of);
-    bool complete = row->of.len > 0;
-    const char *why = NULL;
-
-    for (size_t i = 1; i < columns->key.count; i++) {
-        const struct slice part = csv_cell(&row->cells, columns->key.at[i]);
-
-        /* In a rate deck, the row without a city code has the rate of the country. */
-        complete = complete && (part.len > 0 || r->options->prefixes);
-        if (key_shape_is_error_value(part))
-            why = "contains a spreadsheet's error value: correct the cell";
-        else if (r->options->prefixes && key_cell_is_code_range(part) &&
-                 !import_keys_are(r->options, "as-is"))
-            why = range_error;
-        csv_join_lines(&row->cells, part);
-        phones += key_shape_is_phone(part);
-    }
-    join_cells(columns, row, empty);
-    if (row->of.len == 0)
-        return;
-    if (!complete) {
-        row->error = "a part of the key is missing";
-    } else if (why != NULL) {
-        reject_key(row, why);
-    } else if (phones > 1) {
-        row->error =
-            "the key would join two whole numbers: name the second column with --extra-keys";
-    } else if (!key_is_phone(row->of.at, row->of.len, r->options->country)) {
-        /* To the node, 212-555-0100 is a phone number, but 212555-0100 is text. */
-        join_cells(columns, row, (struct slice){"-", 1});
-        if (!key_is_phone(row->of.at, row->of.len, r->options->country))
-            join_cells(columns, row, empty);
-    }
-    if (row->error == NULL && joins_trunk_prefix(r, row))
-        reject_key(
-            row,
-            "has a 0 after its country code, and would match no caller: remove the 0");
-}
-
-static void join_value(const struct columns *columns, struct notes_file_row *row)
-{
-    char *to = row->joined;
-
-    for (size_t i = 0; i < columns->value.count; i++) {
-        const struct slice cell = csv_cell(&row->cells, columns->value.at[i]);
-
-        if (cell.len > 0 && to > row->joined)
-            *to++ = ' ';
-        to = mempcpy(to, cell.at, cell.len);
-    }
-    *to = '\0';
-    row->value = (struct slice){row->joined, (size_t)(to - row->joined)};
-}
-
-struct row_keys {
-    unsigned count;
-    bool has_main; /* key[0] is in the key columns, and not one of the extra keys */
-    struct slice key[NOTES_FILE_PARTS_MAX];
-};
-
-static void add_keys(const struct notes_file *r, struct row_keys *keys, struct slice cell)
-{
-    /* Leave a place for each further column. A cell that may have been cut is not split. */
-    const bool may_split = cell.len + UTF8_BYTES_MAX <= CSV_CELL_MAX;
-
-    while (cell.len > 0 && may_split &&
-           keys->count + 1 + r->columns.extra_keys.count < NOTES_FILE_PARTS_MAX)
-        keys->key[keys->count++] = key_cell_take(
-            &cell, import_keys_are(r->options, "phone"), r->options->country);
-    if (cell.len > 0)
-        keys->key[keys->count++] = cell;
-}
-
-/* Lists the keys of a row that are not empty. A joined key is listed as its first cell. */
-static void find_keys(const struct notes_file *r, const struct csv_row *cells,
-                      struct row_keys *keys)
-{
-    const struct columns *columns = &r->columns;
-    const struct slice first = csv_cell(cells, columns->key.at[0]);
-
-    keys->count = 0;
-    if (columns->key.count == 1)
-        add_keys(r, keys, first);
-    for (size_t i = 0; i < columns->key.count && keys->count == 0; i++)
-        if (csv_cell(cells, columns->key.at[i]).len > 0)
-            keys->key[keys->count++] = first;
-    keys->has_main = keys->count > 0;
-    for (size_t i = 0; i < columns->extra_keys.count; i++)
-        add_keys(r, keys, csv_cell(cells, columns->extra_keys.at[i]));
-}
-
-static bool has_error_value(const struct columns *columns, const struct csv_row *cells)
-{
-    for (size_t i = 0; i < columns->value.count; i++)
-        if (key_shape_is_error_value(csv_cell(cells, columns->value.at[i])))
-            return true;
-    return false;
-}
-
-/* An error value counts as an empty cell, except that it never replaces a stored value.
- * `fallback` is empty if the row needs a value. */
-static void replace_error_value(const struct notes_file *r, struct notes_file_row *row,
-                                struct slice fallback)
-{
-    struct slice stored;
-
-    if (fallback.len == 0 || r->options->list_unknown) {
-        snprintf(
-            row->message, sizeof row->message, "the value is %s",
-            strstr(row->value.at, XLSX_NO_RESULT) != NULL
-                ? "a formula without a result: open the workbook in a spreadsheet, and save it"
-                : "a spreadsheet's error value, such as #N/A: correct the cell");
-        reject(row, FINDING_NO_VALUE, row->message);
-        return;
-    }
-    stored = r->stored.find(r->stored.arg, row->of).value;
-    *(char *)mempcpy(row->joined, stored.at, stored.len) = '\0';
-    row->value = stored.len > 0 ? (struct slice){row->joined, stored.len} : fallback;
-    row->finding = FINDING_ERROR_VALUE;
-}
-
-/* Returns the value of a row that has none, or an empty string if it needs one. */
-static struct slice default_value(const struct notes_file *r, const struct csv_row *cells)
-{
-    const char *given = r->options->default_value;
-
-    if (given != NULL)
-        return (struct slice){given, strlen(given)};
-    return r->columns.value_optional || cells->count == 1 ? one : empty;
-}
-
-/* A tab becomes a space. So does a line break, unless two stray quotation marks may enclose whole rows. */
-static void join_value_lines(const struct columns *columns, struct notes_file_row *row)
-{
-    for (size_t i = 0; i < columns->value.count; i++) {
-        const struct slice cell = csv_cell(&row->cells, columns->value.at[i]);
-
-        if (!slice_has_any(cell, "\n\t"))
-            continue;
-        for (size_t at = 0; at < cell.len; at++)
-            if (cell.at[at] == '\t')
-                row->cells.text[cell.at + at - row->cells.text] = ' ';
-        if (slice_has_any(row->cells.raw, "\r\n") &&
-            csv_hides_rows(cell, columns->table.separator))
-            row->error =
-                "its quoted value seems to contain further rows: check the quotation marks";
-        csv_join_lines(&row->cells, cell);
-    }
-}
-
-static void parse_list_row(struct notes_file *r, struct notes_file_row *row)
-{
-    const struct columns *columns = &r->columns;
-    const char *given = r->options->default_value;
-    const struct slice fallback =
-        given != NULL ? (struct slice){given, strlen(given)} : one;
-    struct row_keys keys;
-    bool is_main;
-
-    row->name = (struct slice){r->options->name, strlen(r->options->name)};
-    find_keys(r, &row->cells, &keys);
-    row->part = r->part;
-    r->part = row->error == NULL && row->part + 1 < keys.count ? row->part + 1 : 0;
-    is_main = row->part == 0 && keys.has_main;
-    if (columns->value.count > 1)
-        join_value(columns, row);
-    if (row->value.len == 0)
-        row->value = default_value(r, &row->cells);
-    if (row->part < keys.count && keys.key[row->part].len > 0) {
-        row->of = keys.key[row->part];
-        csv_join_lines(&row->cells, row->of);
-        if (!is_main || columns->key.count == 1)
-            row->of = key_cell_without_extension(row->of);
-        row->cells.text[row->of.at + row->of.len - row->cells.text] = '\0';
-    }
-    if (is_main && columns->key.at[0] == 0 && columns->key.count == 1 &&
-        !row->cells.quoted[0])
-        strip_comment(row, fallback);
-    row->of = key_shape_clean(row->of, row->key);
-    if (is_main && columns->key.count > 1)
-        join_key(r, row);
-    if (row->error == NULL && row->of.len == 0) {
-        row->skipped = "there is no key";
-        row->finding = FINDING_NO_KEY;
-    } else if (row->error == NULL) {
-        check_among_numbers(r, row, is_main);
-    }
-}
 
 /* Returns true for a row as tallyctl exports it, whose key and value are exact. A
  * spreadsheet does not quote what it has taken for a number. */
@@ -510,20 +221,19 @@ static void parse_table_row(struct notes_file *r, struct notes_file_row *row)
         if (cells->used > columns->width)
             row->error =
                 "too many columns: put a value that contains the separator in quotes";
-        join_value_lines(columns, row);
+        list_row_join_lines(columns, row);
         if (r->format == NOTES_FILE_LIST)
-            parse_list_row(r, row);
+            list_row_parse(r, row);
         if (row->skipped != NULL || is_verbatim(r, cells))
             return;
         /* In a single column, the comma of 4,93012E+11 looks like a separator. */
         if (key_shape_is_mangled_key(row->of) || is_mangled_prefix(r, row->of) ||
             (slice_has_any(cells->raw, "E") && key_shape_is_mangled(cells->raw)))
-            reject(row, FINDING_DAMAGED, key_shape_mangled_error);
+            list_row_reject(row, FINDING_DAMAGED, key_shape_mangled_error);
         else if (row->error == NULL && key_shape_is_mangled(row->value))
-            reject(row, FINDING_NO_VALUE, key_shape_mangled_error);
-        else if (row->error == NULL && has_error_value(columns, cells))
-            replace_error_value(
-                r, row, r->format == NOTES_FILE_LIST ? default_value(r, cells) : empty);
+            list_row_reject(row, FINDING_NO_VALUE, key_shape_mangled_error);
+        else if (row->error == NULL && list_row_has_error_value(columns, cells))
+            list_row_replace_error_value(r, row);
     }
 }
 
@@ -571,11 +281,14 @@ static bool has_nul(const struct notes_file_row *row)
     return first != NULL && (row->error != NULL || first != memrchr(raw.at, 0, raw.len));
 }
 
+static const char several_error[] =
+    "is more than a number: use --keys phone to store each number, or put the same separator between key and value on every line";
+
 static void reject_invalid_key(const struct notes_file *r, struct notes_file_row *row)
 {
     row->numbers = key_cell_count(row->of, r->options->country);
-    reject_key(row, row->numbers == KEY_CELL_SEVERAL ? several_error
-                                                     : key_shape_check(row->of));
+    list_row_reject_key(row, row->numbers == KEY_CELL_SEVERAL ? several_error
+                                                              : key_shape_check(row->of));
 }
 
 static void validate_row(const struct notes_file *r, struct notes_file_row *row)
@@ -591,9 +304,9 @@ static void validate_row(const struct notes_file *r, struct notes_file_row *row)
     else if (!is_verbatim(r, &row->cells) && key_shape_check(row->of) != NULL)
         reject_invalid_key(r, row);
     else if (row->value.len == 0)
-        reject(row, FINDING_NO_VALUE, "there is no value");
+        list_row_reject(row, FINDING_NO_VALUE, "there is no value");
     else if (row->finding == FINDING_NONE && r->columns.value_title == TITLE_NAME &&
-             r->columns.numbers && row->value.at == one.at)
+             r->columns.numbers && row->value.at == list_row_one.at)
         row->finding = FINDING_NO_NAME; /* A phone book would display the 1. */
     else if (row->finding == FINDING_NONE && !is_verbatim(r, &row->cells))
         row->detail = find_lookalike(r, row);
@@ -644,59 +357,6 @@ static bool read_row(struct notes_file *r, struct notes_file_row *row)
     return true;
 }
 
-/* Applies the options prepend and prefixes. */
-static struct slice extend_key(const struct import_options *options, struct slice cell,
-                               char buffer[NOTES_FILE_KEY_SIZE])
-{
-    const bool is_bare =
-        options->prepend != NULL && strcmp(options->prepend, "none") != 0 &&
-        slice_span(slice_from(cell, slice_span(cell, "(")), "123456789") > 0 &&
-        (key_shape_is_number(cell) ||
-         (key_shape_is_date(cell) && import_keys_are(options, "phone")));
-    const bool needs_star =
-        options->prefixes && cell.len > 0 && cell.at[cell.len - 1] != '*';
-    const char *head = is_bare ? options->prepend : "";
-    const size_t head_len = strlen(head);
-
-    if (!is_bare && !needs_star)
-        return cell;
-    memmove(buffer + head_len, cell.at, cell.len);
-    stpcpy((char *)mempcpy(buffer, head, head_len) + cell.len, needs_star ? "*" : "");
-    return (struct slice){buffer, head_len + cell.len + needs_star};
-}
-
-static struct slice drop_punctuation(const struct import_options *options,
-                                     struct slice key, char buffer[NOTES_FILE_KEY_SIZE])
-{
-    char text[KEY_CELL_DIGITS_SIZE];
-    const struct slice digits =
-        import_keys_are(options, "phone") ? key_cell_digits(key, text) : empty;
-
-    if (digits.len == 0 || !slice_has_any(digits, SLICE_DIGITS) ||
-        key_is_phone(key.at, key.len, options->country))
-        return key;
-    memcpy(buffer, digits.at, digits.len + 1);
-    return (struct slice){buffer, digits.len};
-}
-
-struct slice notes_file_complete_key(const struct import_options *options,
-                                     struct slice cell, char buffer[NOTES_FILE_KEY_SIZE])
-{
-    return drop_punctuation(options, extend_key(options, cell, buffer), buffer);
-}
-
-/* Refuses a key in which the digits of two numbers would be run together. One that is stored
- * as text may be what a dialplan looks up, such as a caller and a DID with a slash. */
-static void count_numbers(const struct import_options *options,
-                          struct notes_file_row *row)
-{
-    row->numbers = key_cell_count(row->of, options->country);
-    if (row->numbers >= KEY_CELL_RANGE &&
-        (import_keys_are(options, "phone") ||
-         key_is_phone(row->of.at, row->of.len, options->country)))
-        reject_key(row, range_error);
-}
-
 bool notes_file_next(struct notes_file *r, struct notes_file_row *row)
 {
     const char *name = r->options->name;
@@ -713,12 +373,7 @@ bool notes_file_next(struct notes_file *r, struct notes_file_row *row)
             validate_row(r, row);
         if (row->error != NULL && row->finding == FINDING_NONE)
             row->finding = FINDING_MALFORMED;
-        row->of = extend_key(r->options, row->of, row->key);
-        if (r->format == NOTES_FILE_LIST && row->error == NULL && row->skipped == NULL &&
-            !import_keys_are(r->options, "as-is"))
-            count_numbers(r->options, row);
-        if (row->numbers == KEY_CELL_ONE)
-            row->of = drop_punctuation(r->options, row->of, row->key);
+        list_row_complete_key(r, row);
         return true;
     }
     return false;

@@ -57,11 +57,6 @@ bool notes_file_init(struct notes_file *r, const struct import_options *options,
                      struct slice text, const struct stored_lookup *stored,
                      struct import_refusal *refusal);
 
-/* Returns the key that a cell stands for, as a NUL-terminated string in `buffer` if the
- * options prepend, prefixes or keys change it. The cell may be in `buffer`. */
-struct slice notes_file_complete_key(const struct import_options *options,
-                                     struct slice cell, char buffer[NOTES_FILE_KEY_SIZE]);
-
 /* Parses the next row. Returns false at the end of the file. */
 bool notes_file_next(struct notes_file *r, struct notes_file_row *row);
 
