@@ -14,7 +14,7 @@ from support.asterisk.metered_office import number_on, reported, talk
 from support.asterisk.one_asterisk import doctor_findings
 from support.asterisk.pbx import BASE_INCLUDE, FREEPBX_INCLUDE, read, write
 from support.asterisk.softphones import OK, UNAVAILABLE
-from support.harness import ROOT, ServerTest, alive, avoid_midnight, eventually
+from support.harness import ROOT, ServerTest, alive, avoid_midnight, eventually, port_scope
 
 GUIDE = read(ROOT, "deploy", "docs", "freepbx.md")
 RELEASED = [os.path.join(ROOT, "tests", "released", "asterisk-ce8e617", name)
@@ -32,6 +32,7 @@ class RulesTest(ServerTest):
 
     @classmethod
     def setUpClass(cls):
+        cls.enterClassContext(port_scope())
         cls.office = FreepbxOffice(cls.release)
         cls.addClassCleanup(cls.office.close)
 
@@ -199,6 +200,13 @@ class Refusing(RulesTest):
         self.assertEqual(self.refusal("101", "0049307654321"), LISTED)
         self.use(TALLY_BARRED='"barred"', PREPEND_1="030")
         self.assertEqual(self.refusal("101", "7654321"), LISTED)
+        self.use(TALLY_BARRED="barred", STRIP_1=1)
+        for number in "80307654321", "80900555", "00900555":
+            self.assertEqual(self.refusal("101", number), LISTED)
+        self.node_.ctl("remember", "barred=yes", "--of", "+30*")
+        self.connects("101", "0307654322")
+        self.use(TALLY_BARRED="barred", STRIP_1=2, PREPEND_1="0049")
+        self.assertEqual(self.refusal("101", "80900555"), LISTED)
         self.use(TALLY_BARRED="barred", PREPEND_1="0900")
         self.connects("101", "0307654322")
         self.assertQuiet()
@@ -260,6 +268,22 @@ class Refusing(RulesTest):
         self.assertEqual(self.refusal("201", number_on("00")), LOCKED)
         self.assertQuiet()
 
+    def test_call_that_one_cap_refuses_does_not_count_toward_the_other(self):
+        self.use(TALLY_FRAUD_CAP="2,for=1h", TALLY_MONTHLY_CALLS="5,102=1")
+        for phone in "101", "101", "102":
+            self.connects(phone)
+        self.assertEqual([self.refusal(phone) for phone in ("101", "102", "102")], [LOCKED, NO_CALLS, NO_CALLS])
+        self.assertBilled(outbound={"101": 2, "102": 1})
+
+    def test_outside_party_is_not_cut_off_after_a_transfer_to_an_emergency_number(self):
+        self.use(includes=self.in_seconds(), TALLY_MONTHLY_MINUTES=6)
+        call = self.office["101"].call(number := number_on(0))
+        outside = self.office.answered(number)
+        call.transfer("112")
+        emergency = self.office.answered("112")
+        time.sleep(max(0, outside.answered + 8 - time.monotonic()))
+        self.assertEqual((outside.ended, emergency.ended), (None, None))
+
     def test_lock_outlasts_the_window_and_a_restart(self):
         self.use(TALLY_FRAUD_CAP="1,for=4s")
         self.connects("101")
@@ -307,7 +331,8 @@ class Reporting(RulesTest):
     def test_doctor_and_status_report_the_same_invalid_settings_and_calls_go_out(self):
         for invalid in ({"TALLY_BARRED": "0900*", "TALLY_MONTHLY_CALLS": "1,000", "TALLY_MONTHLY_MINUTES": "8h",
                          "TALLY_PREPAID": "yes", "TALLY_FRAUD_CAP": "10"},
-                        {"TALLY_MONTHLY_CALLS": "201:5", "TALLY_FRAUD_CAP": "10,for=1h,route=3,4"}):
+                        {"TALLY_MONTHLY_CALLS": "201:5", "TALLY_FRAUD_CAP": "10,for=1h,route=3,4",
+                         "TALLY_MONTHLY_MINUTES": "100 201=500", "TALLY_PREPAID": "201 202"}):
             self.use(**invalid)
             self.connects("101")
             self.assertCountEqual(re.findall(r"(?m)^FAIL (\w+)=.* is invalid$", self.doctor()), invalid)

@@ -142,7 +142,9 @@ class FreepbxOffice(MeteredOffice):
     def _takes_outside_call(self, phone):
         start = len(self.ami.events)
         assert self.from_outside(phone).result() == OK
-        self.ami.wait(lambda: self.ami.find("BridgeEnter", start, BridgeNumChannels="2"), "the call is connected")
+        parties = {f"PJSIP/{phone}", "PJSIP/sim7"}
+        self.ami.wait(lambda: parties <= {event["Channel"].rpartition("-")[0]
+                                          for event in self.ami.find("BridgeEnter", start)}, "the call is connected")
         return self[phone].gets(phone)
 
     def outside_caller_transferred(self, phone, number):

@@ -1,5 +1,6 @@
 #include "replica/ctl/cmd/doctor/outbound_rules.h"
 
+#include <ctype.h>
 #include <regex.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -74,14 +75,16 @@ static void warn_if_unknown(struct doctor *d, const char *line)
                 "%s is not a setting of Tally: check its spelling in freepbx.md", shown);
 }
 
-/* Copies a line without quotes and spaces, as the dialplan reads it. The copy is cut one
- * byte beyond VALUE_MAX. */
+/* Copies a line without quotes and spaces, as the dialplan reads it. A space in place of a
+ * comma is kept, and makes the value invalid. The copy is cut one byte beyond VALUE_MAX. */
 static void copy_value(char to[VALUE_MAX + 2], const char *from)
 {
     size_t len = 0;
 
     for (; strchr("\r\n", *from) == NULL && len <= VALUE_MAX; from++)
-        if (*from != '"' && (unsigned char)*from > ' ')
+        if ((*from != '"' && (unsigned char)*from > ' ') ||
+            (*from == ' ' && len > 0 && isalnum((unsigned char)to[len - 1]) &&
+             isalnum((unsigned char)from[1])))
             to[len++] = *from;
     to[len] = '\0';
 }
