@@ -125,7 +125,7 @@ const struct ctl_command ctl_notes_command = {
                {CTL_OPT_ENCODING, "utf-8 or windows-1252, if the detected one is wrong"},
                {CTL_OPT_DATE_ORDER, "dmy or mdy, for dates such as 6/7/2027"},
                {CTL_OPT_PREPEND, "complete bare digits with +, 0 or +49; or none"},
-               {CTL_OPT_KEYS, "phone ignores any punctuation; as-is confirms odd keys"},
+               {CTL_OPT_KEYS, "phone ignores punctuation; as-is confirms odd keys"},
                {CTL_OPT_PREFIXES, "store each key as a prefix, such as 0900*"},
                {CTL_OPT_REPLACE, "also delete the keys that are not in the file"},
                {CTL_OPT_MAX_DELETE, "change nothing if that deletes over N, or N%"},
