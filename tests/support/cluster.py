@@ -79,7 +79,14 @@ class Member(Node):
 
     def blocks(self):
         """Every count that the log holds, by stream and block."""
-        return sorted(self.ctl("--json", "log").stdout.splitlines())
+        rows = [json.loads(line) for line in self.ctl("--json", "log").stdout.splitlines()]
+        # Which block reverses a duplicate vote depends on the order of arrival, so those rows are added up.
+        repeated = {row["id"] for row in rows if row.get("op") == "repeat"}
+        net = {(row["id"], row["counter"]): 0 for row in rows if row["id"] in repeated}
+        for row in rows:
+            if row["id"] in repeated:
+                net[row["id"], row["counter"]] += row["amount"]
+        return sorted([json.dumps(row) for row in rows if row["id"] not in repeated] + list(map(str, net.items())))
 
     def count(self, counter, limit=10):
         return call(self, "count", [counter], limit=limit).variables

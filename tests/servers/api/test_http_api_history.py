@@ -333,7 +333,7 @@ class Process(HistoryTest):
         """Starts a query that blocks for ever. Returns its client, and the pids of its job and the launcher."""
         launcher = self.launcher()
         log = os.path.join(self.server.state, "log")
-        fifo = os.path.join(log, "stall.old")  # The reader blocks when it opens this.
+        fifo = os.path.join(log, "stall.log")  # The reader blocks when it opens this.
         os.mkfifo(fifo)
         client = self.begin()
         job = eventually(lambda: [pid for pid in self.server.pids("history job") if "partner" in Path(
