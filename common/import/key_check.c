@@ -236,7 +236,7 @@ static void ask(const struct key_check *check, const struct notes_file *file,
                 struct import_refusal *refusal)
 {
     const struct finding *finding = &findings->kind[kind];
-    char key[24], other[48] = "", confirm[112] = "";
+    char key[24], other[48] = "", confirm[160] = "";
 
     snprintf(key, sizeof key, "%zu", file->columns.key.at[0] + 1);
     if (kind == FINDING_SPELLING || kind == FINDING_SEVERAL) {
@@ -254,11 +254,11 @@ static void ask(const struct key_check *check, const struct notes_file *file,
     } else {
         if (kind == FINDING_SPLIT)
             snprintf(other, sizeof other, "%zu,%zu", check->head + 1, check->tail + 1);
-        snprintf(confirm, sizeof confirm,
-                 "%s%.20s. If the keys are right as they are, confirm them with %s %.5s",
-                 kind == FINDING_SPLIT ? " " : "", other,
-                 is_about_spelling(kind) ? "--keys" : "--key-column",
-                 is_about_spelling(kind) ? "as-is" : key);
+        snprintf(
+            confirm, sizeof confirm,
+            "%s%.20s. If the keys are right as they are, %sconfirm them with --key-column %.4s",
+            kind == FINDING_SPLIT ? " " : "", other,
+            is_about_spelling(kind) ? "use --keys as-is. To keep a warning, " : "", key);
         import_ask(refusal, "key-column", key, other);
     }
     import_refuse(refusal, "line %u: %s is %s (%zu of %zu lines): %s%s",

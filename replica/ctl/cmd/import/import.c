@@ -120,8 +120,8 @@ static bool read_entries(struct import *import)
 
     if (!totals_file_init(&totals, import->file.document.text, import->file.document.len,
                           &import->file.options, &import->file.refusal)) {
-        ctl_complain("%s", import->file.refusal.message);
         read_file_list_columns(&import->file.refusal);
+        ctl_complain("%s", import->file.refusal.message);
         return false;
     }
     while (ok && totals_file_next(&totals, &row))

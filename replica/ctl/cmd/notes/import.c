@@ -107,8 +107,8 @@ static enum ctl_exit make_plan(struct import *import)
     progress_end(&import->report.progress);
     if (ok || import->lookup != CTL_OK)
         return import->lookup;
-    ctl_complain("nothing was changed: %s", file->refusal.message);
     read_file_list_columns(&file->refusal);
+    ctl_complain("nothing was changed: %s", file->refusal.message);
     return CTL_FAILED;
 }
 
