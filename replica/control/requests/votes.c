@@ -19,7 +19,7 @@ struct vote_page {
     const struct control_view *view;
     const char *name; /* of the only vote to list, or NULL */
     char hash[VOTE_HASH_SIZE];
-    json_t *rows; /* by hash; they get "counters" in finish() */
+    json_t *rows; /* by hash; "results" is an object until finish() */
     size_t cursor, voters, items;
     bool failed;
 };
@@ -128,17 +128,21 @@ static bool list_closed(struct vote_page *page)
 /* Returns the rows as an array, or NULL if out of memory. */
 static json_t *finish(struct vote_page *page)
 {
-    json_t *votes = json_array(), *row, *unused;
+    json_t *votes = json_array(), *row, *voters;
     const char *hash, *counter;
 
     json_object_foreach(page->rows, hash, row)
     {
-        json_t *counters = json_array();
+        json_t *counters = json_array(), *results = json_array();
 
-        json_object_foreach(json_object_get(row, "results"), counter, unused)
+        json_object_foreach(json_object_get(row, "results"), counter, voters)
         {
             page->failed |= json_array_append_new(counters, json_string(counter)) != 0;
+            page->failed |=
+                json_array_append_new(results, json_pack("{s:s, s:O}", "counter", counter,
+                                                         "voters", voters)) != 0;
         }
+        page->failed |= json_object_set_new(row, "results", results) != 0;
         page->failed |= json_object_set_new(row, "counters", counters) != 0 ||
                         json_array_append(votes, row) != 0;
     }

@@ -8,7 +8,7 @@
 
 /* ---- collecting. `votes` maps each vote's hash to its row. ---- */
 
-/* Returns the vote's row, which is added if necessary. It gets "counters" in finish_row(). */
+/* Returns the vote's row, which is added if necessary. Its "results" map counters to their voters until finish_row(). */
 static json_t *row_of(json_t *votes, const char *hash)
 {
     if (json_object_get(votes, hash) == NULL)
@@ -109,10 +109,25 @@ static json_t *sorted_keys(json_t *object)
     return array;
 }
 
-/* Adds the names of the row's counters as a sorted array. Calling it again changes nothing. */
+/* Turns the row's results into a sorted array, and adds the names of their counters. Calling it
+ * again changes nothing. */
 static void finish_row(json_t *row)
 {
-    json_object_set_new(row, "counters", sorted_keys(json_object_get(row, "results")));
+    json_t *voters = json_object_get(row, "results"), *counters, *results, *counter;
+    size_t i;
+
+    if (!json_is_object(voters))
+        return;
+    counters = sorted_keys(voters);
+    results = json_array();
+    json_array_foreach(counters, i, counter)
+    {
+        json_array_append_new(
+            results, json_pack("{s:O, s:O}", "counter", counter, "voters",
+                               json_object_get(voters, json_string_value(counter))));
+    }
+    json_object_set_new(row, "counters", counters);
+    json_object_set_new(row, "results", results);
 }
 
 /* ---- output ---- */

@@ -36,7 +36,7 @@ export async function fetchVotes(signal) {
     for await (const part of list("votes", {}, signal, () => pages++)) {
         const vote = votes.get(part.hash) || {...part, voters: 0, results: new Map()};
 
-        for (const [counter, voters] of Object.entries(part.results))
+        for (const {counter, voters} of part.results)
             vote.results.set(counter, (vote.results.get(counter) || 0) + voters);
         votes.set(part.hash, {...vote, name: vote.name || part.name, closed: vote.closed || part.closed,
                               forgotten: vote.forgotten || part.forgotten, voters: vote.voters + part.voters,

@@ -62,7 +62,8 @@ class Judgments(SupervisorTest):
         for name, expected in (("week1", (True, {})), ("week2", (False, {"a": 1, "b": 2}))):
             for vote in (*self.get(f"votes?name={name}")["votes"],
                          json.loads(self.server.ctl("--json", "votes", name).stdout)):
-                self.assertEqual((vote["forgotten"], vote["results"]), expected)
+                results = {each["counter"]: each["voters"] for each in vote["results"]}
+                self.assertEqual((vote["forgotten"], results), expected)
         self.assert_described()
 
     def test_a_conditional_correction_tolerates_calls_and_retries_but_no_other_correction(self):
