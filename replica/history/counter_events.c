@@ -85,7 +85,7 @@ static void emit_vote(struct decoder *d, struct event event, const struct vote *
     event.text.len = 0;
     event.amount = change == EVENT_WITHDRAW ? -vote->value : vote->value;
     event.counted_ms = vote->stamp_ms;
-    event.reverses = change == EVENT_WITHDRAW;
+    event.reverses = true;
     event.number = vote->number;
     event.final = EVENT_FINAL_NONE;
     if ((d->kinds == 0 || (d->kinds & 1U << EVENT_COUNTER) != 0) &&

@@ -60,7 +60,7 @@ struct event {
     struct position acquired; /* the block that acquired a slot */
 
     /* Of a counter: */
-    bool reverses; /* it takes back a duplicate count, vote or correction */
+    bool reverses; /* it takes back a duplicate, or the withdrawal of a vote */
     /* The total after the event, as its node knew it. For the withdrawal of a vote, it is the
      * number of that vote. */
     int64_t number;

@@ -94,7 +94,7 @@ class InvariantTest(Cluster):
         # Identify voters by the tag that the test gave each caller: during an upgrade, two nodes may derive different
         # ids for the same voter.
         for what, counters, key in (("callers", ["load"], "id"), ("voters", SONGS, "tag")):
-            most = {count[key] for count in counts if count["counter"] in counters}
+            most = {count[key] for count in counts if count["counter"] in counters and "op" not in count}
             least = most - {count[key] for count in lost}
             total = sum(nodes[0].total(counter) for counter in counters)
             print(f"{len(most)} {what} were counted, and the total is {total}")

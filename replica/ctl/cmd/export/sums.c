@@ -98,7 +98,7 @@ bool sums_add(struct sums *sums, const struct event *event)
     if (event->change == EVENT_CORRECT) {
         sum->corrections += event->amount;
     } else {
-        sum->counts += event->reverses ? -1 : 1;
+        sum->counts += event->change == EVENT_WITHDRAW ? -1 : 1;
         sum->amount += event->amount;
     }
     return true;
