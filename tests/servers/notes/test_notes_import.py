@@ -207,7 +207,7 @@ class NotesImport(Cluster):
     def test_standard_error_names_the_option_that_helps(self):
         node = self.node(scripts="", node="country = 1").start()
         for data, options, advice in (
-                (b'Phone,Name\n"212-555-0172, 212-555-0173",a\n', [], b"--keys phone"),
+                (b'Phone,Name\n"212-555-0172, 212-555-0173",a\n', ["--yes"], b"--keys phone"),
                 (b"212,NY\n", ["--prefixes"], b"or --prepend none for area codes"),
                 (b"Destination,Code,Rate\nUK,44,0.01\nFrance,33,0.02\n", ["--value-column=3"],
                  b"--key-column 2 and --prefixes")):

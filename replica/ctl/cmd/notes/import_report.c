@@ -160,7 +160,7 @@ void import_report_deletion(struct import_report *report, const struct plan_note
     putchar('\n');
 }
 
-static void print_findings(const struct findings *findings)
+static void print_findings(const struct findings *findings, bool dry_run)
 {
     for (enum finding_kind kind = FINDING_NONE; kind < FINDING_KINDS; kind++) {
         const struct finding *finding = &findings->kind[kind];
@@ -175,7 +175,9 @@ static void print_findings(const struct findings *findings)
                                     "%sline %u%s%s", i > 0 ? "; " : "", example->line,
                                     example->text[0] != '\0' ? ": " : "", example->text);
         }
-        if (finding->count > 0)
+        /* A preview has shown a single refused line, but a job may discard its output. */
+        if (finding->count > 0 &&
+            (!dry_run || findings->refused > 1 || !finding_is_refused(kind)))
             ctl_complain("warning: %s %zu line%s with %s (%s%s)%s%s",
                          finding_is_stored(kind) ? "accepted" : "left out",
                          finding->count, finding->count > 1 ? "s" : "",
@@ -231,7 +233,7 @@ void import_report_summary(const struct import_report *report, bool complete)
 {
     const size_t *changes = report->plan->changes;
 
-    print_findings(report->findings);
+    print_findings(report->findings, report->dry_run);
     if (report->json)
         return;
     if (report->omitted > 0)
