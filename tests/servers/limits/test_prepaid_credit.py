@@ -53,7 +53,7 @@ class FirstTopUp(ServerTest):
         for line in ("add prepaid -1 --reason x", "add prepaid -1 --reason x --of 201 --for 1h", "get prepaid --of 201",
                      "set prepaid 0 --of 201", "count prepaid --of 201", "when prepaid 9 --of 201 -- true"):
             done = node.ctl("--per", "none", *line.split(), check=False)
-            self.assertNotEqual(done.returncode, 0, line)
+            self.assertEqual(done.returncode, 2, line)
             self.assertRegex(done.stderr, "per.*: expected", line)
         rows = map(json.loads, node.ctl("--json", "quotas").stdout.splitlines())
         self.assertEqual({row["period"]: row["total"] for row in rows}, {"none": -60, "per=day": 1})
