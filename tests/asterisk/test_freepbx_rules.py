@@ -14,7 +14,7 @@ from support.asterisk.metered_office import number_on, reported, talk
 from support.asterisk.one_asterisk import doctor_findings
 from support.asterisk.pbx import BASE_INCLUDE, FREEPBX_INCLUDE, read, write
 from support.asterisk.softphones import OK, UNAVAILABLE
-from support.harness import ROOT, ServerTest, alive, avoid_midnight, eventually, port_scope
+from support.harness import ROOT, ServerTest, alive, avoid_midnight, eventually
 
 GUIDE = read(ROOT, "deploy", "docs", "freepbx.md")
 RELEASED = [os.path.join(ROOT, "tests", "released", "asterisk-ce8e617", name)
@@ -32,7 +32,6 @@ class RulesTest(ServerTest):
 
     @classmethod
     def setUpClass(cls):
-        cls.enterClassContext(port_scope())
         cls.office = FreepbxOffice(cls.release)
         cls.addClassCleanup(cls.office.close)
 

@@ -8,12 +8,13 @@ import time
 
 from support.asterisk.pbx import BASE_INCLUDE, Pbx, read, write
 from support.asterisk.softphones import OK, REDIRECT, RINGING, Softphones
-from support.harness import eventually, free_port
+from support.harness import eventually
 from support.reports import listing, sums
 
 PHONES = ("101", "102", "103", "104", "105", "106", "107", "108", "201", "202", "front-desk")
 TRUNKS = ("trunk1", "trunk2", "sim7", "sim8")
-RTP_PORTS = 300
+# All offices share these, because Asterisk skips a port that is in use. They are below those of free_port().
+RTP_PORTS = range(6001, 9000)
 
 # *PHONE*NUMBER rings a phone that forwards the call to NUMBER, and 9NUMBER rings 202.
 INTERNAL = """[from-pstn]
@@ -50,18 +51,16 @@ class MeteredOffice:
     phone_names = PHONES
 
     def __init__(self, release):
-        self.pbx = pbx = Pbx(release, "")
+        self.pbx = pbx = Pbx(release, "", RTP_PORTS)
         pbx.callees.close()
         self.phones = Softphones(pbx.sip_port, self.phone_names + TRUNKS)
         endpoints = self.phones.endpoints(lambda name: "from-pstn" if name in TRUNKS else "from-internal")
-        rtp = free_port(RTP_PORTS)
         write(pbx.folder, extensions="[globals]\n#include globals_custom.conf\n#include extensions_custom.conf\n",
               # No call can be placed to `offline`, as to a gateway that has not registered.
               pjsip=read(pbx.folder, "pjsip.conf").partition("; Callers")[0] + endpoints +
               "[offline](endpoint)\naors = offline\n[offline]\ntype = aor\nmax_contacts = 1\n",
               modules=read(pbx.folder, "modules.conf") + "load = func_hangupcause.so\n",
-              features="[featuremap]\natxfer => *2\n",
-              rtp=f"[general]\nrtpstart = {rtp + 1}\nrtpend = {rtp + RTP_PORTS - 2}\nstrictrtp = no\n")
+              features="[featuremap]\natxfer => *2\n")
         self.reset_parties()
 
     def start(self):

@@ -20,7 +20,7 @@ import time
 
 from support.asterisk import sip
 from support.asterisk.one_asterisk import RIG, doctor_findings
-from support.harness import ROOT, TMP, ServerTest, alive, eventually, free_port, run, seconds
+from support.harness import ROOT, TMP, ServerTest, alive, eventually, free_port, port_scope, run, seconds
 from support.limit_callers import in_use
 
 CONFIGS = os.path.join(ROOT, "tests", "asterisk")
@@ -126,15 +126,19 @@ class RingGroupAgi(socketserver.StreamRequestHandler):
 
 
 class Pbx:
-    """Asterisk, and the parties that it calls."""
+    """Asterisk, and the parties that it calls. Without `rtp_ports`, it gets 80 of its own.
 
-    def __init__(self, release, options):
+    close() releases the ports that were reserved since it was created."""
+
+    def __init__(self, release, options, rtp_ports=None):
         variable = "ASTERISK_16_DIR" if release == 16 else "ASTERISK_DIR"
         assert os.environ.get(variable), f"{variable} is not set: use `sh tests/run.sh --only asterisk`"
         os.makedirs(TMP, exist_ok=True)
         self.release, self.chroot, self.folder = release, os.environ[variable], tempfile.mkdtemp(prefix="pbx-", dir=TMP)
-        self.ami_port, self.sip_port, rtp_port = free_port(), free_port(), free_port(80)
-        self.rtp_ports = range(rtp_port, rtp_port + 80)
+        self._reserved = contextlib.ExitStack()
+        self._reserved.enter_context(port_scope())
+        self.ami_port, self.sip_port = free_port(), free_port()
+        self.rtp_ports = rtp_ports or range(first := free_port(80), first + 80)
         self.root = os.path.join(self.chroot, "srv", f"rig-{self.ami_port}")
         self.callees = sip.Sipp(os.path.join(self.folder, "callees"), sip.callee_scenario(self.sip_port))
         self.own_agi = socketserver.TCPServer(("127.0.0.1", 0), RingGroupAgi)
@@ -148,8 +152,8 @@ class Pbx:
               .replace("@CALLEES_PORT@", str(self.callees.port)),
               extensions=self.expand(read(self.folder, "extensions.conf")), extensions_custom="", globals_custom="",
               extensions_override_freepbx="",
-              rtp=f"[general]\nrtpstart = {rtp_port + 1}\nrtpend = {rtp_port + 78}\nstrictrtp = no\n", pjproject="",
-              cdr="[general]\nunanswered = yes\n", cdr_manager="[general]\nenabled = yes\n")
+              rtp=f"[general]\nrtpstart = {self.rtp_ports[1]}\nrtpend = {self.rtp_ports[-2]}\nstrictrtp = no\n",
+              pjproject="", cdr="[general]\nunanswered = yes\n", cdr_manager="[general]\nenabled = yes\n")
         self.pid = self.ami = None
         atexit.register(self.close)
 
@@ -174,6 +178,7 @@ class Pbx:
         self.own_agi.server_close()
         shutil.rmtree(self.root, ignore_errors=True)
         shutil.rmtree(self.folder, ignore_errors=True)
+        self._reserved.close()
 
     def log(self):
         return read(self.root, "log", "full")
