@@ -1,10 +1,12 @@
 #include "common/import/phone_column.h"
 
 #include <stdio.h>
+#include <string.h>
 
 #include "common/import/key_cell.h"
 #include "common/import/short_codes.h"
 #include "common/request/key_shape.h"
+#include "common/text/phone.h"
 
 enum { SAMPLE_CELLS = 200 };
 
@@ -19,16 +21,24 @@ static bool lacks_zero(struct slice cell, unsigned country)
            key_cell_is_whole((struct slice){text, (size_t)len}, country);
 }
 
+/* Almost any long identifier passes for a foreign number that lacks its +. Many also start
+ * with 1, as few national numbers do. */
 static enum phone_evidence judge_whole_number(struct slice cell, unsigned country)
 {
-    char code[16];
+    char buffer[KEY_CELL_DIGITS_SIZE], number[PHONE_SIZE] = "",
+                                       national[PHONE_SPELLING_SIZE];
+    const struct slice digits = key_cell_digits(cell, buffer);
 
-    if (slice_span(cell, SLICE_DIGITS) < cell.len)
+    if (country != 0 && digits.at[0] > '0' &&
+        (phone_parse(digits.at, digits.len, country, number) != PHONE_NUMBER ||
+         !phone_national(number, country, national)))
+        return PHONES_POSSIBLE;
+    if (digits.len < cell.len)
         return key_shape_of(cell, country) == KEY_SHAPE_NUMBER ? PHONES_EVIDENT
                                                                : PHONES_LIKELY;
-    snprintf(code, sizeof code, "%u", country);
-    return cell.at[0] == '0' || slice_starts_with(cell, code) ? PHONES_EVIDENT
-                                                              : PHONES_POSSIBLE;
+    if (digits.at[0] == '0' || strcmp(number, digits.at) == 0)
+        return PHONES_EVIDENT;
+    return digits.at[0] == '1' ? PHONES_POSSIBLE : PHONES_NATIONAL;
 }
 
 static enum phone_evidence judge_cell(struct slice cell, bool has_phone_title,
@@ -83,6 +93,8 @@ enum phone_evidence phone_column_judge(const struct survey *s, size_t column,
         return PHONES_EVIDENT;
     if (survey_is_most(count[PHONES_EVIDENT] + count[PHONES_LIKELY], seen))
         return PHONES_LIKELY;
+    if (10 * (count[PHONES_UNLIKELY] + count[PHONES_POSSIBLE]) < seen)
+        return PHONES_NATIONAL;
     return 10 * count[PHONES_UNLIKELY] < seen ? PHONES_POSSIBLE : PHONES_UNLIKELY;
 }
 
@@ -92,7 +104,7 @@ size_t phone_column_find(const struct survey *s, const bool eligible[COLUMNS_NON
     enum phone_evidence highest = phone_column_judge(s, key, country);
     size_t best = COLUMNS_NONE;
 
-    if (highest == PHONES_EVIDENT)
+    if (highest == PHONES_EVIDENT || highest == PHONES_NATIONAL)
         return COLUMNS_NONE;
     for (size_t i = 0; i < COLUMNS_NONE; i++) {
         const enum phone_evidence evidence =

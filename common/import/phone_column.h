@@ -7,6 +7,7 @@
 enum phone_evidence {
     PHONES_UNLIKELY,
     PHONES_POSSIBLE, /* nearly all cells have the digits of one, as account numbers may */
+    PHONES_NATIONAL, /* nearly all are the bare digits of a number in the node's country */
     PHONES_LIKELY,   /* most are punctuated, but in a way that the node stores as text */
     PHONES_EVIDENT,  /* most are written as one, or the title says so */
 };
@@ -14,7 +15,7 @@ enum phone_evidence {
 enum phone_evidence phone_column_judge(const struct survey *s, size_t column,
                                        unsigned country);
 /* Returns the fullest of the eligible columns whose cells are more evidently phone numbers
- * than those of `key`, or COLUMNS_NONE. */
+ * than those of `key`, or COLUMNS_NONE. National and evident keys have no such rival. */
 size_t phone_column_find(const struct survey *s, const bool eligible[COLUMNS_NONE],
                          size_t key, unsigned country);
 /* Returns the first eligible column of dialing codes, or COLUMNS_NONE. */

@@ -231,8 +231,11 @@ Test(importer, phone_numbers_that_are_not_the_keys_are_pointed_out_whatever_thei
            "11002345678=+12125550101 !number_is_value ?key-column=2");
     expect("Room,Name,Line\n7,Anna,21-25-55-0101 x12\n",
            "7=Anna !number_is_value ?key-column=3");
-    expect("Ref,Name,Line\n4282387012,a,(212) 555-0101\n",
-           "14282387012=a !number_is_value ?key-column=3");
+    expect("Ref,Name,Line\n4282387012,a,(212) 555-0101\n4280387012,b,(212) 555-0102\n",
+           "14282387012=a 14280387012=b !number_is_value ?key-column=3");
+    expect("Ref,Name,Line\n41 706 657 233,a,(212) 555-0101\n",
+           "41706657233=a !number_is_value ?key-column=3");
+    expect("DID,Name,Fax\n2125550100,a,(646) 555-0100\n", "12125550100=a");
     expect("Ref,Name,Line\n4280387012,a,2125550101\n",
            "14280387012=a !number_is_value ?key-column=3");
     expect("DID,Name,Line\n2125550102,a,2125550101\n", "12125550102=a");
