@@ -53,7 +53,7 @@ static bool decode_in_context(struct event_query *q, const struct history_block 
         return true;
     }
     decoder_clear(&q->decoder);
-    history_replay(q->history, block->before.lsn, decode_block, q);
+    history_read_earlier(q->history, block->before.lsn, decode_block, q);
     q->replayed = true;
     return decode_block(q, block);
 }

@@ -365,8 +365,8 @@ static enum err replay_frame(void *arg, const struct wal_frame *frame)
     return s->fn(s->arg, &block) ? ERR_OK : ERR_AGAIN;
 }
 
-void history_replay(struct history *h, uint64_t before_lsn, history_block_fn *fn,
-                    void *arg)
+void history_read_earlier(struct history *h, uint64_t before_lsn, history_block_fn *fn,
+                          void *arg)
 {
     struct scan s = {.history = h, .fn = fn, .arg = arg, .range.limit = before_lsn};
     struct history_seek_segment next;

@@ -63,8 +63,8 @@ enum err history_read(struct history *h, const struct history_range *range,
 /* Delivers all available blocks that precede a position, for a caller that needs their
  * context. It reports nothing, skips what it cannot read, and leaves the position of
  * history_read() unchanged. Call it only from the callback of that function. */
-void history_replay(struct history *h, uint64_t before_lsn, history_block_fn *fn,
-                    void *arg);
+void history_read_earlier(struct history *h, uint64_t before_lsn, history_block_fn *fn,
+                          void *arg);
 
 /* ---- the position ---- */
 
