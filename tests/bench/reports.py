@@ -6,15 +6,16 @@ import csv
 import os
 import shutil
 import sqlite3
+import subprocess
 import time
 from collections.abc import Iterator
 from types import SimpleNamespace
 
 from figures import Report, Series
 from imports import run_tallyctl
-from processes import Failed, begin, text
+from processes import Failed
 from rivals import Tally, new_folder
-from support.harness import BIN
+from support.harness import BIN, die_with_parent
 
 KINDS = ("counter", "quota", "limit")
 KEYS = {"counter": 1, "quota": 100, "limit": 1}
@@ -27,7 +28,9 @@ RUNS = 10  # of a command that takes milliseconds, in each round
 def write_month(kind: str, events: int, *shape: int) -> str:
     """Return a new state directory whose log has that many events. `shape` is its days, and a segment's MiB."""
     state = new_folder(f"month-{kind}-{events}")
-    text(begin(os.path.join(BIN, "bench_export"), "--write", kind, events, *shape, cwd=state))
+    # A year takes minutes, which is too close to the usual time limit.
+    subprocess.run([os.path.join(BIN, "bench_export"), "--write", kind, *map(str, (events, *shape))], cwd=state,
+                   check=True, preexec_fn=die_with_parent)
     return state
 
 
