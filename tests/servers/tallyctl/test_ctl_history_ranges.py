@@ -1,4 +1,4 @@
-"""Ranges of tallyctl report, log and export: how they are given, and that reading only a part of the log changes nothing."""
+"""Ranges of tallyctl report, log and export: how they are given, and that skipping segments changes nothing."""
 
 import csv
 import io
@@ -195,7 +195,8 @@ class Options(RangeTest):
         self.assertEqual(rows(node, f"{report} --month 2025-11", "start of amount partial"),
                          [("2025-11", "201", 12, None), ("2025-11", "202", 12, None)])
         self.assertEqual(rows(node, f"{report} --month 2025-11 --sum", "of amount", BERLIN), [(None, 12)])
-        self.assertEqual(rows(node, f"{report} --since 2025-11 --sum", "start amount"), [("2025-11", 24), ("2025-12", 32)])
+        self.assertEqual(rows(node, f"{report} --since 2025-11 --sum", "start amount"),
+                         [("2025-11", 24), ("2025-12", 32)])
         self.assertEqual(rows(node, f"{report} --until 2025-11 --sum", "amount"), [(6,)])
         self.assertEqual(total(node, report), 62)
         self.assertEqual(total(node, "export --name faxes-%Y%m%d --month 2025-11"), 24)
@@ -209,7 +210,8 @@ class Options(RangeTest):
         words = "report faxes-%Y%m%d --by month --sum --utc --since 2025-11-16"
         self.assertEqual(rows(node, words, "amount partial"), [(16, True), (32, None)])
         done = node.ctl(*words.split(), "--format", "csv")
-        self.assertEqual(done.stdout.splitlines()[:2], ["start,of,period,amount,corrections", '2025-11,"",per=month,16,0'])
+        self.assertEqual(done.stdout.splitlines()[:2],
+                         ["start,of,period,amount,corrections", '2025-11,"",per=month,16,0'])
         self.assertIn("the rows of 2025-11 are partial", done.stderr)
         _, lines = run_on_terminal(TALLYCTL, "-d", node.state, *words.split())
         self.assertEqual([line.endswith("partial") for line in lines if line.startswith("2025")], [True, False])
@@ -224,7 +226,7 @@ class Options(RangeTest):
         for each in calls:
             each.end()
         eventually(lambda: len(listing(node, "log --all")) == 4, what="the releases are logged")
-        sheet = subprocess.run([TALLYCTL, "-d", node.state, "report", "trunk", "--by", "hour", "--utc", "--format", "excel"],
+        sheet = subprocess.run([TALLYCTL, "-d", node.state, *"report trunk --by hour --utc --format excel".split()],
                                capture_output=True, check=True).stdout.decode("utf-16")
         self.assertEqual([row["erlangs"] for row in csv.DictReader(io.StringIO(sheet), delimiter="\t")], ["150E-2"])
 
@@ -234,9 +236,11 @@ class Options(RangeTest):
         node.ctl("remember", "menu=soup")
         for words, warning in (("export --name tikets", "named tikets: did you mean tickets?"),
                                ("log --counter tikets", "named tikets"), ("log --notes menue", "no note named menue"),
-                               ("export --counter tik*", "matches tik*"), ("log --name t-%Y --since 1h", "matches t-%Y")):
+                               ("export --counter tik*", "matches tik*"),
+                               ("log --name t-%Y --since 1h", "matches t-%Y")):
             self.assertIn(warning, node.ctl(*words.split()).stderr)
-        for words in "export --name tickets --until 1h", "log --counter tick*", "log --notes menu --of 201", "log --notes":
+        for words in ("export --name tickets --until 1h", "log --counter tick*", "log --notes menu --of 201",
+                      "log --notes"):
             self.assertEqual(node.ctl(*words.split()).stderr, "", words)
         node.ctl("count", time.strftime("day-%Y%m%d", time.localtime(time.time() - 2 * DAY)))
         self.assertEqual(node.ctl("export", "--counter", "day-%Y%m%d").stderr, "", "only today's name is new")
