@@ -4,6 +4,7 @@ import collections
 import contextlib
 import csv
 import os
+import resource
 import shutil
 import sqlite3
 import subprocess
@@ -14,8 +15,8 @@ from types import SimpleNamespace
 from figures import Report, Series
 from imports import run_tallyctl
 from processes import Failed
-from rivals import Tally, new_folder
-from support.harness import BIN, die_with_parent
+from rivals import new_folder
+from support.harness import BIN, TALLYCTL, Node, die_with_parent
 
 KINDS = ("counter", "quota", "limit")
 KEYS = {"counter": 1, "quota": 100, "limit": 1}
@@ -106,15 +107,18 @@ def reports(report: Report, settings) -> None:
 # One day of a year
 
 @contextlib.contextmanager
-def node_with_history(kind: str, days: int) -> Iterator[Tally]:
+def node_with_history(kind: str, days: int) -> Iterator[Node]:
     """Runs a node whose log ends at the last midnight in UTC."""
     state = write_month(kind, days * EVENTS_PER_DAY[kind], days, 1)
-    node = Tally()
-    shutil.move(state, node.state)
-    os.chmod(node.state, 0o700)
-    node.write_conf(log="segment-size = 1m\nkeep-time = 400d\nkeep-size = 100g")
-    with node:
+    os.chmod(state, 0o700)
+    node = Node(new_folder(f"node-{days}"), state=state, workers=1,
+                log="segment-size = 1m\nkeep-time = 400d\nkeep-size = 100g")
+    try:
+        node.launch().wait_log("ready: serving FastAGI", 60)
         yield node
+    finally:
+        node.close()
+        shutil.rmtree(state)
 
 
 def day_query(kind: str, days_ago: int) -> tuple[str, str, int]:
@@ -123,15 +127,30 @@ def day_query(kind: str, days_ago: int) -> tuple[str, str, int]:
     return (f"report calls --utc --since @{start} --until @{start + DAY_S}", *expectation(kind, EVENTS_PER_DAY[kind]))
 
 
-def mean_cpu_ms(node: Tally, words: str, column: str, expected: int) -> float:
-    return sum(measure(BIN, node.state, words, column, expected)["CPU time"] for _ in range(RUNS)) * 1000 / RUNS
+def repeat(node: Node, words: str) -> tuple[float, list[dict]]:
+    """Return the mean CPU time of a command in milliseconds, and its rows."""
+    before = resource.getrusage(resource.RUSAGE_CHILDREN)
+    # With a preexec_fn, each run would also pay for a copy of this process.
+    for _ in range(RUNS):
+        output = subprocess.run([TALLYCTL, "-d", node.state, *words.split(), "--format", "csv"], check=True,
+                                stdout=subprocess.PIPE, text=True).stdout
+    after = resource.getrusage(resource.RUSAGE_CHILDREN)
+    used = after.ru_utime + after.ru_stime - before.ru_utime - before.ru_stime
+    return used * 1000 / RUNS, list(csv.DictReader(output.splitlines()))
 
 
-def last_events_cpu_ms(node: Tally) -> float:
-    runs = [run_tallyctl(node, "log", "--all", "--limit", "20") for _ in range(RUNS)]
-    if any(run["lines"] != 20 for run in runs):
-        raise Failed("tallyctl log --all --limit 20 did not print 20 lines")
-    return sum(run["CPU time"] for run in runs) * 1000 / RUNS
+def mean_cpu_ms(node: Node, words: str, column: str, expected: int) -> float:
+    used, rows = repeat(node, words)
+    if sum(int(row[column]) for row in rows) != expected:
+        raise Failed(f"tallyctl {words}: {column} does not add up to {expected}")
+    return used
+
+
+def last_events_cpu_ms(node: Node) -> float:
+    used, rows = repeat(node, "log --all --limit 20")
+    if len(rows) != 20:
+        raise Failed("tallyctl log --all --limit 20 did not print 20 rows")
+    return used
 
 
 def year(report: Report, settings) -> None:
