@@ -6,8 +6,6 @@ import os
 import re
 import signal
 
-import pytest
-
 from support.harness import TALLYCTL, ServerTest, call, eventually, run
 from support.monitored_node import MonitoredNode, unwrap
 from support.shifted_clock import DAY, HOUR, ShiftedClock
@@ -134,7 +132,6 @@ class Changes(RetentionTest):
         self.assertIsNone(self.cut_short())
         self.assertNotIn("younger than keep-time", node.log())
 
-    @pytest.mark.threads
     def test_retained_segments_move_to_the_archive_and_stay_readable_when_it_is_turned_off_and_on(self):
         node, archive = self.start_with_history(), os.path.join(self.folder, "archive")
         os.mkdir(archive)
