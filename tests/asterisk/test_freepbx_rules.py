@@ -49,8 +49,7 @@ class RulesTest(ServerTest):
 
     def end_calls(self):
         self.office.reset_parties()
-        eventually(lambda: time.sleep(0.1) or not self.ami.cli("channel request hangup all").strip(), 30,
-                   "all channels end")
+        eventually(lambda: not self.ami.cli("channel request hangup all").strip(), 30, "all channels end")
         for party in self.office.phones:
             party.received.clear()
         for family in "CF", "CFB":
@@ -129,7 +128,8 @@ class Charging(RulesTest):
         self.office["trunk1"].respond = lambda _: UNAVAILABLE
         second = self.office.direct("101", number_on(0))
         self.office.reset_parties()
-        time.sleep(1)  # The watcher releases the slot of the failed attempt.
+        eventually(lambda: self.node_.ctl("--json", "limits").stdout.count('"call"') == 1, 30,
+                   "only the answered call has a slot")
         first = self.office.direct("102", number_on(0))
         self.assertEqual(self.office["103"].call(number_on(0)).result(), UNAVAILABLE)
         self.assertEqual([call.hang_up().party.name for call in (first, second)], ["trunk1", "trunk2"])
@@ -251,7 +251,7 @@ class Refusing(RulesTest):
         self.use(TALLY_PREPAID="101")
         self.node_.ctl("add", "prepaid", "-1", "--of", "101", "--per", "none", "--reason", "paid")
         call = self.office.follow_me_from_outside("101", number_on(0))
-        eventually(lambda: time.sleep(0.5) or call.ended, 70, "the call is cut off")
+        eventually(lambda: call.ended, 70, "the call is cut off")
         self.assertAlmostEqual(call.duration, 59.5, delta=0.5)
         self.assertBilled(prepaid={"101": 1})
 
@@ -280,7 +280,7 @@ class Refusing(RulesTest):
         outside = self.office.answered(number)
         call.transfer("112")
         emergency = self.office.answered("112")
-        time.sleep(max(0, outside.answered + 8 - time.monotonic()))
+        time.sleep(max(0, outside.answered + 8 - time.monotonic()))  # The cut-off was due after 6 s.
         self.assertEqual((outside.ended, emergency.ended), (None, None))
 
     def test_lock_outlasts_the_window_and_a_restart(self):
@@ -289,7 +289,7 @@ class Refusing(RulesTest):
         self.assertEqual(self.refusal("101"), LOCKED)
         self.node_.stop()
         self.node_.start()
-        time.sleep(4)
+        time.sleep(4)  # The window ends.
         self.assertEqual(self.refusal("101"), LOCKED)
 
     def test_emergency_call_of_a_locked_prepaid_extension_ignores_a_frozen_node(self):
