@@ -252,8 +252,11 @@ Test(history_archive, segments_of_another_log_in_the_same_archive_are_ignored)
 static void corrupt_byte(const char *path, off_t offset)
 {
     int fd = open(path, O_RDWR | O_CLOEXEC);
+    unsigned char byte;
 
-    cr_assert_eq(pwrite(fd, "x", 1, offset), 1);
+    cr_assert_eq(pread(fd, &byte, 1, offset), 1);
+    byte ^= 0xff;
+    cr_assert_eq(pwrite(fd, &byte, 1, offset), 1);
     close(fd);
 }
 
