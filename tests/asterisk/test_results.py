@@ -135,12 +135,17 @@ class Results(PbxTest):
             self.assert_relayed_by(program_of(release, "tally-agi"))
 
     def test_a_hangup_within_the_batch_never_leaves_a_success_without_its_number(self):
+        hangups = []
+
         def hang_up_once(sent):
             if b"TALLY_NODE" in sent and b"TALLY_NODE" not in sent[:-23]:
-                self.ami.cli("channel request hangup all")
+                hangups.append(self.ami.cli("channel request hangup all"))
         url = self.relay(SplittingRelay(self.node_.port, hang_up_once))
         for exits in "no", "yes":
             _, variables = self.run_lines(f"Set(AGIEXITONHANGUP={exits})", f"AGI({url}/count,a)", "Wait(600)")
+            # The call can end before the relay's thread has its response, which the next test would discard.
+            eventually(lambda: hangups, 60, "Asterisk confirms the hangup")
+            hangups.clear()
             names = tuple(name for name, _ in variables if name in RESULTS)
             self.assertEqual(names, RESULTS[:max(2, len(names))] if exits == "yes" else RESULTS)
 
