@@ -235,6 +235,8 @@
     X(quota_keep_rolling, "a rolling count lasts two periods")                       \
     X(quota_guess_rolling, "a rolling count is taken for a countdown")               \
     X(quota_overdraw, "a count with max=0 is not checked against concurrent ones")   \
+    X(quota_enforce_soft_max, "a count above a soft maximum is denied")              \
+    X(quota_hide_soft_max, "a soft maximum is not stored")                           \
     X(sync_one_way, "a count is merged before a peer's duplicate of it has arrived") \
     X(quota_skip_receipt, "the id of a correction expires like that of a count")     \
     X(quota_share_receipts, "the id of one key's correction is a repeat for another")

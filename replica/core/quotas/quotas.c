@@ -453,6 +453,7 @@ count_new(struct core *core, const struct target *t, const struct quota_record *
           uint64_t completion_id, size_t space, struct msg_response *response)
 {
     const struct quota_total total = quota_total(t->quota, t->period, core_wall(core));
+    const int64_t soft_max = MUTANT(quota_hide_soft_max) ? 0 : msg_soft_max(request);
     const size_t staged_len = t->key.prefix_len + sizeof t->period;
     struct quota_key staged = t->key;
     enum core_verdict verdict = CORE_RESPONDED;
@@ -491,7 +492,7 @@ count_new(struct core *core, const struct target *t, const struct quota_record *
     value = (struct quota_value){
         .type = type,
         .amount = request->amount,
-        .max = request->max > 0 ? request->max : msg_soft_max(request),
+        .max = request->max > 0 ? request->max : soft_max,
         .since_s = now_s(core),
         .number = response->total + request->amount,
         .stale_s = type == QUOTA_ENDLESS ? stale_time_of(core, t, request) : 0};
@@ -663,7 +664,8 @@ static void check_race(const struct core *core, const struct target *t,
                        struct quota_record *record, const struct msg_request *request,
                        struct msg_response *response)
 {
-    const int64_t max = msg_soft_max(request) > 0 ? 0 : record->value.max;
+    const bool is_soft = msg_soft_max(request) > 0 && !MUTANT(quota_enforce_soft_max);
+    const int64_t max = is_soft ? 0 : record->value.max;
     /* The period may have ended while the count waited. */
     const uint64_t wall_ms = record->ends_ms != 0
                                  ? min_u64(core_wall(core), record->ends_ms - 1)

@@ -16,6 +16,9 @@ enum {
     DRAIN_MS = 60 * 1000,
     ACCOUNTS = 4,
     IDLE_ACCOUNT = 0, /* it makes no calls, so its balance is known exactly */
+    POSTPAID_ACCOUNT =
+        ACCOUNTS, /* an extra one without payments, with soft-max=SOFT_MAX */
+    SOFT_MAX = 5,
 };
 
 /* A payment's requests carry its array index as their correlation_id, and a call's carry
@@ -40,7 +43,7 @@ struct sim_credit {
 
 static struct msg_request request_for(unsigned account)
 {
-    static const char keys[ACCOUNTS] = {'a', 'b', 'c', 'd'};
+    static const char keys[ACCOUNTS + 1] = {'a', 'b', 'c', 'd', 'e'};
 
     return (struct msg_request){
         .verb = VERB_COUNT, .name = "prepaid", .name_len = 7, .of = {&keys[account], 1}};
@@ -80,7 +83,10 @@ static void call(struct sim_credit *s, unsigned account)
     rng_bytes(&s->rng, &request.id, sizeof request.id);
     request.correlation_id = account;
     request.amount = (int32_t)rng_between(&s->rng, 1, 5);
-    request.max_is_zero = true;
+    if (account == POSTPAID_ACCOUNT)
+        request.max = -1 - SOFT_MAX; /* See msg_soft_max(). */
+    else
+        request.max_is_zero = true;
     sim_quotas_send(s->cluster, sim_quotas_draw_node(s->cluster, &s->rng), &request);
 }
 
@@ -94,8 +100,8 @@ void sim_credit_tick(struct cluster *c)
     if (rng_chance(&s->rng, 1, 4))
         pay(s, account);
     else
-        for (unsigned i = 0; i < 4 && account != IDLE_ACCOUNT; i++)
-            call(s, account);
+        for (unsigned i = 0; i < 4; i++)
+            call(s, account == IDLE_ACCOUNT ? POSTPAID_ACCOUNT : account);
     /* A clock that is wrong by more than a month does let an id expire. */
     if (s->count > 0 && rng_chance(&s->rng, 1, 3) && !c->plan.has[CLUSTER_clock])
         send_payment(s, &s->payments[rng_below(&s->rng, s->count)]);
@@ -119,6 +125,11 @@ void sim_credit_on_response(struct member *m, const struct msg_request *request,
 
     if (response->status == STATUS_ERROR)
         broken("a valid payment or prepaid call gets an error");
+    if (msg_soft_max(request) > 0) {
+        if (response->status == STATUS_DENIED)
+            broken("a count with a soft maximum is denied");
+        return;
+    }
     if (request->amount > 0) {
         if (response->status == STATUS_FINAL)
             on_call(s, (unsigned)request->correlation_id, request->amount);
@@ -130,14 +141,19 @@ void sim_credit_on_response(struct member *m, const struct msg_request *request,
     payment->credited |= status_has_number(response->status);
 }
 
-static int64_t balance_at(const struct member *m, unsigned account)
+static struct quota_total total_at(const struct member *m, unsigned account)
 {
     const struct msg_request request = request_for(account);
     const struct quota_key key = quota_key_of(&request, &request.id);
     const struct quota *quota =
         quota_index_find(quotas_index(node_core(m->process)), key.bytes, key.prefix_len);
 
-    return -quota_total(quota, QUOTA_ENDLESS, member_time(m).wall_ms).amount;
+    return quota_total(quota, QUOTA_ENDLESS, member_time(m).wall_ms);
+}
+
+static int64_t balance_at(const struct member *m, unsigned account)
+{
+    return -total_at(m, account).amount;
 }
 
 static void check_balances(const struct sim_credit *s)
@@ -148,6 +164,10 @@ static void check_balances(const struct sim_credit *s)
     for (const struct payment *p = s->payments; p < s->payments + s->count; p++)
         confirmed += p->account == IDLE_ACCOUNT && p->credited ? p->amount : 0;
     for (unsigned i = 0; i < c->plan.nodes; i++) {
+        const struct quota_total postpaid = total_at(c->member[i], POSTPAID_ACCOUNT);
+
+        if (postpaid.exists && postpaid.max != SOFT_MAX)
+            broken("node %u does not show the soft maximum", i);
         if (balance_at(c->member[i], IDLE_ACCOUNT) < confirmed)
             broken("node %u has lost a payment", i);
         for (unsigned account = 0; account < ACCOUNTS; account++)

@@ -2,7 +2,8 @@
  * job tops them up and repeats its payments, and callers spend the credit at all nodes at
  * once with max=0. Unless a disk is lost, it checks that:
  *   - The FINAL counts of an account never exceed its payments.
- *   - Each payment is credited once, however late and at whichever node it is repeated. */
+ *   - Each payment is credited once, however late and at whichever node it is repeated.
+ *   - An account with a soft maximum shows that maximum, and none of its counts is denied. */
 #ifndef SIMULATION_MODELS_CREDIT_H
 #define SIMULATION_MODELS_CREDIT_H
 #include "tests/simulation/cluster/cluster.h"
