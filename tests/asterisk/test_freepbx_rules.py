@@ -40,7 +40,7 @@ class RulesTest(ServerTest):
         avoid_midnight()
         if not self.office.pbx.pid or not alive(self.office.pbx.pid):
             self.office.start()
-        self.ami, self.log_start = self.office.ami, len(self.office.pbx.log())
+        self.ami, self.log_start = self.office.ami, len(self.office.pbx.flush_log())
         self.node_ = self.node(scripts="", workers=1)
         with open(self.node_.conf, "a", encoding="utf-8") as file:
             file.write("\n[node]\ncountry = 49\n")
@@ -54,7 +54,7 @@ class RulesTest(ServerTest):
             party.received.clear()
         for family in "CF", "CFB":
             self.ami.cli(f"database deltree {family}")
-        self.ami.events.clear()
+        self.office.clear_events()
 
     def node_logs(self):
         log = re.sub(r".*AGI [RT]x .*\n", "", self.office.pbx.log()[self.log_start:])
@@ -80,9 +80,9 @@ class RulesTest(ServerTest):
 
     def refusal(self, phone, number=None):
         """Places a call that must reach no trunk, and returns what the caller hears after the apology."""
-        start, dialed = len(self.office.pbx.flush_log()), len(self.ami.find("DialBegin"))
+        start, dialed = len(self.office.pbx.flush_log()), self.office.carrier_calls()
         self.assertEqual(self.office[phone].call(number or number_on(0)).result(), FORBIDDEN)
-        self.assertNotRegex(str(self.ami.find("DialBegin")[dialed:]), "PJSIP/trunk")
+        self.assertEqual(self.office.carrier_calls(), dialed)
         return " ".join(re.findall(r"Playing '([^'.]*)", self.office.pbx.flush_log()[start:])[2:])
 
     def requests(self, start):
@@ -149,7 +149,7 @@ class Charging(RulesTest):
                  CUSTOM_1="yes", TRUNK_OPTIONS="TU(own^a)", TALLY_MONTHLY_MINUTES=5)
         self.connects("101")
         self.assertBilled(minutes={"101": 1})
-        self.assertTrue(self.ami.find("UserEvent", What="own a"))
+        self.ami.wait(lambda: self.ami.find("UserEvent", What="own a"), "the trunk's own subroutine runs")
 
     def test_call_counts_once_if_a_custom_trunk_leads_back_to_the_routes(self):
         self.use("[from-internal-custom]\nexten => 5000,1,Gosub(route,s,1(3))\n"
@@ -162,12 +162,12 @@ class Charging(RulesTest):
 
     def test_override_keeps_the_e_mail_and_the_music_of_a_route(self):
         for notify, settings in ("call", {}), ("call", {"TALLY_MONTHLY_MINUTES": 5}), ("", {"TALLY_PREPAID": 201}):
-            self.ami.events.clear()
             self.use("[macro-dialout-trunk-predial-hook]\nexten => s,1,Set(DIAL_TRUNK_MOH=jazz)\n"
                      " same => n,Gosub(tally-trunk,s,1)\n same => n,LEAVE()\n", NOTIFY=notify, **settings)
             self.office.direct("101", number := number_on(0)).hang_up()
             self.assertEqual([event["What"] for event in self.ami.find("UserEvent", UserEvent="Sent")],
                              ["music jazz"] * (self.release == 17) + [f"e-mail {number}|1"] * bool(notify))
+            self.office.clear_events()
         self.assertBilled(minutes={"101": 1})
 
     def test_without_rules_requests_and_call_records_are_those_of_the_last_release(self):
@@ -181,7 +181,7 @@ class Charging(RulesTest):
             fields = "Source", "Destination", "DestinationContext", "LastApplication", "Disposition"
             records = sorted([*(record[name] for name in fields), re.sub(r"\d{10}", "TIME", record["LastData"])[:60]]
                              for record in self.office.pbx.flush_records(start))
-            self.ami.events.clear()
+            self.office.clear_events()
             return [request.rstrip(",") for request in self.requests(log_start)], records
         released = observe(includes=RELEASED, override=False)
         self.assertEqual(released[0], ["limit,carrier=30"] * 2)
@@ -284,12 +284,13 @@ class Refusing(RulesTest):
         self.assertEqual((outside.ended, emergency.ended), (None, None))
 
     def test_lock_outlasts_the_window_and_a_restart(self):
-        self.use(TALLY_FRAUD_CAP="1,for=4s")
-        self.connects("101")
+        self.use(TALLY_FRAUD_CAP="0,for=1s")
         self.assertEqual(self.refusal("101"), LOCKED)
         self.node_.stop()
         self.node_.start()
-        time.sleep(4)  # The window ends.
+        self.use(TALLY_FRAUD_CAP="5,for=1s")
+        time.sleep(1)  # The window ends.
+        self.connects("102")
         self.assertEqual(self.refusal("101"), LOCKED)
 
     def test_emergency_call_of_a_locked_prepaid_extension_ignores_a_frozen_node(self):

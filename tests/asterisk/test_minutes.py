@@ -50,7 +50,7 @@ class MinutesTest(Cluster):
         avoid_midnight()
         if not self.office.pbx.pid or not alive(self.office.pbx.pid):
             self.office.start()
-        self.log_start = len(self.office.pbx.log())
+        self.log_start = len(self.office.pbx.flush_log())
         self.node_ = self.node(scripts="", workers=1).start()
         self.addCleanup(self.end_calls)
 
@@ -59,7 +59,7 @@ class MinutesTest(Cluster):
         if alive(self.office.pbx.pid):
             eventually(lambda: time.sleep(0.1) or not self.office.ami.cli("channel request hangup all").strip(), 30,
                        "all channels end")
-            self.office.ami.events.clear()
+            self.office.clear_events()
 
     def node_logs(self):
         log = re.sub(r".*AGI [RT]x .*\n", "", self.office.pbx.log()[self.log_start:])
@@ -126,7 +126,7 @@ class Counting(MinutesTest):
     def test_a_transfer_by_feature_code_is_counted_for_the_phone_that_made_it(self):
         self.use(meter("minutes,of=phone") + DIAL, " same => n,Dial(PJSIP/202,,T)\n")
         self.assertEqual((call := self.office["101"].call(number_on(1))).result(), OK)
-        self.office.ami.wait(lambda: self.office.ami.find("BridgeEnter", BridgeNumChannels="2"), "the bridge")
+        self.office.ami.wait(self.office.bridged_channels, "the bridge")
         call.press("*2")
         eventually(lambda: "pbx-transfer" in self.office.pbx.log()[self.log_start:], 30, "Asterisk asks for the number")
         call.press((number := number_on(0)) + "#")
@@ -330,7 +330,7 @@ class Trunks(MinutesTest):
         self.assertEqual(self.status_of("101"), OK)
         self.assertBilled(minutes={"101": 1})
         self.assertEqual(self.status_of("101"), BUSY)
-        self.assertIn("/count,minutes,of=101,for=24h,rolling=yes,", self.office.pbx.log())
+        self.assertIn("/count,minutes,of=101,for=24h,rolling=yes,", self.office.pbx.flush_log())
         self.assertQuiet()
 
     def test_empty_options_are_absent(self):
@@ -572,7 +572,7 @@ class Outages(MinutesTest):
                  DEAD=self.node("dead").url().rstrip("/"))
         self.office.direct("101", number_on(0))
         self.office.direct("102", number_on(1)).hang_up()
-        eventually(lambda: "/count,minutes,of=102" in self.office.pbx.log(), 30, "the count is attempted")
+        eventually(lambda: "/count,minutes,of=102" in self.office.pbx.log()[self.log_start:], 30, "a count is sent")
         self.office.ami.send("Command", Command="core stop now")
         eventually(lambda: not alive(self.office.pbx.pid), 60, "Asterisk stops")
         self.assertEqual(reported(self.node_, "minutes"), {"101": 1})

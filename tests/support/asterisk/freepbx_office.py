@@ -140,11 +140,10 @@ class FreepbxOffice(MeteredOffice):
         return self._reach("outside", f"45{number}", number)
 
     def _takes_outside_call(self, phone):
-        start = len(self.ami.events)
+        """The phone must have had no call before."""
         assert self.from_outside(phone).result() == OK
-        parties = {f"PJSIP/{phone}", "PJSIP/sim7"}
-        self.ami.wait(lambda: parties <= {event["Channel"].rpartition("-")[0]
-                                          for event in self.ami.find("BridgeEnter", start)}, "the call is connected")
+        self.ami.wait(lambda: any(name.startswith(f"PJSIP/{phone}-") for name in self.bridged_channels()),
+                      "the call is connected")
         return self[phone].gets(phone)
 
     def outside_caller_transferred(self, phone, number):
@@ -153,7 +152,7 @@ class FreepbxOffice(MeteredOffice):
 
     def transferred_by_keys(self, phone, number):
         call = self._takes_outside_call(phone)
-        start = len(self.pbx.log())
+        start = len(self.pbx.flush_log())
         call.press("*2")
         eventually(lambda: "pbx-transfer" in self.pbx.log()[start:], 30, "Asterisk asks for the number")
         call.press(f"{number}#")

@@ -101,13 +101,25 @@ class MeteredOffice:
         return dialog
 
     def wait_bridged(self, number):
-        """Waits until the channel that was dialed for the number is in a bridge, and returns its name."""
+        """Waits until the channel that was dialed for the number is bridged to its caller, and returns its name."""
         def bridged():
             time.sleep(0.05)
             channels = {event["DestChannel"] for event in self.ami.find("DialBegin")
                         if event["DialString"].startswith(f"{number}@") and event["DestChannel"].startswith("PJSIP/")}
-            return min(channels & {event["Channel"] for event in self.ami.find("BridgeEnter")}, default=None)
+            return min(channels & self.bridged_channels(), default=None)
         return eventually(bridged, 40, f"{number} is connected")
+
+    def bridged_channels(self):
+        """Returns the channels that have entered a bridge that has had two parties. Only those can be transferred."""
+        complete = {event["BridgeUniqueid"] for event in self.ami.find("BridgeEnter", BridgeNumChannels="2")}
+        return {event["Channel"] for event in self.ami.find("BridgeEnter") if event["BridgeUniqueid"] in complete}
+
+    def clear_events(self):
+        self.pbx.flush_events()
+        self.ami.events.clear()
+
+    def carrier_calls(self):
+        return [dialog for trunk in TRUNKS for dialog in self[trunk].received]
 
     def wait_idle(self):
         """Waits until all calls have ended and their counts are delivered. Only a watcher may remain."""

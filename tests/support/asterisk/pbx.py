@@ -26,7 +26,7 @@ from support.limit_callers import in_use
 CONFIGS = os.path.join(ROOT, "tests", "asterisk")
 BASE_INCLUDE, FREEPBX_INCLUDE = "extensions_tally.conf", "extensions_tally_freepbx.conf"
 OVERRIDE_INCLUDE = "extensions_tally_freepbx_override.conf"
-_rtp_sequence = itertools.count()
+_rtp_sequence, _sentinels = itertools.count(), itertools.count()
 
 
 def read(*path):
@@ -211,12 +211,17 @@ class Pbx:
         ended = {event["Uniqueid"] for event in self.ami.find("Hangup")}
         return {event["Channel"] for event in self.ami.find("Newchannel") if event["Uniqueid"] not in ended}
 
-    def flush_records(self, start):
-        """Returns the call records since event `start`. Asterisk posts records in order, so those of all ended channels
-        precede that of a new call."""
-        sentinel = f"sentinel{len(self.ami.events)}"
+    def flush_events(self):
+        """Waits for all events and call records so far, which can arrive later than a SIP message or an AMI response.
+        Asterisk posts each kind in order, so they precede those of a new call."""
+        sentinel, start = f"sentinel{next(_sentinels)}", len(self.ami.events)
         self.ami.action("Originate", Channel="Local/s@sentinel", Application="NoOp", ChannelId=sentinel, Async="yes")
-        self.ami.wait(lambda: self.ami.find("Cdr", start, UniqueID=sentinel), "the sentinel's record")
+        self.ami.wait(lambda: self.ami.find("Cdr", start, UniqueID=sentinel) and
+                      self.ami.find("Hangup", start, Uniqueid=sentinel), "the sentinel's record and hangup")
+
+    def flush_records(self, start):
+        """Returns the call records since event `start`."""
+        self.flush_events()
         return [record for record in self.ami.find("Cdr", start) if "sentinel" not in record["Channel"]]
 
 

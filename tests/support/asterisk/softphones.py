@@ -75,7 +75,8 @@ class Dialog:
             if not self.status:
                 self.remote = self.remote.partition(";tag=")[0]
                 self.request("CANCEL", branch=self.id)
-            elif not self.ended:
+                self.result()  # An answer may cross the CANCEL.
+            if not self.ended:
                 self.ended = time.monotonic()
                 self.request("BYE")
         return self.wait_ended()
@@ -87,6 +88,7 @@ class Dialog:
 
     def transfer(self, number, replaces=None):
         """A blind transfer, or an attended one if `replaces` is the party's second call. The party then hangs up."""
+        self.result()  # The REFER needs the tag of the response.
         target = f"sip:{number}@{HOST}"
         if replaces:
             to_tag, from_tag = (each.split("tag=")[1] for each in (replaces.remote, replaces.local))
