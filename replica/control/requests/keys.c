@@ -5,16 +5,17 @@
 #include "replica/control/request_handler.h"
 #include "replica/control/settings_shm.h"
 
-static const char *kind_of(struct slice of, unsigned country)
+/* Returns a more specific kind than the key's shape, or NULL if there is none. */
+static const char *subkind_of(struct slice of, unsigned country)
 {
     if (key_shape_is_mangled(of))
-        return "float";
+        return NULL;
     if (key_shape_is_number_with_text(of))
         return "number_with_text";
     if (voter_is_withheld(
             &(struct voter_text){of.at, of.len, VOTER_FROM_CALLER, country}))
         return "withheld";
-    return key_shape_name(key_shape_of(of, country));
+    return NULL;
 }
 
 static json_t *describe(struct slice cell, unsigned country)
@@ -41,8 +42,11 @@ static json_t *describe(struct slice cell, unsigned country)
         key_shape_is_mangled_key(of)
             ? "is a number that a spreadsheet has reformatted: format its column as text"
             : key_shape_check(of);
-    return json_pack("{s:s, s:s%, s:s, s:s*}", "kind", kind_of(of, country), "of", of.at,
-                     of.len, "key", key, "problem", problem);
+    return json_pack("{s:s, s:s*, s:s%, s:s, s:s*}", "kind",
+                     key_shape_is_mangled(of) ? "float"
+                                              : key_shape_name(key_shape_of(of, country)),
+                     "subkind", subkind_of(of, country), "of", of.at, of.len, "key", key,
+                     "problem", problem);
 }
 
 static json_t *do_keys(const struct control_view *view, const json_t *json)

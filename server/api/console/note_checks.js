@@ -14,8 +14,12 @@ const DOUBTS = {
     withheld: "does not match callers who withhold their number. The dialplan must handle them.",
 };
 
-/** @param {string[]} keys @returns {Promise<{kind: string, of?: string, key?: string, problem?: string}[]>} */
-export const describeKeys = async keys => (await request("POST", "keys", {}, {keys})).keys;
+/**
+ * Returns the node's description of each key, with the most specific kind.
+ * @param {string[]} keys @returns {Promise<{kind: string, of?: string, key?: string, problem?: string}[]>}
+ */
+export const describeKeys = async keys => (await request("POST", "keys", {}, {keys})).keys
+    .map((/** @type {{kind: string, subkind?: string}} */ key) => ({...key, kind: key.subkind || key.kind}));
 
 /** Returns a reason to doubt a quota's key, which is never a prefix, or "". @param {string} key @param {string} kind */
 export const keyDoubt = (key, kind) => kind === "prefix" ? "A quota has no prefixes, so this matches no caller."

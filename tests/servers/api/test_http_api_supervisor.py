@@ -107,10 +107,11 @@ class Judgments(SupervisorTest):
         self.assertEqual([warnings("24m"), warnings("24 minutes"), warnings("1 day")], [doubt, doubt, []])
         self.assertEqual(warnings("24m", "secret-of-cleo"), [])
 
-    def test_withheld_callers_and_numbers_with_text_have_their_own_kinds(self):
+    def test_withheld_callers_and_numbers_with_text_have_subkinds(self):
         keys = self.ask(200, "POST", "/v1/keys", {"keys": ["Anonymous", "blocked", "030 5550100 Anna", "anna", "201"]})
-        self.assertEqual([each["kind"] for each in keys.json["keys"]],
-                         ["withheld", "withheld", "number_with_text", "word", "code"])
+        self.assertEqual([(each["kind"], each.get("subkind")) for each in keys.json["keys"]],
+                         [("word", "withheld"), ("word", "withheld"), ("text", "number_with_text"), ("word", None),
+                          ("code", None)])
 
     def test_quotas_are_ranked_by_the_used_part_of_their_maximum(self):
         for key, used, maximum in (("a", 5, 100), ("b", 1, 2), ("c", 9, 10), ("d", 1, 50), ("e", 3, 3)):
