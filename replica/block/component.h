@@ -104,6 +104,8 @@ struct listed_key {
     struct msg_text node; /* name of the node that wrote the key */
     /* a quota's period: "for=1h", "per=day", "none" or "unknown" */
     struct msg_text period;
+    /* when a quota's newest count expires, if that is later than ends_ms */
+    uint64_t last_ends_ms;
 };
 
 enum { COMPONENT_VERBS_MAX = 8 };

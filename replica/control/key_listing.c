@@ -79,6 +79,7 @@ static json_t *json_listed(const struct listed_key *item)
         json_object_set_new(json, "value_hex", json_string(hex));
     }
     set_number(json, "ends_ms", item->ends_ms);
+    set_number(json, "last_ends_ms", item->last_ends_ms);
     set_number(json, "since_ms", item->since_ms);
     set_number(json, "amount", (uint64_t)item->amount);
     set_number(json, "max", (uint64_t)item->max);

@@ -53,8 +53,9 @@ class ConsoleTest(ApiTest):
     def wait(self, selector, condition, limit=20):
         def holds():
             with contextlib.suppress(AssertionError):  # A script fails while the page reloads.
-                if condition(self.texts(selector)):
-                    return True
+                with contextlib.suppress(IndexError):  # The condition needs an element that is not shown yet.
+                    if condition(self.texts(selector)):
+                        return True
                 # Wait for the page to change, because polling a browser is expensive.
                 self.window.run("return new Promise(resolve => { setTimeout(resolve, 250); new MutationObserver("
                                 "resolve).observe(document, {subtree: true, childList: true, attributes: true}) })")
@@ -74,9 +75,18 @@ class ConsoleTest(ApiTest):
         self.wait("dialog", lambda texts: not texts, limit)
 
     def click(self, selector):
-        self.wait(selector, bool)
-        self.window.run("document.querySelector(arguments[0]).scrollIntoView({block: 'center'})", selector)
-        self.window.act(selector, "click")
+        """Clicks once the element's view has been loaded, because loading moves and replaces elements."""
+        def clicked():
+            self.wait(f":is({selector}):not(.loading *)", bool)
+            self.window.run("document.querySelector(arguments[0])?.scrollIntoView({block: 'center'})", selector)
+            try:
+                self.window.act(selector, "click")
+            except AssertionError as error:
+                if "stale element reference" not in str(error):  # A poll has replaced the row before the click.
+                    raise
+                return False
+            return True
+        eventually(clicked, 60, f"{selector} is clicked")
 
     def fill(self, selector, text):
         self.window.act(selector, "clear")
@@ -136,6 +146,18 @@ class SupervisorTest(ConsoleTest):
     def visit(self, page, size=DESKTOP, secret="secret-of-anna"):
         self.open(size, fragment=page)
         self.sign_in(secret)
+
+    def advance(self, seconds):
+        """Steps the node's clock, and waits until the open page has noticed."""
+        now = self.clock.now() + seconds
+        self.clock.set(now)
+        script = "return import('./api.js').then(api => api.nodeTimeMs() / 1000)"
+        eventually(lambda: self.window.run(script) > now, 20, "the page has the node's time")
+
+    def confirm(self, text):
+        self.wait_text("#confirm-text", text)
+        self.click("#confirm-submit")
+        self.wait_closed()
 
     def check_both_layouts(self, name):
         for size, dark in ((PHONE, True), (DESKTOP, False)):

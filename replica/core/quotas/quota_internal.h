@@ -73,8 +73,9 @@ int64_t quota_clamp(uint64_t amount);
 
 struct quota_total {
     int64_t amount, max;
-    uint64_t ends_ms; /* when the first of its windows ends; 0 if none does */
-    bool exists;      /* it has a window */
+    uint64_t ends_ms;      /* when the first of its windows ends; 0 if none does */
+    uint64_t last_ends_ms; /* when the last of them ends */
+    bool exists;           /* it has a window */
 };
 struct quota_total quota_total(const struct quota *quota, uint64_t period,
                                uint64_t wall_ms);

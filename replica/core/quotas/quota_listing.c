@@ -84,6 +84,7 @@ bool quotas_next(const struct core *core, const char *key, uint8_t key_len,
     item->amount = total.amount;
     item->max = total.max;
     item->ends_ms = total.ends_ms;
+    item->last_ends_ms = total.last_ends_ms > total.ends_ms ? total.last_ends_ms : 0;
     item->period = format_period(index, period);
     return true;
 }

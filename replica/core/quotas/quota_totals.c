@@ -63,6 +63,7 @@ struct quota_total quota_total(const struct quota *quota, uint64_t period,
         total.exists = true;
         if (w->ends_ms != 0 && (total.ends_ms == 0 || w->ends_ms < total.ends_ms))
             total.ends_ms = w->ends_ms;
+        total.last_ends_ms = max_u64(total.last_ends_ms, w->ends_ms);
         if (w->max > 0 && w->top_rank >= top_rank) {
             total.max = w->max;
             top_rank = w->top_rank;

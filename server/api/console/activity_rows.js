@@ -93,9 +93,12 @@ function actionOf(event, isUndone) {
 }
 
 /** @param {LogEvent} event */
-function changeText({kind, op, amount}) {
+function changeText({kind, op, amount, text = ""}) {
+    const [lowered, raised] = text.endsWith(": reset") ? ["Reset usage of", "Reset credit of"]
+        : ["Topped up by", "Took back"];
+
     if (kind === "quota" && op === "correct")
-        return `${amount < 0 ? "Topped up by" : "Took back"} ${Math.abs(amount).toLocaleString()}`;
+        return `${amount < 0 ? lowered : raised} ${Math.abs(amount).toLocaleString()}`;
     return [VERBS[op] || op, amount && amount.toLocaleString([], {signDisplay: op === "count" ? "auto" : "always"})]
         .filter(Boolean).join(" ");
 }

@@ -1,7 +1,7 @@
 // The dialog that tops up a quota or sets a counter. Both are corrections: additions with an idempotency key.
 import {ApiError, may, newIdempotencyKey, request, session} from "./api.js";
 import {$, describe, formatTime, notify, notifyWritten, offerUndo, openDialog, setText} from "./dom.js";
-import {balanceText, targetOf} from "./quota_totals.js";
+import {AMOUNT_MAX, balanceText, targetOf} from "./quota_totals.js";
 
 /**
  * @typedef {{key: string, body: Record<string, any>, sentMs: number}} Attempt
@@ -20,7 +20,6 @@ import {balanceText, targetOf} from "./quota_totals.js";
  * @property {string} [doubt] Shown, with the choice to go on, if the node knows of no call that reads the total.
  */
 
-const AMOUNT_MAX = 2 ** 31 - 1;
 const RETRY_MS = 9 * 60000; // A busy counter, or an older node, soon forgets an idempotency key.
 const REASON_BYTES = 64;
 

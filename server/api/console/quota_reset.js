@@ -1,80 +1,93 @@
-// The confirmation that resets a quota. The log does not record what a reset removes, so this module does.
-// A reset and its undo together change neither the totals nor the bill: each correction has an opposite one.
-import {may, newIdempotencyKey, request, writePath} from "./api.js";
-import {$, confirmAction, describe, notifyWritten, offerUndo, setText} from "./dom.js";
-import {balanceText, readTotals, targetOf} from "./quota_totals.js";
+// The confirmation that resets a quota's key.
+//
+// A reset and its undo together must leave the totals, their maximums, their periods and the bill as they were, and
+// lose no call. The console therefore corrects each total to 0, which one opposite correction undoes. The node's own
+// reset deletes the totals and logs no amounts, so it is used only where corrections cannot do the job.
+import {may, newIdempotencyKey, nodeTimeMs, request, writePath} from "./api.js";
+import {$, confirmAction, describe, notify, notifyWritten, offerUndo, setText, warn} from "./dom.js";
+import {AMOUNT_MAX, balanceText, readTotals, targetOf} from "./quota_totals.js";
 
 /** @typedef {import("./usage.js").Quota} Quota */
 
 /** @param {Quota[]} totals */
 const creditIn = totals => totals.reduce((sum, total) => sum + Math.max(0, -total.amount), 0);
 
+/** @param {Quota} total */
+const canCorrect = total =>
+    may("correct", total.name) && total.period !== "unknown" && Math.abs(total.amount) <= AMOUNT_MAX;
+
+/** A correction expires with the oldest count, so such a total would rise again. @param {Quota} total */
+const isRolling = total => total.last_ends_ms !== undefined;
+
+/** @param {Quota} quota The row on which the user has clicked. @param {Quota[]} totals */
+const removesEmptyRow = (quota, totals) => [quota, ...totals].every(total => total.amount === 0);
+
 /** @param {Quota} quota @param {Quota[]} totals */
 function consequence(quota, totals) {
     const balances = totals.map(total => balanceText(total.amount, total)).join(", and ");
-    const credit = creditIn(totals);
+    const credit = creditIn(totals), isEmpty = removesEmptyRow(quota, totals);
 
-    return (balances && `${describe(quota)} has ${balances}. `) + "Its total will be 0 in all its periods." +
-        (credit > 0 ? ` This removes its credit of ${credit.toLocaleString()}.` : "");
+    return [balances && `${describe(quota)} has ${balances}.`,
+            isEmpty ? "A reset removes it from the list." : "Its total will be 0 in all its periods.",
+            credit > 0 && `This removes its credit of ${credit.toLocaleString()}.`,
+            !isEmpty && (!totals.every(canCorrect) ? "This cannot be undone."
+                : totals.some(isRolling) && "It has a rolling window, so undoing this would start a new period."),
+    ].filter(Boolean).join(" ");
 }
 
-/** @param {Quota} total @param {number} by @param {string} reason @param {string} key */
+/** @param {Quota} total @param {number} by @param {"reset" | "undo"} reason @param {string} key */
 const correct = (total, by, reason, key) =>
     request("POST", `corrections/${total.name}`, {}, {...targetOf(total), by, reason, force: true},
             {key: `${key}:${total.period}:${by}`});
 
-/** @param {Quota} quota */
-const deleteTotals = quota => request("DELETE", writePath("quotas", quota.name), {of: quota.of});
-
 /**
- * Returns the requests that bring back what a reset has removed. Usage is on the bill already, so the correction that
- * restores it needs an opposite one, which a second reset then takes out of the total. That reset also removes what
- * was counted since the first, so this is restored in the same way.
- * @param {Quota} quota @param {Quota[]} removed @param {string} key
+ * Calls that arrive meanwhile still count. If the correction takes the total past 0, as after a colleague's reset or
+ * the end of the period, it is reversed.
+ * @param {Quota} total @param {{key: string}} attempt
  */
-async function planUndo(quota, removed, key) {
-    const usage = removed.filter(total => total.amount > 0), credit = removed.filter(total => total.amount < 0);
-    const sums = /** @type {Map<string, Quota>} */ (new Map());
+async function correctToZero(total, attempt) {
+    const {number, status} = await correct(total, -total.amount, "reset", attempt.key);
 
-    for (const total of usage.length > 0 ? [...usage, ...await readTotals(quota)] : [])
-        sums.set(total.period, {...total, amount: total.amount + (sums.get(total.period) || {amount: 0}).amount});
-    const restored = [...sums.values()].filter(total => total.amount !== 0);
-
-    return [...restored.map(total => () => correct(total, -total.amount, "reset", `${key}:usage`)),
-            ...usage.length > 0 ? [() => deleteTotals(quota)] : [],
-            ...restored.map(total => () => correct(total, total.amount, "undo", `${key}:usage`)),
-            ...credit.map(total => () => correct(total, total.amount, "undo", key))];
+    if (number * total.amount >= 0)
+        return {status};
+    await correct(total, total.amount, "undo", attempt.key);
+    Object.assign(attempt, {key: newIdempotencyKey()});
+    throw new Error("The total has changed meanwhile, and was not reset. Check it, and click Reset again.");
 }
 
-/** After a failure, Undo continues with the request that failed. @param {Quota} quota @param {Quota[]} removed */
-function offerUndoOfReset(quota, removed) {
-    const plan = {steps: /** @type {(() => Promise<any>)[] | null} */ (null), status: "FINAL"};
+/** Retrying this is safe. @param {Quota} quota @param {Quota[]} removed @param {string} key */
+async function undo(quota, removed, key) {
+    const current = removed.filter(total => (total.last_ends_ms || total.ends_ms || Infinity) > nodeTimeMs());
+    const results = await Promise.all(current.map(total => correct(total, total.amount, "undo", key)));
 
-    offerUndo(async () => {
-        Object.assign(plan, {steps: plan.steps || await planUndo(quota, removed, newIdempotencyKey())});
-        for (; plan.steps.length > 0; plan.steps.shift())
-            Object.assign(plan, {status: (await plan.steps[0]()).status});
-        notifyWritten(`Undone: ${describe(quota)} has its total again.`, {status: plan.status});
-    });
+    if (results.length > 0)
+        return notifyWritten(`Undone: ${describe(quota)} has its total again.`,
+                             {status: (results.find(each => each.status !== "FINAL") || results[0]).status});
+    notify("");
+    warn("Nothing was undone: the period has ended.");
 }
 
-/** @param {Quota} quota @param {Quota[]} totals What the reset removes. @param {string} key */
-async function reset(quota, totals, key) {
-    const correctable = may("correct", quota.name) ? totals.filter(total => total.amount !== 0) : [];
+/** @param {Quota} quota @param {Quota[]} totals What the reset removes. @param {{key: string}} attempt */
+async function reset(quota, totals, attempt) {
+    const removed = totals.filter(total => total.amount !== 0 && canCorrect(total));
+    const deletes = !canCorrect(quota) || !totals.every(canCorrect) || totals.some(isRolling) ||
+        removesEmptyRow(quota, totals);
+    let result;
 
-    // Credit is removed by a correction, so that Activity and the bill show it, and it can be undone later.
-    for (const total of correctable.filter(each => each.amount < 0))
-        await correct(total, -total.amount, "reset", key);
-    notifyWritten(`Reset ${describe(quota)}.`, await deleteTotals(quota)
-        .then(result => creditIn(correctable) > 0 ? {status: result.status} : result),
-                  `Nothing was reset: ${describe(quota)} has no total.`);
-    if (correctable.length > 0)
-        offerUndoOfReset(quota, correctable);
+    for (const total of removed)
+        result = await correctToZero(total, attempt);
+    if (deletes)
+        result = await request("DELETE", writePath("quotas", quota.name), {of: quota.of});
+    if (!result)
+        return notify(`${describe(quota)} is already at 0.`);
+    notifyWritten(`Reset ${describe(quota)}.`, result, `Nothing was reset: ${describe(quota)} has no total.`);
+    if (removed.length > 0)
+        offerUndo(() => undo(quota, removed, attempt.key));
 }
 
 /** @param {Quota} quota The row on which the user has clicked. Its key may have totals in other periods. */
 export function confirmReset(quota) {
-    const key = newIdempotencyKey(), text = $("#confirm-text");
+    const attempt = {key: newIdempotencyKey()}, text = $("#confirm-text");
     let shown = [quota];
     /** The dialog may have been opened for another item meanwhile. @param {Quota[]} totals */
     const show = totals => {
@@ -89,7 +102,7 @@ export function confirmReset(quota) {
         if (creditIn(totals) > named)
             throw new Error("Nothing was reset, because there is more credit than was shown. Check it, and click " +
                             "Reset again.");
-        await reset(quota, totals, key);
+        await reset(quota, totals, attempt);
     });
     readTotals(quota).then(show, () => {}); // Submitting reads them again, and reports a failure.
 }

@@ -4,6 +4,8 @@ import {periodText} from "./dom.js";
 
 /** @typedef {import("./usage.js").Quota} Quota */
 
+export const AMOUNT_MAX = 2 ** 31 - 1; // of one correction
+
 /** Returns the options that select a total in a correction. @param {{of?: string, period?: string}} total */
 export function targetOf({of, period = ""}) {
     const [option, value] = period === "none" && of ? ["per", "none"] : period.split("=");

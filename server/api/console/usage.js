@@ -11,7 +11,7 @@ import {latestToday} from "./today.js";
 
 /**
  * @typedef {import("./api.js").Item & {amount: number, max?: number}} Usage
- * @typedef {Usage & {period: string, ends_ms?: number}} Quota
+ * @typedef {Usage & {period: string, ends_ms?: number, last_ends_ms?: number}} Quota
  * @typedef {{kind: string, name: string, denied_today: number, last_denied_ms?: number | null}} Denials
  */
 

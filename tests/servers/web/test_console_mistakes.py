@@ -2,7 +2,7 @@
 
 from support.browser import DESKTOP, PHONE
 from support.console import ENTER, SupervisorTest
-from support.harness import call
+from support.harness import call, eventually
 from support.http_api import ADMIN
 
 
@@ -16,11 +16,6 @@ class Mistakes(SupervisorTest):
     def give_credit(self, minutes):
         self.dial("prepaid", "of=501", "by=18")
         self.server.ctl("add", "prepaid", str(-18 - minutes), "--of", "501", "--reason", "payment")
-
-    def confirm(self, text):
-        self.wait_text("#confirm-text", text)
-        self.click("#confirm-submit")
-        self.wait_closed()
 
     def test_five_mistakes_are_undone(self):
         self.give_credit(42)
@@ -109,12 +104,14 @@ class Mistakes(SupervisorTest):
         self.visit("quotas", PHONE)
         self.click('[aria-label="Reset 501 in prepaid"]')
         self.wait_text("#confirm-text", "This removes its credit of 37.")
+        script = "return performance.getEntriesByType('resource').some(entry => entry.name.includes('search=501'))"
+        eventually(lambda: self.window.run(script), 20, "the dialog has read the totals again")
         self.server.ctl("add", "prepaid", "-400", "--of", "501", "--reason", "another payment")
         self.click("#confirm-submit")
         self.wait_text("#confirm .error", "more credit than was shown")
         self.confirm("This removes its credit of 437.")
         self.assertEqual(self.credit(), 0)
-        self.wait_keys("502")
+        self.wait_keys("502", "501")
         self.click('[aria-label="Reset 502 in calls"]')
         self.confirm("has used 2 of 2 per month")
         self.check_both_layouts("undo")
@@ -126,7 +123,7 @@ class Mistakes(SupervisorTest):
         self.assertEqual(call(self.server, "get", ["calls", "of=502"]).variables["TALLY_TOTAL"], "3")
         self.assertEqual(self.dial("calls", "of=502", "max=2", "per=month")["TALLY_STATUS"], "DENIED")
         self.click('[href="#activity"]')
-        self.wait_text(".change", "Took back 437")
+        self.wait_text(".change", "Reset credit of 437")
         self.click('[aria-label="Undo 501 in prepaid"]')
         self.confirm("Afterwards it has 437 left.")
         self.assertEqual(self.credit(), 437)
