@@ -72,6 +72,7 @@ async function showView(isPoll = false) {
     }
     for (const link of document.querySelectorAll("header nav a"))
         link.ariaCurrent = link.getAttribute("href") === `#${tab}` ? "page" : null;
+    section.classList.add("loading"); // Its rows and buttons may still move.
     try {
         await view.load(signal, isPoll);
         showError(section, "");
@@ -82,6 +83,7 @@ async function showView(isPoll = false) {
     }
     if (signal.aborted)
         return;
+    section.classList.remove("loading");
     section.classList.toggle("stale", failed);
     const tookMs = performance.now() - beganMs;
     if (!failed && view.pollMs !== POLL_MS)
