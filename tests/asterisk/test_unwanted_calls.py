@@ -17,11 +17,12 @@ from support.stopped_clock import StoppedClock
 CUSTOM = "[from-internal-custom]\n"
 LOCK = {block.kind: block.text for block in blocks_of("deploy/docs/recipes.md")
         if block.place[0] == "Lock a hacked phone"}
-# The route takes every number, and the phone 202 has the context `default`.
-ROUTE = (CUSTOM + route_with("_[+01].", "recall,locked").replace("NoOp()", "Set(CALLERID(name)=${NAME})") +
+# The route's pattern also matches the emergency numbers, and the phone 202 has the context `default`.
+ROUTE = (CUSTOM + example("recipes.md", "TALLY_EMERGENCY") +
+         route_with("_[+01].", "recall,locked").replace("NoOp()", "Set(CALLERID(name)=${NAME})", 1) +
          "[default]\ninclude => from-internal-custom\n")
 ABROAD, HOME = "00442079460104", "0305550100"
-CONNECTED, REJECTED = 200, 403
+CONNECTED, REJECTED, BUSY = 200, 403, 486
 
 
 class CallTest(PbxTest):
@@ -36,6 +37,10 @@ class CallTest(PbxTest):
 
 
 class LockTest(CallTest):
+    def totals(self):
+        rows = map(str.split, self.node_.ctl("quotas").stdout.splitlines())
+        return {(name, key, int(total)) for name, key, _, total, *_ in rows}
+
     def count_calls_abroad(self, calls):
         self.node_.ctl("count", "abroad", "--of", "phone", "--by", str(calls), "--for", "1h", "--rolling", "yes")
 
@@ -69,6 +74,19 @@ class TollFraud(LockTest):
         self.assertEqual(self.attempt(HOME), CONNECTED)
         self.count_calls_abroad(10)
         self.assertEqual([self.attempt(number) for number in (ABROAD, HOME)], [REJECTED, REJECTED])
+
+    def test_the_lock_combines_with_a_cap_and_prepaid_credit_and_spares_emergency_calls(self):
+        minutes = example("recipes.md", "plan=prepaid").replace("${EXTEN}", "${number}")
+        self.use(ROUTE.replace(" same => n,Dial(PJSIP/${number}@trunk1,60)\n", minutes))
+        self.assertEqual([self.attempt(number, endpoint="202") for number in (HOME, "112")], [BUSY, CONNECTED])
+        self.node_.ctl("add", "prepaid", "-5", "--of", "202", "--per", "none", "--reason", "paid")
+        self.assertEqual([self.attempt(HOME, endpoint=phone) for phone in ("202", "phone")], [CONNECTED, CONNECTED])
+        expected = {("minutes", "phone", 1), ("prepaid", "202", -4)}
+        eventually(lambda: self.totals() == expected, 30, "each call is counted in its own quota")
+        self.node_.ctl("count", "minutes", "--of", "phone", "--per", "month", "--by", "499")
+        self.assertEqual([self.attempt(number) for number in (HOME, "112")], [BUSY, CONNECTED])
+        self.count_calls_abroad(10)
+        self.assertEqual([self.attempt(number) for number in (ABROAD, HOME, "112")], [REJECTED, REJECTED, CONNECTED])
 
     def test_an_emergency_call_does_not_wait_for_a_frozen_node(self):
         self.freeze_node()
