@@ -512,6 +512,13 @@ class Upgrade(MinutesTest):
         self.assertEqual(self.node_.ctl("get", "prepaid", "--of", "5550101").stdout, "0\n")
         self.assertEqual(self.warnings(), [])
 
+    def test_calls_per_phone_continue_under_the_endpoint_and_are_billed_once(self):
+        self.node_.ctl("count", "outbound", "--of", "5550101", "--per", "month", "--by", "7")
+        for _ in range(2):
+            self.assertEqual(self.run_commands("carried-5550101").returncode, 0)
+        self.assertEqual(self.node_.ctl("get", "outbound", "--of", "front-desk", "--per", "month").stdout, "7\n")
+        self.assertBilled(outbound={"5550101": 7})
+
 
 class Outages(MinutesTest):
     def use_faster(self, *replacements):
