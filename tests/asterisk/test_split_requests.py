@@ -8,7 +8,7 @@ import pytest
 
 from support.asterisk.one_asterisk import install_tally_agi
 from support.asterisk.pbx import BASE_INCLUDE, FREEPBX_INCLUDE, PbxTest
-from support.harness import BIN, ROOT, free_port
+from support.harness import BIN, ROOT, avoid_midnight, eventually, free_port
 
 NAME = "${CALLERID(name)}"
 REQUESTS = [f'remember,"note={NAME}",of=KEY,for=24h', f'remember,note="{NAME}",of=KEY', f"remember,of=KEY,note={NAME}",
@@ -68,7 +68,11 @@ class SplitRequests(PbxTest):
     def status(self):
         return self.node_.ctl("status", check=False).stdout
 
+    def wait_warning(self, text):
+        eventually(lambda: text in self.status(), 20, f"status shows '{text}'")
+
     def test_a_callers_name_has_the_effect_that_it_has_with_agi(self):
+        avoid_midnight()
         cases = list(itertools.product(NAMES, REQUESTS))
         results, stored = self.effects(direct, cases)
         self.assertIn(("note", "key-6", "DOE,JANE", True), stored)
@@ -94,7 +98,7 @@ class SplitRequests(PbxTest):
         self.run_lines(cases, in_handler=True)
         self.assertEqual(self.run_lines(cases), len(cases) * ["ERROR"])
         self.assertEqual(self.stored(), [])
-        self.assertIn("[cases] at priority 4: ignored: tally-request needs one pair of quotes", self.status())
+        self.wait_warning("[cases] at priority 4: ignored: tally-request needs one pair of quotes")
 
     def test_no_name_gets_past_a_quota_or_a_list(self):
         self.node_.ctl("remember", "note=listed", "--of", "200")
@@ -131,7 +135,7 @@ class SplitRequests(PbxTest):
             self.node_.start()
             # Asterisk keeps the global of a file that it has loaded before.
             self.assertEqual(self.run_lines([line], includes, TALLY_REVISION=""), ["FINAL 0301"], includes)
-            self.assertIn(OLDER_WARNING, self.status())
+            self.wait_warning(OLDER_WARNING)
 
     def test_the_subroutines_of_an_older_include_file_limit_each_dialed_number(self):
         route = """[from-internal-custom]

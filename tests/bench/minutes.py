@@ -14,7 +14,8 @@ from rivals import Measured, new_folder
 from support.asterisk import released_recipes
 from support.asterisk.dialplans import as_route, example, include_file
 from support.asterisk.softphones import OK, Softphones
-from support.harness import ROOT, free_port
+from support.harness import ROOT, Node, eventually, free_port
+from support.limit_callers import in_use
 from support.reports import listing
 
 PHONES = [str(phone) for phone in range(100, 120)]
@@ -36,7 +37,7 @@ def sip_configs(phones: Softphones) -> dict[str, str]:
             "rtp": f"[general]\nrtpstart = {rtp + 1}\nrtpend = {rtp + RTP_PORTS - 2}\nstrictrtp = no\n"}
 
 
-def measure(asterisk: Asterisk, phones: Softphones, name: str) -> float:
+def measure(asterisk: Asterisk, node: Node, phones: Softphones, name: str) -> float:
     """Let every phone make one call. Return Asterisk's CPU time per call, in ms."""
     used, calls = asterisk.cpu(), []
     for phone in PHONES:
@@ -48,9 +49,21 @@ def measure(asterisk: Asterisk, phones: Softphones, name: str) -> float:
         call.hang_up()
         time.sleep(0.02)
     time.sleep(1.5)  # The counts are sent, and the watcher releases the slots.
+    # The listing also has the credits, which are negative.
+    eventually(lambda: max(in_use(node).values()) <= 0, 60, "the slots are free")
     asterisk.send("Ping")
     asterisk.read_until(b"Ping: Pong")
     return 1000 * (asterisk.cpu() - used) / len(PHONES)
+
+
+def check_minutes(asterisk: Asterisk, node: Node, expected: int) -> None:
+    def counted() -> int:
+        return sum(row["amount"] for row in listing(node, "report prepaid --kind quota"))
+
+    with contextlib.suppress(AssertionError):  # The error below has the details.
+        eventually(lambda: counted() >= expected, 60)
+    if counted() != expected:
+        raise Failed(f"{counted()} of {expected} minutes were counted\n{asterisk.errors()}")
 
 
 def minutes(report: Report, settings) -> None:
@@ -68,17 +81,15 @@ def minutes(report: Report, settings) -> None:
         asterisk.use(f"[bench]\n{extensions}{released_recipes.HANDLERS}{include}")
         for phone in PHONES:
             node.ctl("add", "prepaid", "-10000", "--of", phone, "--reason", "payment")
-        measure(asterisk, phones, PLAIN)  # The first calls start threads and fill caches.
+        measure(asterisk, node, phones, PLAIN)  # The first calls start threads and fill caches.
         for number in range(settings.rounds):
             report.say(f"calls with minutes, round {number + 1} of {settings.rounds}")
             results = collections.defaultdict(list)
             for index in range(passes):
                 for name in list(routes())[::-1 if (number + index) % 2 else 1]:
-                    results[name].append(measure(asterisk, phones, name))
+                    results[name].append(measure(asterisk, node, phones, name))
             for name, values in results.items():
                 cpu[name].add(statistics.median(values))
-        counted = sum(row["amount"] for row in listing(node, "report prepaid --kind quota"))
-        if counted != 2 * len(PHONES) * passes * settings.rounds:
-            raise Failed(f"{counted} minutes were counted\n{asterisk.errors()}")
+        check_minutes(asterisk, node, 2 * len(PHONES) * passes * settings.rounds)
     report.row("minutes", "a prepaid SIP call: Asterisk's CPU time", cpu[NEW], cpu[OLD], OLD, "2.00 or less", "ms")
     report.row("minutes", "a prepaid SIP call: Asterisk's CPU time", cpu[NEW], cpu[PLAIN], PLAIN, unit="ms")

@@ -10,13 +10,14 @@ import sqlite3
 import subprocess
 import time
 from collections.abc import Iterator
+from datetime import timezone
 from types import SimpleNamespace
 
 from figures import Report, Series
 from imports import run_tallyctl
 from processes import Failed
 from rivals import new_folder
-from support.harness import BIN, TALLYCTL, Node, die_with_parent
+from support.harness import BIN, TALLYCTL, Node, avoid_midnight, die_with_parent
 
 KINDS = ("counter", "quota", "limit")
 KEYS = {"counter": 1, "quota": 100, "limit": 1}
@@ -156,6 +157,7 @@ def last_events_cpu_ms(node: Node) -> float:
 def year(report: Report, settings) -> None:
     days = 365 if settings.full else 2
     for kind in KINDS:
+        avoid_midnight(1800 if settings.full else 180, timezone.utc)
         used: dict[tuple, Series] = collections.defaultdict(Series)
         with node_with_history(kind, 1) as alone, node_with_history(kind, days) as whole:
             for number in range(settings.rounds):

@@ -140,7 +140,8 @@ class Cluster(ApiTest):
                 return self.ask(200, "GET", "/v1/counters?names=tickets").json
             eventually(lambda: [each["total"] for each in read()["counters"]] == [total], 60, "the change arrives")
             return read()["revisions"]["tickets"]
-        eventually(lambda: own.ctl("status", check=False).returncode == 0, 60, "the nodes are connected")
+        eventually(lambda: all(node.ctl("status", check=False).returncode == 0 for node in (own, peer)), 60,
+                   "the nodes are connected")
         call(peer, "count", ["tickets"])
         before = revision_at(1)
         call(peer, "count", ["tickets"])
@@ -279,7 +280,7 @@ class Today(SupervisorTest):
         self.clock.set(first["until_ms"] // 1000)
         self.assertEqual(self.get("today", "secret-of-ben")["counters"], [{"name": "tickets", "amount": 1}])
         os.kill(launcher, signal.SIGCONT)
-        self.clock.set(MONDAY + DAY - 5)
+        self.clock.set(MONDAY + DAY - 14)  # Only the end of the day expires a summary in less than 15 s.
         self.assertEqual(self.get("today")["counters"], [{"name": "tickets", "amount": 2}])
-        self.clock.set(MONDAY + DAY + 1)
+        self.clock.set(MONDAY + DAY)
         self.assertEqual(self.get("today")["counters"], [])

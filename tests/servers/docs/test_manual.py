@@ -330,7 +330,8 @@ class Json(Cluster):
         self.ask("votes", node, "votes")
         self.ask("votes", node, "votes", "entries")
         self.ask("log --all", node, "log", "--all")
-        self.ask("report", node, "report", "tries", "--by", "month", "--until", "tomorrow 00:01")
+        # On every day of a month, at least one end of this range makes the row partial.
+        self.ask("report", node, "report", "tries", "--by", "month", "--since", "1h", "--until", "tomorrow 00:01")
         self.ask("report", node, "report", "trunk")
         self.ask("get", node, "get", "hits")
         self.ask("counters", node, "counters", "--all")

@@ -7,7 +7,7 @@ import shutil
 from support.harness import TALLYCTL, ServerTest, call, run
 from support.shifted_clock import DAY, ShiftedClock
 
-MARCH_2 = 2119600000  # 2037, at 10:06 UTC
+MARCH_2 = 2119600000  # 2037, at 09:46 UTC
 
 
 class DatedCounters(ServerTest):

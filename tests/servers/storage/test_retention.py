@@ -24,6 +24,11 @@ def retained(node):
     return sorted(os.path.basename(path) for path in glob.glob(node.state + "/log/*.old"))
 
 
+def still_retained(node, before):
+    """Omits the segments that came after those in `before`: a node releases them only after a checkpoint's response."""
+    return [name for name in retained(node) if name <= before[-1]]
+
+
 class RetentionTest(ServerTest):
     def start(self, state=None, **settings):
         """Starts a node with a clock of its own. In a setting's name, _ stands for -."""
@@ -115,7 +120,7 @@ class Changes(RetentionTest):
             for name, value in changes.items():
                 for settings in {name: value}, {}:
                     apply(**settings)
-                    self.assertEqual(retained(node)[:len(before)], before, (apply.__name__, name, settings))
+                    self.assertEqual(still_retained(node, before), before, (apply.__name__, name, settings))
             self.assert_complete()
         self.assertIsNone(self.cut_short())
 
@@ -126,7 +131,7 @@ class Changes(RetentionTest):
             apply(keep_time=f"{days}d", erase_history="yes")
             young = [name for name in before if self.clock.now() - int(name[17:27]) < days * DAY]
             self.assertTrue(0 < len(young) < len(before))
-            eventually(lambda: retained(node) == young, 10, "only expired segments are deleted")
+            eventually(lambda: still_retained(node, before) == young, 10, "only expired segments are deleted")
         self.reload(keep_size="0")
         eventually(lambda: not retained(node), 10, "nothing is retained")
         self.assertIsNone(self.cut_short())
@@ -137,7 +142,7 @@ class Changes(RetentionTest):
         os.mkdir(archive)
         before = retained(node)
         self.reload(archive=archive)
-        self.assertEqual(retained(node), before, "a reload does not apply it")
+        self.assertEqual(still_retained(node, before), before, "a reload does not apply it")
         self.restart(archive=archive)
         eventually(lambda: not retained(node), 20, "the segments have moved")
         self.assertLessEqual({name[:16] + ".log" for name in before}, set(os.listdir(archive)))
@@ -145,29 +150,32 @@ class Changes(RetentionTest):
         self.reload()
         self.restart()
         self.fill(2)
-        self.assertTrue(retained(node))
+        eventually(lambda: retained(node), 10, "segments are retained again")
         self.restart(archive=archive)
         self.fill(2)
         eventually(lambda: not retained(node), 20, "the later segments have moved")
         self.assert_complete()
         self.ctl("verify")
-        self.assertRegex(self.ctl("status").stdout, r"\nhistory +since 2037-03-02T09:46.*, including the archive\n")
+        self.assertRegex(self.ctl("status").stdout, r"\nhistory +since 2037-03-02T09:.*, including the archive\n")
 
     def test_retained_segments_outlast_every_limit_while_the_archive_is_missing(self):
         node, archive = self.start(), os.path.join(self.small_disk(32 * MIB), "archive")
         self.fill(3)
+        eventually(lambda: retained(node), 10, "segments are retained")
+        node.stop()
         before = retained(node)
-        self.assertTrue(before)
-        self.restart(archive=archive, keep_size="0", keep_time="1h")
+        self.configure({"archive": archive, "keep_size": "0", "keep_time": "1h"})
+        node.start()
         self.fill(2)
         self.clock.elapse(3 * HOUR)
         self.settle()
         self.assertEqual(retained(node), before)
-        self.assertEqual(status(node)["archive"]["trouble"], "No such file or directory")
+        eventually(lambda: status(node)["archive"]["trouble"] == "No such file or directory", 10, "the cause is named")
         self.assertIn("an archive may reach further", self.ctl("status", check=False).stdout)
-        os.mkdir(archive)
-        with open(os.path.join(archive, f"{2:016}.log"), "w", encoding="ascii") as file:
+        os.mkdir(f"{archive}.new")
+        with open(os.path.join(f"{archive}.new", f"{2:016}.log"), "w", encoding="ascii") as file:
             file.write("another log's segment")
+        os.rename(f"{archive}.new", archive)
         eventually(lambda: self.count() or node.ctl("checkpoint") and len(glob.glob(node.state + "/log/*.log")) <= 3,
                    30, "the live segments follow the retained ones")
         self.assertEqual(retained(node), [])

@@ -15,6 +15,7 @@ from support.reports import BERLIN, listing
 from support.shifted_clock import DAY, HOUR, ShiftedClock
 from support.stopped_clock import StoppedClock
 from support.terminal import run_on_terminal
+from support.timed_nodes import wait_in_sync
 
 
 def at(text: str) -> int:
@@ -102,11 +103,12 @@ class WrongClock(RangeTest):
         begun = time.time()
         self.addCleanup(LimitCall(node, "trunk=30").end)
         call(node, "count", ["tickets"])
-        for _ in "running", "killed":
+        for killed in False, True:
+            if killed:
+                node.kill()
             found = rows(node, "report trunk --by hour --since 7d", "calls call_seconds")
             self.assertEqual(sum(calls for calls, _ in found), 1)
             self.assertLessEqual(sum(held for _, held in found), time.time() - begun + 2)
-            node.kill()
 
 
 class SkippedSegments(RangeTest):
@@ -165,6 +167,7 @@ class SkippedSegments(RangeTest):
             vote(b, voter)
         a.launch()
         self.wait_same([a, b])
+        wait_in_sync(a, b)
         for member in a, b:
             self.assertEqual(member.total("song"), 6)
             for command in "export --counter song", "export --counter song --by counter", "report song":

@@ -282,6 +282,7 @@ class Peers(GapTest):
         first, second = self.pair()
         synced = self.clock.now()
         second.stop()
+        eventually(lambda: first.status()["peers"]["connected"] == 0, what="the peer's last messages are processed")
         self.clock.set(synced + 10 * HOUR)
         for _ in range(2):
             eventually(lambda: first.report("out", NOVEMBER, synced + HOUR)[0] == 4, what="the peer is missed")

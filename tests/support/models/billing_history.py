@@ -78,12 +78,14 @@ class BillingHistory:
 
         def write_more() -> bool:
             with open(path, "w", encoding="ascii") as file:
-                file.writelines(f"k{i},{self.random.randbytes(120).hex()}\n" for i in range(2000))
+                file.writelines(f"k{i},{filler.randbytes(120).hex()}\n" for i in range(2000))
             self.node.ctl("notes", "filler", "--import", path, "--yes")
             self.settle()
             self.node.ctl("checkpoint")
             return oldest() != before
 
+        # The number of imports depends on timing, so they must not draw from the generator that picks the steps.
+        filler = random.Random(self.random.random())
         path, before = os.path.join(self.node.folder, "filler.csv"), oldest()
         eventually(write_more, 120, "a segment is retired")
         self.segments_retired = True
@@ -108,11 +110,11 @@ class BillingHistory:
     def toggle_archive(self) -> None:
         if self.settings.pop("archive", None) is None:
             self.settings["archive"] = self.archive
-        elif os.listdir(self.archive):
-            self.cut_until = self.hour() + 1  # Reports no longer read the archived segments.
         self.settings["checkpoint-size"] = self.random.choice(HARMLESS_SETTINGS["checkpoint-size"])
         self.write_settings()
         self.restart()
+        if "archive" not in self.settings and os.listdir(self.archive):
+            self.cut_until = self.hour() + 1  # Reports no longer read the archived segments.
 
     def restart(self) -> None:
         self.end_node()
