@@ -61,7 +61,8 @@ async function undo(quota, removed, key) {
     const results = await Promise.all(current.map(total => correct(total, total.amount, "undo", key)));
 
     if (results.length > 0)
-        return notifyWritten(`Undone: ${describe(quota)} has its total again.`,
+        return notifyWritten(`Undone: ${describe(quota)} has its total again.` +
+                             (current.some(isRolling) ? " Its rolling window begins now." : ""),
                              {status: (results.find(each => each.status !== "FINAL") || results[0]).status});
     notify("");
     warn("Nothing was undone: the period has ended.");

@@ -12,8 +12,11 @@ import {untilClosed} from "./lists.js";
 const EXPIRY_MARGIN_MS = 5000;
 
 /** @param {Change} change */
-export const canRestore = ({text, previous}) => Boolean(previous) && previous.text !== text &&
-    (!previous.ends_ms || previous.ends_ms > nodeTimeMs() + EXPIRY_MARGIN_MS);
+const changedValue = ({text, previous}) => Boolean(previous) && previous.text !== text;
+
+/** @param {Change} change */
+export const canRestore = change =>
+    changedValue(change) && (change.previous.ends_ms || Infinity) > nodeTimeMs() + EXPIRY_MARGIN_MS;
 
 /** @param {Change} change @param {string} expected */
 async function restore({name, of, previous}, expected) {
@@ -66,12 +69,14 @@ export function confirmRestoreAll(name, readChanges) {
     confirmAction("Restore", `the notes of ${name}`,
                   "The notes that were deleted or replaced get their previous values back, if the log has them. " +
                   "Notes that were added, or that have changed since, stay as they are.", async () => {
-        /** @type {Map<string | undefined, Change>} The latest value of each note, and the one before the run. */
+        /** @type {Map<string | undefined, Change>} The latest value of each note, and the last other one. */
         const notes = new Map();
         let written = 0;
 
         for await (const change of readChanges(signal)) {
-            notes.set(change.of, {...notes.get(change.of) || change, previous: change.previous});
+            const latest = notes.get(change.of) || change;
+
+            notes.set(change.of, changedValue(latest) ? latest : {...latest, previous: change.previous});
             setText($("#confirm-text"), `Looking up ${plural(notes.size, "note")}…`);
         }
         const wanted = [...notes.values()].filter(canRestore);
@@ -81,6 +86,10 @@ export function confirmRestoreAll(name, readChanges) {
                 throw new Error(`Stopped after restoring ${plural(written, "note")}.`);
             written += await writeUnlessChanged(name, batch);
         }
-        notifyWritten(`Restored ${written.toLocaleString()} of ${plural(notes.size, "note")}.`, {status: "FINAL"});
+        const changed = wanted.length - written, others = notes.size - wanted.length;
+        notifyWritten([`Restored ${plural(written, "note")}.`,
+                       changed > 0 && `${plural(changed, "note")} had changed since.`,
+                       others > 0 && `${plural(others, "note")} had no previous value to restore.`,
+        ].filter(Boolean).join(" "), {status: "FINAL"});
     });
 }

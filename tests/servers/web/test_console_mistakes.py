@@ -175,5 +175,21 @@ class Mistakes(SupervisorTest):
         self.check_both_layouts("activity-run")
         self.click('[aria-label="Restore all in blacklist"]')
         self.confirm("get their previous values back")
-        self.wait_text("#notice", "Restored 299 of 300 notes.")
+        self.wait_text("#notice", "Restored 299 notes. 1 note had changed since.")
         self.assertEqual(self.values("blacklist"), {note["of"]: note["value"] for note in notes} | {"key-7": "newer"})
+
+    def test_restore_all_brings_back_values_that_were_set_in_the_same_run(self):
+        def write(**values):
+            self.ask(200, "POST", "/v1/notes/list", {"notes": [{"of": of, "value": values[of]} for of in values]})
+
+        write(deleted="1", edited="1", replaced="1", readded="1")
+        write(edited="2", readded="")
+        for _ in range(2):
+            write(deleted="", edited="bad", replaced="bad", readded="bad", added="new")
+        self.visit("activity")
+        self.click(".run summary")
+        self.click('[aria-label="Restore all in list"]')
+        self.confirm("get their previous values back")
+        self.wait_text("#notice", "Restored 4 notes. 1 note had no previous value to restore.")
+        self.assertEqual(self.values("list"),
+                         {"deleted": "1", "edited": "2", "replaced": "1", "readded": "1", "added": "new"})
