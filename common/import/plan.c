@@ -253,7 +253,17 @@ bool plan_add_line(struct plan *plan, const struct import_line *line,
         !ARRAY_RESERVE(plan->lines, plan->line_count, plan->line_capacity))
         return false;
     note = resolve(plan, name, &line->request);
-    *overridden = note->value_hash != value_hash ? note->line : 0;
+    plan->lines[plan->line_count++] =
+        (struct plan_line){line->row.line & 0xfffffff, line->row.part & 0xfU,
+                           (uint32_t)(note - plan->notes)};
+    *overridden = 0;
+    /* A spreadsheet's error value does not replace the value of an earlier line. */
+    if (note->line != 0 && line->row.finding == FINDING_ERROR_VALUE) {
+        plan->changes[PLAN_REPEATED]++;
+        return true;
+    }
+    if (note->value_hash != value_hash)
+        *overridden = note->line;
     if (note->line != 0) {
         plan->changes[note->change]--;
         plan->changes[PLAN_REPEATED]++;
@@ -263,8 +273,6 @@ bool plan_add_line(struct plan *plan, const struct import_line *line,
     note->value_hash = value_hash;
     note->change = (uint8_t)compare(plan, note, value, line->ends_ms);
     plan->changes[note->change]++;
-    plan->lines[plan->line_count++] = (struct plan_line){
-        note->line & 0xfffffff, note->part & 0xfU, (uint32_t)(note - plan->notes)};
     return true;
 }
 

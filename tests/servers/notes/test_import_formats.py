@@ -146,6 +146,10 @@ class Workbooks(FormatTest):
         sheet = f'<w><row><c><v>{A}</v></c><c t="e"><v>#NEWKIND</v></c></row></w>'
         self.check(with_part(workbook({"List": []}), SHEET, [sheet.encode()]), {A: "1"}, says="spreadsheet's error")
 
+    def test_an_error_value_does_not_replace_the_value_of_an_earlier_line(self):
+        book = workbook({"List": [["Phone", "Name"], [A, "Ann"], [A, "#N/A"], [B, "#N/A"], [B, "Bo"]]})
+        self.check(book, {A: "Ann", B: "Bo"}, says="spreadsheet's error")
+
     def test_each_line_of_a_cell_is_a_key_and_unused_cells_cost_no_row(self):
         rows = [["Phone\nnumber", "Name", "Notes"], ["030 5550101\n030 5550102\n", "a", 400 * "a pasted mail,\n"],
                 [C, "c", *1500 * [None], "stray"]]
