@@ -29,6 +29,7 @@ enum err history_request_open_queue(struct job_queue *queue, const struct conf *
                                 conf->archive_dir[0] != '\0' ? conf->archive_dir : NULL}},
         .capacity = JOB_QUEUE_MAX,
         .bytes_max = RESPONSE_MAX,
+        .cancels_on_close = true,
         .full_error = "32 other queries of the history are in progress: try again later",
         .failed_error = failed_error};
     return helper_open(&queue->helper);

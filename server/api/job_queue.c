@@ -86,14 +86,15 @@ static bool client_has_left(struct MHD_Connection *connection)
 }
 
 /* Returns why an unfinished job must end, or NULL. */
-static const char *find_cause_to_abort(const struct queued_job *request, bool give_up)
+static const char *find_cause_to_abort(const struct job_queue *queue,
+                                       const struct queued_job *request, bool give_up)
 {
     if (give_up)
         return "the node is reloading or stopping: try again";
     if (clock_mono_ms() >= request->deadline_ms)
         return "the request has waited too long for other requests or for an idle CPU: "
                "try again later";
-    return client_has_left(request->suspended)
+    return queue->cancels_on_close && client_has_left(request->suspended)
                ? "the request was canceled because the client has closed its connection"
                : NULL;
 }
@@ -102,7 +103,7 @@ static void advance(const struct job_queue *queue, struct queued_job *request,
                     bool give_up)
 {
     const enum err err = helper_job_continue(&request->job);
-    const char *error = err == ERR_AGAIN ? find_cause_to_abort(request, give_up)
+    const char *error = err == ERR_AGAIN ? find_cause_to_abort(queue, request, give_up)
                         : err != ERR_OK  ? queue->failed_error
                                          : NULL;
 

@@ -12,6 +12,9 @@ struct job_queue {
     struct helper helper;
     size_t capacity;  /* requests; at most JOB_QUEUE_MAX */
     size_t bytes_max; /* bound on a job's input, and on its output */
+    /* Whether to cancel a job once its client closes the connection. A client that has only
+     * shut down its sending side looks the same. */
+    bool cancels_on_close;
     const char *full_error, *failed_error;
 
     struct queued_job *slot[JOB_QUEUE_MAX];

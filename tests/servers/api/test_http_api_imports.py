@@ -7,6 +7,7 @@ import random
 import re
 import select
 import signal
+import socket
 import ssl
 import subprocess
 import time
@@ -143,6 +144,17 @@ class Requests(ImportTest):
         self.ask(200, "PUT", "/v1/notes/night", {"value": "on"})
         os.kill(launcher, signal.SIGCONT)
         self.assertEqual(sorted(receive(each).code for each in connections), [200, 200, 200, 503])
+
+    def test_a_client_that_shuts_down_its_sending_side_gets_its_plan(self):
+        node = self.start()
+        self.plan(NUMBER)
+        launcher, = node.pids("import launcher")
+        os.kill(launcher, signal.SIGSTOP)
+        connection = self.begin(NUMBER)
+        connection.sock.shutdown(socket.SHUT_WR)
+        self.ask(200, "PUT", "/v1/notes/night", {"value": "on"})  # The API process has now seen the shutdown.
+        os.kill(launcher, signal.SIGCONT)
+        self.assertEqual(receive(connection).code, 200)
 
     def test_the_death_of_a_job_or_of_the_launcher_costs_only_an_import(self):
         node = self.start()
