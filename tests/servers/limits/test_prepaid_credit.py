@@ -55,6 +55,8 @@ class FirstTopUp(ServerTest):
             done = node.ctl("--per", "none", *line.split(), check=False)
             self.assertEqual(done.returncode, 2, line)
             self.assertRegex(done.stderr, "per.*: expected", line)
+            if not line.startswith("add"):
+                self.assertNotIn("separate total", done.stderr, line)
         rows = map(json.loads, node.ctl("--json", "quotas").stdout.splitlines())
         self.assertEqual({row["period"]: row["total"] for row in rows}, {"none": -60, "per=day": 1})
 
