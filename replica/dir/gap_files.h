@@ -1,4 +1,4 @@
-/* replica/dir/gap_files.h: The files that tell where a node's history is incomplete. The
+/* replica/dir/gap_files.h: The files that record where a node's history is incomplete. The
  * working directory must be a state directory or, for reading, a backup. */
 #ifndef REPLICA_DIR_GAP_FILES_H
 #define REPLICA_DIR_GAP_FILES_H

@@ -1,6 +1,6 @@
 /* server/history/note_runs.h: Finds the runs of changes to one list, such as an import, for the
  * option `fold` of GET /v1/events. A run's first event stands for it in the tail of the log, so
- * a run of any length takes one place in a page. No I/O. */
+ * a run of any length counts as one event of a page. No I/O. */
 #ifndef SERVER_HISTORY_NOTE_RUNS_H
 #define SERVER_HISTORY_NOTE_RUNS_H
 #include "server/history/query.h"

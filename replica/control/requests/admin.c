@@ -101,13 +101,13 @@ static json_t *do_close(const struct control_view *view, const json_t *json)
                      changed, "has_voters", has_voters);
 }
 
-/* API clients get only what "get" could also tell them. */
 static json_t *do_periods(const struct control_view *view, const json_t *json)
 {
     (void)json;
     return json_pack("{s:i}", "periods", (int)core_quota_periods(view->core));
 }
 
+/* API clients get only what "get" could also tell them. */
 static json_t *do_kinds(const struct control_view *view, const json_t *json)
 {
     const char *name = json_get_text(json, "name", "");

@@ -3,7 +3,6 @@
 #include "common/base/minmax.h"
 #include "replica/control/request_handler.h"
 
-/* `uses_etcd` is true if this node is configured to get FINAL numbers from etcd. */
 /* The monotonic clock stands still while a machine is suspended, so it measures only the lag of
  * a peer that is in contact. */
 static json_t *synced_json(const struct peer_figures *f, uint64_t now_ms)
@@ -18,6 +17,7 @@ static json_t *synced_json(const struct peer_figures *f, uint64_t now_ms)
         max_u64(age_ms, wall_ms - min_u64(wall_ms, f->synced_wall_ms)));
 }
 
+/* `uses_etcd` is true if this node is configured to get FINAL numbers from etcd. */
 static json_t *json_peer(const struct network_peer *peer, uint64_t now_ms, bool uses_etcd)
 {
     const struct peer_figures *f = &peer->figures;

@@ -16,8 +16,8 @@ enum { DIGEST_BYTES = 10 }; /* of a receipt's id */
 /* No request can name this key, because it is a control character. */
 static const struct msg_text reserved_key = {"\1", 1};
 
-/* The id does not always tell, because tallyctl add accepts any id in hexadecimal. But no
- * other count of a quota may have the tag and the wait that correction_request() sets. */
+/* The id does not identify a correction, because tallyctl add accepts any id in hexadecimal.
+ * But no other count of a quota may have the tag and the wait that correction_request() sets. */
 static bool is_correction(const struct msg_request *request)
 {
     return request->tag_len > 0 && request->waits;

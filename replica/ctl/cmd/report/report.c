@@ -47,7 +47,8 @@ static const char *name_pattern(const struct ctl *ctl, enum calendar_unit by)
                : ctl->cmdline->arg[0];
 }
 
-/* A stopped node would have to load its whole state to tell. */
+/* Only a running node is asked for its oldest slot; a stopped one would have to load its
+ * whole state. */
 static uint64_t oldest_slot_ms(void *arg)
 {
     enum { TIMEOUT_MS = 1000 };

@@ -77,7 +77,8 @@ const char *event_options_typed_name(const struct ctl *ctl)
     return name_of(ctl->typed);
 }
 
-/* The node alone cannot tell, because it forgets idle limits and expired quotas. */
+/* Whether a name exists also depends on the log, because the node forgets idle limits and
+ * expired quotas. */
 void event_options_check_name(struct ctl *ctl, const struct event_query *q,
                               const char *typed)
 {
