@@ -21,6 +21,9 @@ const VERBS = {count: "Counted", correct: "Corrected by", withdraw: "Count withd
 /** Returns the reason that marks a correction as the reversal of this one. @param {LogEvent} event */
 const undoReason = event => `undo of ${event.id.slice(0, 8)}`;
 
+/** @param {string} text A correction's token and reason. */
+const isReversal = text => /: undo\b/.test(text);
+
 /**
  * Returns the corrections that have been reversed. The button in a message does not know its correction's id, so its
  * reversal has the reason "undo", and belongs to the latest correction of the opposite amount.
@@ -40,7 +43,7 @@ export function findUndone(events) {
             undone.add(event);
             reversals.splice(index, 1);
         }
-        if (/: undo\b/.test(event.text || ""))
+        if (isReversal(event.text || ""))
             reversals.push(event);
     }
     return undone;
@@ -95,7 +98,7 @@ function actionOf(event, isUndone) {
 /** @param {LogEvent} event */
 function changeText({kind, op, amount, text = ""}) {
     const [lowered, raised] = text.endsWith(": reset") ? ["Reset usage of", "Reset credit of"]
-        : ["Topped up by", "Took back"];
+        : isReversal(text) ? ["Undo subtracted", "Undo added"] : ["Topped up by", "Took back"];
 
     if (kind === "quota" && op === "correct")
         return `${amount < 0 ? lowered : raised} ${Math.abs(amount).toLocaleString()}`;

@@ -72,7 +72,7 @@ function showBill(report, name, month, period) {
     $("#bill").hidden = $("#bill-download").disabled = rows.length === 0;
     setText($(".summary", section), [
         rows.length === 0 ? `The log has no usage of ${name} in ${monthText(month)}.`
-            : "A negative correction is a top-up or a refund.",
+            : "A negative correction is a top-up, a refund or a reset.",
         rows.length > ROWS_SHOWN && `The first ${ROWS_SHOWN.toLocaleString()} of ${rows.length.toLocaleString()} ` +
             "rows are shown. The total and the download include them all.",
         `Months are in ${report.time_zone}.`].filter(Boolean).join(" "));

@@ -81,7 +81,9 @@ async function reset(quota, totals, attempt) {
         result = await request("DELETE", writePath("quotas", quota.name), {of: quota.of});
     if (!result)
         return notify(`${describe(quota)} is already at 0.`);
-    notifyWritten(`Reset ${describe(quota)}.`, result, `Nothing was reset: ${describe(quota)} has no total.`);
+    // To the node, a total of 0 is not found.
+    notifyWritten(`Reset ${describe(quota)}.`, {...result, found: totals.length > 0 || result.found},
+                  `Nothing was reset: ${describe(quota)} has no total.`);
     if (removed.length > 0)
         offerUndo(() => undo(quota, removed, attempt.key));
 }

@@ -113,7 +113,8 @@ function showQuotaLinks(names) {
     const links = $("#quota-links"), shown = names.filter(mayHistory).sort().slice(0, QUOTA_NAMES_MAX);
 
     if (links.dataset.names !== shown.join())
-        links.replaceChildren(...shown.flatMap(name => [historyLink({kind: "quota", name}, name), ", "]));
+        links.replaceChildren(...shown.flatMap((name, i) =>
+            [historyLink({kind: "quota", name}, name), i < shown.length - 1 ? ", " : ", or of "]));
     links.dataset.names = shown.join();
 }
 

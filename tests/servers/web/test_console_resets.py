@@ -19,6 +19,8 @@ class Resets(SupervisorTest):
     def reset(self, text, label="201 in calls"):
         self.click(f'[aria-label="Reset {label}"]')
         self.confirm(text)
+        self.assertEqual(self.texts("#warning"), [])
+        self.wait_text("#notice", f"Reset {label}.")
 
     def undo(self):
         self.click("#undo")
@@ -68,6 +70,7 @@ class Resets(SupervisorTest):
         self.confirm("Afterwards")
         self.assertEqual((self.use("max=5", "per=month"), self.totals()[0]["amount"]), ("DENIED", 5))
         self.assertEqual(self.bill(), (5, 0))
+        self.wait_text(".change", "Undo added 3")
 
     def test_two_simultaneous_resets_give_no_credit_and_a_row_at_zero_can_be_removed(self):
         self.use("by=2", "max=2", "per=month")
