@@ -208,6 +208,15 @@ static void add_dialed_forms(struct key_spellings *s, const struct msg_request *
         s->is_domestic = add_forms(s, number, request->country, key + head);
 }
 
+/* Returns true if the key, which was read as `number`, is a local number. Its first digits
+ * are no country code: in Berlin, 5312345 is not in Cuba. */
+static bool is_local(const struct msg_request *request, const char *number)
+{
+    return request->country != 0 && request->of.len == strlen(number) &&
+           memcmp(request->of.bytes, number, request->of.len) == 0 &&
+           phone_is_local(number);
+}
+
 void key_forms_for_prefixes(const struct msg_request *request, key_parser_fn *parse,
                             struct key_spellings *s)
 {
@@ -219,7 +228,7 @@ void key_forms_for_prefixes(const struct msg_request *request, key_parser_fn *pa
         VOTER_NUMBER_PLAIN) {
         key_forms_add(s, request->of.bytes, request->of.len);
         add_dialed_forms(s, request);
-    } else if (*number == '0') {
+    } else if (*number == '0' || is_local(request, number)) {
         key_forms_add_number(s, "", number, "");
     } else {
         s->is_domestic = add_forms(s, number, request->country, "");

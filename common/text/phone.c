@@ -400,6 +400,17 @@ bool phone_may_be_international(const char *digits)
     return has_country_code(digits, 0);
 }
 
+bool phone_is_local(const char *digits)
+{
+    enum { LOCAL_DIGITS_MAX = 8 };
+    size_t code_len;
+    const struct country *country = country_of(digits, &code_len);
+
+    /* Only some small countries have such short numbers, and their lengths are known. */
+    return strlen(digits) <= LOCAL_DIGITS_MAX &&
+           (country == NULL || country->min_len == 0 || !has_country_code(digits, 0));
+}
+
 bool phone_dials_bare_digits(unsigned country)
 {
     const struct country *home = find_country(country);

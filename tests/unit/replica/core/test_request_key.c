@@ -255,6 +255,27 @@ Test(request_key, the_exit_code_is_the_prefix_of_foreign_numbers)
     expect_match("+49301234567", "any");
 }
 
+Test(request_key, a_local_number_does_not_match_a_country_code)
+{
+    country = 49;
+    remember(KEY_FROM_CLIENT, "0053*", "Cuba");
+    remember(KEY_FROM_CLIENT, "+683*", "Niue");
+    remember(KEY_FROM_CLIENT, "976*", "local");
+    expect_match("5312345", "");
+    expect_match("53123456", "");
+    expect_match("+53123456", "Cuba");
+    expect_match("5371234567", "Cuba");
+    expect_match("6834002", "Niue");
+    expect_match("9761234", "local");
+    country = 1;
+    expect_match("5351234", "");
+    country = 45;
+    remember(KEY_FROM_CLIENT, "+4590*", "premium");
+    expect_match("90123456", "premium");
+    country = 0;
+    expect_match("53123456", "Cuba");
+}
+
 Test(request_key, an_area_code_does_not_match_a_country_code)
 {
     country = 1;
