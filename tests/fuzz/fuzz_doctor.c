@@ -70,17 +70,18 @@ static void check_console(const char *text)
     assert(p.missing[0] == '\0' || strcmp(strrchr(p.missing, '.'), ".so") == 0);
 }
 
-static void check_dialplan_file(const char *text)
+static void check_dialplan_file(const char *text, enum hidden_hook hook,
+                                const char *context)
 {
     char *in_hook;
     FILE *file;
 
-    if (asprintf(&in_hook, "[" FREEPBX_TRUNK_HOOK "]\n%s", text) < 0)
+    if (asprintf(&in_hook, "[%s]\n%s", context, text) < 0)
         abort();
     file = fmemopen(in_hook, strlen(in_hook), "r");
     if (file == NULL)
         abort();
-    assert(hidden_hook_find_line(file) == 0 || strchr(text, '=') != NULL);
+    assert(hidden_hook_find_line(file, hook) == 0 || strchr(text, '=') != NULL);
     fclose(file);
     free(in_hook);
 }
@@ -94,7 +95,8 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     check_table(text, AF_INET);
     check_table(text, AF_INET6);
     check_console(text);
-    check_dialplan_file(text);
+    check_dialplan_file(text, HIDDEN_TRUNK_HOOK, FREEPBX_TRUNK_HOOK);
+    check_dialplan_file(text, HIDDEN_ANSWER_HOOK, "sub-send-obroute-email");
     free(text);
     return 0;
 }

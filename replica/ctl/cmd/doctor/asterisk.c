@@ -11,6 +11,7 @@
 #include "common/conf/value.h"
 #include "replica/ctl/cmd/doctor/freepbx.h"
 #include "replica/ctl/cmd/doctor/hidden_hook.h"
+#include "replica/ctl/cmd/doctor/outbound_rules.h"
 
 #define INCLUDE_FILE    "/etc/tally/extensions_tally.conf"
 #define WATCHER_CONTEXT "tally-watch"
@@ -28,6 +29,14 @@ static const char *const watcher_modules[] = {
 static const char *const subroutine_modules[] = {
     "app_exec",  "func_callerid", "func_cut", "func_groupcount",
     "func_rand", "func_strings",  NULL};
+
+/* Further modules for FreePBX's outbound rules, and for those that count minutes. */
+static const char *const rule_modules[] = {
+    "app_playback",  "app_verbose", "func_channel", "func_db",
+    "func_dialplan", "func_logic",  "func_timeout", NULL};
+static const char *const meter_modules[] = {"app_originate",     "chan_rtp",
+                                            "res_rtp_multicast", "func_cdr",
+                                            "func_hangupcause",  NULL};
 
 /* Runs a console command. Returns the exit code of asterisk, or -1. If that is 0, *output
  * is its output, which the caller frees; otherwise it is NULL. */
@@ -245,15 +254,27 @@ static void check_subroutines(struct doctor *d, const char *modules)
     free(context);
 }
 
-static void check_hidden_hook(struct doctor *d)
+static void check_rule_modules(struct doctor *d, const char *modules, const char *globals)
 {
-    char *hook = show_context(FREEPBX_TRUNK_HOOK), *configs = NULL;
+    const struct outbound_rules set = outbound_rules_set(globals);
+    char missing[256] = "";
 
-    if (hook != NULL && hidden_hook_is_possible(hook) &&
-        run_console("config list", &configs) == 0)
-        doctor_hidden_hook(d, configs);
+    if (set.any)
+        list_missing(modules, rule_modules, missing, sizeof missing);
+    if (set.metered)
+        list_missing(modules, meter_modules, missing, sizeof missing);
+    if (missing[0] != '\0')
+        doctor_say(d, "rules", "load them, and add them to modules.conf",
+                   "the outbound rules need these modules:%s", missing);
+}
+
+static void check_hidden_hooks(struct doctor *d)
+{
+    char *configs = NULL;
+
+    if (run_console("config list", &configs) == 0)
+        doctor_hidden_hooks(d, configs, show_context);
     free(configs);
-    free(hook);
 }
 
 static void check_dialplan(struct doctor *d, const char *modules, const char *globals,
@@ -279,8 +300,9 @@ static void check_dialplan(struct doctor *d, const char *modules, const char *gl
             " with the current version, keep your TALLY= line" THEN_RELOAD,
             "the include file is from an older release, and can crash Asterisk when no RTP port is free");
     check_subroutines(d, modules);
+    check_rule_modules(d, modules, globals);
     if (doctor_trunks(d, globals, show_context))
-        check_hidden_hook(d);
+        check_hidden_hooks(d);
 }
 
 /* Reports how the last limit call of each Asterisk, local or remote, held its slot. */

@@ -1,22 +1,27 @@
-/* replica/ctl/cmd/doctor/hidden_hook.h: tallyctl doctor finds an administrator's trunk hook
- * that follows Tally's include file for FreePBX. Asterisk keeps the first definition of a
- * priority, so the loaded dialplan has no trace of that hook, and only its files do. */
+/* replica/ctl/cmd/doctor/hidden_hook.h: tallyctl doctor finds dialplan steps that Tally's
+ * include files for FreePBX replace by mistake. Asterisk keeps the first definition of a
+ * priority, so the loaded dialplan has no trace of such a step, and only its files do. */
 #ifndef REPLICA_CTL_CMD_DOCTOR_HIDDEN_HOOK_H
 #define REPLICA_CTL_CMD_DOCTOR_HIDDEN_HOOK_H
 #include <stdio.h>
 
+#include "replica/ctl/cmd/doctor/dialplan_search.h"
 #include "replica/ctl/cmd/doctor/doctor.h"
 
 #define FREEPBX_TRUNK_HOOK "macro-dialout-trunk-predial-hook"
 
-/* Returns true if `context`, the output of "dialplan show" for the hook, is Tally's hook. */
-bool hidden_hook_is_possible(const char *context);
+enum hidden_hook {
+    HIDDEN_TRUNK_HOOK, /* an administrator's own trunk hook */
+    HIDDEN_ANSWER_HOOK, /* a first step of FreePBX's U() that the override does not repeat */
+    HIDDEN_HOOKS
+};
 
-/* Returns the number of the first line of a dialplan file that gives the hook a step of the
- * administrator's own, or 0. */
-unsigned hidden_hook_find_line(FILE *file);
+/* Returns the number of the first line of a dialplan file that has such a step, or 0. */
+unsigned hidden_hook_find_line(FILE *file, enum hidden_hook hook);
 
-/* Reports each such line in the dialplan's files. `configs` is the output of "config list". */
-void doctor_hidden_hook(struct doctor *d, const char *configs);
+/* Reports each such line that Tally's definition replaces. `configs` is the output of
+ * "config list". */
+void doctor_hidden_hooks(struct doctor *d, const char *configs,
+                         doctor_show_context *show);
 
 #endif

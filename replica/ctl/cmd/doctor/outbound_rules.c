@@ -31,7 +31,7 @@ static const struct rule {
     [PREPAID] = {"TALLY_PREPAID", "[0-9]+(,[0-9]+)*", "201,202", "prepaid extensions"},
     [FRAUD_CAP] =
         {"TALLY_FRAUD_CAP",
-         "[0-9]{1,9},for=[1-9][0-9]{0,2}[smhd](,route=[1-9][0-9]*(&[1-9][0-9]*)*)?",
+         "[0-9]{1,9},for=[1-9][0-9]{0,2}([0-9]{0,2}[sm]|[hd])(,route=[1-9][0-9]*(&[1-9][0-9]*)*)?",
          "10,for=1h,route=3&4", "toll fraud cap"},
 };
 
@@ -54,6 +54,11 @@ static enum rule_id rule_of(const char *line)
             break;
     }
     return id;
+}
+
+static bool is_metered_rule(enum rule_id id)
+{
+    return id == MONTHLY_MINUTES || id == PREPAID;
 }
 
 static void warn_if_unknown(struct doctor *d, const char *line)
@@ -87,6 +92,23 @@ static void copy_value(char to[VALUE_MAX + 2], const char *from)
              isalnum((unsigned char)from[1])))
             to[len++] = *from;
     to[len] = '\0';
+}
+
+struct outbound_rules outbound_rules_set(const char *globals)
+{
+    struct outbound_rules set = {0};
+    char value[VALUE_MAX + 2];
+
+    for (const char *line = globals; *line != '\0'; line = next_line(line)) {
+        const enum rule_id id = rule_of(line += strspn(line, " "));
+
+        if (id == RULES)
+            continue;
+        copy_value(value, line + strlen(rules[id].variable) + 1);
+        set.any = set.any || value[0] != '\0';
+        set.metered = set.metered || (value[0] != '\0' && is_metered_rule(id));
+    }
+    return set;
 }
 
 static bool has_format(const struct rule *rule, const char *value)
@@ -164,8 +186,9 @@ static bool check_setting(struct doctor *d, struct dialplan_console *console,
         doctor_copy_line(shown, sizeof shown, value);
         snprintf(remedy, sizeof remedy,
                  "write it like %s=%s, or with an empty value to turn the rule off, and "
-                 "reload the dialplan",
-                 rule->variable, rule->example);
+                 "reload the dialplan%s",
+                 rule->variable, rule->example,
+                 id == PREPAID ? ". Until then, its valid entries apply" : "");
         doctor_say(d, CHECK, remedy, "%s=%s is invalid", rule->variable, shown);
         return false;
     }
@@ -279,27 +302,24 @@ void doctor_outbound_rules(struct doctor *d, const char *globals,
 {
     struct dialplan_console console = {.show = show};
     char value[RULES][VALUE_MAX + 2] = {""};
-    bool has_rules = false, is_hooked, has_meters;
+    const struct outbound_rules set = outbound_rules_set(globals);
+    bool is_hooked, has_meters;
 
     for (const char *line = globals; *line != '\0'; line = next_line(line)) {
         const enum rule_id id = rule_of(line += strspn(line, " "));
 
-        if (id != RULES) {
+        if (id != RULES)
             copy_value(value[id], line + strlen(rules[id].variable) + 1);
-            has_rules = has_rules || value[id][0] != '\0';
-        } else if (trunks->has_subroutine) {
+        else if (trunks->has_subroutine)
             warn_if_unknown(d, line);
-        }
     }
-    if (!has_rules)
+    if (!set.any)
         return;
     is_hooked = check_hook(d, &console, trunks);
-    has_meters = is_hooked &&
-                 (value[MONTHLY_MINUTES][0] != '\0' || value[PREPAID][0] != '\0') &&
-                 check_meters(d, &console);
+    has_meters = is_hooked && set.metered && check_meters(d, &console);
     for (enum rule_id id = 0; id < RULES; id++)
         if (value[id][0] != '\0' && check_setting(d, &console, id, value[id]) &&
-            is_hooked && (has_meters || (id != MONTHLY_MINUTES && id != PREPAID)))
+            is_hooked && (has_meters || !is_metered_rule(id)))
             doctor_say(d, CHECK, NULL, "%s: %s", rules[id].title, value[id]);
     if (console.failed)
         doctor_say(d, CHECK, "check Asterisk's log",

@@ -4,6 +4,13 @@
 #define REPLICA_CTL_CMD_DOCTOR_OUTBOUND_RULES_H
 #include "replica/ctl/cmd/doctor/freepbx.h"
 
+struct outbound_rules {
+    bool any;     /* a rule has a value */
+    bool metered; /* a rule that counts minutes has one */
+};
+/* `globals` is the output of "dialplan show globals". */
+struct outbound_rules outbound_rules_set(const char *globals);
+
 /* `globals` is the output of "dialplan show globals". Without any rule, this sends no
  * console command. */
 void doctor_outbound_rules(struct doctor *d, const char *globals,
