@@ -14,6 +14,7 @@ from support.asterisk.metered_office import number_on, reported, talk
 from support.asterisk.one_asterisk import doctor_findings
 from support.asterisk.pbx import BASE_INCLUDE, FREEPBX_INCLUDE, read, write
 from support.asterisk.softphones import OK, UNAVAILABLE
+from support.cluster import Cluster
 from support.harness import ROOT, ServerTest, alive, avoid_midnight, eventually
 
 GUIDE = read(ROOT, "deploy", "docs", "freepbx.md")
@@ -144,6 +145,12 @@ class Charging(RulesTest):
         self.office.answered(second).hang_up()
         self.assertBilled(outbound={"101": 2}, minutes={"101": 2})
 
+    def test_party_that_is_transferred_to_its_own_forwarding_number_does_not_pay(self):
+        self.use(TALLY_MONTHLY_CALLS=5)
+        self.ami.cli(f"database put CFB 202 {(mobile := number_on(0))}")
+        self.office.transferred_outward("101", mobile).hang_up()
+        self.assertBilled(outbound={"101": 1})
+
     def test_custom_trunk_is_metered_without_the_override_and_keeps_its_own_subroutine(self):
         self.use("[own]\nexten => s,1,UserEvent(Sent,What: own ${ARG1})\n same => n,Return()\n", override=False,
                  CUSTOM_1="yes", TRUNK_OPTIONS="TU(own^a)", TALLY_MONTHLY_MINUTES=5)
@@ -210,6 +217,15 @@ class Refusing(RulesTest):
         self.connects("101", "0307654322")
         self.assertQuiet()
 
+    def test_barred_country_matches_no_local_number_and_no_area_code(self):
+        self.node_.ctl("remember", "barred=yes", "--of", "0081*")
+        self.use(TALLY_BARRED="barred", PREPEND_1="030")
+        self.connects("101", "8123456")
+        self.use(TALLY_BARRED="barred", STRIP_1=4)
+        self.connects("101", "00498121123456")
+        self.assertEqual(self.refusal("101", "0081312345678"), LISTED)
+        self.assertQuiet()
+
     def test_monthly_calls_have_a_default_and_exceptions(self):
         self.use(TALLY_MONTHLY_CALLS='"1, 1102=0, 102=2, 103=unlimited, 104=0"')
         for phone in "101", "102", "102", "103", "103", "103":
@@ -268,20 +284,11 @@ class Refusing(RulesTest):
         self.assertQuiet()
 
     def test_call_that_one_cap_refuses_does_not_count_toward_the_other(self):
-        self.use(TALLY_FRAUD_CAP="2,for=1h", TALLY_MONTHLY_CALLS="5,102=1")
+        self.use(TALLY_FRAUD_CAP="2,for=99999m", TALLY_MONTHLY_CALLS="5,102=1")
         for phone in "101", "101", "102":
             self.connects(phone)
         self.assertEqual([self.refusal(phone) for phone in ("101", "102", "102")], [LOCKED, NO_CALLS, NO_CALLS])
         self.assertBilled(outbound={"101": 2, "102": 1})
-
-    def test_outside_party_is_not_cut_off_after_a_transfer_to_an_emergency_number(self):
-        self.use(includes=self.in_seconds(), TALLY_MONTHLY_MINUTES=6)
-        call = self.office["101"].call(number := number_on(0))
-        outside = self.office.answered(number)
-        call.transfer("112")
-        emergency = self.office.answered("112")
-        time.sleep(max(0, outside.answered + 8 - time.monotonic()))  # The cut-off was due after 6 s.
-        self.assertEqual((outside.ended, emergency.ended), (None, None))
 
     def test_lock_outlasts_the_window_and_a_restart(self):
         self.use(TALLY_FRAUD_CAP="0,for=1s")
@@ -292,6 +299,65 @@ class Refusing(RulesTest):
         time.sleep(1)  # The window ends.
         self.connects("102")
         self.assertEqual(self.refusal("101"), LOCKED)
+
+
+class Emergency(RulesTest):
+    """Numbers that begin with 112 take the emergency route."""
+
+    def cut_off_of(self, number):
+        return float(self.ami.get(self.office.wait_bridged(number), "TIMEOUT(absolute)"))
+
+    def test_call_that_is_connected_to_an_emergency_number_loses_its_cut_off(self):
+        self.use(TALLY_MONTHLY_MINUTES=60)
+        office = self.office
+
+        def blindly(phone, first, second):
+            office.talks(phone, first).transfer(second)
+
+        def attended(phone, first, second):
+            office.talks(phone, first).transfer(second, replaces=office.talks(phone, second))
+
+        def while_ringing(phone, first, second):
+            office.transfer_while_ringing(phone, first, second, lambda: office["trunk1"].find(second)).respond(OK)
+
+        def by_keys(phone, first, second):
+            office.transfer_by_keys(office.talks(phone, first), second)
+
+        phones, connected = iter(EXTENSIONS), {}
+        for transfer in blindly, attended, while_ringing, by_keys:
+            for direction in 1, -1:
+                numbers = connected[transfer.__name__, direction] = number_on(0), number_on(112)
+                transfer(next(phones), *numbers[::direction])
+        for group in "45", "43202":  # A ring group and Follow Me
+            outside, emergency = connected["blindly", group] = number_on(0), number_on(112)
+            blindly(next(phones), outside, group + emergency)
+        for transfer in blindly, attended:
+            # A colleague has reached a mobile phone through Follow Me, whose Local channel stays in the call.
+            outside, emergency = connected[transfer.__name__, "Follow Me"] = number_on(0), number_on(112)
+            call = office[phone := next(phones)].call(f"44202{outside}")
+            office.answered(outside)
+            eventually(lambda: any(name.startswith(f"PJSIP/{phone}-") for name in office.bridged_channels()), 30,
+                       "the colleague is connected")
+            call.transfer(emergency, replaces=office.talks(phone, emergency) if transfer is attended else None)
+        attended(next(phones), ordinary := number_on(0), number_on(0))
+
+        for path, numbers in connected.items():
+            eventually(lambda: not any(map(self.cut_off_of, numbers)), 20, f"{path} has no cut-off")
+        eventually(lambda: sum("!enforce!" in line for line in office.channels()) <= 2, 20,
+                   "only the ordinary call's cut-offs are enforced")
+        self.assertGreater(self.cut_off_of(ordinary), 0)
+        for path, numbers in connected.items():
+            self.assertEqual([(office.answered(number).ended, self.cut_off_of(number)) for number in numbers],
+                             [(None, 0)] * 2, path)
+        self.assertEqual(self.warnings(), [])
+
+    def test_outside_party_keeps_waiting_for_an_emergency_number_that_rings(self):
+        self.use(TALLY_MONTHLY_MINUTES=60)
+        outside, emergency = number_on(0), number_on(112)
+        self.office.transfer_while_ringing("101", outside, emergency, lambda: self.office["trunk1"].find(emergency))
+        eventually(lambda: all(line.startswith("PJSIP/trunk") for line in self.office.channels()), 20,
+                   "the phone has left, and no channel enforces a cut-off")
+        self.assertEqual(self.cut_off_of(outside), 0)
 
     def test_emergency_call_of_a_locked_prepaid_extension_ignores_a_frozen_node(self):
         self.use(TALLY_FRAUD_CAP="0,for=1h")
@@ -367,11 +433,47 @@ class Reporting(RulesTest):
             self.node_.stop()
             self.node_.start()
 
+    def test_doctor_reports_a_new_first_step_that_the_override_replaces(self):
+        update = r"(?m)^(\[sub-send-obroute-email\]\nexten => s,1,)", r"\1Set(NEW=1)\n same => n,"
+        self.use(update=update)
+        self.assertRegex(self.doctor(), r"^FAIL the first step of .*extensions.conf:\d+ never runs.*$")
+        self.use(update=update, override=False)
+        self.assertEqual(self.doctor(), "")
+
+    def test_doctor_reports_the_missing_modules_of_the_rules_that_are_set(self):
+        for module in "func_db.so", "func_hangupcause.so":
+            self.ami.action("ModuleLoad", LoadType="unload", Module=module)
+            self.addCleanup(self.ami.action, "ModuleLoad", LoadType="load", Module=module)
+        for settings, missing in (({"TALLY_PREPAID": ""}, []), ({"TALLY_MONTHLY_CALLS": 5}, ["func_db.so"]),
+                                  ({"TALLY_PREPAID": 201}, ["func_db.so func_hangupcause.so"])):
+            self.use(**settings)
+            self.assertEqual(re.findall(r"(?m)^FAIL .* need these modules: (.*)", self.doctor()), missing)
+
     def test_minutes_are_counted_if_freepbx_drops_its_own_subroutine(self):
         self.use(TALLY_MONTHLY_MINUTES=5, override=False, update=(r"(?m)U\(sub-send-obroute-email.*$", ")"))
         self.connects("101")
         self.assertBilled(minutes={"101": 1})
         self.assertEqual(self.doctor(), "ok minutes a month: 5")
+
+
+@pytest.mark.long
+class TwoPbxs(Cluster):
+    def test_extension_is_locked_and_unlocked_on_every_pbx_of_a_cluster(self):
+        nodes, offices = self.cluster(2), [FreepbxOffice(17), FreepbxOffice(16)]
+        for office, node in zip(offices, nodes):
+            self.addCleanup(office.close)
+            office.start().use(node, TALLY_FRAUD_CAP="2,for=1h,route=3")
+
+        def results(*calls):
+            """Each call is the index of a PBX and a route."""
+            for index, route in calls:
+                self.wait_same(nodes)
+                call = offices[index]["101"].call(number_on(route))
+                yield call.result()
+                call.hang_up()
+        self.assertEqual(list(results((0, "00"), (1, "00"), (0, "00"), (1, "0"))), [OK, OK, FORBIDDEN, FORBIDDEN])
+        nodes[1].ctl("forget", "toll-fraud", "--of", "101")
+        self.assertEqual(list(results((0, "00"), (1, "00"), (1, "0"))), [OK, OK, OK])
 
 
 @pytest.mark.long
@@ -381,6 +483,11 @@ class ChargingOn16(Charging):
 
 @pytest.mark.long
 class RefusingOn16(Refusing):
+    release = 16
+
+
+@pytest.mark.long
+class EmergencyOn16(Emergency):
     release = 16
 
 

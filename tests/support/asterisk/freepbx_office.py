@@ -1,6 +1,7 @@
 """Test fixture: the office of metered_office.py behind a dialplan structured like FreePBX's, with more call paths.
 
-Numbers that begin with 0 take the route 2, over trunk1 and then trunk2. Those with 00 take the route 3."""
+Numbers that begin with 0 take the route 2, over trunk1 and then trunk2. Those with 00 take the route 3,
+and those with 112 the emergency route."""
 
 import os
 import re
@@ -52,6 +53,9 @@ exten => _7XX,1,ParkedCall(default,${EXTEN})
  same => n,Hangup()
 
 [outbound-allroutes]
+exten => _112X.,1,MSet(_ROUTEID=1,EMERGENCYROUTE=YES)
+ same => n,CALL(dialout-trunk,1,${EXTEN},,off)
+ same => n,Hangup(34)
 exten => _00X.,1,Gosub(route,s,1(3))
  same => n,CALL(dialout-trunk,1,${EXTEN},,off)
  same => n,Hangup(34)
@@ -151,7 +155,9 @@ class FreepbxOffice(MeteredOffice):
         return self.answered(number)
 
     def transferred_by_keys(self, phone, number):
-        call = self._takes_outside_call(phone)
+        return self.transfer_by_keys(self._takes_outside_call(phone), number)
+
+    def transfer_by_keys(self, call, number):
         start = len(self.pbx.flush_log())
         call.press("*2")
         eventually(lambda: "pbx-transfer" in self.pbx.log()[start:], 30, "Asterisk asks for the number")
@@ -163,7 +169,7 @@ class FreepbxOffice(MeteredOffice):
     def forwarded_after_a_transfer(self, phone, number):
         """201 transfers a colleague to the phone, which has Call Forward."""
         self.ami.cli(f"database put CF {phone} {number}")
-        self._talk("201", f"9{number}").transfer(f"41{phone}")
+        self.talks("201", f"9{number}").transfer(f"41{phone}")
         return self.answered(number)
 
 

@@ -123,11 +123,12 @@ class MeteredOffice:
 
     def wait_idle(self):
         """Waits until all calls have ended and their counts are delivered. Only a watcher may remain."""
-        def idle():
-            time.sleep(0.1)
-            return not [line for line in self.ami.cli("core show channels concise").splitlines()
-                        if "!" in line and "!tally-watch!" not in line]
-        eventually(idle, 60, "all channels end")
+        eventually(lambda: time.sleep(0.1) or not self.channels(), 60, "all channels end")
+
+    def channels(self):
+        """Returns a line for each channel, except the watcher."""
+        return [line for line in self.ami.cli("core show channels concise").splitlines()
+                if "!" in line and "!tally-watch!" not in line]
 
     def log_lines(self, pattern, start=0):
         return [line for line in self.pbx.flush_log()[start:].splitlines()
@@ -149,7 +150,8 @@ class MeteredOffice:
         self.wait_bridged(f"9{number}")
         return self.answered(number)
 
-    def _talk(self, phone, number):
+    def talks(self, phone, number):
+        """Returns the phone's dialog, once the call is connected."""
         call = self[phone].call(number)
         assert call.result() == OK, f"{phone} gets {call.status} for {number}"
         self.wait_bridged(number)
@@ -157,22 +159,22 @@ class MeteredOffice:
 
     def transferred_blindly(self, phone, number):
         """The phone calls outside, and transfers that call to a colleague."""
-        self._talk(phone, number).transfer(f"9{number}")
+        self.talks(phone, number).transfer(f"9{number}")
         self.wait_bridged(f"9{number}")
         return self.answered(number)
 
     def transferred_attended(self, phone, number):
-        self._talk(phone, number).transfer(f"9{number}", replaces=self._talk(phone, f"9{number}"))
+        self.talks(phone, number).transfer(f"9{number}", replaces=self.talks(phone, f"9{number}"))
         return self.answered(number)
 
     def transferred_outward(self, phone, number):
         """The phone transfers a colleague to the outside number."""
-        self._talk(phone, f"9{number}").transfer(number)
+        self.talks(phone, f"9{number}").transfer(number)
         return self.answered(number)
 
-    def _transfer_while_ringing(self, phone, first, second, callee):
+    def transfer_while_ringing(self, phone, first, second, callee):
         """Asterisk replaces the channel that is dialing `second` with that of the party at `first`."""
-        call = self._talk(phone, first)
+        call = self.talks(phone, first)
         self.ringing.add(second)
         consultation = self[phone].call(second)
         ringing = self.phones.wait(lambda: "tag=" in consultation.remote and callee(), f"{second} rings")
@@ -181,13 +183,13 @@ class MeteredOffice:
 
     def transferred_while_ringing(self, phone, number):
         """The phone calls outside, and transfers that call before the colleague answers."""
-        self._transfer_while_ringing(phone, number, f"9{number}", lambda: self["202"].find(f"9{number}")).respond(OK)
+        self.transfer_while_ringing(phone, number, f"9{number}", lambda: self["202"].find(f"9{number}")).respond(OK)
         self.wait_bridged(f"9{number}")
         return self.answered(number)
 
     def ringing_outward(self, phone, number):
         """The phone transfers a colleague to the outside number, which is still ringing."""
-        return self._transfer_while_ringing(phone, f"9{number}", number, lambda: next(
+        return self.transfer_while_ringing(phone, f"9{number}", number, lambda: next(
             (found for trunk in TRUNKS if (found := self[trunk].find(number)) and not found.status), None))
 
     def transferred_outward_while_ringing(self, phone, number):
@@ -196,7 +198,7 @@ class MeteredOffice:
 
     def parked(self, phone, number):
         """The phone parks the call, and a colleague retrieves it."""
-        self._talk(phone, number).transfer("700")
+        self.talks(phone, number).transfer("700")
         channel = self.wait_bridged(number)
         parked, = self.ami.wait(lambda: self.ami.find("ParkedCall", ParkeeChannel=channel), f"{number} is parked")
         assert self["201"].call(parked["ParkingSpace"]).result() == OK

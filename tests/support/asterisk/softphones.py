@@ -10,6 +10,7 @@ import socket
 import struct
 import threading
 import time
+import traceback
 
 from support.harness import seconds
 
@@ -133,7 +134,10 @@ class Party:
                   self.phones.sdp if status == OK and request.startswith("INVITE") else "", contact)
 
     def receive(self):
-        message = self.socket.recv(65536).decode(errors="replace")
+        data, sender = self.socket.recvfrom(65536)
+        if sender[1] != self.phones.pbx_port:  # Any Asterisk sends RTCP to the port after that of its party's RTP.
+            return
+        message = data.decode(errors="replace")
         method, target = message.split()[:2]
         dialog = self.dialogs.get(header(message, "Call-ID"))
         if method == "SIP/2.0":
@@ -177,7 +181,7 @@ class Softphones:
         self._parties, self._media = {name: Party(self, name) for name in names}, bound_socket()
         self.sdp = (f"v=0\no=- 1 1 IN IP4 {HOST}\ns=-\nc=IN IP4 {HOST}\nt=0 0\n"
                     f"m=audio {self._media.getsockname()[1]} RTP/AVP 0\n")
-        self._thread = threading.Thread(target=self._serve, daemon=True)
+        self._failure, self._thread = "", threading.Thread(target=self._serve_or_fail, daemon=True)
         self._thread.start()
 
     def __getitem__(self, name):
@@ -194,7 +198,7 @@ class Softphones:
     def wait(self, condition, what):
         with self.changed:
             value = self.changed.wait_for(condition, seconds(40))
-        assert value, f"{what}: not within {seconds(40):g} s"
+        assert value, f"{what}: not within {seconds(40):g} s{self._failure}"
         return value
 
     def close(self):
@@ -209,6 +213,14 @@ class Softphones:
             for dialog in party.dialogs.values():
                 if dialog.answered and not dialog.ended:
                     self._media.sendto(packet, (HOST, dialog.audio_port))
+
+    def _serve_or_fail(self):
+        """pytest omits the exception of a thread if the test fails too."""
+        try:
+            self._serve()
+        except Exception:
+            self._failure = f", because the phones have failed:\n{traceback.format_exc()}"
+            raise
 
     def _serve(self):
         sequence, audio_due = itertools.count(), 0
