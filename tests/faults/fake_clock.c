@@ -7,6 +7,7 @@
  *   FAKE_CLOCK_SHIFT_FILE  like FAKE_CLOCK_FILE, but the wall clock runs, and the first
  *                      number is added to it */
 #include <dlfcn.h>
+#include <execinfo.h>
 #include <fcntl.h>
 #include <pthread.h>
 #include <stdbool.h>
@@ -20,6 +21,7 @@
 enum { NS_PER_S = 1000 * 1000 * 1000 };
 
 static const volatile int64_t *stopped_at_s, *shift_s;
+static bool has_asan;
 
 static const volatile int64_t *map_file(const char *path)
 {
@@ -45,6 +47,27 @@ __attribute__((constructor)) static void map_clock_files(void)
     shift_s = map_file(getenv("FAKE_CLOCK_SHIFT_FILE"));
 }
 
+__attribute__((constructor)) static void detect_asan(void)
+{
+    void *frame;
+
+    /* The first backtrace() loads a library. */
+    has_asan = dlsym(RTLD_DEFAULT, "__asan_init") != NULL && backtrace(&frame, 1) == 1;
+}
+
+/* Returns where the program has called clock_gettime(). With AddressSanitizer, that function's
+ * own `return_address` is in an interceptor, so the caller is one frame further up. */
+static const void *find_caller(const void *return_address)
+{
+    void *frames[8];
+    const int count = has_asan ? backtrace(frames, sizeof frames / sizeof *frames) : 0;
+
+    for (int i = 0; i + 1 < count; i++)
+        if (frames[i] == return_address)
+            return frames[i + 1];
+    return return_address;
+}
+
 /* Debian's libnng bases its timers on the wall clock, so it needs the kernel's time. */
 static bool is_in_libnng(const void *address)
 {
@@ -65,7 +88,7 @@ int clock_gettime(clockid_t clock_id, struct timespec *tp)
     int result;
 
     if (clock_id == CLOCK_REALTIME && stopped_at_s != NULL &&
-        !is_in_libnng(__builtin_return_address(0))) {
+        !is_in_libnng(find_caller(__builtin_return_address(0)))) {
         *tp = (struct timespec){.tv_sec = *stopped_at_s};
         return 0;
     }
@@ -78,7 +101,7 @@ int clock_gettime(clockid_t clock_id, struct timespec *tp)
     if (result == 0 && clock_id == CLOCK_MONOTONIC && shift_s != NULL)
         tp->tv_sec += shift_s[1];
     if (result == 0 && clock_id == CLOCK_REALTIME && shift_s != NULL &&
-        !is_in_libnng(__builtin_return_address(0)))
+        !is_in_libnng(find_caller(__builtin_return_address(0))))
         tp->tv_sec += shift_s[0];
     return result;
 }
