@@ -122,10 +122,10 @@ WAIT_MS = 300 * 1000  # longer than it takes for all to come
 
 
 def most_calls():
-    """What two workers have descriptors for, though one takes more than the other, and callers ports."""
+    """Return how many calls have a port each, and fit into one process, which may accept nearly all of them."""
     with open("/proc/sys/net/ipv4/ip_local_port_range", encoding="ascii") as file:
         first, last = (int(word) for word in file.read().split())
-    return int(min(1.4 * resource.getrlimit(resource.RLIMIT_NOFILE)[1], 0.9 * (last - first)) // 1000 * 1000)
+    return int(0.9 * min(resource.getrlimit(resource.RLIMIT_NOFILE)[1], last - first) // 1000 * 1000)
 
 
 def memory_at(server, calls):
