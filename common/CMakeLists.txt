@@ -1,5 +1,5 @@
 # A library is a list of folders: a new file needs no line here.
-file(GLOB sources CONFIGURE_DEPENDS base/*.c text/*.c conf/*.c request/*.c ipc/*.c)
+file(GLOB sources CONFIGURE_DEPENDS base/*.c text/*.c conf/*.c request/*.c rules/*.c ipc/*.c)
 add_library(tally_common STATIC ${sources})
 target_link_libraries(tally_common PUBLIC PkgConfig::SODIUM Threads::Threads)
 

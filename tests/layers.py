@@ -34,7 +34,7 @@ def stack(below: tuple[str, ...], folders: tuple[str, ...]) -> dict[str, tuple[s
     return {folder: below + folders[:index] for index, folder in enumerate(folders)}
 
 
-COMMON = under("common", "base text conf request ipc")
+COMMON = under("common", "base text conf request rules ipc")
 SCRIPT = under("common", "agi script import/decode import import/totals")
 CORE = under("replica", "block tables core")
 CORE_PLUGINS = under("replica/core", "final_numbers televotes entries notes limits quotas capacity names")
