@@ -36,7 +36,7 @@ def apply_entry(entry: dict[str, str], tests: Path) -> str:
     if len(reasons) != 1 or entry.keys() != {"in", "old", "new", *reasons}:
         raise ValueError(f"expected the keys in, old, new and one of {', '.join(REASONS)}")
     file, *names = entry["in"].split("::")
-    paths = [path for directory in ("servers", "support") for path in (tests / directory).rglob(file)]
+    paths = [path for directory in ("servers", "asterisk", "support") for path in (tests / directory).rglob(file)]
     if len(paths) != 1:
         raise ValueError(f"the release has {len(paths)} files of that name")
     source = replace_once(paths[0].read_text(encoding="utf-8"), names, entry["old"], entry["new"])

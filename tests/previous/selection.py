@@ -1,6 +1,6 @@
 """The released tests that run.py runs by default. Files are named without their directories, which may change."""
 
-LAST_RELEASE = "7d2c606"
+LAST_RELEASE = "d5495a8"
 MARKERS = "not (long or alone or slow or faults or breakage)"
 
 FILES = [

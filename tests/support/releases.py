@@ -16,6 +16,7 @@ WITH_LIMITS = "5e975539801c93ce1cd49b098689788d1d3cb53c"  # the last release wit
 WITH_LATE_FAIL = "e9fd1fdf5273710df7ac2696b9a9de0437b56cfa"  # 0.2.0, the first release with late=fail for notes
 WITH_NOTE_LOCKS = "ce8e61776a12d39ed2eb41c27c3952f394952f2a"  # the first release that locks notes for writing
 WITH_REPORTS = "7d2c6066480d232f1caf88dbd2a4469d11d12e44"  # the first release with reports
+WITH_MINUTES = "d5495a8b574b1638c751c56645c3334ccd39b2ac"  # 0.5.0, the first release that meters calls
 
 
 def programs_of(release, names=("tallyd", "tallyctl")):

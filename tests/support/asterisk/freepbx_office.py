@@ -79,11 +79,11 @@ class FreepbxOffice(MeteredOffice):
             self.ami.cli(f"database put AMPUSER/{user} device {device}")
         return self
 
-    def use(self, node, custom="", override=True, update=("", ""), includes=(BASE_INCLUDE, FREEPBX_INCLUDE),
+    def use(self, node, custom="", override=OVERRIDE_INCLUDE, update=("", ""), includes=(BASE_INCLUDE, FREEPBX_INCLUDE),
             **variables):
         """`update` is a regular expression and its replacement in FreePBX's own dialplan."""
         write(os.path.join(self.pbx.root, "etc"), extensions=re.sub(*update, self.shape),
-              extensions_override_freepbx=read(ROOT, "deploy", "asterisk", OVERRIDE_INCLUDE) if override else "")
+              extensions_override_freepbx=read(ROOT, "deploy", "asterisk", override) if override else "")
         self.pbx.use(node, DIALPLAN + custom, includes, **variables)
 
     def phone_response(self, number):
