@@ -12,6 +12,7 @@
 #include "server/call/count_step.h"
 #include "server/call/dialplan_gosub_step.h"
 #include "server/call/internal.h"
+#include "server/call/internal_request.h"
 #include "server/call/last_error_text.h"
 #include "server/call/line_reader.h"
 #include "server/call/note_step.h"
@@ -43,6 +44,7 @@ void call_free(struct call *call)
     free(call->step_args);
     free(call->of_key);
     limit_step_free(call->limit);
+    internal_request_end(call);
     free(call);
 }
 
@@ -289,6 +291,21 @@ static enum begin_result begin_step(struct call *call, const struct script_step 
     }
 }
 
+/* Returns false if the internal request has ended. */
+static bool resume_internal_request(struct call *call, int64_t unix_s,
+                                    struct call_todo *todo)
+{
+    struct agi_text line;
+    const enum step_next next = internal_request_next(call, unix_s, &line);
+
+    if (next == STEP_NEXT_REQUEST)
+        begin_request(call, todo);
+    else if (next == STEP_NEXT_COMMAND)
+        begin_internal_command(call, &line, todo);
+    call->wants_response = next == STEP_NEXT_COMMAND;
+    return next == STEP_NEXT_REQUEST || next == STEP_NEXT_COMMAND;
+}
+
 /* ---- running the script ---- */
 
 static const struct script_step *current_step(const struct call *call)
@@ -356,6 +373,8 @@ static void run_steps(struct call *call, int64_t unix_s, struct call_todo *todo)
         }
         if (call->error_to_console && begin_console_error(call, todo))
             return;
+        if (call->internal != NULL && resume_internal_request(call, unix_s, todo))
+            return;
         if (call->step >= call_running_steps(call)->count)
             break;
         if (begin_batch(call, unix_s, todo))
@@ -407,7 +426,9 @@ static void on_internal_response(struct call *call, const struct agi_response *r
         close_call(call, CALL_END_HANGUP, todo);
         return;
     }
-    if (wants_response && current_step(call)->verb == SCRIPT_LIMITS)
+    if (wants_response && call->internal != NULL)
+        internal_request_on_agi_response(call, r);
+    else if (wants_response && current_step(call)->verb == SCRIPT_LIMITS)
         limit_step_on_agi_response(call, r);
     else if (wants_response)
         dialplan_on_response(call, r);
@@ -669,6 +690,11 @@ void call_answered(struct call *call, const struct msg_response *response, int64
         return;
     if (busy_watcher(call) != NULL) {
         watcher_on_response(call->limit->watcher, response);
+        advance(call, unix_s, todo);
+        return;
+    }
+    if (call->internal != NULL) {
+        internal_request_on_response(call, response);
         advance(call, unix_s, todo);
         return;
     }

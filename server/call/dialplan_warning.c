@@ -1,9 +1,6 @@
 #include "server/call/dialplan_warning.h"
 
-#include "common/agi/dialplan_arguments.h"
 #include "common/request/warning.h"
-
-static const struct script script = {.name = "@warn"};
 
 /* Copies an argument as printable ASCII, because it goes to terminals and the journal.
  * Returns its length. */
@@ -21,15 +18,18 @@ static size_t copy_argument(const struct agi_env *env, size_t index, char *to,
     return len;
 }
 
-const struct script *dialplan_warning_report(const struct agi_env *env)
+static bool report(struct call *call, void *state, const struct agi_env *env)
 {
     char name[WARNING_NAME_SIZE], advice[WARNING_ADVICE_SIZE];
     size_t name_len;
 
-    if (!argument_equals(&env->value[AGI_NETWORK_SCRIPT], script.name))
-        return NULL;
+    (void)call;
+    (void)state;
     name_len = copy_argument(env, 0, name, sizeof name);
     copy_argument(env, 1, advice, sizeof advice);
     warning_report(WARNING_IGNORED, name, name_len, "%s", advice);
-    return &script;
+    return true;
 }
+
+const struct internal_request_type dialplan_warning_request = {
+    .script = {.name = "@warn"}, .parse = report};

@@ -6,11 +6,8 @@
  * Source: [tally-minutes] in deploy/asterisk/extensions_tally.conf. */
 #ifndef SERVER_CALL_DIALPLAN_WARNING_H
 #define SERVER_CALL_DIALPLAN_WARNING_H
-#include "common/agi/agi.h"
-#include "common/script/script.h"
+#include "server/call/internal_request.h"
 
-/* If the request is for @warn, reports its warning and returns a script without steps.
- * Otherwise returns NULL. */
-const struct script *dialplan_warning_report(const struct agi_env *env);
+extern const struct internal_request_type dialplan_warning_request;
 
 #endif

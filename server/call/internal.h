@@ -50,6 +50,7 @@ struct call {
     const char *error_script;    /* name of the script in which `error` occurred */
     struct step_args *step_args; /* arguments of a note or limit step; usually NULL */
     struct limit_step *limit;    /* NULL if the script has no limit or free step */
+    struct internal_request *internal; /* runs in place of a script; usually NULL */
     /* buffer of OF_MAX_BYTES for the of= option of a count or get step, which says whose
      * quota is used; NULL until needed */
     char *of_key;
@@ -111,7 +112,7 @@ struct call {
         char line[sizeof(struct msg_request)];
     } out;
 };
-static_assert(sizeof(struct call) <= 624, "10,000 calls wait at once");
+static_assert(sizeof(struct call) <= 632, "10,000 calls wait at once");
 
 /* Returns the script's steps, or its on-error steps once those have started. */
 static inline const struct script_steps *call_running_steps(const struct call *call)

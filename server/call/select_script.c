@@ -6,7 +6,7 @@
 #include "common/request/warning.h"
 #include "common/script/call_inputs.h"
 #include "common/script/misspelled_args.h"
-#include "server/call/dialplan_warning.h"
+#include "server/call/internal_request.h"
 #include "server/call/interpolate.h"
 #include "server/call/last_error_text.h"
 #include "server/call/limit_step.h"
@@ -16,6 +16,7 @@ enum err select_script_refused(struct call *call)
     call->script = script_refused(call->scripts);
     limit_step_free(call->limit);
     call->limit = NULL;
+    internal_request_end(call);
     call->step = 0;
     call->on_error = false;
     call->refused = call->failed = true;
@@ -162,6 +163,7 @@ static void report_incomplete(struct call *call, const char *reason)
 enum err select_script_for_call(struct call *call, const struct agi_env *env,
                                 const struct agi_text *variant, const char *incomplete)
 {
+    const struct internal_request_type *internal = internal_request_find(env);
     enum err err = ERR_MALFORMED;
     struct agi_text tag;
 
@@ -177,8 +179,8 @@ enum err select_script_for_call(struct call *call, const struct agi_env *env,
         report_incomplete(call, incomplete);
     else if (is_watcher_path(&env->value[AGI_NETWORK_SCRIPT], &tag))
         err = select_watcher(call, env, &tag);
-    else if ((call->script = dialplan_warning_report(env)) != NULL)
-        err = ERR_OK;
+    else if (internal != NULL)
+        err = internal_request_begin(call, internal, env);
     else if (parse_path(call, &env->value[AGI_NETWORK_SCRIPT]))
         err = load_arguments(call, env);
     /* Dialplans let ERROR through, so a comma in a caller's name must not cause one. */
