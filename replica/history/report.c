@@ -16,6 +16,12 @@ bool report_parse_unit(const char *word, enum calendar_unit *unit)
     return false;
 }
 
+bool report_counts(const struct report *r, const struct event *event)
+{
+    return event->counted_ms != 0 && event->counted_ms >= r->since_ms &&
+           event->counted_ms < r->until_ms;
+}
+
 bool report_add(struct report *r, const struct event *event)
 {
     struct report_key key = {.kind = event->kind, .period = event->period};
@@ -26,8 +32,7 @@ bool report_add(struct report *r, const struct event *event)
     memcpy(key.of, event->of.bytes, event->of.len);
     if (event->kind == EVENT_LIMIT)
         return report_slots_add(r, &key, event);
-    if (r->rereading || event->amount == 0 || event->counted_ms == 0 ||
-        event->counted_ms < r->since_ms || event->counted_ms >= r->until_ms)
+    if (r->rereading || event->amount == 0 || !report_counts(r, event))
         return true;
     row = report_row_at(r, &key, event->counted_ms);
     if (row == NULL)

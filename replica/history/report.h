@@ -42,6 +42,8 @@ bool report_parse_unit(const char *word, enum calendar_unit *unit);
 /* Sets r->start_ms and r->end_ms to the hour, day or month that contains the time `ms`. */
 void report_find_period(struct report *r, uint64_t ms);
 
+/* Returns true if an event of a counter or quota belongs to the range. */
+bool report_counts(const struct report *r, const struct event *event);
 /* Add all events, including those outside the range. Returns false if out of memory. */
 bool report_add(struct report *r, const struct event *event);
 /* Returns true if a slot was released in or after the range, but its acquisition has not

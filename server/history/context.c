@@ -5,7 +5,6 @@
 #include <string.h>
 
 #include "common/base/minmax.h"
-#include "replica/history/reader/completeness.h"
 #include "replica/output/json_get.h"
 #include "replica/output/json_text.h"
 #include "replica/output/out.h"
@@ -75,21 +74,29 @@ static bool find_key(void *arg, struct public_key *key)
                           NULL) == 0;
 }
 
-void history_context_prepare(struct history_context *c, struct event_query *events)
+struct event_selection history_context_selection(struct history_context *c)
 {
     const struct history_query *query = &c->query;
 
-    events->options =
-        (struct history_options){.host = {c, report_problem, find_archive, find_key},
-                                 .filter = {.has_since = true,
-                                            .since_ms = query->since_ms,
-                                            .has_until = query->has_until,
-                                            .until_ms = query->until_ms},
-                                 .use_archive = true,
-                                 .checks_whole_range = true,
-                                 .subject = "changes"};
-    events->kinds = query->kinds;
-    events->names = (struct note_filter){.name = query->name, .keys = query->keys};
+    return (struct event_selection){
+        .options = {.host = {c, report_problem, find_archive, find_key},
+                    .filter = {.has_since = true,
+                               .since_ms = query->since_ms,
+                               .has_until = query->has_until,
+                               .until_ms = query->until_ms},
+                    .use_archive = true,
+                    .checks_whole_range = true,
+                    .subject = "changes"},
+        .kinds = query->kinds,
+        .names = {.name = query->name, .keys = query->keys}};
+}
+
+struct history_node history_context_node(const struct history_context *c)
+{
+    return (struct history_node){.range = history_range_of(c->node),
+                                 .now_ms = json_get_unsigned(c->node, "time_ms"),
+                                 .peers = json_object_get(c->node, "peers"),
+                                 .catching_up = json_get_true(c->node, "catching_up")};
 }
 
 static void ignore_problem(void *arg, enum history_problem problem, const char *message)
@@ -100,7 +107,7 @@ static void ignore_problem(void *arg, enum history_problem problem, const char *
 void history_context_prepare_lookup(struct history_context *c, struct event_query *events,
                                     enum event_kind kind)
 {
-    history_context_prepare(c, events);
+    event_query_select(events, history_context_selection(c));
     events->options.host.report = ignore_problem;
     events->options.filter = (struct history_filter){.has_since = true};
     events->options.checks_whole_range = false;
@@ -111,23 +118,19 @@ void history_context_prepare_lookup(struct history_context *c, struct event_quer
 
 /* Returns the time from which the log is complete. The time before its first block is not
  * covered either, although no block is missing: the node did not count then. */
-static uint64_t complete_since_ms(const struct event_query *events)
+static uint64_t complete_since_ms(const struct history_extent *h)
 {
-    const struct history_extent *h = history_extent(events->history);
-
     if (h->missing_until_ms != 0)
         return h->missing_until_ms + 1;
     return h->log_start_ms != 0 ? min_u64(h->first_ms, h->log_start_ms) : h->first_ms;
 }
 
 uint64_t history_context_since_ms(const struct history_context *c,
-                                  const struct event_query *events)
+                                  const struct history_extent *log)
 {
     if (c->query.has_since)
         return c->query.since_ms;
-    return min_u64(
-        min_u64(history_extent(events->history)->first_ms, complete_since_ms(events)),
-        c->query.until_ms);
+    return min_u64(min_u64(log->first_ms, complete_since_ms(log)), c->query.until_ms);
 }
 
 static json_t *range_json(uint64_t since_ms, uint64_t until_ms)
@@ -138,7 +141,7 @@ static json_t *range_json(uint64_t since_ms, uint64_t until_ms)
 
 /* Adds a warning with the part of the range that the shortfall affects. */
 static bool warn_of_shortfall(struct history_context *c,
-                              const struct completeness_query *range,
+
                               const struct shortfall *shortfall)
 {
     static const char *const types[] = {[SHORTFALL_DOWN] = "node_down",
@@ -155,37 +158,27 @@ static bool warn_of_shortfall(struct history_context *c,
     shortfall_describe(shortfall, false, message);
     return json_object_update_new(
                add_warning(c, types[shortfall->cause], message),
-               range_json(max_u64(shortfall->since_ms, range->since_ms),
-                          min_u64(shortfall->until_ms, range->until_ms))) == 0;
+               range_json(max_u64(shortfall->since_ms, c->query.since_ms),
+                          min_u64(shortfall->until_ms, c->query.until_ms))) == 0;
 }
 
 /* Returns the parts of the range that are complete, and adds warnings about the others.
  * Returns NULL if out of memory. */
-static json_t *covered_json(struct history_context *c, const struct event_query *events)
+static json_t *covered_json(struct history_context *c, const struct completeness *result)
 {
-    const struct history_query *query = &c->query;
-    const struct completeness_query range = {
-        .since_ms = query->since_ms,
-        .until_ms = query->until_ms,
-        .kinds = query->kinds == 0 && query->is_report ? COMPLETENESS_REPORT_KINDS
-                                                       : query->kinds,
-        .names = events->names,
-        .now_ms = json_get_unsigned(c->node, "time_ms"),
-        .missing_until_ms = history_extent(events->history)->missing_until_ms,
-        .peers = json_object_get(c->node, "peers"),
-        .catching_up = json_get_true(c->node, "catching_up")};
-    const uint64_t end_ms = min_u64(range.until_ms, range.now_ms + 1);
-    uint64_t since_ms = max_u64(range.since_ms, complete_since_ms(events)), until_ms;
-    struct completeness result = {0};
+    const uint64_t end_ms =
+        min_u64(c->query.until_ms, json_get_unsigned(c->node, "time_ms") + 1);
+    uint64_t since_ms = max_u64(c->query.since_ms, complete_since_ms(&result->log)),
+             until_ms;
     json_t *covered = json_array();
-    bool ok = completeness_check(&range, &result) == ERR_OK;
+    bool ok = true;
 
-    for (size_t i = 0; ok && i < result.count; i++)
-        ok = warn_of_shortfall(c, &range, &result.shortfall[i]);
-    for (; ok && completeness_next_covered(&result, end_ms, &since_ms, &until_ms);
+    for (size_t i = 0; ok && i < result->count; i++)
+        if (result->shortfall[i].since_ms < c->query.until_ms)
+            ok = warn_of_shortfall(c, &result->shortfall[i]);
+    for (; ok && completeness_next_covered(result, end_ms, &since_ms, &until_ms);
          since_ms = until_ms)
         ok = json_array_append_new(covered, range_json(since_ms, until_ms)) == 0;
-    completeness_clear(&result);
     if (ok)
         return covered;
     json_decref(covered);
@@ -193,15 +186,37 @@ static json_t *covered_json(struct history_context *c, const struct event_query 
 }
 
 json_t *history_context_finish(struct history_context *c,
-                               const struct event_query *events, json_t *response)
+                               const struct completeness *completeness, json_t *response)
 {
-    const uint64_t since_ms = history_context_since_ms(c, events);
+    const uint64_t since_ms = history_context_since_ms(c, &completeness->log);
 
     if (json_object_update_new(response, range_json(since_ms, c->query.until_ms)) == 0 &&
-        json_object_set_new(response, "covered", covered_json(c, events)) == 0 &&
+        json_object_set_new(response, "covered", covered_json(c, completeness)) == 0 &&
         (json_array_size(c->warnings) == 0 ||
          json_object_set(response, "warnings", c->warnings) == 0))
         return response;
     json_decref(response);
     return history_context_read_failed(c, ERR_MEMORY);
+}
+
+json_t *history_context_finish_listing(struct history_context *c,
+                                       const struct event_query *events, json_t *response)
+{
+    const struct history_node node = history_context_node(c);
+    const struct completeness_query query = {.since_ms = c->query.since_ms,
+                                             .until_ms = c->query.until_ms,
+                                             .kinds = c->query.kinds,
+                                             .names = events->names,
+                                             .node = &node,
+                                             .log = history_extent(events->history)};
+    struct completeness completeness = {0};
+
+    if (completeness_check(&query, &completeness) == ERR_OK) {
+        response = history_context_finish(c, &completeness, response);
+    } else {
+        json_decref(response);
+        response = history_context_read_failed(c, ERR_MEMORY);
+    }
+    completeness_clear(&completeness);
+    return response;
 }

@@ -2,6 +2,7 @@
  * process runs a query. */
 #ifndef SERVER_HISTORY_CONTEXT_H
 #define SERVER_HISTORY_CONTEXT_H
+#include "replica/history/reader/completeness.h"
 #include "replica/history/reader/event_query.h"
 #include "server/history/query.h"
 
@@ -20,18 +21,23 @@ struct history_context {
 json_t *history_context_fail(struct history_context *c, unsigned code, const char *error);
 /* Does the same for an error of the reader. */
 json_t *history_context_read_failed(struct history_context *c, enum err err);
-/* Sets the options, kinds and names of *events from the query. */
-void history_context_prepare(struct history_context *c, struct event_query *events);
+struct event_selection history_context_selection(struct history_context *c);
+/* The result points into c->node. */
+struct history_node history_context_node(const struct history_context *c);
 /* Prepares *events for a lookup of one kind in the whole log. That is beyond the query's range,
  * so the reader's problems are not reported. */
 void history_context_prepare_lookup(struct history_context *c, struct event_query *events,
                                     enum event_kind kind);
 /* Returns the start of the range. By default, it is the start of the log that was read. */
 uint64_t history_context_since_ms(const struct history_context *c,
-                                  const struct event_query *events);
+                                  const struct history_extent *log);
 /* Adds the range, its coverage and any warnings to a response, which it takes over. Returns
  * the response, or NULL if that was NULL or memory has run out. */
 json_t *history_context_finish(struct history_context *c,
-                               const struct event_query *events, json_t *response);
+                               const struct completeness *completeness, json_t *response);
+/* Checks the completeness of a listing of events, and calls history_context_finish(). */
+json_t *history_context_finish_listing(struct history_context *c,
+                                       const struct event_query *events,
+                                       json_t *response);
 
 #endif

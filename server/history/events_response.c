@@ -115,7 +115,7 @@ static enum err read_page(struct history_context *c, struct page *page)
     page->tail =
         (struct event_tail){.query = &page->events, .wanted = c->query.limit + 1};
     page->runs.kept = c->query.limit + 1;
-    history_context_prepare(c, &page->events);
+    event_query_select(&page->events, history_context_selection(c));
     range.limit = min_u64(range.limit, c->query.before.lsn);
     err = event_query_open(&page->events);
     return err == ERR_OK ? event_tail_read(&page->tail, &range) : err;
@@ -134,8 +134,9 @@ json_t *history_events_response(struct history_context *c)
     err = read_page(c, page);
     if (err == ERR_OK)
         err = list_events(c, page);
-    response = err == ERR_OK ? history_context_finish(c, &page->events, page_json(page))
-                             : history_context_read_failed(c, err);
+    response = err == ERR_OK
+                   ? history_context_finish_listing(c, &page->events, page_json(page))
+                   : history_context_read_failed(c, err);
     json_decref(page->list);
     note_runs_clear(&page->runs);
     event_tail_clear(&page->tail);

@@ -81,27 +81,31 @@ static uint64_t oldest_slot_ms(void *arg)
     return json_get_unsigned(c->node, "oldest_slot_ms");
 }
 
-static json_t *compute(struct history_context *c, struct report_query *q)
+static json_t *compute(struct history_context *c, struct report_result *result)
 {
+    const struct report_options options = {.selection = history_context_selection(c),
+                                           .by = c->query.by,
+                                           .grouping =
+                                               c->query.sum ? REPORT_SUM : REPORT_BY_KEY,
+                                           .period = c->query.period,
+                                           .max_rows = ROWS_MAX,
+                                           .oldest_slot_ms = oldest_slot_ms};
+    const struct history_node node = history_context_node(c);
+    const enum err err = report_query_run(&options, &node, result);
     json_t *response;
-    enum err err;
 
-    history_context_prepare(c, &q->events);
-    err = report_query_open(q);
-    if (err == ERR_OK)
-        err = report_query_run(q, history_range_of(c->node),
-                               json_get_unsigned(c->node, "time_ms"));
     if (err != ERR_OK)
         return history_context_read_failed(c, err);
-    if (report_query_has_too_many_rows(q))
+    if (result->too_many_rows)
         return history_context_fail(
             c, 503,
             "the report has more than 50,000 rows: shorten the range, add up the keys with sum=true, select one with \"of\", or use tallyctl report");
-    response = history_report_calendar(c, history_context_since_ms(c, &q->events));
+    response = history_report_calendar(
+        c, history_context_since_ms(c, &result->completeness.log));
     if (response == NULL)
         return NULL;
-    if (json_object_set_new(response, "rows", rows_json(&q->report)) == 0)
-        return history_context_finish(c, &q->events, response);
+    if (json_object_set_new(response, "rows", rows_json(&result->report)) == 0)
+        return history_context_finish(c, &result->completeness, response);
     json_decref(response);
     return history_context_read_failed(c, ERR_MEMORY);
 }
@@ -109,11 +113,7 @@ static json_t *compute(struct history_context *c, struct report_query *q)
 json_t *history_report_response(struct history_context *c)
 {
     const struct history_query *query = &c->query;
-    struct report_query q = {.report.by = query->by,
-                             .period = query->period,
-                             .sums_keys = query->sum,
-                             .max_rows = ROWS_MAX,
-                             .oldest_slot_ms = oldest_slot_ms};
+    struct report_result result = {0};
     json_t *response;
 
     /* A range that is too long is refused before the scan. */
@@ -124,7 +124,7 @@ json_t *history_report_response(struct history_context *c)
             return NULL;
         json_decref(intervals);
     }
-    response = compute(c, &q);
-    report_query_close(&q);
+    response = compute(c, &result);
+    report_result_clear(&result);
     return response;
 }

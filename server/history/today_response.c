@@ -1,4 +1,4 @@
-/* One hourly report covers all counters and limits: it gets each event with its name as the key. */
+/* One hourly report covers all counters and limits, grouped by name. */
 #include "server/history/today_response.h"
 
 #include <stdlib.h>
@@ -19,24 +19,11 @@ enum {
 };
 
 struct today {
-    struct report_query query;
-    event_fn *add_event; /* the report's own function, and its argument */
-    void *add_arg;
+    struct report_result hours;
     json_t *limits, *counters; /* by name */
 };
 
 /* ---- reading ---- */
-
-static bool add_event(void *arg, const struct event *event)
-{
-    const struct today *t = arg;
-    struct event by_name = *event;
-
-    by_name.of = event->name;
-    if (event->of.len > 0)
-        by_name.max = 0; /* It applies to one key, but the row has them all. */
-    return t->add_event(t->add_arg, &by_name);
-}
 
 /* A day's report must not read the whole log just because the node has too many slots to list. */
 static uint64_t oldest_slot_ms(void *arg)
@@ -50,18 +37,13 @@ static uint64_t oldest_slot_ms(void *arg)
 
 static enum err read_today(struct history_context *c, struct today *t)
 {
-    struct event_query *events = &t->query.events;
-    enum err err;
+    const struct report_options options = {.selection = history_context_selection(c),
+                                           .by = CALENDAR_HOUR,
+                                           .grouping = REPORT_BY_NAME,
+                                           .oldest_slot_ms = oldest_slot_ms};
+    const struct history_node node = history_context_node(c);
 
-    history_context_prepare(c, events);
-    err = report_query_open(&t->query);
-    t->add_event = events->fn;
-    t->add_arg = events->arg;
-    events->fn = add_event;
-    events->arg = t;
-    return err != ERR_OK ? err
-                         : report_query_run(&t->query, history_range_of(c->node),
-                                            json_get_unsigned(c->node, "time_ms"));
+    return report_query_run(&options, &node, &t->hours);
 }
 
 /* Finds or adds a limit. Returns NULL if out of memory. */
@@ -196,7 +178,7 @@ static json_t *summarize(struct history_context *c, const struct today *t)
 {
     json_t *response;
 
-    for (const struct report_row *row = t->query.report.rows; row != NULL;
+    for (const struct report_row *row = t->hours.report.rows; row != NULL;
          row = row->hh.next)
         if (!(row->key.kind == EVENT_LIMIT ? add_limit_hour(t, row)
                                            : add_counter_hour(t, row)))
@@ -212,10 +194,7 @@ static json_t *summarize(struct history_context *c, const struct today *t)
 
 json_t *history_today_response(struct history_context *c)
 {
-    struct today t = {
-        .query = {.report.by = CALENDAR_HOUR, .oldest_slot_ms = oldest_slot_ms},
-        .limits = json_object(),
-        .counters = json_object()};
+    struct today t = {.limits = json_object(), .counters = json_object()};
     struct report day = {.by = CALENDAR_DAY};
     json_t *response;
     enum err err;
@@ -229,9 +208,9 @@ json_t *history_today_response(struct history_context *c)
     if (err == ERR_OK)
         err = read_recent_limits(c, &t);
     response = err == ERR_OK
-                   ? history_context_finish(c, &t.query.events, summarize(c, &t))
+                   ? history_context_finish(c, &t.hours.completeness, summarize(c, &t))
                    : history_context_read_failed(c, err);
-    report_query_close(&t.query);
+    report_result_clear(&t.hours);
     json_decref(t.limits);
     json_decref(t.counters);
     return response;

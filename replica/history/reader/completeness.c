@@ -8,6 +8,7 @@
 #include "common/base/array.h"
 #include "common/base/minmax.h"
 #include "replica/dir/gap_files.h"
+#include "replica/history/event.h"
 #include "replica/output/json_get.h"
 #include "replica/output/out.h"
 
@@ -26,8 +27,9 @@ static void add(struct check *c, enum shortfall_cause cause, uint64_t since_ms,
     struct completeness *result = c->result;
     struct shortfall *added;
 
+    /* Downtime is not worth naming where the log is incomplete anyway. */
     if (max_u64(since_ms, c->query->since_ms) >= min_u64(until_ms, c->query->until_ms) ||
-        (cause == SHORTFALL_DOWN && until_ms <= c->query->missing_until_ms))
+        (cause == SHORTFALL_DOWN && until_ms <= c->query->log->missing_until_ms))
         return;
     if (!ARRAY_RESERVE(result->shortfall, result->count, result->capacity)) {
         c->err = ERR_MEMORY;
@@ -80,7 +82,8 @@ static void add_peer(struct check *c, const json_t *peer)
     const json_t *synced = json_object_get(peer, "synced_ms");
     /* A running node of version 0.4.0 reports only when it last heard the peer. */
     const json_t *lag = synced != NULL ? synced : json_object_get(peer, "heard_ms");
-    const uint64_t lag_ms = (uint64_t)json_integer_value(lag), now_ms = c->query->now_ms;
+    const uint64_t lag_ms = (uint64_t)json_integer_value(lag),
+                   now_ms = c->query->node->now_ms;
 
     if (connected && json_is_integer(lag) && lag_ms <= PEER_LAG_MAX_MS)
         return;
@@ -95,18 +98,18 @@ static void add_running(struct check *c)
     const json_t *peer;
     size_t i;
 
-    json_array_foreach(c->query->peers, i, peer)
+    json_array_foreach(c->query->node->peers, i, peer)
     {
         add_peer(c, peer);
     }
-    if (c->query->catching_up)
+    if (c->query->node->catching_up)
         add(c, SHORTFALL_CATCHING_UP, 0, UINT64_MAX, "");
 }
 
 /* Without an end, the range of a stopped node ends with its log. */
 static void add_stopped(struct check *c)
 {
-    const struct gap downtime = gap_downtime_until(c->query->now_ms);
+    const struct gap downtime = gap_downtime_until(c->query->node->now_ms);
     const uint64_t synced_ms = gap_stamp_read(GAP_STAMP_SYNCED),
                    end_ms = synced_ms != 0 ? synced_ms : c->query->cluster_log_end_ms;
 
@@ -153,8 +156,9 @@ enum err completeness_check(const struct completeness_query *query,
 {
     struct check c = {query, result, ERR_OK};
 
+    result->log = *query->log;
     add_recorded(&c);
-    if (query->peers != NULL)
+    if (query->node->peers != NULL)
         add_running(&c);
     else
         add_stopped(&c);
@@ -176,7 +180,7 @@ bool completeness_lacks_usage(const struct completeness *result)
     for (size_t i = 0; i < result->count; i++)
         if (result->shortfall[i].cause != SHORTFALL_DOWN)
             return true;
-    return false;
+    return result->log.incomplete;
 }
 
 bool completeness_next_covered(const struct completeness *result, uint64_t end_ms,

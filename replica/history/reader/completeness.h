@@ -7,12 +7,16 @@
 #include <jansson.h>
 
 #include "common/conf/conf.h"
-#include "replica/history/event.h"
 #include "replica/history/note_filter.h"
+#include "replica/history/reader/reader.h"
 
-/* The kinds of events from which a report is computed. */
-enum {
-    COMPLETENESS_REPORT_KINDS = 1 << EVENT_COUNTER | 1 << EVENT_QUOTA | 1 << EVENT_LIMIT
+/* The state of the node whose log is read. */
+struct history_node {
+    struct history_range range;
+    uint64_t now_ms;
+    /* The list in its response to "peers", or NULL if it is stopped. */
+    json_t *peers;
+    bool catching_up;
 };
 
 /* Times are in milliseconds since 1970. */
@@ -20,14 +24,8 @@ struct completeness_query {
     uint64_t since_ms, until_ms; /* until_ms is UINT64_MAX if the range has no end */
     unsigned kinds;              /* a bit for each event_kind; 0 selects all */
     struct note_filter names;
-    uint64_t now_ms;
-    /* The reader has reported that the log is incomplete up to this time, or 0. Downtime
-     * before it is not worth naming. */
-    uint64_t missing_until_ms;
-
-    /* Of a running node: the list in its response to "peers". NULL if it is stopped. */
-    const json_t *peers;
-    bool catching_up;
+    const struct history_node *node;
+    const struct history_extent *log; /* what the reader has found */
     /* Of a stopped node: the end of its log if it has peers; otherwise, or if unknown, 0. */
     uint64_t cluster_log_end_ms;
 };
@@ -52,6 +50,7 @@ struct shortfall {
 
 /* Zero-initialize it. */
 struct completeness {
+    struct history_extent log;
     struct shortfall *shortfall; /* sorted by since_ms */
     size_t count, capacity;
 };
@@ -61,7 +60,7 @@ enum err completeness_check(const struct completeness_query *query,
                             struct completeness *result);
 void completeness_clear(struct completeness *result);
 
-/* Returns true if usage is known to be missing. */
+/* Returns true if usage is known to be missing, from the log or before it. */
 bool completeness_lacks_usage(const struct completeness *result);
 /* Finds the first interval within [*since_ms, end_ms) that has no shortfall, and stores it in
  * *since_ms and *until_ms. Returns false if there is none. */

@@ -108,6 +108,13 @@ static bool read_block(void *arg, const struct history_block *block)
 
 /* ---- the query ---- */
 
+void event_query_select(struct event_query *q, struct event_selection selection)
+{
+    q->options = selection.options;
+    q->kinds = selection.kinds;
+    q->names = selection.names;
+}
+
 enum err event_query_open(struct event_query *q)
 {
     q->decoder = (struct decoder){

@@ -5,6 +5,13 @@
 #include "replica/history/decoder.h"
 #include "replica/history/reader/reader.h"
 
+/* What to read. The members are those of struct event_query. */
+struct event_selection {
+    struct history_options options;
+    unsigned kinds;
+    struct note_filter names;
+};
+
 /* Zero-initialize it, and set the members of the first group. */
 struct event_query {
     struct history_options options;
@@ -34,6 +41,7 @@ struct event_query {
     bool has_quota_events;
 };
 
+void event_query_select(struct event_query *q, struct event_selection selection);
 /* Opens the log. Call event_query_close() in any case. */
 enum err event_query_open(struct event_query *q);
 void event_query_close(struct event_query *q);

@@ -1,34 +1,71 @@
 #include "replica/history/reader/report_query.h"
 
+#include <assert.h>
+
 #include "common/base/minmax.h"
 
-bool report_query_has_too_many_rows(const struct report_query *q)
+enum { REPORT_KINDS = 1 << EVENT_COUNTER | 1 << EVENT_QUOTA | 1 << EVENT_LIMIT };
+
+struct report_query {
+    const struct report_options *options;
+    struct event_query events;
+    struct report report;
+    bool out_of_memory;
+};
+
+static unsigned selected_kinds(const struct report_options *options)
 {
-    return q->max_rows > 0 &&
-           (q->events.stopped || HASH_COUNT(q->report.rows) > q->max_rows);
+    return options->selection.kinds != 0 ? options->selection.kinds : REPORT_KINDS;
+}
+
+static bool selects_limits(const struct report_options *options)
+{
+    return options->period == 0 && (selected_kinds(options) & 1U << EVENT_LIMIT) != 0;
+}
+
+static bool has_too_many_rows(const struct report_query *q)
+{
+    return q->options->max_rows > 0 &&
+           (q->events.stopped || HASH_COUNT(q->report.rows) > q->options->max_rows);
+}
+
+static bool add_to_row(struct report_query *q, const struct event *event)
+{
+    struct event grouped;
+
+    if (q->options->grouping == REPORT_BY_KEY)
+        return report_add(&q->report, event);
+    grouped = *event;
+    if (event->of.len > 0)
+        grouped.max = 0; /* It applies to one key, but the row has them all. */
+    if (q->options->grouping == REPORT_BY_NAME)
+        grouped.of = event->name;
+    else
+        grouped.of.len = 0;
+    return report_add(&q->report, &grouped);
+}
+
+static bool itemize(const struct report_query *q, const struct event *event)
+{
+    return q->options->itemize == NULL || !report_counts(&q->report, event) ||
+           q->options->itemize(q->options->itemize_arg, event);
 }
 
 static bool add_event(void *arg, const struct event *event)
 {
     struct report_query *q = arg;
-    struct event keyless;
 
-    if (q->period != 0 && event->period != q->period)
+    if (q->options->period != 0 && event->period != q->options->period)
         return true;
-    if (q->sums_keys && event->of.len > 0) {
-        keyless = *event;
-        keyless.of.len = 0;
-        keyless.max = 0;
-        event = &keyless;
-    }
-    q->out_of_memory = !report_add(&q->report, event);
-    return !q->out_of_memory && !report_query_has_too_many_rows(q);
+    q->out_of_memory = !add_to_row(q, event) || !itemize(q, event);
+    return !q->out_of_memory && !has_too_many_rows(q);
 }
 
-enum err report_query_open(struct report_query *q)
+static enum err open_log(struct report_query *q)
 {
     struct event_query *events = &q->events;
 
+    event_query_select(events, q->options->selection);
     /* Without `since` the range is all time: a partial first row must not pass unnoticed. */
     events->options.filter.has_since = true;
     /* A slot or a withdrawal that is logged outside the range can affect its rows. */
@@ -38,21 +75,15 @@ enum err report_query_open(struct report_query *q)
     return event_query_open(events);
 }
 
-void report_query_close(struct report_query *q)
-{
-    report_clear(&q->report);
-    event_query_close(&q->events);
-}
-
 static enum err read_span(struct report_query *q, const struct history_range *range,
                           struct history_span span)
 {
     const struct history_span requested = history_default_span(q->events.history);
-    const enum calendar_unit by = q->report.by;
 
     report_clear(&q->report);
-    q->report = (struct report){
-        .by = by, .since_ms = requested.since_ms, .until_ms = requested.until_ms};
+    q->report = (struct report){.by = q->options->by,
+                                .since_ms = requested.since_ms,
+                                .until_ms = requested.until_ms};
     event_query_rewind(&q->events, span);
     return event_query_read(&q->events, range);
 }
@@ -60,9 +91,7 @@ static enum err read_span(struct report_query *q, const struct history_range *ra
 /* A limit whose slots all outlast the span has no events in it. */
 static bool may_be_limit(const struct report_query *q)
 {
-    const unsigned kinds = q->events.kinds;
-
-    return q->period == 0 && (kinds == 0 || (kinds & 1U << EVENT_LIMIT) != 0) &&
+    return selects_limits(q->options) &&
            (q->report.slots != NULL || q->report.rows == NULL);
 }
 
@@ -73,7 +102,8 @@ static enum err read_long_slots(struct report_query *q, const struct history_ran
 {
     const struct history_extent *extent = history_extent(q->events.history);
     const uint64_t oldest_ms =
-        extent->skipped ? q->oldest_slot_ms(q->events.options.host.arg) : UINT64_MAX;
+        extent->skipped ? q->options->oldest_slot_ms(q->events.options.host.arg)
+                        : UINT64_MAX;
     enum err err = ERR_OK;
 
     if (extent->has_newer || oldest_ms <= extent->start_ms) {
@@ -101,7 +131,7 @@ static enum err finish(struct report_query *q, uint64_t now_ms)
     return err;
 }
 
-enum err report_query_run(struct report_query *q, struct history_range range,
+static enum err read_rows(struct report_query *q, struct history_range range,
                           uint64_t now_ms)
 {
     struct event_query *events = &q->events;
@@ -118,4 +148,52 @@ enum err report_query_run(struct report_query *q, struct history_range range,
         err = event_query_read(events, &range);
     }
     return err;
+}
+
+static enum err check_completeness(const struct report_query *q,
+                                   const struct history_node *node,
+                                   struct report_result *result)
+{
+    const struct history_filter *filter = &q->events.options.filter;
+    const struct history_extent *log = history_extent(q->events.history);
+    const struct completeness_query query = {
+        .since_ms = filter->since_ms != 0 ? filter->since_ms : q->options->name_since_ms,
+        .until_ms = filter->has_until ? filter->until_ms : UINT64_MAX,
+        .kinds = selected_kinds(q->options),
+        .names = q->events.names,
+        .node = node,
+        .log = log,
+        .cluster_log_end_ms = result->has_peers ? log->last_ms : 0};
+    const enum err err = completeness_check(&query, &result->completeness);
+
+    if (err != ERR_OK)
+        history_host_error(&q->events.options.host, "out of memory");
+    return err;
+}
+
+enum err report_query_run(const struct report_options *options,
+                          const struct history_node *node, struct report_result *result)
+{
+    struct report_query q = {.options = options};
+    enum err err = open_log(&q);
+
+    /* A report of limits may read the log several times. */
+    assert(options->itemize == NULL || !selects_limits(options));
+    if (err == ERR_OK)
+        err = read_rows(&q, node->range, node->peers != NULL ? node->now_ms : 0);
+    *result = (struct report_result){.report = q.report,
+                                     .too_many_rows = has_too_many_rows(&q),
+                                     .name_seen = q.events.decoder.name_seen};
+    if (err == ERR_OK) {
+        result->has_peers = history_has_several_nodes(q.events.history);
+        err = check_completeness(&q, node, result);
+    }
+    event_query_close(&q.events);
+    return err;
+}
+
+void report_result_clear(struct report_result *result)
+{
+    report_clear(&result->report);
+    completeness_clear(&result->completeness);
 }

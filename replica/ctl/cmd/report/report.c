@@ -4,26 +4,25 @@
 #include <string.h>
 #include <time.h>
 
-#include "common/base/clock.h"
 #include "common/base/minmax.h"
-#include "replica/ctl/cmd/report/report_end.h"
 #include "replica/ctl/cmd/report/report_print.h"
 #include "replica/ctl/lib/history/event_options.h"
+#include "replica/ctl/lib/history/gap_warnings.h"
 #include "replica/ctl/lib/time_codes.h"
 #include "replica/history/reader/report_query.h"
 
-static enum ctl_exit parse_options(const char *const *option, struct report_query *r)
+static enum ctl_exit parse_options(const char *const *option, struct report_options *r)
 {
     const char *by = option[CTL_OPT_BY], *per = option[CTL_OPT_PER],
                *duration = option[CTL_OPT_FOR], *kind = option[CTL_OPT_KIND];
 
-    if (!report_parse_unit(by != NULL ? by : "day", &r->report.by))
+    if (!report_parse_unit(by != NULL ? by : "day", &r->by))
         return ctl_usage_error("--by %.64s: expected hour, day or month", by);
     if (kind != NULL && !ctl_is_one_of(kind, "counter quota limit"))
         return ctl_usage_error("--kind %s: expected counter, quota or limit", kind);
     if (per != NULL && duration != NULL)
         return ctl_usage_error("--per and --for are mutually exclusive");
-    r->sums_keys = option[CTL_OPT_SUM] != NULL;
+    r->grouping = option[CTL_OPT_SUM] != NULL ? REPORT_SUM : REPORT_BY_KEY;
     if (per != NULL)
         r->period = event_period_per(per);
     if (duration == NULL)
@@ -78,21 +77,22 @@ static uint64_t oldest_slot_ms(void *arg)
     return oldest_ms;
 }
 
-static enum ctl_exit compute(struct ctl *ctl, struct report_query *r)
+static enum ctl_exit compute(struct ctl *ctl, struct report_options *r,
+                             struct report_result *result)
 {
-    const uint64_t now_ms = ctl->node.running ? clock_wall_ms() : 0;
-    struct history_range range;
-    enum ctl_exit code = event_options_parse(ctl, &r->events);
+    struct history_node node;
+    enum ctl_exit code = event_options_parse(ctl, &r->selection);
 
     if (code != CTL_OK)
         return code;
-    r->events.names.name = name_pattern(ctl, r->report.by);
-    if (report_query_open(r) != ERR_OK)
-        return CTL_FAILED;
-    code = history_get_range(ctl, &range);
-    if (code != CTL_OK)
-        return code;
-    return report_query_run(r, range, now_ms) == ERR_OK ? CTL_OK : CTL_FAILED;
+    r->selection.names.name = name_pattern(ctl, r->by);
+    r->name_since_ms =
+        gap_warnings_name_since_ms(r->selection.names.name, ctl->typed->arg[0]);
+    code = history_get_node(ctl, &node);
+    if (code == CTL_OK && report_query_run(r, &node, result) != ERR_OK)
+        code = CTL_FAILED;
+    json_decref(node.peers);
+    return code;
 }
 
 static enum ctl_exit print(const struct ctl *ctl, const struct report *report)
@@ -120,7 +120,8 @@ static enum ctl_exit print(const struct ctl *ctl, const struct report *report)
 
 static enum ctl_exit report_run(struct ctl *ctl)
 {
-    struct report_query r = {.oldest_slot_ms = oldest_slot_ms};
+    struct report_options r = {.oldest_slot_ms = oldest_slot_ms};
+    struct report_result result = {0};
     enum ctl_exit code;
 
     if (!ctl_check_names(ctl->cmdline->arg, 1) ||
@@ -130,14 +131,15 @@ static enum ctl_exit report_run(struct ctl *ctl)
         setenv("TZ", "UTC0", 1); /* calendar_at() uses the local time zone. */
         tzset();
     }
-    code = compute(ctl, &r);
+    code = compute(ctl, &r, &result);
     if (code == CTL_OK)
-        code = print(ctl, &r.report);
-    if (code == CTL_OK && ctl->node.running)
-        event_options_check_name(ctl, &r.events, ctl->typed->arg[0]);
+        code = print(ctl, &result.report);
+    if (code == CTL_OK && ctl->node.running && !result.name_seen)
+        event_options_check_name(ctl, r.selection.names.name, r.selection.kinds,
+                                 ctl->typed->arg[0]);
     if (code == CTL_OK)
-        code = history_exit_code(r.events.history, report_check_end(ctl, &r.events));
-    report_query_close(&r);
+        code = gap_warnings_for_report(ctl, &r.selection.options.filter, &result);
+    report_result_clear(&result);
     return code;
 }
 

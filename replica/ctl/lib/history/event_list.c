@@ -96,8 +96,9 @@ static enum ctl_exit follow(struct listing *l)
 static void print_warnings(struct ctl *ctl, const struct event_query *q)
 {
     /* A job that resumes has read too little to know the name. */
-    if (ctl->cmdline->option[CTL_OPT_FROM] == NULL)
-        event_options_check_name(ctl, q, event_options_typed_name(ctl));
+    if (ctl->cmdline->option[CTL_OPT_FROM] == NULL && !q->decoder.name_seen)
+        event_options_check_name(ctl, q->names.name, q->kinds,
+                                 event_options_typed_name(ctl));
     gap_warnings_for_listing(ctl, q, event_options_typed_name(ctl));
 }
 
@@ -120,11 +121,14 @@ static enum ctl_exit print_events(struct listing *l)
 static enum ctl_exit parse_options(struct listing *l)
 {
     struct event_query *q = &l->query;
-    const enum ctl_exit code =
-        ctl_parse_limit(l->ctl, &l->limit) ? event_options_parse(l->ctl, q) : CTL_USAGE;
+    struct event_selection selection = {0};
+    const enum ctl_exit code = ctl_parse_limit(l->ctl, &l->limit)
+                                   ? event_options_parse(l->ctl, &selection)
+                                   : CTL_USAGE;
 
     if (code != CTL_OK)
         return code;
+    event_query_select(q, selection);
     if (l->limit != UINT64_MAX && l->limit > LIMIT_MAX && l->list->kinds != 0)
         return ctl_usage_error("--limit: expected at most %d", LIMIT_MAX);
     if (l->follows && q->options.filter.has_until)

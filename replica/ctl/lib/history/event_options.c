@@ -79,15 +79,15 @@ const char *event_options_typed_name(const struct ctl *ctl)
 
 /* Whether a name exists also depends on the log, because the node forgets idle limits and
  * expired quotas. */
-void event_options_check_name(struct ctl *ctl, const struct event_query *q,
+void event_options_check_name(struct ctl *ctl, const char *name, unsigned event_kinds,
                               const char *typed)
 {
-    const char *name = q->names.name, *all_dates;
+    const char *all_dates;
     struct unknown_name lookup;
     bool has_suggestion;
     int kinds;
 
-    if (typed == NULL || q->decoder.name_seen)
+    if (typed == NULL)
         return;
     kinds = name_valid(name, strlen(name)) ? command_name_kinds(ctl, name) : -1;
     if (kinds < 0)
@@ -103,14 +103,14 @@ void event_options_check_name(struct ctl *ctl, const struct event_query *q,
         (!has_suggestion || fnmatch(all_dates, lookup.suggestion, 0) == 0))
         return;
     ctl_complain("this node has no %s named %s%s%s%s",
-                 q->kinds == 1U << EVENT_NOTE ? "note" : "counter, quota or limit", name,
-                 has_suggestion ? ": did you mean " : "", lookup.suggestion,
+                 event_kinds == 1U << EVENT_NOTE ? "note" : "counter, quota or limit",
+                 name, has_suggestion ? ": did you mean " : "", lookup.suggestion,
                  has_suggestion ? "?" : "");
 }
 
 /* ---- all options ---- */
 
-enum ctl_exit event_options_parse(struct ctl *ctl, struct event_query *q)
+enum ctl_exit event_options_parse(struct ctl *ctl, struct event_selection *q)
 {
     const char *const *option = ctl->cmdline->option;
     const char *all_dates = event_options_have_range(ctl)

@@ -4,17 +4,17 @@
 #include "replica/ctl/lib/history/history.h"
 #include "replica/history/reader/event_query.h"
 
-/* Sets the options, kinds and names of a zero-initialized query from --since, --until, --month,
+/* Sets a zero-initialized selection from --since, --until, --month,
  * --node, --tag, --kind, --of, and one of --counter, --notes and --name. Prints any error. */
-enum ctl_exit event_options_parse(struct ctl *ctl, struct event_query *q);
+enum ctl_exit event_options_parse(struct ctl *ctl, struct event_selection *q);
 /* Returns true if the command line limits the time. */
 bool event_options_have_range(const struct ctl *ctl);
 /* Returns the name or pattern of --counter, --notes or --name as it was typed, or NULL. */
 const char *event_options_typed_name(const struct ctl *ctl);
 
-/* Call it after reading. Warns if neither the log nor the running node has the query's name,
+/* Call it if the log lacks the selected name. Warns if the running node lacks it too,
  * which may be a typo. `typed` is that name as it was typed, or NULL if all are selected. */
-void event_options_check_name(struct ctl *ctl, const struct event_query *q,
+void event_options_check_name(struct ctl *ctl, const char *name, unsigned event_kinds,
                               const char *typed);
 
 #endif

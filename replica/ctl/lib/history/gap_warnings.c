@@ -3,18 +3,16 @@
 #include <string.h>
 
 #include "common/base/clock.h"
+#include "replica/ctl/lib/history/history.h"
 #include "replica/ctl/lib/time_codes.h"
-#include "replica/history/reader/completeness.h"
 
-/* Returns the start of the current day or month if the query is for a name that dates from it,
- * and otherwise 0. */
-static uint64_t dated_since_ms(const struct event_query *q, const char *typed)
+uint64_t gap_warnings_name_since_ms(const char *name, const char *typed)
 {
     const char *all_dates = time_codes_pattern(typed);
     uint64_t ms = ctl_day_begin(clock_wall_ms());
     char date[CTL_TIME_SIZE];
 
-    if (all_dates == NULL || strcmp(all_dates, q->names.name) == 0 ||
+    if (all_dates == NULL || strcmp(all_dates, name) == 0 ||
         strstr(typed, "%Y") == NULL || strstr(typed, "%m") == NULL)
         return 0;
     for (; strstr(typed, "%d") == NULL && ms > 0; ms = ctl_day_begin(ms - 1)) {
@@ -25,80 +23,66 @@ static uint64_t dated_since_ms(const struct event_query *q, const char *typed)
     return ms;
 }
 
-static struct completeness_query query_of(const struct event_query *q, const char *typed)
+static void print(const struct completeness *result, bool with_downtime)
 {
-    const struct history_filter *filter = &q->options.filter;
-
-    return (struct completeness_query){
-        .since_ms = filter->has_since && filter->since_ms != 0 ? filter->since_ms
-                                                               : dated_since_ms(q, typed),
-        .until_ms = filter->has_until ? filter->until_ms : UINT64_MAX,
-        .kinds = q->kinds,
-        .names = q->names,
-        .missing_until_ms = history_extent(q->history)->missing_until_ms};
-}
-
-static enum ctl_exit print(const struct completeness_query *query, bool with_downtime)
-{
-    struct completeness result = {0};
-    enum ctl_exit code = CTL_OK;
-
-    if (completeness_check(query, &result) != ERR_OK) {
-        ctl_complain("out of memory");
-        code = CTL_FAILED;
-    } else if (completeness_lacks_usage(&result)) {
-        code = CTL_INCOMPLETE;
-    }
-    for (size_t i = 0; i < result.count; i++) {
+    for (size_t i = 0; i < result->count; i++) {
         char message[SHORTFALL_MESSAGE_SIZE];
 
-        shortfall_describe(&result.shortfall[i], true, message);
-        if (with_downtime || result.shortfall[i].cause != SHORTFALL_DOWN)
+        shortfall_describe(&result->shortfall[i], true, message);
+        if (with_downtime || result->shortfall[i].cause != SHORTFALL_DOWN)
             ctl_complain("%s", message);
     }
-    completeness_clear(&result);
-    return code;
 }
 
-static enum ctl_exit warn(struct ctl *ctl, struct completeness_query query,
-                          bool with_downtime)
+/* A node without peers has missed nothing while it was stopped. Its directory may still be
+ * an old copy, so the end of the log is worth a warning. Without --until, the range ends
+ * with the log, but a cluster may have counted on. */
+static void warn_of_log_end(const struct history_filter *filter, uint64_t last_ms,
+                            bool has_peers)
 {
-    json_t *status = NULL, *peers = NULL;
-    enum ctl_exit code = CTL_OK;
+    char when[CTL_TIME_SIZE];
 
-    if (ctl->node.running) {
-        code = ctl_request(ctl, ctl_plain_request("status"), &status);
-        if (code == CTL_OK)
-            code = ctl_request(ctl, ctl_plain_request("peers"), &peers);
-        query.peers = json_object_get(peers, "peers");
-        query.catching_up = json_get_true(status, "catching_up");
-    }
-    query.now_ms = clock_wall_ms();
-    if (code == CTL_OK)
-        code = print(&query, with_downtime);
-    json_decref(status);
-    json_decref(peers);
-    return code;
+    if (last_ms == 0 || !(filter->has_until ? filter->until_ms > last_ms : has_peers))
+        return;
+    ctl_format_clock(last_ms, when);
+    ctl_complain("the node is stopped, and its log ends at %s", when);
 }
 
-enum ctl_exit gap_warnings_for_report(struct ctl *ctl, const struct event_query *q,
-                                      const char *typed)
+enum ctl_exit gap_warnings_for_report(const struct ctl *ctl,
+                                      const struct history_filter *filter,
+                                      const struct report_result *result)
 {
-    const char *kind = ctl->cmdline->option[CTL_OPT_KIND];
-    struct completeness_query query = query_of(q, typed);
-
-    query.kinds = kind != NULL ? event_kind_bit(kind) : COMPLETENESS_REPORT_KINDS;
-    if (history_has_several_nodes(q->history))
-        query.cluster_log_end_ms = history_extent(q->history)->last_ms;
-    return warn(ctl, query, true);
+    if (!ctl->node.running)
+        warn_of_log_end(filter, result->completeness.log.last_ms, result->has_peers);
+    print(&result->completeness, true);
+    return completeness_lacks_usage(&result->completeness) ? CTL_INCOMPLETE : CTL_OK;
 }
 
 void gap_warnings_for_listing(struct ctl *ctl, const struct event_query *q,
                               const char *typed)
 {
     const char *const *option = ctl->cmdline->option;
-    const bool has_since = q->options.filter.has_since;
+    const struct history_filter *filter = &q->options.filter;
+    struct history_node node;
+    const struct completeness_query query = {
+        .since_ms = filter->since_ms != 0
+                        ? filter->since_ms
+                        : gap_warnings_name_since_ms(q->names.name, typed),
+        .until_ms = filter->has_until ? filter->until_ms : UINT64_MAX,
+        .kinds = q->kinds,
+        .names = q->names,
+        .node = &node,
+        .log = history_extent(q->history)};
+    struct completeness result = {0};
 
-    if (has_since || (option[CTL_OPT_LIMIT] == NULL && option[CTL_OPT_FROM] == NULL))
-        (void)warn(ctl, query_of(q, typed), has_since);
+    if (!filter->has_since &&
+        (option[CTL_OPT_LIMIT] != NULL || option[CTL_OPT_FROM] != NULL))
+        return;
+    if (history_get_node(ctl, &node) != CTL_OK)
+        return;
+    if (completeness_check(&query, &result) != ERR_OK)
+        ctl_complain("out of memory");
+    print(&result, filter->has_since);
+    completeness_clear(&result);
+    json_decref(node.peers);
 }

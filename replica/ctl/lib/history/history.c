@@ -6,6 +6,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "common/base/clock.h"
 #include "replica/dir/key.h"
 
 /* ---- the host ---- */
@@ -69,6 +70,28 @@ enum ctl_exit history_get_range(struct ctl *ctl, struct history_range *range)
     *range = history_range_of(status);
     json_decref(status);
     return CTL_OK;
+}
+
+/* The peers come first, so that the range has all that they are known to have sent. */
+enum ctl_exit history_get_node(struct ctl *ctl, struct history_node *node)
+{
+    json_t *peers = NULL, *status = NULL;
+    enum ctl_exit code;
+
+    *node = (struct history_node){.now_ms = clock_wall_ms()};
+    if (!ctl->node.running)
+        return history_get_range(ctl, &node->range);
+    code = ctl_request(ctl, ctl_plain_request("peers"), &peers);
+    if (code == CTL_OK)
+        code = ctl_request(ctl, ctl_plain_request("status"), &status);
+    if (code == CTL_OK) {
+        node->range = history_range_of(status);
+        node->peers = json_incref(json_object_get(peers, "peers"));
+        node->catching_up = json_get_true(status, "catching_up");
+    }
+    json_decref(peers);
+    json_decref(status);
+    return code;
 }
 
 /* ---- text form of log positions ---- */
