@@ -1,6 +1,8 @@
 #include "common/request/correction.h"
 
+#include <inttypes.h>
 #include <sodium.h>
+#include <stdio.h>
 #include <string.h>
 
 /* Maximum wait for etcd to confirm the counter's new value (a FINAL number). It is short
@@ -11,7 +13,7 @@ struct msg_request correction_request(const char *name, int32_t amount,
                                       const char *reason)
 {
     struct msg_request request = {.verb = VERB_COUNT,
-                                  .max = -1,
+                                  .correction = true,
                                   .amount = amount,
                                   .waits = true,
                                   .wait_ms = FINAL_WAIT_MS,
@@ -35,5 +37,52 @@ void correction_set_quota(struct msg_request *correction, const struct msg_reque
     correction->key_form = get->key_form;
     correction->country = get->country;
     correction->for_ms = get->for_ms;
-    correction->per = get->per;
+    correction->per = get->per == PER_LATEST ? PER_ANY : get->per;
+}
+
+bool correction_detect(const struct id *id, int64_t amount, bool has_receipt)
+{
+    return has_receipt || amount < 0 || id_is_correction(id);
+}
+
+/* ---- idempotency keys ---- */
+
+static struct id hash_key(const struct msg_request *correction, const char *key)
+{
+    return id_of_text(correction->name, correction->name_len, key, strlen(key));
+}
+
+static struct id http_id(const struct msg_request *correction, const char *key)
+{
+    struct id id = hash_key(correction, key);
+
+    id_mark_correction(&id);
+    return id;
+}
+
+/* A key of 32 hexadecimal digits is the id itself, which tallyctl prints for retries. Any
+ * other is hashed with the amount, so that a different correction is no retry. */
+static struct id tallyctl_id(const struct msg_request *correction, const char *key)
+{
+    char digits[sizeof "-2147483648"];
+    struct id id;
+
+    if (strlen(key) == ID_HEX &&
+        sodium_hex2bin(id.byte, sizeof id, key, ID_HEX, NULL, NULL, NULL) == 0)
+        return id;
+    id = hash_key(correction, key);
+    snprintf(digits, sizeof digits, "%" PRId32, correction->amount);
+    id = id_of_text((const char *)id.byte, sizeof id, digits, strlen(digits));
+    id_mark_correction(&id);
+    return id;
+}
+
+void correction_set_key(struct msg_request *correction, enum correction_interface from,
+                        const char *key)
+{
+    const struct id http = http_id(correction, key),
+                    tallyctl = tallyctl_id(correction, key);
+
+    correction->id = from == CORRECTION_HTTP ? http : tallyctl;
+    correction->other_id = from == CORRECTION_HTTP ? tallyctl : http;
 }

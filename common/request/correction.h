@@ -1,4 +1,4 @@
-/* common/request/correction.h: Builds a correction: a count that an operator makes, whose
+/* common/request/correction.h: Builds and recognizes a correction: a count that an operator makes, whose
  * amount may be negative and whose tag is its reason. */
 #ifndef COMMON_REQUEST_CORRECTION_H
 #define COMMON_REQUEST_CORRECTION_H
@@ -10,5 +10,16 @@ struct msg_request correction_request(const char *name, int32_t amount,
                                       const char *reason);
 /* Makes the correction apply to the quota that `get` reads. It then points into *get. */
 void correction_set_quota(struct msg_request *correction, const struct msg_request *get);
+
+enum correction_interface { CORRECTION_HTTP, CORRECTION_TALLYCTL };
+/* Derives `id` and `other_id` from a client's idempotency key. The two interfaces derive
+ * different ids, which must not change: an older node would count a repeat again. */
+void correction_set_key(struct msg_request *correction, enum correction_interface from,
+                        const char *key);
+
+/* Returns true if a count, in a message or in the log, is a correction. An id that the user
+ * gave in hexadecimal is not marked as one, but a quota stores a receipt for it. The tag
+ * never decides, because calls have tags too. */
+bool correction_detect(const struct id *id, int64_t amount, bool has_receipt);
 
 #endif

@@ -3,6 +3,8 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "common/request/correction.h"
+
 const char *status_name(enum status status)
 {
     switch (status) {
@@ -76,6 +78,7 @@ enum {
 enum {
     ASK_SHARED = 1,
     ASK_WAITS = 2,
+    ASK_PER_NONE = 2, /* in a get */
     ASK_PROVISIONAL = 4,
     ASK_FAILS = 8,
     ASK_RESENT = 16,
@@ -132,19 +135,39 @@ static void put_text(struct writer *w, const char *bytes, uint8_t len)
     write_bytes(w, bytes, len);
 }
 
+static bool is_get_without_period(const struct msg_request *request)
+{
+    return request->verb == VERB_GET && request->per == PER_NONE && request->for_ms == 0;
+}
+
+static int period_flags(const struct msg_request *request)
+{
+    if (is_get_without_period(request))
+        return ASK_PER_NONE;
+    return request->per == PER_LATEST ? 0 : request->per << ASK_PER_SHIFT;
+}
+
+static int64_t encoded_max(const struct msg_request *request)
+{
+    if (request->verb != VERB_COUNT || request->max_kind == MAX_HARD)
+        return request->max;
+    return request->max_kind == MAX_SOFT ? -1 - request->max : -1;
+}
+
 static uint16_t ask_flags(const struct msg_request *request)
 {
-    return (uint16_t)((request->shared ? ASK_SHARED : 0) |
-                      (request->waits ? ASK_WAITS : 0) |
-                      (request->late_provisional ? ASK_PROVISIONAL : 0) |
-                      (request->late_fails ? ASK_FAILS : 0) |
-                      (request->resent ? ASK_RESENT : 0) |
-                      (request->votes ? ASK_VOTES : 0) | (request->held ? ASK_HELD : 0) |
-                      (request->key_form != KEY_STORED ? ASK_KEY_FORM : 0) |
-                      (request->match_prefix ? ASK_PREFIX : 0) |
-                      (request->max_is_zero ? ASK_MAX_IS_ZERO : 0) |
-                      request->per << ASK_PER_SHIFT |
-                      (request->compares || request->rolling ? ASK_COMPARES : 0));
+    return (
+        uint16_t)((request->shared ? ASK_SHARED : 0) | (request->waits ? ASK_WAITS : 0) |
+                  (request->late_provisional ? ASK_PROVISIONAL : 0) |
+                  (request->late_fails ? ASK_FAILS : 0) |
+                  (request->resent ? ASK_RESENT : 0) | (request->votes ? ASK_VOTES : 0) |
+                  (request->held ? ASK_HELD : 0) |
+                  (request->key_form != KEY_STORED ? ASK_KEY_FORM : 0) |
+                  (request->match_prefix ? ASK_PREFIX : 0) |
+                  (request->max_kind == MAX_HARD && request->max == 0 ? ASK_MAX_IS_ZERO
+                                                                      : 0) |
+                  period_flags(request) |
+                  (request->compares || request->rolling ? ASK_COMPARES : 0));
 }
 
 void msg_put_request(struct writer *w, const struct msg_request *request)
@@ -156,7 +179,7 @@ void msg_put_request(struct writer *w, const struct msg_request *request)
     write_u64(w, request->correlation_id);
     write_u16(w, ask_flags(request));
     write_u32(w, (uint32_t)request->amount);
-    write_u64(w, (uint64_t)request->max);
+    write_u64(w, (uint64_t)encoded_max(request));
     write_u64(w, request->for_ms);
     put_text(w, request->name, request->name_len);
     put_text(w, request->of.bytes, request->of.len);
@@ -296,7 +319,7 @@ static void get_flags(struct reader *r, struct msg_request *request)
     request->compares = (flags & ASK_COMPARES) != 0 && !request->rolling;
     request->match_prefix = (flags & ASK_PREFIX) != 0;
     request->key_form = (flags & ASK_KEY_FORM) != 0 ? KEY_FROM_CALL : KEY_STORED;
-    request->max_is_zero = (flags & ASK_MAX_IS_ZERO) != 0;
+    request->max_kind = (flags & ASK_MAX_IS_ZERO) != 0 ? MAX_HARD : MAX_NONE;
     request->per = (uint8_t)(flags >> ASK_PER_SHIFT);
     if ((flags & ~ASK_FLAGS) != 0 || (request->late_provisional && request->late_fails))
         r->bad = true;
@@ -324,6 +347,38 @@ static void get_key_form(struct reader *r, struct msg_request *request)
     request->country = read_u16(r);
     if (request->key_form == KEY_STORED || request->key_form > KEY_FROM_EXPORT)
         r->bad = true;
+}
+
+static void decode_max(struct msg_request *request)
+{
+    if (request->verb != VERB_COUNT)
+        return;
+    if (request->max > 0) {
+        request->max_kind = MAX_HARD;
+    } else if (request->max < -1 && request->max >= -1 - TOTAL_MAX) {
+        request->max_kind = MAX_SOFT;
+        request->max = -1 - request->max;
+    } else {
+        request->max = 0;
+    }
+}
+
+static void decode_period(struct msg_request *request)
+{
+    if (!is_get_without_period(request))
+        return;
+    request->per = request->waits ? PER_NONE : PER_LATEST; /* ASK_PER_NONE */
+    request->waits = false;
+}
+
+/* No interface accepts wait= for a quota, so only correction_request() sets it. */
+static void decode_correction(struct msg_request *request)
+{
+    const bool wants_receipt =
+        msg_names_quota(request) && request->tag_len > 0 && request->waits;
+
+    request->correction = request->verb == VERB_COUNT &&
+                          correction_detect(&request->id, request->amount, wants_receipt);
 }
 
 enum err msg_read_request(struct reader *r, struct msg_request *request)
@@ -354,7 +409,11 @@ enum err msg_read_request(struct reader *r, struct msg_request *request)
         return ERR_MALFORMED;
     request->name_len = name.len;
     memcpy(request->name, name.bytes, name.len);
+    request->repeat = false;
     get_tag(request);
+    decode_max(request);
+    decode_period(request);
+    decode_correction(request);
     return ERR_OK;
 }
 

@@ -13,7 +13,10 @@
  *             4 joined), i64 number, i64 total, text (a u8 length and its bytes). With flag 8, which only a response to
  *             VERB_WATCH has, a page follows: a u16 length and its bytes
  *   POSITION  state to worker, ahead of the RESPONSEs it covers: position {stream [16], u64}
- * A REQUEST's flag 0x1000 is max_is_zero, and its three highest flags hold `per`.
+ * A REQUEST's three highest flags hold `per`. Only msg.c knows these encodings, which older state processes can read:
+ *  - A count's max is -1 for none, and -1 - N for the soft maximum N. Flag 0x1000 marks a hard maximum of 0.
+ *  - A get without a period is PER_LATEST, or PER_NONE if it has flag 2. Version 0.5.0 ignores that flag.
+ *  - A quota's count with both a tag and flag 2 is a correction. It has `other_id` in place of the voter.
  * In a count or get, flag 128 is `rolling`. Older state processes answer that request with STATUS_ERROR, whereas a new flag
  * would make them drop the whole message.
  * All members are always there. What a verb does not use is 0 or empty.
@@ -125,6 +128,8 @@ enum key_form {
 
 /* How the calendar bounds a quota. The numbers are part of the worker protocol. */
 enum per {
+    /* per=none: the total that never resets, unless for_ms is set. Without a key, that is
+     * the counter. */
     PER_NONE,
     /* per=, in the order of enum calendar_unit */
     PER_HOUR,
@@ -137,6 +142,15 @@ enum per {
     PER_DATED_MONTH,
     /* A correction, for the period that the key has. With VERB_FORGET: for all periods. */
     PER_ANY,
+    /* A get that names no period: it reads the total that was counted last. */
+    PER_LATEST,
+};
+
+/* What a count's `max` means. */
+enum max_kind {
+    MAX_NONE,
+    MAX_HARD, /* max=: the count is denied if the total would exceed it */
+    MAX_SOFT, /* soft-max=: listings show it, but it denies nothing */
 };
 
 struct msg_request {
@@ -157,10 +171,17 @@ struct msg_request {
     bool votes; /* it counts once for this voter, whatever its id */
     uint32_t wait_ms;
     int32_t amount;
-    struct id voter; /* id_of_voter(); all zero if it does not vote */
+    union {
+        struct id voter; /* if it votes: id_of_voter() */
+        /* The id that the other interface, HTTP or tallyctl, gives to the same correction of a
+     * quota; all zero if there is none. */
+        struct id other_id;
+    };
     /* As struct voter_ids has them: the voter may be known by these, or the request if it does not vote. */
     uint8_t spellings;
     struct id spelling[VOTER_SPELLINGS];
+    bool correction; /* see correction.h */
+    bool repeat; /* Set by the node and not sent: a quota has already counted this id. */
 
     /* ---- of notes ---- */
     bool compares;     /* `old` is to be there */
@@ -172,8 +193,8 @@ struct msg_request {
     /* Set by request_key_resolve() and not sent: all spellings of the key, or NULL. */
     const struct key_spellings *key_spellings;
     /* ---- */
-    int64_t max;      /* of a count, that its total may have; 0 or less: any will do */
-    bool max_is_zero; /* max=0 was given */
+    int64_t max;      /* a count's maximum total, or a limit's number of slots */
+    uint8_t max_kind; /* of a count: enum max_kind */
     uint8_t per;      /* enum per */
     bool rolling;     /* each count lasts for_ms, instead of joining the open window */
     /* Set by the node for a request that already has its slot of a limit, or a note's lock. */
@@ -184,22 +205,11 @@ struct msg_request {
     char tag[TAG_MAX_BYTES]; /* a count's `text` on the wire */
 };
 
-static inline bool msg_has_max(const struct msg_request *count)
-{
-    return count->max > 0 || count->max_is_zero;
-}
-
-/* A count's soft-max=N is sent as the `max` -1 - N, which older state processes take for none.
- * Returns N, or 0 if the count has no soft maximum. */
-static inline int64_t msg_soft_max(const struct msg_request *count)
-{
-    return count->max < -1 && count->max >= -1 - TOTAL_MAX ? -1 - count->max : 0;
-}
-
 /* Returns true if the options of a count or get make it a request for a quota. */
 static inline bool msg_names_quota(const struct msg_request *request)
 {
-    return request->of.len > 0 || request->for_ms > 0 || request->per != PER_NONE;
+    return request->of.len > 0 || request->for_ms > 0 ||
+           (request->per != PER_NONE && request->per != PER_LATEST);
 }
 
 /* Set the ids that voter_parse() wrote. For a request that votes, those for VOTER_ONCE come last. */

@@ -34,7 +34,8 @@ static enum denial implied_denial(const struct msg_request *request,
         return DENIAL_FULL;
     if (request->compares)
         return DENIAL_MISMATCH;
-    return msg_has_max(request) && response->total > request->max - request->amount
+    return request->max_kind == MAX_HARD &&
+                   response->total > request->max - request->amount
                ? DENIAL_MAX
                : DENIAL_OTHER;
 }

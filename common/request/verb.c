@@ -42,8 +42,8 @@ const struct verb_option_spec verb_options[VERB_OPTIONS] = {
         {"for", "DURATION", "time to live, such as 30m, 24h or 30d",
          "expected a duration: a whole number and one unit, such as 90m, 24h or 30d",
          false},
-    [VERB_OPTION_PER] = {"per", "UNIT", "a quota per calendar hour, day, week or month",
-                         "expected hour, day, week or month", false},
+    [VERB_OPTION_PER] = {"per", "UNIT", "a quota per hour, day, week or month, or none",
+                         "expected hour, day, week or month, or none", false},
     [VERB_OPTION_ROLLING] = {"rolling", "yes",
                              "a rolling window: each count expires on its own",
                              "expected yes or no; the length of the window goes in for",
@@ -51,6 +51,9 @@ const struct verb_option_spec verb_options[VERB_OPTIONS] = {
     [VERB_OPTION_SOFT_MAX] = {"soft-max", "N",
                               "the maximum to show for a quota, without denying",
                               "expected a number from 0 to 4611686018427387904", true},
+    [VERB_OPTION_CALL_DETAILS] = {"call-details", "TEXT",
+                                  "itemize a call: SECONDS/NUMBER/CALLID",
+                                  "expected SECONDS/NUMBER/CALLID", false},
     [VERB_OPTION_IF] = {"if", "OLD", "only if the current value is OLD; empty: if unset",
                         NOTE_EXPECTED_TEXT, false},
     [VERB_OPTION_DEFAULT] = {"default", "TEXT", "value to return if nothing is stored",
@@ -96,7 +99,8 @@ const struct verb_spec verb_specs[VERBS] = {
                                  [VERB_OPTION_FOR] = VERB_ANYWHERE,
                                  [VERB_OPTION_PER] = VERB_ANYWHERE,
                                  [VERB_OPTION_ROLLING] = VERB_ANYWHERE,
-                                 [VERB_OPTION_SOFT_MAX] = VERB_IN_CALL}},
+                                 [VERB_OPTION_SOFT_MAX] = VERB_IN_CALL,
+                                 [VERB_OPTION_CALL_DETAILS] = VERB_IN_CALL}},
     [VERB_GET] = {.number = VERB_GET,
                   .name = "get",
                   .name_member = "name",
@@ -176,6 +180,9 @@ static const struct combination_rule {
     {.when = VERB_HAS(FOR),
      .rejects = VERB_HAS(PER),
      .message = "cannot be combined with for: a quota has one period"},
+    {.when = VERB_HAS_PER_NONE,
+     .rejects = VERB_HAS(FOR),
+     .message = "cannot be combined with per=none: expected one period"},
     {.when = VERB_HAS(ROLLING),
      .unless = VERB_HAS(FOR),
      .rejects = VERB_HAS(ROLLING),
@@ -190,9 +197,10 @@ static const struct combination_rule {
     {.verb = &verb_specs[VERB_COUNT],
      .when = QUOTA_OPTIONS,
      .rejects = ~(QUOTA_OPTIONS | VERB_HAS(ROLLING) | VERB_HAS(BY) | VERB_HAS(ID) |
-                  VERB_HAS(MAX) | VERB_HAS(SOFT_MAX)),
+                  VERB_HAS(MAX) | VERB_HAS(SOFT_MAX) | VERB_HAS(TAG) |
+                  VERB_HAS(CALL_DETAILS) | VERB_HAS_PER_NONE),
      .hides_value = true,
-     .message = "a count with of, for or per accepts only by, id and max"},
+     .message = "a count with of, for or per accepts only by, id and max, and a tag"},
     {.when = VERB_HAS(VOTE),
      .unless = VERB_HAS(ONCE),
      .rejects = VERB_HAS(VOTE),
@@ -333,6 +341,8 @@ static bool parse_tag(const char *text, size_t len, struct msg_request *request)
  * overflow and appear to be in the past. */
 static bool parse_for(const char *text, struct msg_request *request)
 {
+    if (request->per == PER_LATEST)
+        request->per = PER_NONE;
     return value_duration_parse(text, &request->for_ms) == ERR_OK &&
            request->for_ms > 0 && request->for_ms <= NOTE_FOR_MAX_MS;
 }
@@ -341,10 +351,11 @@ const char *const verb_calendar_units[] = {"hour", "day", "week", "month"};
 
 static bool parse_per(const char *text, struct msg_request *request)
 {
+    request->per = PER_NONE;
     for (int per = PER_HOUR; per <= PER_MONTH; per++)
         if (strcasecmp(text, verb_calendar_units[per - PER_HOUR]) == 0)
             request->per = (uint8_t)per;
-    return request->per != PER_NONE;
+    return request->per != PER_NONE || strcasecmp(text, "none") == 0;
 }
 
 /* Parses `rolling`. HTTP clients encode a boolean as true, True or 1. */
@@ -372,6 +383,13 @@ bool verb_looks_like_months(const char *text, size_t len)
     return len >= 2 && text[len - 1] == 'M';
 }
 
+struct msg_request verb_new_request(uint8_t verb)
+{
+    return (struct msg_request){.verb = verb,
+                                .amount = verb == VERB_COUNT ? 1 : 0,
+                                .per = verb == VERB_GET ? PER_LATEST : PER_NONE};
+}
+
 const char *verb_parse_option(enum verb_option option, const char *text, size_t len,
                               struct msg_request *request)
 {
@@ -387,11 +405,11 @@ const char *verb_parse_option(enum verb_option option, const char *text, size_t 
         break;
     case VERB_OPTION_MAX:
         valid = parse_digits(text, len, TOTAL_MAX, &request->max);
-        request->max_is_zero = valid && request->max == 0;
+        request->max_kind = MAX_HARD;
         break;
     case VERB_OPTION_SOFT_MAX:
         valid = parse_digits(text, len, TOTAL_MAX, &request->max);
-        request->max = valid ? -1 - request->max : -1;
+        request->max_kind = MAX_SOFT;
         break;
     case VERB_OPTION_TAG:
         valid = parse_tag(text, len, request);
@@ -428,6 +446,7 @@ const char *verb_parse_option(enum verb_option option, const char *text, size_t 
         break;
     case VERB_OPTION_OF:
         return len > 0 ? key_check(text, len) : verb_options[option].expected;
+    case VERB_OPTION_CALL_DETAILS:
     case VERB_OPTION_ID:
     case VERB_OPTION_ONCE:
     case VERB_OPTIONS:
@@ -619,9 +638,7 @@ bool verb_parse_request(const struct verb_spec *verb, enum verb_context context,
     struct verb_conflict conflict;
     unsigned given = 0;
 
-    *request = verb->number == VERB_COUNT
-                   ? (struct msg_request){.verb = VERB_COUNT, .amount = 1, .max = -1}
-                   : (struct msg_request){.verb = verb->number};
+    *request = verb_new_request(verb->number);
     if (!parse_name(verb, context, &args->name, request, error) ||
         (verb->has_value && !parse_value(context, &args->value, request, error)))
         return false;
@@ -634,6 +651,8 @@ bool verb_parse_request(const struct verb_spec *verb, enum verb_context context,
     }
     if (request->late_fails)
         given |= VERB_HAS_LATE_FAIL;
+    if ((given & VERB_HAS(PER)) != 0 && request->per == PER_NONE)
+        given = (given & ~VERB_HAS(PER)) | VERB_HAS_PER_NONE;
     if (!request->rolling)
         given &= ~VERB_HAS(ROLLING);
     if (!verb_check_combination(verb->number, given, &conflict)) {

@@ -44,6 +44,7 @@ enum verb_option {
     VERB_OPTION_PER,
     VERB_OPTION_ROLLING,
     VERB_OPTION_SOFT_MAX,
+    VERB_OPTION_CALL_DETAILS,
     VERB_OPTION_IF,
     VERB_OPTION_DEFAULT,
     VERB_OPTION_MATCH,
@@ -105,10 +106,13 @@ enum { VERB_USAGE_SIZE = 256, VERB_ERROR_SIZE = 320 }; /* buffer sizes, includin
 /* Formats the verb's synopsis as a call script step: "count [COUNTER] [by=N] ...". */
 void verb_format_usage(const struct verb_spec *verb, char usage[VERB_USAGE_SIZE]);
 
+/* Returns a request with the defaults that apply if the user gives no option. */
+struct msg_request verb_new_request(uint8_t verb);
+
 /* Parses the value of one option into *request. Returns NULL on success, or a static
  * error message. For `if`, *request points into `text`, which must outlive it.
  *
- * `vote`, `of` and `default` are validated but not stored, and `id` and `once` are
+ * `vote`, `of` and `default` are validated but not stored, and `call-details`, `id` and `once` are
  * ignored. To derive ids and keys from `id`, `once` and `of`, use verb_parse_request()
  * or, in a call, server/call/voter_id_args.h and server/call/note_step.h. */
 const char *verb_parse_option(enum verb_option option, const char *text, size_t len,
@@ -119,9 +123,10 @@ const char *verb_parse_option(enum verb_option option, const char *text, size_t 
 const char *verb_parse_slots(const char *text, size_t len, int64_t *max);
 
 /* A set of options has the bit 1U << option for each member. For late=fail, it has
- * VERB_HAS_LATE_FAIL in addition to VERB_HAS(LATE). */
+ * VERB_HAS_LATE_FAIL in addition to VERB_HAS(LATE). For per=none, which does not make a counter a quota, it has VERB_HAS_PER_NONE instead of VERB_HAS(PER). */
 #define VERB_HAS(name)     (1U << VERB_OPTION_##name)
 #define VERB_HAS_LATE_FAIL (1U << VERB_OPTIONS)
+#define VERB_HAS_PER_NONE  (2U << VERB_OPTIONS)
 
 /* Returns the set of those options among of, for, per and rolling that are in effect in
  * *request. */
@@ -129,7 +134,7 @@ static inline unsigned verb_quota_options(const struct msg_request *request)
 {
     return (request->of.len > 0 ? VERB_HAS(OF) : 0) |
            (request->for_ms > 0 ? VERB_HAS(FOR) : 0) |
-           (request->per != PER_NONE ? VERB_HAS(PER) : 0) |
+           (request->per != PER_NONE && request->per != PER_LATEST ? VERB_HAS(PER) : 0) |
            (request->rolling ? VERB_HAS(ROLLING) : 0);
 }
 

@@ -9,7 +9,9 @@ enum {
     /* The step that a script's options are expanded to also passes on each option that the script
      * does not set. This limit must grow with every new option, or working scripts would exceed it. */
     SCRIPT_LINE_MAX =
-        CONF_LINE_MAX + sizeof " rolling=${arg.rolling} soft-max=${arg.soft-max}" - 1,
+        CONF_LINE_MAX +
+        sizeof " rolling=${arg.rolling} soft-max=${arg.soft-max} call-details=${arg.call-details}" -
+        1,
     DRAFT_PIECES_MAX =
         SCRIPT_LINE_MAX, /* of one line: each takes a byte of it at least */
 };

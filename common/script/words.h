@@ -5,7 +5,7 @@
 #include "common/script/draft.h"
 
 enum {
-    WORDS_MAX = 14,             /* of one line */
+    WORDS_MAX = 15,             /* of one line */
     OPTIONS_MAX = VERB_OPTIONS, /* of one verb */
 };
 

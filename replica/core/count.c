@@ -282,7 +282,7 @@ bool core_fits(const struct core *core, size_t ops, size_t space)
 static bool exceeds_max(const struct core *core, const struct msg_request *request,
                         struct msg_response *response)
 {
-    if (!msg_has_max(request))
+    if (request->max_kind != MAX_HARD)
         return false;
     response->total =
         counters_admitted_total(core_counters(core), request->name, request->name_len);
@@ -422,8 +422,8 @@ enum core_verdict core_count(struct core *core, const struct msg_request *reques
 
     if (verdict == CORE_RESPONDED)
         core_keep_below(request->max, response);
-    if ((request->late_fails || request->wait_ms > 0) &&
-        !id_is_correction(&request->id) && core_status(core) == STATUS_PROVISIONAL &&
+    if ((request->late_fails || request->wait_ms > 0) && !request->correction &&
+        core_status(core) == STATUS_PROVISIONAL &&
         !giver_row(core_giver(core))->uses_etcd)
         warning_report(
             WARNING_IGNORED, request->name, request->name_len,

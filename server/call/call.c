@@ -706,7 +706,7 @@ void call_answered(struct call *call, const struct msg_response *response, int64
     }
     call->counted_before = is_count && response->repeat;
     call->at_max = is_count && response->status == STATUS_DENIED && !response->closed &&
-                   msg_has_max(&call->out.request);
+                   call->out.request.max_kind == MAX_HARD;
     finish_count_step(call, response, is_count ? response->number : response->total,
                       is_count ? count_error_detail(call, response) : NULL, unix_s, todo);
 }

@@ -3,6 +3,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "common/request/call_details.h"
 #include "common/request/warning.h"
 #include "server/call/interpolate.h"
 #include "server/call/last_error_text.h"
@@ -85,6 +86,30 @@ static void expand_tag(const struct call *call, const struct script_text *text,
     request->tag_len = tag_write(tag, len, request->tag);
 }
 
+/* Expands call-details= into the tag. This cannot fail either. */
+static void expand_call_details(const struct call *call, const struct script_text *text,
+                                int64_t unix_s, struct msg_request *request)
+{
+    char value[CALL_DETAILS_OPTION_MAX];
+    bool has_empty = false;
+    size_t len;
+
+    interpolate_text(call, text, unix_s, value, sizeof value, &len, &has_empty);
+    if (len == 0)
+        return;
+    if (request->tag_len > 0) {
+        warning_report(
+            WARNING_IGNORED, request->name, request->name_len,
+            "call-details is not stored, because the count has a tag: remove one");
+        return;
+    }
+    request->tag_len = call_details_to_tag(value, len, request->tag);
+    if (request->tag_len == 0)
+        warning_report(WARNING_IGNORED, request->name, request->name_len,
+                       "call-details is not stored: %s",
+                       verb_options[VERB_OPTION_CALL_DETAILS].expected);
+}
+
 /* Expands of=, the key that selects whose quota is used. Anonymous callers are rejected,
  * because they would all share one quota. */
 static bool expand_of(struct call *call, const struct script_text *of, int64_t unix_s,
@@ -117,13 +142,26 @@ static bool expand_other_options(struct call *call, const struct script_step *st
                                  int64_t unix_s, struct msg_request *request)
 {
     const unsigned handled = VERB_HAS(BY) | VERB_HAS(ID) | VERB_HAS(MAX) | VERB_HAS(OF) |
-                             VERB_HAS(TAG) | VERB_HAS(ONCE) | VERB_HAS(VOTE);
+                             VERB_HAS(TAG) | VERB_HAS(ONCE) | VERB_HAS(VOTE) |
+                             VERB_HAS(CALL_DETAILS);
 
     for (enum verb_option o = 0; o < VERB_OPTIONS; o++)
         if ((handled & 1U << o) == 0 && step->option[o].count > 0 &&
             !expand_option(call, step, o, unix_s, request))
             return false;
     return true;
+}
+
+static bool gives_per_none(const struct call *call, const struct script_step *step,
+                           int64_t unix_s, const struct msg_request *request)
+{
+    char value[sizeof "none"];
+    bool has_empty = false;
+    size_t len;
+
+    interpolate_text(call, &step->option[VERB_OPTION_PER], unix_s, value, sizeof value,
+                     &len, &has_empty);
+    return len > 0 && request->per == PER_NONE;
 }
 
 static bool check_combination(struct call *call, const struct script_step *step,
@@ -141,6 +179,8 @@ static bool check_combination(struct call *call, const struct script_step *step,
     /* An empty period counts as absent, and so does rolling=no. */
     given = (given & ~(VERB_HAS(FOR) | VERB_HAS(PER) | VERB_HAS(ROLLING))) |
             verb_quota_options(request);
+    if (gives_per_none(call, step, unix_s, request))
+        given |= VERB_HAS_PER_NONE;
     if (verb_check_combination(request->verb, given, &conflict))
         return true;
     if (!conflict.hides_value)
@@ -169,7 +209,7 @@ bool count_step_build_count(struct call *call, const struct script_step *step,
     /* upper bound for wait=: three quarters of answer-time */
     const unsigned max_wait_ms = call->limits->answer_ms / 4 * 3;
 
-    *request = (struct msg_request){.verb = VERB_COUNT, .amount = 1, .max = -1};
+    *request = verb_new_request(VERB_COUNT);
     if (!count_step_expand_name(call, "counter", &step->text, unix_s, request->name,
                                 &request->name_len) ||
         !expand_option(call, step, VERB_OPTION_BY, unix_s, request) ||
@@ -188,13 +228,14 @@ bool count_step_build_count(struct call *call, const struct script_step *step,
     }
     mark_dated_quota(call, step, request);
     expand_tag(call, &step->option[VERB_OPTION_TAG], unix_s, request);
+    expand_call_details(call, &step->option[VERB_OPTION_CALL_DETAILS], unix_s, request);
     return true;
 }
 
 bool count_step_build_get(struct call *call, const struct script_step *step,
                           int64_t unix_s, struct msg_request *request)
 {
-    *request = (struct msg_request){.verb = VERB_GET};
+    *request = verb_new_request(VERB_GET);
     return count_step_expand_name(call, "counter", &step->text, unix_s, request->name,
                                   &request->name_len) &&
            expand_other_options(call, step, unix_s, request) &&

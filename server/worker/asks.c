@@ -193,7 +193,7 @@ static void write_for_release(struct ask *ask, struct writer *w)
 
     key_regular_spellings(&request, &s);
     request.of = (struct msg_text){s.key[s.released].bytes, s.key[s.released].len};
-    if (request.max_is_zero)
+    if (request.max_kind == MAX_HARD && request.max == 0)
         ask->unsupported = STATUS_DENIED;
     else if (request.match_prefix || request.rolling ||
              (request.compares && request.late_fails) ||
@@ -201,11 +201,13 @@ static void write_for_release(struct ask *ask, struct writer *w)
         ask->unsupported = request.resent && verb_writes(request.verb)
                                ? STATUS_UNKNOWN
                                : STATUS_UNAVAILABLE;
-    if (ask->unsupported != 0)
+    if (ask->unsupported != 0) {
         request.verb = 0;
+        request.max_kind = MAX_NONE;
+    }
     request.key_form = KEY_STORED;
-    request.per = PER_NONE;
-    request.match_prefix = request.max_is_zero = request.rolling = false;
+    request.per = request.verb == VERB_GET ? PER_LATEST : PER_NONE;
+    request.match_prefix = request.rolling = false;
     msg_put_request(w, &request);
 }
 

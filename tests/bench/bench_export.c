@@ -143,6 +143,7 @@ static void count_quota(struct msg_request *request, uint64_t number)
     request->of = (struct msg_text){key, (uint8_t)strlen(key)};
     request->for_ms = day_s * 1000;
     request->max = 1000000;
+    request->max_kind = MAX_HARD;
 }
 
 /* Calls take turns: one ends, and then another begins. */

@@ -148,8 +148,7 @@ static void put_count(struct door *d, struct writer *w, const char *name)
     struct msg_request req = {.verb = VERB_COUNT,
                               .correlation_id = d->question++,
                               .heard = d->heard,
-                              .amount = 1,
-                              .max = -1};
+                              .amount = 1};
     uint64_t words[2] = {next_random(d), next_random(d)};
 
     memcpy(req.id.byte, words, sizeof req.id.byte);

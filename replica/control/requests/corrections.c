@@ -38,27 +38,22 @@ struct target {
     unsigned period;        /* an enum name_period, or 0 if the node has to choose */
 };
 
-/* A count names the total without a period by giving none. A correction then means the key's
- * only total, so it has per=none instead. Returns false, with a message in `error`. */
-static bool parse_target(const json_t *json, struct target *target,
-                         char error[VERB_ERROR_SIZE])
+/* Returns false, with a message in `error`. */
+static bool parse_target(const struct core *core, const json_t *json,
+                         struct target *target, char error[VERB_ERROR_SIZE])
 {
-    const bool is_endless = strcmp(json_get_text(json, "per", ""), "none") == 0;
-    json_t *copy = json_copy((json_t *)json);
-    bool valid;
+    struct msg_request *get = &target->get;
 
-    if (is_endless)
-        json_object_del(copy, "per");
-    valid = control_options_parse(copy, &verb_specs[VERB_GET], &target->options,
-                                  &target->get, error);
-    json_decref(copy);
-    if (!valid)
+    if (!control_options_parse(json, &verb_specs[VERB_GET], &target->options, get, error))
         return false;
-    target->period = is_endless ? NAME_PERIOD_NONE : control_request_period(&target->get);
-    if (!is_endless || (target->get.of.len > 0 && target->get.for_ms == 0))
+    target->period = get->per == PER_NONE && get->for_ms == 0
+                         ? NAME_PERIOD_NONE
+                         : control_request_period(get);
+    if (target->period != NAME_PERIOD_NONE || get->of.len > 0 ||
+        (core_name_kinds(core, get->name, get->name_len) & NAME_COUNTER) != 0)
         return true;
     snprintf(error, VERB_ERROR_SIZE,
-             "per=none: expected a key in \"of\", and no \"for\"");
+             "per=none: expected a key in \"of\", or the name of a counter");
     return false;
 }
 
@@ -70,6 +65,8 @@ static unsigned find_kind(const struct core *core, const struct target *target)
     const unsigned kinds = core_name_kinds(core, get->name, get->name_len);
     const unsigned quota = get->of.len > 0 ? NAME_KEYED_QUOTA : NAME_QUOTA;
 
+    if (!msg_names_quota(get) && get->per == PER_NONE)
+        return kinds & NAME_COUNTER;
     if (!msg_names_quota(get))
         return core_name_meaning(core, get->name, get->name_len,
                                  NAME_COUNTER | NAME_QUOTA)
@@ -195,8 +192,7 @@ static struct msg_request build_request(const struct control_view *view,
         remarks_warn(WARNING_IGNORED, "the end of the reason was cut off: only 64 bytes "
                                       "are stored, including the token's name");
     request = correction_request(name, (int32_t)json_get_number(json, "by"), reason);
-    request.id = id_of_text(name, request.name_len, key, strlen(key));
-    id_mark_correction(&request.id);
+    correction_set_key(&request, CORRECTION_HTTP, key);
     return request;
 }
 
@@ -218,7 +214,7 @@ static json_t *do_correct(const struct control_view *view, const json_t *json)
     if (json_object_get(json, "rolling") != NULL)
         return control_invalid(
             "\"rolling\": a correction expires with the oldest count: give only \"for\"");
-    if (!parse_target(json, &target, error))
+    if (!parse_target(view->core, json, &target, error))
         return control_invalid(error);
     if (invalid != NULL)
         return control_invalid(invalid);
@@ -235,8 +231,6 @@ static json_t *do_correct(const struct control_view *view, const json_t *json)
     if (refusal != NULL)
         return refusal;
     warn_of_duration(view, &target.get);
-    if (target.period == 0)
-        target.get.per = PER_ANY;
     if (is_quota)
         correction_set_quota(&request, &target.get);
     node->run(node->arg, &request, target.options.wait_ms);

@@ -110,7 +110,8 @@ static json_t *get_quota(const struct control_view *view, const json_t *json)
 static bool means_counter(const struct control_view *view, const json_t *json,
                           const char *name)
 {
-    struct msg_request get = {.verb = VERB_GET, .name_len = (uint8_t)strlen(name)};
+    struct msg_request get = {
+        .verb = VERB_GET, .per = PER_LATEST, .name_len = (uint8_t)strlen(name)};
 
     if (json_object_get(json, "caller") != NULL)
         return false;

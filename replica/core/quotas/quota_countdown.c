@@ -69,7 +69,8 @@ static enum reading classify(const struct quota_window *own,
     const uint64_t old_unit = quota_round_unit_ms(old_ms),
                    new_unit = quota_round_unit_ms(new_ms);
     const int round_count = (old_unit != 0) + (new_unit != 0);
-    const bool have_max = request->max > 0 && window->max > 0;
+    const bool have_max =
+        request->max_kind == MAX_HARD && request->max > 0 && window->max > 0;
     const bool same_max = have_max && request->max == window->max;
     /* A shorter fixed period would limit nothing unless its maximum were lower. */
     const bool max_fits =

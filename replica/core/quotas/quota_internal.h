@@ -1,5 +1,6 @@
 /* replica/core/quotas/quota_internal.h: Shared by the files that implement quotas.h.
  *   quotas.c            requests and responses
+ *   quota_target.c      which key and period a request refers to
  *   quota_countdown.c   whether a for= is a fixed period or a countdown
  *   quota_totals.c      which records count towards the total of a period at a given time
  *   quota_period.c      the length and precision of periods
@@ -27,6 +28,39 @@ struct quota_choice {
     uint64_t period;
     bool ambiguous; /* the request could also mean another period */
 };
+
+/* ---- quota_target.c ---- */
+
+/* What a request refers to. */
+struct quota_target {
+    struct quota_index *index;
+    struct quota_key key; /* of the request's record */
+    struct quota *quota;  /* NULL if the key has no records */
+    uint64_t period;
+    bool ambiguous; /* the request could also mean another period */
+};
+
+/* Returns the period that the request names with for= or per=, or by omitting them. */
+uint64_t quota_named_period(const struct msg_request *request);
+struct quota_target quota_target_of(const struct core *core,
+                                    const struct msg_request *request);
+/* Returns the record with the request's id, or NULL, and sets t->key to its key. One id
+ * may be counted in several periods, so the key has an id that is derived from both. Older
+ * releases look for the id itself, so the first period uses that until all are upgraded. */
+struct quota_record *quota_target_record(const struct core *core, struct quota_target *t,
+                                         const struct msg_request *request);
+/* A correction stops no call, so it is refused rather than guessed. */
+bool quota_is_ambiguous_correction(const struct quota_target *t,
+                                   const struct msg_request *request);
+void quota_warn_of_period(const struct quota_target *t,
+                          const struct msg_request *request);
+/* Returns the expiry time of a new count, or 0 for never. open_ms is that of the window
+ * that is already open, if any. */
+uint64_t quota_expiry_of(const struct core *core, const struct quota_target *t,
+                         const struct msg_request *request, uint64_t open_ms);
+/* Returns quota_value.stale_s for a new count. A correction takes that of the key's other counts. */
+uint64_t quota_stale_time_of(const struct core *core, const struct quota_target *t,
+                             const struct msg_request *request);
 
 /* ---- quota_period.c ---- */
 

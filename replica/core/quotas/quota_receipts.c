@@ -16,13 +16,6 @@ enum { DIGEST_BYTES = 10 }; /* of a receipt's id */
 /* No request can name this key, because it is a control character. */
 static const struct msg_text reserved_key = {"\1", 1};
 
-/* The id does not identify a correction, because tallyctl add accepts any id in hexadecimal.
- * But no other count of a quota may have the tag and the wait that correction_request() sets. */
-static bool is_correction(const struct msg_request *request)
-{
-    return request->tag_len > 0 && request->waits;
-}
-
 /* One id may correct several keys and periods. A receipt's id is therefore a hash of the
  * correction's id and key, followed by the period, which fits into the remaining bytes. */
 static struct quota_key receipt_key(const struct msg_request *request, uint64_t period)
@@ -47,7 +40,7 @@ struct quota_receipt quota_receipt_find(const struct core *core,
                                         uint64_t period)
 {
     struct quota_receipt r = {.applies =
-                                  is_correction(request) && !MUTANT(quota_skip_receipt)};
+                                  request->correction && !MUTANT(quota_skip_receipt)};
     /* Without a period, the original may have gone to another total than the node would
      * choose today, so a receipt of any period matches. */
     const bool any_period = request->per == PER_ANY && !MUTANT(match_todays_period);

@@ -88,6 +88,11 @@ struct id quota_key_id(const struct quota_key *key)
     return id;
 }
 
+void quota_key_set_id(struct quota_key *key, struct id id)
+{
+    memcpy(key->bytes + key->prefix_len, id.byte, ID_BYTES);
+}
+
 bool quota_is_key(const char *key, uint8_t len)
 {
     enum { TAIL_BYTES = 2 + ID_BYTES };

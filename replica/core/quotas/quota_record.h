@@ -52,7 +52,7 @@ static inline bool quota_is_receipt(const struct quota_value *value)
 enum { QUOTA_EXPIRY_GRACE_MS = 2000 };
 
 enum { QUOTA_VALUE_MAX = 6 * 10 + TAG_MAX_BYTES };
-/* Encodes the value and the reason for a correction, and returns the length. */
+/* Encodes the value and a count's tag or a correction's reason, and returns the length. */
 uint8_t quota_value_write(const struct quota_value *value, const struct msg_text *reason,
                           char bytes[QUOTA_VALUE_MAX]);
 /* Decodes a value. Like version 0.1.0, it takes malformed bytes for a count of 1. */
@@ -69,6 +69,7 @@ struct quota_key {
 enum { QUOTA_KEY_KIND = 'c' };
 struct quota_key quota_key_of(const struct msg_request *request, const struct id *id);
 struct id quota_key_id(const struct quota_key *key);
+void quota_key_set_id(struct quota_key *key, struct id id);
 /* Returns true if `key`, of the limits component's map, belongs to a quota. */
 bool quota_is_key(const char *key, uint8_t len);
 

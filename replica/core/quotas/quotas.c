@@ -1,10 +1,8 @@
 #include "replica/core/quotas/quotas.h"
 
-#include <ctype.h>
 #include <string.h>
 
 #include "common/base/minmax.h"
-#include "common/conf/value.h"
 #include "common/request/key.h"
 #include "common/request/note_validation.h"
 #include "common/request/refusal.h"
@@ -14,66 +12,6 @@
 #include "replica/core/quotas/quota_internal.h"
 #include "replica/core/request_key.h"
 
-/* What a request refers to. */
-struct target {
-    struct quota_index *index;
-    struct quota_key key; /* of the request's record */
-    struct quota *quota;  /* NULL if the key has no records */
-    uint64_t period;
-    bool ambiguous; /* the request could also mean another period */
-};
-
-/* Returns the period that the request names with for= or per=, or by omitting them. */
-static uint64_t period_of(const struct msg_request *request)
-{
-    if (request->per >= PER_HOUR && request->per <= PER_MONTH)
-        return QUOTA_CALENDAR + (uint64_t)(request->per - PER_HOUR);
-    return request->for_ms > 0 ? QUOTA_DURATION + request->for_ms : QUOTA_ENDLESS;
-}
-
-/* Returns true if the request leaves it to the node to choose the period. */
-static bool takes_any_period(const struct msg_request *request)
-{
-    return request->per == PER_ANY ||
-           (request->verb == VERB_GET && period_of(request) == QUOTA_ENDLESS);
-}
-
-/* Returns the period in which the name was counted last, for a key that has no total. */
-static uint64_t period_of_name(const struct quota_index *index,
-                               const struct msg_request *request)
-{
-    const struct quota_name *name =
-        quota_index_find_name(index, request->name, request->name_len);
-
-    return name != NULL && name->period != QUOTA_LEGACY ? name->period : QUOTA_ENDLESS;
-}
-
-static struct target target_of(const struct core *core, const struct msg_request *request)
-{
-    struct target t = {.index = quotas_index(core),
-                       .key = quota_key_of(request, &request->id)};
-    struct quota_choice choice = {.period = period_of(request)};
-
-    t.quota = quota_index_find(t.index, t.key.bytes, t.key.prefix_len);
-    if (takes_any_period(request) && quota_is_live(t.quota, core_wall(core)))
-        choice = quota_latest_period(t.quota, core_wall(core));
-    else if (takes_any_period(request))
-        choice.period = period_of_name(t.index, request);
-    else if (choice.period >= QUOTA_DURATION &&
-             (!request->rolling || MUTANT(quota_guess_rolling)))
-        choice = quota_resolve_duration(t.quota, request, core_wall(core));
-    t.period = choice.period;
-    t.ambiguous = choice.ambiguous;
-    return t;
-}
-
-/* A correction stops no call, so it is refused rather than guessed. */
-static bool is_ambiguous_correction(const struct target *t,
-                                    const struct msg_request *request)
-{
-    return request->per == PER_ANY && t->ambiguous;
-}
-
 static void warn_of_shared_name(const struct msg_request *request)
 {
     warning_report(
@@ -81,55 +19,9 @@ static void warn_of_shared_name(const struct msg_request *request)
         "the name is both a counter and a quota, and get reads whichever was counted last: give the quota a second name or, if the counter is a mistake, set it to 0 and retire it");
 }
 
-static void warn_of_period(const struct target *t, const struct msg_request *request)
-{
-    char duration[VALUE_NUMBER_SIZE];
-
-    if (!t->ambiguous || request->per == PER_ANY)
-        return;
-    if (takes_any_period(request)) {
-        warning_report(
-            WARNING_AMBIGUOUS, request->name, request->name_len,
-            "the quota has several periods, and get read the one that was counted last: add the period, such as per=day, or use a second name");
-        return;
-    }
-    value_number_format(request->for_ms, value_period, duration);
-    warning_report(
-        WARNING_AMBIGUOUS, request->name, request->name_len,
-        "for=%s may be a countdown or a fixed period, and %s: write a countdown as per=day (or hour, week, month), or give a fixed period a second name",
-        duration,
-        t->period == period_of(request) ? "got its own total"
-                                        : "shared the total of another duration");
-}
-
 static bool has_counter(const struct core *core, const struct msg_request *request)
 {
     return quota_has_rival_counter(core, request->name, request->name_len);
-}
-
-static void set_id(struct quota_key *key, struct id id)
-{
-    memcpy(key->bytes + key->prefix_len, id.byte, ID_BYTES);
-}
-
-/* Returns the record with the request's id, or NULL, and sets t->key to its key. One id
- * may be counted in several periods, so the key has an id that is derived from both. Older
- * releases look for the id itself, so the first period uses that until all are upgraded. */
-static struct quota_record *find_record(const struct core *core, struct target *t,
-                                        const struct msg_request *request)
-{
-    const uint64_t salt = request->verb == VERB_FORGET ? QUOTA_RESET
-                          : request->per == PER_ANY || MUTANT(quota_share_ids)
-                              ? QUOTA_LEGACY
-                              : t->period;
-    struct quota_record *record = quota_find_count(t->quota, &request->id, salt);
-
-    if (record != NULL)
-        set_id(&t->key, record->id);
-    else if (!core_has_member_below(core, READS_QUOTAS) ||
-             quota_find_record(t->quota, &request->id) != NULL)
-        set_id(&t->key, quota_derive_id(&request->id, salt));
-    return record;
 }
 
 /* ---- the pending block ---- */
@@ -177,13 +69,13 @@ static struct counter_key new_keys_key(const struct msg_request *request)
 
 /* ---- capacity ---- */
 
-static bool is_new_key(const struct core *core, const struct target *t)
+static bool is_new_key(const struct core *core, const struct quota_target *t)
 {
     return (t->quota == NULL || !t->quota->uses_space) &&
            !get_pending(core, t->key.bytes, t->key.prefix_len).exists;
 }
 
-static bool may_add_key(const struct core *core, const struct target *t,
+static bool may_add_key(const struct core *core, const struct quota_target *t,
                         const struct msg_request *request)
 {
     const struct counter_key key = new_keys_key(request);
@@ -234,11 +126,11 @@ bool quotas_intercept(const struct core *core, const struct msg_request *request
         return request->per == PER_ANY;
     if (msg_names_quota(request))
         return true;
-    if (request->verb != VERB_GET ||
+    if (request->per != PER_LATEST ||
         (name = quota_index_find_name(quotas_index(core), request->name,
                                       request->name_len)) == NULL)
         return false;
-    quota = target_of(core, request).quota;
+    quota = quota_target_of(core, request).quota;
     if (has_counter(core, request)) {
         if (quota_shadows_counter(core, quota) || quota_is_live(quota, core_wall(core)))
             warn_of_shared_name(request);
@@ -251,27 +143,28 @@ bool quotas_intercept(const struct core *core, const struct msg_request *request
 bool quotas_has_key(const struct core *core, const struct msg_request *request,
                     bool legacy_only)
 {
-    struct target t = target_of(core, request);
+    struct quota_target t = quota_target_of(core, request);
 
     if (legacy_only)
         return quota_total(t.quota, QUOTA_LEGACY, core_wall(core)).exists ||
-               (request->verb == VERB_FORGET && find_record(core, &t, request) != NULL);
+               (request->verb == VERB_FORGET &&
+                quota_target_record(core, &t, request) != NULL);
     return quota_is_live(t.quota, core_wall(core)) ||
-           find_record(core, &t, request) != NULL ||
+           quota_target_record(core, &t, request) != NULL ||
            get_pending(core, t.key.bytes, t.key.prefix_len).exists;
 }
 
 void quotas_read(const struct core *core, const struct msg_request *request,
                  struct msg_response *response)
 {
-    const struct target t = target_of(core, request);
+    const struct quota_target t = quota_target_of(core, request);
 
     *response =
         (struct msg_response){.id = request->id, .status = entries_status(core, request)};
     response->number = response->total =
         quota_total(t.quota, t.period, core_wall(core)).amount;
-    warn_of_period(&t, request);
-    if (is_ambiguous_correction(&t, request))
+    quota_warn_of_period(&t, request);
+    if (quota_is_ambiguous_correction(&t, request))
         refusal_set(response, REFUSAL_AMBIGUOUS_PERIOD, 0);
 }
 
@@ -296,80 +189,18 @@ static uint64_t now_s(const struct core *core)
     return max_u64(core_wall(core) / 1000, 1);
 }
 
-static void put_marker(struct core *core, const struct target *t,
+static void put_marker(struct core *core, const struct quota_target *t,
                        const struct msg_request *request, uint64_t type, int64_t amount)
 {
     const uint64_t rank = next_rank(core, t->index);
     struct quota_key key = t->key;
 
-    set_id(&key, quota_derive_id(&request->id, type == QUOTA_RESET ? type : rank));
+    quota_key_set_id(&key,
+                     quota_derive_id(&request->id, type == QUOTA_RESET ? type : rank));
     quota_put(
         core, &key, (struct entry){.rank = rank},
         &(struct quota_value){.type = type, .amount = amount, .since_s = now_s(core)},
         NULL);
-}
-
-/* Returns the expiry time of a new count, or 0 for never. open_ms is that of the window
- * that is already open, if any. */
-static uint64_t expiry_of(const struct core *core, const struct target *t,
-                          const struct msg_request *request, uint64_t open_ms)
-{
-    const struct calendar *calendar = &t->index->calendar;
-
-    if (t->period >= QUOTA_DURATION) {
-        const uint64_t ends_ms = core_wall(core) + t->period - QUOTA_DURATION;
-
-        if (request->rolling && !MUTANT(quota_fix_rolling))
-            return quota_rolling_expiry(core_wall(core), t->period - QUOTA_DURATION);
-        return open_ms == 0 || MUTANT(slide_quota) ? ends_ms : min_u64(open_ms, ends_ms);
-    }
-    if (t->period - QUOTA_CALENDAR < CALENDAR_UNITS)
-        return calendar->ends_ms[t->period - QUOTA_CALENDAR];
-    return request->per == PER_ANY ? open_ms : 0;
-}
-
-/* Returns the unit of the current date that the name contains, as in calls-2026-12 or
- * calls-20261224, or CALENDAR_UNITS if it contains none. */
-static enum calendar_unit find_date(const struct calendar *calendar,
-                                    const struct msg_request *request)
-{
-    enum { MONTH_LEN = sizeof "YYYYMM" - 1 };
-    char name[NAME_MAX_BYTES];
-    bool follows_digit[NAME_MAX_BYTES];
-    size_t len = 0;
-
-    if (calendar->date[0] == '\0')
-        return CALENDAR_UNITS;
-    for (size_t i = 0; i < request->name_len; i++)
-        if (strchr("-_./", request->name[i]) == NULL) {
-            follows_digit[len] = i > 0 && isdigit((unsigned char)request->name[i - 1]);
-            name[len++] = request->name[i];
-        }
-    if (memmem(name, len, calendar->date, strlen(calendar->date)) != NULL)
-        return CALENDAR_DAY;
-    /* The six digits of a month occur by chance inside phone and account numbers. */
-    for (size_t i = 0; i + MONTH_LEN <= len; i++)
-        if (!follows_digit[i] && memcmp(name + i, calendar->date, MONTH_LEN) == 0)
-            return CALENDAR_MONTH;
-    return CALENDAR_UNITS;
-}
-
-/* Returns quota_value.stale_s for a new count. A correction takes that of the key's other counts. */
-static uint64_t stale_time_of(const struct core *core, const struct target *t,
-                              const struct msg_request *request)
-{
-    const struct calendar *calendar = &t->index->calendar;
-    enum calendar_unit unit =
-        request->per == PER_DATED_DAY ? CALENDAR_DAY : CALENDAR_MONTH;
-
-    if (request->per == PER_ANY && quota_is_live(t->quota, core_wall(core))) {
-        const uint64_t stale_s = quota_stale_s(t->quota, core_wall(core));
-
-        return stale_s != UINT64_MAX ? stale_s : 0;
-    }
-    if (request->per != PER_DATED_DAY && request->per != PER_DATED_MONTH)
-        unit = find_date(calendar, request);
-    return unit != CALENDAR_UNITS ? calendar->next_ends_ms[unit] / 1000 : 0;
 }
 
 static void deny(const struct core *core, const struct msg_request *request,
@@ -398,15 +229,15 @@ static bool refuse_for_version(const struct core *core, struct msg_response *res
 }
 
 /* Returns true, after completing *response, if the count cannot be added to `total`. */
-static bool refuse_count(const struct core *core, const struct target *t,
+static bool refuse_count(const struct core *core, const struct quota_target *t,
                          const struct msg_request *request, int64_t total,
                          struct msg_response *response)
 {
     const int64_t sum = total + request->amount;
 
-    if (is_ambiguous_correction(t, request))
+    if (quota_is_ambiguous_correction(t, request))
         refusal_set(response, REFUSAL_AMBIGUOUS_PERIOD, 0);
-    else if (msg_has_max(request) && sum > request->max)
+    else if (request->max_kind == MAX_HARD && sum > request->max)
         deny(core, request, total, response);
     else if (sum > TOTAL_MAX || sum < -TOTAL_MAX)
         refusal_set(response, REFUSAL_TOTAL_RANGE, total);
@@ -419,7 +250,7 @@ static bool refuse_count(const struct core *core, const struct target *t,
 }
 
 /* Records the first write to the key in the pending block. */
-static void open_key(struct core *core, const struct target *t,
+static void open_key(struct core *core, const struct quota_target *t,
                      const struct msg_request *request)
 {
     const struct counter_key key = new_keys_key(request);
@@ -433,7 +264,7 @@ static void open_key(struct core *core, const struct target *t,
 
 /* Makes `get` read this quota instead of a counter of the same name, which the pending
  * block may have created or changed. */
-static void shadow_counter(struct core *core, const struct target *t,
+static void shadow_counter(struct core *core, const struct quota_target *t,
                            const struct msg_request *request)
 {
     const int64_t total =
@@ -448,12 +279,11 @@ static void shadow_counter(struct core *core, const struct target *t,
 
 /* Counts a request whose id is new, or has expired along with its record `old`. */
 static enum core_verdict
-count_new(struct core *core, const struct target *t, const struct quota_record *old,
+count_new(struct core *core, const struct quota_target *t, const struct quota_record *old,
           const struct quota_receipt *receipt, const struct msg_request *request,
           uint64_t completion_id, size_t space, struct msg_response *response)
 {
     const struct quota_total total = quota_total(t->quota, t->period, core_wall(core));
-    const int64_t soft_max = MUTANT(quota_hide_soft_max) ? 0 : msg_soft_max(request);
     const size_t staged_len = t->key.prefix_len + sizeof t->period;
     struct quota_key staged = t->key;
     enum core_verdict verdict = CORE_RESPONDED;
@@ -488,14 +318,16 @@ count_new(struct core *core, const struct target *t, const struct quota_record *
     if (old != NULL)
         quota_drop(core, old);
     entry = (struct entry){.rank = next_rank(core, t->index),
-                           .ends_ms = expiry_of(core, t, request, pending.ends_ms)};
+                           .ends_ms = quota_expiry_of(core, t, request, pending.ends_ms)};
     value = (struct quota_value){
         .type = type,
         .amount = request->amount,
-        .max = request->max > 0 ? request->max : soft_max,
+        .max = MUTANT(quota_hide_soft_max) && request->max_kind == MAX_SOFT
+                   ? 0
+                   : request->max,
         .since_s = now_s(core),
         .number = response->total + request->amount,
-        .stale_s = type == QUOTA_ENDLESS ? stale_time_of(core, t, request) : 0};
+        .stale_s = type == QUOTA_ENDLESS ? quota_stale_time_of(core, t, request) : 0};
     quota_put(core, &t->key, entry, &value,
               &(struct msg_text){request->tag, request->tag_len});
     quota_receipt_put(core, receipt, entry.rank, &value);
@@ -507,7 +339,7 @@ count_new(struct core *core, const struct target *t, const struct quota_record *
 
 /* Handles a request whose id has been counted. If another node counted it, this node
  * cannot tell whether all agree on that node's block, so it awaits a block of its own. */
-static enum core_verdict count_again(struct core *core, const struct target *t,
+static enum core_verdict count_again(struct core *core, const struct quota_target *t,
                                      const struct quota_record *record,
                                      const struct msg_request *request,
                                      uint64_t completion_id, size_t space,
@@ -521,7 +353,7 @@ static enum core_verdict count_again(struct core *core, const struct target *t,
         response->status = STATUS_ERROR;
         return CORE_RESPONDED;
     }
-    again.held = !request->resent;
+    again.repeat = !request->resent;
     if (record->final || core_trusted_count(core) == 0 ||
         (stream != NULL && stream->own > 0) || !core_copies_available(core) ||
         !entries_fit(core, 1, space) || MUTANT(quota_skip_barrier))
@@ -531,7 +363,7 @@ static enum core_verdict count_again(struct core *core, const struct target *t,
 }
 
 /* Responds to the repeat of a correction whose record has been merged or dropped. */
-static void repeat_correction(const struct core *core, const struct target *t,
+static void repeat_correction(const struct core *core, const struct quota_target *t,
                               const struct quota_record *receipt,
                               const struct msg_request *request,
                               struct msg_response *response)
@@ -561,17 +393,17 @@ static enum core_verdict reset(struct core *core, const struct msg_request *requ
                                uint64_t completion_id, size_t space,
                                struct msg_response *response)
 {
-    struct target targets[1 + KEY_SPELLINGS_MAX];
+    struct quota_target targets[1 + KEY_SPELLINGS_MAX];
     struct msg_request spelled = *request;
     enum core_verdict verdict = CORE_RESPONDED;
     size_t count = 0, cursor = 0;
 
     do {
-        struct target *t = &targets[count++];
+        struct quota_target *t = &targets[count++];
         const struct quota_record *marker;
 
-        *t = target_of(core, &spelled);
-        marker = find_record(core, t, &spelled);
+        *t = quota_target_of(core, &spelled);
+        marker = quota_target_record(core, t, &spelled);
         if (marker != NULL)
             return count_again(core, t, marker, request, completion_id, space, response);
     } while (
@@ -579,7 +411,7 @@ static enum core_verdict reset(struct core *core, const struct msg_request *requ
     if (refuse_for_version(core, response) ||
         entries_cannot_write(core, count, space, response, &verdict))
         return verdict;
-    for (const struct target *t = targets; t < targets + count; t++) {
+    for (const struct quota_target *t = targets; t < targets + count; t++) {
         put_marker(core, t, request, QUOTA_RESET, 0);
         set_pending(core, t->key.bytes, t->key.prefix_len,
                     (struct pending){.is_reset = true});
@@ -589,7 +421,7 @@ static enum core_verdict reset(struct core *core, const struct msg_request *requ
 
 /* Returns true if the pending block has a reset of the key, or may open a window that this
  * count would join. */
-static bool depends_on_pending(const struct core *core, const struct target *t)
+static bool depends_on_pending(const struct core *core, const struct quota_target *t)
 {
     const struct pending pending = get_pending(core, t->key.bytes, t->key.prefix_len);
 
@@ -603,10 +435,10 @@ enum core_verdict quotas_submit(struct core *core, const struct msg_request *req
                                 uint64_t completion_id, size_t space,
                                 struct msg_response *response)
 {
-    struct target t = target_of(core, request);
-    const struct quota_record *record = find_record(core, &t, request);
+    struct quota_target t = quota_target_of(core, request);
+    const struct quota_record *record = quota_target_record(core, &t, request);
     const struct quota_receipt receipt = quota_receipt_find(
-        core, request, request->per == PER_ANY ? t.period : period_of(request));
+        core, request, request->per == PER_ANY ? t.period : quota_named_period(request));
     const struct id id = quota_key_id(&t.key), receipt_id = quota_key_id(&receipt.key);
     struct msg_request resolved = *request;
 
@@ -623,10 +455,10 @@ enum core_verdict quotas_submit(struct core *core, const struct msg_request *req
         return CORE_SEAL_FIRST;
     if (request->verb == VERB_FORGET)
         return reset(core, request, completion_id, space, response);
-    warn_of_period(&t, request);
+    quota_warn_of_period(&t, request);
     if (request->of.len == 0 && has_counter(core, request))
         warn_of_shared_name(request);
-    if (t.period >= QUOTA_DURATION && !takes_any_period(request)) {
+    if (t.period >= QUOTA_DURATION && request->per != PER_ANY) {
         /* By the time of the response, a countdown might resolve differently. */
         resolved.for_ms = t.period - QUOTA_DURATION;
         request = &resolved;
@@ -660,11 +492,12 @@ static int64_t number_of(const struct quota_record *record, uint64_t period,
 }
 
 /* Checks a count against those that other nodes wrote at the same time. */
-static void check_race(const struct core *core, const struct target *t,
+static void check_race(const struct core *core, const struct quota_target *t,
                        struct quota_record *record, const struct msg_request *request,
                        struct msg_response *response)
 {
-    const bool is_soft = msg_soft_max(request) > 0 && !MUTANT(quota_enforce_soft_max);
+    const bool is_soft = request->max_kind == MAX_SOFT && !MUTANT(quota_enforce_soft_max);
+    const bool is_prepaid = request->max_kind == MAX_HARD && request->max == 0;
     const int64_t max = is_soft ? 0 : record->value.max;
     /* The period may have ended while the count waited. */
     const uint64_t wall_ms = record->ends_ms != 0
@@ -680,10 +513,10 @@ static void check_race(const struct core *core, const struct target *t,
     if (wall_ms < core_wall(core) && response->number < record->value.number)
         response->number = record->value.number;
     /* A record stores max=0 like no maximum. */
-    if ((max == 0 && (!request->max_is_zero || MUTANT(quota_overdraw))) ||
+    if ((max == 0 && (!is_prepaid || MUTANT(quota_overdraw))) ||
         MUTANT(quota_check_first))
         return;
-    if (response->number > max && !request->held) {
+    if (response->number > max && !request->repeat) {
         const int64_t before = response->number - record->value.amount;
 
         deny(core, request, before < max ? before : max, response);
@@ -694,7 +527,7 @@ static void check_race(const struct core *core, const struct target *t,
                (response->total > max &&
                 ranking_may_have_jumped(core, &t->index->ranking, record->rank))) {
         response->status = STATUS_PROVISIONAL;
-    } else if (response->total > max && !request->held) {
+    } else if (response->total > max && !request->repeat) {
         /* The total includes later counts that their nodes are about to deny. */
         response->total = response->number;
     }
@@ -703,8 +536,8 @@ static void check_race(const struct core *core, const struct target *t,
 void quotas_settle(const struct core *core, const struct msg_request *request,
                    struct msg_response *response)
 {
-    struct target t = target_of(core, request);
-    struct quota_record *record = find_record(core, &t, request);
+    struct quota_target t = quota_target_of(core, request);
+    struct quota_record *record = quota_target_record(core, &t, request);
 
     if (request->verb == VERB_FORGET)
         return;
@@ -716,7 +549,7 @@ void quotas_settle(const struct core *core, const struct msg_request *request,
         refusal_set(response, REFUSAL_DENIED_BEFORE, 0);
         return;
     }
-    response->repeat = request->held;
+    response->repeat = request->repeat;
     response->number = record->value.number;
     response->total = quota_total(t.quota, t.period, core_wall(core)).amount;
     if (record->final)

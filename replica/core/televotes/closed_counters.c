@@ -49,8 +49,7 @@ bool core_counter_is_closed(const struct core *core, const char *name, uint8_t l
 bool core_counter_denies(const struct core *core, const struct msg_request *count)
 {
     if (core_voting(core)->closed.count == 0 ||
-        !is_closed_vote(core, count->name, count->name_len) ||
-        id_is_correction(&count->id))
+        !is_closed_vote(core, count->name, count->name_len) || count->correction)
         return false;
     if (core_counter_is_closed(core, count->name, count->name_len))
         return true;

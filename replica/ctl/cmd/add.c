@@ -2,7 +2,6 @@
  * amount and logs the reason. */
 #include <bsd/stdlib.h>
 #include <inttypes.h>
-#include <sodium.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -21,44 +20,21 @@ static bool parse_amount(const char *text, int32_t *amount)
     return *amount != 0;
 }
 
-/* Derives the request id from an idempotency key. It also covers the amount,
- * so that a different correction is not dropped as a retry. */
-static struct id derive_id(const struct ctl_cmdline *cmdline, const char *text,
-                           int32_t amount)
-{
-    const char *name = cmdline->arg[0];
-    struct id id = id_of_text(name, (uint8_t)strlen(name), text, strlen(text));
-    char digits[16];
-
-    snprintf(digits, sizeof digits, "%" PRId32, amount);
-    id = id_of_text((const char *)id.byte, sizeof id, digits, strlen(digits));
-    id_mark_correction(&id);
-    return id;
-}
-
-static enum ctl_exit parse_id(const struct ctl_cmdline *cmdline, int32_t amount,
-                              struct id *id)
+/* Without --id, the request keeps its random id. */
+static enum ctl_exit parse_id(const char *text, struct msg_request *request)
 {
     enum { COPY_ERROR_DIGITS = 4 };
-    const char *text = cmdline->option[CTL_OPT_ID];
     const size_t len = text != NULL ? strlen(text) : 0;
 
-    if (text == NULL) {
-        randombytes_buf(id, sizeof *id);
-        id_mark_correction(id);
+    if (text == NULL)
         return CTL_OK;
-    }
     if (len == 0)
         return ctl_usage_error("--id: expected text, such as a ticket number");
-    if (strspn(text, "0123456789abcdefABCDEF") < len ||
-        abs((int)len - ID_HEX) > COPY_ERROR_DIGITS) {
-        *id = derive_id(cmdline, text, amount);
-        return CTL_OK;
-    }
+    correction_set_key(request, CORRECTION_TALLYCTL, text);
     /* Taking a miscopied ID for a new key would apply the correction twice. */
-    if (len != ID_HEX ||
-        sodium_hex2bin(id->byte, sizeof id->byte, text, len, NULL, NULL, NULL) != 0 ||
-        id_is_zero(id))
+    if (strspn(text, "0123456789abcdefABCDEF") == len &&
+        abs((int)len - ID_HEX) <= COPY_ERROR_DIGITS &&
+        (len != ID_HEX || id_is_zero(&request->id)))
         return ctl_usage_error(
             "--id %s looks like a miscopied ID: expected the %d hexadecimal digits that were printed",
             text, ID_HEX);
@@ -70,7 +46,6 @@ static enum ctl_exit parse_args(const struct ctl *ctl, struct msg_request *reque
     const struct ctl_cmdline *cmdline = ctl->cmdline;
     const char *reason = cmdline->option[CTL_OPT_REASON];
     int32_t amount;
-    struct id id;
 
     if (!ctl_check_names(cmdline->arg, 1))
         return CTL_USAGE;
@@ -81,11 +56,8 @@ static enum ctl_exit parse_args(const struct ctl *ctl, struct msg_request *reque
         return ctl_usage_error("a correction needs a --reason for the log");
     if (!ctl_check_reason(reason))
         return CTL_USAGE;
-    if (parse_id(cmdline, amount, &id) != CTL_OK)
-        return CTL_USAGE;
     *request = correction_request(cmdline->arg[0], amount, reason);
-    request->id = id;
-    return CTL_OK;
+    return parse_id(cmdline->option[CTL_OPT_ID], request);
 }
 
 /* ---- output ---- */

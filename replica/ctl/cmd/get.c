@@ -31,9 +31,6 @@ static enum ctl_exit get_run(struct ctl *ctl)
 
     if (!ctl_check_names(cmdline->arg, cmdline->arg_count))
         return CTL_USAGE;
-    if (cmdline->option[CTL_OPT_PER] != NULL &&
-        strcmp(cmdline->option[CTL_OPT_PER], "none") == 0)
-        return ctl_usage_error("--per none: expected hour, day, week or month");
     table_begin(&table, &ctl_totals_layout, ctl->format);
     for (int i = 0; i < cmdline->arg_count && !ctl_out_broken(); i++) {
         json_t *counter;

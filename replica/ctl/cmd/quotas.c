@@ -45,37 +45,15 @@ static bool is_listed(struct ctl *ctl, const char *component, const char *name,
 
 /* ---- add, set and forget ---- */
 
-/* Only add takes --per none. set would have to read that total, which a get cannot name. */
-static bool names_no_period(const struct ctl_cmdline *cmdline)
-{
-    const char *per = cmdline->option[CTL_OPT_PER];
-
-    return per != NULL && strcmp(per, "none") == 0 &&
-           strcmp(cmdline->command, "add") == 0;
-}
-
-static enum ctl_exit parse_options(const struct ctl *ctl, const char *name,
-                                   struct quota_target *target)
-{
-    struct ctl_cmdline cmdline = *ctl->cmdline;
-    const struct ctl parsed = {.cmdline = &cmdline};
-
-    if (names_no_period(&cmdline)) {
-        if (cmdline.option[CTL_OPT_OF] == NULL || cmdline.option[CTL_OPT_FOR] != NULL)
-            return ctl_usage_error("--per none: expected a key in --of, and no --for");
-        cmdline.option[CTL_OPT_PER] = NULL;
-    }
-    target->given = (struct verb_args){0};
-    return ctl_component_parse_options(&parsed, &verb_specs[VERB_GET], name,
-                                       &target->given, &target->get);
-}
-
 static enum ctl_exit parse_target(struct ctl *ctl, const char *name,
                                   struct quota_target *target)
 {
     json_t *status;
-    enum ctl_exit code = parse_options(ctl, name, target);
+    enum ctl_exit code;
 
+    target->given = (struct verb_args){0};
+    code = ctl_component_parse_options(ctl, &verb_specs[VERB_GET], name, &target->given,
+                                       &target->get);
     if (code == CTL_OK)
         code = ctl_request(ctl, json_pack("{s:s}", "do", "status"), &status);
     if (code != CTL_OK)
@@ -83,8 +61,7 @@ static enum ctl_exit parse_target(struct ctl *ctl, const char *name,
     target->get.country =
         (uint16_t)json_get_number(json_object_get(status, "settings"), "country");
     json_decref(status);
-    if (target->get.for_ms == 0 && target->get.per == PER_NONE &&
-        !names_no_period(ctl->cmdline))
+    if (target->get.per == PER_LATEST)
         target->get.per = PER_ANY;
     randombytes_buf(&target->get.id, sizeof target->get.id);
     randombytes_buf(&target->get.correlation_id, sizeof target->get.correlation_id);
@@ -120,6 +97,18 @@ static enum ctl_exit inspect_quota(struct ctl *ctl, const char *name,
     return CTL_OK;
 }
 
+/* Without a key, --per none names a counter. If there is none, the key was forgotten. */
+static enum ctl_exit require_counter(struct ctl *ctl, const char *name)
+{
+    struct command_name found;
+    const enum ctl_exit code = command_name_lookup(ctl, name, &found);
+
+    if (code != CTL_OK || (found.kinds > 0 && (found.kinds & NAME_COUNTER) != 0))
+        return code;
+    return ctl_usage_error(
+        "--per none: expected a key in --of, or the name of a counter");
+}
+
 enum ctl_exit quota_target_parse(struct ctl *ctl, const char *name,
                                  struct quota_target *target)
 {
@@ -134,11 +123,16 @@ enum ctl_exit quota_target_parse(struct ctl *ctl, const char *name,
     target->lacks_key = found.kinds > 0 && (found.kinds & NAME_KEYED_QUOTA) != 0;
     if (code != CTL_OK || found.means != NAME_QUOTA)
         return code;
-    target->applies = true;
     code = parse_target(ctl, name, target);
-    return code == CTL_OK && (target->get.per == PER_ANY || names_no_period(ctl->cmdline))
-               ? inspect_quota(ctl, name, target)
-               : code;
+    if (code != CTL_OK)
+        return code;
+    target->applies = msg_names_quota(&target->get);
+    if (!target->applies)
+        return require_counter(ctl, name);
+    if (target->get.per == PER_ANY ||
+        (target->get.per == PER_NONE && target->get.for_ms == 0))
+        return inspect_quota(ctl, name, target);
+    return CTL_OK;
 }
 
 enum { QUOTED_OPTION_SIZE = 32 + 4 * OF_MAX_BYTES };

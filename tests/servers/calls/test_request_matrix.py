@@ -19,7 +19,7 @@ from support.request_interfaces import client_request, command, route, script, w
 # A valid value for each option of common/request/verb.h.
 OPTIONS = {"by": 3, "id": "order-1", "tag": "red", "wait": "1s", "late": "fail", "once": "4930123456", "vote": "poll",
            "max": 6, "of": "k1", "for": "2h", "per": "month", "if": "old", "default": "fallback", "match": "prefix",
-           "rolling": "yes", "soft-max": 2}
+           "rolling": "yes", "soft-max": 2, "call-details": "61//call.1"}
 SYNTAXES = ("y%Y", "agi_callerid", "x-agi_callerid", "${callerid}")
 
 COUNTER, VOTE, UNKNOWN = "counter", "vote", "unknown"
@@ -95,6 +95,11 @@ def stops_at_max(cell, _):
 def logs_tag(cell, option):
     cell.send(**option)
     return option["tag"] in cell.node.ctl("log", "--counter", cell.counter).stdout
+
+
+def logs_call(cell, option):
+    cell.send(**option)
+    return "61s id=call.1" in cell.node.ctl("log", "--counter", cell.counter).stdout
 
 
 def joins_vote(cell, _):
@@ -236,7 +241,8 @@ def with_wait(effects):
 COUNT = for_all_kinds({None: adds(1), "by": adds(3), "id": adds(1, requests=2), "tag": logs_tag, "wait": is_parsed,
                        "late": is_parsed, "once": adds(1, requests=2), "vote": joins_vote, "max": stops_at_max,
                        "of": changes_quota, "for": changes_quota, "per": changes_quota, "rolling": rolls,
-                       "soft-max": shows_soft_max})
+                       "soft-max": shows_soft_max, "call-details": logs_call})
+CALLS_ONLY = ("late", "soft-max", "call-details")
 GET = {None: (reads, [COUNTER, QUOTA]), "of": (reads, [KEYED_QUOTA]), "for": (reads_period, [QUOTA]),
        "per": (reads_period, [QUOTA]), "rolling": (reads_rolling, [QUOTA])}
 RECALL = {**keyed(reads, NOTES), "default": (reads_default, [NOTE]), "match": (reads_prefix, [KEYED_NOTE])}
@@ -256,7 +262,7 @@ SCRIPTS = table(script, [
     ("limit", for_all_kinds({None: takes_slot, "of": takes_slot}), {"value": 9}), ("free", keyed(removes, LIMITS)),
     ("hits/{}", only(COUNT, "once", "vote")), ("vote/{}", only(COUNT, "once", "vote"), {}, "-1")])
 COMMANDS = table(command, [
-    ("count {}", without(COUNT, "wait", "late", "soft-max")), ("get {}", GET),
+    ("count {}", without(COUNT, "wait", *CALLS_ONLY)), ("get {}", GET),
     ("recall {}", without(RECALL, "default")),
     ("remember {}", without(REMEMBER, "id"), NEW), ("forget {}", keyed(removes, NOTES, QUOTAS)),
     ("forget {} --quota", keyed(removes, QUOTAS)), ("forget {} --all --yes", plain(removes, *NOTES, *QUOTAS)),
@@ -275,11 +281,11 @@ WAITING_COMMANDS = table(waiting_command, [
 READING_COMMANDS = [operation for title, operation in (COMMANDS | WAITING_COMMANDS).items() if title.split()[0] in
                     "get recall counters notes quotas limits log export when watch".split()]
 CLIENT_REQUESTS = table(client_request, [
-    ("count", with_wait(without(COUNT, "late", "soft-max"))), ("get", GET),
+    ("count", with_wait(without(COUNT, *CALLS_ONLY))), ("get", GET),
     ("recall", without(RECALL, "default")),
     ("remember", with_wait(REMEMBER), NEW), ("forget", with_wait(FORGET))])
 ROUTES = table(route, [
-    ("POST /v1/counters/{name}", with_wait(without(COUNT, "late", "soft-max"))), ("GET /v1/counters/{name}", GET),
+    ("POST /v1/counters/{name}", with_wait(without(COUNT, *CALLS_ONLY))), ("GET /v1/counters/{name}", GET),
     ("GET /v1/notes/{name}", without(RECALL, "default")), ("PUT /v1/notes/{name}", with_wait(REMEMBER), NEW),
     ("POST /v1/notes/{name}", with_wait(REMEMBER), NEW), ("DELETE /v1/notes/{name}", with_wait(FORGET)),
     ("DELETE /v1/quotas/{name}", with_wait(keyed(removes, QUOTAS))),

@@ -273,14 +273,14 @@ class Quotas(LimitTest):
     def test_invalid_quota_arguments_are_rejected_with_the_cause(self):
         node = self.node().start()
         for args, cause in ((("of=",), "a caller without a number"), (("for=soon",), "expected a duration"),
-                            (("of=x", "tag=web"), "tag=: a count with of, for or per accepts only by, id and max"),
+                            (("of=x", "wait=1s"), "wait=: a count with of, for or per accepts only by, id and max"),
                             (("for=1h", "per=day"), "per=day: cannot be combined with for"),
                             (("for=1h", "once=agi_callerid"), "accepts only by, id and max")):
             variables = call(node, "count", ["faxes", *args]).variables
             self.assertEqual(variables["TALLY_STATUS"], "ERROR", args)
             self.assertIn(cause, variables["TALLY_ERROR"])
         self.assertIn("accepts only by, id and max",
-                      node.ctl("count", "faxes", "--of", "x", "--tag", "web", check=False).stderr)
+                      node.ctl("count", "faxes", "--of", "x", "--once", "web", check=False).stderr)
         self.assertIn("cannot be combined", call(node, "get", ["faxes", "for=1h", "per=day"]).variables["TALLY_ERROR"])
         self.assertIn("cannot be combined", node.ctl("get", "faxes", "--for", "1h", "--per", "day", check=False).stderr)
         self.assertEqual(self.count(node, "plain", "for=", "per=", "tag=web")[0], "FINAL")

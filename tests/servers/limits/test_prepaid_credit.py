@@ -45,18 +45,15 @@ class FirstTopUp(ServerTest):
             self.assertIn("already at 0", node.ctl("add", name, "-1", "--of", "210", "--reason", "refund").stderr)
         self.assertIn("--per none avoids this warning", top_up(node, "--of", "201").stderr)
 
-    def test_per_none_names_the_total_without_a_period_and_other_requests_refuse_it(self):
+    def test_per_none_names_the_total_without_a_period_and_needs_a_key(self):
         avoid_midnight()
         node = self.node().start()
         status(node, "prepaid", "of=201", "per=day")
         self.assertIn("with --per day", top_up(node, "--of", "201", "--per", "none").stderr)
-        for line in ("add prepaid -1 --reason x", "add prepaid -1 --reason x --of 201 --for 1h", "get prepaid --of 201",
-                     "set prepaid 0 --of 201", "count prepaid --of 201", "when prepaid 9 --of 201 -- true"):
+        for line in ("add prepaid -1 --reason x", "add prepaid -1 --reason x --of 201 --for 1h"):
             done = node.ctl("--per", "none", *line.split(), check=False)
             self.assertEqual(done.returncode, 2, line)
             self.assertRegex(done.stderr, "per.*: expected", line)
-            if not line.startswith("add"):
-                self.assertNotIn("separate total", done.stderr, line)
         rows = map(json.loads, node.ctl("--json", "quotas").stdout.splitlines())
         self.assertEqual({row["period"]: row["total"] for row in rows}, {"none": -60, "per=day": 1})
 

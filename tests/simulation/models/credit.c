@@ -56,7 +56,7 @@ static void send_payment(struct sim_credit *s, struct payment *payment)
     request.id = payment->id;
     request.correlation_id = (uint64_t)(payment - s->payments);
     request.amount = -payment->amount;
-    request.waits = true;
+    request.correction = true;
     request.tag_len = tag_write("paid", 4, request.tag);
     payment->requests++;
     sim_quotas_send(s->cluster, sim_quotas_draw_node(s->cluster, &s->rng), &request);
@@ -83,10 +83,8 @@ static void call(struct sim_credit *s, unsigned account)
     rng_bytes(&s->rng, &request.id, sizeof request.id);
     request.correlation_id = account;
     request.amount = (int32_t)rng_between(&s->rng, 1, 5);
-    if (account == POSTPAID_ACCOUNT)
-        request.max = -1 - SOFT_MAX; /* See msg_soft_max(). */
-    else
-        request.max_is_zero = true;
+    request.max_kind = account == POSTPAID_ACCOUNT ? MAX_SOFT : MAX_HARD;
+    request.max = account == POSTPAID_ACCOUNT ? SOFT_MAX : 0;
     sim_quotas_send(s->cluster, sim_quotas_draw_node(s->cluster, &s->rng), &request);
 }
 
@@ -125,7 +123,7 @@ void sim_credit_on_response(struct member *m, const struct msg_request *request,
 
     if (response->status == STATUS_ERROR)
         broken("a valid payment or prepaid call gets an error");
-    if (msg_soft_max(request) > 0) {
+    if (request->max_kind == MAX_SOFT) {
         if (response->status == STATUS_DENIED)
             broken("a count with a soft maximum is denied");
         return;

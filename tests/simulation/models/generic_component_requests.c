@@ -40,8 +40,10 @@ static struct msg_request draw_request(const struct component *component, struct
         request.of = draw_word(rng);
     if (accepts(verb, VERB_OPTION_BY))
         request.amount = (int32_t)rng_wide(rng, 1, 5);
-    if (accepts(verb, VERB_OPTION_MAX))
+    if (accepts(verb, VERB_OPTION_MAX)) {
+        request.max_kind = MAX_HARD;
         request.max = (int64_t)rng_wide(rng, 1, 100);
+    }
     if (accepts(verb, VERB_OPTION_FOR) && rng_chance(rng, 1, 2))
         request.for_ms = rng_wide(rng, 1000, UINT64_C(60) * 1000);
     request.compares = accepts(verb, VERB_OPTION_IF) && rng_chance(rng, 1, 2);

@@ -842,8 +842,10 @@ static void read_and_write(struct sim_notes *n, struct member *m, unsigned numbe
 void sim_notes_draw_max(struct cluster *c, struct msg_request *count)
 {
     if (c->notes != NULL && count->amount > 0 && !count->votes &&
-        rng_chance(&c->notes->rng, 1, 2))
+        rng_chance(&c->notes->rng, 1, 2)) {
+        count->max_kind = MAX_HARD;
         count->max = (int64_t)rng_wide(&c->notes->rng, 1, 10000);
+    }
 }
 
 void sim_notes_call(struct cluster *c)

@@ -105,13 +105,15 @@ static struct msg_request make_request(const struct sim_quotas *q, enum verb ver
         [SMALL] = q->max, [TIMED] = q->max, [RACED] = 2,
         [BATCHED] = 10,   [ADDED_LONG] = 9, [ADDED_SHORT] = 5};
 
-    return (struct msg_request){.verb = (uint8_t)verb,
-                                .name = "faxes",
-                                .name_len = 5,
-                                .of = {&keys[quota], 1},
-                                .max = verb == VERB_COUNT ? maxima[quota] : 0,
-                                .for_ms = duration_ms(q, quota),
-                                .per = verb == VERB_FORGET ? PER_ANY : PER_NONE};
+    return (struct msg_request){
+        .verb = (uint8_t)verb,
+        .name = "faxes",
+        .name_len = 5,
+        .of = {&keys[quota], 1},
+        .max = verb == VERB_COUNT ? maxima[quota] : 0,
+        .max_kind = verb == VERB_COUNT && maxima[quota] > 0 ? MAX_HARD : MAX_NONE,
+        .for_ms = duration_ms(q, quota),
+        .per = verb == VERB_FORGET ? PER_ANY : PER_NONE};
 }
 
 static void send_request(struct sim_quotas *q, struct count *count, unsigned node)

@@ -57,6 +57,7 @@ static void start(struct sim_rolling *r, enum window window)
                                   .of = {&keys[window], 1},
                                   .amount = (int32_t)rng_wide(&r->rng, 1, 3),
                                   .max = r->max,
+                                  .max_kind = MAX_HARD,
                                   .for_ms = r->length_ms[window],
                                   .rolling = true};
 

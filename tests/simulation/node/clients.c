@@ -359,7 +359,6 @@ void clients_call(struct sim *s)
         abort();
     call->sim = s;
     call->req.verb = VERB_COUNT;
-    call->req.max = -1;
     rng_bytes(&s->clients, &call->req.id, sizeof call->req.id);
     name_counter(s, &call->req);
     call->req.amount = amount(s);

@@ -131,6 +131,7 @@ static struct msg_response request(struct months *x, enum verb verb, const char 
                             .heard = node_position(x->node),
                             .amount = verb == VERB_COUNT,
                             .for_ms = for_ms,
+                            .per = verb == VERB_GET ? PER_LATEST : PER_NONE,
                             .of = {of, (uint8_t)strlen(of)},
                             .text = {"x", verb == VERB_REMEMBER},
                             .name_len = 1,
@@ -156,7 +157,7 @@ static bool top_up(struct months *x, const struct key *key, bool names_period)
                                   .id = id_of_text("p", 1, key->of, strlen(key->of)),
                                   .heard = node_position(x->node),
                                   .amount = -1,
-                                  .waits = true,
+                                  .correction = true,
                                   .for_ms =
                                       names_period ? key->ends_ms - key->written_ms : 0,
                                   .per = names_period ? PER_NONE : PER_ANY,

@@ -89,8 +89,8 @@ static unsigned wanted_period(const struct ctl_cmdline *cmdline)
 {
     const char *per = cmdline->option[CTL_OPT_PER];
 
-    if (per != NULL && strcmp(per, "none") == 0)
-        return ctl_is_one_of(cmdline->command, "add report") ? NAME_PERIOD_NONE : 0;
+    if (per != NULL && strcasecmp(per, "none") == 0)
+        return NAME_PERIOD_NONE;
     for (unsigned unit = 0; per != NULL && unit < CALENDAR_UNITS; unit++)
         if (strcasecmp(per, verb_calendar_units[unit]) == 0)
             return (unsigned)NAME_PERIOD_CALENDAR << unit;

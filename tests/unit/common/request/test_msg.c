@@ -30,7 +30,6 @@ static const struct msg_request count = {
                 0xac, 0xad, 0xae, 0xaf}},
               0x0807060504030201},
     .amount = -2,
-    .max = -1,
     .shared = true,
     .resent = true,
     .waits = true,
@@ -210,7 +209,7 @@ Test(msg, what_was_written_is_read_back)
     cr_expect(id_equal(&ask->heard.stream, &place.stream));
     cr_expect_eq(ask->heard.number, place.number);
     cr_expect_eq(ask->amount, -2);
-    cr_expect_eq(ask->max, -1);
+    cr_expect_eq(ask->max_kind, MAX_NONE);
     cr_expect(ask->shared && ask->waits && ask->late_fails && ask->resent);
     cr_expect_not(ask->late_provisional || ask->held || ask->compares);
     cr_expect(ask->votes && id_equal(&ask->voter, &count.voter));

@@ -34,7 +34,8 @@ Test(verb, the_default_is_a_count_of_one_with_no_maximum)
     cr_assert(
         verb_parse_request(&verb_specs[VERB_COUNT], VERB_IN_CTL, &given, &request, error),
         "%s", error);
-    cr_expect(request.verb == VERB_COUNT && request.amount == 1 && request.max == -1);
+    cr_expect(request.verb == VERB_COUNT && request.amount == 1 &&
+              request.max_kind == MAX_NONE);
     cr_expect(!request.votes && !request.waits && !request.late_provisional &&
               !request.late_fails);
     cr_expect(id_is_zero(&request.id));

@@ -295,7 +295,7 @@ Test(script, two_of_one_name_and_lines_too_long_are_refused)
     scripts[1].lines = &line[1];
     memset(long_step, 'x', SCRIPT_LINE_MAX + 1);
     cr_assert_eq(script_compile(&conf, &table, &error), ERR_TOO_LONG);
-    cr_assert_str_eq(error.text, "f:7: a step must be at most 246 bytes");
+    cr_assert_str_eq(error.text, "f:7: a step must be at most 279 bytes");
     strcpy(long_step, "answer\nhangup");
     cr_assert_eq(script_compile(&conf, &table, &error), ERR_MALFORMED);
     cr_assert_str_eq(error.text, "f:7: a step must be one line");

@@ -1557,6 +1557,7 @@ Test(core, nothing_is_counted_that_would_pass_the_most_that_its_caller_names)
     struct msg_response rep;
 
     one.max = 5;
+    one.max_kind = MAX_HARD;
     cr_assert_eq(core_count(core, &one, 1, BLOCK_MAX, &rep), CORE_WAITS);
     one.id = history_id(2);
     cr_expect_eq(core_count(core, &one, 2, BLOCK_MAX, &rep), CORE_RESPONDED,
@@ -1567,5 +1568,6 @@ Test(core, nothing_is_counted_that_would_pass_the_most_that_its_caller_names)
     cr_expect_eq(core_count(core, &one, 3, BLOCK_MAX, &rep), CORE_WAITS);
     one.id = history_id(3);
     one.max = 0;
+    one.max_kind = MAX_NONE;
     cr_expect_eq(core_count(core, &one, 4, BLOCK_MAX, &rep), CORE_WAITS);
 }

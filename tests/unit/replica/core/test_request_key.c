@@ -53,6 +53,7 @@ static struct msg_request request_of(enum verb verb, enum key_form form, const c
                                   .key_form = (uint8_t)form,
                                   .country = form != KEY_STORED ? country : 0,
                                   .amount = verb == VERB_COUNT,
+                                  .max_kind = verb == VERB_COUNT ? MAX_HARD : MAX_NONE,
                                   .max = verb == VERB_COUNT || verb == VERB_LIMIT};
 
     if (form != KEY_STORED)

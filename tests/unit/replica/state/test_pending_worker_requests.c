@@ -105,7 +105,6 @@ static struct msg_request count_request(uint64_t correlation_id)
                                 .id = {{1}},
                                 .correlation_id = correlation_id,
                                 .amount = 1,
-                                .max = -1,
                                 .name_len = 4,
                                 .name = "hits"};
 }

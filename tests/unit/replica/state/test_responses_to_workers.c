@@ -68,7 +68,6 @@ static void send_request(struct dial *from, enum verb verb, uint64_t correlation
                                         .correlation_id = correlation_id,
                                         .resent = resent,
                                         .amount = verb == VERB_COUNT,
-                                        .max = verb == VERB_COUNT ? -1 : 0,
                                         .name_len = 4,
                                         .name = "hits"};
     const uint64_t deadline_ms = clock_mono_ms() + TIMEOUT_MS;

@@ -19,7 +19,7 @@ struct caller {
 static struct ask *count(uint8_t id, struct caller *caller, uint64_t now_ms)
 {
     struct msg_request req = {
-        .verb = VERB_COUNT, .amount = 1, .max = -1, .name_len = 4, .name = "hits"};
+        .verb = VERB_COUNT, .amount = 1, .name_len = 4, .name = "hits"};
 
     memset(req.id.byte, id, sizeof req.id.byte);
     return asks_ask(asks, &req, caller, now_ms);

@@ -153,7 +153,7 @@ static void turn(void)
 static void count(void)
 {
     struct msg_request req = {
-        .verb = VERB_COUNT, .amount = 1, .max = -1, .name_len = 4, .name = "hits"};
+        .verb = VERB_COUNT, .amount = 1, .name_len = 4, .name = "hits"};
 
     memset(req.id.byte, 1, sizeof req.id.byte);
     cr_assert_not_null(asks_ask(client_asks(client), &req, &counted, clock_mono_ms()));

@@ -12,7 +12,7 @@ Test(asks_memory, a_request_fails_cleanly_when_out_of_memory)
 {
     static uint8_t buffer[MSG_MAX];
     const struct msg_request request = {
-        .verb = VERB_COUNT, .amount = 1, .max = -1, .name_len = 4, .name = "hits"};
+        .verb = VERB_COUNT, .amount = 1, .name_len = 4, .name = "hits"};
     struct asks *asks = asks_new(10000, 1, NULL);
     struct writer w = writer_of(buffer, sizeof buffer);
 

@@ -67,6 +67,7 @@ static struct msg_request count_of(const char *of, int32_t amount, int64_t max,
                                 .of = {of, (uint8_t)strlen(of)},
                                 .amount = amount,
                                 .max = max,
+                                .max_kind = max > 0 ? MAX_HARD : MAX_NONE,
                                 .for_ms = for_ms};
 }
 
@@ -135,6 +136,8 @@ static int64_t total_at(struct core *at, const char *of, uint64_t for_ms)
     struct msg_response response;
 
     request.verb = VERB_GET;
+    if (request.per == PER_NONE && request.for_ms == 0)
+        request.per = PER_LATEST;
     core_read(at, &request, &response);
     return response.total;
 }
@@ -193,7 +196,7 @@ Test(quotas, max_0_denies_a_quota_and_a_counter)
 {
     struct msg_request request = count_of("a", 1, 0, 0);
 
-    request.max_is_zero = true;
+    request.max_kind = MAX_HARD;
     EXPECT_RESPONSE(run(request), STATUS_DENIED, 0);
     request.of.len = 0;
     EXPECT_RESPONSE(run(request), STATUS_DENIED, 0);

@@ -1,0 +1,123 @@
+#include "common/request/call_details.h"
+
+#include <assert.h>
+#include <inttypes.h>
+#include <stdio.h>
+#include <string.h>
+
+#include "common/base/byte.h"
+#include "common/base/minmax.h"
+#include "common/text/decimal.h"
+
+#define ID_LABEL     " id="
+#define NUMBER_LABEL " to="
+#define CUT_MARK     ".."
+
+enum {
+    /* A long number leaves the id this much: the mark, and Asterisk's time and sequence number. */
+    ID_RESERVED_BYTES = 24,
+    CUT_MARK_BYTES = sizeof CUT_MARK - 1,
+};
+
+/* Removes and returns the text before the first `separator`, or all if there is none. */
+static struct slice take_until(struct slice *rest, char separator)
+{
+    const char *end = rest->len > 0 ? memchr(rest->at, separator, rest->len) : NULL;
+    const struct slice field = {rest->at,
+                                end != NULL ? (size_t)(end - rest->at) : rest->len};
+
+    *rest = (struct slice){rest->at + field.len, rest->len - field.len};
+    return field;
+}
+
+static bool take_prefix(struct slice *rest, const char *prefix)
+{
+    const size_t len = strlen(prefix);
+
+    if (rest->len < len || memcmp(rest->at, prefix, len) != 0)
+        return false;
+    *rest = (struct slice){rest->at + len, rest->len - len};
+    return true;
+}
+
+static bool take_seconds(struct slice *rest, const char *suffix, uint32_t *seconds)
+{
+    const struct slice digits = take_until(rest, *suffix);
+    uint64_t value = 0;
+    const bool valid = decimal_parse(digits.at, digits.len, UINT32_MAX, &value);
+
+    *seconds = (uint32_t)value;
+    return valid && take_prefix(rest, suffix);
+}
+
+/* ---- writing ---- */
+
+/* A space would end the field, and a cut could split a multibyte character. */
+static void write_word(struct writer *w, const char *text, size_t len)
+{
+    for (size_t i = 0; i < len; i++)
+        write_u8(w, text[i] > ' ' && text[i] <= '~' ? (uint8_t)text[i] : '_');
+}
+
+static void write_id(struct writer *w, struct slice id, size_t space)
+{
+    const size_t kept = id.len <= space ? id.len : space - CUT_MARK_BYTES;
+
+    if (kept < id.len)
+        write_bytes(w, CUT_MARK, CUT_MARK_BYTES);
+    write_word(w, id.at + id.len - kept, kept);
+}
+
+static void write_number(struct writer *w, struct slice number, size_t space)
+{
+    const size_t kept = number.len <= space ? number.len : space - CUT_MARK_BYTES;
+
+    write_word(w, number.at, kept);
+    if (kept < number.len)
+        write_bytes(w, CUT_MARK, CUT_MARK_BYTES);
+}
+
+static uint8_t write_tag(const struct call_details *call, char tag[TAG_MAX_BYTES])
+{
+    const char *number_label = call->number.len > 0 ? NUMBER_LABEL : "";
+    const size_t start =
+        (size_t)snprintf(tag, TAG_MAX_BYTES, "%" PRIu32 "s" ID_LABEL, call->seconds);
+    const size_t space = TAG_MAX_BYTES - start - strlen(number_label);
+    const size_t number_space =
+        min_u64(call->number.len, space - min_u64(call->call_id.len, ID_RESERVED_BYTES));
+    struct writer w = writer_of(tag + start, TAG_MAX_BYTES - start);
+
+    write_id(&w, call->call_id, space - number_space);
+    write_bytes(&w, number_label, strlen(number_label));
+    write_number(&w, call->number, number_space);
+    assert(!w.full);
+    return (uint8_t)(start + w.len);
+}
+
+uint8_t call_details_to_tag(const char *option, size_t len, char tag[TAG_MAX_BYTES])
+{
+    struct slice rest = {option, len};
+    struct call_details call;
+
+    if (len == 0 || !take_seconds(&rest, "/", &call.seconds))
+        return 0;
+    call.number = take_until(&rest, '/');
+    if (!take_prefix(&rest, "/"))
+        return 0;
+    call.call_id = rest;
+    return write_tag(&call, tag);
+}
+
+/* ---- reading ---- */
+
+bool call_details_parse(const char *tag, size_t len, struct call_details *details)
+{
+    struct slice rest = {tag, len};
+
+    if (len == 0 || !take_seconds(&rest, "s" ID_LABEL, &details->seconds))
+        return false;
+    details->call_id = take_until(&rest, ' ');
+    details->number =
+        take_prefix(&rest, NUMBER_LABEL) ? take_until(&rest, ' ') : (struct slice){"", 0};
+    return rest.len == 0;
+}
