@@ -1,0 +1,94 @@
+#include "server/call/time_left.h"
+
+#include "common/request/phone_lock.h"
+#include "common/rules/cutoff.h"
+#include "server/call/time_left_args.h"
+
+/* The request reads all locks, and then all meters. */
+struct time_left {
+    struct time_left_args args;
+    size_t phones_read, meters_read;
+    struct msg_request lock_request;
+    struct cutoff cutoff;
+    bool locked, undecided;
+};
+
+static bool parse(struct call *call, void *state, const struct agi_env *env)
+{
+    struct time_left *t = state;
+
+    if (!time_left_args_parse(call, env, &t->args))
+        return false;
+    t->cutoff = cutoff_unlimited(t->args.elapsed_ms);
+    cutoff_apply_duration(&t->cutoff, t->args.longest_ms);
+    return true;
+}
+
+static const struct msg_request *meter_request(const struct call *call,
+                                               struct time_left *t, int64_t unix_s)
+{
+    return meter_quota_request(call, &t->args.meters[t->meters_read].quota, unix_s);
+}
+
+/* Returns NULL if nothing more needs to be read. */
+static const struct msg_request *next_request(const struct call *call,
+                                              struct time_left *t, int64_t unix_s)
+{
+    if (t->locked || t->undecided)
+        return NULL;
+    if (t->phones_read < t->args.phone_count) {
+        t->lock_request =
+            phone_lock_read(t->args.phones[t->phones_read], call->limits->country);
+        return &t->lock_request;
+    }
+    return t->meters_read < t->args.meter_count ? meter_request(call, t, unix_s) : NULL;
+}
+
+static struct internal_action next(struct call *call, void *state, int64_t unix_s)
+{
+    struct time_left *t = state;
+    const struct msg_request *request = next_request(call, t, unix_s);
+
+    if (request == NULL && !t->undecided) {
+        internal_request_set_number(call, "TALLY_END",
+                                    t->locked ? 0 : cutoff_deadline_ms(&t->cutoff));
+        internal_request_set_number(call, "TALLY_NEXT", t->cutoff.next_ms);
+    }
+    return (struct internal_action){.request = request};
+}
+
+static void on_total(struct time_left *t, const struct time_left_meter *meter,
+                     const struct msg_response *response)
+{
+    const struct cutoff_others others = {.calls = 0};
+
+    if (!meter->has_max)
+        return;
+    if (status_has_number(response->status))
+        cutoff_apply_cap(&t->cutoff,
+                         (struct cutoff_call){t->args.elapsed_ms, meter->unit_s},
+                         meter->max, response->total, &others);
+    else
+        t->undecided = true;
+}
+
+static void on_response(struct call *call, void *state,
+                        const struct msg_response *response)
+{
+    struct time_left *t = state;
+
+    (void)call;
+    if (t->phones_read < t->args.phone_count) {
+        t->phones_read++;
+        t->locked = phone_lock_is_set(response);
+    } else {
+        on_total(t, &t->args.meters[t->meters_read++], response);
+    }
+}
+
+const struct internal_request_type time_left_request = {.script = {.name = "@left"},
+                                                        .state_size =
+                                                            sizeof(struct time_left),
+                                                        .parse = parse,
+                                                        .next = next,
+                                                        .on_response = on_response};

@@ -1,0 +1,182 @@
+#include "server/call/time_left_args.h"
+
+#include <string.h>
+
+#include "common/base/minmax.h"
+#include "common/request/key.h"
+#include "common/request/phone_lock.h"
+#include "common/rules/cutoff.h"
+#include "common/text/decimal.h"
+#include "server/call/last_error_text.h"
+
+/* The arguments between two markers. */
+struct section {
+    const struct agi_env *env;
+    size_t first, end;
+};
+
+static struct section section_at(const struct agi_env *env, size_t first)
+{
+    size_t end = first;
+
+    while (end < env->args && !argument_equals(&env->arg[end], ":meter") &&
+           !argument_equals(&env->arg[end], ":call"))
+        end++;
+    return (struct section){env, first, end};
+}
+
+/* Returns the value of an option, which is empty if the option is absent. */
+static struct agi_text option_of(const struct section *s, const char *option)
+{
+    struct agi_text name, value;
+
+    for (size_t i = s->first; i < s->end; i++)
+        if (argument_split(&s->env->arg[i], &name, &value) &&
+            argument_equals(&name, option))
+            return value;
+    return (struct agi_text){"", 0};
+}
+
+/* ---- the call ---- */
+
+static bool add_phone(struct call *call, struct agi_text name,
+                      struct time_left_args *args)
+{
+    const struct msg_text phone = {name.at, (uint8_t)name.len};
+
+    if (key_check(name.at, name.len) != NULL || !phone_lock_applies(phone))
+        return true;
+    for (size_t i = 0; i < args->phone_count; i++)
+        if (args->phones[i].len == phone.len &&
+            memcmp(args->phones[i].bytes, phone.bytes, phone.len) == 0)
+            return true;
+    if (args->phone_count == TIME_LEFT_PHONES_MAX) {
+        call_error_set(call, "lock= names more than %d phones", TIME_LEFT_PHONES_MAX);
+        return false;
+    }
+    args->phones[args->phone_count++] = phone;
+    return true;
+}
+
+static bool parse_phones(struct call *call, struct agi_text list,
+                         struct time_left_args *args)
+{
+    for (size_t start = 0, end; start < list.len; start = end + 1) {
+        const char *separator = memchr(list.at + start, '&', list.len - start);
+
+        end = separator != NULL ? (size_t)(separator - list.at) : list.len;
+        if (!add_phone(call,
+                       argument_trim((struct agi_text){list.at + start, end - start}),
+                       args))
+            return false;
+    }
+    return true;
+}
+
+/* A step of Asterisk's clock can make the time negative or huge. */
+static bool parse_elapsed(struct call *call, struct agi_text text,
+                          struct time_left_args *args)
+{
+    int64_t ms;
+
+    if (!agi_number(text.at, text.len, &ms)) {
+        call_error_set(call, "elapsed=%.*s: expected milliseconds",
+                       CALL_ERROR_QUOTE(&text));
+        return false;
+    }
+    args->elapsed_ms = ms > 0 ? (uint32_t)min_u64((uint64_t)ms, CUTOFF_NEVER_MS) : 0;
+    return true;
+}
+
+static bool parse_call(struct call *call, const struct section *s,
+                       struct time_left_args *args)
+{
+    struct agi_text name, value;
+
+    for (size_t i = s->first; i < s->end; i++) {
+        if (!argument_split(&s->env->arg[i], &name, &value) || value.len == 0)
+            continue;
+        if ((argument_equals(&name, "lock") && !parse_phones(call, value, args)) ||
+            (argument_equals(&name, "elapsed") && !parse_elapsed(call, value, args)))
+            return false;
+    }
+    return true;
+}
+
+/* ---- meters ---- */
+
+static bool parse_terms(struct call *call, const struct section *s,
+                        struct time_left_meter *meter)
+{
+    const struct agi_text unit = option_of(s, "unit"), max = option_of(s, "max");
+    uint64_t number = 0;
+
+    if (!argument_equals(&unit, "1") && !argument_equals(&unit, "60")) {
+        call_error_set(call, "unit=%.*s: expected 1 or 60", CALL_ERROR_QUOTE(&unit));
+        return false;
+    }
+    if (max.len > 0 && !decimal_parse(max.at, max.len, TOTAL_MAX, &number)) {
+        call_error_set_option(call, VERB_OPTION_MAX, max.at, max.len,
+                              verb_options[VERB_OPTION_MAX].expected);
+        return false;
+    }
+    meter->unit_s = argument_equals(&unit, "1") ? 1 : 60;
+    meter->has_max = max.len > 0;
+    meter->max = (int64_t)number;
+    meter->id = option_of(s, "id");
+    if (meter->id.len == 0)
+        call_error_set(call, "a meter needs id=, the id of its count");
+    return meter->id.len > 0;
+}
+
+/* Returns the new meter, or NULL with ${error} set. */
+static const struct time_left_meter *add_meter(struct call *call, const struct section *s,
+                                               struct time_left_args *args)
+{
+    struct time_left_meter *meter = args->meters + args->meter_count;
+
+    if (args->meter_count == TIME_LEFT_METERS_MAX) {
+        call_error_set(call, "a call has more than %d meters", TIME_LEFT_METERS_MAX);
+        return NULL;
+    }
+    if (!meter_quota_parse(call, s->env, s->first, s->end, &meter->quota) ||
+        !parse_terms(call, s, meter))
+        return NULL;
+    args->meter_count++;
+    return meter;
+}
+
+/* The include file has checked the syntax of both durations, so one that cannot be parsed is
+ * absent, or too long to matter. */
+static void parse_meter(struct call *call, const struct section *s,
+                        struct time_left_args *args)
+{
+    const struct time_left_meter *meter = add_meter(call, s, args);
+    const struct agi_text longest = option_of(s, "longest"),
+                          granted = option_of(s, "granted");
+    struct msg_request duration = {.for_ms = 0};
+    uint64_t seconds;
+
+    if (meter == NULL) {
+        call->status = STATUS_ERROR;
+        call->error_to_log = true;
+    }
+    if (verb_parse_option(VERB_OPTION_FOR, longest.at, longest.len, &duration) == NULL)
+        args->longest_ms = min_u64(args->longest_ms, duration.for_ms);
+    if ((meter == NULL || !meter->has_max) &&
+        decimal_parse(granted.at, granted.len, UINT32_MAX, &seconds) && seconds > 0)
+        args->longest_ms = min_u64(args->longest_ms, seconds * 1000);
+}
+
+bool time_left_args_parse(struct call *call, const struct agi_env *env,
+                          struct time_left_args *args)
+{
+    args->longest_ms = CUTOFF_NEVER_MS;
+    for (struct section s = section_at(env, 0); s.first <= env->args;
+         s = section_at(env, s.end + 1))
+        if (s.first > 0 && argument_equals(&env->arg[s.first - 1], ":meter"))
+            parse_meter(call, &s, args);
+        else if (!parse_call(call, &s, args))
+            return false;
+    return true;
+}
