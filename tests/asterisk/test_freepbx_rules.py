@@ -304,11 +304,8 @@ class Refusing(RulesTest):
 class Emergency(RulesTest):
     """Numbers that begin with 112 take the emergency route."""
 
-    def cut_off_of(self, number):
-        return float(self.ami.get(self.office.wait_bridged(number), "TIMEOUT(absolute)"))
-
-    def test_call_that_is_connected_to_an_emergency_number_loses_its_cut_off(self):
-        self.use(TALLY_MONTHLY_MINUTES=60)
+    def assertOnlyOrdinaryCallsEnd(self, cause):
+        """Transfers outside calls to an emergency number in every way, and then runs `cause`, which ends other calls."""
         office = self.office
 
         def blindly(phone, first, second):
@@ -339,25 +336,22 @@ class Emergency(RulesTest):
             eventually(lambda: any(name.startswith(f"PJSIP/{phone}-") for name in office.bridged_channels()), 30,
                        "the colleague is connected")
             call.transfer(emergency, replaces=office.talks(phone, emergency) if transfer is attended else None)
+        waiting, rings = number_on(0), number_on(112)
+        office.transfer_while_ringing(next(phones), waiting, rings, lambda: office["trunk1"].find(rings))
+        connected["still ringing"] = [waiting]
         attended(next(phones), ordinary := number_on(0), number_on(0))
 
+        cause()
+        eventually(lambda: time.sleep(1) or not any("!guard!" in line for line in office.channels()), 60,
+                   "every deadline has passed")
+        office.answered(ordinary).wait_ended()
         for path, numbers in connected.items():
-            eventually(lambda: not any(map(self.cut_off_of, numbers)), 20, f"{path} has no cut-off")
-        eventually(lambda: sum("!enforce!" in line for line in office.channels()) <= 2, 20,
-                   "only the ordinary call's cut-offs are enforced")
-        self.assertGreater(self.cut_off_of(ordinary), 0)
-        for path, numbers in connected.items():
-            self.assertEqual([(office.answered(number).ended, self.cut_off_of(number)) for number in numbers],
-                             [(None, 0)] * 2, path)
-        self.assertEqual(self.warnings(), [])
+            self.assertEqual([number for number in numbers if office["trunk1"].find(number).ended], [], path)
 
-    def test_outside_party_keeps_waiting_for_an_emergency_number_that_rings(self):
-        self.use(TALLY_MONTHLY_MINUTES=60)
-        outside, emergency = number_on(0), number_on(112)
-        self.office.transfer_while_ringing("101", outside, emergency, lambda: self.office["trunk1"].find(emergency))
-        eventually(lambda: all(line.startswith("PJSIP/trunk") for line in self.office.channels()), 20,
-                   "the phone has left, and no channel enforces a cut-off")
-        self.assertEqual(self.cut_off_of(outside), 0)
+    def test_transfer_to_an_emergency_number_survives_its_deadline_at_a_frozen_node(self):
+        self.use(includes=self.in_seconds(), TALLY_MONTHLY_MINUTES=25)
+        self.addCleanup(os.killpg, self.node_.master.pid, signal.SIGCONT)
+        self.assertOnlyOrdinaryCallsEnd(lambda: os.killpg(self.node_.master.pid, signal.SIGSTOP))
 
     def test_emergency_call_of_a_locked_prepaid_extension_ignores_a_frozen_node(self):
         self.use(TALLY_FRAUD_CAP="0,for=1h")

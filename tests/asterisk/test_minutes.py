@@ -1,6 +1,5 @@
 """tally-minutes counts the answered time of the trunk's channel once, for the phone that caused the call."""
 
-import json
 import os
 import re
 import shlex
@@ -11,95 +10,14 @@ import pytest
 
 from support.asterisk import released_recipes
 from support.asterisk.dialplans import example, include_file
-from support.asterisk.metered_office import CALL_PATHS, MeteredOffice, number_on, reported, talk
+from support.asterisk.metered_calls import DIAL, PATH_PHONES, PREPAID, SECONDS, MinutesTest, dial, meter
+from support.asterisk.metered_office import CALL_PATHS, number_on, reported, talk
 from support.asterisk.one_asterisk import install_tally_agi
 from support.asterisk.softphones import BUSY, CANCELLED, OK, REDIRECT, RINGING, UNAVAILABLE
-from support.cluster import Cluster
-from support.harness import BIN, alive, avoid_midnight, eventually, run
+from support.harness import BIN, alive, eventually, run
 from support.limit_callers import in_use
 from support.models.history_recorder import wait_final_writes
 from support.page import blocks_of
-
-DIAL = " same => n,Dial(PJSIP/${EXTEN}@trunk1,60,U(tally-answered))\n"
-PATH_PHONES = ("101", "102", "103", "104", "105", "106", "107", "108", "front-desk")
-SECONDS = "seconds,of=phone,per=month,unit=second"
-PREPAID = "prepaid,of=phone,max=0,unit=second"
-
-
-def meter(arguments):
-    return (f" same => n,Gosub(tally-minutes,s,1({arguments}))\n"
-            ' same => n,ExecIf($["${TALLY_STATUS}" = "DENIED"]?Hangup(17))\n')
-
-
-def dial(trunk, options="U(tally-answered)"):
-    return f" same => n,Dial(PJSIP/${{EXTEN}}@{trunk},60,{options})\n"
-
-
-class MinutesTest(Cluster):
-    """The tests of a class share one Asterisk. Each test has its own node."""
-
-    release = 17
-
-    @classmethod
-    def setUpClass(cls):
-        cls.office = MeteredOffice(cls.release)
-        cls.addClassCleanup(cls.office.close)
-
-    def setUp(self):
-        super().setUp()
-        avoid_midnight()
-        if not self.office.pbx.pid or not alive(self.office.pbx.pid):
-            self.office.start()
-        self.log_start = len(self.office.pbx.flush_log())
-        self.node_ = self.node(scripts="", workers=1).start()
-        self.addCleanup(self.end_calls)
-
-    def end_calls(self):
-        self.office.reset_parties()
-        if alive(self.office.pbx.pid):
-            eventually(lambda: time.sleep(0.1) or not self.office.ami.cli("channel request hangup all").strip(), 30,
-                       "all channels end")
-            self.office.clear_events()
-
-    def node_logs(self):
-        log = re.sub(r".*AGI [RT]x .*\n", "", self.office.pbx.log()[self.log_start:])
-        return f"{super().node_logs()}--- Asterisk\n{log[-30000:]}"
-
-    def use(self, *routes, **variables):
-        """Route N takes the numbers that begin with N."""
-        self.office.use(self.node_, {digit: lines + " same => n,Hangup()\n" for digit, lines in enumerate(routes)},
-                        **variables)
-
-    def pay(self, phone, amount):
-        self.node_.ctl("add", "prepaid", f"-{amount}", "--of", phone, "--reason", "payment")
-
-    def warnings(self):
-        return [f"{each['name']}: {each['advice']}"
-                for each in json.loads(self.node_.ctl("--json", "status", check=False).stdout)["warnings"]]
-
-    def complaints(self):
-        """Returns Asterisk's warnings and errors, except those that any cancelled call or Macro() causes."""
-        return [line for level in (" WARNING", " ERROR") for line in self.office.log_lines(level, self.log_start)
-                if not re.search("chan_pjsip.c|app_macro.c", line)]
-
-    def assertBilled(self, **quotas):
-        self.office.wait_idle()
-        self.assertEqual({name: reported(self.node_, name) for name in quotas}, quotas)
-
-    def assertQuiet(self):
-        self.assertEqual(self.complaints() + self.warnings(), [])
-
-    def call_on_every_path(self):
-        """Returns the carrier's dialogs by phone."""
-        return {phone: path(self.office, phone, number_on(0))
-                for phone, path in zip(PATH_PHONES, CALL_PATHS, strict=True)}
-
-    def status_of(self, phone, route=0, **identity):
-        """Places a call, hangs up at once, and returns its SIP status."""
-        call = self.office[phone].call(number := number_on(route), **identity)
-        if call.result() == OK:
-            self.office.answered(number).hang_up()
-        return call.status
 
 
 class Counting(MinutesTest):
@@ -341,11 +259,6 @@ class Trunks(MinutesTest):
 
 
 class Credit(MinutesTest):
-    def assertCutOff(self, call, seconds):
-        """A busy machine can delay the cut-off, but never advances it."""
-        self.assertGreater(call.wait_ended().duration, seconds - 0.7)
-        self.assertLess(call.duration, seconds + 1)
-
     def test_the_recipes_admit_calls_while_minutes_are_left(self):
         self.use(example("recipes.md", "(prepaid,"), example("minutes.md", "max=500"))
         self.assertEqual(self.status_of("101"), UNAVAILABLE)

@@ -1,0 +1,95 @@
+"""A guard holds the deadline of a metered call, keeps it current, and ends the call when it is due."""
+
+import time
+
+import pytest
+
+from support.asterisk.metered_calls import DIAL, PREPAID, MinutesTest, dial, meter
+from support.asterisk.metered_office import number_on, reported
+from support.asterisk.pbx import Manager, read, write
+from support.asterisk.softphones import OK
+from support.harness import alive, eventually
+
+
+class GuardTest(MinutesTest):
+    def guards(self):
+        return [line.partition("!")[0] for line in self.office.channels() if "!guard!" in line]
+
+
+class Deadlines(GuardTest):
+    def test_the_earlier_of_the_credit_and_the_routes_own_limit_applies(self):
+        cases = {"101": ("L(3600000)", 3), "102": ("S(3600)", 3), "103": ("L(2500)", 900), "104": ("S(3)", 900)}
+        self.use(*(meter(PREPAID) + dial("trunk1", f"U(tally-answered){option}") for option, _ in cases.values()))
+        for phone, (_, credit) in cases.items():
+            self.pay(phone, credit)
+        for call in [self.office.direct(phone, number_on(route)) for route, phone in enumerate(cases)]:
+            self.assertCutOff(call, 3)
+        self.office.wait_idle()
+        self.assertQuiet()
+
+    def test_a_guard_that_is_hung_up_is_replaced(self):
+        self.use(meter(PREPAID) + DIAL)
+        self.pay("101", 4)
+        call = self.office.direct("101", number_on(0))
+        guard, = eventually(self.guards, 30, "the call has a guard")
+        self.office.ami.action("Hangup", Channel=guard)
+        self.assertCutOff(call, 4)
+
+    def test_calls_are_cut_off_while_asterisk_shuts_down_and_creates_no_guard(self):
+        self.use(meter("seconds,of=phone,max=5,unit=second") + DIAL)
+        self.office.ringing.add(number := number_on(0))
+        self.office["101"].call(number)
+        ringing, talking = self.office["trunk1"].gets(number), self.office.direct("102", number_on(0))
+        guard, = eventually(self.guards, 30, "the call has a guard")
+        self.office.ami.action("Setvar", Channel=guard, Variable="TIMEOUT(absolute)", Value=2)
+        Manager(self.office.pbx.ami_port).send("Command", Command="core stop gracefully")
+        eventually(lambda: self.office.ami.action("Ping")["Response"] == "Error", 30, "the shutdown begins")
+        ringing.respond(OK)
+        for call in ringing, talking:
+            self.assertCutOff(call, 5)
+        eventually(lambda: not alive(self.office.pbx.pid), 60, "Asterisk stops")
+        self.assertEqual(set(reported(self.node_, "seconds")), {"101", "102"})
+
+
+class MaxCalls(GuardTest):
+    @classmethod
+    def setUpClass(cls):
+        super().setUpClass()
+        folder = cls.office.pbx.folder
+        write(folder, asterisk=read(folder, "asterisk.conf") + "maxcalls = 4\n")
+
+    def test_guards_do_not_count_toward_maxcalls(self):
+        self.use(meter("minutes,of=phone,max=500") + DIAL)
+        for _ in range(4):
+            self.office.talks("101", number_on(0))
+        eventually(lambda: len(self.guards()) == 4, 30, "each call has a guard")
+
+
+@pytest.mark.slow
+class Logging(GuardTest):
+    def test_a_talking_call_logs_at_most_one_line_a_second(self):
+        period = 30  # A guard repeats itself after this many seconds.
+        self.use(meter("minutes,of=phone,max=500,per=month") + DIAL)
+        self.office.ami.cli("agi set debug off")
+        call = self.office.forwarded("101", number_on(0))
+        time.sleep(max(0, call.answered + 3.5 - time.monotonic()))
+        start = len(self.office.pbx.flush_log())
+        time.sleep(period)
+        lines = [line for line in self.office.pbx.flush_log()[start:].splitlines() if "LOG_MARK" not in line]
+        self.assertIn("guard@tally-minutes", "".join(lines))
+        self.assertLessEqual(len(lines), period, "\n".join(lines))
+
+
+@pytest.mark.long
+class DeadlinesOn16(Deadlines):
+    release = 16
+
+
+@pytest.mark.long
+class MaxCallsOn16(MaxCalls):
+    release = 16
+
+
+@pytest.mark.long
+class LoggingOn16(Logging):
+    release = 16
