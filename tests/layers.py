@@ -39,10 +39,10 @@ SCRIPT = under("common", "agi script import/decode import import/totals")
 CORE = under("replica", "block tables core")
 CORE_PLUGINS = under("replica/core", "final_numbers televotes entries notes limits quotas capacity names")
 NODE = under("replica", "disk log node link peers net membership etcd dir cluster output history history/reader health "
-                        "control control/requests")
+                        "phones control control/requests")
 STATE = under("replica", "shm state")
 CTL = ("replica/ctl/lib", *under("replica/ctl/lib", "input client history backup"), "replica/ctl/cmd")
-COMMANDS = under("replica/ctl/cmd", "cluster doctor etcd export import notes report restore token top verify watch")
+COMMANDS = under("replica/ctl/cmd", "cluster doctor etcd export import notes phones report restore token top verify watch")
 SERVER = under("server", "process metrics web listen worker history api master")
 REPLICA = COMMON + CORE + NODE
 # For each directory, the other directories whose headers it may include.
@@ -59,6 +59,7 @@ LAYERS = {
     "replica/disk": COMMON,
     "replica/output": COMMON,
     "replica/history": (*COMMON, *CORE, *CORE_PLUGINS, *under("replica", "disk log output")),
+    "replica/phones": (*COMMON, *CORE, *under("replica", "core/limits core/quotas output")),
     "replica/etcd_warden": REPLICA,
     **stack(REPLICA + SCRIPT, CTL + ("replica/ctl",)),
     **dict.fromkeys(COMMANDS, REPLICA + SCRIPT + CTL),

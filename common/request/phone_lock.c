@@ -2,8 +2,7 @@
 
 #include <string.h>
 
-#define LOCK_PERIOD "for=3650d"
-#define LOCK_MS     (UINT64_C(3650) * 24 * 60 * 60 * 1000)
+#define LOCK_MS (UINT64_C(3650) * 24 * 60 * 60 * 1000)
 
 static bool equals(struct msg_text text, const char *word)
 {
@@ -36,16 +35,6 @@ struct msg_request phone_lock_set(struct msg_text phone, unsigned country)
     return request;
 }
 
-struct msg_request phone_lock_lift(struct msg_text phone, unsigned country)
-{
-    struct msg_request request = phone_lock_read(phone, country);
-
-    request.verb = VERB_FORGET;
-    request.for_ms = 0;
-    request.per = PER_ANY;
-    return request;
-}
-
 bool phone_lock_is_set(const struct msg_response *response)
 {
     return status_has_number(response->status) && response->total > 0;
@@ -60,7 +49,7 @@ bool phone_lock_is_request(const struct msg_request *request)
 uint64_t phone_lock_since_ms(struct msg_text phone, struct msg_text period,
                              int64_t amount, uint64_t ends_ms)
 {
-    if (amount <= 0 || !phone_lock_applies(phone) || !equals(period, LOCK_PERIOD))
+    if (amount <= 0 || !phone_lock_applies(phone) || !equals(period, PHONE_LOCK_PERIOD))
         return 0;
     return ends_ms > LOCK_MS ? ends_ms - LOCK_MS : 1;
 }

@@ -8,19 +8,19 @@
 #define COMMON_REQUEST_PHONE_LOCK_H
 #include "common/request/msg.h"
 
-#define PHONE_LOCK_QUOTA "toll-fraud"
+#define PHONE_LOCK_QUOTA  "toll-fraud"
+#define PHONE_LOCK_PERIOD "for=3650d" /* as listings show it */
 /* The key that all calls without a phone share. */
-#define PHONE_NONE       "no-phone"
+#define PHONE_NONE        "no-phone"
 
 /* Returns false for PHONE_NONE and for an empty name, which are never locked. */
 bool phone_lock_applies(struct msg_text phone);
 
-/* These return the requests that read, set and lift the lock. A request borrows the bytes
+/* These return the requests that read and set the lock. A request borrows the bytes
  * of `phone`, which must pass key_check(), and has no id yet. `country` is the node's
  * calling code, or 0. Setting a lock that exists is DENIED and keeps its time. */
 struct msg_request phone_lock_read(struct msg_text phone, unsigned country);
 struct msg_request phone_lock_set(struct msg_text phone, unsigned country);
-struct msg_request phone_lock_lift(struct msg_text phone, unsigned country);
 
 /* Returns true if the response to phone_lock_read() shows a lock. A failed read does not. */
 bool phone_lock_is_set(const struct msg_response *response);

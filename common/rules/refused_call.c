@@ -2,8 +2,10 @@
 
 #include <string.h>
 
+#include "common/request/call_details.h"
 #include "common/request/phone_lock.h"
 #include "common/request/refusal.h"
+#include "common/rules/quota_names.h"
 
 /* tally-minutes reports a call without time as a count of this amount, which is denied. */
 enum { NO_TIME_AMOUNT = INT32_MAX };
@@ -60,6 +62,10 @@ static enum refusal_cause cause_of(const struct msg_request *request,
                    ? CAUSE_LOCKED
                    : CAUSE_NONE;
     case VERB_LIMIT:
+        /* Prepaid fails closed. Other dialplans may let the call through. */
+        if (response->status == STATUS_UNAVAILABLE &&
+            has_name(request, PREPAID_QUOTA METER_LIMIT_SUFFIX))
+            return CAUSE_UNAVAILABLE;
         return is_over_max(request, response) ? CAUSE_CALL_LIMIT : CAUSE_NONE;
     default:
         return CAUSE_NONE;
@@ -70,6 +76,7 @@ void refused_call_observe(const struct msg_request *request,
                           const struct msg_response *response)
 {
     const bool is_limit = request->verb == VERB_LIMIT;
+    struct call_details details;
     struct refused_call call;
 
     if (request->of.len == 0)
@@ -83,8 +90,9 @@ void refused_call_observe(const struct msg_request *request,
                                  .for_ms = request->for_ms};
     if (is_limit)
         call.channel = request->text;
-    if (request->amount == NO_TIME_AMOUNT)
-        call.number = (struct msg_text){request->tag, request->tag_len};
+    else if (call.cause != CAUSE_NONE &&
+             call_details_parse(request->tag, request->tag_len, &details))
+        call.number = (struct msg_text){details.number.at, (uint8_t)details.number.len};
     if (call.cause != CAUSE_NONE || (is_limit && status_has_number(response->status)))
         refused_call_report(&call);
 }

@@ -12,9 +12,6 @@
  * state processes ignore it. */
 enum { RECALL_WITH_KEY = -1 };
 
-/* tally-minutes limits the concurrent calls on the quota NAME with the limit NAME-calls. */
-#define METER_LIMIT_SUFFIX "-calls"
-
 /* All texts are borrowed for the duration of the report. */
 struct refused_call {
     enum refusal_cause cause;

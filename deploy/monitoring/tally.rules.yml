@@ -225,6 +225,14 @@ groups:
           summary: The quota {{ $labels.quota }} ({{ $labels.period }}) is {{ $value | humanizePercentage }} used
           todo: See tallyctl quotas. To allow more, raise max= in the dialplan, or run tallyctl add with a negative amount
 
+      # The number of locks is a label, so that a further lock raises a new alert.
+      - alert: TallyPhoneLocked
+        expr: count_values("phones", max(tally_phones_locked) > 0)
+        labels: {severity: page}
+        annotations:
+          summary: "Phones locked for toll fraud: {{ $labels.phones }}"
+          todo: See tallyctl locks. Change the phone's password and remove its forwards, then run tallyctl unlock
+
       - alert: TallySlow
         expr: histogram_quantile(0.99, rate(tally_count_seconds_bucket[5m])) > 0.25
         for: 10m

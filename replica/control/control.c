@@ -20,6 +20,10 @@
     X(reset)        \
     X(correct)      \
     X(usage)        \
+    X(phone)        \
+    X(phones)       \
+    X(refusals)     \
+    X(locks)        \
     X(votes)        \
     X(token)        \
     X(keys)         \

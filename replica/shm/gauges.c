@@ -11,6 +11,7 @@
 #include "replica/core/final_numbers.h"
 #include "replica/core/peer_rules.h"
 #include "replica/dir/history_cut.h"
+#include "replica/phones/locks.h"
 
 struct gauges {
     SHMEM_BUFFER(sizeof(struct gauges_view)) view;
@@ -86,6 +87,7 @@ static void view_of(struct node *node, const struct network *network,
     for (enum capacity_kind kind = 0; kind < CAPACITY_KINDS; kind++)
         v->capacity[kind] = capacity_of(node_core(node), kind);
     v->retained = capacity_retained(node_core(node));
+    v->locked_phones = locks_count();
     v->etcd = etcd_of(final_numbers, &f.core);
     if (network == NULL)
         return;

@@ -73,6 +73,7 @@ struct gauges_view {
     uint64_t checkpoint_ms; /* wall clock of its making; 0: before the process began */
     struct capacity capacity[CAPACITY_KINDS];
     struct retained_keys retained;
+    uint64_t locked_phones;
     struct gauges_etcd etcd;
     struct network_figures network;
     size_t peers;

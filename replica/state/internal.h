@@ -61,6 +61,7 @@ struct state {
     struct shm_pages *shm_pages;
     struct conf_page_patterns pages; /* whose counters are on it */
     uint64_t pages_ms;               /* as shown_ms */
+    uint64_t locks_ms;               /* when locks_monitor() last ran */
     bool serves;                     /* callers and programs, at that time */
     uv_loop_t loop;
     void (*on_readable)(void *state); /* Runs one iteration of the loop. */

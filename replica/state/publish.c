@@ -6,9 +6,11 @@
 
 #include "common/base/clock.h"
 #include "common/base/minmax.h"
+#include "replica/phones/locks.h"
 
 enum {
     GAUGES_MS = 250, /* between two looks that others get */
+    LOCKS_MS = 1000, /* minimum interval between scans for locked phones */
 };
 
 /* True if it is time to show again what was shown at *shown_ms. If not, *due_ms becomes that time, unless it is earlier. */
@@ -94,10 +96,20 @@ static void show_pages(struct state *s, uint64_t now_ms, uint64_t *due_ms)
     shm_pages_publish(s->shm_pages, s->node, &s->pages, &local);
 }
 
+/* This needs no timer of its own, because the heartbeat wakes the process. */
+static void monitor_locks(struct state *s, uint64_t now_ms)
+{
+    if (s->locks_ms != 0 && now_ms - s->locks_ms < LOCKS_MS)
+        return;
+    s->locks_ms = now_ms;
+    locks_monitor(node_core(s->node));
+}
+
 uint64_t state_publish(struct state *s, uint64_t now_ms)
 {
     uint64_t show_ms, status_ms, pages_ms;
 
+    monitor_locks(s, now_ms);
     show(s, now_ms, &show_ms);
     show_status(s, now_ms, &status_ms);
     show_pages(s, now_ms, &pages_ms);

@@ -7,7 +7,9 @@
 #include "common/ipc/ipc.h"
 #include "common/ipc/nng_sp_framing.h"
 #include "common/request/msg.h"
+#include "common/rules/refused_call.h"
 #include "replica/control/warning_table.h"
+#include "replica/core/request_key.h"
 #include "replica/node/node_time.h"
 #include "replica/state/doors.h"
 #include "replica/state/pending_worker_requests.h"
@@ -45,9 +47,17 @@ static enum err serve_read(struct node *node, struct msg_request *request,
                            uint64_t completion_id, struct node_time now)
 {
     struct msg_response response;
+    struct request_key key;
 
     core_set_wall(node_core(node), now.wall_ms);
     node_get(node, request, &response);
+    if (request->verb == VERB_RECALL && request->amount == RECALL_WITH_KEY &&
+        response.text.len > 0) {
+        const struct msg_text of =
+            request_key_resolve(node_core(node), &notes_component, request, &key)->of;
+
+        response.page = (struct msg_page){(const uint8_t *)of.bytes, of.len};
+    }
     completion_deliver(NULL, completion_id, &response);
     return ERR_OK;
 }

@@ -7,6 +7,7 @@
 
 #include "common/agi/subroutine_env.h"
 #include "common/request/option_warnings.h"
+#include "common/rules/refused_call.h"
 #include "server/call/agi_command.h"
 #include "server/call/agi_result.h"
 #include "server/call/count_step.h"
@@ -698,6 +699,7 @@ void call_answered(struct call *call, const struct msg_response *response, int64
         advance(call, unix_s, todo);
         return;
     }
+    refused_call_observe(&call->out.request, response);
     if (script_step_says(current_step(call))) {
         (call->step_args->verb->calls_only ? limit_step_on_response
                                            : note_step_on_response)(call, response);

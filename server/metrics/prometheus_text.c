@@ -442,6 +442,8 @@ char *metrics_text(const char *node_name, const struct figures *figures,
         put_state(to, &view);
         put_capacity(to, view.capacity);
         put_retained(to, &view.retained);
+        put_metric(to, "phones_locked", "gauge", "Phones that are locked for toll fraud.",
+                   view.locked_phones);
         put_peers(to, &view);
         put_totals(to, &view.totals);
         put_limits(to, &view.totals, "limit_places", "gauge",

@@ -173,3 +173,20 @@ tests:
           - labels: 'ALERTS{alertname="TallyQuotaNearlyUsed", alertstate="firing", period="per=month", quota="sim7", severity="ticket"}'
             value: 1
       - {expr: ALERTS, eval_time: 3m, exp_samples: []}
+
+  - name: each locked phone raises one alert for all nodes, until all are unlocked
+    interval: 1m
+    input_series:
+      - {series: 'tally_phones_locked{instance="a"}', values: 0 1 2 0}
+      - {series: 'tally_phones_locked{instance="b"}', values: 0 1 1 0}
+    promql_expr_test:
+      - {expr: ALERTS, eval_time: 0m, exp_samples: []}
+      - expr: ALERTS
+        eval_time: 1m
+        exp_samples:
+          - {labels: 'ALERTS{alertname="TallyPhoneLocked", alertstate="firing", phones="1", severity="page"}', value: 1}
+      - expr: ALERTS
+        eval_time: 2m
+        exp_samples:
+          - {labels: 'ALERTS{alertname="TallyPhoneLocked", alertstate="firing", phones="2", severity="page"}', value: 1}
+      - {expr: ALERTS, eval_time: 3m, exp_samples: []}

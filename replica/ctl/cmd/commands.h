@@ -13,6 +13,9 @@
 #define CTL_COUNTERS_COMMANDS(X) \
     X(get) X(counters) X(count) X(add) X(set) X(import) X(retire)
 #define CTL_LAST_COMMANDS(X) \
+    X(phone)                 \
+    X(locks)                 \
+    X(unlock)                \
     X(epoch)                 \
     X(log)                   \
     X(watch)                 \

@@ -9,6 +9,7 @@
 #include "replica/ctl/cmd/limits.h"
 #include "replica/ctl/cmd/status_history.h"
 #include "replica/ctl/lib/backup/backup_age.h"
+#include "replica/ctl/lib/client/locked_phones.h"
 #include "replica/ctl/lib/ctl.h"
 #include "replica/ctl/lib/disk_space.h"
 #include "replica/ctl/lib/processes.h"
@@ -300,6 +301,25 @@ static void print_settings(const json_t *status)
         printf("settings     changed in tally.conf, pending a restart: %s\n", waiting);
 }
 
+static void print_locks(const json_t *status)
+{
+    enum { NAMED_MAX = 10 };
+    const json_t *locks = json_object_get(status, "locked_phones");
+    const size_t count = json_array_size(locks);
+
+    for (size_t i = 0; i < count && i < NAMED_MAX; i++) {
+        const json_t *lock = json_array_get(locks, i);
+        char since[CTL_TIME_SIZE];
+
+        ctl_format_clock(json_get_unsigned(lock, "since_ms"), since);
+        printf("%slocked%s       phone ", ctl_color(CTL_WARN), ctl_color(CTL_PLAIN));
+        ctl_print_key(json_get_text(lock, "phone", ""));
+        printf(", for toll fraud, since %.19s\n", since);
+    }
+    if (count > NAMED_MAX)
+        printf("locked       %zu more: see tallyctl locks\n", count - NAMED_MAX);
+}
+
 static void print_warnings(const json_t *status)
 {
     const json_t *warning;
@@ -365,6 +385,7 @@ static void print_all_text(const struct ctl *ctl, const json_t *status,
                            const struct health *h)
 {
     print_verdict(ctl, status, h);
+    print_locks(status);
     print_calls(status);
     print_old_workers(status);
     limits_print_status(status);
@@ -439,6 +460,7 @@ static enum ctl_exit status_run(struct ctl *ctl)
         return code;
     inspect_host(&h);
     status_history_add(status);
+    json_object_set_new(status, "locked_phones", locked_phones_fetch(&ctl->node));
     if (ctl->node.running)
         code = assess_health(ctl, status, &h);
     else

@@ -302,7 +302,7 @@ OTHER_COMMAND_OPTIONS = {
     "export": "format by node tag since until month all kind name of", "fsck": "", "help": "", "key": "fingerprint",
     "import": "key-column value-column sheet yes",
     "log": "node tag since until month limit follow from format all kind name", "limits": "format",
-    "quotas": "format",
+    "quotas": "format", "phone": "", "locks": "format run", "unlock": "",
     "report": "by of per for kind since until month sum format",
     "notes": "format import key-column value-column expiry-column prefixes replace yes "
              "extra-keys date-order prepend keys max-delete sheet encoding",

@@ -326,6 +326,12 @@ class Json(Cluster):
         self.ask("count", node, "count", "monthly", "--for", "1M")  # adds a warning to the status
         self.ask("limits", node, "limits")
         self.ask("quotas", node, "quotas")
+        for phone in ("anna", "bob"):
+            node.ctl("count", "toll-fraud", "--of", phone, "--for", "3650d")
+        run(AGICALL, node.url("get"), "toll-fraud", "of=anna", "for=3650d")
+        self.ask("phone", node, "phone", "anna")
+        self.ask("locks", node, "locks")
+        self.ask("unlock", node, "unlock", "bob")
         self.ask("count", node, "count", "entry-1", "--once", "4930123456", "--vote", "entries")
         self.ask("votes", node, "votes")
         self.ask("votes", node, "votes", "entries")

@@ -19,7 +19,7 @@ from support.terminal import read_to_end
 
 # What stands behind a command where it needs something.
 WORDS = {"get": ["votes"], "config": ["show"], "count": ["votes"], "add": ["votes", "1", "--reason", "test"],
-         "backup": ["/nowhere/backup"], "restore": ["/nowhere/backup"],
+         "backup": ["/nowhere/backup"], "phone": ["anna"], "restore": ["/nowhere/backup"],
          "set": ["votes", "9"], "import": [os.path.join(ROOT, "tests", "fuzz", "corpus", "totals_file", "tabs")],
          "retire": ["votes", "--undo"], "close": ["election"], "recall": ["agent"], "remember": ["agent=201"],
          "forget": ["other"], "report": ["votes"], "when": ["votes", "1", "--", "true"]}
@@ -42,8 +42,8 @@ class Commands(Cluster):
         """Run each as text and as JSON; wanted(name) is the exit code."""
         for name in commands():
             # restore is of no node that is there: test_backup; etcd is of a file with [etcd]: test_etcd_settings;
-            # epoch is of a node with an etcd: test_final_numbers
-            if name in ("help", "version", "token", "restore", "etcd", "epoch") or name in LIVE:
+            # epoch is of a node with an etcd: test_final_numbers; unlock needs a lock: test_phone_locks
+            if name in ("help", "version", "token", "restore", "etcd", "epoch", "unlock") or name in LIVE:
                 continue
             for json_too in ((), ("--json",)):
                 done = run(TALLYCTL, *json_too, *self.words(name, node), check=False, env={"LC_ALL": "C.UTF-8"})
@@ -53,7 +53,7 @@ class Commands(Cluster):
                         self.assertIn(done.returncode, (0, 1), done.stderr)
                     else:
                         self.assertEqual(done.returncode, code, done.stdout + done.stderr)
-                    if (code == 0 or name == "status") and name not in ("cluster", "peers", "limits"):
+                    if (code == 0 or name == "status") and name not in ("cluster", "peers", "limits", "locks"):
                         self.assertTrue(done.stdout)
                     for line in done.stdout.splitlines() if json_too else ():
                         json.loads(line)

@@ -1,0 +1,125 @@
+#include "replica/control/phone_json.h"
+
+#include <string.h>
+
+#include "common/request/key.h"
+#include "common/request/phone_lock.h"
+#include "replica/output/json_text.h"
+#include "replica/phones/phone_verdict.h"
+
+static json_t *json_key(const char *key)
+{
+    char listed[KEY_ESCAPED_SIZE];
+
+    key_escape(key, strlen(key), listed);
+    return json_string(listed);
+}
+
+static json_t *text_or_null(const char *text)
+{
+    return json_of_bytes(text, strlen(text));
+}
+
+static json_t *time_or_null(uint64_t ms)
+{
+    return ms != 0 ? control_json_u64(ms) : json_null();
+}
+
+static json_t *json_balance(const struct phone_balance *b)
+{
+    return json_pack("{s:s, s:s, s:I, s:o, s:o, s:b, s:o}", "name", b->name, "period",
+                     b->period, "amount", (json_int_t)b->amount, "max",
+                     b->has_max ? json_integer(b->max) : json_null(), "left",
+                     b->has_max ? json_integer(phone_balance_left(b)) : json_null(),
+                     "prepaid", b->is_prepaid, "ends_ms", time_or_null(b->ends_ms));
+}
+
+static json_t *json_call(const struct phone_call *call)
+{
+    return json_pack("{s:s, s:o, s:o}", "name", call->name, "since_ms",
+                     control_json_u64(call->since_ms), "channel",
+                     text_or_null(call->channel));
+}
+
+static json_t *json_refusal(const struct control_view *view,
+                            const struct recent_refusal *r)
+{
+    const bool sees_numbers =
+        view->token == NULL ||
+        conf_token_allows(view->about.tokens, view->token, CONF_RIGHT_HISTORY, r->name,
+                          strlen(r->name));
+    /* An entry that is not a prefix is the dialed number. */
+    const bool sees_entry =
+        sees_numbers || (*r->entry != '\0' && r->entry[strlen(r->entry) - 1] == '*');
+    char message[PHONE_SENTENCE_SIZE];
+
+    return json_pack("{s:o, s:s, s:s, s:s, s:o, s:o}", "time_ms",
+                     control_json_u64(r->time_ms), "cause", refusal_cause_name(r->cause),
+                     "name", r->name, "message", phone_refusal_explain(r, message),
+                     "entry", text_or_null(sees_entry ? r->entry : ""), "number",
+                     text_or_null(sees_numbers ? r->number : ""));
+}
+
+static json_t *json_lock(uint64_t locked_ms)
+{
+    return locked_ms != 0 ? json_pack("{s:s, s:o}", "name", PHONE_LOCK_QUOTA, "since_ms",
+                                      control_json_u64(locked_ms))
+                          : json_null();
+}
+
+static json_t *json_top_up(const struct phone_balance *b)
+{
+    return b != NULL ? json_pack("{s:s, s:s}", "name", b->name, "period", b->period)
+                     : json_null();
+}
+
+json_t *phone_json_summary(const struct control_view *view,
+                           const struct phone_facts *facts)
+{
+    const struct phone_verdict verdict = phone_verdict_of(facts, core_wall(view->core));
+
+    return json_pack("{s:o, s:s, s:s}", "phone", json_key(facts->key), "state",
+                     verdict.state, "summary", verdict.summary);
+}
+
+json_t *phone_json_details(const struct control_view *view,
+                           const struct phone_facts *facts)
+{
+    const struct phone_verdict verdict = phone_verdict_of(facts, core_wall(view->core));
+    json_t *json = json_pack(
+        "{s:o, s:s, s:s, s:o, s:o, s:[], s:[], s:[], s:o, s:s}", "phone",
+        json_key(facts->key), "state", verdict.state, "summary", verdict.summary, "lock",
+        json_lock(facts->locked_ms), "top_up", json_top_up(verdict.top_up), "balances",
+        "calls", "refusals", "refusals_since_ms", time_or_null(facts->refusals_since_ms),
+        "node", view->about.node_name);
+    int failed = 0;
+
+    for (size_t i = 0; i < facts->balances; i++)
+        failed |= json_array_append_new(json_object_get(json, "balances"),
+                                        json_balance(&facts->balance[i]));
+    for (size_t i = 0; i < facts->calls; i++)
+        failed |= json_array_append_new(json_object_get(json, "calls"),
+                                        json_call(&facts->call[i]));
+    for (size_t i = 0; i < facts->refusals; i++)
+        failed |= json_array_append_new(json_object_get(json, "refusals"),
+                                        json_refusal(view, &facts->refusal[i]));
+    if (failed == 0)
+        return json;
+    json_decref(json);
+    return NULL;
+}
+
+json_t *phone_json_refused_total(const struct phone_facts *facts,
+                                 const struct recent_refusal *refusal)
+{
+    const struct phone_balance *balance = phone_facts_balance_of(facts, refusal);
+    char message[PHONE_SENTENCE_SIZE];
+
+    return json_pack("{s:o, s:s, s:s, s:s, s:o, s:s, s:b}", "phone", json_key(facts->key),
+                     "name", refusal->name, "period",
+                     balance != NULL ? balance->period : PHONE_LOCK_PERIOD, "cause",
+                     refusal_cause_name(refusal->cause), "time_ms",
+                     control_json_u64(refusal->time_ms), "message",
+                     phone_refusal_explain(refusal, message), "current",
+                     phone_refusal_is_current(facts, refusal));
+}

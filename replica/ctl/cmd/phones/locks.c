@@ -1,0 +1,58 @@
+/* replica/ctl/cmd/phones/locks.c: The command tallyctl locks, which lists the phones that
+ * are locked for toll fraud. */
+#include <stdio.h>
+
+#include "replica/ctl/cmd/phones/lock_hook.h"
+#include "replica/ctl/lib/client/paged_entry_listing.h"
+
+static void print_line(const json_t *lock)
+{
+    char since[CTL_TIME_SIZE];
+
+    ctl_format_clock(json_get_unsigned(lock, "since_ms"), since);
+    for (int at = ctl_print_key(json_get_text(lock, "phone", "")); at < 20; at++)
+        putchar(' ');
+    printf(" locked since %.19s\n", since);
+}
+
+static const struct table_layout layout = {
+    .column = {{"phone", "phone", TABLE_KEY}, {"since", "since_ms", TABLE_TIME}},
+    .print_plain = print_line,
+};
+
+static bool add_row(void *table, const json_t *lock)
+{
+    table_add(table, lock);
+    return !ctl_out_broken();
+}
+
+static enum ctl_exit locks_run(struct ctl *ctl)
+{
+    const char *command = ctl->cmdline->option[CTL_OPT_RUN];
+    struct table table;
+    enum ctl_exit code;
+
+    if (command != NULL && (*command == '\0' || !table_is_text(ctl->format)))
+        return ctl_usage_error("--run: expected a command, and no --format or --json");
+    if (command != NULL)
+        return lock_hook_run(ctl, command);
+    table_begin(&table, &layout, ctl->format);
+    code = listing_each(ctl, "locks", NULL, add_row, &table);
+    table_end(&table);
+    if (code == CTL_OK && table.rows == 0 && table_is_text(ctl->format))
+        puts("no phone is locked");
+    return code;
+}
+
+const struct ctl_command ctl_locks_command = {
+    .name = "locks",
+    .summary = "list the phones that are locked for toll fraud",
+    .description =
+        "With --run, waits for locks, and runs the shell command until it has succeeded\n"
+        "once for each. It gets the phone in $TALLY_PHONE and the time in $TALLY_SINCE.\n\n"
+        "Example:\n"
+        "  tallyctl locks\n",
+    .option = {{CTL_OPT_FORMAT, CTL_FORMAT_HELP},
+               {CTL_OPT_RUN, "run this shell command for each new lock"}},
+    .run = locks_run,
+};

@@ -1,0 +1,24 @@
+#include "replica/ctl/lib/client/locked_phones.h"
+
+#include "replica/ctl/lib/client/paged_entry_listing.h"
+
+enum { TIMEOUT_MS = 3000 };
+
+json_t *locked_phones_fetch(struct ctl_node *node)
+{
+    json_t *locks = node->running ? json_array() : NULL, *page = NULL;
+
+    while (locks != NULL && (page == NULL || json_get_true(page, "more"))) {
+        json_t *request = listing_request("locks", NULL, page);
+
+        json_decref(page);
+        page = NULL;
+        if (ctl_node_try_request(node, request, TIMEOUT_MS, &page) != ERR_OK ||
+            json_array_extend(locks, json_object_get(page, "locks")) != 0) {
+            json_decref(locks);
+            locks = NULL;
+        }
+    }
+    json_decref(page);
+    return locks;
+}

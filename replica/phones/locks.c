@@ -1,0 +1,105 @@
+#include "replica/phones/locks.h"
+
+#include "common/base/log.h"
+#include "common/request/key.h"
+#include "common/request/phone_lock.h"
+#include "replica/output/json_get.h"
+#include "replica/output/out.h"
+
+enum { PAGE_ITEMS_MAX = 4000, PAGE_LOCKS_MAX = 500 };
+
+json_t *locks_next_page(const struct core *core, struct key_scan *scan, bool *more)
+{
+    json_t *locks = json_array();
+
+    for (size_t i = 0; i < PAGE_ITEMS_MAX && json_array_size(locks) < PAGE_LOCKS_MAX;
+         i++) {
+        char phone[KEY_ESCAPED_SIZE];
+        struct listed_key item;
+        struct msg_text key;
+        uint64_t since_ms;
+
+        *more = key_scan_next(core, scan, &item);
+        if (!*more)
+            break;
+        key = key_scan_key(scan);
+        since_ms = phone_lock_since_ms(key, item.period, item.amount, item.ends_ms);
+        if (since_ms == 0)
+            continue;
+        key_escape(key.bytes, key.len, phone);
+        if (json_array_append_new(locks, json_pack("{s:s, s:s, s:s, s:I}", "phone", phone,
+                                                   "name", PHONE_LOCK_QUOTA, "period",
+                                                   PHONE_LOCK_PERIOD, "since_ms",
+                                                   (json_int_t)since_ms)) != 0) {
+            json_decref(locks);
+            return NULL;
+        }
+    }
+    return locks;
+}
+
+/* ---- the monitor ---- */
+
+static struct {
+    struct key_scan scan;
+    bool scanning;
+    json_int_t pass; /* the number of the current scan */
+    json_t *known;   /* each lock by its phone, with the "pass" that last found it */
+} monitor;
+
+static void track_lock(json_t *lock)
+{
+    const char *phone = json_get_text(lock, "phone", "");
+    const uint64_t since_ms = json_get_unsigned(lock, "since_ms");
+    char since[CTL_TIME_SIZE];
+
+    if (json_get_unsigned(json_object_get(monitor.known, phone), "since_ms") !=
+        since_ms) {
+        ctl_format_clock(since_ms, since);
+        log_warn("phone %s is locked for toll fraud since %.19s. Change its password and "
+                 "remove its forwards, then run tallyctl unlock",
+                 phone, since);
+    }
+    if (monitor.known == NULL)
+        monitor.known = json_object();
+    if (json_object_set_new(lock, "pass", json_integer(monitor.pass)) == 0)
+        json_object_set(monitor.known, phone, lock);
+}
+
+static void forget_lifted_locks(void)
+{
+    const char *phone;
+    json_t *lock;
+    void *next;
+
+    json_object_foreach_safe(monitor.known, next, phone, lock)
+    {
+        if (json_get_number(lock, "pass") == monitor.pass)
+            continue;
+        log_info("phone %s is unlocked", phone);
+        json_object_del(monitor.known, phone);
+    }
+}
+
+void locks_monitor(const struct core *core)
+{
+    json_t *locks, *lock;
+    size_t i;
+
+    if (!monitor.scanning) {
+        monitor.scan = key_scan_begin(PHONE_LOCK_QUOTA, NULL);
+        monitor.pass++;
+    }
+    locks = locks_next_page(core, &monitor.scan, &monitor.scanning);
+    json_array_foreach(locks, i, lock) track_lock(lock);
+    if (locks == NULL)
+        monitor.scanning = false; /* A scan with a gap must not report lifted locks. */
+    else if (!monitor.scanning)
+        forget_lifted_locks();
+    json_decref(locks);
+}
+
+size_t locks_count(void)
+{
+    return json_object_size(monitor.known);
+}

@@ -1,0 +1,270 @@
+#include "replica/phones/phone_facts.h"
+
+#include <stdio.h>
+#include <string.h>
+
+#include "common/base/minmax.h"
+#include "common/request/phone_lock.h"
+#include "common/request/watch.h"
+#include "common/rules/quota_names.h"
+#include "replica/core/name_kinds.h"
+#include "replica/core/quotas/quota_internal.h"
+#include "replica/core/request_key.h"
+#include "replica/phones/key_scan.h"
+
+/* ---- names ---- */
+
+/* Names without a period come last, because they include a name for each past date. */
+enum priority { OF_RULES, WITH_PERIOD, WITHOUT_PERIOD, PRIORITIES };
+
+static enum priority priority_of(const struct quota_name *name)
+{
+    static const char *const rules[] = {PHONE_LOCK_QUOTA, PREPAID_QUOTA, MINUTES_QUOTA,
+                                        CALLS_QUOTA};
+
+    for (size_t i = 0; i < sizeof rules / sizeof *rules; i++)
+        if (strcmp(name->name, rules[i]) == 0)
+            return OF_RULES;
+    return name->periods != NAME_PERIOD_NONE ? WITH_PERIOD : WITHOUT_PERIOD;
+}
+
+static void add_quota_names(struct phone_scope *scope, enum priority priority)
+{
+    const struct quota_name *name = quotas_index(scope->core)->names;
+
+    /* The newest name is the last one in the table. */
+    if (name != NULL)
+        name = ELMT_FROM_HH(name->hh.tbl, name->hh.tbl->tail);
+    for (; name != NULL && scope->quotas < PHONE_NAMES_MAX; name = name->hh.prev)
+        if ((name->keyed || name->quotas > 1) && priority_of(name) == priority &&
+            scope->may_read(scope->arg, name->name))
+            scope->quota[scope->quotas++] = name->name;
+}
+
+/* Returns the length of the quota's name if tally-minutes uses this limit, or else 0. */
+static size_t metered_name_len(const struct core *core, const char *limit)
+{
+    const size_t suffix_len = strlen(METER_LIMIT_SUFFIX),
+                 len = strlen(limit) - min_u64(strlen(limit), suffix_len);
+
+    if (len == 0 || strcmp(limit + len, METER_LIMIT_SUFFIX) != 0)
+        return 0;
+    return strcmp(limit, PREPAID_QUOTA METER_LIMIT_SUFFIX) == 0 ||
+                   (core_name_kinds(core, limit, (uint8_t)len) & NAME_KEYED_QUOTA) != 0
+               ? len
+               : 0;
+}
+
+bool phone_limit_is_internal(const struct core *core, const struct core_limit *limit)
+{
+    return !limit->is_quota && limit->keyed && metered_name_len(core, limit->name) > 0;
+}
+
+void phone_scope_fill(struct phone_scope *scope)
+{
+    struct core_limit limits[PHONE_NAMES_MAX];
+    const size_t count = core_limits(scope->core, limits, PHONE_NAMES_MAX);
+
+    scope->quotas = scope->limits = 0;
+    for (enum priority priority = 0; priority < PRIORITIES; priority++)
+        add_quota_names(scope, priority);
+    for (size_t i = 0; i < count; i++)
+        if (limits[i].slots_used > 0 && scope->may_read(scope->arg, limits[i].name))
+            scope->limit[scope->limits++] = limits[i].name;
+}
+
+/* Starts a scan of the spelling of `phone` that a request with this verb would find. */
+static struct key_scan scan_phone(const struct phone_scope *scope, const char *name,
+                                  enum verb verb, struct msg_text phone)
+{
+    struct msg_request request = {.verb = (uint8_t)verb,
+                                  .name_len = (uint8_t)strlen(name),
+                                  .of = phone,
+                                  .key_form = KEY_FROM_CLIENT,
+                                  .country = (uint16_t)scope->country};
+    struct request_key storage;
+
+    memcpy(request.name, name, request.name_len);
+    return key_scan_begin(
+        name,
+        &request_key_resolve(scope->core, &limits_component, &request, &storage)->of);
+}
+
+/* ---- balances ---- */
+
+/* Returns when a count last gave a maximum for the scanned key. Ranks follow the clock. */
+static uint64_t time_of_max(const struct core *core, const struct key_scan *scan)
+{
+    char prefix[sizeof scan->cursor];
+    const struct quota *quota;
+    uint64_t rank = 0;
+
+    memcpy(prefix, scan->cursor, scan->prefix_len);
+    prefix[scan->prefix_len] = QUOTA_KEY_KIND;
+    quota = quota_index_find(quotas_index(core), prefix, (uint8_t)(scan->prefix_len + 1));
+    FOR_OPEN_WINDOWS(w, quota, core_wall(core))
+    {
+        rank = max_u64(rank, w->max_rank);
+    }
+    return rank;
+}
+
+static struct phone_balance balance_of(const char *name, const struct listed_key *item,
+                                       uint64_t max_ms)
+{
+    struct phone_balance b = {.amount = item->amount,
+                              .max = item->max,
+                              .max_ms = item->max > 0 ? max_ms : 0,
+                              .ends_ms = item->ends_ms};
+
+    snprintf(b.name, sizeof b.name, "%s", name);
+    snprintf(b.period, sizeof b.period, "%.*s", item->period.len, item->period.bytes);
+    /* A count stores max=0 like no maximum. */
+    b.is_prepaid = b.max == 0 && strcmp(b.period, "none") == 0 &&
+                   (b.amount < 0 || strcmp(name, PREPAID_QUOTA) == 0);
+    b.has_max = b.max > 0 || b.is_prepaid;
+    return b;
+}
+
+static void read_quota(const struct phone_scope *scope, const char *name,
+                       struct msg_text phone, struct phone_facts *facts)
+{
+    struct key_scan scan = scan_phone(scope, name, VERB_GET, phone);
+    const uint64_t max_ms = time_of_max(scope->core, &scan);
+    struct listed_key item;
+
+    while (facts->balances < PHONE_BALANCES_MAX &&
+           key_scan_next(scope->core, &scan, &item)) {
+        const uint64_t locked_ms =
+            phone_lock_since_ms(phone, item.period, item.amount, item.ends_ms);
+
+        if (locked_ms != 0 && strcmp(name, PHONE_LOCK_QUOTA) == 0)
+            facts->locked_ms = locked_ms;
+        else if (!item.hidden && item.period.len > 0)
+            facts->balance[facts->balances++] = balance_of(name, &item, max_ms);
+    }
+}
+
+static bool is_by_quota(const struct recent_refusal *refusal)
+{
+    return refusal->cause == CAUSE_FRAUD_CAP || refusal->cause == CAUSE_NO_CALLS ||
+           refusal->cause == CAUSE_NO_MINUTES || refusal->cause == CAUSE_NO_CREDIT;
+}
+
+/* Returns the index of the balance that caused the refusal, or facts->balances. A countdown
+ * gives another for= with each call, so it is recognized by its maximum. */
+static size_t find_balance(const struct phone_facts *facts,
+                           const struct recent_refusal *refusal)
+{
+    char period[QUOTA_PERIOD_SIZE];
+    size_t countdown = facts->balances;
+
+    quota_period_format(refusal->period, period);
+    for (size_t i = 0; i < facts->balances; i++) {
+        const struct phone_balance *b = &facts->balance[i];
+
+        if (strcmp(b->name, refusal->name) != 0)
+            continue;
+        if (strcmp(b->period, period) == 0)
+            return i;
+        if (refusal->period >= QUOTA_DURATION && b->max == refusal->max &&
+            strncmp(b->period, "for=", strlen("for=")) == 0)
+            countdown = i;
+    }
+    return countdown;
+}
+
+const struct phone_balance *phone_facts_balance_of(const struct phone_facts *facts,
+                                                   const struct recent_refusal *refusal)
+{
+    const size_t i = find_balance(facts, refusal);
+
+    return is_by_quota(refusal) && i < facts->balances ? &facts->balance[i] : NULL;
+}
+
+/* A denied count stores nothing, so only its refusal shows that the maximum was lowered,
+ * or that a phone without a total needs credit. */
+static void apply_refusal(struct phone_facts *facts, const struct recent_refusal *refusal)
+{
+    const size_t i = find_balance(facts, refusal);
+    struct phone_balance *b = facts->balance + i;
+
+    if (!is_by_quota(refusal) || i == PHONE_BALANCES_MAX)
+        return;
+    if (i == facts->balances) {
+        *b = (struct phone_balance){.amount = 0};
+        memcpy(b->name, refusal->name, sizeof b->name);
+        quota_period_format(refusal->period, b->period);
+        facts->balances++;
+    }
+    b->refused = refusal->cause;
+    if (refusal->time_ms < b->max_ms)
+        return;
+    b->has_max = true;
+    b->is_prepaid = refusal->cause == CAUSE_NO_CREDIT;
+    b->max = refusal->max;
+    b->max_ms = refusal->time_ms;
+}
+
+static void read_refusals(const struct phone_scope *scope, struct phone_facts *facts)
+{
+    const size_t count =
+        refusal_table_find(facts->key, facts->refusal, &facts->refusals_since_ms);
+
+    for (size_t i = 0; i < count; i++)
+        if (scope->may_read(scope->arg, facts->refusal[i].name))
+            memmove(&facts->refusal[facts->refusals++], &facts->refusal[i],
+                    sizeof *facts->refusal);
+    for (size_t i = facts->refusals; i-- > 0;)
+        apply_refusal(facts, &facts->refusal[i]);
+}
+
+/* ---- calls in progress ---- */
+
+/* A call can hold slots of several limits, but is listed once. */
+static void add_slot(const struct phone_scope *scope, const char *limit,
+                     const struct listed_key *slot, struct phone_facts *facts)
+{
+    const size_t quota_len = metered_name_len(scope->core, limit);
+    struct phone_call call = {.since_ms = slot->since_ms};
+
+    snprintf(call.name, quota_len > 0 ? quota_len + 1 : sizeof call.name, "%s", limit);
+    if (slot->value.len > 0)
+        memcpy(call.channel, slot->value.bytes, slot->value.len);
+    *strchrnul(call.channel, WATCH_GROUP_SEPARATOR) = '\0';
+    for (size_t i = 0; i < facts->calls; i++)
+        if (strcmp(facts->call[i].channel, call.channel) == 0 &&
+            strcmp(facts->call[i].name, call.name) != 0)
+            return;
+    facts->call[facts->calls++] = call;
+}
+
+static void read_slots(const struct phone_scope *scope, const char *limit,
+                       struct msg_text phone, struct phone_facts *facts)
+{
+    struct key_scan scan = scan_phone(scope, limit, VERB_LIMIT, phone);
+    const struct recent_refusal *last = &facts->refusal[0];
+    struct listed_key item;
+    int64_t older = 0;
+
+    while (facts->calls < PHONE_CALLS_MAX && key_scan_next(scope->core, &scan, &item))
+        if (!item.hidden && item.period.len == 0) {
+            add_slot(scope, limit, &item, facts);
+            older += item.since_ms <= last->time_ms;
+        }
+    if (facts->refusals > 0 && last->cause == CAUSE_CALL_LIMIT &&
+        strcmp(last->name, limit) == 0)
+        facts->at_call_limit = older >= last->max;
+}
+
+void phone_facts_read(const struct phone_scope *scope, struct msg_text phone,
+                      struct phone_facts *facts)
+{
+    memset(facts, 0, sizeof *facts);
+    refusal_table_key(phone, scope->country, facts->key);
+    for (size_t i = 0; i < scope->quotas; i++)
+        read_quota(scope, scope->quota[i], phone, facts);
+    read_refusals(scope, facts);
+    for (size_t i = 0; i < scope->limits; i++)
+        read_slots(scope, scope->limit[i], phone, facts);
+}

@@ -1,0 +1,67 @@
+/* replica/phones/phone_facts.h: Collects what the node knows about one phone, which is a
+ * key (of=) under any number of quotas and limits. No I/O. */
+#ifndef REPLICA_PHONES_PHONE_FACTS_H
+#define REPLICA_PHONES_PHONE_FACTS_H
+#include "replica/core/core.h"
+#include "replica/core/quotas/quota_period.h"
+#include "replica/phones/refusal_table.h"
+
+/* These bound the work of a request, during which calls wait. */
+enum { PHONE_NAMES_MAX = 256, PHONE_BALANCES_MAX = 32, PHONE_CALLS_MAX = 64 };
+
+/* The names under which phones are looked up. It is valid until the state changes. */
+struct phone_scope {
+    const struct core *core;
+    unsigned country;
+    /* Returns false for a name of which nothing may be revealed. */
+    bool (*may_read)(const void *arg, const char *name);
+    const void *arg;
+    /* phone_scope_fill() sets the rest. */
+    const char *quota[PHONE_NAMES_MAX], *limit[PHONE_NAMES_MAX];
+    size_t quotas, limits;
+};
+
+/* The total of one quota and period. */
+struct phone_balance {
+    char name[NAME_MAX_BYTES + 1], period[QUOTA_PERIOD_SIZE];
+    int64_t amount;
+    bool has_max, is_prepaid;
+    int64_t max;      /* from the latest count or refusal; 0 for prepaid credit */
+    uint64_t max_ms;  /* the wall-clock time of that request */
+    uint64_t ends_ms; /* 0 if the total never resets */
+    enum refusal_cause refused; /* the cause of its latest refusal, or CAUSE_NONE */
+};
+
+struct phone_call {
+    char name[NAME_MAX_BYTES + 1];    /* the quota that meters it, or its limit */
+    char channel[TEXT_MAX_BYTES + 1]; /* "" if it is unknown */
+    uint64_t since_ms;
+};
+
+struct phone_facts {
+    char key[OF_MAX_BYTES + 1]; /* the canonical spelling */
+    uint64_t locked_ms;         /* the time of the lock, or 0 */
+    bool
+        at_call_limit; /* A limit has refused a call, and the same calls still fill it. */
+    struct phone_balance balance[PHONE_BALANCES_MAX];
+    struct phone_call call[PHONE_CALLS_MAX];
+    struct recent_refusal refusal[REFUSAL_TABLE_PER_PHONE]; /* newest first */
+    size_t balances, calls, refusals;
+    uint64_t refusals_since_ms;
+};
+
+/* Lists the readable quotas that have keys, and the readable limits in use. */
+void phone_scope_fill(struct phone_scope *scope);
+
+/* `phone` is a valid, nonempty key in any spelling. */
+void phone_facts_read(const struct phone_scope *scope, struct msg_text phone,
+                      struct phone_facts *facts);
+
+/* Returns the balance that caused the refusal, or NULL. */
+const struct phone_balance *phone_facts_balance_of(const struct phone_facts *facts,
+                                                   const struct recent_refusal *refusal);
+
+/* Returns true for a limit by which tally-minutes tracks the calls of each phone. */
+bool phone_limit_is_internal(const struct core *core, const struct core_limit *limit);
+
+#endif

@@ -1,0 +1,204 @@
+#include "replica/phones/phone_verdict.h"
+
+#include <inttypes.h>
+#include <stdarg.h>
+#include <stdio.h>
+#include <string.h>
+#include <time.h>
+
+#include "common/request/phone_lock.h"
+#include "common/rules/quota_names.h"
+#include "replica/output/out.h"
+
+__attribute__((format(printf, 2, 3))) static void append(char text[PHONE_SENTENCE_SIZE],
+                                                         const char *format, ...)
+{
+    const size_t len = strlen(text);
+    va_list args;
+
+    va_start(args, format);
+    vsnprintf(text + len, PHONE_SENTENCE_SIZE - len, format, args);
+    va_end(args);
+}
+
+/* Appends the time of day, after the date unless that is today. */
+static void append_time(char text[PHONE_SENTENCE_SIZE], uint64_t ms, uint64_t now_ms)
+{
+    const time_t then_s = (time_t)(ms / 1000), now_s = (time_t)(now_ms / 1000);
+    struct tm then = {.tm_mday = 1}, now = {.tm_mday = 1};
+
+    localtime_r(&then_s, &then);
+    localtime_r(&now_s, &now);
+    if (then.tm_year != now.tm_year || then.tm_yday != now.tm_yday)
+        append(text, "%d-%02d-%02d ", then.tm_year + 1900, then.tm_mon + 1, then.tm_mday);
+    append(text, "%02d:%02d", then.tm_hour, then.tm_min);
+}
+
+/* ---- balances ---- */
+
+int64_t phone_balance_left(const struct phone_balance *balance)
+{
+    int64_t left;
+
+    return __builtin_sub_overflow(balance->max, balance->amount, &left) ? INT64_MAX
+                                                                        : left;
+}
+
+/* Returns the cause with which the balance refuses calls once it is used up. */
+static enum refusal_cause cause_of(const struct phone_balance *b)
+{
+    if (b->is_prepaid)
+        return CAUSE_NO_CREDIT;
+    if (strcmp(b->name, PHONE_LOCK_QUOTA) == 0)
+        return CAUSE_FRAUD_CAP;
+    return b->refused == CAUSE_NO_MINUTES || strcmp(b->name, MINUTES_QUOTA) == 0
+               ? CAUSE_NO_MINUTES
+               : CAUSE_NO_CALLS;
+}
+
+/* How well a balance answers whether the phone can call. The highest one wins. */
+enum relevance { IRRELEVANT, CALLS_LEFT, TIME_LEFT, AT_FRAUD_CAP, USED_UP };
+
+static enum relevance relevance_of(const struct phone_balance *b)
+{
+    const enum refusal_cause cause = cause_of(b);
+
+    /* A total that never resets may be under a name with a past date, which no call uses. */
+    if (!b->has_max || (b->ends_ms == 0 && !b->is_prepaid && b->refused == CAUSE_NONE))
+        return IRRELEVANT;
+    if (cause == CAUSE_FRAUD_CAP)
+        return phone_balance_left(b) <= 0 ? AT_FRAUD_CAP : IRRELEVANT;
+    if (phone_balance_left(b) <= 0)
+        return USED_UP;
+    return cause == CAUSE_NO_CALLS ? CALLS_LEFT : TIME_LEFT;
+}
+
+static enum relevance relevance_as_credit(const struct phone_balance *b)
+{
+    return b->is_prepaid ? relevance_of(b) : IRRELEVANT;
+}
+
+static enum relevance relevance_as_cap(const struct phone_balance *b)
+{
+    return cause_of(b) != CAUSE_FRAUD_CAP ? relevance_of(b) : IRRELEVANT;
+}
+
+/* Returns the most relevant balance, and of several the one with the least left, or NULL. */
+static const struct phone_balance *
+choose_balance(const struct phone_facts *facts,
+               enum relevance (*rank)(const struct phone_balance *))
+{
+    const struct phone_balance *best = NULL;
+
+    for (size_t i = 0; i < facts->balances; i++) {
+        const struct phone_balance *b = &facts->balance[i];
+
+        if (rank(b) != IRRELEVANT &&
+            (best == NULL || rank(b) > rank(best) ||
+             (rank(b) == rank(best) && phone_balance_left(b) < phone_balance_left(best))))
+            best = b;
+    }
+    return best;
+}
+
+/* ---- sentences ---- */
+
+/* Returns NULL if the unit is unknown. */
+static const char *unit_of(const char *quota)
+{
+    if (strcmp(quota, MINUTES_QUOTA) == 0)
+        return "minute";
+    return strcmp(quota, CALLS_QUOTA) == 0 ? "call" : NULL;
+}
+
+static void append_cause(char text[PHONE_SENTENCE_SIZE], enum refusal_cause cause,
+                         const char *name)
+{
+    if (cause == CAUSE_LOCKED)
+        append(text, "Locked for toll fraud");
+    else if (cause == CAUSE_BARRED)
+        append(text, "The number is barred by the list \"%s\"", name);
+    else if (cause == CAUSE_FRAUD_CAP)
+        append(text, "Toll fraud cap reached");
+    else if (cause == CAUSE_NO_CREDIT)
+        append(text, "No credit");
+    else if (cause == CAUSE_CALL_LIMIT)
+        append(text, "Limit of concurrent calls reached");
+    else if (cause == CAUSE_UNAVAILABLE)
+        append(text, "The node could not check the credit");
+    else if (unit_of(name) != NULL)
+        append(text, "No %ss left", unit_of(name));
+    else
+        append(text, "The quota \"%s\" is used up", name);
+}
+
+static void append_left(char text[PHONE_SENTENCE_SIZE], const struct phone_balance *b,
+                        size_t calls)
+{
+    const int64_t left = phone_balance_left(b);
+
+    if (unit_of(b->name) != NULL)
+        append(text, "%" PRId64 " %s%s left", left, unit_of(b->name),
+               ctl_plural((uint64_t)left));
+    else if (b->is_prepaid)
+        append(text, "A credit of %" PRId64 " left", left);
+    else
+        append(text, "%" PRId64 " left in the quota \"%s\"", left, b->name);
+    if (calls > 0 && relevance_of(b) == TIME_LEFT)
+        append(text, ", not counting %zu call%s in progress", calls, ctl_plural(calls));
+}
+
+bool phone_is_unknown(const struct phone_facts *facts)
+{
+    return facts->locked_ms == 0 && facts->balances + facts->calls + facts->refusals == 0;
+}
+
+struct phone_verdict phone_verdict_of(const struct phone_facts *facts, uint64_t now_ms)
+{
+    const struct phone_balance *b = choose_balance(facts, relevance_of);
+    struct phone_verdict v = {.state = "ok",
+                              .top_up = choose_balance(facts, relevance_as_credit)};
+
+    if (v.top_up == NULL)
+        v.top_up = choose_balance(facts, relevance_as_cap);
+    if (facts->locked_ms != 0) {
+        v.state = refusal_cause_name(CAUSE_LOCKED);
+        append(v.summary, "Locked since ");
+        append_time(v.summary, facts->locked_ms, now_ms);
+    } else if (b != NULL && phone_balance_left(b) <= 0) {
+        v.state = refusal_cause_name(cause_of(b));
+        append_cause(v.summary, cause_of(b), b->name);
+    } else if (facts->at_call_limit) {
+        v.state = refusal_cause_name(CAUSE_CALL_LIMIT);
+        append_cause(v.summary, CAUSE_CALL_LIMIT, "");
+    } else if (b != NULL) {
+        append_left(v.summary, b, facts->calls);
+    } else if (facts->refusals > 0) {
+        append(v.summary, "Last refused at ");
+        append_time(v.summary, facts->refusal[0].time_ms, now_ms);
+    } else if (phone_is_unknown(facts)) {
+        v.state = "unknown";
+        append(v.summary, "No totals, and no recent refusals at this node");
+    } else {
+        append(v.summary, "No recent refusals at this node");
+    }
+    return v;
+}
+
+bool phone_refusal_is_current(const struct phone_facts *facts,
+                              const struct recent_refusal *refusal)
+{
+    const struct phone_balance *b = phone_facts_balance_of(facts, refusal);
+
+    if (refusal->cause == CAUSE_LOCKED)
+        return facts->locked_ms != 0;
+    return b != NULL && b->has_max && phone_balance_left(b) <= 0;
+}
+
+const char *phone_refusal_explain(const struct recent_refusal *refusal,
+                                  char text[PHONE_SENTENCE_SIZE])
+{
+    *text = '\0';
+    append_cause(text, refusal->cause, refusal->name);
+    return text;
+}
