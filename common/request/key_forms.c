@@ -214,7 +214,7 @@ static bool is_local(const struct msg_request *request, const char *number)
 {
     return request->country != 0 && request->of.len == strlen(number) &&
            memcmp(request->of.bytes, number, request->of.len) == 0 &&
-           phone_is_local(number);
+           phone_is_local(number, request->country);
 }
 
 void key_forms_for_prefixes(const struct msg_request *request, key_parser_fn *parse,

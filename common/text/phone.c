@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "common/text/phone_patterns.h"
+#include "common/text/phone_short_numbers.h"
 
 enum {
     DIGITS_MAX = PHONE_SIZE + 4, /* max. digits, including a dialing prefix */
@@ -400,15 +401,19 @@ bool phone_may_be_international(const char *digits)
     return has_country_code(digits, 0);
 }
 
-bool phone_is_local(const char *digits)
+bool phone_is_local(const char *digits, unsigned country)
 {
     enum { LOCAL_DIGITS_MAX = 8 };
     size_t code_len;
-    const struct country *country = country_of(digits, &code_len);
+    const struct country *plan = country_of(digits, &code_len);
+    const size_t len = strlen(digits);
 
-    /* Only some small countries have such short numbers, and their lengths are known. */
-    return strlen(digits) <= LOCAL_DIGITS_MAX &&
-           (country == NULL || country->min_len == 0 || !has_country_code(digits, 0));
+    if (len > LOCAL_DIGITS_MAX)
+        return false;
+    /* Carriers also take short codes after the own country code, as in 44118999. */
+    return plan == NULL ||
+           !(plan->code == country || is_national_length(plan, len - code_len) ||
+             phone_short_number_exists(digits));
 }
 
 bool phone_dials_bare_digits(unsigned country)
