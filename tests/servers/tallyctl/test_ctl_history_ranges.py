@@ -233,6 +233,21 @@ class Options(RangeTest):
                                capture_output=True, check=True).stdout.decode("utf-16")
         self.assertEqual([row["erlangs"] for row in csv.DictReader(io.StringIO(sheet), delimiter="\t")], ["150E-2"])
 
+    def test_a_pattern_that_matches_a_name_of_the_node_gets_no_warning_after_quiet_days(self) -> None:
+        node = self.node(workers=1)
+        clock = ShiftedClock(node, int(time.time()) - 6 * DAY)
+        node.start()
+        for words in "count sales-north", "count credit-a --of 201", "remember menu-a=soup":
+            node.ctl(*words.split())
+        LimitCall(node, "trunk1=30").end()
+        for _ in range(6):
+            self.fill_segment(node)
+            clock.set(clock.now() + DAY)
+        for words in ("export --counter sales-*", "export --counter *-north", "export --name credit-?",
+                      "log --name trunk*", "log --notes menu-*"):
+            self.assertEqual(node.ctl(*words.split(), "--since", "1h").stderr, "", words)
+        self.assertIn("matches sale-*", node.ctl("export", "--counter", "sale-*", "--since", "1h").stderr)
+
     def test_log_and_export_warn_about_an_unknown_name(self) -> None:
         node = self.node(workers=1).start()
         node.ctl("count", "tickets")

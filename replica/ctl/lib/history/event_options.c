@@ -6,6 +6,7 @@
 #include "common/base/clock.h"
 #include "common/import/datetime.h"
 #include "replica/ctl/lib/client/command_warnings.h"
+#include "replica/ctl/lib/client/name_search.h"
 #include "replica/ctl/lib/client/unknown_counter_name.h"
 #include "replica/ctl/lib/history/note_options.h"
 #include "replica/ctl/lib/time_codes.h"
@@ -90,7 +91,7 @@ void event_options_check_name(struct ctl *ctl, const char *name, unsigned event_
     if (typed == NULL)
         return;
     kinds = name_valid(name, strlen(name)) ? command_name_kinds(ctl, name) : -1;
-    if (kinds < 0)
+    if (kinds < 0 && !(ctl_is_pattern(name) && name_search_finds(&ctl->node, name)))
         ctl_complain("no name in %s matches %s",
                      event_options_have_range(ctl) ? "this range" : "the log", typed);
     if (kinds != 0)
