@@ -525,6 +525,16 @@ static bool may_hold_codes(const struct survey *s, size_t i)
             column_titles_has_word(csv_cell(&s->header, i), "code country"));
 }
 
+/* Row numbers may start at 0 or have gaps, but unlike extensions they start with one digit. */
+static bool has_row_numbers(const struct survey *s, size_t i)
+{
+    const struct survey_column *column = &s->column[i];
+
+    return survey_is_most(column->numbers - column->phones, s->rows) &&
+           (column->title == TITLE_INDEX ||
+            (column->title != TITLE_EXTENSION && column->single_digits > 0));
+}
+
 /* Looks for the column that calls would need as the key, unless an option confirms the keys.
  * An option or a title such as "Target" declares numbers to be values. */
 static void find_other_keys(const struct chooser *c)
@@ -543,6 +553,9 @@ static void find_other_keys(const struct chooser *c)
             !(o->value != NULL && column_list_has(&out->value, i)) &&
             !(s->column[i].title == TITLE_VALUE && out->value_title == TITLE_VALUE);
     out->other_phones = phone_column_find(s, eligible, out->key.at[0], o->country);
+    if (out->other_phones == COLUMNS_NONE && !is_pair(c) &&
+        has_row_numbers(s, out->key.at[0]))
+        out->other_phones = phone_column_find_local(s, eligible);
     for (size_t i = 0; i < COLUMNS_NONE; i++)
         eligible[i] &= may_hold_codes(s, i);
     if (out->other_phones == COLUMNS_NONE &&

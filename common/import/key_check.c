@@ -133,9 +133,13 @@ static void check_code(struct key_check *check, const struct notes_file *file,
     if (shape == KEY_SHAPE_PREFIX || digits == 0 || digits > SHORT_CODE_DIGITS_MAX ||
         key_cell_is_whole(key, file->options->country))
         return;
-    check->marked_codes += is_marked;
-    if (is_marked || short_codes_add(&check->codes, key, &row->cells))
-        findings_add(findings, FINDING_SHORT_CODE, row->line, key);
+    if (is_marked)
+        check->marked_codes++;
+    else if (short_codes_add(&check->codes, key, &row->cells))
+        home_prefixes_add(&check->home_prefixes, key, file->options->country);
+    else
+        return;
+    findings_add(findings, FINDING_SHORT_CODE, row->line, key);
 }
 
 /* In a list of phone numbers, "anonymous" or 0000000000 is meant to stand for a caller. */
@@ -295,6 +299,10 @@ static void advise(const struct notes_file *file, struct finding *found)
 static bool has_prefix_codes(const struct key_check *check, const struct notes_file *file)
 {
     if (2 * check->marked_codes > check->lines)
+        return true;
+    if ((file->columns.phone_title || file->columns.code_title) &&
+        home_prefixes_are_likely(&check->home_prefixes, &check->codes,
+                                 file->options->country))
         return true;
     if (file->columns.phone_title)
         return short_codes_are_evident(&check->codes);

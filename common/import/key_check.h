@@ -2,6 +2,7 @@
  * keys. A few odd keys are findings. If most are odd, there is a question. No I/O. */
 #ifndef COMMON_IMPORT_KEY_CHECK_H
 #define COMMON_IMPORT_KEY_CHECK_H
+#include "common/import/home_prefixes.h"
 #include "common/import/plan.h"
 #include "common/import/short_codes.h"
 
@@ -16,6 +17,7 @@ struct key_check {
     bool has_star;       /* some key is a prefix */
     size_t marked_codes; /* lines with a short code after + or ( */
     struct short_codes codes;
+    struct home_prefixes home_prefixes;
 
     /* key_check_finish() sets the remaining members. */
     bool is_doubtful; /* there is a question, or stored notes have answered it */

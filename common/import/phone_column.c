@@ -120,6 +120,30 @@ size_t phone_column_find(const struct survey *s, const bool eligible[COLUMNS_NON
     return best;
 }
 
+static bool may_be_local(struct slice cell)
+{
+    return key_shape_is_phone(cell) && cell.at[0] != '1' && !key_shape_is_date(cell) &&
+           !key_cell_has_other_notation(cell);
+}
+
+size_t phone_column_find_local(const struct survey *s, const bool eligible[COLUMNS_NONE])
+{
+    for (size_t i = 0; i < COLUMNS_NONE; i++) {
+        struct lines lines = s->data;
+        struct csv_row row;
+        size_t seen = 0, local = 0;
+
+        if (!eligible[i] || s->column[i].title != TITLE_UNKNOWN ||
+            !survey_is_most(s->column[i].phones, s->rows))
+            continue;
+        while (next_sample(s, i, &lines, &seen, &row))
+            local += may_be_local(row.cell[i]);
+        if (survey_is_most(local, seen))
+            return i;
+    }
+    return COLUMNS_NONE;
+}
+
 size_t phone_column_find_codes(const struct survey *s, const bool eligible[COLUMNS_NONE])
 {
     for (size_t i = 0; i < COLUMNS_NONE; i++) {

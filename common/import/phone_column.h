@@ -18,6 +18,9 @@ enum phone_evidence phone_column_judge(const struct survey *s, size_t column,
  * than those of `key`, or COLUMNS_NONE. National and evident keys have no such rival. */
 size_t phone_column_find(const struct survey *s, const bool eligible[COLUMNS_NONE],
                          size_t key, unsigned country);
+/* Returns the first eligible column that may hold phone numbers without their area code, or
+ * COLUMNS_NONE. They resemble identifiers, so they are a rival only to row numbers. */
+size_t phone_column_find_local(const struct survey *s, const bool eligible[COLUMNS_NONE]);
 /* Returns the first eligible column of dialing codes, or COLUMNS_NONE. */
 size_t phone_column_find_codes(const struct survey *s, const bool eligible[COLUMNS_NONE]);
 

@@ -150,6 +150,7 @@ static void count_cell(struct survey_column *column, struct slice cell, unsigned
             column->phones++;
         else
             column->ordinals += strtoul(cell.at, NULL, 10) == column->filled;
+        column->single_digits += cell.len <= 2 && slice_span(cell, SLICE_DIGITS) == 1;
         return;
     }
     column->names += key_shape_is_name(cell);

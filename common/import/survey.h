@@ -17,6 +17,7 @@ struct survey_column {
     enum column_title title;
     size_t filled, with_digit, numbers, phones, names, paths, dates, comments;
     size_t ordinals;         /* cells that hold their row number */
+    size_t single_digits;    /* cells that hold a number below 10 */
     unsigned last_digitless; /* line of the last cell that has text but no digit */
 };
 

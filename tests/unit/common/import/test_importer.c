@@ -337,6 +337,50 @@ Test(importer, dialing_codes_are_pointed_out_but_extensions_and_identifiers_are_
     expect("NPANXX,Rate\n212540,0.004\n", "212540=0.004");
 }
 
+Test(importer, prefixes_with_the_own_country_code_are_pointed_out)
+{
+    expect("1876\n", "1876=1 !short_code ?prefixes=true");
+    expect("1900\n1976\n", "1900=1 1976=1 !short_code ?prefixes=true");
+    expect("1212\n1305\n1646\n1718\n",
+           "1212=1 1305=1 1646=1 1718=1 !short_code ?prefixes=true");
+    options.country = 49;
+    expect("49900\n", "49900=1 !short_code ?prefixes=true");
+    expect("49151\n49160\n49170\n", "49151=1 49160=1 49170=1 !short_code ?prefixes=true");
+    expect("Phone\n49900\n49137\n", "49900=1 49137=1 !short_code ?prefixes=true");
+    expect("Number\n49900\n49137\n", "49900=1 49137=1 !short_code ?prefixes=true");
+    expect("49900\n49137\n43900\n", "49900=1 49137=1 43900=1 !short_code ?prefixes=true");
+    options.country = 0;
+    expect("49900\n491805\n", "49900=1 491805=1 !short_code ?prefixes=true");
+}
+
+Test(importer, extensions_that_start_like_the_country_code_are_no_prefixes)
+{
+    expect("1001\n1242\n1317\n1422\n1508\n", "1001=1 1242=1 1317=1 1422=1 1508=1");
+    expect("1200\n1300\n1400\n1900\n", "1200=1 1300=1 1400=1 1900=1");
+    expect("1204\n1317\n1268\n", "1204=1 1317=1 1268=1");
+    expect("120\n134\n146\n157\n", "120=1 134=1 146=1 157=1");
+    options.country = 49;
+    expect("4910\n4925\n4980\n", "4910=1 4925=1 4980=1");
+    expect("49103\n49101\n49106\n", "49103=1 49101=1 49106=1");
+    expect("49101\n49102\n49201\n49202\n", "49101=1 49102=1 49201=1 49202=1");
+    expect("Extension\n49900\n49137\n", "49900=1 49137=1");
+    expect("49477\n10115\n80331\n", "49477=1 10115=1 80331=1");
+    options.country = 0;
+    expect("20110\n20345\n", "20110=1 20345=1");
+}
+
+Test(importer, local_numbers_beside_row_numbers_are_pointed_out)
+{
+    expect("id,Name,Line\n17,Anna,5550101\n", "17=Anna !number_is_value ?key-column=3");
+    expect("1,5550101\n2,8675309\n", "1=5550101 2=8675309");
+    options.value = "2";
+    expect("1,Anna,5550101\n2,Bo,8675309\n",
+           "1=Anna 2=Bo !number_is_value ?key-column=3");
+    expect("0,Anna,555-0101\n4,Bo,867-5309\n",
+           "0=Anna 4=Bo !number_is_value ?key-column=3");
+    expect("21,Anna,4821937\n22,Bo,4821938\n", "21=Anna 22=Bo");
+}
+
 Test(importer, two_numbers_are_never_run_together_silently)
 {
     expect(GOOD "+1 212 555 0100-0199,c\n", GOOD_NOTES "!not_a_key");

@@ -1,0 +1,102 @@
+#include "common/import/home_prefixes.h"
+
+#include <string.h>
+
+#include "common/base/minmax.h"
+#include "common/text/phone.h"
+
+enum {
+    NORTH_AMERICA = 1,
+    RUSSIA = 7,
+    COUNTRY_DIGITS_MAX = 3,
+    AREA_CODE_DIGITS = 3,
+    /* An office's extensions, such as 1201 and 1305, start with fewer different digits. */
+    SCATTERED_ZONES = 4,
+    /* The largest average distance between the extensions of one block. */
+    EXTENSION_DISTANCE = 3,
+};
+
+/* Removes the country code from the key and returns it, or returns 0. */
+static unsigned take_country(struct slice *key)
+{
+    unsigned code = 0;
+
+    for (size_t i = 0; i < COUNTRY_DIGITS_MAX && i < key->len && key->at[0] != '0'; i++) {
+        code = 10 * code + (unsigned)(key->at[i] - '0');
+        if (phone_country_exists(code)) {
+            *key = slice_from(*key, i + 1);
+            return code;
+        }
+    }
+    return 0;
+}
+
+/* Premium services, and the islands that are dialed like the mainland at other rates. */
+static bool is_costly(struct slice national)
+{
+    static const char codes[] =
+        "900 976 242 246 264 268 284 340 345 441 473 649 658 664 670 "
+        "671 684 721 758 767 784 787 809 829 849 868 869 876 939";
+    char area[AREA_CODE_DIGITS + 1] = "";
+
+    memcpy(area, national.at, AREA_CODE_DIGITS);
+    return strstr(codes, area) != NULL;
+}
+
+static bool starts_with_area_code(struct slice national, unsigned country)
+{
+    if (country == NORTH_AMERICA || country == RUSSIA)
+        return national.len > 0 && national.len % AREA_CODE_DIGITS == 0 &&
+               national.at[0] > '1';
+    return national.len > 0 &&
+           (national.at[0] != '0' || phone_dials_bare_digits(country));
+}
+
+void home_prefixes_add(struct home_prefixes *prefixes, struct slice key, unsigned country)
+{
+    const unsigned code = take_country(&key);
+
+    if (prefixes->country == 0)
+        prefixes->country = country != 0 ? country : code;
+    if (code == 0 || code != prefixes->country || !starts_with_area_code(key, code))
+        return;
+    prefixes->shortest =
+        prefixes->count > 0 ? min_u64(prefixes->shortest, key.len) : key.len;
+    prefixes->longest = max_u64(prefixes->longest, key.len);
+    prefixes->zones |= 1U << (key.at[0] - '0');
+    prefixes->costly += code == NORTH_AMERICA && is_costly(key);
+    prefixes->count++;
+}
+
+static bool are_scattered(const struct home_prefixes *prefixes,
+                          const struct short_codes *codes)
+{
+    return prefixes->count == codes->count &&
+           __builtin_popcount(prefixes->zones) >= SCATTERED_ZONES &&
+           2 * codes->steps < codes->count && 2 * codes->round < codes->count;
+}
+
+static bool are_consecutive(const struct short_codes *codes)
+{
+    return 2 * codes->steps >= codes->count ||
+           (codes->count > 1 &&
+            codes->highest - codes->lowest < EXTENSION_DISTANCE * codes->count);
+}
+
+bool home_prefixes_are_likely(const struct home_prefixes *prefixes,
+                              const struct short_codes *codes, unsigned country)
+{
+    if (2 * prefixes->count <= codes->count)
+        return false;
+    if (2 * prefixes->costly > codes->count)
+        return true;
+    /* A code of one digit says little, because many extensions start with 1 or 7. */
+    if (prefixes->country == NORTH_AMERICA || prefixes->country == RUSSIA)
+        return country != 0 && are_scattered(prefixes, codes);
+    /* Nearly any digits start with some country's code. */
+    if (country == 0)
+        return prefixes->shortest < prefixes->longest &&
+               prefixes->shortest >= AREA_CODE_DIGITS && prefixes->count == codes->count;
+    return prefixes->longest >= AREA_CODE_DIGITS &&
+           (prefixes->shortest < prefixes->longest || !are_consecutive(codes));
+}
