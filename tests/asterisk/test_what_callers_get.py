@@ -15,15 +15,16 @@ import unittest
 import pytest
 
 from support.asterisk.branch_office import RTP_RANGE, BranchOfficeTest
-from support.asterisk.dialplans import as_route, include_file
+from support.asterisk.dialplans import as_route
+from support.asterisk.include_files import released
 from support.asterisk.observed_calls import (ACCEPTED, CALLER_CONTEXT, CLOSED, CONNECTED, NEXT_NUMBER, NO_LINE,
                                              REJECTED, TRY_LATER, WAITING)
-from support.asterisk.pbx import BASE_INCLUDE, read, write
+from support.asterisk.pbx import BASE_INCLUDE
 from support.documents import text_of
 from support.harness import BIN, LONG, avoid_midnight, seconds
 from support.models.history_recorder import wait_final_writes
 from support.page import blocks_of
-from support.releases import WITH_REPORTS, programs_of
+from support.releases import WITH_MINUTES, programs_of
 
 # The page and title of each dialplan, and the number to dial.
 DIALPLANS = {
@@ -236,11 +237,7 @@ class Events(BranchOfficeTest):
 
     @pytest.mark.long
     def test_upgrade(self):
-        released = programs_of(WITH_REPORTS)
-        # The release's include file lacks the subroutines for phones and minutes, so today's are appended.
-        _, heading, added = include_file().partition("\n[tally-phone]\n")
-        write(self.folder, include=read(released, "..", "..", "deploy", "asterisk", BASE_INCLUDE) + heading + added)
-        self.open_office(released, os.path.join(self.folder, "include.conf"))
+        self.open_office(programs_of(WITH_MINUTES), released(WITH_MINUTES))
         with self.call_in_progress():
             for node in self.local, self.peer:
                 node.programs = BIN

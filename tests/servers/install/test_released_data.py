@@ -15,7 +15,10 @@ cluster-ce8e617     as cluster-e9fd1fd, but killed while node-1 had locked two n
                     and two nodes of another cluster, of which one joined while the other was down
 state-7d2c606       as state-ce8e617, with changes and nightly backups of 14 and 15 January 2026. The node in
                     Argentina ran with erase-history on four days of March 2025, and has the file `clock`
-cluster-7d2c606     as cluster-ce8e617"""
+cluster-7d2c606     as cluster-ce8e617
+state-d5495a8       as state-7d2c606, with a node that FreePBX's outbound rules used from 20 January 2026 until it was
+                    killed on 3 February at 12:00 UTC, and a node whose history keep-size has cut short
+cluster-d5495a8     as cluster-ce8e617"""
 
 import calendar
 import json
@@ -201,6 +204,10 @@ class ReleasedNotesAndQuotas(ServerTest):
     def test_a_node_of_0_4_0_also_keeps_its_quota_without_keys(self):
         self.assert_archived_node_is_kept("7d2c606", [("ended", "anna", 4), ("budget", None, 9)])
 
+    def test_a_node_of_0_5_0_also_keeps_its_rolling_and_overdrawn_quotas(self):
+        self.assert_archived_node_is_kept("d5495a8", [("ended", "anna", 4), ("budget", None, 9),
+                                                      ("attempts", "anna", 1), ("talk", "anna", 7)])
+
     def assert_archived_node_is_kept(self, release, more_quotas):
         node = self.released_node(release).start()
         self.assertEqual(in_use(node, "dialed"), 2)
@@ -217,6 +224,9 @@ class ReleasedNotesAndQuotas(ServerTest):
     def test_calendar_quotas_of_0_4_0_keep_their_periods(self):
         self.assert_calendar_periods_are_kept("7d2c606")
 
+    def test_calendar_quotas_of_0_5_0_keep_their_periods(self):
+        self.assert_calendar_periods_are_kept("d5495a8")
+
     def assert_calendar_periods_are_kept(self, release):
         node = self.released_node(release, "calendar")
         StoppedClock(node, calendar.timegm((2026, 1, 14, 12, 5, 0)))
@@ -231,6 +241,9 @@ class ReleasedNotesAndQuotas(ServerTest):
     def test_irregular_phone_numbers_of_0_4_0_are_found_in_both_forms(self):
         self.assert_irregular_numbers_are_found("7d2c606")
 
+    def test_irregular_phone_numbers_of_0_5_0_are_found_in_both_forms(self):
+        self.assert_irregular_numbers_are_found("d5495a8")
+
     def assert_irregular_numbers_are_found(self, release):
         node = self.released_node(release, "argentina", 54).start()
         for number in ("0111555550100", "+5491155550100", "0111555550101", "+5491155550101"):
@@ -240,6 +253,10 @@ class ReleasedNotesAndQuotas(ServerTest):
 
     def test_a_backup_of_0_4_0_is_restored(self):
         node = restore_backup(self.released_node("7d2c606")).start()
+        self.assertEqual((notes_of(node), node.total("jan-tickets")), (self.BACKED_UP, 28))
+
+    def test_a_backup_of_0_5_0_is_restored(self):
+        node = restore_backup(self.released_node("d5495a8")).start()
         self.assertEqual((notes_of(node), node.total("jan-tickets")), (self.BACKED_UP, 28))
 
     def test_a_backup_of_0_3_0_is_restored(self):
@@ -334,6 +351,63 @@ class ReleasedHistory(ServerTest):
         node.ctl("verify")
 
 
+class ReleasedOutboundRules(ServerTest):
+    """Tests what d5495a8 was the first release to store."""
+
+    def setUp(self):
+        super().setUp()
+        unpack("state-d5495a8.tar.xz", self.folder)
+
+    def node_on(self, month, day, scripts=""):
+        node = self.node("freepbx", node="country = 49", log="keep-time = 70d", scripts=scripts)
+        StoppedClock(node, calendar.timegm((2026, month, day, 12, 5, 0)))
+        return node
+
+    def bill(self, node, name, month):
+        """Returns the exit code of the report, and the amount and corrections by phone."""
+        done = node.ctl("--json", "report", name, "--by", "month", "--month", month, "--utc", check=False)
+        return done.returncode, {row["of"]: (row["amount"], row["corrections"])
+                                 for row in map(json.loads, done.stdout.splitlines())}
+
+    def test_credit_locks_and_rolling_counts_are_kept(self):
+        node = self.node_on(2, 3).start()
+        self.assertLessEqual({("prepaid", "205", -70), ("prepaid", "206", 0), ("minutes", "208", 501),
+                              ("minutes", "211", -30), ("outbound", "209", 5), ("sim7", None, 40),
+                              ("toll-fraud", "201", 2)}, set(quotas_of(node)))
+        self.assertEqual([node.ctl("get", "toll-fraud", "--of", phone, "--for", "3650d").stdout.strip()
+                          for phone in ("201", "203", "204", "210")], ["0", "1", "1", "0"])
+        retry = ask(node, "prepaid", "of=205", "by=3", "id=m1770120000-1804289383-846930886")
+        self.assertEqual((retry.repeat, retry.number), (True, -70))
+        node.ctl("verify")
+
+    def test_payments_that_are_repeated_a_month_later_add_nothing(self):
+        port = free_port()
+        node = self.node_on(3, 1, api_settings(port, token("boss", correct="*"))).start()
+        before = quotas_of(node)
+        for phone, amount, payment in ("205", 60, 1042), ("207", 30, 1044), ("205", 20, 1045):
+            node.ctl(*f"add prepaid -{amount} --of {phone} --per none --id payment-{payment} --reason paid".split())
+        wait_serving(port)
+        response = request(port, "POST", "/v1/corrections/prepaid", "by=-10&of=206&per=none&reason=paid",
+                           secret="secret-of-boss", key="payment-1043")
+        self.assertEqual((response.json["repeat"], quotas_of(node)), (True, before))
+
+    def test_both_months_are_billed_and_the_gap_of_a_restore_is_declared(self):
+        node = self.node_on(3, 1).start()
+        self.assertEqual(self.bill(node, "minutes", "2026-01"), (4, {"201": (51, -15), "202": (22, 0), "205": (7, 0)}))
+        self.assertEqual(self.bill(node, "prepaid", "2026-02"), (0, {"205": (3, -20), "206": (10, 0)}))
+
+    def test_a_backup_with_gaps_is_restored(self):
+        node = restore_backup(self.node_on(2, 3)).start()
+        self.assertLessEqual({("minutes", "202", 600), ("toll-fraud", "203", 1)}, set(quotas_of(node)))
+        self.assertEqual(self.bill(node, "minutes", "2026-01")[0], 4)
+
+    def test_history_that_was_cut_short_is_still_reported(self):
+        node = self.node("cut", log="erase-history = yes\nkeep-size = 1")
+        StoppedClock(node, calendar.timegm((2025, 3, 9, 12, 5, 0)))
+        status = json.loads(node.start().ctl("--json", "status", check=False).stdout)
+        self.assertEqual((status["history"]["cut_short"], node.total("days")), ("keep-size", 24))
+
+
 class ReleasedJoinedCluster(JoinTest):
     def start_nodes(self, release, addresses, settings=""):
         # The nodes' addresses and ports are stored in their data, so they run in a network namespace.
@@ -347,7 +421,7 @@ class ReleasedJoinedCluster(JoinTest):
         for node in self.nodes:
             node.wait_serving()
 
-    def assert_cluster_continues(self, release):
+    def assert_cluster_continues(self, release, *more_quotas):
         self.start_nodes(release, {f"node-{i}": f"127.0.0.1{i}" for i in (1, 2, 3)})
         for node in self.nodes:
             eventually(lambda: node.status()["numbers"] == "FINAL", 60, f"{node.name} gives FINAL numbers")
@@ -357,7 +431,7 @@ class ReleasedJoinedCluster(JoinTest):
                     ("voucher", "48154"): "new"}
         for node in self.nodes:
             eventually(lambda: expected.items() <= notes_of(node).items(), 30, f"{node.name} has the notes")
-            self.assertCountEqual(quotas_of(node), [("credit", "anna", 3), ("faxes", "4930555", 2)])
+            self.assertCountEqual(quotas_of(node), [("credit", "anna", 3), ("faxes", "4930555", 2), *more_quotas])
             self.assertEqual({name: node.total(name) for name in CLUSTER}, CLUSTER)
         first, second, third = self.nodes
         eventually(lambda: third.hear("hits", "id=next", "late=fail") == (10, "FINAL"), 60, "numbers continue")
@@ -375,8 +449,11 @@ class ReleasedJoinedCluster(JoinTest):
     def test_a_cluster_of_0_4_0_keeps_its_data_and_releases_its_locks(self):
         self.assert_locks_are_released("7d2c606")
 
-    def assert_locks_are_released(self, release):
-        self.assert_cluster_continues(release)
+    def test_a_cluster_of_0_5_0_keeps_its_data_and_releases_its_locks(self):
+        self.assert_locks_are_released("d5495a8", ("attempts", "anna", 2), ("talk", "anna", 8))
+
+    def assert_locks_are_released(self, release, *more_quotas):
+        self.assert_cluster_continues(release, *more_quotas)
         for node in self.nodes:
             notes = notes_of(node)
             self.assertEqual((notes["voucher", "48155"], notes["coupon", "7"]), ("new", "used"))
@@ -388,6 +465,9 @@ class ReleasedJoinedCluster(JoinTest):
 
     def test_a_proof_of_admission_of_0_4_0_is_accepted(self):
         self.assert_admission_is_accepted("7d2c606")
+
+    def test_a_proof_of_admission_of_0_5_0_is_accepted(self):
+        self.assert_admission_is_accepted("d5495a8")
 
     def assert_admission_is_accepted(self, release):
         self.start_nodes(release, {"absent": "127.0.0.16", "newcomer": "127.0.0.17"}, "[etcd]\nendpoint = none")

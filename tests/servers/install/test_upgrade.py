@@ -11,14 +11,15 @@ from support.fake_systemd import TALK, DialingCall, SystemdNode
 from support.harness import BIN, LONG, ServerTest, eventually, raise_descriptor_limit
 from support.invariants import InvariantTest, SyncLatencyProbe
 from support.joined_cluster import JoinTest, Load
-from support.releases import (FIRST_RELEASE, WITH_LATE_FAIL, WITH_LIMITS, WITH_NOTE_LOCKS, WITH_REPORTS, WITH_VOTES,
-                              SystemdMember, programs_of)
+from support.releases import (FIRST_RELEASE, WITH_LATE_FAIL, WITH_LIMITS, WITH_MINUTES, WITH_NOTE_LOCKS, WITH_REPORTS,
+                              WITH_VOTES, SystemdMember, programs_of)
 
 pytestmark = [pytest.mark.cluster, pytest.mark.slow]
 
 # Commits of the versions whose workers keep their calls through an upgrade: the first such version, and every later
 # release whose worker protocol (msg.h) is still supported.
-KEEP_CALLS = ("5989c6124c12a1bcece121e3b82695c35d528bee", WITH_LIMITS, WITH_LATE_FAIL, WITH_NOTE_LOCKS, WITH_REPORTS)
+KEEP_CALLS = ("5989c6124c12a1bcece121e3b82695c35d528bee", WITH_LIMITS, WITH_LATE_FAIL, WITH_NOTE_LOCKS, WITH_REPORTS,
+              WITH_MINUTES)
 
 
 class OldWorkers(ServerTest):
@@ -86,9 +87,15 @@ class MidCall(Cluster):
         self.assertConsecutive(self.upgrade(node.start(), self.CALLS))
 
     def test_a_rolling_upgrade_drops_no_call_and_both_versions_replicate(self):
+        self.upgrade_cluster(WITH_LIMITS)
+
+    def test_a_rolling_upgrade_from_0_5_0_drops_no_call_and_both_versions_replicate(self):
+        self.upgrade_cluster(WITH_MINUTES)
+
+    def upgrade_cluster(self, release):
         self.nodes = [SystemdMember(os.path.join(self.folder, name), name, workers=2, scripts=TALK) for name in "abc"]
         for node in self.nodes:
-            node.programs = programs_of(WITH_LIMITS)
+            node.programs = programs_of(release)
         self.acquainted(self.nodes)
         for upgraded, node in enumerate(self.nodes, 1):
             self.upgrade(node, self.CALLS)
