@@ -17,6 +17,8 @@ cpus=$(nproc)
 many_jobs=${TALLY_JOBS:-$((cpus * 2))}
 slow_jobs=${TALLY_JOBS:-$((cpus * 3))}
 few_jobs=${TALLY_JOBS:-$((cpus < 4 ? cpus * 2 : 8))}
+# The part "dialplans" mostly waits for calls. The full suite runs it beside the server tests, so it gets few jobs.
+dialplan_jobs=${TALLY_JOBS:-$cpus}
 # Which pytest tests to run: "parallel", "alone" (those with that marker) or "both".
 phase=both
 wrapper=
@@ -159,9 +161,21 @@ part_servers() { # real servers on loopback: calls, administration, hostile clie
     server_tests servers "$many_jobs" servers
 }
 
+# released_tests NAME JOBS SUITE
+released_tests() {
+    step "$1" /usr/bin/python3 tests/previous/run.py --suite "$3" -n "$2" --junit-xml="$TALLY_RESULTS/$1.xml" || :
+}
+
 part_previous() { # the last release's server tests that have changed since, against today's programs; with --long, more
+    ! build release server_test_programs || released_tests previous "$many_jobs" servers
+}
+
+part_dialplans() { # the last release's Asterisk tests of outbound calls, with today's include files and with its own
     build release server_test_programs || return 0
-    step previous /usr/bin/python3 tests/previous/run.py -n "$many_jobs" --junit-xml="$TALLY_RESULTS/previous.xml" || :
+    [ "$(id -u)" -eq 0 ] || { skip dialplans "the Asterisk chroot needs root"; return; }
+    install_asterisk || return 0
+    released_tests dialplans "$dialplan_jobs" asterisk
+    released_tests dialplans-old-includes "$dialplan_jobs" old-includes
 }
 
 part_sanitized() { # real servers with ASan and UBSan, and their threads with TSan; with --long, all with both
@@ -261,6 +275,7 @@ tier_rest() {
     wait "$preparing"
     background 0 package
     part_asterisk
+    background 0 dialplans
     part_monitoring
     server_tests faults "$few_jobs" 'faults or breakage'
     part_bench

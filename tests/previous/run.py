@@ -1,5 +1,5 @@
 #!/usr/bin/python3
-"""Runs the server tests of a release against today's programs, or those in TALLY_BIN.
+"""Runs the tests of a release against today's programs, or those in TALLY_BIN.
 
 Arguments such as test_notes.py or test_notes.py::Notes name the release's tests. The default is those in selection.py
 that differ from today's tests.
@@ -25,15 +25,14 @@ from unchanged import unchanged_tests
 HERE = Path(__file__).resolve().parent
 ROOT = HERE.parent.parent
 BUILD = Path(os.environ.get("TALLY_BUILD", ROOT / "build")).absolute()
-# The release's tests take their input from this page, if it has one: its built-in scripts become part of tally.conf.
-RELEASED_PAGE = Path("deploy/docs/dialplan.md")
+REPORT = "report.xml"
 
 
-def check_out(release: str, tree: Path) -> None:
-    """Creates a tree with the release's tests. The files that they compare the programs with, such as man pages and
-    the OpenAPI description, are today's."""
+def check_out(release: str, suite: selection.Suite, tree: Path) -> None:
+    """Creates a tree with the release's tests and the suite's inputs. All other files, such as man pages and the
+    OpenAPI description, are today's."""
     git = ["git", "-C", str(ROOT)]
-    listing = subprocess.run([*git, "ls-tree", "--name-only", release, "tests", RELEASED_PAGE], stdout=subprocess.PIPE,
+    listing = subprocess.run([*git, "ls-tree", "--name-only", release, "tests", *suite.inputs], stdout=subprocess.PIPE,
                              text=True, check=False)
     if not (paths := listing.stdout.split()):
         sys.exit(f"cannot read the tests of {release}: this needs a clone with the full git history")
@@ -59,32 +58,40 @@ def leave_out_unchanged(files: list[Path], tree: Path) -> list[str]:
     return [f"--unchanged={listing}", "--allow-empty"]
 
 
-def run(release: str, arguments: list[str], include_unchanged: bool, tree: Path, report: Path) -> int:
-    files = {path.name: path for path in (tree / "tests" / "servers").rglob("test_*.py")}
+def default_tests(suite: selection.Suite, files: dict[str, Path], include_unchanged: bool,
+                  tree: Path) -> tuple[list[str], list[str]]:
+    """Returns the tests to run if none are named, and the options of pytest that select among them."""
+    is_long = os.environ.get("TALLY_LONG") == "1"
+    tests = [test for test in suite.tests + (suite.long_tests if is_long else []) if exists(test, files)]
+    options = ["-m", suite.markers]
+    if not is_long:
+        options += [f"--leave-out={test}" for test in selection.LONG_TESTS]
+    if not (is_long or include_unchanged or suite.verbatim):
+        options += leave_out_unchanged(sorted({files[test.partition("::")[0]] for test in tests}), tree)
+    return tests, options
+
+
+def run(release: str, suite: selection.Suite, arguments: list[str], include_unchanged: bool, tree: Path) -> int:
+    files = {path.name: path for path in (tree / "tests" / suite.directory).rglob("test_*.py")}
     named = [word for word in arguments if re.fullmatch(r"[\w/]+\.py(::\w+)*", word)]
     options = [word for word in arguments if word not in named]
     tests = [os.path.basename(word) for word in named]
-    required = list(tests)
-    if release == selection.LAST_RELEASE:
-        required += selection.FILES + selection.LONG_FILES
+    required = tests + (suite.tests + suite.long_tests if release == selection.LAST_RELEASE else [])
     if missing := [test for test in required if not exists(test, files)]:
-        sys.exit(f"{release} has no such tests: {', '.join(missing)}")
-    reasons = amendments.apply(release, tree / "tests")
-    print(f"Amendments to the tests of {release}:", ", ".join(f"{reasons[each]} {each}" for each in amendments.REASONS),
-          flush=True)
-
+        sys.exit(f"{release} has no such tests in tests/{suite.directory} (see --suite): {', '.join(missing)}")
+    if not suite.verbatim:
+        reasons = amendments.apply(release, tree / "tests")
+        print(f"Amendments to the tests of {release}:",
+              ", ".join(f"{reasons[each]} {each}" for each in amendments.REASONS), flush=True)
     if not tests:
-        is_long = os.environ.get("TALLY_LONG") == "1"
-        tests = [name for name in selection.FILES + (selection.LONG_FILES if is_long else []) if name in files]
-        options = ["-m", selection.MARKERS, *options]
-        if not is_long:
-            options += [f"--leave-out={test}" for test in selection.LONG_TESTS]
-        if not (is_long or include_unchanged):
-            options += leave_out_unchanged([files[name] for name in tests], tree)
+        tests, selecting = default_tests(suite, files, include_unchanged, tree)
+        options = selecting + options
     # Large sizes, fresh seeds and latency bounds are left to today's tests.
     environment = os.environ | {"TALLY_BUILD": str(BUILD), "TALLY_LONG": "0", "PYTHONPATH": str(HERE)}
+    environment.setdefault("ASTERISK_DIR", str(BUILD / "asterisk"))
+    prefix = f"{release}-verbatim" if suite.verbatim else release
     command = [sys.executable, "-m", "pytest", "-c", tree / "tests" / "pytest.ini", "-p", "release_plugin",
-               "-p", "no:cacheprovider", "-W", "ignore:Unknown config option", f"--junit-prefix={release}", *options]
+               "-p", "no:cacheprovider", "-W", "ignore:Unknown config option", f"--junit-prefix={prefix}", *options]
 
     def run_tests(names: list[str], junit: Path, *more: str) -> int:
         # An error that belongs to no test, such as a failed import, has no known file. pytest then rejects its name.
@@ -92,23 +99,24 @@ def run(release: str, arguments: list[str], include_unchanged: bool, tree: Path,
         # With -x, a successful retry would pass a run that has left out the remaining tests.
         return subprocess.call([*command, *more, "--maxfail=0", f"--junit-xml={junit}", *paths], env=environment)
 
-    status = run_tests(tests, report)
+    status = run_tests(tests, tree / REPORT)
     if status != pytest.ExitCode.TESTS_FAILED:
         return status
-    return retry.retry_failed(report, lambda names, junit: run_tests(names, junit, "-n", "0"))
+    return retry.retry_failed(tree / REPORT, lambda names, junit: run_tests(names, junit, "-n", "0"))
 
 
 def main() -> int:
     parser = argparse.ArgumentParser(description=__doc__, allow_abbrev=False)
     parser.add_argument("--release", default=selection.LAST_RELEASE, help="a commit hash (default: %(default)s)")
+    parser.add_argument("--suite", choices=selection.SUITES, default="servers", help="default: %(default)s")
     parser.add_argument("--all", action="store_true", help="include the tests that today's suite has unchanged")
     parser.add_argument("--junit-xml", type=Path, metavar="FILE", help="write a JUnit report")
     options, arguments = parser.parse_known_args()
     with tempfile.TemporaryDirectory(prefix="tally-previous-") as tree:
         os.chmod(tree, 0o755)  # Some tests run clients as other users.
-        check_out(options.release, Path(tree))
-        report = Path(tree, "report.xml")
-        status = run(options.release[:7], arguments, options.all, Path(tree), report)
+        suite, report = selection.SUITES[options.suite], Path(tree, REPORT)
+        check_out(options.release, suite, Path(tree))
+        status = run(options.release[:7], suite, arguments, options.all, Path(tree))
         if options.junit_xml and report.exists():
             shutil.copyfile(report, options.junit_xml)
         return status

@@ -1,7 +1,8 @@
 """The released tests that run.py runs by default. Files are named without their directories, which may change."""
 
+from typing import NamedTuple
+
 LAST_RELEASE = "d5495a8"
-MARKERS = "not (long or alone or slow or faults or breakage)"
 
 FILES = [
     # tallyctl
@@ -10,24 +11,26 @@ FILES = [
     "test_ctl_token.py", "test_retire.py", "test_tallyctl.py",
     # reports and history
     "test_archive.py", "test_ctl_log_gaps.py", "test_ctl_report.py", "test_http_api_history.py",
+    "test_ctl_history_ranges.py", "test_ctl_report_gaps.py",
     # the client API and the HTTP API
     "test_client_api.py", "test_http_api.py", "test_http_api_audit.py", "test_http_api_clients.py",
     "test_http_api_reports.py",
     # the console's routes
-    "test_http_api_actions.py", "test_http_api_feedback.py", "test_http_api_imports.py",
+    "test_http_api_actions.py", "test_http_api_feedback.py", "test_http_api_imports.py", "test_http_api_supervisor.py",
     # imports
-    "test_import.py", "test_import_formats.py", "test_notes_import.py",
+    "test_import.py", "test_import_formats.py", "test_notes_import.py", "test_unmatchable_keys.py",
     # configuration
     "test_conf_variable.py", "test_listen.py", "test_reload.py", "test_reload_result.py",
     # dialplan requests
     "test_calls.py", "test_keys.py", "test_limits.py", "test_notes.py", "test_quotas.py", "test_request_matrix.py",
-    "test_request_warnings.py", "test_tally_agi.py",
+    "test_request_warnings.py", "test_tally_agi.py", "test_prepaid_credit.py", "test_rolling_quotas.py",
 ]
 
 # Long runs add these files.
 LONG_FILES = ["test_agicall.py", "test_backup.py", "test_backup_rotation.py", "test_clock_and_erasure.py",
               "test_ctl_doctor.py", "test_ctl_fsck.py", "test_ctl_status.py", "test_dated_names.py",
-              "test_metrics.py", "test_watch.py"]
+              "test_import_properties.py", "test_metrics.py", "test_restore_dated.py", "test_retention.py",
+              "test_watch.py"]
 
 # Only long runs include these tests of FILES. They need load, large data, precise timing or the build of a release.
 # Each entry is a prefix of FILE::CLASS::TEST.
@@ -73,3 +76,42 @@ LONG_TESTS = [
     "test_tally_agi.py::TallyAgi::test_the_next_node_takes_the_call_if_the_first_one_is_down",
     "test_tallyctl.py::Tallyctl::test_the_log_of_a_node_under_load",
 ]
+
+# Minutes, the outbound recipes and FreePBX's rules
+ASTERISK_TESTS = [
+    "test_minutes.py", "test_minutes_ledger.py", "test_freepbx_rules.py", "test_outbound_recipes.py",
+    "test_unwanted_calls.py",
+    "test_recipes.py::Recipes::test_full_trunk_or_customer_limit_blocks_dialling_until_a_call_ends",
+    "test_recipes.py::Recipes::test_monthly_quota_of_the_quotas_page_blocks_only_the_phone_that_used_it_up",
+    "test_recipes.py::Recipes::test_sim_card_is_used_until_its_minutes_run_out_and_partial_minutes_round_up",
+]
+
+# A sample of those, in which the include files apply each rule, warn, and retry a count.
+OLD_INCLUDES_TESTS = [
+    "test_freepbx_rules.py::Refusing",
+    "test_minutes.py::Counting::test_every_call_path_is_counted_for_the_phone_that_caused_it",
+    "test_minutes.py::Trunks::test_a_forgotten_option_is_reported_and_counts_nothing",
+    "test_minutes.py::Trunks::test_a_rolling_cap_denies_the_call_after_its_last_minute",
+    "test_minutes.py::Credit::test_concurrent_calls_share_the_credit",
+    "test_minutes.py::Credit::test_lists_and_status_show_the_maximum_and_the_denied_calls",
+    "test_minutes.py::Outages::test_no_bye_waits_for_a_frozen_node_and_retries_count_once",
+]
+
+
+class Suite(NamedTuple):
+    directory: str  # below tests/
+    tests: list[str]
+    long_tests: list[str]  # Long runs add these.
+    inputs: list[str]  # What users have copied from the release. The tests get these paths as they were released.
+    markers: str = "not (long or alone)"
+    verbatim: bool = False  # No test is amended, or left out because today's suite has it.
+
+
+SUITES = {
+    # The built-in scripts of dialplan.md become part of tally.conf.
+    "servers": Suite("servers", FILES, LONG_FILES, ["deploy/docs/dialplan.md"],
+                     markers="not (long or alone or slow or faults or breakage)"),
+    "asterisk": Suite("asterisk", ASTERISK_TESTS, [], ["deploy/docs"]),
+    "old-includes": Suite("asterisk", OLD_INCLUDES_TESTS, ["test_minutes_ledger.py", "test_freepbx_rules.py::Charging"],
+                          ["deploy/docs", "deploy/asterisk"], verbatim=True),
+}

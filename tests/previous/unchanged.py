@@ -138,7 +138,8 @@ def unchanged_tests(files: list[Path], released: Path, today: Path) -> Iterator[
     if settings(released / "tests") != settings(today / "tests"):
         return
     data = changed_data(released, today)
-    current = {path.name: path for path in (today / "tests" / "servers").rglob("test_*.py")}
+    directories = {path.relative_to(released / "tests").parts[0] for path in files}
+    current = {path.name: path for name in directories for path in (today / "tests" / name).rglob("test_*.py")}
     for path in (path for path in files if path.name in current):
         for test in (name for name in module_at(path, released / "tests").definitions if "::" in name):
             before = dependencies(path, test, released / "tests")
