@@ -31,6 +31,7 @@ struct msg_request phone_lock_set(struct msg_text phone, unsigned country)
 
     request.verb = VERB_COUNT;
     request.amount = 1;
+    request.max_kind = MAX_HARD;
     request.max = 1;
     return request;
 }

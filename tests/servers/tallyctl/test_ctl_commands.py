@@ -19,7 +19,8 @@ from support.terminal import read_to_end
 
 # What stands behind a command where it needs something.
 WORDS = {"get": ["votes"], "config": ["show"], "count": ["votes"], "add": ["votes", "1", "--reason", "test"],
-         "backup": ["/nowhere/backup"], "phone": ["anna"], "restore": ["/nowhere/backup"],
+         "backup": ["/nowhere/backup"], "phone": ["anna"], "unlock": ["anna"],
+         "restore": ["/nowhere/backup"],
          "set": ["votes", "9"], "import": [os.path.join(ROOT, "tests", "fuzz", "corpus", "totals_file", "tabs")],
          "retire": ["votes", "--undo"], "close": ["election"], "recall": ["agent"], "remember": ["agent=201"],
          "forget": ["other"], "report": ["votes"], "when": ["votes", "1", "--", "true"]}
