@@ -32,9 +32,9 @@ restart)
     fi
     ;;
 disable)
-    ! booted || systemctl stop 'tally-backup*.timer' 'tally-backup*.service' tally.service 'tally@*.service'
+    ! booted || systemctl stop 'tally-hook@*.service' 'tally-backup*.timer' 'tally-backup*.service' tally.service 'tally@*.service'
     # Disabling a template disables all of its instances.
-    systemctl --quiet disable tally.service tally@.service tally-backup.timer tally-backup@.timer
+    systemctl --quiet disable tally.service tally@.service tally-backup.timer tally-backup@.timer tally-hook@.service
     echo "Tally's services are disabled. Its configuration stays in /etc/tally, and its data and keys in /var/lib/tally*."
     ;;
 *) echo "usage: service.sh setup|restart|disable" >&2; exit 2 ;;

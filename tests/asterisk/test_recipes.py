@@ -119,7 +119,6 @@ class Recipes(AsteriskTest):
 
     def test_night_mode_lamp_follows_changes_made_by_phone_or_tallyctl(self):
         for name, text in (("tallyctl", f"exec '{BIN}/tallyctl' -d '{self.node_.state}' \"$@\""),
-                           ("systemd-run", 'exec "$@"'),
                            ("asterisk", f'shift; exec {shlex.join(self.command("cli"))} "$@"')):
             path = os.path.join(self.folder, name)
             with open(path, "w", encoding="utf-8") as file:

@@ -25,7 +25,7 @@ class Page(ServerTest):
             self.blocks.setdefault(block.place[0], []).append(block)
         self.node_ = self.node(scripts="").start()
         self.write_script("tallyctl", f"#!/bin/sh\nexec '{BIN}/tallyctl' -d '{self.node_.state}' \"$@\"\n")
-        self.write_script("systemd-run", "#!/bin/sh\nexec \"$@\"\n")
+        self.write_script("systemctl", "#!/bin/sh\n")  # tests/package/test_hooks.py has a real one.
         self.write_script("curl", CURL)
 
     def write_script(self, name, text):
