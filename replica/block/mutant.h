@@ -300,30 +300,34 @@
     X(open_old_image, "a sole etcd voter accepts peers")                                \
     X(found_newer, "the node with the newer etcd begins")
 
-#define QUIET_MUTANTS(X)                                                             \
-    X(drop_notes_by_wall, "expired notes are deleted by the wall clock")             \
-    X(drop_quotas_by_wall, "expired quotas are deleted by the wall clock")           \
-    X(drop_receipts_by_wall, "receipts are deleted by the wall clock")               \
-    X(match_todays_period, "a repeat without a period misses an older receipt")      \
-    X(keep_receipts, "receipts of corrections are never deleted")                    \
-    X(outlast_keep_time, "erase-history does not shorten the life of receipts")      \
-    X(drop_segments_by_wall, "retained segments are deleted by the wall clock")      \
-    X(trust_clock_at_start, "the wall clock is confirmed at every start")            \
-    X(confirm_latest_jump, "a second jump is confirmed together with the first")     \
-    X(never_confirm, "a jump or downtime is never confirmed")                        \
-    X(restart_hold, "a restart begins the hold again")                               \
-    X(hold_notes_when_full, "expired notes are held although writes are refused")    \
-    X(hold_quotas_when_full, "expired quotas are held without a bound")              \
-    X(stamp_by_wall, "a segment is dated by a wall clock that has gone back")        \
-    X(await_future_stamp, "a segment that was dated in the future stays until then") \
-    X(keep_segment_open, "erase-history does not end segments")                      \
-    X(keep_idle_checkpoint, "an idle node keeps an outdated checkpoint")             \
-    X(count_padding, "the unused part of a segment counts towards keep-size")        \
-    X(count_padding_later, "the unused part counts once erase-history is off")       \
-    X(cut_unmeasured, "a start deletes segments before it has measured them")        \
-    X(delete_for_archive, "turning on the archive deletes the retained segments")    \
-    X(forget_unarchived, "a segment that the archive refused is not offered again")  \
-    X(cut_silently, "history is deleted before keep-time without a report")          \
+#define QUIET_MUTANTS(X)                                                                \
+    X(drop_notes_by_wall, "expired notes are deleted by the wall clock")                \
+    X(drop_quotas_by_wall, "expired quotas are deleted by the wall clock")              \
+    X(drop_receipts_by_wall, "receipts are deleted by the wall clock")                  \
+    X(skip_other_receipt, "a payment counts once over HTTP and again with tallyctl")    \
+    X(match_other_amount, "the other interface's receipt matches any amount")           \
+    X(skip_receipt_copy, "a repeat at the other interface leaves no receipt")           \
+    X(read_latest_period, "a get with per=none reads the period that was counted last") \
+    X(match_todays_period, "a repeat without a period misses an older receipt")         \
+    X(keep_receipts, "receipts of corrections are never deleted")                       \
+    X(outlast_keep_time, "erase-history does not shorten the life of receipts")         \
+    X(drop_segments_by_wall, "retained segments are deleted by the wall clock")         \
+    X(trust_clock_at_start, "the wall clock is confirmed at every start")               \
+    X(confirm_latest_jump, "a second jump is confirmed together with the first")        \
+    X(never_confirm, "a jump or downtime is never confirmed")                           \
+    X(restart_hold, "a restart begins the hold again")                                  \
+    X(hold_notes_when_full, "expired notes are held although writes are refused")       \
+    X(hold_quotas_when_full, "expired quotas are held without a bound")                 \
+    X(stamp_by_wall, "a segment is dated by a wall clock that has gone back")           \
+    X(await_future_stamp, "a segment that was dated in the future stays until then")    \
+    X(keep_segment_open, "erase-history does not end segments")                         \
+    X(keep_idle_checkpoint, "an idle node keeps an outdated checkpoint")                \
+    X(count_padding, "the unused part of a segment counts towards keep-size")           \
+    X(count_padding_later, "the unused part counts once erase-history is off")          \
+    X(cut_unmeasured, "a start deletes segments before it has measured them")           \
+    X(delete_for_archive, "turning on the archive deletes the retained segments")       \
+    X(forget_unarchived, "a segment that the archive refused is not offered again")     \
+    X(cut_silently, "history is deleted before keep-time without a report")             \
     X(stop_at_padding, "a reader takes the unused part of a segment for damage")
 
 #define MUTANTS(X)     \

@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "common/base/minmax.h"
+#include "common/request/correction.h"
 #include "replica/core/core.h"
 #include "replica/core/televotes/voters.h"
 
@@ -145,10 +146,10 @@ static bool is_counter_marker(const struct op *op)
            memcmp(op->key, prefix, strlen(prefix)) == 0;
 }
 
-/* Corrections by the earliest versions look like counts. */
+/* Counters have no receipts, so a positive correction with an unmarked id looks like a count. */
 static bool is_correction(const struct op *op)
 {
-    return op->kind != OP_VOTE && id_is_correction(&op->id);
+    return op->kind != OP_VOTE && correction_detect(&op->id, op->value, false);
 }
 
 /* Returns false if the op is not an event by itself. */

@@ -103,6 +103,7 @@ bool decoder_read_ops(struct decoder *d, const struct block *block, const struct
 {
     struct event event;
 
+    d->ops_end = count > 0 ? ops + count : NULL;
     for (size_t i = 0; i < count && d->err == ERR_OK; i++) {
         begin_event(&event, block, stream, i);
         decode_op(d, &ops[i], i + 1 < count ? &ops[i + 1] : NULL, &event);

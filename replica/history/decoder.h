@@ -18,6 +18,7 @@ struct decoder {
      * vote, or a quota's count that was dropped together with unknown records. 0 if none. */
     uint64_t doubtful_ms;
     struct op *ops;            /* a buffer for decoder_read() */
+    const struct op *ops_end;  /* follows the last op of the current block */
     char last_name[UINT8_MAX]; /* of the last op */
     uint8_t last_name_len;
     bool last_name_matches;

@@ -11,6 +11,7 @@
 #include <utlist.h>
 
 #include "common/base/minmax.h"
+#include "common/request/correction.h"
 #include "replica/core/core.h"
 #include "replica/core/quotas/quota_record.h"
 
@@ -123,23 +124,47 @@ static bool add_record(struct decoder *d, struct logged_quota *quota, const stru
     return true;
 }
 
+static bool changes_receipt(const struct op *op)
+{
+    struct msg_text name, of;
+
+    note_op_split(op, &name, &of);
+    return op->component == COMPONENT_LIMITS && of.len > sizeof QUOTA_RECEIPTS_KEY &&
+           memcmp(of.bytes, QUOTA_RECEIPTS_KEY, sizeof QUOTA_RECEIPTS_KEY) == 0;
+}
+
+/* A correction's receipt has the same rank, and follows it in the block. Only the drops of
+ * an expired receipt come between them. */
+static bool has_receipt(const struct decoder *d, const struct op *count)
+{
+    const struct op *op = count + 1;
+
+    while (op < d->ops_end && op->kind == OP_DROP && changes_receipt(op))
+        op++;
+    return op < d->ops_end && op->before == count->before && changes_receipt(op);
+}
+
 /* A record has its request's id, or one derived from that and the period, if the request
  * named one. Deriving again restores the request's id. */
-static bool is_correction(const struct id *id, uint64_t period)
+static bool is_correction(const struct decoder *d, const struct op *op,
+                          const struct quota_value *value)
 {
-    const struct id with_period = quota_derive_id(id, period),
-                    without_period = quota_derive_id(id, QUOTA_LEGACY);
+    const struct id ids[] = {op->id, quota_derive_id(&op->id, value->type),
+                             quota_derive_id(&op->id, QUOTA_LEGACY)};
+    const bool receipt = has_receipt(d, op);
 
-    return id_is_correction(id) || id_is_correction(&with_period) ||
-           id_is_correction(&without_period);
+    for (size_t i = 0; i < sizeof ids / sizeof *ids; i++)
+        if (correction_detect(&ids[i], value->amount, receipt))
+            return true;
+    return false;
 }
 
 static void emit_count(struct decoder *d, const struct op *op,
                        const struct quota_value *value, struct event *event)
 {
     /* A correction has no maximum, and checking that is cheaper than checking the id. */
-    event->change = value->max == 0 && is_correction(&op->id, value->type) ? EVENT_CORRECT
-                                                                           : EVENT_COUNT;
+    event->change =
+        value->max == 0 && is_correction(d, op, value) ? EVENT_CORRECT : EVENT_COUNT;
     event->amount = value->amount;
     event->max = value->max;
     event->period = value->type;

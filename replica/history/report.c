@@ -22,11 +22,23 @@ bool report_counts(const struct report *r, const struct event *event)
            event->counted_ms < r->until_ms;
 }
 
+/* It wraps around, so that faulty records cannot overflow the sum. */
+static void add_to(int64_t *sum, int64_t amount)
+{
+    *sum = (int64_t)((uint64_t)*sum + (uint64_t)amount);
+}
+
+void report_row_add(struct report_row *row, enum event_change change, int64_t amount)
+{
+    add_to(change == EVENT_CORRECT ? &row->corrections : &row->amount, amount);
+    if (change == EVENT_CORRECT && row->key.kind == EVENT_QUOTA)
+        add_to(amount < 0 ? &row->credit_added : &row->credit_removed, llabs(amount));
+}
+
 bool report_add(struct report *r, const struct event *event)
 {
     struct report_key key = {.kind = event->kind, .period = event->period};
     struct report_row *row;
-    int64_t *sum;
 
     assert(event->of.len <= sizeof key.of);
     memcpy(key.of, event->of.bytes, event->of.len);
@@ -37,8 +49,7 @@ bool report_add(struct report *r, const struct event *event)
     row = report_row_at(r, &key, event->counted_ms);
     if (row == NULL)
         return false;
-    sum = event->change == EVENT_CORRECT ? &row->corrections : &row->amount;
-    *sum = (int64_t)((uint64_t)*sum + (uint64_t)event->amount);
+    report_row_add(row, event->change, event->amount);
     return true;
 }
 
@@ -71,17 +82,25 @@ enum err report_finish(struct report *r, uint64_t first_ms, uint64_t last_ms)
     return err;
 }
 
+json_t *report_amounts_json(const struct report_row *row)
+{
+    const bool has_credit = row->credit_added != 0 || row->credit_removed != 0;
+
+    return json_pack(
+        "{s:o*, s:I, s:I, s:o*, s:o*}", "period",
+        row->key.kind == EVENT_QUOTA ? event_period_json(row->key.period) : NULL,
+        "amount", (json_int_t)row->amount, "corrections", (json_int_t)row->corrections,
+        "credit_added", has_credit ? json_integer(row->credit_added) : NULL,
+        "credit_removed", has_credit ? json_integer(row->credit_removed) : NULL);
+}
+
 static json_t *values_json(const struct report *r, const struct report_row *row)
 {
     const uint64_t length_ms =
         min_u64(row->end_ms, r->until_ms) - max_u64(row->key.start_ms, r->since_ms);
 
     if (row->key.kind != EVENT_LIMIT)
-        return json_pack("{s:o*, s:I, s:I}", "period",
-                         row->key.kind == EVENT_QUOTA ? event_period_json(row->key.period)
-                                                      : NULL,
-                         "amount", (json_int_t)row->amount, "corrections",
-                         (json_int_t)row->corrections);
+        return report_amounts_json(row);
     return json_pack(
         "{s:I, s:I, s:o*, s:I, s:I, s:f, s:b}", "calls", (json_int_t)row->calls, "peak",
         (json_int_t)row->peak, "max", row->max > 0 ? json_integer(row->max) : NULL,

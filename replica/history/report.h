@@ -17,6 +17,8 @@ struct report_row {
     struct report_key key;
     uint64_t end_ms;
     int64_t amount, corrections; /* of a counter or quota */
+    /* Of a quota: the sums of the negative corrections, without their sign, and of the positive ones. */
+    int64_t credit_added, credit_removed;
     /* Of a limit: */
     int64_t calls, peak, max;
     uint64_t full_ms, call_ms;
@@ -55,6 +57,10 @@ bool report_lacks_acquisition(const struct report *r);
 enum err report_finish(struct report *r, uint64_t first_ms, uint64_t last_ms);
 /* Returns true if the range of a finished report begins or ends within the row. */
 bool report_row_is_partial(const struct report *r, const struct report_row *row);
+/* Adds the amount of a counter's or quota's event to the row. */
+void report_row_add(struct report_row *row, enum event_change change, int64_t amount);
+/* Returns the period and the sums of such a row as a new JSON object, or NULL. */
+json_t *report_amounts_json(const struct report_row *row);
 /* Returns a new JSON object (see deploy/man/tallyctl-json.5), or NULL if out of memory. */
 json_t *report_row_json(const struct report *r, const struct report_row *row);
 void report_clear(struct report *r);

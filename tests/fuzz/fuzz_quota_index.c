@@ -46,21 +46,15 @@ static void put_record(struct core *core, struct history *log, struct reader *r)
 static uint64_t check_index(const struct core *core)
 {
     struct listed_key at = {.key = "", .key_len = 0};
-    uint64_t in_windows = 0, in_records = 0;
+    uint64_t in_windows = 0;
 
     for (const struct quota *q = quotas_index(core)->quotas; q != NULL; q = q->hh.next) {
         for (const struct quota_window *w = q->windows; w != NULL; w = w->next)
             in_windows += quota_window_is_live(w, WALL_MS) ? w->amount : 0;
-        for (const struct quota_record *r = q->records; r != NULL; r = r->above) {
-            assert(r->above == NULL || r->above->rank >= r->rank);
-            assert(quota_find_record(q, &r->id) == r);
-            in_records +=
-                quota_window_is_live(r->window, WALL_MS) ? (uint64_t)r->value.amount : 0;
-        }
     }
     for (size_t items = 0; limits_component.next(core, at.key, at.key_len, &at); items++)
         assert(items <= RECORDS_MAX + 2);
-    assert(in_windows == in_records);
+    assert(quota_index_check(quotas_index(core)) == NULL);
     return in_windows;
 }
 

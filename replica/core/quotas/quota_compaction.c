@@ -1,5 +1,6 @@
 #include "replica/core/quotas/quota_internal.h"
 
+#include <assert.h>
 #include <limits.h>
 #include <stdio.h>
 #include <string.h>
@@ -194,6 +195,7 @@ static bool try_merge(struct run *run, struct quota_record *record)
     struct sum *sum;
     uint64_t amount;
 
+    assert(record->queue != QUOTA_DENIED); /* A sum would bill it for good. */
     if (record->window->own_sum == NULL) {
         record->window->own_sum = record;
         /* A count is rewritten even if it is the only one, which frees its request id. */
@@ -294,8 +296,11 @@ static void expire_receipts(const struct run *run)
     }
 }
 
+/* Reports tell a denied count from a merged one only by the order of their drops in the block
+ * (replica/history/quota_events.c), so these drops must precede every merge. */
 static void drop_denied(struct run *run)
 {
+    assert(run->sum_count == 0);
     for (size_t i = run->index->queued[QUOTA_DENIED]; i > 0; i--) {
         struct quota_record *record = run->index->queue[QUOTA_DENIED];
 

@@ -135,6 +135,9 @@ bool quota_index_changed(struct quota_index *index, const struct ordered_map *st
                          const char *key, uint8_t key_len, bool decoding);
 /* Completes the index after a checkpoint has been decoded. Returns false if out of memory. */
 bool quota_index_decoded(struct quota_index *index);
+/* Returns NULL if the index is consistent, or else the invariant that it breaks. It visits
+ * every record, so it is for the simulator and fuzzers. */
+const char *quota_index_check(const struct quota_index *index);
 
 /* The lookups below return NULL if nothing matches. Results are valid until the state
  * changes. */

@@ -153,7 +153,10 @@ struct quota_receipt {
     bool applies; /* the request is a correction; otherwise the other members are zero */
     struct quota_key key;
     const struct quota_record *stored; /* NULL if there is none */
-    bool is_repeat;                    /* `stored` has not expired */
+    /* If the request is a repeat: the unexpired receipt that proves it, which is `stored` or
+     * that of its other id. Otherwise NULL. */
+    const struct quota_record *original;
+    bool is_pending; /* the pending block changes one of these receipts */
 };
 /* `period` is the one that the request names or, if it names none, that the node has chosen. */
 struct quota_receipt quota_receipt_find(const struct core *core,

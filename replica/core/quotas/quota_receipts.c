@@ -4,8 +4,14 @@
  * A correction's record is merged, reset and expired like that of any count. Its id lives
  * on in a receipt: a marker in the same block, with the correction's amount and number. All
  * receipts of a name are stored under one reserved key, and have only a hash of the real
- * one. They therefore use no key space, and do not delay the erasure of a phone number. */
+ * one. They therefore use no key space, and do not delay the erasure of a phone number.
+ *
+ * HTTP and tallyctl derive different ids from one idempotency key, so a correction is also a
+ * repeat if its other id has a receipt for the same amount. It then gets a copy of that
+ * receipt, because its client may retry at an older node, or with the id that was printed. */
 #include "replica/core/quotas/quota_internal.h"
+
+#include <string.h>
 
 #include "common/request/key.h"
 #include "replica/block/mutant.h"
@@ -13,19 +19,20 @@
 
 enum { DIGEST_BYTES = 10 }; /* of a receipt's id */
 
-/* No request can name this key, because it is a control character. */
-static const struct msg_text reserved_key = {"\1", 1};
+static const struct msg_text reserved_key = {QUOTA_RECEIPTS_KEY,
+                                             sizeof QUOTA_RECEIPTS_KEY - 1};
 
 /* One id may correct several keys and periods. A receipt's id is therefore a hash of the
  * correction's id and key, followed by the period, which fits into the remaining bytes. */
-static struct quota_key receipt_key(const struct msg_request *request, uint64_t period)
+static struct quota_key receipt_key(const struct msg_request *request,
+                                    const struct id *request_id, uint64_t period)
 {
     const struct key_spellings *s = request->key_spellings;
     const struct msg_text of = s != NULL ? (struct msg_text){s->key[s->canonical].bytes,
                                                              s->key[s->canonical].len}
                                          : request->of;
     struct id id =
-        id_of_text((const char *)request->id.byte, ID_BYTES, of.len > 0 ? of.bytes : "",
+        id_of_text((const char *)request_id->byte, ID_BYTES, of.len > 0 ? of.bytes : "",
                    MUTANT(quota_share_receipts) ? 0 : of.len);
     struct msg_request reserved = *request;
 
@@ -35,27 +42,48 @@ static struct quota_key receipt_key(const struct msg_request *request, uint64_t 
     return quota_key_of(&reserved, &id);
 }
 
+static struct quota_receipt find_by_id(const struct core *core,
+                                       const struct msg_request *request,
+                                       const struct id *request_id, uint64_t period)
+{
+    struct quota_receipt r = {.applies = true,
+                              .key = receipt_key(request, request_id, period)};
+    const struct id id = quota_key_id(&r.key);
+    /* Without a period, the original may have gone to another total than the node would
+     * choose today, so a receipt of any period matches. */
+    const bool any_period = request->per == PER_ANY && !MUTANT(match_todays_period);
+
+    r.is_pending = core_gathers(core, &id);
+    r.stored = quota_find_by_prefix(
+        quota_index_find(quotas_index(core), r.key.bytes, r.key.prefix_len), &id,
+        any_period ? DIGEST_BYTES : ID_BYTES);
+    if (r.stored != NULL && !quota_receipt_has_expired(core, r.stored, core_wall(core)))
+        r.original = r.stored;
+    return r;
+}
+
 struct quota_receipt quota_receipt_find(const struct core *core,
                                         const struct msg_request *request,
                                         uint64_t period)
 {
-    struct quota_receipt r = {.applies =
-                                  request->correction && !MUTANT(quota_skip_receipt)};
-    /* Without a period, the original may have gone to another total than the node would
-     * choose today, so a receipt of any period matches. */
-    const bool any_period = request->per == PER_ANY && !MUTANT(match_todays_period);
-    struct id id;
+    struct quota_receipt own, other;
 
-    if (!r.applies)
-        return r;
-    r.key = receipt_key(request, period);
-    id = quota_key_id(&r.key);
-    r.stored = quota_find_by_prefix(
-        quota_index_find(quotas_index(core), r.key.bytes, r.key.prefix_len), &id,
-        any_period ? DIGEST_BYTES : ID_BYTES);
-    r.is_repeat =
-        r.stored != NULL && !quota_receipt_has_expired(core, r.stored, core_wall(core));
-    return r;
+    if (!request->correction || MUTANT(quota_skip_receipt))
+        return (struct quota_receipt){.applies = false};
+    own = find_by_id(core, request, &request->id, period);
+    if (own.original != NULL || id_is_zero(&request->other_id) ||
+        MUTANT(skip_other_receipt))
+        return own;
+    other = find_by_id(core, request, &request->other_id, period);
+    own.is_pending |= other.is_pending;
+    if (other.original == NULL ||
+        (other.original->value.amount != request->amount && !MUTANT(match_other_amount)))
+        return own;
+    own.original = other.original;
+    /* The copy belongs to the period of the original. */
+    memcpy(own.key.bytes + own.key.prefix_len + DIGEST_BYTES,
+           own.original->id.byte + DIGEST_BYTES, ID_BYTES - DIGEST_BYTES);
+    return own;
 }
 
 unsigned quota_receipt_ops(const struct core *core, const struct quota_receipt *receipt)

@@ -43,6 +43,9 @@ struct quota_value {
     uint64_t stale_s;
 };
 
+/* The key of all receipts of a name. No request can give it, as it is a control character. */
+#define QUOTA_RECEIPTS_KEY "\1"
+
 static inline bool quota_is_receipt(const struct quota_value *value)
 {
     return value->type == QUOTA_BARRIER && value->amount != 0;

@@ -21,7 +21,8 @@ uint64_t quota_named_period(const struct msg_request *request)
 /* Returns true if the request leaves it to the node to choose the period. */
 static bool takes_any_period(const struct msg_request *request)
 {
-    return request->per == PER_ANY || request->per == PER_LATEST;
+    return request->per == PER_ANY || request->per == PER_LATEST ||
+           (MUTANT(read_latest_period) && request->verb == VERB_GET);
 }
 
 /* Returns the period in which the name was counted last, for a key that has no total. */

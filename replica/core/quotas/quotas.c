@@ -362,19 +362,32 @@ static enum core_verdict count_again(struct core *core, const struct quota_targe
     return core_await(core, &again, completion_id, response);
 }
 
-/* Responds to the repeat of a correction whose record has been merged or dropped. */
-static void repeat_correction(const struct core *core, const struct quota_target *t,
-                              const struct quota_record *receipt,
-                              const struct msg_request *request,
-                              struct msg_response *response)
+/* Responds to the repeat of a correction that has no record: it has been merged or dropped,
+ * or has the id of the other interface. */
+static enum core_verdict
+repeat_correction(struct core *core, const struct quota_target *t,
+                  const struct quota_receipt *receipt, const struct msg_request *request,
+                  uint64_t completion_id, size_t space, struct msg_response *response)
 {
-    if (receipt->value.amount != request->amount) {
+    const struct quota_value *original = &receipt->original->value;
+    const bool needs_copy =
+        receipt->original != receipt->stored && !MUTANT(skip_receipt_copy);
+    enum core_verdict verdict = CORE_RESPONDED;
+
+    if (original->amount != request->amount) {
         response->status = STATUS_ERROR;
-        return;
+        return CORE_RESPONDED;
     }
+    if (needs_copy && entries_cannot_write(core, quota_receipt_ops(core, receipt), space,
+                                           response, &verdict))
+        return verdict;
     response->repeat = true;
-    response->number = receipt->value.number;
+    response->number = original->number;
     response->total = quota_total(t->quota, t->period, core_wall(core)).amount;
+    if (!needs_copy)
+        return CORE_RESPONDED;
+    quota_receipt_put(core, receipt, next_rank(core, t->index), original);
+    return core_respond_when_durable(core, request, completion_id, response);
 }
 
 /* An id outlasts the period of its count, or a retry could count in the next one too.
@@ -439,7 +452,7 @@ enum core_verdict quotas_submit(struct core *core, const struct msg_request *req
     const struct quota_record *record = quota_target_record(core, &t, request);
     const struct quota_receipt receipt = quota_receipt_find(
         core, request, request->per == PER_ANY ? t.period : quota_named_period(request));
-    const struct id id = quota_key_id(&t.key), receipt_id = quota_key_id(&receipt.key);
+    const struct id id = quota_key_id(&t.key);
     struct msg_request resolved = *request;
 
     response->status = entries_status(core, request);
@@ -450,8 +463,7 @@ enum core_verdict quotas_submit(struct core *core, const struct msg_request *req
     if (!status_has_number(response->status))
         return CORE_RESPONDED;
     /* The index shows a record or a reset only once its block is written. */
-    if (core_gathers(core, &id) || (receipt.applies && core_gathers(core, &receipt_id)) ||
-        depends_on_pending(core, &t))
+    if (core_gathers(core, &id) || receipt.is_pending || depends_on_pending(core, &t))
         return CORE_SEAL_FIRST;
     if (request->verb == VERB_FORGET)
         return reset(core, request, completion_id, space, response);
@@ -469,11 +481,10 @@ enum core_verdict quotas_submit(struct core *core, const struct msg_request *req
     }
     if (is_remembered(core, record))
         return count_again(core, &t, record, request, completion_id, space, response);
-    if (!receipt.is_repeat)
+    if (receipt.original == NULL)
         return count_new(core, &t, record, &receipt, request, completion_id, space,
                          response);
-    repeat_correction(core, &t, receipt.stored, request, response);
-    return CORE_RESPONDED;
+    return repeat_correction(core, &t, &receipt, request, completion_id, space, response);
 }
 
 /* ---- the response ---- */

@@ -82,7 +82,7 @@ const struct ctl_command ctl_get_command = {
         "  tallyctl get tickets\n",
     .option = {{CTL_OPT_OF, "read this key's quota"},
                {CTL_OPT_FOR, "read the quota with this duration"},
-               {CTL_OPT_PER, "read the quota per hour, day, week or month"}},
+               {CTL_OPT_PER, "read the quota per hour, day, week, month or none"}},
     .time_codes = CTL_TIME_CODES_ALL_ARGS,
     .allows_api_socket = true,
     .run = get_run,

@@ -21,11 +21,11 @@ struct quota_target {
     bool is_prepaid;
     bool lacks_key; /* the name is a quota with keys, and no option was given */
 };
-#define QUOTA_TARGET_OPTIONS                                            \
-    {CTL_OPT_OF, "correct this key's quota"},                           \
-        {CTL_OPT_FOR, "the quota's duration, if it has several"},       \
-    {                                                                   \
-        CTL_OPT_PER, "or its calendar period: hour, day, week or month" \
+#define QUOTA_TARGET_OPTIONS                                         \
+    {CTL_OPT_OF, "correct this key's quota"},                        \
+        {CTL_OPT_FOR, "the quota's duration, if it has several"},    \
+    {                                                                \
+        CTL_OPT_PER, "or its period: hour, day, week, month or none" \
     }
 
 /* Finds out whether add or set means a quota: it does with --of, --for or --per, or if the
@@ -39,7 +39,8 @@ enum ctl_exit quota_target_parse(struct ctl *ctl, const char *name,
 void quota_target_suggest_period(const struct ctl *ctl, const struct quota_target *target,
                                  int64_t added, bool is_new_counter);
 /* Reads the total. Errors: CTL_FAILED, CTL_UNREACHABLE; the cause has been printed. */
-enum ctl_exit quota_target_read(const struct quota_target *target, int64_t *total);
+enum ctl_exit quota_target_read(struct ctl *ctl, const struct quota_target *target,
+                                int64_t *total);
 /* Warns that a command reduced or reset a total of 0, which suggests a mistyped key. */
 void quotas_warn_unused(const char *name, const struct msg_request *request);
 

@@ -183,7 +183,7 @@ const struct ctl_command ctl_when_command = {
         "  tallyctl when hits 1000 -- curl -f https://radio.example.org/full\n",
     .option = {{CTL_OPT_OF, "wait for this key's quota"},
                {CTL_OPT_FOR, "wait for the quota with this duration"},
-               {CTL_OPT_PER, "wait for the quota per hour, day, week or month"}},
+               {CTL_OPT_PER, "the quota's period: hour, day, week, month or none"}},
     .allows_api_socket = true,
     .time_codes = CTL_TIME_CODES_FIRST_ARG,
     .run = when_run,

@@ -12,6 +12,7 @@
 enum {
     PAYMENTS_MAX = 512,
     TICK_MS = 300,
+    CHECK_TICKS = 8, /* between checks of a node's quota index */
     /* Time after the faults in which request ids, and the counts of rolling.h, expire. */
     DRAIN_MS = 60 * 1000,
     ACCOUNTS = 4,
@@ -37,7 +38,7 @@ struct sim_credit {
     int64_t paid[ACCOUNTS];  /* the sum of all payments that were sent */
     int64_t spent[ACCOUNTS]; /* the sum of all FINAL counts */
     uint64_t equal_ms; /* when the nodes first had the same state after the faults */
-    size_t count;
+    size_t ticks, count;
     struct payment payments[PAYMENTS_MAX];
 };
 
@@ -88,11 +89,23 @@ static void call(struct sim_credit *s, unsigned account)
     sim_quotas_send(s->cluster, sim_quotas_draw_node(s->cluster, &s->rng), &request);
 }
 
+static void check_index(const struct member *m)
+{
+    const char *invariant = m->process != NULL
+                                ? quota_index_check(quotas_index(node_core(m->process)))
+                                : NULL;
+
+    if (invariant != NULL)
+        broken("in the quota index, %s", invariant);
+}
+
 void sim_credit_tick(struct cluster *c)
 {
     struct sim_credit *s = c->credit;
     const unsigned account = (unsigned)rng_below(&s->rng, ACCOUNTS);
 
+    if (++s->ticks % CHECK_TICKS == 0)
+        check_index(c->member[s->ticks / CHECK_TICKS % c->plan.nodes]);
     if (c->calm)
         return;
     if (rng_chance(&s->rng, 1, 4))
@@ -184,6 +197,8 @@ bool sim_credit_finish(struct cluster *c)
         s->equal_ms = c->now_ms;
     if (c->now_ms - s->equal_ms < DRAIN_MS)
         return false;
+    for (unsigned i = 0; i < c->plan.nodes; i++)
+        check_index(c->member[i]);
     if (!c->plan.has[CLUSTER_clock] && !sim_quotas_lost_a_disk(c))
         check_balances(s);
     return true;

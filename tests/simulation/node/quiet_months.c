@@ -149,14 +149,29 @@ static struct msg_response request(struct months *x, enum verb verb, const char 
     return x->response;
 }
 
-/* Tops up a quota of the key, always with the same id, and with or without its period.
- * Returns true if that is a repeat. */
-static bool top_up(struct months *x, const struct key *key, bool names_period)
+/* A payment's ids are derived from its key and a letter. */
+struct payment {
+    char id, other_id; /* other_id may be 0, for none */
+    int32_t amount;
+};
+static const struct payment first_payment = {'p', 0, 1};
+enum { RECEIPTS_PER_KEY = 3 };
+
+static struct id payment_id(const struct key *key, char letter)
+{
+    return letter != 0 ? id_of_text(&letter, 1, key->of, strlen(key->of))
+                       : (struct id){{0}};
+}
+
+/* Tops up a quota of the key, with or without its period. Returns true if that is a repeat. */
+static bool top_up(struct months *x, const struct key *key, struct payment payment,
+                   bool names_period)
 {
     const struct msg_request r = {.verb = VERB_COUNT,
-                                  .id = id_of_text("p", 1, key->of, strlen(key->of)),
+                                  .id = payment_id(key, payment.id),
+                                  .other_id = payment_id(key, payment.other_id),
                                   .heard = node_position(x->node),
-                                  .amount = -1,
+                                  .amount = -payment.amount,
                                   .correction = true,
                                   .for_ms =
                                       names_period ? key->ends_ms - key->written_ms : 0,
@@ -200,7 +215,7 @@ static void check_key(struct months *x, struct key *key)
         !simdisk_contains(x->disk, key->of))
         broken("the history of %s is deleted before keep-time", key->of);
     if (START_MS + x->now_ms < key->written_ms + KEEP_MS &&
-        !top_up(x, key, x->now_ms / DAY_MS % 2 == 0))
+        !top_up(x, key, first_payment, x->now_ms / DAY_MS % 2 == 0))
         broken("the top-up for %s is applied again before keep-time", key->of);
     if (START_MS + x->now_ms < deadline_ms)
         return;
@@ -210,11 +225,35 @@ static void check_key(struct months *x, struct key *key)
     x->figure[ERASED]++;
 }
 
+static void check_other_interface(struct months *x, const struct key *key)
+{
+    if (!top_up(x, key, (struct payment){'q', first_payment.id, 1}, false))
+        broken("the other interface applies the top-up for %s again", key->of);
+    if (!top_up(x, key, (struct payment){'q', 0, 1}, true))
+        broken("a retry with the printed id applies the top-up for %s again", key->of);
+    if (top_up(x, key, (struct payment){'r', first_payment.id, 2}, true))
+        broken("a top-up of another amount for %s is taken for a repeat", key->of);
+}
+
+/* The key has been counted only with for=. */
+static void check_endless_total(struct months *x, const struct key *key)
+{
+    const struct msg_request get = {.verb = VERB_GET,
+                                    .per = PER_NONE,
+                                    .of = {key->of, (uint8_t)strlen(key->of)},
+                                    .name_len = 1,
+                                    .name = "q"};
+
+    node_get(x->node, &get, &x->response);
+    if (x->response.total != 0)
+        broken("per=none reads another period of %s", key->of);
+}
+
 /* A receipt expires before the history of its key is erased. */
 static void check_receipts(const struct months *x)
 {
     if (quotas_index(node_core(x->node))->queued[QUOTA_RECEIPTS] >
-        x->figure[KEYS] - x->figure[ERASED])
+        RECEIPTS_PER_KEY * (x->figure[KEYS] - x->figure[ERASED]))
         broken("the receipt of a top-up is kept long after keep-time");
 }
 
@@ -251,7 +290,9 @@ static void add_key(struct months *x)
     snprintf(key->of, sizeof key->of, "caller-%03u-x", (unsigned)x->figure[KEYS]++);
     request(x, VERB_REMEMBER, key->of, for_ms);
     request(x, VERB_COUNT, key->of, for_ms);
-    top_up(x, key, true);
+    check_endless_total(x, key);
+    top_up(x, key, first_payment, true);
+    check_other_interface(x, key);
     run_seconds(x, 3);
 }
 
