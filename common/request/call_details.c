@@ -102,8 +102,7 @@ uint8_t call_details_to_tag(const char *option, size_t len, char tag[TAG_MAX_BYT
     if (len == 0 || !take_seconds(&rest, "/", &call.seconds))
         return 0;
     call.number = take_until(&rest, '/');
-    if (!take_prefix(&rest, "/"))
-        return 0;
+    (void)take_prefix(&rest, "/");
     call.call_id = rest;
     return write_tag(&call, tag);
 }

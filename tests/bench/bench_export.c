@@ -4,12 +4,13 @@
  * would take a minute to compute.
  *
  *   bench_export TALLYCTL [SECONDS]
- *   bench_export --write counter|quota|limit EVENTS [DAYS SEGMENT_MIB]
+ *   bench_export --write counter|quota|meter|limit EVENTS [DAYS SEGMENT_MIB]
  *
  * SECONDS is the interval between calls (default 1). Prints one line of JSON with the
  * line count and export time for a day at the start, middle and end of the month.
  *
  * With --write, it only makes the current directory the state directory of such a month.
+ * A meter is a quota whose counts have a call's details, and no maximum.
  * All events have the name "calls". A quota has 100 keys, and a call at a limit is two
  * events. With DAYS, the log has that many days, and ends at the last midnight in UTC. */
 #include <errno.h>
@@ -24,6 +25,7 @@
 #include <unistd.h>
 
 #include "common/base/log.h"
+#include "common/request/call_details.h"
 #include "replica/node/node.h"
 
 enum { DAYS = 31, SEGMENT_MIB = 16, QUOTA_KEYS = 100, CONCURRENT_CALLS = 5 };
@@ -144,6 +146,20 @@ static void count_quota(struct msg_request *request, uint64_t number)
     request->for_ms = day_s * 1000;
     request->max = 1000000;
     request->max_kind = MAX_HARD;
+}
+
+/* Without a maximum, as with prepaid credit, a report must check each count for a correction. */
+static void count_metered_call(struct msg_request *request, uint64_t number)
+{
+    char details[CALL_DETAILS_OPTION_MAX];
+    const int len = snprintf(details, sizeof details,
+                             "%" PRIu64 "/+4930%08" PRIu64 "/1798800000.%" PRIu64,
+                             1 + number % 600, number, number);
+
+    count_quota(request, number);
+    request->max = 0;
+    request->max_kind = MAX_NONE;
+    request->tag_len = call_details_to_tag(details, (size_t)len, request->tag);
 }
 
 /* Calls take turns: one ends, and then another begins. */
@@ -268,6 +284,7 @@ static int write_month(char **words, uint64_t start_ms)
 {
     struct month month = {start_ms, strtoull(words[1], NULL, 10), DAYS, SEGMENT_MIB,
                           strcmp(words[0], "quota") == 0   ? count_quota
+                          : strcmp(words[0], "meter") == 0 ? count_metered_call
                           : strcmp(words[0], "limit") == 0 ? acquire_or_release
                                                            : count_counter};
 

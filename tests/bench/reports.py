@@ -20,7 +20,9 @@ from rivals import new_folder
 from support.harness import BIN, TALLYCTL, Node, avoid_midnight, die_with_parent
 
 KINDS = ("counter", "quota", "limit")
-KEYS = {"counter": 1, "quota": 100, "limit": 1}
+KEYS = {"counter": 1, "quota": 100, "meter": 100, "limit": 1}
+# A month's CPU time against SQLite. A meter is a quota whose counts have the details of a call.
+MONTH_GOALS = {"counter": "0.6 or less", "quota": "0.6 or less", "meter": "1.2 or less", "limit": ""}
 DAY_S = 86400
 # So many events fill about four segments of 1 MiB.
 EVENTS_PER_DAY = {"counter": 24000, "quota": 10000, "limit": 18000}
@@ -79,7 +81,7 @@ def group_in_sqlite(path: str, events: int) -> float:
 
 def reports(report: Report, settings) -> None:
     large = settings.lines or (1000000 if settings.full else 2000)
-    for kind in KINDS:
+    for kind, goal in MONTH_GOALS.items():
         states = {events: write_month(kind, events) for events in (large // 10, large)}
         table = write_table(kind, large)
         used: dict[tuple, Series] = collections.defaultdict(Series)
@@ -94,7 +96,7 @@ def reports(report: Report, settings) -> None:
         what = f"report of a {kind}, {large:,} events"
         cpu, memory = used["own", large, "CPU time"], used["own", large, "peak memory"]
         report.row("reports", f"{what}: CPU time", cpu, used["SQLite", large, "CPU time"], "SQLite:",
-                   "" if kind == "limit" else "0.6 or less", "s")
+                   goal, "s")
         report.row("reports", f"{what}: peak memory", memory, used["own", large // 10, "peak memory"],
                    f"{large // 10:,}:", "about 1", "MiB")
         if settings.baseline:

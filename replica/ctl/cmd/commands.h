@@ -25,6 +25,7 @@
     X(fsck)                  \
     X(export)                \
     X(report)                \
+    X(statement)             \
     X(checkpoint)            \
     X(backup)                \
     X(restore)               \

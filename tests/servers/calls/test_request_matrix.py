@@ -303,6 +303,7 @@ OTHER_COMMAND_OPTIONS = {
     "import": "key-column value-column sheet yes",
     "log": "node tag since until month limit follow from format all kind name", "limits": "format",
     "quotas": "format", "phone": "", "locks": "format run", "unlock": "",
+    "statement": "of per for since until month format",
     "report": "by of per for kind since until month sum format",
     "notes": "format import key-column value-column expiry-column prefixes replace yes "
              "extra-keys date-order prepend keys max-delete sheet encoding",

@@ -129,7 +129,7 @@ class Manual(ServerTest):
         for name in ("votes", "vote-1", "hits"):
             call(node, "count", [name])
         at = ("tallyctl", "-d", node.state)
-        self.assertEqual(self.complete("tallyctl", "sta"), ["status"])
+        self.assertEqual(self.complete("tallyctl", "sta"), ["status", "statement"])
         self.assertIn("fsck", self.complete("tallyctl", ""))
         self.assertEqual(sorted(self.complete("tallyctl", "help", "ver")), ["verify", "version"])
         self.assertEqual(self.complete(*at, "counters", "--s"), ["--sort"])
@@ -339,6 +339,9 @@ class Json(Cluster):
         # On every day of a month, at least one end of this range makes the row partial.
         self.ask("report", node, "report", "tries", "--by", "month", "--since", "1h", "--until", "tomorrow 00:01")
         self.ask("report", node, "report", "trunk")
+        run(AGICALL, node.url("count"), "credit", "of=201", "call-details=42/5550100/call.1")
+        self.ask("report", node, "report", "credit")
+        self.ask("statement", node, "statement", "credit")
         self.ask("get", node, "get", "hits")
         self.ask("counters", node, "counters", "--all")
         self.ask("log, export --format json", node, "export", "--format", "json")

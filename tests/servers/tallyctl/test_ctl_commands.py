@@ -23,7 +23,7 @@ WORDS = {"get": ["votes"], "config": ["show"], "count": ["votes"], "add": ["vote
          "restore": ["/nowhere/backup"],
          "set": ["votes", "9"], "import": [os.path.join(ROOT, "tests", "fuzz", "corpus", "totals_file", "tabs")],
          "retire": ["votes", "--undo"], "close": ["election"], "recall": ["agent"], "remember": ["agent=201"],
-         "forget": ["other"], "report": ["votes"], "when": ["votes", "1", "--", "true"]}
+         "forget": ["other"], "report": ["votes"], "statement": ["faxes"], "when": ["votes", "1", "--", "true"]}
 # Those that only a running node can do: 3 where it does not run. status ends with 3 as well, and tells.
 ONLINE = {"cluster", "peers", "checkpoint", "count", "add", "set", "retire", "close", "remember", "forget"}
 # doctor's verdict is the machine's, too.

@@ -1,49 +1,21 @@
 /* replica/ctl/cmd/report/report.c: The command tallyctl report, which shows the usage of a
  * counter, quota or limit over time. */
-#include <stdlib.h>
 #include <string.h>
-#include <time.h>
 
 #include "common/base/minmax.h"
+#include "replica/ctl/cmd/report/report_args.h"
 #include "replica/ctl/cmd/report/report_print.h"
-#include "replica/ctl/lib/history/event_options.h"
-#include "replica/ctl/lib/history/gap_warnings.h"
-#include "replica/ctl/lib/time_codes.h"
-#include "replica/history/reader/report_query.h"
 
 static enum ctl_exit parse_options(const char *const *option, struct report_options *r)
 {
-    const char *by = option[CTL_OPT_BY], *per = option[CTL_OPT_PER],
-               *duration = option[CTL_OPT_FOR], *kind = option[CTL_OPT_KIND];
+    const char *by = option[CTL_OPT_BY], *kind = option[CTL_OPT_KIND];
 
     if (!report_parse_unit(by != NULL ? by : "day", &r->by))
         return ctl_usage_error("--by %.64s: expected hour, day or month", by);
     if (kind != NULL && !ctl_is_one_of(kind, "counter quota limit"))
         return ctl_usage_error("--kind %s: expected counter, quota or limit", kind);
-    if (per != NULL && duration != NULL)
-        return ctl_usage_error("--per and --for are mutually exclusive");
     r->grouping = option[CTL_OPT_SUM] != NULL ? REPORT_SUM : REPORT_BY_KEY;
-    if (per != NULL)
-        r->period = event_period_per(per);
-    if (duration == NULL)
-        return CTL_OK;
-    r->period = event_period_for(duration);
-    if (r->period == 0)
-        return ctl_usage_error("--for %.64s: expected a duration such as 24h", duration);
     return CTL_OK;
-}
-
-/* Without a range, a dated name is the current one, unless that would fill only part of a row. */
-static const char *name_pattern(const struct ctl *ctl, enum calendar_unit by)
-{
-    const char *typed = ctl->typed->arg[0], *all_dates = time_codes_pattern(typed);
-    const bool changes_within_row = strstr(typed, "%M") != NULL ||
-                                    (by > CALENDAR_HOUR && strstr(typed, "%H") != NULL) ||
-                                    (by > CALENDAR_DAY && strstr(typed, "%d") != NULL);
-
-    return all_dates != NULL && (event_options_have_range(ctl) || changes_within_row)
-               ? all_dates
-               : ctl->cmdline->arg[0];
 }
 
 /* Only a running node is asked for its oldest slot; a stopped one would have to load its
@@ -81,13 +53,10 @@ static enum ctl_exit compute(struct ctl *ctl, struct report_options *r,
                              struct report_result *result)
 {
     struct history_node node;
-    enum ctl_exit code = event_options_parse(ctl, &r->selection);
+    enum ctl_exit code = report_args_parse(ctl, r);
 
     if (code != CTL_OK)
         return code;
-    r->selection.names.name = name_pattern(ctl, r->by);
-    r->name_since_ms =
-        gap_warnings_name_since_ms(r->selection.names.name, ctl->typed->arg[0]);
     code = history_get_node(ctl, &node);
     if (code == CTL_OK && report_query_run(r, &node, result) != ERR_OK)
         code = CTL_FAILED;
@@ -127,18 +96,11 @@ static enum ctl_exit report_run(struct ctl *ctl)
     if (!ctl_check_names(ctl->cmdline->arg, 1) ||
         parse_options(ctl->cmdline->option, &r) != CTL_OK)
         return CTL_USAGE;
-    if (ctl->cmdline->option[CTL_OPT_UTC] != NULL) {
-        setenv("TZ", "UTC0", 1); /* calendar_at() uses the local time zone. */
-        tzset();
-    }
     code = compute(ctl, &r, &result);
     if (code == CTL_OK)
         code = print(ctl, &result.report);
-    if (code == CTL_OK && ctl->node.running && !result.name_seen)
-        event_options_check_name(ctl, r.selection.names.name, r.selection.kinds,
-                                 ctl->typed->arg[0]);
     if (code == CTL_OK)
-        code = gap_warnings_for_report(ctl, &r.selection.options.filter, &result);
+        code = report_args_warn(ctl, &r, &result);
     report_result_clear(&result);
     return code;
 }

@@ -1,0 +1,43 @@
+#include "replica/history/reader/statement_query.h"
+
+struct collector {
+    struct statement statement;
+    size_t max_items; /* 0 for no limit */
+};
+
+static bool has_too_many(const struct collector *c)
+{
+    return c->max_items > 0 && c->statement.count > c->max_items;
+}
+
+static bool collect(void *arg, const struct event *event)
+{
+    struct collector *c = arg;
+
+    return has_too_many(c) || statement_add(&c->statement, event);
+}
+
+enum err statement_query_run(const struct report_options *options,
+                             const struct history_node *node,
+                             struct statement_result *result)
+{
+    struct collector c = {.max_items = options->max_rows};
+    struct report_options itemized = *options;
+    enum err err;
+
+    itemized.selection.kinds = 1U << EVENT_QUOTA;
+    itemized.by = CALENDAR_MONTH;
+    itemized.grouping = REPORT_BY_KEY;
+    itemized.itemize = collect;
+    itemized.itemize_arg = &c;
+    err = report_query_run(&itemized, node, &result->report);
+    result->statement = c.statement;
+    result->report.too_many_rows |= has_too_many(&c);
+    return err;
+}
+
+void statement_result_clear(struct statement_result *result)
+{
+    statement_clear(&result->statement);
+    report_result_clear(&result->report);
+}
