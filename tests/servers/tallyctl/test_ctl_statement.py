@@ -81,7 +81,7 @@ class Statement(ServerTest):
         self.assertEqual((hostile["number"], hostile["call_id"]), ("'=A1+1", "'@SUM"))
         excel = node.ctl("statement", "minutes", "--format", "excel").stdout.replace("\0", "")  # UTF-16
         for text in "0305550100", CALL_ID:
-            self.assertRegex(excel, f'="+{text}"')
+            self.assertIn(f"'{text}", excel)
 
 
 class Upgrade(ServerTest):
