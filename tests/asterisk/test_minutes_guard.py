@@ -1,14 +1,17 @@
 """A guard holds the deadline of a metered call, keeps it current, and ends the call when it is due."""
 
+import os
+import signal
 import time
 
 import pytest
 
-from support.asterisk.metered_calls import DIAL, PREPAID, MinutesTest, dial, meter
-from support.asterisk.metered_office import number_on, reported
+from support.asterisk.metered_calls import DIAL, EMERGENCY_ROUTE, PREPAID, MinutesTest, dial, meter
+from support.asterisk.metered_office import number_on, reported, talk
+from support.asterisk.one_asterisk import install_tally_agi
 from support.asterisk.pbx import Manager, read, write
 from support.asterisk.softphones import OK
-from support.harness import alive, eventually
+from support.harness import BIN, alive, eventually
 
 
 class GuardTest(MinutesTest):
@@ -51,6 +54,52 @@ class Deadlines(GuardTest):
         self.assertEqual(set(reported(self.node_, "seconds")), {"101", "102"})
 
 
+class Requests(GuardTest):
+    def test_a_top_up_extends_a_call_up_to_its_longest_duration(self):
+        program = install_tally_agi(os.path.join(BIN, "tally-agi"), self.office.pbx.chroot, self.office.pbx.root,
+                                    [f"127.0.0.1:{self.node_.port}"])
+        self.use(meter(PREPAID) + DIAL, meter(PREPAID + ",longest=9s") + DIAL,
+                 f" same => n,Set(TALLY={program},)\n" + meter(PREPAID) + DIAL)
+        expected, calls = {"101": 14, "102": 9, "103": 14}, []
+        for route, phone in enumerate(expected):
+            self.pay(phone, 7)
+            calls.append(self.office.direct(phone, number_on(route)))
+            self.pay(phone, 7)
+        for call, seconds in zip(calls, expected.values()):
+            self.assertCutOff(call, seconds)
+        self.assertBilled(prepaid=expected)
+        self.assertQuiet()
+
+    def test_the_deadline_stands_while_the_node_is_frozen_or_dead(self):
+        self.use(meter(PREPAID) + DIAL)
+        for phone, failure in ("101", signal.SIGSTOP), ("102", signal.SIGKILL):
+            self.pay(phone, 6)
+            call = self.office.direct(phone, number_on(0))
+            os.killpg(self.node_.master.pid, failure)
+            self.assertCutOff(call, 6)
+            self.node_.kill()
+            self.node_.start()
+        self.assertBilled(prepaid={"101": 6, "102": 6})
+
+    def test_a_call_that_was_admitted_in_an_outage_gets_its_cut_off_afterwards(self):
+        self.use(meter("seconds-%Y,of=phone,max=3,unit=second") + DIAL)
+        self.node_.stop()
+        self.office.ringing.add(number := number_on(0))
+        self.office["101"].call(number)
+        call = self.office["trunk1"].gets(number)
+        self.node_.start()
+        call.respond(OK)
+        self.assertCutOff(call, 3)
+
+    def test_a_call_that_is_transferred_to_an_emergency_number_is_counted_beyond_its_credit(self):
+        self.use(meter(PREPAID) + DIAL, EMERGENCY_ROUTE)
+        self.pay("101", 4)
+        self.office.talks("101", number := number_on(0)).transfer(number_on(1))
+        seconds = talk(self.office.answered(number), 11)
+        self.assertGreaterEqual(seconds, 11)
+        self.assertBilled(prepaid={"101": seconds})
+
+
 class MaxCalls(GuardTest):
     @classmethod
     def setUpClass(cls):
@@ -82,6 +131,11 @@ class Logging(GuardTest):
 
 @pytest.mark.long
 class DeadlinesOn16(Deadlines):
+    release = 16
+
+
+@pytest.mark.long
+class RequestsOn16(Requests):
     release = 16
 
 
