@@ -34,6 +34,33 @@ class Periods(MinutesTest):
         self.assertBilled(prepaid={"101": 2 + 2})
 
 
+class Causes(MinutesTest):
+    def cause_of(self, phone, route):
+        start = len(self.office.ami.events)
+        self.office[phone].call(number_on(route)).result()
+        return self.office.ami.wait(lambda: self.office.ami.find("UserEvent", start), "the result")[0]["Result"]
+
+    def test_each_refusal_has_its_cause(self):
+        quotas = ("minutes,of=phone,max=5,per=month", "prepaid,of=phone,max=0",
+                  "prepaid,of=phone,max=0,calls=2,longest=5m", "prepaid,of=,max=0", "prepaid,max=0,units=second")
+        report = "\n same => n,UserEvent(Meter,Result: ${TALLY_STATUS}/${TALLY_CAUSE})\n"
+        self.use(*(meter(quota).replace("\n", report, 1) + DIAL for quota in quotas))
+        self.node_.ctl("count", "minutes", "--of", "101", "--per", "month", "--by", "5")
+        for phone, route in ("103", 1), ("104", 2):
+            self.pay(phone, 5)
+            self.assertEqual(self.cause_of(phone, route), "FINAL/")
+        for phone, route, cause in (("101", 0, "no-minutes"), ("102", 1, "no-credit"), ("103", 1, "call-limit"),
+                                    ("104", 2, "no-credit"), ("105", 3, "no-credit"), ("105", 4, "unavailable")):
+            self.assertEqual(self.cause_of(phone, route), f"DENIED/{cause}", (phone, route))
+        self.node_.kill()
+        self.assertEqual([self.cause_of("106", route) for route in (0, 1)], ["/", "DENIED/unavailable"])
+
+
+@pytest.mark.long
+class CausesOn16(Causes):
+    release = 16
+
+
 @pytest.mark.long
 class PeriodsOn16(Periods):
     release = 16

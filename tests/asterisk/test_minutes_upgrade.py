@@ -85,7 +85,7 @@ class Releases(MinutesTest):
         self.node_ = self.node("released", scripts="", workers=1)
         self.node_.programs = programs_of(WITH_MINUTES)
         self.node_.start()
-        self.use(meter(SECONDS + ",max=3") + DIAL, meter(PREPAID + ",per=none") + DIAL)
+        self.use(meter(SECONDS + ",max=3,number=${EXTEN}") + DIAL, meter(PREPAID + ",per=none") + DIAL)
         self.pay("101", 3)
         for call in [self.office.direct("101", number_on(route)) for route in (0, 1)]:
             self.assertCutOff(call, 3)
