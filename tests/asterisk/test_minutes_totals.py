@@ -1,10 +1,14 @@
 """A meter checks and counts the right total, for the right account."""
 
+import os
+
 import pytest
 
-from support.asterisk.metered_calls import DIAL, MinutesTest, meter
-from support.asterisk.metered_office import number_on
-from support.asterisk.softphones import BUSY, OK
+from support.asterisk.dialplans import include_file
+from support.asterisk.metered_calls import DIAL, MinutesTest, dial, meter
+from support.asterisk.metered_office import CALL_PATHS, MeteredOffice, number_on
+from support.asterisk.pbx import read, write
+from support.asterisk.softphones import BUSY, OK, UNAVAILABLE
 
 
 class Periods(MinutesTest):
@@ -34,6 +38,70 @@ class Periods(MinutesTest):
         self.assertBilled(prepaid={"101": 2 + 2})
 
 
+class Accounts(MinutesTest):
+    @classmethod
+    def setUpClass(cls):
+        super().setUpClass()
+        folder, accounts = cls.office.pbx.folder, {"101": "beta", "201": "alpha", "202": "alpha"}
+        write(folder, pjsip=read(folder, "pjsip.conf") +
+              "".join(f"[{phone}](+type=endpoint)\naccountcode = {account}\n" for phone, account in accounts.items()))
+
+    def test_the_account_of_the_phone_that_caused_the_call_pays(self):
+        self.use(meter("minutes,of=agi_accountcode") + DIAL,
+                 " same => n,Set(_TALLY_PAYER=101)\n same => n,Dial(Local/0${EXTEN:1}@from-internal)\n")
+        paths = [path for path in CALL_PATHS if path is not MeteredOffice.from_dialer]
+        for path in paths:
+            path(self.office, "101", number_on(0)).hang_up()
+        self.office["trunk2"].call(f"*101*{(number := number_on(0))}")
+        self.office.answered(number).hang_up()
+        self.office["201"].call(number := number_on(1))
+        self.office.answered(f"0{number[1:]}").hang_up()
+        self.assertBilled(minutes={"beta": len(paths) + 2})
+
+    def test_the_route_can_set_the_account_of_a_direct_call_or_of_a_phone_without_one(self):
+        self.use(" same => n,Set(CHANNEL(accountcode)=project)\n" + meter("minutes,of=agi_accountcode") + DIAL)
+        self.office.direct("101", number_on(0)).hang_up()
+        self.office.forwarded("102", number_on(0)).hang_up()
+        self.assertBilled(minutes={"project": 2})
+
+    def test_a_quota_that_is_named_after_the_calling_phone_counts_its_calls(self):
+        self.office["trunk2"].respond = lambda _: UNAVAILABLE
+        self.use(meter("front-desk,max=2,per=day") + dial("trunk2") + DIAL)
+        for path in self.office.direct, self.office.forwarded:
+            path("front-desk", number_on(0)).hang_up()
+        self.assertBilled(**{"front-desk": {"": 2}})
+        self.assertEqual(self.status_of("front-desk"), BUSY)
+        self.assertEqual(self.warnings(), [])
+
+    def test_a_call_from_a_trunk_counts_for_that_trunk_only_if_it_also_leaves_there(self):
+        self.use(meter("sim7,per=day") + dial("sim7") + DIAL)
+        self.assertEqual(self.status_of("sim7"), OK)
+        self.office["sim7"].respond = lambda _: UNAVAILABLE
+        self.assertEqual(self.office["sim7"].call(number := number_on(0)).result(), OK)
+        self.office["trunk1"].gets(number).hang_up()
+        self.assertBilled(sim7={"": 1})
+        self.assertQuiet()
+
+    def test_a_trunk_matches_in_lower_case_and_one_that_cannot_match_is_reported(self):
+        self.use(meter("lower,per=day,trunk=pjsip/trunk1") + meter("misspelled,per=day,trunk=PJSIP/sim9&trunk1") +
+                 meter("group,per=day,trunk=DAHDI/g1") + meter("other,per=day,trunk=iax2/trunk1") + DIAL)
+        self.assertEqual(self.status_of("101"), OK)
+        self.assertBilled(lower={"": 1}, misspelled={"": 1}, group={}, other={})
+        self.assertEqual(sorted(warning.split(":")[0] for warning in self.warnings()), ["group", "misspelled"])
+
+    def test_a_step_of_the_clock_bills_no_more_than_the_call_was_allowed(self):
+        clock = "${STRFTIME(,,%s%3q)}"
+        write(self.folder, stepped=include_file().replace(clock, f"$[{clock} + ${{CLOCK_STEP}}]"))
+        self.use(meter("prepaid,of=phone,max=0") + DIAL, include=os.path.join(self.folder, "stepped.conf"), CLOCK_STEP=0)
+        for phone in "101", "102":
+            self.pay(phone, 5)
+        first, second = (self.office.direct(phone, number_on(0)) for phone in ("101", "102"))
+        self.office.ami.cli("dialplan set global CLOCK_STEP 3600000")
+        first.hang_up()
+        second.wait_ended()
+        self.assertBilled(prepaid={"101": 5, "102": 5})
+
+
 class Causes(MinutesTest):
     def cause_of(self, phone, route):
         start = len(self.office.ami.events)
@@ -54,6 +122,11 @@ class Causes(MinutesTest):
             self.assertEqual(self.cause_of(phone, route), f"DENIED/{cause}", (phone, route))
         self.node_.kill()
         self.assertEqual([self.cause_of("106", route) for route in (0, 1)], ["/", "DENIED/unavailable"])
+
+
+@pytest.mark.long
+class AccountsOn16(Accounts):
+    release = 16
 
 
 @pytest.mark.long
