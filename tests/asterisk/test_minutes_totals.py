@@ -1,14 +1,17 @@
 """A meter checks and counts the right total, for the right account."""
 
+import json
 import os
+import re
 
 import pytest
 
 from support.asterisk.dialplans import include_file
-from support.asterisk.metered_calls import DIAL, MinutesTest, dial, meter
-from support.asterisk.metered_office import CALL_PATHS, MeteredOffice, number_on
+from support.asterisk.metered_calls import DIAL, PATH_PHONES, MinutesTest, dial, meter
+from support.asterisk.metered_office import CALL_PATHS, MeteredOffice, number_on, talk
 from support.asterisk.pbx import read, write
 from support.asterisk.softphones import BUSY, OK, UNAVAILABLE
+from support.harness import eventually
 
 
 class Periods(MinutesTest):
@@ -102,14 +105,55 @@ class Accounts(MinutesTest):
         self.assertBilled(prepaid={"101": 5, "102": 5})
 
 
+class Details(MinutesTest):
+    def log_of(self, name, phone):
+        return self.node_.ctl("log", "--name", name, "--of", phone).stdout
+
+    def test_each_count_has_its_seconds_and_the_id_of_a_call_record(self):
+        self.use(meter("plain,of=phone") + meter("itemized,of=phone,number=${EXTEN}") + DIAL)
+        start, calls = len(self.office.ami.events), self.call_on_every_path()
+        seconds = {phone: talk(call) for phone, call in calls.items()}
+        self.assertBilled(plain=dict.fromkeys(PATH_PHONES, 1))
+        records = self.office.pbx.flush_records(start)
+        for phone, call in calls.items():
+            duration, unique_id = re.search(r"(\d+)s id=([\d.]+)", plain := self.log_of("plain", phone)).groups()
+            self.assertEqual(int(duration), seconds[phone])
+            self.assertIn((unique_id, self.office.wait_bridged(call.number)),
+                          [(record["UniqueID"], record["DestinationChannel"]) for record in records], phone)
+            self.assertNotIn("to=", plain)
+            self.assertIn(f"id={unique_id} to={call.number}", self.log_of("itemized", phone))
+        self.assertEqual(self.warnings(), [])
+
+    def test_no_number_costs_the_count(self):
+        numbers = "", 300 * "7", "+49 (30) 555-0100", "*31#a=b&c^d~by=9!'", "M\u00fcller"
+        self.use(*(meter(f"minutes,of=phone,max=99,number={number}") + DIAL for number in numbers))
+        self.assertEqual({self.status_of("101", route) for route in range(len(numbers))}, {OK})
+        self.assertBilled(minutes={"101": len(numbers)})
+        self.assertIn("to=+49305550100", self.log_of("minutes", "101"))
+        self.assertQuiet()
+
+
 class Causes(MinutesTest):
     def cause_of(self, phone, route):
         start = len(self.office.ami.events)
         self.office[phone].call(number_on(route)).result()
         return self.office.ami.wait(lambda: self.office.ami.find("UserEvent", start), "the result")[0]["Result"]
 
+    def refusals_of(self, phone):
+        refusals = json.loads(self.node_.ctl("--json", "phone", phone).stdout)["refusals"]
+        return [(each["cause"], each["number"]) for each in refusals]
+
+    def test_a_call_that_waits_for_a_slot_and_then_connects_is_no_refusal(self):
+        self.use(meter("prepaid,of=phone,max=0") + DIAL)
+        self.pay("101", 5)
+        first, second = self.office.direct("101", number_on(0)), self.office["101"].call(number_on(0))
+        eventually(lambda: ', "0.5")' in self.office.pbx.log()[self.log_start:], 30, "the call waits")
+        first.hang_up()
+        self.assertEqual(second.result(), OK)
+        self.assertEqual(self.refusals_of("101"), [])
+
     def test_each_refusal_has_its_cause(self):
-        quotas = ("minutes,of=phone,max=5,per=month", "prepaid,of=phone,max=0",
+        quotas = ("minutes,of=phone,max=5,per=month,number=0301", "prepaid,of=phone,max=0",
                   "prepaid,of=phone,max=0,calls=2,longest=5m", "prepaid,of=,max=0", "prepaid,max=0,units=second")
         report = "\n same => n,UserEvent(Meter,Result: ${TALLY_STATUS}/${TALLY_CAUSE})\n"
         self.use(*(meter(quota).replace("\n", report, 1) + DIAL for quota in quotas))
@@ -120,12 +164,19 @@ class Causes(MinutesTest):
         for phone, route, cause in (("101", 0, "no-minutes"), ("102", 1, "no-credit"), ("103", 1, "call-limit"),
                                     ("104", 2, "no-credit"), ("105", 3, "no-credit"), ("105", 4, "unavailable")):
             self.assertEqual(self.cause_of(phone, route), f"DENIED/{cause}", (phone, route))
+        self.assertEqual([self.refusals_of(phone) for phone in ("101", "102", "103", "104")],
+                         [[("no-minutes", "0301")], [("no-credit", None)], [("call-limit", None)], [("no-credit", None)]])
         self.node_.kill()
         self.assertEqual([self.cause_of("106", route) for route in (0, 1)], ["/", "DENIED/unavailable"])
 
 
 @pytest.mark.long
 class AccountsOn16(Accounts):
+    release = 16
+
+
+@pytest.mark.long
+class DetailsOn16(Details):
     release = 16
 
 
