@@ -2,7 +2,7 @@
  * of notes: by the options, by the survey of its rows, and by the stored notes. No I/O. */
 #ifndef COMMON_IMPORT_COLUMNS_H
 #define COMMON_IMPORT_COLUMNS_H
-#include "common/import/datetime.h"
+#include "common/conf/datetime.h"
 #include "common/import/survey.h"
 
 struct stored_note {

@@ -2,7 +2,7 @@
 
 #include <stdio.h>
 
-#include "common/import/datetime.h"
+#include "common/conf/datetime.h"
 #include "common/request/note_validation.h"
 
 static struct voter_text text_of(const struct import_source *source, struct slice text)

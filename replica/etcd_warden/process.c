@@ -16,9 +16,9 @@
 
 #include "common/base/clock.h"
 #include "common/base/file_exists.h"
+#include "common/base/landlock.h"
 #include "replica/cluster/cluster_state_files.h"
 #include "replica/cluster/own_address.h"
-#include "replica/etcd_warden/landlock.h"
 #include "replica/etcd_warden/member_status.h"
 
 enum {

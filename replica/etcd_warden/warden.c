@@ -14,11 +14,11 @@
 #include <unistd.h>
 
 #include "common/base/clock.h"
+#include "common/base/landlock.h"
 #include "common/base/log.h"
 #include "common/base/small_file.h"
 #include "replica/cluster/cluster_state_files.h"
 #include "replica/etcd_warden/internal.h"
-#include "replica/etcd_warden/landlock.h"
 #include "replica/etcd_warden/port_check.h"
 #include "replica/health/verdict_nodes.h"
 #include "replica/membership/tls_certificate.h"

@@ -5,7 +5,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "common/import/datetime.h"
+#include "common/conf/datetime.h"
 #include "common/request/verb.h"
 #include "replica/history/report.h"
 #include "replica/output/json_get.h"

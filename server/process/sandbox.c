@@ -19,8 +19,8 @@
 #include <sys/syscall.h>
 #include <unistd.h>
 
+#include "common/base/landlock.h"
 #include "common/base/log.h"
-#include "replica/etcd_warden/landlock.h"
 
 static enum err folder_give(const char *folder, const struct passwd *to)
 {

@@ -3,7 +3,7 @@
 #include <stdint.h>
 #include <string.h>
 
-#include "common/import/datetime.h"
+#include "common/conf/datetime.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 

@@ -4,7 +4,7 @@
 #include <string.h>
 
 #include "common/base/clock.h"
-#include "common/import/datetime.h"
+#include "common/conf/datetime.h"
 #include "replica/ctl/lib/client/command_warnings.h"
 #include "replica/ctl/lib/client/name_search.h"
 #include "replica/ctl/lib/client/unknown_counter_name.h"

@@ -21,7 +21,7 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
-#include "replica/etcd_warden/landlock.h"
+#include "common/base/landlock.h"
 #include "server/process/sandbox.h"
 #include "tests/lib/temp_dir.h"
 

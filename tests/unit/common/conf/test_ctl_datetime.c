@@ -1,11 +1,11 @@
-/* tests/unit/common/import/test_ctl_datetime.c: Tests parsing the dates and times
+/* tests/unit/common/conf/test_ctl_datetime.c: Tests parsing the dates and times
  * that users type on the tallyctl command line. */
 #include <criterion/criterion.h>
 #include <stdlib.h>
 #include <string.h>
 #include <time.h>
 
-#include "common/import/datetime.h"
+#include "common/conf/datetime.h"
 
 #define HOUR UINT64_C(3600)
 #define DAY  (24 * HOUR)

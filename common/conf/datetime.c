@@ -1,4 +1,4 @@
-#include "common/import/datetime.h"
+#include "common/conf/datetime.h"
 
 #include <stdio.h>
 #include <string.h>

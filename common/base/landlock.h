@@ -1,4 +1,4 @@
-/* replica/etcd_warden/landlock.h: Sandboxes etcd and the history process, which run as the
+/* common/base/landlock.h: Sandboxes etcd and the history process, which run as the
  * node's user, so that they cannot read the node's key or change its log. Source: landlock(7). */
 #ifndef REPLICA_ETCD_WARDEN_LANDLOCK_H
 #define REPLICA_ETCD_WARDEN_LANDLOCK_H

@@ -1,4 +1,4 @@
-/* common/import/datetime.h: Parses a date and time typed by a user. No I/O except
+/* common/conf/datetime.h: Parses a date and time typed by a user. No I/O except
  * for loading the time zone. */
 #ifndef COMMON_IMPORT_DATETIME_H
 #define COMMON_IMPORT_DATETIME_H

@@ -1,4 +1,4 @@
-#include "replica/etcd_warden/landlock.h"
+#include "common/base/landlock.h"
 
 #include <fcntl.h>
 #include <stddef.h>
