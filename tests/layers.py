@@ -4,6 +4,7 @@
   layers.py BUILD_DIRECTORY
 
 - A directory includes only its own headers and those of the layers below it.
+- The README.md of common/, replica/ and server/ lists their directories in layer order.
 - tests/unit mirrors the source directories.
 - No Python module imports a test module. Shared code belongs in tests/support.
 - Every header is included somewhere.
@@ -111,6 +112,20 @@ def forbidden_includes(name: str) -> Iterator[str]:
             yield f"{name} includes {header}: {folder} may include only {', '.join((folder, *LAYERS[folder]))}"
 
 
+def source_map_errors(top: str, names: list[str]) -> Iterator[str]:
+    """Compare the table in the README.md of `top` with the source files. A row covers its subdirectories."""
+    with open(os.path.join(ROOT, top, "README.md"), encoding="utf-8") as file:
+        rows = [f"{top}/{name}" for name in re.findall(r"(?m)^\| `(\w+)/` \|", file.read())]
+    present = {"/".join(name.split("/")[:2]) for name in names if name.startswith(f"{top}/")}
+    for folder in sorted(present.difference(rows)):
+        yield f"{top}/README.md has no row for {folder}"
+    for index, folder in enumerate(rows):
+        if folder not in present:
+            yield f"{top}/README.md lists {folder}, which has no source files"
+        for lower in sorted(set(rows[index:]).intersection(LAYERS.get(folder, ()))):
+            yield f"{top}/README.md must list {lower} before {folder}, which may include it"
+
+
 def misplaced_unit_tests() -> Iterator[str]:
     """Yield a finding for each unit test whose directory has no counterpart in the source or the simulator."""
     top = os.path.join(ROOT, "tests", "unit")
@@ -189,6 +204,7 @@ def main() -> int:
     findings = [finding for name in names for finding in forbidden_includes(name)]
     included = {header for name in names for header in headers(name)}
     findings += [f"no file includes {name}" for name in names if name.endswith(".h") and name not in included]
+    findings += [finding for top in ("common", "replica", "server") for finding in source_map_errors(top, names)]
     findings += misplaced_unit_tests()
     findings += imported_tests()
     for group in cycles(graph):

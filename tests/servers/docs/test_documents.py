@@ -47,12 +47,6 @@ class Pages(unittest.TestCase):
         # On FreePBX, the default port belongs to another FastAGI server.
         self.assertEqual([page for page in self.manual if "agi://127.0.0.1/" in text_of(page)], [])
 
-    def test_the_source_map_covers_every_source_directory(self):
-        mapped = re.findall(r"`([\w/]+/)`", text_of("deploy", "docs", "architecture.md").partition("| directory |")[2])
-        sources = files("common/**/*.c") + files("replica/**/*.c") + files("server/**/*.c")
-        self.assertTrue(sources)
-        self.assertEqual([path for path in sources if not path.startswith(tuple(mapped))], [])
-
     def test_each_failure_in_the_guarantees_has_tests(self):
         def failures(*page):
             tables = re.findall(r"(?m)^\| failure \|.*\n\|-.*\n((?:\|.*\n)+)", text_of(*page))
