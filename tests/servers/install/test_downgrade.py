@@ -1,4 +1,4 @@
-"""Follows the downgrade steps of deploy/docs/upgrades.md on two nodes with calls in progress."""
+"""Follows the downgrade steps of deploy/docs/upgrades.md and upgrades-old.md on two nodes with calls in progress."""
 
 import os
 import re
@@ -11,11 +11,11 @@ from support.fake_systemd import TALK, DialingCall
 from support.harness import BIN, call, eventually, free_port, run
 from support.http_api import api_settings, request, token, wait_serving
 from support.page import blocks_of
-from support.releases import WITH_LATE_FAIL, WITH_NOTE_LOCKS, SystemdMember, programs_of
+from support.releases import WITH_LATE_FAIL, WITH_MINUTES, WITH_NOTE_LOCKS, WITH_REPORTS, SystemdMember, programs_of
 
 pytestmark = [pytest.mark.cluster, pytest.mark.slow]
 
-PAGE = "deploy/docs/upgrades.md"
+PAGES = ("deploy/docs/upgrades.md", "deploy/docs/upgrades-old.md")
 INSTALL = "apt install --allow-downgrades ./tally_OLD.deb"
 TOKENS = token("monitor", nodes="read") + token("office", read="*", history="*", correct="*", nodes="read")
 
@@ -49,8 +49,8 @@ class Downgrade(Cluster):
 
     def follow_steps(self, node, programs):
         """Runs the page's commands. In place of apt, this restarts the node with the older programs."""
-        block, = (block for block in blocks_of(PAGE) if block.place[0] == heading_for(programs))
-        for command in block.text.splitlines():
+        blocks = {block.place[0]: block.text for page in PAGES for block in blocks_of(page)}
+        for command in blocks.get(heading_for(programs), blocks["Downgrade"]).splitlines():
             if command == INSTALL:
                 node.programs = programs
                 node.restart()
@@ -76,10 +76,28 @@ class Downgrade(Cluster):
         self.assert_new_settings_are_named(programs)
 
     def assert_new_settings_are_named(self, programs):
-        steps = re.search(rf"(?ms)^## Downgrade$.*?^### {heading_for(programs)}$.*?^#", text_of(PAGE))[0]
+        sections = "".join(re.search(r"(?ms)^## Downgrade$.*?(?=^## |\Z)", text_of(page))[0] for page in PAGES)
+        steps = re.match(rf"(?ms).*?^### {heading_for(programs)}$.*?^#", sections)[0]
         current, older = (settings_of(each, self.nodes[0]) for each in (BIN, programs))
         self.assertIn("drain-time", current)
         self.assertEqual([name for name in current - older if f"`{name}" not in steps], [])
+
+    def test_the_steps_for_0_5_0_keep_calls_credit_and_the_ids_of_payments(self):
+        payment = "add prepaid -60 --of 201 --per none --id payment-1042 --reason paid".split()
+        self.nodes[0].ctl(*payment)
+        call(self.nodes[0], "count", ["prepaid", "of=201", "by=3", "call-details=125//1798800000.42"])
+        self.downgrade(WITH_MINUTES)
+        for node in self.nodes:
+            run(os.path.join(node.programs, "tallyctl"), "-d", node.state, *payment)
+            self.assertEqual(node.read("get", "prepaid", "--of", "201").stdout, "-57\n")
+
+    @pytest.mark.long
+    def test_the_steps_for_0_4_0_keep_calls_and_credit(self):
+        self.nodes[0].ctl(*"add prepaid -60 --of 201 --per none --reason paid".split())
+        self.downgrade(WITH_REPORTS)
+        node = self.nodes[1]
+        run(os.path.join(node.programs, "tallyctl"), "-d", node.state, *"add prepaid -5 --of 201 --reason paid".split())
+        self.assertEqual(node.read("get", "prepaid", "--of", "201").stdout, "-65\n")
 
     @pytest.mark.long
     def test_the_steps_for_0_3_0_keep_calls_and_data(self):

@@ -121,7 +121,7 @@ static bool poll_locks(struct hook *h)
     locks = locked_phones_fetch(&h->ctl->node);
     if (locks == NULL && !h->is_waiting)
         ctl_complain("the node %s; waiting for it",
-                     h->ctl->node.running ? "is not ready, or runs a version before 0.6.0"
+                     h->ctl->node.running ? "is not ready, or runs version 0.5.0 or older"
                                           : "is not running");
     h->is_waiting = locks == NULL;
     for (size_t i = 0; ok && i < json_array_size(locks); i++)
