@@ -19,6 +19,7 @@
     X(get)          \
     X(reset)        \
     X(correct)      \
+    X(revision)     \
     X(usage)        \
     X(phone)        \
     X(phones)       \

@@ -8,6 +8,7 @@
 #include "common/request/key.h"
 #include "replica/control/token_access.h"
 #include "replica/control/verb_options.h"
+#include "replica/core/entries/replicated_entries.h"
 #include "replica/core/request_key.h"
 #include "replica/output/json_arena.h"
 #include "replica/output/json_get.h"
@@ -301,32 +302,41 @@ static bool rank_quota(struct listing *l, const struct listed_key *item)
     return json_array_insert_new(l->items, low, json_listed(item)) == 0;
 }
 
+static bool find_note(const struct core *core, const struct msg_request *recall,
+                      struct listed_key *note)
+{
+    struct request_key storage;
+    struct key key, before;
+
+    key.len = entries_key(request_key_resolve(core, &notes_component, recall, &storage),
+                          key.bytes);
+    before = key;
+    before.bytes[key.len - 1]--;
+    seek_past(&before, key.len);
+    return notes_component.next(core, before.bytes, before.len, note) && !note->hidden &&
+           note->key_len == key.len && memcmp(note->key, key.bytes, key.len) == 0;
+}
+
+json_t *control_find_note(const struct core *core, const struct msg_request *recall)
+{
+    struct listed_key note;
+
+    return find_note(core, recall, &note) ? json_listed(&note) : json_null();
+}
+
 /* Lists the note of the item's name that a recall with match=prefix would find, if any. */
 static bool list_match(struct listing *l, const struct listed_key *item)
 {
     const size_t len = name_len(item);
     struct msg_request recall = l->recall;
-    struct request_key storage;
     struct listed_key note;
-    struct msg_text of;
-    struct key key, before;
 
     skip_name(&l->cursor, len);
     if (!name_valid(item->key, len))
         return true;
     recall.name_len = (uint8_t)len;
     memcpy(recall.name, item->key, len);
-    of = request_key_resolve(l->view->core, l->component, &recall, &storage)->of;
-    memcpy(key.bytes, item->key, len);
-    key.bytes[len] = '\0';
-    memcpy(key.bytes + len + 1, of.bytes, of.len);
-    key.len = (uint8_t)(len + 1 + of.len);
-    before = key;
-    before.bytes[key.len - 1]--;
-    seek_past(&before, key.len);
-    if (!l->component->next(l->view->core, before.bytes, before.len, &note) ||
-        note.key_len != key.len || memcmp(note.key, key.bytes, key.len) != 0 ||
-        !is_selected(&note, &l->filter))
+    if (!find_note(l->view->core, &recall, &note) || !is_selected(&note, &l->filter))
         return true;
     return json_array_append_new(l->items, json_listed(&note)) == 0;
 }

@@ -91,6 +91,12 @@ void remarks_set_found(bool found)
         json_object_set_new(current_object(), "found", json_boolean(found));
 }
 
+void remarks_set_id(const char *id)
+{
+    if (current.remarks != NULL)
+        json_object_set_new(current_object(), "id", json_string(id));
+}
+
 /* ---- responding ---- */
 
 char *remarks_append(const char *response, size_t len, json_t *remarks)

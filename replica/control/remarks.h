@@ -1,5 +1,5 @@
 /* replica/control/remarks.h: Collects what a successful response tells an HTTP client besides
- * its result: the members "warnings" and "found". Such a client cannot see the node's log.
+ * its result: the members "warnings", "found" and "id". Such a client cannot see the node's log.
  *
  * Remarks are a JSON object, which is NULL until there is one. They go to one request at a
  * time, because the core raises warnings without knowing the client (warning.h). */
@@ -20,11 +20,12 @@ json_t *remarks_take(void);
 /* Frees *remarks, and ends the collection if it goes there. */
 void remarks_free(json_t **remarks);
 
-/* These three do nothing unless remarks are being collected. */
+/* These do nothing unless remarks are being collected. */
 void remarks_add_warning(const struct warning *warning);
 /* Adds a warning that only the client needs to see. */
 void remarks_warn(enum warning_kind kind, const char *message);
 void remarks_set_found(bool found);
+void remarks_set_id(const char *id);
 
 /* Returns a copy of an encoded response with the remarks, which the caller frees. Returns
  * NULL if there is nothing to add, or no memory. */

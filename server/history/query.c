@@ -146,6 +146,17 @@ static const char *parse_kind(struct history_query *query, const char *text)
                : "expected counter, quota or limit";
 }
 
+static bool is_statement_option(const char *name)
+{
+    static const char *const options[] = {"name",  "of",  "since", "until",
+                                          "month", "per", "for"};
+
+    for (size_t i = 0; i < sizeof options / sizeof *options; i++)
+        if (strcmp(name, options[i]) == 0)
+            return true;
+    return false;
+}
+
 static const char *parse_option(const struct parser *p, const char *name,
                                 const json_t *value)
 {
@@ -154,6 +165,8 @@ static const char *parse_option(const struct parser *p, const char *name,
 
     if (strcmp(name, "do") == 0)
         return NULL;
+    if (query->is_statement && !is_statement_option(name))
+        return "no such option: expected of, since, until, month, per or for";
     if (strcmp(name, "month") == 0 && query->is_report)
         return parse_month(p, text);
     if (strcmp(name, "name") == 0) {
@@ -184,15 +197,17 @@ bool history_query_parse(struct history_query *query, json_t *options, unsigned 
     const struct parser parser = {query, country, now_ms};
     const char *request = json_get_text(options, "do", ""), *name;
     const bool is_today = strcmp(request, "today") == 0;
+    const bool is_statement = strcmp(request, "statement") == 0;
     const json_t *value;
 
-    *query =
-        (struct history_query){.is_report = is_today || strcmp(request, "report") == 0,
-                               .is_today = is_today,
-                               .until_ms = now_ms + 1,
-                               .by = CALENDAR_DAY,
-                               .limit = HISTORY_EVENTS_MAX,
-                               .before.lsn = UINT64_MAX};
+    *query = (struct history_query){.is_report = is_today || is_statement ||
+                                                 strcmp(request, "report") == 0,
+                                    .is_today = is_today,
+                                    .is_statement = is_statement,
+                                    .until_ms = now_ms + 1,
+                                    .by = CALENDAR_DAY,
+                                    .limit = HISTORY_EVENTS_MAX,
+                                    .before.lsn = UINT64_MAX};
     json_object_foreach(options, name, value)
     {
         const char *expected = parse_option(&parser, name, value);

@@ -1,5 +1,5 @@
-/* server/history/query.h: Parses the options of GET /v1/reports/NAME, /v1/events and
- * /v1/today (server/api/openapi.json). No I/O except for loading the time zone. */
+/* server/history/query.h: Parses the options of GET /v1/reports/NAME, /v1/statements/NAME,
+ * /v1/events and /v1/today (server/api/openapi.json). No I/O except for loading the time zone. */
 #ifndef SERVER_HISTORY_QUERY_H
 #define SERVER_HISTORY_QUERY_H
 #include <jansson.h>
@@ -31,9 +31,10 @@ struct history_search {
 /* The strings point into the options. */
 struct history_query {
     bool is_report;
-    bool is_today;    /* a report of all names, which takes no options */
-    const char *name; /* NULL selects all names */
-    unsigned kinds;   /* as in struct decoder */
+    bool is_today;     /* a report of all names, which takes no options */
+    bool is_statement; /* an itemized report of a quota */
+    const char *name;  /* NULL selects all names */
+    unsigned kinds;    /* as in struct decoder */
     struct key_spellings keys;
     bool has_since, has_until;
     uint64_t since_ms, until_ms;

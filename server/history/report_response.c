@@ -11,8 +11,7 @@
 
 enum { ROWS_MAX = 50000, INTERVALS_MAX = 10000 };
 
-/* Returns the zone's name, such as Europe/Berlin, or else its abbreviation. */
-static json_t *time_zone_json(void)
+json_t *history_time_zone_json(void)
 {
     static const char directory[] = "zoneinfo/";
     const char *zone = getenv("TZ"), *name;
@@ -58,7 +57,7 @@ json_t *history_report_calendar(struct history_context *c, uint64_t since_ms)
     json_t *intervals = intervals_json(c, since_ms);
 
     return intervals != NULL ? json_pack("{s:o, s:o}", "intervals", intervals,
-                                         "time_zone", time_zone_json())
+                                         "time_zone", history_time_zone_json())
                              : NULL;
 }
 

@@ -11,6 +11,7 @@
 #include "replica/control/verb_options.h"
 #include "replica/core/counter_revision.h"
 #include "replica/core/name_kinds.h"
+#include "replica/core/quotas/quota_corrections.h"
 #include "replica/output/json_get.h"
 
 /* Returns NULL, or what is wrong with the members that "get" does not have. */
@@ -196,6 +197,16 @@ static struct msg_request build_request(const struct control_view *view,
     return request;
 }
 
+static void remark_logged_id(const struct core *core, const struct msg_request *request,
+                             bool is_quota)
+{
+    const struct id id = is_quota ? core_quota_correction_id(core, request) : request->id;
+    char text[ID_HEX + 1];
+
+    id_format(&id, text);
+    remarks_set_id(text);
+}
+
 static json_t *do_correct(const struct control_view *view, const json_t *json)
 {
     const struct control_ask *node = &view->about.ask;
@@ -233,6 +244,8 @@ static json_t *do_correct(const struct control_view *view, const json_t *json)
     warn_of_duration(view, &target.get);
     if (is_quota)
         correction_set_quota(&request, &target.get);
+    if (json_get_true(json, "with_id"))
+        remark_logged_id(view->core, &request, is_quota);
     node->run(node->arg, &request, target.options.wait_ms);
     return NULL;
 }
@@ -243,4 +256,4 @@ const struct control_request control_correct_request = {
     .for_tokens = true,
     .corrects = true,
     .verb = &verb_specs[VERB_GET],
-    .members = {"by", "reason", "id", "wait", "force", "if_revision"}};
+    .members = {"by", "reason", "id", "wait", "force", "if_revision", "with_id"}};

@@ -1,9 +1,11 @@
 /* replica/control/requests/keys.c: The request "keys", which says how this node would read texts as
- * keys. The console previews a list with it. It reads no stored data. */
+ * keys. With a name, it also returns their notes, so that an import can be undone. */
 #include "common/request/key.h"
 #include "common/request/key_shape.h"
+#include "replica/control/key_listing.h"
 #include "replica/control/request_handler.h"
 #include "replica/control/settings_shm.h"
+#include "replica/control/verb_options.h"
 
 /* Returns a more specific kind than the key's shape, or NULL if there is none. */
 static const char *subkind_of(struct slice of, unsigned country)
@@ -49,28 +51,62 @@ static json_t *describe(struct slice cell, unsigned country)
                      "problem", problem);
 }
 
+/* Adds the note that a write with this key would replace, if there is one. An empty key names
+ * the note without a key. Returns false if out of memory. */
+static bool add_note(const struct core *core, json_t *name, json_t *key,
+                     json_t *description)
+{
+    json_t *json = json_pack("{s:O, s:O*}", "name", name, "of",
+                             json_string_length(key) > 0 ? key : NULL);
+    json_t *note = json_null();
+    struct control_options options;
+    struct msg_request recall;
+    char error[VERB_ERROR_SIZE];
+
+    if (json == NULL)
+        return false;
+    if (control_options_parse(json, &verb_specs[VERB_RECALL], &options, &recall, error))
+        note = control_find_note(core, &recall);
+    json_decref(json);
+    return json_is_null(note) || json_object_set_new(description, "note", note) == 0;
+}
+
+/* Returns NULL if the notes of the name can be read, and otherwise the handler's result. */
+static json_t *begin_lookup(const struct control_view *view, const json_t *name)
+{
+    if (!json_is_string(name) ||
+        !name_valid(json_string_value(name), json_string_length(name)))
+        return control_invalid("\"name\": expected a valid name");
+    return control_begin_note_read(view, NULL);
+}
+
 static json_t *do_keys(const struct control_view *view, const json_t *json)
 {
-    const json_t *keys = json_object_get(json, "keys"), *key;
+    const json_t *keys = json_object_get(json, "keys");
+    json_t *name = json_object_get(json, "name"), *key;
     bool valid = json_is_array(keys) && json_array_size(keys) <= CONTROL_LISTED_MAX;
     struct control_settings settings = {.country = 0};
-    json_t *results;
+    json_t *results, *refusal;
     size_t i;
 
-    (void)view;
     json_array_foreach(keys, i, key)
     {
         valid = valid && json_is_string(key);
     }
     if (!valid)
         return control_invalid("\"keys\": expected an array of up to 500 strings");
+    refusal = name != NULL ? begin_lookup(view, name) : NULL;
+    if (refusal != NULL)
+        return refusal;
     (void)control_settings_read(&settings);
     results = json_array();
     json_array_foreach(keys, i, key)
     {
         const struct slice cell = {json_string_value(key), json_string_length(key)};
 
-        if (json_array_append_new(results, describe(cell, settings.country)) != 0) {
+        if (json_array_append_new(results, describe(cell, settings.country)) != 0 ||
+            (name != NULL &&
+             !add_note(view->core, name, key, json_array_get(results, i)))) {
             json_decref(results);
             return NULL;
         }
@@ -79,4 +115,4 @@ static json_t *do_keys(const struct control_view *view, const json_t *json)
 }
 
 const struct control_request control_keys_request = {
-    .name = "keys", .handler = do_keys, .for_tokens = true, .members = {"keys"}};
+    .name = "keys", .handler = do_keys, .for_tokens = true, .members = {"keys", "name"}};

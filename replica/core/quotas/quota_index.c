@@ -349,6 +349,17 @@ void quota_index_requeue(struct quota_index *index, struct quota_record *record,
     index->queued[queue]++;
 }
 
+/* A correction is a count that is followed by a receipt of the same rank. */
+static void update_revision(struct quota_index *index, const struct quota_record *added)
+{
+    if (added->value.type == QUOTA_RESET)
+        added->quota->revision = ++index->revisions;
+    else if (quota_is_receipt(&added->value) && index->latest != NULL &&
+             index->latest->rank == added->rank)
+        index->latest->quota->revision = ++index->revisions;
+    index->latest = added;
+}
+
 static bool add_record(struct quota_index *index, struct quota *quota,
                        const struct id *id, const struct entry *entry, bool decoding)
 {
@@ -383,6 +394,7 @@ static bool add_record(struct quota_index *index, struct quota *quota,
         quota->shadow = record;
     if (decoding)
         return true;
+    update_revision(index, record);
     return record->value.type == QUOTA_RESET ? apply_resets(index, quota)
                                              : update_window(index, record);
 }
@@ -393,6 +405,8 @@ static bool remove_record(struct quota_index *index, struct quota_record *record
     const bool was_reset = record->value.type == QUOTA_RESET;
 
     remove_from_window(index, record);
+    if (index->latest == record)
+        index->latest = NULL;
     if (quota->shadow == record)
         quota->shadow = NULL;
     DL_DELETE(index->queue[record->queue], record);

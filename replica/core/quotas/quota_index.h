@@ -90,6 +90,7 @@ struct quota {
     uint64_t reset_rank;         /* rank of the latest QUOTA_RESET; 0 if there is none */
     struct quota_record *shadow; /* the latest QUOTA_SHADOW, or NULL */
     bool uses_space;             /* it was not stale when last checked */
+    uint32_t revision; /* quota_index.revisions after its latest correction or reset */
     UT_hash_handle hh;
     uint8_t prefix_len;
     char prefix[]; /* see struct quota_key */
@@ -105,6 +106,9 @@ struct quota_index {
     size_t queued[QUOTA_QUEUES];
     struct ranking ranking;
     struct calendar calendar; /* see core_set_calendar() */
+    /* ---- revisions (quota_corrections.h) ---- */
+    uint32_t revisions; /* number of corrections and resets that were indexed */
+    const struct quota_record *latest; /* the record that was added last, or NULL */
     /* ---- compaction ---- */
     uint64_t awake_ms;         /* a clock that stops while this node cannot write */
     uint64_t gathered_ms;      /* the last run, by core_now() */

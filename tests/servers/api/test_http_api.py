@@ -58,6 +58,14 @@ OPERATIONS = [
     ("DELETE", "/v1/quotas/mine/key", None, "write"),
     ("GET", "/v1/usage", None, None),
     ("POST", "/v1/corrections/mine", {"by": -1}, "correct"),
+    ("GET", "/v1/revisions/mine?of=key", None, "read"),
+    ("POST", "/v1/keys", {"name": "mine", "keys": ["key"]}, "read"),
+    ("GET", "/v1/statements/mine?of=key", None, "history read"),
+    ("GET", "/v1/refusals?name=mine", None, "read"),
+    # test_http_api_phones.py checks what these three leave out.
+    ("GET", "/v1/phones?search=key", None, None),
+    ("GET", "/v1/phone?phone=key", None, None),
+    ("GET", "/v1/locks", None, None),
     ("GET", "/v1/votes?name=mine", None, "read"),
     ("DELETE", "/v1/votes/mine?all=true", None, "correct"),
 ]

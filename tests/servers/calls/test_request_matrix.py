@@ -311,7 +311,8 @@ OTHER_COMMAND_OPTIONS = {
     "status": "verbose", "token": "lan address", "top": "", "verify": "", "version": "", "votes": "format",
     "watch": "from limit events run"}
 OTHER_ROUTES = {"GET /v1/reports/{name}", "GET /v1/events", "GET /v1/usage", "POST /v1/corrections/{name}",
-                "GET /v1/votes", "DELETE /v1/votes/{name}", "GET /v1/today",
+                "GET /v1/votes", "DELETE /v1/votes/{name}", "GET /v1/today", "GET /v1/statements/{name}",
+                "GET /v1/revisions/{name}", "GET /v1/phones", "GET /v1/phone", "GET /v1/locks", "GET /v1/refusals",
                 "POST /v1/keys", "POST /v1/imports/{name}", "GET /v1/status", "GET /v1/token", "GET /v1/openapi.json"}
 
 

@@ -1,0 +1,30 @@
+#include "replica/core/quotas/quota_corrections.h"
+
+#include "replica/core/parts.h"
+#include "replica/core/quotas/quota_internal.h"
+#include "replica/core/request_key.h"
+
+struct id core_quota_correction_id(const struct core *core,
+                                   const struct msg_request *correction)
+{
+    struct request_key storage;
+    const struct msg_request *resolved =
+        request_key_resolve(core, &limits_component, correction, &storage);
+    struct quota_target target = quota_target_of(core, resolved);
+
+    (void)quota_target_record(core, &target, resolved);
+    return quota_key_id(&target.key);
+}
+
+struct id core_quota_revision(const struct core *core, const struct msg_request *get)
+{
+    struct request_key storage;
+    const struct quota_target target = quota_target_of(
+        core, request_key_resolve(core, &limits_component, get, &storage));
+    const uint32_t counts[] = {core->adoptions,
+                               target.quota != NULL ? target.quota->revision : 0};
+
+    /* Each run of a node has its own stream. */
+    return id_of_text((const char *)core->config.stream.byte, ID_BYTES,
+                      (const char *)counts, sizeof counts);
+}

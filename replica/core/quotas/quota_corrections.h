@@ -1,0 +1,16 @@
+/* replica/core/quotas/quota_corrections.h: What a client needs in order to undo a correction of
+ * a quota only once, and not to overwrite somebody else's. A request's key may have any spelling. */
+#ifndef REPLICA_CORE_QUOTAS_QUOTA_CORRECTIONS_H
+#define REPLICA_CORE_QUOTAS_QUOTA_CORRECTIONS_H
+#include "replica/core/core.h"
+
+/* Returns the id that the correction has in the log, or would get if it were submitted now. */
+struct id core_quota_correction_id(const struct core *core,
+                                   const struct msg_request *correction);
+
+/* Returns a value that changes when a correction or a reset of the key reaches this node, in any
+ * period. Ordinary counts leave it as it is. It is not stored or replicated, so it also changes
+ * when the node restarts or adopts a checkpoint. */
+struct id core_quota_revision(const struct core *core, const struct msg_request *get);
+
+#endif
