@@ -1,5 +1,6 @@
 #!/bin/sh
-# Places simulated calls until SIGTERM, for run.sh --demo: tickets, a vote, a trunk that fills up, a quota and notes.
+# Places simulated calls until SIGTERM, for run.sh --demo: tickets, a vote, a trunk that fills up, a quota, notes,
+# a locked phone and two prepaid ones.
 #
 #   setsid sh demo.sh AGICALL CONF...
 #
@@ -9,6 +10,25 @@ set -eu
 
 agicall=$1
 shift
+
+# refused CONF REQUEST: places a call that the node may deny.
+refused() {
+    "$agicall" --conf "$1" --quiet "$2" >/dev/null 2>&1 || :
+}
+
+# set_up_phones CONF: locks 207 for toll fraud, sells 302 some minutes, and lets 303 call without credit.
+set_up_phones() {
+    for _ in 1 2 3 4; do
+        refused "$1" /count,toll-fraud,of=207,max=3,for=1h,rolling=yes
+    done
+    refused "$1" /count,toll-fraud,of=207,max=1,for=3650d
+    refused "$1" /count,prepaid,of=303,max=0,by=2147483647
+    "${agicall%/*}/tallyctl" -c "$1" add prepaid -60 --of 302 --per none --reason 'paid at the desk' >/dev/null
+    for seconds in 95 412 187; do
+        "$agicall" --conf "$1" --quiet /count,prepaid,of=302 "by=$(((seconds + 59) / 60))" \
+            "call-details=$seconds/+155555501$((seconds % 100))/$(date +%s).$seconds" >/dev/null
+    done
+}
 
 # schedule CONF...: prints the arguments of one agicall per line, at the time when the call is due.
 schedule() {
@@ -45,5 +65,6 @@ schedule() {
 }
 
 trap 'trap "" TERM; kill -TERM -$$; exit 0' TERM
+set_up_phones "$1" &
 schedule "$@" | xargs -L 1 -P 32 "$agicall" --quiet >/dev/null &
 wait

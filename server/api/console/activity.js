@@ -1,10 +1,11 @@
 // The Activity page: the changes in the node's log, newest first.
-import {eventRow, findUndone} from "./activity_rows.js";
+import {eventRow} from "./activity_rows.js";
 import {ApiError, HISTORY_TIMEOUT_MS, may, request} from "./api.js";
 import {downloadForSpreadsheet, spreadsheetCell} from "./csv.js";
 import {$, element, focusRow, formatTime, notify, onClick, plural, refresh, setText} from "./dom.js";
 import {gapTexts, warningsOf} from "./history_series.js";
-import {confirmRestoreAll} from "./restore.js";
+import {confirmDeleteAdded, confirmRestoreAll} from "./restore.js";
+import {findUndone} from "./undo.js";
 
 /** @typedef {import("./activity_rows.js").LogEvent} LogEvent @typedef {import("./api.js").Query} Query */
 
@@ -52,6 +53,9 @@ function runRow({name, run}, query) {
     const list = element("ul", {}), showMore = element("button", {}, "Show more");
     const restoreAll = element("button", {hidden: !may("write", name), ariaLabel: `Restore all in ${name}`},
                                "Restore all");
+    const deleteAdded = element("button", {hidden: !may("write", name) || run.changes === run.deletions,
+                                           className: "danger", ariaLabel: `Delete added notes in ${name}`},
+                                "Delete added notes");
     const parts = [run.changes > run.deletions && `${(run.changes - run.deletions).toLocaleString()} set`,
                    run.deletions > 0 && `${run.deletions.toLocaleString()} deleted`];
     const position = {before: run.before};
@@ -64,6 +68,7 @@ function runRow({name, run}, query) {
         showMore.hidden = !page.more || list.children.length >= run.changes;
     });
     restoreAll.onclick = () => confirmRestoreAll(name, signal => changesOfRun({...query, previous: true}, run, signal));
+    onClick(deleteAdded, () => confirmDeleteAdded(name, changesOfRun({...query, previous: true}, run)));
     return element("li", {className: "run"}, element(
         "details", {ontoggle: () => list.children.length === 0 && showMore.click()},
         element("summary", {}, element(
@@ -71,7 +76,22 @@ function runRow({name, run}, query) {
             element("p", {}, element("bdi", {className: "key"}, name), element("small", {}, "list")),
             element("p", {className: "change"}, plural(run.changes, "change"),
                     element("small", {}, parts.filter(Boolean).join(", ")))), element("span", {className: "actions"})),
-        element("footer", {}, restoreAll), list, element("footer", {}, showMore)));
+        element("footer", {}, restoreAll, deleteAdded), list, element("footer", {}, showMore)));
+}
+
+/**
+ * Reads a page of the listing. A search may find a correction without its reversal, so the latest reversals are added.
+ * They only mark rows: Undo checks the log itself.
+ * @param {Query} query @param {AbortSignal} [signal]
+ */
+async function fetchRows(query, signal) {
+    const page = await fetchPage(query, signal);
+    const oldest = query.search && page.events.findLast((/** @type {LogEvent} */ event) => event.op === "correct");
+    const reversals = !oldest ? [] : await requestEvents(
+        {search: ": undo of ", changes: true, since: new Date(oldest.time_ms).toISOString(), limit: PAGE_MAX}, signal)
+        .then(found => found.events, () => []);
+
+    return {...page, reversals};
 }
 
 /** @param {any} page */
@@ -79,7 +99,8 @@ function appendPage(page) {
     shown.events.push(...page.events);
     const {search, changes} = shown.query, noun = changes ? "change" : "event";
     const count = shown.events.reduce((sum, event) => sum + (event.run ? event.run.changes : 1), 0);
-    const undone = findUndone(shown.events);
+    const isUnlisted = (/** @type {LogEvent} */ event) => !shown.events.some(each => each.id === event.id);
+    const undone = findUndone([...page.reversals.filter(isUnlisted), ...shown.events]);
 
     shown.last = page.last;
     $("ul", section).append(...page.events.map((/** @type {LogEvent} */ event) => event.run
@@ -104,7 +125,7 @@ export async function loadActivity(signal) {
 
     more.hidden = true;
     setText($(".summary", section), "Reading the log…");
-    const page = await fetchPage(query, signal).finally(() => signal.aborted || setText($(".summary", section), ""));
+    const page = await fetchRows(query, signal).finally(() => signal.aborted || setText($(".summary", section), ""));
     signal.throwIfAborted();
     shown = {query, events: [], last: ""};
     $("ul", section).replaceChildren();
@@ -118,7 +139,7 @@ form.onsubmit = (/** @type {Event} */ event) => {
 };
 form.elements.since.onchange = form.elements.what.onchange = refresh;
 onClick(more, async () => {
-    const before = shown, page = await fetchPage({...shown.query, before: shown.last});
+    const before = shown, page = await fetchRows({...shown.query, before: shown.last});
 
     if (shown === before)
         appendPage(page);

@@ -1,10 +1,11 @@
 // The rows of the Activity page, with the buttons that undo a change.
-import {may, nodeTimeMs, request} from "./api.js";
+import {may} from "./api.js";
 import {readCounter} from "./corrections.js";
-import {confirmAction, describe, element, formatTime, historyLink, notify, notifyWritten, onClick, periodText,
-        rowButton} from "./dom.js";
-import {balanceText, readTotals, targetOf} from "./quota_totals.js";
+import {$, confirmAction, describe, element, formatTime, historyLink, onClick, periodText, phoneLink, rowButton,
+        setText} from "./dom.js";
+import {balanceText, readKey} from "./quota_totals.js";
 import {canRestore, confirmRestore} from "./restore.js";
+import {isInEffect, isReversal, isUndoneInLog, notifyAlreadyUndone, undoCorrections} from "./undo.js";
 
 /**
  * @typedef {{changes: number, deletions: number, last_ms: number, before: string}} Run
@@ -18,87 +19,62 @@ const VERBS = {count: "Counted", correct: "Corrected by", withdraw: "Count withd
                retire: "Hidden", show: "Shown again", acquire: "Call began", release: "Call ended", remember: "Set to",
                forget: "Deleted", close: "Closed"};
 
-/** Returns the reason that marks a correction as the reversal of this one. @param {LogEvent} event */
-const undoReason = event => `undo of ${event.id.slice(0, 8)}`;
-
-/** @param {string} text A correction's token and reason. */
-const isReversal = text => /: undo\b/.test(text);
-
-/**
- * Returns the corrections that have been reversed. The button in a message does not know its correction's id, so its
- * reversal has the reason "undo", and belongs to the latest correction of the opposite amount.
- * @param {LogEvent[]} events Newest first.
- */
-export function findUndone(events) {
-    const undone = /** @type {Set<LogEvent>} */ (new Set()), reversals = /** @type {LogEvent[]} */ ([]);
-    /** @param {LogEvent} reversal @param {LogEvent} event */
-    const reverses = ({name, of, period, amount, text}, event) => text.endsWith(undoReason(event)) ||
-        (text.endsWith(": undo") && name === event.name && of === event.of && period === event.period &&
-         amount === -event.amount);
-
-    for (const event of events.filter(each => each.op === "correct")) {
-        const index = reversals.findIndex(reversal => reverses(reversal, event));
-
-        if (index >= 0) {
-            undone.add(event);
-            reversals.splice(index, 1);
-        }
-        if (isReversal(event.text || ""))
-            reversals.push(event);
-    }
-    return undone;
-}
-
-/** Returns the totals before and after a correction is taken back. @param {LogEvent} event */
-async function undoText(event) {
+/** Describes the total before and after a correction is undone, and returns its revision. @param {LogEvent} event */
+async function previewUndo(event) {
     const {kind, name, period, amount} = event;
 
     if (kind === "counter") {
-        const {total} = await readCounter(name);
-        return `${name} is ${total.toLocaleString()}. Afterwards it is ${(total - BigInt(amount)).toLocaleString()}.`;
+        const {total, revision} = await readCounter(name), after = total - BigInt(amount);
+        return {revision, text: `${name} is ${total.toLocaleString()}. Afterwards it is ${after.toLocaleString()}.`};
     }
-    const quota = (await readTotals(event)).find(total => total.period === period) || {name, period, amount: 0};
-    return `${describe(event)} has ${balanceText(quota.amount, quota)}. ` +
-        `Afterwards it has ${balanceText(quota.amount - amount, quota)}.`;
+    const {totals, revision} = await readKey(event);
+    const quota = totals.find(total => total.period === period) || {name, period, amount: 0};
+    return {revision, text: `${describe(event)} has ${balanceText(quota.amount, quota)}. ` +
+        `Afterwards it has ${balanceText(quota.amount - amount, quota)}.`};
 }
 
-/**
- * The idempotency key is the same in all consoles, so two supervisors undo a correction only once.
- * @param {LogEvent} event
- */
-async function confirmUndo(event) {
-    const body = {...event.kind === "quota" && targetOf(event), by: -event.amount, reason: undoReason(event)};
+const undoneMark = () => element("small", {}, "Undone");
 
-    confirmAction("Undo", "this correction", await undoText(event), async () => {
-        const result = await request("POST", `corrections/${event.name}`, {}, body, {key: `console:undo:${event.id}`});
+/** @param {LogEvent} event @param {HTMLElement} button */
+async function confirmUndo(event, button) {
+    const shown = await previewUndo(event);
 
-        if (result.repeat)
-            notify("This correction has been undone.");
-        else
-            notifyWritten(`Undid the correction of ${describe(event)}.`, {status: result.status});
+    if (await isUndoneInLog(event)) {
+        button.replaceWith(undoneMark());
+        return notifyAlreadyUndone();
+    }
+    confirmAction("Undo", "this correction", shown.text, async () => {
+        const current = await previewUndo(event);
+
+        if (current.revision === shown.revision)
+            return undoCorrections([event], () => `Undid the correction of ${describe(event)}.`);
+        if (await isUndoneInLog(event))
+            return notifyAlreadyUndone();
+        // The dialog may have been opened for another item meanwhile.
+        if ($("#confirm-text").textContent === shown.text)
+            setText($("#confirm-text"), Object.assign(shown, current).text);
+        throw new Error("Nothing was undone: someone else has corrected this total, or the node has restarted. " +
+                        "Check it, and click Undo again.");
     });
 }
 
 /** @param {LogEvent} event @param {boolean} isUndone */
 function actionOf(event, isUndone) {
-    // A correction of a quota ends with its period, and undoing it later would change the next one.
-    const isInEffect = event.op === "correct" && !(event.ends_ms && event.ends_ms <= nodeTimeMs());
-
     if (event.kind === "note" && canRestore(event) && may("write", event.name))
         return rowButton("Restore", event, () => confirmRestore(event));
     if (isUndone)
-        return element("small", {}, "Undone");
-    if (!isInEffect || !may("correct", event.name))
+        return undoneMark();
+    if (event.op !== "correct" || !isInEffect(event) || !may("correct", event.name))
         return "";
     const button = rowButton("Undo", event, () => {});
-    onClick(button, () => confirmUndo(event));
+    onClick(button, () => confirmUndo(event, button));
     return button;
 }
 
 /** @param {LogEvent} event */
 function changeText({kind, op, amount, text = ""}) {
-    const [lowered, raised] = text.endsWith(": reset") ? ["Reset usage of", "Reset credit of"]
-        : isReversal(text) ? ["Undo subtracted", "Undo added"] : ["Topped up by", "Took back"];
+    const [lowered, raised] = /: (reset|check-out)$/.test(text) ? ["Reset usage of", "Reset credit of"]
+        : [isReversal(text) ? "Gave back" : "Topped up by", "Took back"];
 
     if (kind === "quota" && op === "correct")
         return `${amount < 0 ? lowered : raised} ${Math.abs(amount).toLocaleString()}`;
@@ -119,7 +95,7 @@ export function eventRow(event, isUndone = false) {
         "div", {className: "event"},
         element("small", {}, formatTime(timeMs, "medium")),
         element("p", {}, kind === "note" || kind === "vote" ? subject : historyLink({kind, name, of, period}, subject),
-                of ? " " : "", of ? element("bdi", {}, of) : "",
+                of ? " " : "", of ? element("bdi", {}, kind === "quota" ? phoneLink(of) : of) : "",
                 element("small", {}, details.filter(Boolean).join(", "))),
         element("p", {className: "change"}, changeText(event), text ? " " : "",
                 text ? element(op === "remember" ? "span" : "small", {}, element("bdi", {}, text)) : "",

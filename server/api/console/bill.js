@@ -1,32 +1,22 @@
 // The bill of a quota: what each phone or caller used in a calendar month. The URL holds what is shown, as in
 // #bill?name=outbound&month=2026-11.
-import {HISTORY_TIMEOUT_MS, mayHistory, nodeTimeMs, request} from "./api.js";
+import {HISTORY_TIMEOUT_MS, mayHistory, request} from "./api.js";
+import {gapsText, isIncomplete, isMonth, monthBefore, monthOptions, monthText, rowsOfOnePeriod} from "./billing.js";
 import {downloadForSpreadsheet, spreadsheetCell} from "./csv.js";
-import {$, element, periodText, refresh, setOptions, setText, urlOptions, viewUrl} from "./dom.js";
-import {gapTexts, warningsOf} from "./history_series.js";
+import {$, element, phoneLink, refresh, setOptions, setText, urlOptions, viewUrl} from "./dom.js";
 
-/** @typedef {{start: string, of?: string, period: string, amount: number, corrections: number}} Row */
+/** @typedef {{amount: number, corrections: number, credit_added: number, credit_removed: number}} Sums */
 
-const MONTHS_OFFERED = 25;
 const ROWS_SHOWN = 1000; // The download has them all.
+/** @type {(keyof Sums)[]} */
+const COLUMNS = ["amount", "corrections", "credit_added", "credit_removed"];
 
 const section = $("#bill-view"), form = $("form", section), periodField = $("#bill-period");
 
-/** Returns a month such as 2026-11, in the browser's time zone. @param {number} monthsAgo */
-function monthBefore(monthsAgo) {
-    const now = new Date(nodeTimeMs());
-    return new Date(Date.UTC(now.getFullYear(), now.getMonth() - monthsAgo)).toISOString().slice(0, "YYYY-MM".length);
-}
-
-/** @param {string} month */
-const monthText = month => new Date(month).toLocaleDateString([], {month: "long", year: "numeric", timeZone: "UTC"});
-
 /** @param {string} name @param {string} month @param {AbortSignal} signal */
 async function showControls(name, month, signal) {
-    const months = new Set([...Array.from({length: MONTHS_OFFERED}, (_, i) => monthBefore(i)), month]);
-
     form.elements.name.value = name;
-    setOptions(form.elements.month, [...months].map(each => [each, monthText(each)]), month);
+    setOptions(form.elements.month, monthOptions(month), month);
     $("#bill").hidden = $("#bill-download").disabled = true;
     setText($("#bill-gaps"), "");
     setText($(".summary", section), name ? "Reading the log…" : "Enter the name of the quota, and choose a month.");
@@ -35,57 +25,45 @@ async function showControls(name, month, signal) {
         .filter(mayHistory).sort().map((/** @type {string} */ each) => new Option(each)));
 }
 
-/** @param {string} title @param {{amount: number, corrections: number}} sums */
-const tableRow = (title, {amount, corrections}) => element(
-    "tr", {}, element("th", {scope: "row"}, element("bdi", {}, title)), element("td", {}, amount.toLocaleString()),
-    element("td", {}, corrections.toLocaleString([], {signDisplay: "exceptZero"})));
-
-/**
- * A call that counts in two periods has a row in each, so a bill shows only one period.
- * @param {Row[]} all @param {string} wanted
- */
-function rowsOfOnePeriod(all, wanted) {
-    const periods = [...new Set(all.map(row => row.period))];
-    const period = [wanted, "per=month"].find(each => periods.includes(each)) || periods[0];
-
-    periodField.hidden = periods.length < 2;
-    setOptions(periodField, periods.map(each => [each, `Counted ${periodText(each)}`]), period);
-    return all.filter(row => row.period === period);
-}
+/** @param {Node | string} title @param {(member: keyof Sums) => number} valueOf */
+const tableRow = (title, valueOf) => element(
+    "tr", {}, element("th", {scope: "row"}, element("bdi", {}, title)),
+    ...COLUMNS.map(member => element(
+        "td", {}, valueOf(member).toLocaleString([], {signDisplay: member === "corrections" ? "exceptZero" : "auto"}))));
 
 /**
  * @param {import("./history_series.js").Report} report
  * @param {string} name @param {string} month @param {string} period
  */
 function showBill(report, name, month, period) {
-    const rows = rowsOfOnePeriod(report.rows, period), gaps = [...gapTexts(report), ...warningsOf(report)];
-    const sum = (/** @type {"amount" | "corrections"} */ member) => rows.reduce((total, row) => total + row[member], 0);
-    // An outage alone does not mean that usage is missing: tallyctl report then exits with 0 too.
-    const isIncomplete = (report.warnings || []).some(warning => warning.type !== "node_down");
+    const rows = rowsOfOnePeriod(report.rows, period, periodField);
+    const sum = (/** @type {keyof Sums} */ member) => rows.reduce((total, row) => total + row[member], 0);
     const isOngoing = report.until_ms < report.intervals[report.intervals.length - 1];
-    const remark = [isIncomplete && "incomplete", isOngoing && "so far"].filter(Boolean).join(", ");
+    const remark = [isIncomplete(report) && "incomplete", isOngoing && "so far"].filter(Boolean).join(", ");
 
-    setText($("#bill-gaps"), [isIncomplete && "This bill is incomplete.", ...gaps].filter(Boolean).join(" "));
+    setText($("#bill-gaps"), gapsText(report, "bill"));
     setText($("#bill h3"), `${name}, ${monthText(month)}${remark && ` (${remark})`}`);
-    $("tbody", section).replaceChildren(...rows.slice(0, ROWS_SHOWN).map(row => tableRow(row.of || name, row)));
-    $("tfoot", section).replaceChildren(tableRow("Total", {amount: sum("amount"), corrections: sum("corrections")}));
+    $("tbody", section).replaceChildren(...rows.slice(0, ROWS_SHOWN)
+        .map(row => tableRow(row.of ? phoneLink(row.of, {name, month, period: row.period}) : name,
+                             member => row[member])));
+    $("tfoot", section).replaceChildren(tableRow("Total", sum));
     $("#bill").hidden = $("#bill-download").disabled = rows.length === 0;
     setText($(".summary", section), [
         rows.length === 0 ? `The log has no usage of ${name} in ${monthText(month)}.`
-            : "A negative correction is a top-up, a refund or a reset.",
+            : "Top-ups, refunds and resets of usage add credit. Corrections are the credit removed less the credit added.",
         rows.length > ROWS_SHOWN && `The first ${ROWS_SHOWN.toLocaleString()} of ${rows.length.toLocaleString()} ` +
             "rows are shown. The total and the download include them all.",
         `Months are in ${report.time_zone}.`].filter(Boolean).join(" "));
     $("#bill-download").onclick = () => downloadForSpreadsheet(`${name}-${month}`, [
-        "start\tof\tperiod\tamount\tcorrections\tremark",
+        "start\tof\tperiod\tamount\tcorrections\tremark\tcredit_added\tcredit_removed",
         ...rows.map(row => [...[row.start, row.of || "", row.period].map(spreadsheetCell), row.amount, row.corrections,
-                            spreadsheetCell(remark)].join("\t"))]);
+                            spreadsheetCell(remark), row.credit_added, row.credit_removed].join("\t"))]);
 }
 
 /** @param {AbortSignal} signal */
 export async function loadBill(signal) {
     const {name = "", month: given = "", period = ""} = urlOptions();
-    const month = /^\d{4}-(0[1-9]|1[0-2])$/.test(given) ? given : monthBefore(1);
+    const month = isMonth(given) ? given : monthBefore(1);
 
     try {
         await showControls(name, month, signal);

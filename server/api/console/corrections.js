@@ -2,12 +2,13 @@
 import {ApiError, may, newIdempotencyKey, request, session} from "./api.js";
 import {$, describe, formatTime, notify, notifyWritten, offerUndo, openDialog, setText} from "./dom.js";
 import {AMOUNT_MAX, balanceText, targetOf} from "./quota_totals.js";
+import {isInEffect, undoCorrections} from "./undo.js";
 
 /**
  * @typedef {{key: string, body: Record<string, any>, sentMs: number}} Attempt
  * @typedef {object} Correction
  * @property {string} name
- * @property {Record<string, string | undefined>} target The options that select a quota's total.
+ * @property {{of?: string, period: string, ends_ms?: number}} [quota] The total to correct, unless it is a counter.
  * @property {string} title
  * @property {string} label Of the field for the number.
  * @property {() => string} verb
@@ -45,18 +46,18 @@ async function prepare(correction) {
     const change = await correction.change(number), by = Number(change.by);
     if (Math.abs(by) > AMOUNT_MAX)
         throw new Error(`The console changes a total by at most ${AMOUNT_MAX.toLocaleString()} at a time.`);
-    return by === 0 ? null
-        : {key: newIdempotencyKey(), body: {...correction.target, ...change, by, reason, force}, sentMs: Date.now()};
+    const body = {...correction.quota && targetOf(correction.quota), ...change, by, reason, force, with_id: true};
+    return by === 0 ? null : {key: newIdempotencyKey(), body, sentMs: Date.now()};
 }
 
-/** Offers to add the opposite amount. @param {Correction} correction @param {number} by */
-function offerReversal({name, target, success}, by) {
-    const key = newIdempotencyKey(), body = {...target, by: -by, reason: "undo"};
+/** @param {Correction} correction @param {number} amount @param {string} id */
+function offerReversal({name, quota, success}, amount, id) {
+    const made = {...quota, id, kind: quota ? "quota" : "counter", name, amount};
 
-    offerUndo(async () => {
-        const result = await request("POST", `corrections/${name}`, {}, body, {key});
-        notifyWritten(`Undone: ${success(BigInt(result.total))}`, {status: result.status});
-    });
+    // If the period ended while the dialog was open, the correction is in the next one.
+    if (!isInEffect(made))
+        made.ends_ms = undefined;
+    offerUndo(() => undoCorrections([made], total => `Undone: ${success(total)}`));
 }
 
 /** Returns a function that updates the dialog's text. @param {Correction} correction */
@@ -97,7 +98,7 @@ function openCorrection(correction) {
         const result = await request("POST", `corrections/${correction.name}`, {}, attempt.body, {key: attempt.key})
             .catch(error => handleFailure(attempt, error));
         notifyWritten(correction.success(BigInt(result.total)), result);
-        offerReversal(correction, attempt.body.by);
+        offerReversal(correction, attempt.body.by, result.id);
     };
 
     setText($("h2", dialog), correction.title);
@@ -135,7 +136,7 @@ export function openTopUp(quota, unlisted) {
         (unlisted && !may("read", quota.name) ? ", if it has no total yet." : ".");
 
     openCorrection({
-        name: quota.name, target: targetOf({...quota, ...unlisted}), title: "Top up or take back", label: "Amount",
+        name: quota.name, quota: {...quota, ...unlisted}, title: "Top up or take back", label: "Amount",
         initial: "", hasDirection: true,
         verb: () => directionField.value === "1" || amountOf(typedNumber()) > 0 ? "Take back" : "Top up",
         consequence: number => `${before}${after(amountOf(number))}${expiry}`,
@@ -171,7 +172,7 @@ export function openSetCounter(name, listed) {
     const look = async () => shown = await readCounter(name);
     const firstLook = look();
     const update = openCorrection({
-        name, target: {}, title: `Set ${name}`, label: "New total", verb: () => "Set", initial: "0",
+        name, title: `Set ${name}`, label: "New total", verb: () => "Set", initial: "0",
         consequence: number => `The total is ${shown.total.toLocaleString()}. ` + (number === null ? ""
             : `The next caller gets number ${(number + BigInt(1)).toLocaleString()}. `) +
             (number === null || number < shown.total

@@ -112,6 +112,9 @@ export const historyUrl = options => viewUrl("history", options);
 export const historyLink = (item, content) => mayHistory(item.name)
     ? element("a", {href: historyUrl(item), title: "Show history"}, content) : content;
 
+/** Returns a link to the page of a quota's key. @param {string} of @param {Record<string, string>} statement */
+export const phoneLink = (of, statement = {}) => element("a", {href: viewUrl("phone", {of, ...statement})}, of);
+
 /** @param {Element} parent @param {unknown} error An Error, a message, or "" to clear it. */
 export const showError = (parent, error) =>
     setText($(".error", parent), error instanceof Error ? error.message : String(error));
@@ -212,9 +215,13 @@ export function questionsOf(dialog, verb) {
 /** Makes the current view load its data again. */
 export const refresh = () => void dispatchEvent(new Event("refresh"));
 
-/** @param {string} verb @param {string} noun @param {string} text @param {() => Promise<void>} action */
-export function confirmAction(verb, noun, text, action) {
+/**
+ * @param {string} verb @param {string} noun @param {string} text @param {() => Promise<void>} action
+ * @param {Node} [details] Shown above the text.
+ */
+export function confirmAction(verb, noun, text, action, details) {
     $("#confirm-title").textContent = `${verb} ${noun}?`;
+    $("#confirm-details").replaceChildren(...details ? [details] : []);
     $("#confirm-text").textContent = text;
     Object.assign($("#confirm-submit"), {textContent: verb, disabled: false});
     openDialog($("#confirm"), action);

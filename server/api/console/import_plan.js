@@ -128,9 +128,10 @@ async function requestPlan(name, content, stored, choices) {
 /**
  * Stops at the first batch that fails.
  * @param {string} name @param {Plan} plan @param {string | undefined} duration For notes without an expiry time.
+ * @param {import("./import_undo.js").ImportJournal} journal
  * @param {(progress: string) => boolean} proceed Called before each batch. False cancels the import.
  */
-export async function applyPlan(name, plan, duration, proceed) {
+export async function applyPlan(name, plan, duration, journal, proceed) {
     const done = {stored: 0, deleted: 0};
     let status = "FINAL";
     const deleted = () => done.deleted > 0 ? `, and deleted ${done.deleted.toLocaleString()}` : "";
@@ -149,7 +150,7 @@ export async function applyPlan(name, plan, duration, proceed) {
             if (!proceed(`${progress()}…`))
                 throw stopped("The import was cancelled.");
             const notes = batch.map(each => ({of: each.of, value: each.value, for: lifetime(each)}));
-            await request("POST", writePath("notes", name), {}, {notes}).then(result => {
+            await journal.write(name, notes).then(result => {
                 status = result.status === "FINAL" ? status : result.status;
                 done[counter] += result.written;
             }, (/** @type {import("./api.js").ApiError} */ error) => {
@@ -167,4 +168,5 @@ export async function applyPlan(name, plan, duration, proceed) {
     await write(plan.notes, "stored");
     await write(plan.delete_after.map(deletion), "deleted");
     notifyWritten(`Imported ${plural(done.stored, "note")} into ${name}${deleted()}.`, {status});
+    journal.offerUndo();
 }

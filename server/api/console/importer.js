@@ -1,7 +1,8 @@
 // The dialog that imports a list. The node parses the list again whenever the user changes a choice.
-import {$, EXPIRIES, element, openDialog, setOptions, setText, showError} from "./dom.js";
+import {$, EXPIRIES, element, notify, openDialog, setOptions, setText, showError} from "./dom.js";
 import {EMPTY_PLAN, applyPlan, fetchPlan, readStored} from "./import_plan.js";
 import {columnLabel, field, showPlan} from "./import_preview.js";
+import {ImportJournal} from "./import_undo.js";
 import {caseWarning, newListWarning} from "./note_checks.js";
 
 const FILE_MIB = 32;
@@ -167,6 +168,19 @@ function setDisabled(disabled) {
         fieldset.disabled = disabled;
 }
 
+/** @param {ImportJournal} journal */
+function submit(journal) {
+    setDisabled(true);
+    field("summary").scrollIntoView({block: "nearest"});
+    return applyPlan(listName(), plan, field("expiry").value || undefined, journal, progress => {
+        setText(field("summary"), progress);
+        return dialog.open;
+    }).finally(() => {
+        setDisabled(false);
+        setText(field("summary"), "");
+    });
+}
+
 /** @param {string} name The list that is offered as the target. */
 export function openImporter(name) {
     if ($("fieldset", dialog).disabled)
@@ -176,17 +190,23 @@ export function openImporter(name) {
     field("options").open = false;
     setOptions(field("expiry"), EXPIRIES, "");
     clearSource();
+    const journal = new ImportJournal();
+    /** @type {Promise<string>} The error of the latest attempt, or "". */
+    let failure = Promise.resolve("");
+
     openDialog(dialog, () => {
-        setDisabled(true);
-        field("summary").scrollIntoView({block: "nearest"});
-        return applyPlan(listName(), plan, field("expiry").value || undefined, progress => {
-            setText(field("summary"), progress);
-            return dialog.open;
-        }).finally(() => {
-            setDisabled(false);
-            setText(field("summary"), "");
-        });
+        const attempt = submit(journal);
+
+        failure = attempt.then(() => "", error => error.message);
+        return attempt;
     });
+    // An import that stopped partway can be undone too. The timer lets the dialog report its error first.
+    dialog.addEventListener("close", () => failure.then(message => setTimeout(() => {
+        if (message && journal.batches.length > 0) {
+            notify(message);
+            journal.offerUndo();
+        }
+    })), {once: true});
 }
 
 field("text").oninput = () => {

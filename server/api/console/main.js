@@ -7,6 +7,7 @@ import {$, formatTime, onSubmit, refresh, setText, showError, urlOptions, warn} 
 import {loadHistory} from "./history.js";
 import {loadNotes, loadSwitches} from "./notes.js";
 import {loadOverview, showStatus} from "./overview.js";
+import {loadPhone} from "./phone.js";
 import {POLL_MS, watchStatus} from "./status.js";
 import {loadLimits, loadQuotas} from "./usage.js";
 import {loadVoteResults} from "./vote_results.js";
@@ -30,6 +31,7 @@ const VIEWS = [
     {name: "switches", load: loadSwitches, pollMs: POLL_MS},
     {name: "limits", load: loadLimits, pollMs: POLL_MS},
     {name: "quotas", load: loadQuotas, pollMs: SCAN_MS},
+    {name: "phone", load: loadPhone, pollMs: POLL_MS, tab: "quotas"},
     {name: "bill", load: loadBill, tab: "quotas"},
     {name: "activity", load: loadActivity},
     {name: "history", load: loadHistory}];

@@ -1,12 +1,15 @@
 // The overview: the node's health, how today is going, and the details of the nodes.
 import {pacedListing, request} from "./api.js";
 import {addCallSample} from "./call_chart.js";
-import {$, element, formatSpan, formatTime, historyLink, periodText, plural, renderRows, setText} from "./dom.js";
+import {$, element, formatSpan, formatTime, historyLink, plural, renderRows, setText} from "./dom.js";
 import {gapTexts, warningsOf} from "./history_series.js";
+import {readLocks, showLocks} from "./locks.js";
+import {searchPhones} from "./phone_search.js";
+import {markLocks} from "./quota_marks.js";
 import {VERDICTS} from "./status.js";
 import {latestToday, maySeeToday} from "./today.js";
-import {trunkRow, trunksOf} from "./trunks.js";
-import {denialsIn, deniedRow, usageRow} from "./usage.js";
+import {isBookkeeping, trunkRow, trunksOf} from "./trunks.js";
+import {denialsIn, deniedRow, quotaTitle, usageRow} from "./usage.js";
 
 /** @typedef {import("./status.js").Status} Status @typedef {import("./status.js").ClusterNode} ClusterNode */
 
@@ -103,12 +106,12 @@ async function showCounters({counters, report, error}, signal) {
               usesTotals ? "No counters that you may see." : report ? "No counts that you may see." : "", ROWS_SHOWN);
 }
 
-/** @param {AbortSignal} signal */
-async function showQuotas(signal) {
+/** @param {import("./locks.js").Lock[]} locks @param {AbortSignal} signal */
+async function showQuotas(locks, signal) {
     const quotas = (await fullestQuotas(signal)).sort((a, b) => b.amount / b.max - a.amount / a.max);
 
-    showPanel("#nearest", quotas.slice(0, ROWS_SHOWN),
-              quota => usageRow("quota", quota, [`${quota.name} ${periodText(quota.period)}`]),
+    showPanel("#nearest", markLocks(quotas.slice(0, ROWS_SHOWN), locks),
+              quota => usageRow("quota", quota, [quotaTitle(quota)]),
               "None with a maximum that you may see.", ROWS_SHOWN);
 }
 
@@ -119,14 +122,16 @@ const remarksOn = ({report, error}) => error ? `Today's numbers are not availabl
     : [`Today's numbers are from ${formatTime(report.until_ms, "medium")}.`, ...gapTexts(report),
        ...warningsOf(report)].join(" ");
 
-/** @param {AbortSignal} signal */
-export async function loadOverview(signal) {
-    const today = latestToday(), usage = await request("GET", "usage");
+/** @param {AbortSignal} signal @param {boolean} isPoll */
+export async function loadOverview(signal, isPoll) {
+    const today = latestToday();
+    const [usage, locks] = await Promise.all([request("GET", "usage"), readLocks(signal), isPoll || searchPhones()]);
 
     signal.throwIfAborted();
-    showPanel("#trunks", trunksOf(usage.limits, today), trunkRow, "No calls in the limits that you may see.",
-              TRUNKS_SHOWN);
+    showLocks(locks);
+    showPanel("#trunks", trunksOf(usage.limits, today).filter(trunk => !isBookkeeping(trunk.name, usage)), trunkRow,
+              "No calls in the limits that you may see.", TRUNKS_SHOWN);
     showPanel("#denied", denialsIn(usage), deniedRow, "None in the limits and quotas that you may see.", ROWS_SHOWN);
     setText($("#today-remarks"), remarksOn(today));
-    await Promise.all([showQuotas(signal), showCounters(today, signal)]);
+    await Promise.all([showQuotas(locks, signal), showCounters(today, signal)]);
 }

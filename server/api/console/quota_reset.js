@@ -3,11 +3,24 @@
 // A reset and its undo together must leave the totals, their maximums, their periods and the bill as they were, and
 // lose no call. The console therefore corrects each total to 0, which one opposite correction undoes. The node's own
 // reset deletes the totals and logs no amounts, so it is used only where corrections cannot do the job.
-import {may, newIdempotencyKey, nodeTimeMs, request, writePath} from "./api.js";
-import {$, confirmAction, describe, notify, notifyWritten, offerUndo, setText, warn} from "./dom.js";
-import {AMOUNT_MAX, balanceText, readTotals, targetOf} from "./quota_totals.js";
+import {may, newIdempotencyKey, request, writePath} from "./api.js";
+import {$, confirmAction, describe, notify, notifyWritten, offerUndo, setText} from "./dom.js";
+import {AMOUNT_MAX, balanceText, readKey, targetOf} from "./quota_totals.js";
+import {reverse, undoCorrections} from "./undo.js";
 
-/** @typedef {import("./usage.js").Quota} Quota */
+/**
+ * @typedef {import("./usage.js").Quota} Quota
+ * @typedef {object} Purpose
+ * @property {string} verb
+ * @property {string} noun
+ * @property {string} done Begins the message of success.
+ * @property {string} reason For the log.
+ * @property {Node} [details] Shown above the balance.
+ * @property {() => Promise<void>} [updateDetails] If given, the user confirms again after a call has changed a total.
+ */
+
+/** @type {Purpose} */
+const RESET = {verb: "Reset", noun: "quota", done: "Reset", reason: "reset"};
 
 /** @param {Quota[]} totals */
 const creditIn = totals => totals.reduce((sum, total) => sum + Math.max(0, -total.amount), 0);
@@ -35,77 +48,86 @@ function consequence(quota, totals) {
     ].filter(Boolean).join(" ");
 }
 
-/** @param {Quota} total @param {number} by @param {"reset" | "undo"} reason @param {string} key */
-const correct = (total, by, reason, key) =>
-    request("POST", `corrections/${total.name}`, {}, {...targetOf(total), by, reason, force: true},
-            {key: `${key}:${total.period}:${by}`});
-
 /**
- * Calls that arrive meanwhile still count. If the correction takes the total past 0, as after a colleague's reset or
- * the end of the period, it is reversed.
- * @param {Quota} total @param {{key: string}} attempt
+ * Calls that arrive meanwhile still count. If the correction takes the total past 0, as after a colleague's
+ * simultaneous reset or the end of the period, it is reversed.
+ * @param {Quota} total @param {Purpose & {key: string}} attempt
  */
 async function correctToZero(total, attempt) {
-    const {number, status} = await correct(total, -total.amount, "reset", attempt.key);
+    const amount = -total.amount, body = {...targetOf(total), by: amount, reason: attempt.reason};
+    const {id, number, status} = await request("POST", `corrections/${total.name}`, {force: true, with_id: true}, body,
+                                               {key: `${attempt.key}:${total.period}:${amount}`});
+    const correction = {...total, id, kind: "quota", amount, ends_ms: total.last_ends_ms || total.ends_ms, status};
 
     if (number * total.amount >= 0)
-        return {status};
-    await correct(total, total.amount, "undo", attempt.key);
+        return correction;
+    await reverse(correction);
     Object.assign(attempt, {key: newIdempotencyKey()});
-    throw new Error("The total has changed meanwhile, and was not reset. Check it, and click Reset again.");
+    throw new Error(`The total has changed meanwhile, and was not reset. Check it, and click ${attempt.verb} again.`);
 }
 
-/** Retrying this is safe. @param {Quota} quota @param {Quota[]} removed @param {string} key */
-async function undo(quota, removed, key) {
-    const current = removed.filter(total => (total.last_ends_ms || total.ends_ms || Infinity) > nodeTimeMs());
-    const results = await Promise.all(current.map(total => correct(total, total.amount, "undo", key)));
+/** @param {Quota} quota @param {Quota[]} totals */
+const needsDeletion = (quota, totals) =>
+    !canCorrect(quota) || !totals.every(canCorrect) || totals.some(isRolling) || removesEmptyRow(quota, totals);
 
-    if (results.length > 0)
-        return notifyWritten(`Undone: ${describe(quota)} has its total again.` +
-                             (current.some(isRolling) ? " Its rolling window begins now." : ""),
-                             {status: (results.find(each => each.status !== "FINAL") || results[0]).status});
-    notify("");
-    warn("Nothing was undone: the period has ended.");
-}
-
-/** @param {Quota} quota @param {Quota[]} totals What the reset removes. @param {{key: string}} attempt */
+/** @param {Quota} quota @param {Quota[]} totals What the reset removes. @param {Purpose & {key: string}} attempt */
 async function reset(quota, totals, attempt) {
-    const removed = totals.filter(total => total.amount !== 0 && canCorrect(total));
-    const deletes = !canCorrect(quota) || !totals.every(canCorrect) || totals.some(isRolling) ||
-        removesEmptyRow(quota, totals);
-    let result;
+    const corrections = /** @type {(Quota & import("./undo.js").Correction & {status: string})[]} */ ([]);
 
-    for (const total of removed)
-        result = await correctToZero(total, attempt);
-    if (deletes)
-        result = await request("DELETE", writePath("quotas", quota.name), {of: quota.of});
-    if (!result)
-        return notify(`${describe(quota)} is already at 0.`);
+    for (const total of totals.filter(each => each.amount !== 0 && canCorrect(each)))
+        corrections.push(await correctToZero(total, attempt));
+    const result = needsDeletion(quota, totals)
+        ? await request("DELETE", writePath("quotas", quota.name), {of: quota.of}) : corrections.at(-1);
     // To the node, a total of 0 is not found.
-    notifyWritten(`Reset ${describe(quota)}.`, {...result, found: totals.length > 0 || result.found},
+    notifyWritten(`${attempt.done} ${describe(quota)}.`, {...result, found: totals.length > 0 || result.found},
                   `Nothing was reset: ${describe(quota)} has no total.`);
-    if (removed.length > 0)
-        offerUndo(() => undo(quota, removed, attempt.key));
+    if (corrections.length > 0)
+        offerUndo(() => undoCorrections(corrections, () => `Undone: ${describe(quota)} has its total again.` +
+                                        (corrections.some(isRolling) ? " Its rolling window begins now." : "")));
 }
 
-/** @param {Quota} quota The row on which the user has clicked. Its key may have totals in other periods. */
-export function confirmReset(quota) {
-    const attempt = {key: newIdempotencyKey()}, text = $("#confirm-text");
-    let shown = [quota];
-    /** The dialog may have been opened for another item meanwhile. @param {Quota[]} totals */
-    const show = totals => {
-        if (text.textContent === consequence(quota, shown))
-            setText(text, consequence(quota, shown = totals));
+/**
+ * Returns why the user has to confirm again, or "".
+ * @param {{totals: Quota[], revision: string}} shown @param {typeof shown} current @param {Purpose} purpose
+ */
+function conflictOf(shown, current, purpose) {
+    const sumOf = (/** @type {Quota[]} */ totals) => totals.reduce((sum, total) => sum + total.amount, 0);
+
+    if (creditIn(current.totals) > creditIn(shown.totals))
+        return "there is more credit than was shown";
+    if (current.revision !== shown.revision)
+        return "the total has been corrected meanwhile, or the node has restarted";
+    return purpose.updateDetails && sumOf(current.totals) !== sumOf(shown.totals) ? "the balance has changed" : "";
+}
+
+/**
+ * Resets nothing if the key has been corrected since the dialog showed its totals.
+ * @param {Quota} quota The row on which the user has clicked. Its key may have totals in other periods.
+ * @param {Purpose} purpose
+ */
+export function confirmReset(quota, purpose = RESET) {
+    const attempt = {...purpose, key: newIdempotencyKey()}, text = $("#confirm-text");
+    let shown = {totals: [quota], revision: ""};
+    /** The dialog may have been opened for another item meanwhile. @param {typeof shown} current */
+    const show = current => {
+        if (text.textContent === consequence(quota, shown.totals))
+            setText(text, consequence(quota, current.totals));
+        shown = current;
     };
+    const firstLook = readKey(quota).then(show, () => {}); // Submitting reads again, and reports a failure.
 
-    confirmAction("Reset", "quota", consequence(quota, shown), async () => {
-        const named = creditIn(shown), totals = await readTotals(quota);
+    confirmAction(purpose.verb, purpose.noun, consequence(quota, shown.totals), async () => {
+        const {totals} = shown;
+        await firstLook;
+        const current = await readKey(quota), conflict = conflictOf({...shown, totals}, current, purpose);
 
-        show(totals);
-        if (creditIn(totals) > named)
-            throw new Error("Nothing was reset, because there is more credit than was shown. Check it, and click " +
-                            "Reset again.");
-        await reset(quota, totals, attempt);
-    });
-    readTotals(quota).then(show, () => {}); // Submitting reads them again, and reports a failure.
+        show(current);
+        if (!needsDeletion(quota, current.totals) && current.totals.every(total => total.amount === 0))
+            return notify(`${describe(quota)} is already at 0.`);
+        if (conflict && purpose.updateDetails)
+            await purpose.updateDetails();
+        if (conflict)
+            throw new Error(`Nothing was reset, because ${conflict}. Check it, and click ${purpose.verb} again.`);
+        await reset(quota, current.totals, attempt);
+    }, purpose.details);
 }

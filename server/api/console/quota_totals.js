@@ -1,10 +1,11 @@
 // Reads the totals of a quota's key, and puts them into words. A negative total is credit.
-import {listAll} from "./api.js";
+import {listAll, request} from "./api.js";
 import {periodText} from "./dom.js";
 
 /** @typedef {import("./usage.js").Quota} Quota */
 
 export const AMOUNT_MAX = 2 ** 31 - 1; // of one correction
+const READ_ATTEMPTS = 3;
 
 /** Returns the options that select a total in a correction. @param {{of?: string, period?: string}} total */
 export function targetOf({of, period = ""}) {
@@ -17,6 +18,22 @@ export async function readTotals({name, of}) {
     // The node searches the stored bytes, so the search ends before an escaped one.
     const matches = await listAll("quotas", {name, search: (of || "").split("\\")[0]}, new AbortController().signal);
     return matches.filter(total => total.of === of);
+}
+
+/**
+ * Returns the key's totals with their revision, which a correction or a reset changes and a call does not.
+ * @param {import("./api.js").Item} item @returns {Promise<{totals: Quota[], revision: string}>}
+ */
+export async function readKey(item) {
+    const readRevision = async () => (await request("GET", `revisions/${item.name}`, {of: item.of})).revision;
+
+    for (let attempt = 0; attempt < READ_ATTEMPTS; attempt++) {
+        const revision = await readRevision(), totals = await readTotals(item);
+
+        if (revision === await readRevision())
+            return {totals, revision};
+    }
+    throw new Error("Someone else is correcting this total right now. Try again.");
 }
 
 /**

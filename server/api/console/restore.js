@@ -1,7 +1,7 @@
 // Undoes changes to notes. A note is restored only while it has the value that the change left, so that a colleague's
 // later work is not lost.
 import {ApiError, batches, nodeTimeMs, putNote, remaining, request, writePath} from "./api.js";
-import {$, confirmAction, describe, formatTime, notifyWritten, offerUndo, plural, setText} from "./dom.js";
+import {$, confirmAction, describe, formatTime, notify, notifyWritten, offerUndo, plural, setText} from "./dom.js";
 import {untilClosed} from "./lists.js";
 
 /**
@@ -10,13 +10,20 @@ import {untilClosed} from "./lists.js";
  */
 
 const EXPIRY_MARGIN_MS = 5000;
+const KEYS_NAMED = 3; // in a confirmation
 
 /** @param {Change} change */
 const changedValue = ({text, previous}) => Boolean(previous) && previous.text !== text;
 
+/** @param {Previous} previous */
+const isUnexpired = previous => (previous.ends_ms || Infinity) > nodeTimeMs() + EXPIRY_MARGIN_MS;
+
 /** @param {Change} change */
-export const canRestore = change =>
-    changedValue(change) && (change.previous.ends_ms || Infinity) > nodeTimeMs() + EXPIRY_MARGIN_MS;
+export const canRestore = change => changedValue(change) && isUnexpired(change.previous);
+
+/** Returns the item of a batch that reverses a change. Without a value to restore, it deletes. @param {Change} change */
+export const reversalOf = ({of, text = "", previous}) => previous && isUnexpired(previous)
+    ? {of, if: text, value: previous.text, for: remaining(previous.ends_ms)} : {of, if: text, value: ""};
 
 /** @param {Change} change @param {string} expected */
 async function restore({name, of, previous}, expected) {
@@ -48,7 +55,7 @@ export function confirmRestore(change) {
  * Returns the number of notes that were written. The others have changed since.
  * @param {string} name @param {object[]} notes
  */
-async function writeUnlessChanged(name, notes) {
+export async function writeUnlessChanged(name, notes) {
     try {
         return (await request("POST", writePath("notes", name), {}, {notes})).written;
     } catch (error) {
@@ -57,6 +64,47 @@ async function writeUnlessChanged(name, notes) {
             throw error;
         return written;
     }
+}
+
+/**
+ * Returns the number of changes that were reversed.
+ * @param {string} name @param {Change[]} changes @param {string} doing Such as "restoring". @param {AbortSignal} signal
+ */
+async function reverseAll(name, changes, doing, signal) {
+    let written = 0;
+
+    for (const batch of batches(changes.map(reversalOf))) {
+        if (signal.aborted)
+            throw new Error(`Stopped after ${doing} ${plural(written, "note")}.`);
+        written += await writeUnlessChanged(name, batch);
+    }
+    return written;
+}
+
+/**
+ * Deletes the notes that a run of changes has set, and for which the log has no earlier value.
+ * @param {string} name @param {AsyncGenerator<Change>} changes Newest first.
+ */
+export async function confirmDeleteAdded(name, changes) {
+    /** @type {Map<string | undefined, Change>} Each note's values after and before the run. */
+    const notes = new Map();
+
+    for await (const change of changes)
+        notes.set(change.of, {...notes.get(change.of) || change, previous: change.previous});
+    const added = [...notes.values()].filter(note => note.text && !note.previous).reverse();
+    if (added.length === 0)
+        return notify("These changes added no notes.");
+    const signal = untilClosed(), keys = added.slice(0, KEYS_NAMED).map(note => note.of).join(", ");
+
+    confirmAction("Delete", `${plural(added.length, "note")} from ${name}`,
+                  `These changes set ${keys}${added.length > KEYS_NAMED ? " and others" : ""}. Their earlier values ` +
+                  "are unknown: they were either new, or older than the log. Notes that have changed since stay.",
+                  async () => {
+        const deleted = await reverseAll(name, added, "deleting", signal), changed = added.length - deleted;
+
+        notifyWritten(`Deleted ${plural(deleted, "note")}.` +
+                      (changed > 0 ? ` ${plural(changed, "note")} had changed since.` : ""), {status: "FINAL"});
+    });
 }
 
 /**
@@ -71,7 +119,6 @@ export function confirmRestoreAll(name, readChanges) {
                   "Notes that were added, or that have changed since, stay as they are.", async () => {
         /** @type {Map<string | undefined, Change>} The latest value of each note, and the last other one. */
         const notes = new Map();
-        let written = 0;
 
         for await (const change of readChanges(signal)) {
             const latest = notes.get(change.of) || change;
@@ -80,12 +127,7 @@ export function confirmRestoreAll(name, readChanges) {
             setText($("#confirm-text"), `Looking up ${plural(notes.size, "note")}…`);
         }
         const wanted = [...notes.values()].filter(canRestore);
-        for (const batch of batches(wanted.map(({of, text = "", previous}) =>
-            ({of, if: text, value: previous.text, for: remaining(previous.ends_ms)})))) {
-            if (signal.aborted)
-                throw new Error(`Stopped after restoring ${plural(written, "note")}.`);
-            written += await writeUnlessChanged(name, batch);
-        }
+        const written = await reverseAll(name, wanted, "restoring", signal);
         const changed = wanted.length - written, others = notes.size - wanted.length;
         notifyWritten([`Restored ${plural(written, "note")}.`,
                        changed > 0 && `${plural(changed, "note")} had changed since.`,

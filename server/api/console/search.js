@@ -4,7 +4,7 @@ import {$, focusRow, plural, refresh, renderRows, setOptions, setText} from "./d
 
 const PAGE_ROWS = 50;
 const CALLER_MAX = 40; // characters
-const TYPING_MS = 200; // pause in typing that starts a search
+export const TYPING_MS = 200; // pause in typing that starts a search
 
 /** Removes the direction marks and zero-width spaces that come with a copied phone number. @param {string} text */
 const visible = text => text.replace(/[\u200b\u200e\u200f\u202a-\u202e\u2066-\u2069\ufeff]/g, "");
@@ -125,15 +125,17 @@ export class SearchView extends SearchForm {
      * Shows the items.
      * @param {AbortSignal} signal @param {boolean} isPoll The user has not asked for this, so no progress is shown.
      * @param {(items: any[]) => string} remarkOn Returns a sentence for the summary, or "".
+     * @param {(items: any[]) => any[] | Promise<any[]>} complete Returns the rows for the items that were found.
      */
-    async load(signal, isPoll, remarkOn = () => "") {
+    async load(signal, isPoll, remarkOn = () => "", complete = items => items) {
         const text = this.input.value.trim(), summary = $(".summary", this.section);
         const readable = session.token.read.length > 0;
 
         $("form", this.section).hidden = !readable;
         if (!isPoll)
             setText(summary, text ? "Searching…" : "Loading…");
-        const items = await this.find(text, signal), count = Math.min(items.length, this.wanted);
+        const items = await complete(await this.find(text, signal)), count = Math.min(items.length, this.wanted);
+        signal.throwIfAborted();
         renderRows(this.section, items.slice(0, count), this.createRow);
         this.more.hidden = items.length === count;
         const remark = remarkOn(items);

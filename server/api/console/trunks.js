@@ -30,6 +30,18 @@ function hoursOf(limit, report) {
 }
 
 /**
+ * Returns true for a limit in which Tally tracks a meter's calls, such as prepaid-calls. The node marks those that it
+ * knows. After a restart, only the log has the name.
+ * @param {string} name @param {{limits: any[], quotas: any[]}} usage The response to GET /v1/usage.
+ */
+export function isBookkeeping(name, {limits, quotas}) {
+    const known = limits.find(limit => limit.name === name);
+
+    return known ? Boolean(known.internal)
+        : name === "prepaid-calls" || quotas.some(quota => quota.keyed && `${quota.name}-calls` === name);
+}
+
+/**
  * Combines the limits that the node knows now with those in its log, fullest first.
  * @param {{name: string, keyed: boolean, max: number | null, in_use: number}[]} current @param {Today} today
  */

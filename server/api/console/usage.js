@@ -1,17 +1,20 @@
 // The views of call limits and quotas.
 import {listAll, may, mayHistory, request} from "./api.js";
 import {openTopUp} from "./corrections.js";
-import {$, element, formatTime, historyLink, periodText, plural, renderRows, rowButton, setText,
+import {$, element, formatTime, historyLink, periodText, phoneLink, plural, renderRows, rowButton, setText,
         viewUrl} from "./dom.js";
 import {openNewKey} from "./new_key.js";
+import {markQuotas} from "./quota_marks.js";
 import {confirmReset} from "./quota_reset.js";
 import {amountText} from "./quota_totals.js";
 import {SearchView, searchTerms} from "./search.js";
 import {latestToday} from "./today.js";
+import {isBookkeeping} from "./trunks.js";
 
 /**
  * @typedef {import("./api.js").Item & {amount: number, max?: number}} Usage
  * @typedef {Usage & {period: string, ends_ms?: number, last_ends_ms?: number}} Quota
+ * @typedef {import("./quota_marks.js").Marks} Marks
  * @typedef {{kind: string, name: string, denied_today: number, last_denied_ms?: number | null}} Denials
  */
 
@@ -26,17 +29,21 @@ $("#top-up-new").onclick = () => openNewKey(quotas.select.value, quotas.input.va
 $("#open-bill").onclick = () =>
     location.hash = viewUrl("bill", {name: quotas.select.value || (knownQuotas.length === 1 ? knownQuotas[0] : "")});
 
-/** @param {string} kind @param {Usage & {period?: string}} usage @param {string[]} details */
-export function usageRow(kind, {name, of, period, amount, max}, details) {
-    const full = max !== undefined && amount >= max;
-    const text = amountText(amount, {max, period});
+/** @param {Quota & Marks} quota */
+export const quotaTitle = ({name, period, locked_ms: lockedMs}) =>
+    lockedMs ? `${name}, since ${formatTime(lockedMs)}` : `${name} ${periodText(period)}`;
+
+/** @param {string} kind @param {Usage & Marks & {period?: string}} usage @param {string[]} details */
+export function usageRow(kind, {name, of, period, amount, max, locked_ms: lockedMs, refusal}, details) {
+    const full = max !== undefined && amount >= max, used = amountText(amount, {max, period});
+    const text = lockedMs ? "Locked" : full ? `Full: ${used}` : !refusal ? used
+        : refusal.cause !== "no-credit" || amount < 0 ? `Refused: ${used}` : amount > 0 ? `Owes ${used}` : "No credit";
+    const link = kind === "quota" && of ? phoneLink(of) : historyLink({kind, name, of, period}, of || name);
 
     return element("li", {}, element(
-        "div", {className: full ? "danger" : ""},
-        element("p", {className: "usage"},
-                element("bdi", {className: "key"}, historyLink({kind, name, of, period}, of || name)),
-                element("span", {}, full ? `Full: ${text}` : text)),
-        max ? element("progress", {max, value: amount, ariaHidden: "true"}) : "",
+        "div", {className: full || refusal ? "danger" : ""},
+        element("p", {className: "usage"}, element("bdi", {className: "key"}, link), element("span", {}, text)),
+        max && !lockedMs ? element("progress", {max, value: amount, ariaHidden: "true"}) : "",
         element("small", {}, details.filter(Boolean).join("\n"))));
 }
 
@@ -58,7 +65,7 @@ export const deniedRow = ({kind, name, denied_today: count, last_denied_ms: last
  */
 export const denialsIn = ({limits = [], quotas: names}) =>
     [...limits.map(item => ({...item, kind: "limit"})), ...names.map(item => ({...item, kind: "quota"}))]
-        .filter(item => item.denied_today > 0).sort((a, b) => b.denied_today - a.denied_today)
+        .filter(item => item.denied_today > 0 && !item.internal).sort((a, b) => b.denied_today - a.denied_today)
         .map(({kind, name, denied_today, last_denied_ms}) => ({kind, name, denied_today, last_denied_ms}));
 
 /** Returns the limits, sorted by name and key. @param {AbortSignal} signal */
@@ -80,7 +87,8 @@ async function fetchLimits(signal) {
         if (!inUse.has(name) || limits.has(`${name} `))
             limits.set(`${name} `, {name, max: max || undefined, amount: 0, ...limits.get(`${name} `), denied});
     signal.throwIfAborted();
-    return [...limits].sort(([a], [b]) => a < b ? -1 : 1).map(([, limit]) => limit);
+    return [...limits].sort(([a], [b]) => a < b ? -1 : 1).map(([, limit]) => limit)
+        .filter(limit => !isBookkeeping(limit.name, usage));
 }
 
 /** @param {AbortSignal} signal */
@@ -93,18 +101,20 @@ export async function loadLimits(signal) {
                               : "No calls in the limits that you may see.");
 }
 
-/** @param {Quota} quota */
+/** @param {Quota & Marks} quota */
 function quotaRow(quota) {
     // A total with for= may be a rolling window, of which only the oldest counts expire then.
     const change = quota.period.startsWith("for=") ? "Falls" : "Resets";
-    const row = usageRow("quota", quota, [`${quota.name} ${periodText(quota.period)}`,
-                                          quota.ends_ms ? `${change} ${formatTime(quota.ends_ms)}` : ""]);
+    const row = usageRow("quota", quota, [
+        quotaTitle(quota), quota.ends_ms && !quota.locked_ms ? `${change} ${formatTime(quota.ends_ms)}` : "",
+        quota.refusal ? `Refused ${formatTime(quota.refusal.time_ms)}: ${quota.refusal.message}` : ""]);
     const period = quota.period === "none" ? "" : periodText(quota.period);
 
     row.append(element(
         "span", {className: "actions"},
-        may("correct", quota.name) ? rowButton("Top up", quota, () => openTopUp(quota), period) : "",
-        may("write", quota.name) ? rowButton("Reset", quota, () => confirmReset(quota)) : ""));
+        may("correct", quota.name) && !quota.locked_ms
+            ? rowButton("Top up", quota, () => openTopUp(quota), period) : "",
+        may("write", quota.name) && !quota.hasNoTotal ? rowButton("Reset", quota, () => confirmReset(quota)) : ""));
     return row;
 }
 
@@ -128,5 +138,6 @@ export async function loadQuotas(signal, isPoll) {
     knownQuotas = [...new Set([...names, ...usage.quotas.map((/** @type {Denials} */ quota) => quota.name)])];
     showQuotaLinks(knownQuotas);
     quotas.showNames(name => name || "All quotas");
-    await quotas.load(signal, isPoll);
+    await quotas.load(signal, isPoll, undefined,
+                      found => markQuotas(found, quotas.select.value, quotas.input.value.trim(), signal));
 }

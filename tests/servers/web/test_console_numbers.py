@@ -37,7 +37,7 @@ class Numbers(SupervisorTest):
         self.wait_keys("201")
         self.click("#open-bill")
         self.wait("#bill tr", lambda texts: [text.split() for text in texts[1:]] == [
-            ["201", "30", "-5"], ["=202", "12", "0"], ["Total", "42", "-5"]])
+            ["201", "30", "-5", "5", "0"], ["=202", "12", "0", "0", "0"], ["Total", "42", "-5", "5", "0"]])
         self.assertEqual((self.texts("#bill h3"), self.texts("#bill-gaps")), (["minutes, April 2027"], []))
         self.check_both_layouts("bill")
         printed = self.server.ctl("--json", "report", "minutes", "--per", "month", "--by", "month", "--month",

@@ -1,0 +1,52 @@
+// The first page's search for a phone or caller.
+import {request} from "./api.js";
+import {$, element, phoneLink, renderRows, setText, viewUrl} from "./dom.js";
+import {TYPING_MS, callerOf, searchTerms} from "./search.js";
+
+/** @typedef {{phone: string, state: string, summary: string}} Match */
+
+const form = $("#phone-search"), input = $("input", form), results = $("#phone-results");
+let timer = 0;
+
+/** @param {Match} match */
+const matchRow = ({phone, state, summary}) => element("li", {}, element(
+    "div", {className: state === "ok" || state === "unknown" ? "" : "danger"},
+    element("p", {className: "usage"}, element("bdi", {className: "key"}, phoneLink(phone)),
+            element("span", {}, summary))));
+
+/** @param {string} text @returns {Promise<{matches: Match[], hint: string}>} */
+async function find(text) {
+    const pages = await Promise.all([...searchTerms(callerOf(text) || text)]
+        .map(search => request("GET", "phones", {search})));
+    const matches = [...new Map(pages.flatMap(page => page.phones).map(each => [each.phone, each])).values()];
+
+    return {matches, hint: pages.some(page => page.more) ? "There may be more. Type the whole number or name."
+        : matches.length === 0 ? `No balance or refusal that you may see matches “${text}”.` : ""};
+}
+
+/** Shows the matches for the text in the field, and returns them. It returns none if the text has changed since. */
+export async function searchPhones() {
+    const text = input.value.trim();
+
+    clearTimeout(timer);
+    const {matches, hint} = !text ? {matches: [], hint: ""}
+        : await find(text).catch(error => ({matches: [], hint: error.message}));
+    if (text !== input.value.trim())
+        return [];
+    results.hidden = !text;
+    renderRows(results, matches, matchRow);
+    setText($("#phone-results > .hint"), hint);
+    return matches;
+}
+
+input.oninput = () => {
+    clearTimeout(timer);
+    timer = setTimeout(searchPhones, TYPING_MS);
+};
+form.onsubmit = async (/** @type {Event} */ event) => {
+    event.preventDefault();
+    const [first, second] = await searchPhones();
+
+    if (first && (!second || first.phone === input.value.trim()))
+        location.hash = viewUrl("phone", {of: first.phone});
+};

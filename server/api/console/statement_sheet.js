@@ -1,0 +1,105 @@
+// Reads a phone's statement, and lays it out for the screen, for paper and for a spreadsheet.
+import {HISTORY_TIMEOUT_MS, request} from "./api.js";
+import {gapsText, isIncomplete, rowsOfOnePeriod} from "./billing.js";
+import {downloadForSpreadsheet, spreadsheetCell} from "./csv.js";
+import {element, plural} from "./dom.js";
+
+/**
+ * @typedef {object} Choice A statement's subject, and its range: a month, some days, or a guest's stay.
+ * @property {string} of
+ * @property {string} name
+ * @property {string} [period]
+ * @property {string} [month]
+ * @property {string} [first] A day such as 2026-11-23.
+ * @property {string} [last]
+ * @property {string} [after] The time of the previous check-out in milliseconds, or "start" for the whole log.
+ * @typedef {Record<string, any>} Row StatementRow in openapi.json.
+ * @typedef {Omit<import("./history_series.js").Report, "intervals">} Statement
+ */
+
+const CSV_COLUMNS = ["type", "of", "period", "seconds", "number", "call_id", "amount", "corrections", "text"];
+
+/** @param {Choice} choice @param {AbortSignal} [signal] @returns {Promise<Statement>} */
+export function fetchStatement({of, name, month, first, last, after}, signal) {
+    const range = after ? {since: Number(after) && new Date(Number(after) + 1).toISOString()}
+        : first ? {since: first, until: `${last} 24:00`} : {month};
+
+    return request("GET", `statements/${name}`, {of, ...range}, undefined, {timeoutMs: HISTORY_TIMEOUT_MS, signal});
+}
+
+/** Uses the node's time zone, in which the range was chosen, if the browser knows it. @param {string} zone */
+function timeFormat(zone) {
+    /** @type {Intl.DateTimeFormatOptions} */
+    const style = {dateStyle: "medium", timeStyle: "short"};
+
+    try {
+        // A browser may take an abbreviation such as IST for another zone.
+        return new Intl.DateTimeFormat([], {...style, timeZone: /\/|^UTC$/.test(zone) ? zone : undefined});
+    } catch (error) {
+        return new Intl.DateTimeFormat([], style);
+    }
+}
+
+/** @param {number} [seconds] */
+const durationText = seconds =>
+    seconds === undefined ? "" : `${Math.floor(seconds / 60)}:${String(seconds % 60).padStart(2, "0")}`;
+
+/** @param {(Node | string | number)[]} cells */
+const tableRow = cells =>
+    element("tr", {}, ...cells.map(cell => element("td", {}, typeof cell === "number" ? cell.toLocaleString() : cell)));
+
+/**
+ * @param {string} caption @param {string[]} titles
+ * @param {(Node | string | number)[][]} rows @param {(string | number)[]} sums
+ */
+function table(caption, titles, rows, sums) {
+    const body = element("tbody", {});
+
+    rows.forEach(cells => body.append(tableRow(cells)));
+    return element("table", {}, element("caption", {}, caption),
+                   element("thead", {}, element("tr", {}, ...titles.map(title => element("th", {scope: "col"}, title)))),
+                   body, element("tfoot", {}, tableRow(["Total", ...sums])));
+}
+
+/** @param {Row} call */
+const callText = ({number, text, call_id: id}) =>
+    element("bdi", {}, number || text || "", id ? element("small", {title: "Id in Asterisk's call records"}, id) : "");
+
+/** @param {Row} change */
+const changeCells = ({type, text = "", corrections}) => [
+    element("bdi", {}, type === "reset" ? "The total was reset" : text),
+    corrections < 0 ? -corrections : "", corrections > 0 ? corrections : ""];
+
+/** @param {Statement} statement @param {Choice} choice @param {HTMLSelectElement} [periodMenu] */
+export function statementSheet(statement, {of, name, period}, periodMenu) {
+    const rows = rowsOfOnePeriod(statement.rows, period, periodMenu), times = timeFormat(statement.time_zone);
+    const ofType = (/** @type {string[]} */ ...types) => rows.filter(row => types.includes(row.type));
+    const calls = ofType("call"), changes = ofType("correction", "reset");
+    const [total = {calls: 0, amount: 0, credit_added: 0, credit_removed: 0}] = ofType("total");
+
+    return element(
+        "div", {className: "sheet"},
+        element("div", {}, element("h3", {}, "Statement of ", element("bdi", {}, of), `, ${name}`),
+                element("small", {}, `${times.format(statement.since_ms)} to ${times.format(statement.until_ms - 1)} ` +
+                        `(${times.resolvedOptions().timeZone})`)),
+        element("p", {className: "banner"}, gapsText(statement, "statement")),
+        calls.length === 0 ? element("p", {}, "The log has no calls in this range.") : table(
+            "Calls", ["Counted", "Call", "Length", "Used"],
+            calls.map(call => [times.format(call.time_ms), callText(call), durationText(call.seconds), call.amount]),
+            [plural(total.calls, "call"), "", total.amount]),
+        changes.length === 0 ? "" : table(
+            "Payments and other corrections", ["Time", "Reason", "Credit added", "Credit removed"],
+            changes.map(change => [times.format(change.time_ms), ...changeCells(change)]),
+            ["", total.credit_added, total.credit_removed]));
+}
+
+/** @param {Statement} statement @param {Choice} choice */
+export function downloadStatement(statement, {of, name, period}) {
+    const cell = (/** @type {string | number} */ value = "") => typeof value === "number" ? value : spreadsheetCell(value);
+    const lines = rowsOfOnePeriod(statement.rows, period).map(row => [
+        row.time_ms ? new Date(row.time_ms).toISOString() : "", ...CSV_COLUMNS.map(member => cell(row[member])),
+        isIncomplete(statement) ? "incomplete" : ""].join("\t"));
+
+    downloadForSpreadsheet(`${name}-${of.replace(/[^\w.-]/g, "_")}`,
+                           [["time", ...CSV_COLUMNS, "remark"].join("\t"), ...lines]);
+}

@@ -1,0 +1,101 @@
+// Undoes corrections, each at most once.
+//
+// Every page sends a correction's reversal with the same idempotency key, so the node refuses a second one. Activity
+// also searches the log first, because keys expire, and the messages of version 0.5.0 used random ones.
+import {HISTORY_TIMEOUT_MS, nodeTimeMs, request} from "./api.js";
+import {notify, notifyWritten, warn} from "./dom.js";
+import {targetOf} from "./quota_totals.js";
+
+/**
+ * @typedef {import("./activity_rows.js").LogEvent} LogEvent
+ * @typedef {Pick<LogEvent, "id" | "kind" | "name" | "of" | "period" | "amount" | "ends_ms">} Correction
+ */
+
+/** Returns the reason that marks a correction as the reversal of this one. @param {Correction} correction */
+const undoReason = ({id}) => `undo of ${id.slice(0, 8)}`;
+
+/** @param {string} text A correction's token and reason. */
+export const isReversal = text => /: undo\b/.test(text);
+
+/** A quota's correction ends with its period. Undoing it later would change the next one. @param {Correction} each */
+export const isInEffect = each => (each.ends_ms || Infinity) > nodeTimeMs();
+
+/**
+ * A reversal from a message of version 0.5.0 has the bare reason "undo", so it matches any correction of its amount.
+ * @param {LogEvent} reversal @param {LogEvent} event
+ */
+const reverses = ({name, of, period, amount, text = ""}, event) =>
+    name === event.name && of === event.of && period === event.period && amount === -event.amount &&
+    (text.endsWith(undoReason(event)) || text.endsWith(": undo"));
+
+/**
+ * Returns the corrections that have been reversed. A reversal belongs to the latest correction that it matches.
+ * @param {LogEvent[]} events Newest first.
+ */
+export function findUndone(events) {
+    const undone = /** @type {Set<LogEvent>} */ (new Set()), reversals = /** @type {LogEvent[]} */ ([]);
+
+    for (const event of events.filter(each => each.op === "correct")) {
+        const index = reversals.findLastIndex(reversal => reverses(reversal, event));
+
+        if (index >= 0) {
+            undone.add(event);
+            reversals.splice(index, 1);
+        }
+        if (isReversal(event.text || ""))
+            reversals.push(event);
+    }
+    return undone;
+}
+
+/**
+ * Returns the changes in the log that match a query, newest first.
+ * @param {import("./api.js").Query} query @param {(changes: LogEvent[]) => boolean} isEnough Checked after each page.
+ */
+export async function readChanges(query, isEnough) {
+    const changes = /** @type {LogEvent[]} */ ([]);
+
+    for (let page = {more: true, last: "", events: []}; page.more && !isEnough(changes);) {
+        page = await request("GET", "events", {...query, changes: true, before: page.last}, undefined,
+                             {timeoutMs: HISTORY_TIMEOUT_MS});
+        changes.push(...page.events);
+    }
+    return changes;
+}
+
+/** @param {LogEvent} event */
+export async function isUndoneInLog({id, kind, name, of, period, time_ms: timeMs}) {
+    const isSame = (/** @type {LogEvent} */ each) =>
+        each.id === id && each.time_ms === timeMs && each.of === of && each.period === period;
+    const changes = await readChanges({kind, name, of, since: new Date(timeMs).toISOString()},
+                                      read => read.some(isSame));
+
+    return [...findUndone(changes)].some(isSame);
+}
+
+/** Adds the opposite amount. The result has `repeat` if that was done before. @param {Correction} correction */
+export const reverse = correction => request(
+    "POST", `corrections/${correction.name}`, {},
+    {...correction.kind === "quota" && {...targetOf(correction), force: true}, by: -correction.amount,
+     reason: undoReason(correction)}, {key: `console:undo:${correction.id}`});
+
+export const notifyAlreadyUndone = () =>
+    notifyWritten("This correction has been undone already, so nothing was changed.", {status: "FINAL"});
+
+/**
+ * Undoes the corrections of one action, and reports the outcome. Retrying this is safe.
+ * @param {Correction[]} corrections @param {(total: bigint) => string} success
+ */
+export async function undoCorrections(corrections, success) {
+    const results = await Promise.all(corrections.filter(isInEffect).map(reverse));
+
+    if (results.length === 0) {
+        notify("");
+        warn("Nothing was undone: the period has ended.");
+    } else if (results.every(result => result.repeat)) {
+        notifyAlreadyUndone();
+    } else {
+        notifyWritten(success(BigInt(results[0].total)),
+                      {status: (results.find(each => each.status !== "FINAL") || results[0]).status});
+    }
+}
