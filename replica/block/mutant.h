@@ -240,6 +240,19 @@
     X(sync_one_way, "a count is merged before a peer's duplicate of it has arrived") \
     X(quota_skip_receipt, "the id of a correction expires like that of a count")     \
     X(quota_share_receipts, "the id of one key's correction is a repeat for another")
+#define LEASES_MUTANTS(X)                                                           \
+    X(lease_outlast_count, "a call is seen both as a lease and as its count")       \
+    X(lease_outlast_peer_count, "a peer's count of a counter does not end a lease") \
+    X(lease_never_expire, "the lease of a call that is never counted stays")        \
+    X(lease_stay_local, "a call lease is not logged")                               \
+    X(lease_log_once, "the renewals of a call lease are not logged")                \
+    X(lease_log_always, "every renewal of a call lease is logged")                  \
+    X(lease_keep_entries, "the entries of a call lease are never dropped")          \
+    X(lease_keep_answer, "a lease keeps the answer time of a delayed request")      \
+    X(lease_ignore_failover, "a call's first node ignores renewals at another")     \
+    X(lease_count_self, "a call shares a cap with its own lease")                   \
+    X(lease_mix_periods, "calls share the caps of other periods")                   \
+    X(lease_win_ties, "calls that were answered together all get the last unit")
 #define JOINS_MUTANTS(X)                                                                \
     X(invite_twice, "an invitation lets in a second machine")                           \
     X(invite_for_ever, "an invitation does not end")                                    \
@@ -333,7 +346,9 @@
 #define MUTANTS(X)     \
     NODE_MUTANTS(X)    \
     CLUSTER_MUTANTS(X) \
-    NOTES_MUTANTS(X) LIMITS_MUTANTS(X) QUOTAS_MUTANTS(X) JOINS_MUTANTS(X) QUIET_MUTANTS(X)
+    NOTES_MUTANTS(X)   \
+    LIMITS_MUTANTS(X)  \
+    QUOTAS_MUTANTS(X) LEASES_MUTANTS(X) JOINS_MUTANTS(X) QUIET_MUTANTS(X)
 
 #define MUTANT_NAME(name, text) MUTANT_##name,
 enum mutant { MUTANT_none, MUTANTS(MUTANT_NAME) MUTANT_COUNT };

@@ -3,6 +3,7 @@
 #include <stdlib.h>
 
 #include "common/request/refusal.h"
+#include "common/rules/lease_msg.h"
 #include "replica/block/component.h"
 #include "replica/state/request_completion.h"
 
@@ -157,8 +158,11 @@ static void on_complete(struct completion *completion,
  * supports. */
 static bool is_supported(const struct msg_request *request)
 {
+    struct lease_query query;
     const bool has_note_options =
-        request->compares || request->text.len > 0 || request->old.len > 0;
+        request->compares ||
+        (request->text.len > 0 && !lease_msg_read_query(request, &query)) ||
+        request->old.len > 0;
 
     if (request->held || (request->rolling && request->for_ms == 0))
         return false;

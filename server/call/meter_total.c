@@ -1,10 +1,12 @@
 #include "server/call/meter_total.h"
 
+#include "common/rules/lease_msg.h"
 #include "server/call/last_error_text.h"
 #include "server/call/meter_quota.h"
 
 struct meter_total {
     struct meter_quota quota;
+    char query[LEASE_QUERY_SIZE];
     bool has_response;
 };
 
@@ -24,7 +26,11 @@ static bool parse(struct call *call, void *state, const struct agi_env *env)
 {
     struct meter_total *m = state;
 
-    return meter_quota_parse(call, env, 0, env->args, &m->quota);
+    if (!meter_quota_parse(call, env, 0, env->args, &m->quota))
+        return false;
+    if (ends_with(env, "meter=running"))
+        m->quota.get.text = lease_msg_put_query(LEASE_QUERY_ADMISSION, m->query);
+    return true;
 }
 
 static struct internal_action next(struct call *call, void *state, int64_t unix_s)
@@ -42,10 +48,12 @@ static void on_response(struct call *call, void *state,
                                                    .error = REFUSAL_UNSUPPORTED_TEXT};
     struct meter_total *m = state;
 
+    if (meter_quota_fall_back(&m->quota, response))
+        return;
     m->has_response = true;
     call->status = response->status;
     if (status_has_number(response->status)) {
-        const int64_t total = response->total;
+        const int64_t total = response->total + lease_msg_read_result(response).units;
 
         internal_request_set_number(call, "TALLY_NUMBER", total);
         internal_request_set_number(call, "TALLY_TOTAL", total);

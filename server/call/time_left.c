@@ -1,7 +1,7 @@
 #include "server/call/time_left.h"
 
 #include "common/request/phone_lock.h"
-#include "common/rules/cutoff.h"
+#include "common/rules/lease_msg.h"
 #include "server/call/time_left_args.h"
 
 /* The request reads all locks, and then all meters. */
@@ -9,6 +9,7 @@ struct time_left {
     struct time_left_args args;
     size_t phones_read, meters_read;
     struct msg_request lock_request;
+    char query[LEASE_QUERY_SIZE];
     struct cutoff cutoff;
     bool locked, undecided;
 };
@@ -24,10 +25,24 @@ static bool parse(struct call *call, void *state, const struct agi_env *env)
     return true;
 }
 
+/* Returns the request that reads the next meter's total and renews its lease. */
 static const struct msg_request *meter_request(const struct call *call,
                                                struct time_left *t, int64_t unix_s)
 {
-    return meter_quota_request(call, &t->args.meters[t->meters_read].quota, unix_s);
+    struct time_left_meter *meter = &t->args.meters[t->meters_read];
+    struct msg_request *get = meter_quota_request(call, &meter->quota, unix_s);
+    const struct voter_text id = {.at = meter->id.at,
+                                  .len = meter->id.len,
+                                  .from = VOTER_FROM_USER,
+                                  .country = call->limits->country};
+    struct lease_query query = {.call = {t->args.elapsed_ms, meter->unit_s}};
+    struct voter_ids ids;
+
+    if (voter_parse(VOTER_ID, get->name, get->name_len, &id, &ids) == VOTER_KNOWN)
+        query.id = ids.id;
+    if (!meter->quota.without_query)
+        get->text = lease_msg_put_query(query, t->query);
+    return get;
 }
 
 /* Returns NULL if nothing more needs to be read. */
@@ -60,7 +75,7 @@ static struct internal_action next(struct call *call, void *state, int64_t unix_
 static void on_total(struct time_left *t, const struct time_left_meter *meter,
                      const struct msg_response *response)
 {
-    const struct cutoff_others others = {.calls = 0};
+    const struct cutoff_others others = lease_msg_read_result(response);
 
     if (!meter->has_max)
         return;
@@ -81,7 +96,7 @@ static void on_response(struct call *call, void *state,
     if (t->phones_read < t->args.phone_count) {
         t->phones_read++;
         t->locked = phone_lock_is_set(response);
-    } else {
+    } else if (!meter_quota_fall_back(&t->args.meters[t->meters_read].quota, response)) {
         on_total(t, &t->args.meters[t->meters_read++], response);
     }
 }

@@ -22,7 +22,7 @@ static const char usage[] =
     "                                   Each detecting seed must also pass unmutated.\n"
     "                                   --mutant and --seeds restrict the search\n"
     "       sim --kept FILE             the histories of a list: each line a seed, and minutes;\n"
-    "                                   before them the word cluster, notes, limits, quotas or joins for such a kind\n"
+    "                                   before them the word cluster, notes, limits, quotas, leases or joins for such a kind\n"
     "       sim --month [--hours H]     one of three nodes is dead for so long (default: 11.25), and\n"
     "                                   disks fill up. --hours 720: 100 calls a second for 30 days\n"
     "Without a KIND, a history is of one node. The kinds:\n"
@@ -30,13 +30,14 @@ static const char usage[] =
     "  --notes         the same clusters, and callers who write notes there, too\n"
     "  --limits        the same clusters, and callers who take places and count against quotas\n"
     "  --quotas        the same clusters, and callers with rolling quotas or prepaid credit\n"
+    "  --leases        the same clusters, and running calls that share caps\n"
     "  --joins         machines that invite, join and remove each other, and begin etcd anew\n"
     "  --quiet         60 days of one quiet node with erase-history, downtime and wrong clocks\n"
     "Options:\n"
     "  --step N        take every Nth seed of the range. The clusters of 1, 4, 7 and so on have an\n"
     "                  etcd if they have several nodes: --seeds 1..30000 --step 3\n"
     "  --minutes M     simulated time of one history, before faults cease (default: 60 for a\n"
-    "                  node, 6 for a cluster, 2 with notes, limits or quotas, 1 for joins); --hours H: in hours\n"
+    "                  node, 6 for a cluster, 2 with notes, limits or quotas, 4 with leases, 1 for joins); --hours H: in hours\n"
     "  --without F,..  leave out kinds of faults; --without list names them\n"
     "  --mutant NAME   break a rule; --mutant list names them\n"
     "  --verbose       tell the history\n"
@@ -166,6 +167,7 @@ static bool parse_kept(const char *line, struct sim_options *sim)
                 : strncmp(line, "notes ", 6) == 0  ? &kind_notes
                 : strncmp(line, "limits ", 7) == 0 ? &kind_limits
                 : strncmp(line, "quotas ", 7) == 0 ? &kind_quotas
+                : strncmp(line, "leases ", 7) == 0 ? &kind_leases
                 : strncmp(line, "joins ", 6) == 0  ? &kind_joins
                                                    : &kind_node;
     line += strlen(sim->kind->option) > 0 ? strcspn(line, " ") : 0;
@@ -205,7 +207,8 @@ static int run_kept_of(struct options *o, FILE *file)
 static int run_kept(struct options *o)
 {
     static const struct kind *const kinds[] = {&kind_node,   &kind_cluster, &kind_notes,
-                                               &kind_limits, &kind_quotas,  &kind_joins};
+                                               &kind_limits, &kind_quotas,  &kind_leases,
+                                               &kind_joins};
     FILE *file = fopen(o->kept, "r");
     int worst = 0;
 
@@ -447,6 +450,7 @@ static void parse(struct options *o, int argc, char **argv)
                                           {"notes", no_argument, NULL, 'N'},
                                           {"limits", no_argument, NULL, 'L'},
                                           {"quotas", no_argument, NULL, 'Q'},
+                                          {"leases", no_argument, NULL, 'G'},
                                           {"joins", no_argument, NULL, 'J'},
                                           {"quiet", no_argument, NULL, 'q'},
                                           {"month", no_argument, NULL, 'a'},
@@ -492,6 +496,9 @@ static void parse(struct options *o, int argc, char **argv)
             break;
         case 'Q':
             o->sim.kind = &kind_quotas;
+            break;
+        case 'G':
+            o->sim.kind = &kind_leases;
             break;
         case 'J':
             o->sim.kind = &kind_joins;

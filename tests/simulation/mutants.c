@@ -10,6 +10,7 @@ static const char *const of_cluster[] = {CLUSTER_MUTANTS(MUTANT_TEXT)};
 static const char *const of_notes[] = {NOTES_MUTANTS(MUTANT_TEXT)};
 static const char *const of_limits[] = {LIMITS_MUTANTS(MUTANT_TEXT)};
 static const char *const of_quotas[] = {QUOTAS_MUTANTS(MUTANT_TEXT)};
+static const char *const of_leases[] = {LEASES_MUTANTS(MUTANT_TEXT)};
 static const char *const of_joins[] = {JOINS_MUTANTS(MUTANT_TEXT)};
 static const char *const of_quiet[] = {QUIET_MUTANTS(MUTANT_TEXT)};
 
@@ -155,6 +156,8 @@ const struct mutant_names mutants_of_limits = {of_limits,
                                                sizeof of_limits / sizeof *of_limits};
 const struct mutant_names mutants_of_quotas = {of_quotas,
                                                sizeof of_quotas / sizeof *of_quotas};
+const struct mutant_names mutants_of_leases = {of_leases,
+                                               sizeof of_leases / sizeof *of_leases};
 const struct mutant_names mutants_of_joins = {of_joins,
                                               sizeof of_joins / sizeof *of_joins};
 const struct mutant_names mutants_of_quiet = {of_quiet,

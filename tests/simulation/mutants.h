@@ -14,7 +14,8 @@ struct mutant_names {
     size_t count;
 };
 extern const struct mutant_names mutants_of_node, mutants_of_cluster, mutants_of_notes,
-    mutants_of_limits, mutants_of_quotas, mutants_of_joins, mutants_of_quiet;
+    mutants_of_limits, mutants_of_quotas, mutants_of_leases, mutants_of_joins,
+    mutants_of_quiet;
 
 /* From here on this rule is broken; NULL: none. */
 void mutants_set(const char *name);

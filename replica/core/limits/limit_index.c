@@ -442,6 +442,8 @@ static bool on_change(struct ordered_map *state, const char *key, uint8_t key_le
     struct entry entry, lowest = {.kind = OP_DROP};
     struct lease *lease;
 
+    if (call_lease_is_key(key, key_len))
+        return call_lease_changed(&index->calls, key, key_len, value);
     if (quota_is_key(key, key_len))
         return quota_index_changed(index->quotas, state, key, key_len, decoding);
     if (!is_lease_key(key, key_len))
@@ -486,6 +488,7 @@ static void free_sums(struct lease_sum *sums)
 /* Frees up to `items` leases, limits and names. Returns true when the index is empty. */
 static bool free_index(struct limit_index *index, size_t items)
 {
+    call_lease_clear(&index->calls);
     HASH_CLEAR(hh, index->by_owner);
     remove_idle_asterisks(index, UINT64_MAX);
     for (; index->limits != NULL && items > 0; items--) {

@@ -12,6 +12,7 @@
 
 #include "common/request/watch.h"
 #include "replica/core/entries/replicated_entries.h"
+#include "replica/core/limits/call_lease_index.h"
 #include "replica/core/quotas/quotas.h"
 
 enum lease_kind { LEASE_SLOT = 'p' };
@@ -123,11 +124,12 @@ static inline bool lease_is_released(const struct lease *lease)
 }
 
 struct limit_index {
-    struct quota_index *quotas; /* indexes the keys that belong to quotas */
-    struct limit *limits;       /* hash table by key */
-    struct lease *by_owner;     /* hash table by struct lease_owner */
-    struct limit_name *names;   /* hash table by key */
-    struct limit_name *idle;    /* names without leases, oldest first */
+    struct quota_index *quotas;    /* indexes the keys that belong to quotas */
+    struct call_lease_index calls; /* indexes the keys of call leases */
+    struct limit *limits;          /* hash table by key */
+    struct lease *by_owner;        /* hash table by struct lease_owner */
+    struct limit_name *names;      /* hash table by key */
+    struct limit_name *idle;       /* names without leases, oldest first */
     size_t idle_count;
     struct lease *queue[QUEUES];
     /* limits.c has ensured that the permanent entry "limits" exists, which proves that

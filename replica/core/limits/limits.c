@@ -1,5 +1,6 @@
 /* replica/core/limits/limits.c: The limits component. A limit caps the number of
- * concurrent calls. The component also stores quotas (quotas.h).
+ * concurrent calls. The component also stores quotas (quotas.h) and the leases of metered
+ * calls (call_leases.h).
  *
  * A node writes first and checks afterwards. It logs a lease for the request, ranked
  * above every lease it has seen, and waits until all nodes agree (core/peer_rules.h). All
@@ -19,6 +20,7 @@
 #include "common/request/warning.h"
 #include "replica/block/mutant.h"
 #include "replica/core/internal.h"
+#include "replica/core/limits/call_leases.h"
 #include "replica/core/limits/lease_expiry.h"
 
 /* The first lease ever written also leaves a permanent entry under this key. The entry
@@ -393,13 +395,15 @@ static void gather(struct core *core, size_t space)
 {
     leases_gather(core, space);
     quotas_gather(core, space);
+    call_leases_gather(core, space);
 }
 
 static uint64_t due(const struct core *core)
 {
     const struct limit_index *index = limit_index_of(state_of(core));
 
-    return min_u64(index->limits != NULL ? index->due_ms : UINT64_MAX, quotas_due(core));
+    return min_u64(index->limits != NULL ? index->due_ms : UINT64_MAX,
+                   min_u64(quotas_due(core), call_leases_due(core)));
 }
 
 /* ---- listings and statistics ---- */

@@ -16,6 +16,7 @@
 #include "tests/simulation/fastcrypto.h"
 #include "tests/simulation/models/credit.h"
 #include "tests/simulation/models/final_number_deadlines.h"
+#include "tests/simulation/models/leases.h"
 #include "tests/simulation/models/limits.h"
 #include "tests/simulation/models/notes.h"
 #include "tests/simulation/models/quotas.h"
@@ -188,7 +189,9 @@ static bool look(struct cluster *c)
         return false;
     }
     /* The final checks of the models run side by side. */
-    if (sim_limits_finish(c) + sim_quotas_finish(c) + sim_credit_finish(c) < 3) {
+    if (sim_limits_finish(c) + sim_quotas_finish(c) + sim_credit_finish(c) +
+            sim_leases_finish(c) <
+        4) {
         cluster_event(c, LOOK_MS, EVENT_LOOK, 0, NULL);
         return false;
     }
@@ -297,6 +300,9 @@ static bool handle(struct cluster *c, const struct event *e)
     case EVENT_CREDIT:
         sim_credit_tick(c);
         break;
+    case EVENT_LEASES:
+        sim_leases_tick(c);
+        break;
     case EVENT_QUOTAS:
         sim_quotas_tick(c);
         break;
@@ -370,6 +376,7 @@ static void begin(struct cluster *c)
     c->quotas = sim_quotas_new(c);
     c->rolling = sim_rolling_new(c);
     c->credit = sim_credit_new(c);
+    c->leases = sim_leases_new(c);
     c->limits = sim_limits_new(c);
     if (c->limits != NULL)
         cluster_event(c, 0, EVENT_LIMITS, 0, NULL);
@@ -410,6 +417,7 @@ static void end(struct cluster *c)
     sim_limits_free(c->limits);
     free(c->quotas);
     free(c->rolling);
+    free(c->leases);
     free(c->credit);
     held_clear(&c->reference);
     archive_free(c->archive);
@@ -518,6 +526,15 @@ const struct kind kind_quotas = {.option = " --quotas",
                                  .faults = fault_names,
                                  .fault_count = CLUSTER_FAULT_COUNT,
                                  .mutants = &mutants_of_quotas,
+                                 .run = run,
+                                 .print = print};
+
+const struct kind kind_leases = {.option = " --leases",
+                                 .length_ms = UINT64_C(4) * 60 * 1000,
+                                 .seconds_max = 300,
+                                 .faults = fault_names,
+                                 .fault_count = CLUSTER_FAULT_COUNT,
+                                 .mutants = &mutants_of_leases,
                                  .run = run,
                                  .print = print};
 

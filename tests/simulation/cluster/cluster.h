@@ -144,6 +144,7 @@ enum cluster_event {
     EVENT_QUOTAS,   /* models/quotas.h */
     EVENT_ROLLING,  /* models/rolling.h */
     EVENT_CREDIT,   /* models/credit.h */
+    EVENT_LEASES,   /* models/leases.h */
     EVENT_SCENARIO, /* scenarios.h: step `number` */
 };
 
@@ -308,6 +309,7 @@ struct cluster {
     /* These two are NULL unless the history is of `sim --quotas`. */
     struct sim_rolling *rolling;
     struct sim_credit *credit;
+    struct sim_leases *leases;
     struct sim_limits *limits; /* NULL: nobody takes places */
     struct member *acting;     /* whose code runs; NULL: nobody's */
     struct member *last;       /* all others are gone for good */
@@ -320,11 +322,11 @@ void plan_draw(struct cluster *c);
 void cluster_event(struct cluster *c, uint64_t in_ms, enum cluster_event kind,
                    uint64_t number, void *of);
 bool cluster_has(const struct cluster *c, enum cluster_fault fault);
-/* Returns true for a history of --notes, --limits or --quotas. */
+/* Returns true for a history of --notes, --limits, --quotas or --leases. */
 static inline bool cluster_uses_entries(const struct cluster *c)
 {
     return c->options->kind == &kind_notes || c->options->kind == &kind_limits ||
-           c->options->kind == &kind_quotas;
+           c->options->kind == &kind_quotas || c->options->kind == &kind_leases;
 }
 
 /* member.c: the state process of one machine */

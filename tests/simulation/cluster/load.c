@@ -394,9 +394,9 @@ void load_answered(struct member *m, struct ask *ask, const struct msg_response 
             sim_rolling_on_response(m, &ask->req, rep);
         else if (c->credit != NULL)
             sim_credit_on_response(m, &ask->req, rep);
-        else if (sim_quotas_owns_request(&ask->req))
+        else if (c->quotas != NULL && sim_quotas_owns_request(&ask->req))
             sim_quotas_on_response(m, &ask->req, rep);
-        else
+        else if (c->limits != NULL)
             sim_limits_on_response(m, &ask->req, rep);
         free(ask);
         return;

@@ -3,6 +3,7 @@
 #include "tests/simulation/cluster/cluster.h"
 #include "tests/simulation/cluster/long_outage.h"
 #include "tests/simulation/cluster/scenarios.h"
+#include "tests/simulation/models/leases.h"
 #include "tests/simulation/models/notes.h"
 
 enum {
@@ -146,5 +147,6 @@ void plan_draw(struct cluster *c)
     draw_standalone(c);
     long_outage_plan(c);
     sim_notes_plan(c);
+    sim_leases_plan(c);
     scenario_plan(c);
 }
