@@ -1,7 +1,8 @@
 // The bill of a quota: what each phone or caller used in a calendar month. The URL holds what is shown, as in
 // #bill?name=outbound&month=2026-11.
 import {HISTORY_TIMEOUT_MS, mayHistory, request} from "./api.js";
-import {gapsText, isIncomplete, isMonth, monthBefore, monthOptions, monthText, rowsOfOnePeriod} from "./billing.js";
+import {NO_CREDIT, gapsText, isIncomplete, isMonth, monthBefore, monthOptions, monthText,
+        rowsOfOnePeriod} from "./billing.js";
 import {downloadForSpreadsheet, spreadsheetCell} from "./csv.js";
 import {$, element, phoneLink, refresh, setOptions, setText, urlOptions, viewUrl} from "./dom.js";
 
@@ -36,7 +37,7 @@ const tableRow = (title, valueOf) => element(
  * @param {string} name @param {string} month @param {string} period
  */
 function showBill(report, name, month, period) {
-    const rows = rowsOfOnePeriod(report.rows, period, periodField);
+    const rows = rowsOfOnePeriod(report.rows, period, periodField).map(row => ({...NO_CREDIT, ...row}));
     const sum = (/** @type {keyof Sums} */ member) => rows.reduce((total, row) => total + row[member], 0);
     const isOngoing = report.until_ms < report.intervals[report.intervals.length - 1];
     const remark = [isIncomplete(report) && "incomplete", isOngoing && "so far"].filter(Boolean).join(", ");

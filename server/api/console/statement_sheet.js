@@ -1,6 +1,6 @@
 // Reads a phone's statement, and lays it out for the screen, for paper and for a spreadsheet.
 import {HISTORY_TIMEOUT_MS, request} from "./api.js";
-import {gapsText, isIncomplete, rowsOfOnePeriod} from "./billing.js";
+import {NO_CREDIT, gapsText, isIncomplete, rowsOfOnePeriod} from "./billing.js";
 import {downloadForSpreadsheet, spreadsheetCell} from "./csv.js";
 import {element, plural} from "./dom.js";
 
@@ -75,7 +75,7 @@ export function statementSheet(statement, {of, name, period}, periodMenu) {
     const rows = rowsOfOnePeriod(statement.rows, period, periodMenu), times = timeFormat(statement.time_zone);
     const ofType = (/** @type {string[]} */ ...types) => rows.filter(row => types.includes(row.type));
     const calls = ofType("call"), changes = ofType("correction", "reset");
-    const [total = {calls: 0, amount: 0, credit_added: 0, credit_removed: 0}] = ofType("total");
+    const total = {calls: 0, amount: 0, ...NO_CREDIT, ...ofType("total")[0]};
 
     return element(
         "div", {className: "sheet"},
