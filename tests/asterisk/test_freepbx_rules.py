@@ -1,9 +1,7 @@
 """The outbound rules of deploy/docs/freepbx.md, with SIP calls through dialplans structured like FreePBX 17 and 16."""
 
-import json
 import os
 import re
-import shlex
 import signal
 import time
 
@@ -11,99 +9,14 @@ import pytest
 
 from support.asterisk.freepbx_office import EXTENSIONS, FREEPBX_PATHS, FreepbxOffice
 from support.asterisk.metered_office import number_on, reported, talk
-from support.asterisk.one_asterisk import doctor_findings
-from support.asterisk.pbx import BASE_INCLUDE, FREEPBX_INCLUDE, read, write
+from support.asterisk.pbx import BASE_INCLUDE, FREEPBX_INCLUDE
+from support.asterisk.rules_office import ALL_RULES, FORBIDDEN, LISTED, LOCKED, NO_CALLS, NO_MINUTES, RulesTest
 from support.asterisk.softphones import OK, UNAVAILABLE
 from support.cluster import Cluster
-from support.harness import ROOT, ServerTest, alive, avoid_midnight, eventually
+from support.harness import ROOT, eventually
 
-GUIDE = read(ROOT, "deploy", "docs", "freepbx.md")
 RELEASED = [os.path.join(ROOT, "tests", "released", "asterisk-ce8e617", name)
             for name in (BASE_INCLUDE, FREEPBX_INCLUDE)]
-ALL_RULES = dict(re.findall(r"(?m)^    (TALLY_(?:BARRED|MONTHLY_\w+|PREPAID|FRAUD_CAP))=(.*)", GUIDE))
-LISTED, LOCKED = "telephone-number is disabled", "your extension is disabled"
-NO_CALLS, NO_MINUTES = "calling is disabled", "vm-youhave vm-no minutes"
-FORBIDDEN = 403
-
-
-class RulesTest(ServerTest):
-    """The tests of a class share one Asterisk. Each test has its own node."""
-
-    release = 17
-
-    @classmethod
-    def setUpClass(cls):
-        cls.office = FreepbxOffice(cls.release)
-        cls.addClassCleanup(cls.office.close)
-
-    def setUp(self):
-        super().setUp()
-        avoid_midnight()
-        if not self.office.pbx.pid or not alive(self.office.pbx.pid):
-            self.office.start()
-        self.ami, self.log_start = self.office.ami, len(self.office.pbx.flush_log())
-        self.node_ = self.node(scripts="", workers=1)
-        with open(self.node_.conf, "a", encoding="utf-8") as file:
-            file.write("\n[node]\ncountry = 49\n")
-        self.node_.start()
-        self.addCleanup(self.end_calls)
-
-    def end_calls(self):
-        self.office.reset_parties()
-        eventually(lambda: not self.ami.cli("channel request hangup all").strip(), 30, "all channels end")
-        for party in self.office.phones:
-            party.received.clear()
-        for family in "CF", "CFB":
-            self.ami.cli(f"database deltree {family}")
-        self.office.clear_events()
-
-    def node_logs(self):
-        log = re.sub(r".*AGI [RT]x .*\n", "", self.office.pbx.log()[self.log_start:])
-        return f"{super().node_logs()}--- Asterisk\n{log[-20000:]}"
-
-    def use(self, custom="", **settings):
-        self.office.use(self.node_, custom, **settings)
-
-    def in_seconds(self):
-        """Returns include files whose rules count seconds in place of minutes."""
-        text = read(ROOT, "deploy", "asterisk", FREEPBX_INCLUDE)
-        write(self.folder, seconds=text.replace("(${ARG1},of=", "(${ARG1},unit=second,of="))
-        return BASE_INCLUDE, os.path.join(self.folder, "seconds.conf")
-
-    def run_guide_command(self, start):
-        self.node_.ctl(*shlex.split(re.search(rf"(?m)^ *tallyctl ({start}.*)", GUIDE)[1]))
-
-    def connects(self, phone, number=None):
-        """Places a call, and hangs up as soon as a carrier has answered."""
-        call = self.office[phone].call(number or number_on(0))
-        self.assertEqual(call.result(), OK)
-        call.hang_up()
-
-    def refusal(self, phone, number=None):
-        """Places a call that must reach no trunk, and returns what the caller hears after the apology."""
-        start, dialed = len(self.office.pbx.flush_log()), self.office.carrier_calls()
-        self.assertEqual(self.office[phone].call(number or number_on(0)).result(), FORBIDDEN)
-        self.assertEqual(self.office.carrier_calls(), dialed)
-        return " ".join(re.findall(r"Playing '([^'.]*)", self.office.pbx.flush_log()[start:])[2:])
-
-    def requests(self, start):
-        return re.findall(r'AGI\("[^"]*", "agi://[^/]*/([^@"][^"]*)', self.office.pbx.flush_log()[start:])
-
-    def warnings(self):
-        return [f"{each['name']}: {each['advice']}"
-                for each in json.loads(self.node_.ctl("--json", "status", check=False).stdout)["warnings"]]
-
-    def doctor(self):
-        return doctor_findings(self.node_, self.folder, self.office.pbx.chroot, self.office.pbx.ami_port, "rules")
-
-    def assertBilled(self, **quotas):
-        self.office.wait_idle()
-        self.assertEqual({name: reported(self.node_, name) for name in quotas}, quotas)
-
-    def assertQuiet(self):
-        lines = [line for level in (" WARNING", " ERROR") for line in self.office.log_lines(level, self.log_start)
-                 if not re.search("chan_pjsip.c|app_macro.c|already in use|pbx_config.c|is locked", line)]
-        self.assertEqual(lines + self.warnings(), [])
 
 
 class Charging(RulesTest):
@@ -277,7 +190,7 @@ class Refusing(RulesTest):
             self.connects("201", number_on(route))
         self.assertEqual([self.refusal("201", number_on(route)) for route in ("00", "0")], [LOCKED, LOCKED])
         self.connects("102", number_on("00"))
-        self.run_guide_command("forget toll-fraud")
+        self.node_.ctl("forget", "toll-fraud", "--of", "201")
         for route in "0", "00", "00":
             self.connects("201", number_on(route))
         self.assertEqual(self.refusal("201", number_on("00")), LOCKED)
@@ -391,8 +304,8 @@ class Reporting(RulesTest):
     def test_doctor_and_status_report_the_same_invalid_settings_and_calls_go_out(self):
         for invalid in ({"TALLY_BARRED": "0900*", "TALLY_MONTHLY_CALLS": "1,000", "TALLY_MONTHLY_MINUTES": "8h",
                          "TALLY_PREPAID": "yes", "TALLY_FRAUD_CAP": "10"},
-                        {"TALLY_MONTHLY_CALLS": "201:5", "TALLY_FRAUD_CAP": "10,for=1h,route=3,4",
-                         "TALLY_MONTHLY_MINUTES": "100 201=500", "TALLY_PREPAID": "201 202"}):
+                        {"TALLY_MONTHLY_CALLS": "201:5", "TALLY_FRAUD_CAP": "10,for=1h,route=3/4",
+                         "TALLY_MONTHLY_MINUTES": "100 201=500", "TALLY_PREPAID": "201/202"}):
             self.use(**invalid)
             self.connects("101")
             self.assertCountEqual(re.findall(r"(?m)^FAIL (\w+)=.* is invalid$", self.doctor()), invalid)

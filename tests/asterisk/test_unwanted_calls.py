@@ -6,20 +6,18 @@ from pathlib import Path
 
 import pytest
 
-from support.asterisk.dialplans import example, route_with
+from support.asterisk.dialplans import as_route, example
 from support.asterisk.pbx import Call, Pbx, PbxTest
+from support.asterisk.released_recipes import LOCK
 from support.cluster import Cluster
 from support.harness import BIN, eventually
 from support.limit_callers import wait_limits
-from support.page import blocks_of
 from support.stopped_clock import StoppedClock
 
 CUSTOM = "[from-internal-custom]\n"
-LOCK = {block.kind: block.text for block in blocks_of("deploy/docs/recipes.md")
-        if block.place[0] == "Lock a hacked phone"}
 # The route's pattern also matches the emergency numbers, and the phone 202 has the context `default`.
 ROUTE = (CUSTOM + example("recipes.md", "TALLY_EMERGENCY") +
-         route_with("_[+01].", "recall,locked").replace("NoOp()", "Set(CALLERID(name)=${NAME})", 1) +
+         as_route("_[+01].", LOCK["dialplan"]).replace("NoOp()", "Set(CALLERID(name)=${NAME})", 1) +
          "[default]\ninclude => from-internal-custom\n")
 ABROAD, HOME = "00442079460104", "0305550100"
 CONNECTED, REJECTED, BUSY = 200, 403, 486

@@ -26,6 +26,7 @@ from log_scaling import growth
 from limits import limits
 from minutes import minutes
 from notes import notes
+from outbound_rules import outbound_rules
 from export import past
 from quotas import quotas
 from realistic_load import realistic_load
@@ -41,7 +42,7 @@ from page_viewers import viewers
 PARTS = {"calls": closed_loop, "arrivals": arrivals, "memory": memory, "counts": durable, "counters": counters,
          "recovery": recovery, "growth": growth, "past": past, "cluster": replication, "finals": finals,
          "notes": notes, "limits": limits, "quotas": quotas, "pages": viewers, "http": http_counts,
-         "mixed": http_mixed,
+         "mixed": http_mixed, "rules": outbound_rules,
          "consoles": consoles, "contention": contention, "replace": replace, "lists": lists, "sizes": sizes,
          "state": large_state, "lifecycle": lifecycle, "reports": reports, "history": history, "soak": soak,
          "year": year, "asterisk": dialplan_requests, "minutes": minutes, "load": realistic_load}

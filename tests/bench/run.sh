@@ -13,6 +13,7 @@
 #   --only PARTS     with commas between them:
 #                      asterisk   a request's CPU time in a real Asterisk, and its latency, beside DB(), CURL(), func_odbc and
 #                                 a mock server; needs root and the chroot of tests/asterisk/rig.sh (ASTERISK_DIR)
+#                      rules      the cost of a SIP call with all outbound rules, beside the include files of 0.5.0; needs the same
 #                      minutes    Asterisk's CPU time for a prepaid SIP call, beside the recipe of 0.4.0; needs the same
 #                      load       throughput with the generator on its own CPU, with callers that take 1 ms to respond,
 #                                 and with a real Asterisk

@@ -37,7 +37,7 @@ static char *show_context(const char *context)
     const char *found = strstr(dialplan, context);
 
     /* The name becomes part of a console command. */
-    assert(context[0] != '\0' && context[strcspn(context, " \"\r\n")] == '\0');
+    assert(context[strcspn(context, " \"\r\n")] == '\0');
     assert(context[0] != '@');
     while (found != NULL && found > dialplan && found[-1] != '\n')
         found--;

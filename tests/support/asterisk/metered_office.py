@@ -49,11 +49,12 @@ class MeteredOffice:
     """Every party answers, except that a phone forwards a call for an outside number to that number."""
 
     phone_names = PHONES
+    audio = True
 
     def __init__(self, release):
         self.pbx = pbx = Pbx(release, "", RTP_PORTS)
         pbx.callees.close()
-        self.phones = Softphones(pbx.sip_port, self.phone_names + TRUNKS)
+        self.phones = Softphones(pbx.sip_port, self.phone_names + TRUNKS, self.audio)
         endpoints = self.phones.endpoints(lambda name: "from-pstn" if name in TRUNKS else "from-internal")
         write(pbx.folder, extensions="[globals]\n#include globals_custom.conf\n#include extensions_custom.conf\n",
               # No call can be placed to `offline`, as to a gateway that has not registered.

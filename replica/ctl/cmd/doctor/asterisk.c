@@ -30,7 +30,7 @@ static const char *const subroutine_modules[] = {
     "app_exec",  "func_callerid", "func_cut", "func_groupcount",
     "func_rand", "func_strings",  NULL};
 
-/* Further modules for FreePBX's outbound rules, and for those that count minutes. */
+/* Further modules for the outbound rules, and for those that count minutes or end calls. */
 static const char *const rule_modules[] = {
     "app_playback",  "app_verbose", "func_channel", "func_db",
     "func_dialplan", "func_logic",  "func_timeout", NULL};
@@ -261,7 +261,7 @@ static void check_rule_modules(struct doctor *d, const char *modules, const char
 
     if (set.any)
         list_missing(modules, rule_modules, missing, sizeof missing);
-    if (set.metered)
+    if (set.metered || set.locks)
         list_missing(modules, meter_modules, missing, sizeof missing);
     if (missing[0] != '\0')
         doctor_say(d, "rules", "load them, and add them to modules.conf",

@@ -17,7 +17,7 @@ struct dialplan_console {
 };
 
 /* Returns the lines of a context, or of EXTENSION@CONTEXT, which the caller frees, or NULL
- * if it does not exist. */
+ * if it does not exist. With "", it returns those of all contexts. */
 char *dialplan_read(struct dialplan_console *console, const char *context);
 bool dialplan_exists(struct dialplan_console *console, const char *context);
 /* Returns true if `from` names the context `to`, directly or through other contexts. */

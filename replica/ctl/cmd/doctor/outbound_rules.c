@@ -1,64 +1,76 @@
 #include "replica/ctl/cmd/doctor/outbound_rules.h"
 
-#include <ctype.h>
-#include <regex.h>
 #include <stdio.h>
 #include <stdlib.h>
 
-#include "common/text/name.h"
-#include "replica/ctl/cmd/doctor/hidden_hook.h"
+#include "replica/ctl/cmd/doctor/rules_dialplan.h"
+#include "replica/ctl/lib/client/locked_phones.h"
 
-#define CHECK          "rules"
-#define OVERRIDE_FILE  "extensions_tally_freepbx_override.conf"
-#define TRUNK_CONTEXT  "macro-dialout-trunk"
-#define DIGITS         "0123456789"
-#define MONTHLY_FORMAT "([0-9]+=)?([0-9]{1,9}|unlimited)(,[0-9]+=([0-9]{1,9}|unlimited))*"
-
-/* Asterisk expands a line of the dialplan to at most 4095 bytes, including the setting. */
-enum { VALUE_MAX = 3900, SHOWN_MAX = 120 };
-
-enum rule_id { BARRED, MONTHLY_CALLS, MONTHLY_MINUTES, PREPAID, FRAUD_CAP, RULES };
-
-/* The formats are those of [tally-trunk-rules] in extensions_tally_freepbx.conf. */
-static const struct rule {
-    const char *variable, *format, *example, *title;
-} rules[RULES] = {
-    [BARRED] = {"TALLY_BARRED", "[.0-9A-Z_a-z-]+", "barred", "barred numbers"},
-    [MONTHLY_CALLS] = {"TALLY_MONTHLY_CALLS", MONTHLY_FORMAT, "100,201=500,202=unlimited",
-                       "calls a month"},
-    [MONTHLY_MINUTES] = {"TALLY_MONTHLY_MINUTES", MONTHLY_FORMAT,
-                         "500,201=2000,202=unlimited", "minutes a month"},
-    [PREPAID] = {"TALLY_PREPAID", "[0-9]+(,[0-9]+)*", "201,202", "prepaid extensions"},
-    [FRAUD_CAP] =
-        {"TALLY_FRAUD_CAP",
-         "[0-9]{1,9},for=[1-9][0-9]{0,2}([0-9]{0,2}[sm]|[hd])(,route=[1-9][0-9]*(&[1-9][0-9]*)*)?",
-         "10,for=1h,route=3&4", "toll fraud cap"},
-};
+enum { SHOWN_MAX = 120 };
 
 /* A variable TALLY_* with one of these in its name was probably meant to be a rule. Others
  * may belong to the watcher, or to the administrator's own dialplan. */
 static const char *const rule_words[] = {"BAR",   "CALL", "MINUTE", "MONTH", "PAID",
-                                         "FRAUD", "CAP",  "ROUTE",  NULL};
+                                         "FRAUD", "CAP",  "ROUTE",  "BILL",  NULL};
 
-/* ---- the settings ---- */
+struct inspection {
+    struct doctor *doctor;
+    struct dialplan_console console;
+    struct slice value[RULES_SETTINGS];
+    bool is_freepbx;
+    char *dialplan;             /* all of it; read only without FreePBX */
+    enum rules_setting setting; /* the one whose names are being checked */
+    bool has_wrong_name;
+};
 
-/* Returns the rule that the line VARIABLE=VALUE sets, or RULES. */
-static enum rule_id rule_of(const char *line)
+/* ---- global variables ---- */
+
+/* Returns the setting that the line VARIABLE=VALUE sets, or RULES_SETTINGS. */
+static enum rules_setting setting_of(const char *line)
 {
-    enum rule_id id = 0;
+    enum rules_setting s = 0;
 
-    for (; id < RULES; id++) {
-        const size_t len = strlen(rules[id].variable);
+    for (; s < RULES_SETTINGS; s++) {
+        const size_t len = strlen(rules_setting_specs[s].variable);
 
-        if (strncmp(line, rules[id].variable, len) == 0 && line[len] == '=')
+        if (strncmp(line, rules_setting_specs[s].variable, len) == 0 && line[len] == '=')
             break;
     }
-    return id;
+    return s;
 }
 
-static bool is_metered_rule(enum rule_id id)
+/* Sets value[] for each setting that is not empty. */
+static void read_settings(const char *globals, struct slice value[RULES_SETTINGS])
 {
-    return id == MONTHLY_MINUTES || id == PREPAID;
+    for (const char *line = globals; *line != '\0'; line = next_line(line)) {
+        const enum rules_setting s = setting_of(line += strspn(line, " "));
+
+        if (s == RULES_SETTINGS)
+            continue;
+        value[s].at = line + strlen(rules_setting_specs[s].variable) + 1;
+        value[s].len = strcspn(value[s].at, "\r\n");
+        if (rules_setting_is_empty(value[s]))
+            value[s].len = 0;
+    }
+}
+
+static bool is_metered_rule(enum rules_setting s)
+{
+    return s == RULES_MONTHLY_MINUTES || s == RULES_PREPAID;
+}
+
+struct outbound_rules outbound_rules_set(const char *globals)
+{
+    struct slice value[RULES_SETTINGS] = {0};
+    struct outbound_rules set = {0};
+
+    read_settings(globals, value);
+    for (enum rules_setting s = 0; s <= RULES_FRAUD_CAP; s++) {
+        set.any |= value[s].len > 0;
+        set.metered |= value[s].len > 0 && is_metered_rule(s);
+    }
+    set.locks = value[RULES_FRAUD_CAP].len > 0;
+    return set;
 }
 
 static void warn_if_unknown(struct doctor *d, const char *line)
@@ -76,252 +88,234 @@ static void warn_if_unknown(struct doctor *d, const char *line)
     if (!resembles_rule)
         return;
     doctor_copy_line(shown, sizeof shown, line);
-    doctor_warn(d, CHECK,
-                "%s is not a setting of Tally: check its spelling in freepbx.md", shown);
+    doctor_warn(d, RULES_CHECK,
+                "%s is not a setting of Tally: check its spelling in outbound-rules.md",
+                shown);
 }
 
-/* Copies a line without quotes and spaces, as the dialplan reads it. A space in place of a
- * comma is kept, and makes the value invalid. The copy is cut one byte beyond VALUE_MAX. */
-static void copy_value(char to[VALUE_MAX + 2], const char *from)
-{
-    size_t len = 0;
+/* ---- the settings ---- */
 
-    for (; strchr("\r\n", *from) == NULL && len <= VALUE_MAX; from++)
-        if ((*from != '"' && (unsigned char)*from > ' ') ||
-            (*from == ' ' && len > 0 && isalnum((unsigned char)to[len - 1]) &&
-             isalnum((unsigned char)from[1])))
-            to[len++] = *from;
-    to[len] = '\0';
+static void check_route(struct inspection *in, struct slice name, const char *shown)
+{
+    const char *variable = rules_setting_specs[in->setting].variable;
+    struct rules_route route = {0};
+
+    if (in->is_freepbx)
+        route = freepbx_find_route(&in->console, name);
+    else if (in->dialplan != NULL)
+        route.exists = asterisk_find_routes(in->dialplan, name).may_have_name;
+    if (in->console.failed)
+        return;
+    in->has_wrong_name |= !route.exists;
+    if (!route.exists && in->is_freepbx)
+        doctor_say(
+            in->doctor, RULES_CHECK,
+            "use the ID at the end of the route's URL under Connectivity > Outbound Routes",
+            "%s names the route %s, but FreePBX has no route with this ID", variable,
+            shown);
+    else if (!route.exists)
+        doctor_say(
+            in->doctor, RULES_CHECK,
+            "use the name that follows the number in Gosub(tally-rules,s,1(NUMBER,ROUTE))",
+            "%s names the route %s, but no extension passes this name to tally-rules",
+            variable, shown);
+    else if (route.is_emergency && in->setting == RULES_FRAUD_CAP)
+        doctor_say(
+            in->doctor, RULES_CHECK,
+            "name the route for calls abroad, and keep only emergency numbers on this one",
+            "%s names the emergency route %s, where no call is counted or refused",
+            variable, shown);
 }
 
-struct outbound_rules outbound_rules_set(const char *globals)
+/* The setting may be shared with another PBX that has the extension, so a missing one is only a
+ * warning. Without FreePBX, a phone can also be an account code, which cannot be checked. */
+static void check_name(void *owner, struct slice name)
 {
-    struct outbound_rules set = {0};
-    char value[VALUE_MAX + 2];
+    struct inspection *in = owner;
+    char shown[SHOWN_MAX];
 
-    for (const char *line = globals; *line != '\0'; line = next_line(line)) {
-        const enum rule_id id = rule_of(line += strspn(line, " "));
-
-        if (id == RULES)
-            continue;
-        copy_value(value, line + strlen(rules[id].variable) + 1);
-        set.any = set.any || value[0] != '\0';
-        set.metered = set.metered || (value[0] != '\0' && is_metered_rule(id));
-    }
-    return set;
+    doctor_copy_line(shown, name.len < sizeof shown ? name.len + 1 : sizeof shown,
+                     name.at);
+    if (in->setting == RULES_FRAUD_CAP || in->setting == RULES_FREE_ROUTES)
+        check_route(in, name, shown);
+    else if (in->is_freepbx && !freepbx_has_extension(&in->console, name) &&
+             !in->console.failed)
+        doctor_warn(in->doctor, RULES_CHECK,
+                    "%s names the extension %s, which this PBX does not have",
+                    rules_setting_specs[in->setting].variable, shown);
 }
 
-static bool has_format(const struct rule *rule, const char *value)
+static void report_invalid(struct doctor *d, enum rules_setting s, const char *value)
 {
-    char anchored[128];
-    regex_t regex;
-    bool matches;
+    static const char *const meanwhile[RULES_SETTINGS] = {
+        [RULES_PREPAID] = ". Until then, its valid entries apply",
+        [RULES_FREE_ROUTES] = ". Until then, its valid entries apply",
+        [RULES_FRAUD_CAP] =
+            ". Until then, locked phones stay locked, but no other is locked"};
+    const struct rules_setting_spec *spec = &rules_setting_specs[s];
+    char shown[SHOWN_MAX], remedy[256];
 
-    snprintf(anchored, sizeof anchored, "^(%s)$", rule->format);
-    if (regcomp(&regex, anchored, REG_EXTENDED | REG_NOSUB) != 0)
-        return false;
-    matches = regexec(&regex, value, 0, NULL, 0) == 0;
-    regfree(&regex);
-    return matches;
-}
-
-/* Returns false, after a report, if a route of a valid TALLY_FRAUD_CAP does not exist. */
-static bool check_routes(struct doctor *d, struct dialplan_console *console,
-                         const char *value)
-{
-    const char *at = strstr(value, "route=");
-    bool all_exist = true;
-
-    while (at != NULL && *(at += strcspn(at, DIGITS)) != '\0') {
-        const int len = (int)strspn(at, DIGITS);
-        char context[NAME_MAX_BYTES];
-
-        snprintf(context, sizeof context, "outrt-%.*s", len, at);
-        if (!dialplan_exists(console, context) && !console->failed) {
-            doctor_say(
-                d, CHECK,
-                "use the ID at the end of the route's URL under Connectivity > Outbound Routes",
-                "TALLY_FRAUD_CAP names the route %.*s, but FreePBX has no route with this ID",
-                len, at);
-            all_exist = false;
-        }
-        at += len;
-    }
-    return all_exist;
-}
-
-/* Checks the extensions of a valid list. The setting may be shared with another PBX that
- * has the extension, so a missing one is only a warning. */
-static void check_extensions(struct doctor *d, struct dialplan_console *console,
-                             const struct rule *rule, const char *at)
-{
-    for (; *at != '\0'; at += *at == ',') {
-        const int len = (int)strspn(at, DIGITS);
-        char extension[NAME_MAX_BYTES];
-
-        snprintf(extension, sizeof extension, "%.*s@ext-local", len, at);
-        if (len > 0 && (at[len] == '=' || rule == &rules[PREPAID]) &&
-            !dialplan_exists(console, extension) && !console->failed)
-            doctor_warn(d, CHECK,
-                        "%s names the extension %.*s, which this PBX does not have",
-                        rule->variable, len, at);
-        at += strcspn(at, ",");
-    }
+    doctor_copy_line(shown, sizeof shown, value);
+    snprintf(
+        remedy, sizeof remedy,
+        "write it like %s=%s, or with an empty value to turn the rule off, and reload the dialplan%s",
+        spec->variable, spec->example, meanwhile[s] != NULL ? meanwhile[s] : "");
+    doctor_say(d, RULES_CHECK, remedy, "%s=%s is invalid", spec->variable, shown);
 }
 
 /* Reports what is wrong with a setting. Returns true if it applies as written. */
-static bool check_setting(struct doctor *d, struct dialplan_console *console,
-                          enum rule_id id, const char *value)
+static bool check_setting(struct inspection *in, enum rules_setting s)
 {
-    const struct rule *rule = &rules[id];
-    char shown[SHOWN_MAX], remedy[256];
+    struct rules_plan plan = {0};
 
-    if (strlen(value) > VALUE_MAX) {
-        doctor_say(d, CHECK, "shorten it",
+    if (in->value[s].len > RULES_VALUE_MAX) {
+        doctor_say(in->doctor, RULES_CHECK, "shorten it",
                    "%s is longer than the %d bytes that Asterisk can read",
-                   rule->variable, VALUE_MAX);
+                   rules_setting_specs[s].variable, RULES_VALUE_MAX);
         return false;
     }
-    if (!has_format(rule, value) || (id == BARRED && !name_valid(value, strlen(value)))) {
-        doctor_copy_line(shown, sizeof shown, value);
-        snprintf(remedy, sizeof remedy,
-                 "write it like %s=%s, or with an empty value to turn the rule off, and "
-                 "reload the dialplan%s",
-                 rule->variable, rule->example,
-                 id == PREPAID ? ". Until then, its valid entries apply" : "");
-        doctor_say(d, CHECK, remedy, "%s=%s is invalid", rule->variable, shown);
+    if (!rules_setting_parse(s, in->value[s], &(struct rules_query){0}, &plan)) {
+        report_invalid(in->doctor, s, in->value[s].at);
         return false;
     }
-    if (id == FRAUD_CAP)
-        return check_routes(d, console, value);
-    if (id != BARRED)
-        check_extensions(d, console, rule, value);
-    else if (!doctor_number_list(d, CHECK, value))
-        doctor_warn(d, CHECK, "TALLY_BARRED names the list %s, which has no numbers",
-                    value);
-    return true;
+    if (s == RULES_BARRED && !doctor_number_list(in->doctor, RULES_CHECK, plan.barred))
+        doctor_warn(in->doctor, RULES_CHECK,
+                    "TALLY_BARRED names the list %s, which has no numbers", plan.barred);
+    in->setting = s;
+    in->has_wrong_name = false;
+    (void)rules_setting_parse(s, in->value[s],
+                              &(struct rules_query){.on_name = check_name, .owner = in},
+                              &plan);
+    return !in->has_wrong_name;
 }
 
 /* ---- the dialplan ---- */
 
-/* Returns true if a Dial() with these arguments runs tally-answered. It obeys its last U(),
- * and tally-trunk puts one into DIAL_TRUNK_OPTIONS. */
-static bool is_metered(struct dialplan_console *console, const char *arguments)
-{
-    const char *options = strstr(arguments, "${DIAL_TRUNK_OPTIONS}"), *last = NULL;
-    char subroutine[NAME_MAX_BYTES + 1];
+static const struct rules_obstacle outdated_include = {
+    "extensions_tally.conf is from an older release",
+    "replace it with the current version, keep your TALLY= line, and reload the dialplan"};
 
-    for (const char *at = options != NULL ? options : arguments;
-         (at = strstr(at, "U(")) != NULL;)
-        last = at += strlen("U(");
-    if (last == NULL)
-        return options != NULL;
-    snprintf(subroutine, sizeof subroutine, "%.*s", (int)strcspn(last, "^,)"), last);
-    return dialplan_leads_to(console, subroutine, "tally-answered");
+/* Reports the obstacle and its effect. Returns true if there is none. */
+static bool is_clear(struct inspection *in, struct rules_obstacle obstacle,
+                     const char *effect)
+{
+    if (obstacle.cause != NULL && !in->console.failed)
+        doctor_say(in->doctor, RULES_CHECK, obstacle.remedy, "%s, because %s", effect,
+                   obstacle.cause);
+    return obstacle.cause == NULL;
 }
 
-/* Returns true if FreePBX dials trunks where it is known to, and each Dial() is metered. */
-static bool are_trunks_metered(struct dialplan_console *console)
+static struct rules_obstacle check_own_routes(struct inspection *in)
 {
-    static const char *const contexts[] = {TRUNK_CONTEXT, "trunk-dial-with-exten", NULL};
-    bool has_dial = false, metered = true;
+    struct asterisk_routes routes;
 
-    for (const char *const *context = contexts; *context != NULL; context++) {
-        char *lines = dialplan_read(console, *context), *rest = lines;
+    in->dialplan = dialplan_read(&in->console, "");
+    if (in->dialplan == NULL || !dialplan_exists(&in->console, "tally-rules"))
+        return outdated_include;
+    routes = asterisk_find_routes(in->dialplan, (struct slice){0});
+    if (routes.has_emergency)
+        doctor_say(
+            in->doctor, RULES_CHECK,
+            "give emergency numbers an extension of their own, without tally-rules",
+            "an emergency route calls tally-rules, which can refuse its calls");
+    if (!routes.any)
+        return (struct rules_obstacle){
+            "no extension calls tally-rules",
+            "add \"same => n,Gosub(tally-rules,s,1(${EXTEN},ROUTE))\" before the Dial() of each outbound route"};
+    return (struct rules_obstacle){0};
+}
 
-        for (const char *line; metered && (line = strsep(&rest, "\n")) != NULL;) {
-            const char *dial = strstr(line, ". Dial(");
+static struct rules_obstacle check_answer(struct inspection *in, bool for_locks)
+{
+    if (!dialplan_exists(&in->console,
+                         for_locks ? "guard@tally-minutes" : "tally-minutes"))
+        return outdated_include;
+    if (in->is_freepbx)
+        return freepbx_check_answer(&in->console, for_locks);
+    if (asterisk_find_routes(in->dialplan, (struct slice){0}).lacks_answer)
+        return (struct rules_obstacle){
+            "a route calls tally-rules, but its Dial() lacks U(tally-answered)",
+            "add that option to every Dial() after tally-rules, and reload the dialplan"};
+    return (struct rules_obstacle){0};
+}
 
-            /* Only the Dial() for ordinary trunks has b(); the other is for Custom Trunks. */
-            has_dial = has_dial || (dial != NULL && strstr(dial, "b(") != NULL);
-            metered = dial == NULL || is_metered(console, dial);
+/* A setup of version 0.5.0 still refuses a locked phone's new calls, so this is only a warning. */
+static void check_locks_end_calls(struct inspection *in)
+{
+    const struct rules_obstacle obstacle = check_answer(in, true);
+
+    if (obstacle.cause != NULL && !in->console.failed)
+        doctor_warn(in->doctor, RULES_CHECK,
+                    "a lock cannot end calls in progress, because %s: %s", obstacle.cause,
+                    obstacle.remedy);
+}
+
+static void check_rules(struct inspection *in, struct outbound_rules set,
+                        const struct doctor_trunks *trunks)
+{
+    const bool is_hooked = is_clear(
+        in,
+        in->is_freepbx ? freepbx_check_hook(&in->console, trunks) : check_own_routes(in),
+        "no outbound rule applies");
+    const bool has_meters =
+        is_hooked && set.metered &&
+        is_clear(in, check_answer(in, false),
+                 "no minutes are counted, and prepaid calls are free");
+    char shown[RULES_VALUE_MAX + 1];
+
+    if (is_hooked && set.locks)
+        check_locks_end_calls(in);
+    if (is_hooked && in->is_freepbx &&
+        !dialplan_exists(&in->console, "apply@tally-trunk-rules") && !in->console.failed)
+        doctor_warn(
+            in->doctor, RULES_CHECK,
+            FREEPBX_FILE
+            " is from an older release, and ignores settings that are newer: replace it");
+    for (enum rules_setting s = 0; s < RULES_SETTINGS; s++)
+        if (in->value[s].len > 0 && check_setting(in, s) && is_hooked &&
+            (has_meters || !is_metered_rule(s))) {
+            doctor_copy_line(shown, sizeof shown, in->value[s].at);
+            doctor_say(in->doctor, RULES_CHECK, NULL, "%s: %s",
+                       rules_setting_specs[s].title, shown);
         }
-        free(lines);
-    }
-    return has_dial && metered;
+    if (in->is_freepbx && (set.metered || in->value[RULES_MONTHLY_CALLS].len > 0))
+        freepbx_suggest_free_routes(in->doctor, &in->console,
+                                    in->value[RULES_FREE_ROUTES]);
 }
 
-static bool check_meters(struct doctor *d, struct dialplan_console *console)
+static void warn_of_idle_locks(struct doctor *d)
 {
-    const char *cause, *remedy;
+    json_t *locks = d->status != NULL ? locked_phones_fetch(&d->ctl->node) : NULL;
+    const json_t *first = json_array_get(locks, 0);
 
-    if (!dialplan_exists(console, "tally-minutes")) {
-        cause = "extensions_tally.conf is from an older release";
-        remedy =
-            "replace it with the current version, keep your TALLY= line, and reload the dialplan";
-    } else if (are_trunks_metered(console)) {
-        return true;
-    } else if (!dialplan_exists(console, "tally-trunk-answered")) {
-        cause = OVERRIDE_FILE " is not loaded";
-        remedy =
-            "include it at the end of extensions_override_freepbx.conf, and reload the dialplan";
-    } else {
-        cause = "FreePBX's Dial() does not reach " OVERRIDE_FILE;
-        remedy =
-            "include that file in extensions_override_freepbx.conf, and remove any other "
-            "[sub-send-obroute-email] there. If an update of FreePBX caused this, update Tally";
-    }
-    if (!console->failed)
-        doctor_say(d, CHECK, remedy,
-                   "no minutes are counted, and prepaid calls are free, because %s",
-                   cause);
-    return false;
-}
-
-/* Returns false, after a report, if calls do not reach the rules. */
-static bool check_hook(struct doctor *d, struct dialplan_console *console,
-                       const struct doctor_trunks *trunks)
-{
-    char *lines = dialplan_read(console, TRUNK_CONTEXT);
-    const bool runs_hook = lines != NULL && strstr(lines, "trunk-predial-hook") != NULL;
-    const char *cause, *remedy;
-
-    free(lines);
-    if (!dialplan_exists(console, "tally-trunk-rules")) {
-        cause = FREEPBX_FILE " is not loaded, or is from an older release";
-        remedy =
-            "include the current version at the end of extensions_custom.conf, and reload the dialplan";
-    } else if (!trunks->is_hooked) {
-        cause = "[" FREEPBX_TRUNK_HOOK "] never calls tally-trunk";
-        remedy =
-            "add \"same => n,Gosub(tally-trunk,s,1)\" before the hook returns, and reload the dialplan";
-    } else if (!runs_hook) {
-        cause = "[" TRUNK_CONTEXT "] is missing, or does not run the trunk hook";
-        remedy =
-            "add an outbound route with a trunk. If an update of FreePBX caused this, update Tally";
-    } else {
-        return true;
-    }
-    if (!console->failed)
-        doctor_say(d, CHECK, remedy, "no outbound rule applies, because %s", cause);
-    return false;
+    if (first != NULL)
+        doctor_warn(
+            d, RULES_CHECK,
+            "the lock of %s%s is not in force on this Asterisk, because TALLY_FRAUD_CAP is empty: set it, or run tallyctl unlock",
+            json_get_text(first, "phone", "?"),
+            json_array_size(locks) > 1 ? " and of other phones" : "");
+    json_decref(locks);
 }
 
 void doctor_outbound_rules(struct doctor *d, const char *globals,
                            doctor_show_context *show, const struct doctor_trunks *trunks)
 {
-    struct dialplan_console console = {.show = show};
-    char value[RULES][VALUE_MAX + 2] = {""};
+    struct inspection in = {.doctor = d, .console = {.show = show}};
     const struct outbound_rules set = outbound_rules_set(globals);
-    bool is_hooked, has_meters;
 
-    for (const char *line = globals; *line != '\0'; line = next_line(line)) {
-        const enum rule_id id = rule_of(line += strspn(line, " "));
-
-        if (id != RULES)
-            copy_value(value[id], line + strlen(rules[id].variable) + 1);
-        else if (trunks->has_subroutine)
+    for (const char *line = globals; *line != '\0'; line = next_line(line))
+        if (setting_of(line += strspn(line, " ")) == RULES_SETTINGS &&
+            (trunks->has_subroutine || set.any))
             warn_if_unknown(d, line);
-    }
+    if (!set.locks)
+        warn_of_idle_locks(d);
     if (!set.any)
         return;
-    is_hooked = check_hook(d, &console, trunks);
-    has_meters = is_hooked && set.metered && check_meters(d, &console);
-    for (enum rule_id id = 0; id < RULES; id++)
-        if (value[id][0] != '\0' && check_setting(d, &console, id, value[id]) &&
-            is_hooked && (has_meters || !is_metered_rule(id)))
-            doctor_say(d, CHECK, NULL, "%s: %s", rules[id].title, value[id]);
-    if (console.failed)
-        doctor_say(d, CHECK, "check Asterisk's log",
+    read_settings(globals, in.value);
+    in.is_freepbx = freepbx_is_present(&in.console, trunks);
+    check_rules(&in, set, trunks);
+    free(in.dialplan);
+    if (in.console.failed)
+        doctor_say(d, RULES_CHECK, "check Asterisk's log",
                    "not checked: Asterisk's console has stopped responding");
 }

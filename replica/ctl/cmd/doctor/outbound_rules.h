@@ -1,5 +1,5 @@
-/* replica/ctl/cmd/doctor/outbound_rules.h: tallyctl doctor checks the settings of FreePBX's
- * outbound rules (deploy/docs/freepbx.md), and lists the rules that are in force. */
+/* replica/ctl/cmd/doctor/outbound_rules.h: tallyctl doctor checks the settings of the
+ * outbound rules (deploy/docs/outbound-rules.md), and lists the rules that are in force. */
 #ifndef REPLICA_CTL_CMD_DOCTOR_OUTBOUND_RULES_H
 #define REPLICA_CTL_CMD_DOCTOR_OUTBOUND_RULES_H
 #include "replica/ctl/cmd/doctor/freepbx.h"
@@ -7,6 +7,7 @@
 struct outbound_rules {
     bool any;     /* a rule has a value */
     bool metered; /* a rule that counts minutes has one */
+    bool locks;   /* the fraud cap has one */
 };
 /* `globals` is the output of "dialplan show globals". */
 struct outbound_rules outbound_rules_set(const char *globals);

@@ -1,0 +1,247 @@
+#include "common/rules/ruling.h"
+
+#include "common/request/phone_lock.h"
+#include "common/request/refusal.h"
+#include "common/rules/quota_names.h"
+
+enum { COUNTRY_CODE_MAX = 3 }; /* digits */
+
+/* ---- the number that the trunk sends ---- */
+
+static bool ends_with(struct msg_text text, struct msg_text end)
+{
+    return end.len == 0 || (text.len >= end.len && memcmp(text.bytes + text.len - end.len,
+                                                          end.bytes, end.len) == 0);
+}
+
+/* Returns true for the national 0, and for a country code with its international prefix. */
+static bool is_dialing_prefix(struct slice text)
+{
+    static const char *const international[] = {"00", "011", "+", NULL};
+
+    for (const char *const *prefix = international; *prefix != NULL; prefix++)
+        if (slice_starts_with(text, *prefix))
+            return text.len > strlen(*prefix) &&
+                   text.len <= strlen(*prefix) + COUNTRY_CODE_MAX;
+    return slice_equals(text, "0");
+}
+
+/* Prefixes do not apply if the dial rules have only added digits, which may be a carrier's code,
+ * or have removed the national 0 or the country code, after which an area code would pass for one. */
+static bool prefixes_apply(struct msg_text dialed, struct msg_text sent)
+{
+    const bool has_plus = sent.bytes[0] == '+';
+    const struct msg_text digits = {sent.bytes + has_plus,
+                                    (uint8_t)(sent.len - has_plus)};
+
+    if (dialed.len == 0)
+        return true;
+    if (ends_with(sent, dialed))
+        return false;
+    return sent.bytes[0] == '0' || !ends_with(dialed, digits) ||
+           !is_dialing_prefix(
+               (struct slice){dialed.bytes, (size_t)(dialed.len - digits.len)});
+}
+
+static bool is_rewritten(const struct ruling_facts *facts)
+{
+    return facts->sent.len > 0 && (facts->sent.len != facts->dialed.len ||
+                                   !ends_with(facts->sent, facts->dialed));
+}
+
+/* ---- requests ---- */
+
+static void begin_request(struct ruling *r, uint8_t verb, const char *name,
+                          struct msg_text key)
+{
+    r->request = (struct msg_request){.verb = verb,
+                                      .name_len = (uint8_t)strlen(name),
+                                      .of = key,
+                                      .key_form = KEY_FROM_CALL,
+                                      .country = (uint16_t)r->facts.country};
+    memcpy(r->request.name, name, r->request.name_len);
+}
+
+static void begin_lookup(struct ruling *r, struct msg_text number, bool match_prefix)
+{
+    begin_request(r, VERB_RECALL, r->plan.barred, number);
+    r->request.match_prefix = match_prefix;
+    r->request.amount = RECALL_WITH_KEY;
+}
+
+static void begin_count(struct ruling *r, const char *quota,
+                        const struct rules_allowance *allowance)
+{
+    begin_request(r, VERB_COUNT, quota, r->facts.phone[0]);
+    r->request.amount = 1;
+    if (allowance->has_max) {
+        r->request.max_kind = MAX_HARD;
+        r->request.max = allowance->max;
+    }
+}
+
+static void build_request(struct ruling *r)
+{
+    const struct ruling_facts *facts = &r->facts;
+
+    switch (r->step) {
+    case RULING_READ_LOCK:
+        r->request = phone_lock_read(facts->phone[r->locks_read], facts->country);
+        break;
+    case RULING_FIND_DIALED:
+        begin_lookup(r, facts->dialed, true);
+        break;
+    case RULING_FIND_SENT:
+        begin_lookup(r, facts->sent, prefixes_apply(facts->dialed, facts->sent));
+        break;
+    case RULING_READ_CALLS:
+        begin_request(r, VERB_GET, CALLS_QUOTA, facts->phone[0]);
+        r->request.per = PER_MONTH;
+        break;
+    case RULING_COUNT_FRAUD:
+        begin_count(r, PHONE_LOCK_QUOTA, &r->plan.fraud_cap);
+        r->request.for_ms = r->plan.fraud_window_ms;
+        r->request.rolling = true;
+        break;
+    case RULING_SET_LOCK:
+        r->request = phone_lock_set(facts->phone[0], facts->country);
+        break;
+    case RULING_COUNT_CALL:
+        begin_count(r, CALLS_QUOTA, &r->plan.calls);
+        r->request.per = PER_MONTH;
+        break;
+    case RULING_DONE:
+        break;
+    }
+}
+
+/* ---- the order of the steps ---- */
+
+static bool counts_calls(const struct rules_plan *plan)
+{
+    return plan->calls.counts && !plan->is_free;
+}
+
+bool ruling_needs_charge(const struct rules_plan *plan)
+{
+    return plan->fraud_cap.counts || counts_calls(plan);
+}
+
+static bool step_applies(const struct ruling *r)
+{
+    const struct rules_plan *plan = &r->plan;
+
+    if (r->cause != CAUSE_NONE)
+        return r->step == RULING_SET_LOCK && r->cause == CAUSE_LOCKED;
+    switch (r->step) {
+    case RULING_READ_LOCK:
+        return plan->checks_locks && phone_lock_applies(r->facts.phone[r->locks_read]);
+    case RULING_FIND_DIALED:
+        return plan->barred[0] != '\0' && r->facts.dialed.len > 0;
+    case RULING_FIND_SENT:
+        return plan->barred[0] != '\0' && is_rewritten(&r->facts);
+    case RULING_READ_CALLS:
+        /* A phone that redials after its last monthly call must not lock itself. */
+        return plan->fraud_cap.counts && counts_calls(plan) && plan->calls.has_max;
+    case RULING_COUNT_FRAUD:
+        return plan->fraud_cap.counts;
+    case RULING_COUNT_CALL:
+        return counts_calls(plan);
+    case RULING_SET_LOCK:
+    case RULING_DONE:
+        break;
+    }
+    return false;
+}
+
+static void advance(struct ruling *r)
+{
+    if (r->step == RULING_COUNT_CALL)
+        r->step = RULING_DONE;
+    else if (r->step != RULING_READ_LOCK || ++r->locks_read >= r->facts.phones)
+        r->step++;
+}
+
+const struct msg_request *ruling_next(struct ruling *r)
+{
+    while (r->step != RULING_DONE && !step_applies(r))
+        advance(r);
+    build_request(r);
+    return r->step != RULING_DONE ? &r->request : NULL;
+}
+
+/* ---- responses ---- */
+
+/* Returns `at_max` if the count has reached its maximum. A node that has no space for another
+ * key also denies it, which says nothing about the phone. */
+static enum refusal_cause cause_of_count(const struct msg_response *response,
+                                         enum refusal_cause at_max)
+{
+    if (response->status != STATUS_DENIED)
+        return CAUSE_NONE;
+    return response->refusal == REFUSAL_KEY_LIMIT ||
+                   response->refusal == REFUSAL_COUNTER_LIMIT
+               ? CAUSE_UNAVAILABLE
+               : at_max;
+}
+
+static enum refusal_cause cause_of(const struct ruling *r,
+                                   const struct msg_response *response)
+{
+    const bool succeeded = status_has_number(response->status);
+
+    switch (r->step) {
+    case RULING_READ_LOCK:
+        return phone_lock_is_set(response) ? CAUSE_LOCKED : CAUSE_NONE;
+    case RULING_FIND_DIALED:
+    case RULING_FIND_SENT:
+        return succeeded && response->text.len > 0 ? CAUSE_BARRED : CAUSE_NONE;
+    case RULING_READ_CALLS:
+        return succeeded && response->total >= r->plan.calls.max ? CAUSE_NO_CALLS
+                                                                 : CAUSE_NONE;
+    case RULING_COUNT_FRAUD:
+        return cause_of_count(response, phone_lock_applies(r->facts.phone[0])
+                                            ? CAUSE_LOCKED
+                                            : CAUSE_FRAUD_CAP);
+    case RULING_COUNT_CALL:
+        return cause_of_count(response, CAUSE_NO_CALLS);
+    case RULING_SET_LOCK:
+    case RULING_DONE:
+        break;
+    }
+    return CAUSE_NONE;
+}
+
+static void report_refusal(const struct ruling *r, const struct msg_response *response)
+{
+    struct refused_call call = {.cause = r->cause,
+                                .phone = r->request.of,
+                                .country = r->facts.country,
+                                .name = {r->request.name, r->request.name_len},
+                                .max = r->cause == CAUSE_NO_CALLS ? r->plan.calls.max
+                                                                  : r->request.max,
+                                .per = r->request.per,
+                                .for_ms = r->request.for_ms};
+
+    if (r->cause == CAUSE_BARRED) {
+        call.phone = r->facts.phone[0];
+        call.entry = (struct msg_text){(const char *)response->page.bytes,
+                                       (uint8_t)response->page.len};
+    }
+    if (r->plan.bills_numbers)
+        call.number = r->facts.dialed;
+    refused_call_report(&call);
+}
+
+void ruling_on_response(struct ruling *r, const struct msg_response *response)
+{
+    struct msg_response unpacked = *response;
+
+    assert(r->step != RULING_DONE);
+    refusal_unpack(r->request.verb, &unpacked);
+    if (r->step == RULING_SET_LOCK)
+        r->has_locked = status_has_number(unpacked.status);
+    else if ((r->cause = cause_of(r, &unpacked)) != CAUSE_NONE)
+        report_refusal(r, &unpacked);
+    advance(r);
+}

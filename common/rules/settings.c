@@ -1,0 +1,277 @@
+#include "common/rules/settings.h"
+
+#include <stdio.h>
+#include <strings.h>
+
+#include "common/conf/value.h"
+#include "common/request/phone_lock.h"
+#include "common/request/verb.h"
+#include "common/text/decimal.h"
+
+const struct rules_setting_spec rules_setting_specs[RULES_SETTINGS] = {
+    [RULES_BARRED] = {"TALLY_BARRED", "barred", "barred numbers"},
+    [RULES_MONTHLY_CALLS] = {"TALLY_MONTHLY_CALLS", "100,201=500,202=unlimited",
+                             "calls a month"},
+    [RULES_MONTHLY_MINUTES] = {"TALLY_MONTHLY_MINUTES", "500,201=2000,202=unlimited",
+                               "minutes a month"},
+    [RULES_PREPAID] = {"TALLY_PREPAID", "201,202", "prepaid extensions"},
+    [RULES_FRAUD_CAP] = {"TALLY_FRAUD_CAP", "10,for=1h,route=3&4", "toll fraud cap"},
+    [RULES_FREE_ROUTES] = {"TALLY_FREE_ROUTES", "4,5", "free routes"},
+    [RULES_BILL_NUMBERS] = {"TALLY_BILL_NUMBERS", "yes", "dialed numbers on bills"},
+};
+
+enum { MAXIMUM_MAX = 999999999, WINDOW_MIN_MS = 1000 };
+/* The window must be shorter than the period that stores a lock. */
+#define WINDOW_MAX_MS (UINT64_C(999) * 24 * 60 * 60 * 1000)
+
+/* ---- words ---- */
+
+static bool is_padding(char c)
+{
+    return (unsigned char)c <= ' ' || c == '"';
+}
+
+static struct slice unpadded(struct slice text)
+{
+    while (text.len > 0 && is_padding(text.at[0]))
+        text = slice_from(text, 1);
+    while (text.len > 0 && is_padding(text.at[text.len - 1]))
+        text.len--;
+    return text;
+}
+
+/* Returns the length of the name of a phone or route with which the text begins. */
+static size_t name_length(struct slice text)
+{
+    size_t len = 0;
+
+    while (len < text.len &&
+           (name_valid(text.at + len, 1) || (unsigned char)text.at[len] >= 0x80 ||
+            slice_has_any((struct slice){text.at + len, 1}, "#*+@")))
+        len++;
+    return len;
+}
+
+/* Passes a name to the query's callback. Returns true if it is the wanted one. */
+static bool visit_name(const struct rules_query *query, struct slice name,
+                       struct slice wanted)
+{
+    if (query->on_name != NULL)
+        query->on_name(query->owner, name);
+    return name.len == wanted.len && strncasecmp(name.at, wanted.at, name.len) == 0;
+}
+
+static bool is_yes(struct slice word)
+{
+    return slice_equals(word, "yes") || slice_equals(word, "true") ||
+           slice_equals(word, "on");
+}
+
+static bool is_no(struct slice word)
+{
+    return slice_equals(word, "no") || slice_equals(word, "false") ||
+           slice_equals(word, "off");
+}
+
+/* KEY=VALUE, or only VALUE. */
+struct entry {
+    struct slice key, value;
+    bool has_key;
+};
+
+/* Removes the next entry of a comma-separated list from *rest. Returns false at the end. */
+static bool take_entry(struct slice *rest, struct entry *entry)
+{
+    struct slice text = {0};
+    size_t equals;
+
+    while (text.len == 0) {
+        const size_t comma = slice_find(*rest, ",");
+
+        if (rest->len == 0)
+            return false;
+        text = unpadded((struct slice){rest->at, comma});
+        *rest = slice_from(*rest, comma + (comma < rest->len));
+    }
+    equals = slice_find(text, "=");
+    *entry = (struct entry){.value = text, .has_key = equals < text.len};
+    if (entry->has_key) {
+        entry->key = unpadded((struct slice){text.at, equals});
+        entry->value = unpadded(slice_from(text, equals + 1));
+    }
+    return true;
+}
+
+/* Returns the only word of a value, or an empty slice if it has anything else. */
+static struct slice only_word(struct slice value)
+{
+    struct entry first, second;
+
+    if (!take_entry(&value, &first) || first.has_key || take_entry(&value, &second))
+        return (struct slice){"", 0};
+    return first.value;
+}
+
+/* ---- lists of names ---- */
+
+/* Sets *found if the list has the wanted name, even if the list is invalid. */
+static bool parse_names(struct slice list, const struct rules_query *query,
+                        struct slice wanted, bool *found)
+{
+    /* These words would be valid names, but are meant as a switch. */
+    bool valid = !is_yes(list) && !is_no(list) && !slice_equals(list, "all") &&
+                 !slice_equals(list, "*");
+    bool has_name = false;
+
+    while (list.len > 0) {
+        const struct slice name = {list.at, name_length(list)};
+
+        if (name.len == 0) {
+            valid = valid && (is_padding(*list.at) || *list.at == ',' || *list.at == '&');
+            list = slice_from(list, 1);
+            continue;
+        }
+        has_name = true;
+        *found |= visit_name(query, name, wanted);
+        list = slice_from(list, name.len);
+    }
+    return valid && has_name;
+}
+
+/* ---- monthly allowances ---- */
+
+static bool parse_maximum(struct slice text, struct rules_allowance *allowance)
+{
+    uint64_t max = 0;
+
+    allowance->has_max = decimal_parse(text.at, text.len, MAXIMUM_MAX, &max);
+    allowance->max = (int64_t)max;
+    return allowance->has_max;
+}
+
+/* In 201=1,500, the comma groups thousands. Taking 500 for the default would leave 201 with 1. */
+static bool continues_number(struct slice before, struct slice value)
+{
+    return before.len > 0 && value.len == 3 && value.at == before.at + before.len + 1 &&
+           (before.len < 3 || value.at[0] == '0') && before.at[0] != '0';
+}
+
+static bool parse_monthly(struct slice list, const struct rules_query *query,
+                          struct rules_allowance *result)
+{
+    struct rules_allowance common = {0}, own = {0};
+    struct slice before = {0};
+
+    for (struct entry entry; take_entry(&list, &entry); before = entry.value) {
+        struct rules_allowance allowance = {.counts = true};
+
+        if (!slice_equals(entry.value, "unlimited") &&
+            !parse_maximum(entry.value, &allowance))
+            return false;
+        if (!entry.has_key) {
+            if (common.counts || continues_number(before, entry.value))
+                return false;
+            common = allowance;
+        } else if (entry.key.len == 0 || name_length(entry.key) < entry.key.len) {
+            return false;
+        } else if (visit_name(query, entry.key, query->phone)) {
+            own = allowance;
+        }
+    }
+    *result = own.counts ? own : common;
+    /* Calls without a phone share one key, so no maximum applies to them. */
+    result->has_max &= !slice_equals(query->phone, PHONE_NONE);
+    return before.len > 0;
+}
+
+/* ---- the fraud cap ---- */
+
+static bool parse_window(struct slice text, uint64_t *ms)
+{
+    char word[sizeof "99999999999ms"];
+
+    if (text.len >= sizeof word || name_length(text) < text.len ||
+        verb_looks_like_months(text.at, text.len))
+        return false;
+    snprintf(word, sizeof word, "%.*s", (int)text.len, text.at);
+    return value_duration_parse(word, ms) == ERR_OK && *ms >= WINDOW_MIN_MS &&
+           *ms <= WINDOW_MAX_MS;
+}
+
+static bool parse_fraud_cap(struct slice list, const struct rules_query *query,
+                            struct rules_plan *plan)
+{
+    struct rules_allowance cap = {0};
+    uint64_t window_ms = 0;
+    bool has_routes = false, in_routes = false, valid = true;
+
+    for (struct entry entry; valid && take_entry(&list, &entry);) {
+        /* Once the maximum is known, route=3,4 is route=3&4. */
+        in_routes = entry.has_key ? slice_equals(entry.key, "route") ||
+                                        slice_equals(entry.key, "routes")
+                                  : in_routes && cap.has_max;
+        has_routes |= in_routes;
+        if (in_routes)
+            valid = parse_names(entry.value, query, query->route, &cap.counts);
+        else if (!entry.has_key || slice_equals(entry.key, "max"))
+            valid = !cap.has_max && parse_maximum(entry.value, &cap);
+        else
+            valid = slice_equals(entry.key, "for") && window_ms == 0 &&
+                    parse_window(entry.value, &window_ms);
+    }
+    if (!valid || !cap.has_max || window_ms == 0)
+        return false;
+    cap.counts |= !has_routes;
+    plan->fraud_cap = cap;
+    plan->fraud_window_ms = window_ms;
+    return true;
+}
+
+/* ---- settings ---- */
+
+static bool parse_barred(struct slice name, struct rules_plan *plan)
+{
+    if (!name_valid(name.at, name.len))
+        return false;
+    snprintf(plan->barred, sizeof plan->barred, "%.*s", (int)name.len, name.at);
+    return true;
+}
+
+static bool parse_switch(struct slice word, bool *on)
+{
+    *on = is_yes(word) || slice_equals(word, "1");
+    return *on || is_no(word) || slice_equals(word, "0");
+}
+
+bool rules_setting_is_empty(struct slice value)
+{
+    return unpadded(value).len == 0;
+}
+
+bool rules_setting_parse(enum rules_setting setting, struct slice value,
+                         const struct rules_query *query, struct rules_plan *plan)
+{
+    value = unpadded(value);
+    if (value.len == 0)
+        return true;
+    switch (setting) {
+    case RULES_BARRED:
+        return parse_barred(only_word(value), plan);
+    case RULES_MONTHLY_CALLS:
+        return parse_monthly(value, query, &plan->calls);
+    case RULES_MONTHLY_MINUTES:
+        return parse_monthly(value, query, &plan->minutes);
+    case RULES_PREPAID:
+        return parse_names(value, query, query->phone, &plan->prepaid);
+    case RULES_FRAUD_CAP:
+        plan->checks_locks = true;
+        return parse_fraud_cap(value, query, plan);
+    case RULES_FREE_ROUTES:
+        return parse_names(value, query, query->route, &plan->is_free);
+    case RULES_BILL_NUMBERS:
+        return parse_switch(only_word(value), &plan->bills_numbers);
+    case RULES_SETTINGS:
+        break;
+    }
+    return false;
+}

@@ -1,0 +1,60 @@
+/* common/rules/settings.h: Parses the settings of the outbound rules, which are Asterisk
+ * variables such as TALLY_PREPAID=201,202 (deploy/docs/outbound-rules.md). No I/O.
+ *
+ * A worker parses them for each call, and keeps only what applies to that call. tallyctl
+ * doctor uses the same parser. Quotes, spaces around an entry and empty entries are
+ * ignored. Names of phones and routes match whole, in any case. */
+#ifndef COMMON_RULES_SETTINGS_H
+#define COMMON_RULES_SETTINGS_H
+#include "common/text/name.h"
+#include "common/text/slice.h"
+
+enum rules_setting {
+    RULES_BARRED,
+    RULES_MONTHLY_CALLS,
+    RULES_MONTHLY_MINUTES,
+    RULES_PREPAID,
+    RULES_FRAUD_CAP,
+    /* The remaining settings modify the rules above, and do nothing by themselves. */
+    RULES_FREE_ROUTES,
+    RULES_BILL_NUMBERS,
+    RULES_SETTINGS
+};
+
+struct rules_setting_spec {
+    const char *variable, *example, *title;
+};
+extern const struct rules_setting_spec rules_setting_specs[RULES_SETTINGS];
+
+/* Asterisk expands a line of the dialplan to at most 4095 bytes, including the setting. */
+enum { RULES_VALUE_MAX = 3900 };
+
+struct rules_allowance {
+    bool counts, has_max;
+    int64_t max;
+};
+
+/* What the settings mean for one phone on one route. All zero means that no rule applies. */
+struct rules_plan {
+    char barred[NAME_MAX_BYTES + 1]; /* the name of the list, or "" */
+    struct rules_allowance calls, minutes, fraud_cap;
+    uint64_t fraud_window_ms;
+    bool prepaid, checks_locks, is_free, bills_numbers;
+};
+
+struct rules_query {
+    struct slice phone, route; /* either may be empty */
+    /* Called for each phone or route that a setting names; may be NULL. */
+    void (*on_name)(void *owner, struct slice name);
+    void *owner;
+};
+
+/* Returns true if the value turns its setting off. */
+bool rules_setting_is_empty(struct slice value);
+
+/* Adds a setting to *plan. Returns false if the value is invalid. It then has no effect,
+ * except that a fraud cap keeps locks in force, and the valid names of a list apply. */
+bool rules_setting_parse(enum rules_setting setting, struct slice value,
+                         const struct rules_query *query, struct rules_plan *plan);
+
+#endif

@@ -1,0 +1,46 @@
+/* replica/ctl/cmd/doctor/rules_dialplan.h: Checks that the dialplan applies the outbound rules,
+ * and has the routes and phones that their settings name. Findings go under RULES_CHECK. */
+#ifndef REPLICA_CTL_CMD_DOCTOR_RULES_DIALPLAN_H
+#define REPLICA_CTL_CMD_DOCTOR_RULES_DIALPLAN_H
+#include "common/rules/settings.h"
+#include "replica/ctl/cmd/doctor/freepbx.h"
+
+#define RULES_CHECK "rules"
+
+/* Why a part of the rules has no effect. Both strings are static, and NULL if it works. */
+struct rules_obstacle {
+    const char *cause, *remedy;
+};
+
+struct rules_route {
+    bool exists, is_emergency, is_intra_company;
+};
+
+/* ---- rules_on_freepbx.c ---- */
+
+bool freepbx_is_present(struct dialplan_console *console,
+                        const struct doctor_trunks *trunks);
+/* Returns what keeps calls from reaching the rules. */
+struct rules_obstacle freepbx_check_hook(struct dialplan_console *console,
+                                         const struct doctor_trunks *trunks);
+/* Returns what keeps an answered trunk from running tally-answered. With `for_locks`, it must run
+ * for calls without minutes too. */
+struct rules_obstacle freepbx_check_answer(struct dialplan_console *console,
+                                           bool for_locks);
+struct rules_route freepbx_find_route(struct dialplan_console *console, struct slice id);
+bool freepbx_has_extension(struct dialplan_console *console, struct slice extension);
+/* Warns about each Intra-Company route that the value of TALLY_FREE_ROUTES does not name. */
+void freepbx_suggest_free_routes(struct doctor *d, struct dialplan_console *console,
+                                 struct slice free_routes);
+
+/* ---- rules_on_asterisk.c: `dialplan` is the output of "dialplan show" ---- */
+
+struct asterisk_routes {
+    bool any;           /* an extension calls tally-rules */
+    bool lacks_answer;  /* one of those has a Dial(), but no U(tally-answered) */
+    bool has_emergency; /* one of those sets TALLY_EMERGENCY */
+    bool may_have_name; /* one of those passes `name`, or a variable, as the route */
+};
+struct asterisk_routes asterisk_find_routes(const char *dialplan, struct slice name);
+
+#endif

@@ -1,0 +1,87 @@
+/* replica/ctl/cmd/doctor/rules_on_asterisk.c: Finds the extensions that call tally-rules in a
+ * dialplan that the administrator wrote. What depends on a variable is assumed to be right.
+ * Source of the listing's format: Asterisk main/pbx.c, show_dialplan_helper(). */
+#include "replica/ctl/cmd/doctor/rules_dialplan.h"
+
+#define RULES_CALL "tally-rules,s,1("
+
+struct extension {
+    bool calls_rules, dials, may_run_answer, is_emergency;
+};
+
+/* Returns what follows `word` in the text. `at` is NULL if the text lacks the word. */
+static struct slice after(struct slice text, const char *word)
+{
+    const char *found = memmem(text.at, text.len, word, strlen(word));
+
+    return found != NULL ? slice_from(text, (size_t)(found - text.at) + strlen(word))
+                         : (struct slice){0};
+}
+
+/* Returns one argument of a list that ends at an unmatched parenthesis, or an empty text. */
+static struct slice argument(struct slice list, unsigned index)
+{
+    size_t start = 0, depth = 0;
+
+    for (size_t i = 0; i < list.len; i++) {
+        const char c = list.at[i];
+
+        if (depth == 0 && (c == ',' || c == ')')) {
+            if (index-- == 0)
+                return slice_trim((struct slice){list.at + start, i - start});
+            if (c == ')')
+                break;
+            start = i + 1;
+        } else if (c == '(') {
+            depth++;
+        } else if (c == ')') {
+            depth--;
+        }
+    }
+    return (struct slice){"", 0};
+}
+
+static bool may_be(struct slice text, struct slice name)
+{
+    return slice_has_any(text, "$") || (name.len > 0 && text.len == name.len &&
+                                        strncasecmp(text.at, name.at, name.len) == 0);
+}
+
+static void read_priority(struct slice line, struct extension *e)
+{
+    enum { DIAL_OPTIONS = 2 };
+    const struct slice dial = after(line, ". Dial("),
+                       options = argument(dial, DIAL_OPTIONS);
+
+    e->is_emergency |= after(line, "Set(__TALLY_EMERGENCY=1").at != NULL &&
+                       after(line, "ExecIf(").at == NULL;
+    if (e->calls_rules && dial.at != NULL) {
+        e->dials = true;
+        e->may_run_answer |=
+            slice_has_any(options, "$") || after(options, "U(tally-answered").at != NULL;
+    }
+}
+
+struct asterisk_routes asterisk_find_routes(const char *dialplan, struct slice name)
+{
+    struct asterisk_routes routes = {0};
+    struct extension e = {0};
+
+    for (const char *at = dialplan; *at != '\0';) {
+        const struct slice line = {at, strcspn(at, "\n")}, call = after(line, RULES_CALL);
+
+        if (call.at != NULL) {
+            routes.any = e.calls_rules = true;
+            routes.may_have_name |= may_be(argument(call, 1), name);
+        }
+        read_priority(line, &e);
+        at = next_line(at);
+        /* An extension begins with its quoted name. */
+        if (*at == '\0' || at[strspn(at, " ")] == '\'') {
+            routes.lacks_answer |= e.dials && !e.may_run_answer;
+            routes.has_emergency |= e.calls_rules && e.is_emergency;
+            e = (struct extension){0};
+        }
+    }
+    return routes;
+}

@@ -1,0 +1,238 @@
+#include "server/call/rules_request.h"
+
+#include <inttypes.h>
+#include <stdio.h>
+
+#include "common/request/key.h"
+#include "common/request/phone_lock.h"
+#include "common/request/warning.h"
+#include "common/rules/ruling.h"
+#include "server/call/last_error_text.h"
+
+enum { TEXT_SIZE = RULING_PHONES_MAX * (OF_MAX_BYTES + 1) };
+
+struct rules_request {
+    struct ruling ruling;
+    struct rules_query query;
+    enum rules_setting unread; /* the first setting that has not been read */
+    bool reads_singly, has_warned;
+    char text[TEXT_SIZE]; /* the current expression, warning or result */
+};
+
+/* ---- arguments ---- */
+
+/* Returns the value of the first argument that begins with `prefix`, or an empty one. */
+static struct slice find_argument(const struct agi_env *env, const char *prefix)
+{
+    for (size_t i = 0; i < env->args; i++) {
+        const struct slice argument = {env->arg[i].at, env->arg[i].len};
+
+        if (slice_starts_with(argument, prefix))
+            return slice_trim(slice_from(argument, strlen(prefix)));
+    }
+    return (struct slice){"", 0};
+}
+
+/* Returns an empty key for an invalid text. A long one is cut, so that the rules still apply. */
+static struct msg_text to_key(struct slice text)
+{
+    const size_t len = text_cut(text.at, text.len, OF_MAX_BYTES);
+
+    return (struct msg_text){text.at, key_check(text.at, len) == NULL ? (uint8_t)len : 0};
+}
+
+static void add_phone(struct ruling_facts *facts, struct slice name)
+{
+    const struct msg_text key = to_key(slice_trim(name));
+
+    for (size_t i = 0; i < facts->phones; i++)
+        if (name_compare(facts->phone[i].bytes, facts->phone[i].len, key.bytes,
+                         key.len) == 0)
+            return;
+    if (key.len > 0 && facts->phones < RULING_PHONES_MAX)
+        facts->phone[facts->phones++] = key;
+}
+
+static bool is_check(const struct call *call)
+{
+    return call->script == &rules_check_request.script;
+}
+
+static bool parse(struct call *call, void *state, const struct agi_env *env)
+{
+    struct rules_request *r = state;
+    struct ruling_facts *facts = &r->ruling.facts;
+
+    r->query.phone = find_argument(env, "phone=");
+    r->query.route = find_argument(env, "route=");
+    add_phone(facts, r->query.phone);
+    if (facts->phones == 0) {
+        call_error_set(call, "%s needs phone= with the name of a phone",
+                       call->script->name);
+        return false;
+    }
+    for (struct slice rest = find_argument(env, "others="); rest.len > 0;) {
+        const size_t len = slice_find(rest, "&");
+
+        add_phone(facts, (struct slice){rest.at, len});
+        rest = slice_from(rest, len + (len < rest.len));
+    }
+    facts->dialed = to_key(find_argument(env, "dialed="));
+    facts->sent = to_key(find_argument(env, "sent="));
+    facts->country = call->limits->country;
+    r->ruling.step = is_check(call) ? RULING_CHECK : RULING_CHARGE;
+    return true;
+}
+
+/* ---- settings ---- */
+
+/* Returns the expression for the next setting, or for all of them with | after each. */
+static const char *settings_expression(struct rules_request *r)
+{
+    size_t len = 0;
+
+    if (r->reads_singly) {
+        snprintf(r->text, sizeof r->text, "${%s}",
+                 rules_setting_specs[r->unread].variable);
+        return r->text;
+    }
+    for (enum rules_setting s = 0; s < RULES_SETTINGS; s++)
+        len += (size_t)snprintf(r->text + len, sizeof r->text - len, "${%s}|",
+                                rules_setting_specs[s].variable);
+    return r->text;
+}
+
+static void apply_setting(struct rules_request *r, struct slice value)
+{
+    const struct rules_setting_spec *spec = &rules_setting_specs[r->unread];
+
+    if (!rules_setting_parse(r->unread++, value, &r->query, &r->ruling.plan))
+        warning_report(
+            WARNING_IGNORED, spec->variable, strlen(spec->variable),
+            "this setting in Asterisk's dialplan is invalid: write it like %s, and run tallyctl doctor on that machine",
+            spec->example);
+    else if (value.len > RULES_VALUE_MAX)
+        warning_report(WARNING_IGNORED, spec->variable, strlen(spec->variable),
+                       "Asterisk may truncate this setting: shorten it to %d bytes",
+                       RULES_VALUE_MAX);
+}
+
+/* Returns false if a setting contains |, or if Asterisk has truncated the result, as version 16
+ * does at 4,095 bytes. */
+static bool has_all_settings(struct slice values)
+{
+    size_t bars = 0;
+
+    for (size_t i = 0; i < values.len; i++)
+        bars += values.at[i] == '|';
+    return bars == RULES_SETTINGS && values.at[values.len - 1] == '|';
+}
+
+static void on_value(struct call *call, void *state, const struct agi_text *value)
+{
+    struct rules_request *r = state;
+    struct slice rest = {value->at, value->len};
+
+    (void)call;
+    if (r->reads_singly) {
+        apply_setting(r, rest);
+        return;
+    }
+    r->reads_singly = !has_all_settings(rest);
+    while (!r->reads_singly && rest.len > 0) {
+        const size_t len = slice_find(rest, "|");
+
+        apply_setting(r, (struct slice){rest.at, len});
+        rest = slice_from(rest, len + 1);
+    }
+}
+
+/* ---- results ---- */
+
+static void set_lock(struct call *call, struct rules_request *r)
+{
+    const struct ruling_facts *facts = &r->ruling.facts;
+    size_t len = 0;
+
+    for (size_t i = 0; i < facts->phones; i++)
+        if (phone_lock_applies(facts->phone[i]))
+            len += (size_t)snprintf(r->text + len, sizeof r->text - len, "%s%.*s",
+                                    len > 0 ? "&" : "", facts->phone[i].len,
+                                    facts->phone[i].bytes);
+    if (len > 0)
+        internal_request_set(call, "_TALLY_LOCK", r->text);
+}
+
+static void set_meters(struct call *call, struct rules_request *r)
+{
+    const struct rules_plan *plan = &r->ruling.plan;
+
+    if (plan->minutes.counts) {
+        snprintf(r->text, sizeof r->text, "per=month,max=%" PRId64, plan->minutes.max);
+        internal_request_set(call, "TALLY_MONTHLY",
+                             plan->minutes.has_max ? r->text : "per=month");
+    }
+    if (plan->prepaid)
+        internal_request_set(call, "TALLY_CREDIT", "1");
+    if (plan->bills_numbers)
+        internal_request_set(call, "TALLY_ITEMIZED", "1");
+}
+
+static void set_results(struct call *call, struct rules_request *r)
+{
+    const struct ruling *ruling = &r->ruling;
+    const bool allowed = ruling->cause == CAUSE_NONE;
+
+    internal_request_set(call, "TALLY_RULING",
+                         allowed ? "allowed" : refusal_cause_name(ruling->cause));
+    if (!allowed || !is_check(call))
+        return;
+    if (ruling->plan.checks_locks)
+        set_lock(call, r);
+    if (!ruling->plan.is_free)
+        set_meters(call, r);
+    if (!ruling_needs_charge(&ruling->plan))
+        internal_request_set(call, "TALLY_COUNTED", "1");
+}
+
+/* ---- the state machine ---- */
+
+static struct internal_action next(struct call *call, void *state, int64_t unix_s)
+{
+    struct rules_request *r = state;
+    const struct msg_text *payer = &r->ruling.facts.phone[0];
+    const struct msg_request *request;
+
+    (void)unix_s;
+    if (r->unread < RULES_SETTINGS)
+        return (struct internal_action){.expression = settings_expression(r)};
+    if ((request = ruling_next(&r->ruling)) != NULL)
+        return (struct internal_action){.request = request};
+    if (r->ruling.has_locked && !r->has_warned) {
+        r->has_warned = true;
+        snprintf(r->text, sizeof r->text,
+                 "Tally: extension %.*s has exceeded TALLY_FRAUD_CAP and is locked",
+                 payer->len, payer->bytes);
+        return (struct internal_action){.warning = r->text};
+    }
+    set_results(call, r);
+    return (struct internal_action){0};
+}
+
+static void on_response(struct call *call, void *state,
+                        const struct msg_response *response)
+{
+    struct rules_request *r = state;
+
+    (void)call;
+    ruling_on_response(&r->ruling, response);
+}
+
+#define RULES_REQUEST(path)                                                            \
+    {                                                                                  \
+        .script = {.name = (path)}, .state_size = sizeof(struct rules_request),        \
+        .parse = parse, .next = next, .on_response = on_response, .on_value = on_value \
+    }
+
+const struct internal_request_type rules_check_request = RULES_REQUEST("@check");
+const struct internal_request_type rules_charge_request = RULES_REQUEST("@charge");

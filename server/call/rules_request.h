@@ -1,0 +1,22 @@
+/* server/call/rules_request.h: The requests with which the include files apply the outbound
+ * rules (common/rules/ruling.h). No I/O.
+ *
+ *     @check,phone=PAYER,others=PHONE&PHONE,route=ROUTE,dialed=NUMBER,sent=NUMBER
+ *     @charge,phone=PAYER,route=ROUTE,dialed=NUMBER
+ *
+ * Only phone= is required. Unknown arguments are ignored, so that later include files can add
+ * some. Both requests read the settings from the channel, and set TALLY_RULING to `allowed` or
+ * to the cause of the refusal. If @check allows the call, it also sets those of these that apply:
+ *
+ *     _TALLY_LOCK      the phones whose lock ends the call, joined by &
+ *     TALLY_MONTHLY    the options of the meter for monthly minutes
+ *     TALLY_CREDIT     1 if the call needs prepaid credit
+ *     TALLY_ITEMIZED   1 if the meters store the dialed number
+ *     TALLY_COUNTED    1 if @charge has nothing to count */
+#ifndef SERVER_CALL_RULES_REQUEST_H
+#define SERVER_CALL_RULES_REQUEST_H
+#include "server/call/internal_request.h"
+
+extern const struct internal_request_type rules_check_request, rules_charge_request;
+
+#endif

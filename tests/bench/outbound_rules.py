@@ -1,0 +1,83 @@
+"""What a SIP call with all five outbound rules costs Asterisk, beside the include files of 0.5.0.
+
+Both use today's node, and the tests' dialplan with the structure of FreePBX 17. One AMI client receives all events."""
+
+import collections
+import contextlib
+import os
+import time
+
+import real_asterisk
+from figures import Report, Series
+from processes import Failed, cpu_seconds
+from rivals import Measured, new_folder
+from support.asterisk.freepbx_office import FreepbxOffice
+from support.asterisk.include_files import released
+from support.asterisk.metered_office import number_on, reported
+from support.asterisk.pbx import BASE_INCLUDE, FREEPBX_INCLUDE, OVERRIDE_INCLUDE, write
+from support.asterisk.softphones import OK
+from support.releases import WITH_MINUTES
+
+PHONES = [str(phone) for phone in range(120, 140)]
+RULES = {"TALLY_BARRED": "barred", "TALLY_MONTHLY_CALLS": "9000,201=5", "TALLY_MONTHLY_MINUTES": "9000,201=5",
+         "TALLY_PREPAID": ",".join(PHONES), "TALLY_FRAUD_CAP": "9000,for=1h"}
+NEW, OLD = "today's include files", "the include files of 0.5.0"
+FILES = {NEW: {}, OLD: {"includes": [released(WITH_MINUTES, name) for name in (BASE_INCLUDE, FREEPBX_INCLUDE)],
+                        "override": released(WITH_MINUTES, OVERRIDE_INCLUDE)}}
+CPU, STEPS, REQUESTS = "Asterisk's CPU time", "dialplan steps", "requests"
+PAUSE_SECONDS = 0.05  # The phones do not repeat an INVITE that Asterisk ignores while its event queues are long.
+GUARD_SECONDS = 5.5  # A guard outlasts its call by up to 5 s.
+
+
+class SilentOffice(FreepbxOffice):
+    audio = False
+
+
+def measure(office: FreepbxOffice) -> dict[str, float]:
+    """Let every phone make one call. Return the costs per call, with the CPU time in ms."""
+    office.clear_events()
+    used, calls = cpu_seconds([office.pbx.pid]), []
+    for phone in PHONES:
+        calls.append(office[phone].call(number_on(0)))
+        if calls[-1].result() != OK:
+            raise Failed(f"a call got {calls[-1].status}\n{office.pbx.log()[-1000:]}")
+        time.sleep(PAUSE_SECONDS)
+    for call in calls:
+        call.hang_up()
+        time.sleep(PAUSE_SECONDS)
+    time.sleep(GUARD_SECONDS)
+    office.wait_idle()
+    used = cpu_seconds([office.pbx.pid]) - used
+    office.pbx.flush_events()
+    steps = [event["Application"] for event in office.ami.find("Newexten")
+             if event["Context"] not in ("tally-watch", "sentinel")]
+    costs = {CPU: 1000 * used, STEPS: len(steps), REQUESTS: steps.count("AGI")}
+    return {name: cost / len(PHONES) for name, cost in costs.items()}
+
+
+def outbound_rules(report: Report, settings) -> None:
+    if why := real_asterisk.missing():
+        report.note(f"rows for the outbound rules are left out: {why}")
+        return
+    os.environ["ASTERISK_DIR"] = real_asterisk.CHROOT
+    costs = collections.defaultdict(Series)
+    with (contextlib.closing(Measured(new_folder("rules"), scripts="").start()) as node,
+          contextlib.closing(SilentOffice(17)) as office):
+        write(office.pbx.folder, cli="", logger="[logfiles]\nfull => warning,error,verbose(0)\n")
+        office.start().ami.action("Events", EventMask="on")
+        for phone in PHONES:
+            node.ctl("add", "prepaid", "-10000", "--of", phone, "--reason", "payment")
+        office.use(node)
+        measure(office)  # The first calls start threads and fill caches.
+        for number in range(settings.rounds):
+            report.say(f"calls with outbound rules, round {number + 1} of {settings.rounds}")
+            for files in list(FILES)[::-1 if number % 2 else 1]:
+                office.use(node, **FILES[files], **RULES)
+                for name, cost in measure(office).items():
+                    costs[name, files].add(cost)
+        for quota in "outbound", "toll-fraud", "minutes", "prepaid":
+            if (totals := reported(node, quota)) != dict.fromkeys(PHONES, len(FILES) * settings.rounds):
+                raise Failed(f"{quota} has not counted each call once: {totals}")
+    report.row("rules", f"a call with five rules: {CPU}", costs[CPU, NEW], costs[CPU, OLD], OLD, "0.90 or less", "ms")
+    for name in STEPS, REQUESTS:
+        report.row("rules", f"a call with five rules: {name}", costs[name, NEW], costs[name, OLD], OLD)

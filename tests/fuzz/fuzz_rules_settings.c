@@ -1,0 +1,40 @@
+/* tests/fuzz/fuzz_rules_settings.c: Parses the input as each setting of the outbound rules. A value
+ * must be valid for every call or for none, or tallyctl doctor and the workers would disagree. */
+#include <assert.h>
+
+#include "common/rules/settings.h"
+
+int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
+
+static void keep_name(void *owner, struct slice name)
+{
+    assert(name.len > 0 && !slice_has_any(name, " \",=&\n"));
+    *(struct slice *)owner = name;
+}
+
+static void check_setting(enum rules_setting s, struct slice value)
+{
+    struct rules_plan anyone = {0}, plan = {0};
+    struct slice name = {0};
+    const bool valid = rules_setting_parse(
+        s, value, &(struct rules_query){.on_name = keep_name, .owner = &name}, &anyone);
+    const bool valid_for_name = rules_setting_parse(
+        s, value, &(struct rules_query){.phone = name, .route = name}, &plan);
+    const bool counts = plan.calls.counts || plan.minutes.counts || plan.fraud_cap.counts;
+
+    assert(valid == valid_for_name);
+    assert(valid || (!counts && plan.barred[0] == '\0' && !plan.bills_numbers));
+    assert(!valid || name.len == 0 || counts || plan.prepaid || plan.is_free);
+    assert(!anyone.prepaid && !anyone.is_free);
+    assert(plan.checks_locks == (s == RULES_FRAUD_CAP && !rules_setting_is_empty(value)));
+    assert(!plan.fraud_cap.counts ||
+           (plan.fraud_cap.has_max && plan.fraud_window_ms > 0));
+    assert(plan.barred[0] == '\0' || name_valid(plan.barred, strlen(plan.barred)));
+}
+
+int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
+{
+    for (enum rules_setting s = 0; s < RULES_SETTINGS; s++)
+        check_setting(s, (struct slice){(const char *)data, size});
+    return 0;
+}

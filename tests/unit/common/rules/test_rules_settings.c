@@ -1,0 +1,117 @@
+/* tests/unit/common/rules/test_rules_settings.c: What each setting of the outbound rules means
+ * for one phone or route. */
+#include <criterion/criterion.h>
+
+#include "common/rules/settings.h"
+
+static struct rules_plan plan;
+
+/* `name` is both the phone and the route. */
+static bool parse(enum rules_setting setting, const char *value, const char *name)
+{
+    const struct rules_query query = {.phone = {name, strlen(name)},
+                                      .route = {name, strlen(name)}};
+
+    plan = (struct rules_plan){0};
+    return rules_setting_parse(setting, (struct slice){value, strlen(value)}, &query,
+                               &plan);
+}
+
+Test(rules_settings, every_example_and_every_empty_value_is_valid)
+{
+    for (enum rules_setting s = 0; s < RULES_SETTINGS; s++) {
+        cr_expect(parse(s, rules_setting_specs[s].example, "201"));
+        cr_expect(parse(s, " \"\" ", "201") && !plan.checks_locks);
+    }
+}
+
+Test(rules_settings, a_phone_gets_its_last_entry_or_else_the_default)
+{
+    enum { UNLIMITED = -1, UNCOUNTED = -2 };
+    static const struct {
+        const char *value, *phone;
+        int64_t max;
+    } cases[] = {
+        {"100,201=500", "201", 500},
+        {"100,201=500", "20", 100},
+        {"100,201=500", "1201", 100},
+        {"201=500,100", "202", 100},
+        {"201=0,100", "202", 100},
+        {"201=5, 100", "202", 100},
+        {"\" 100 ,, 201 = 0 , \"", "201", 0},
+        {"201=1,201=2", "201", 2},
+        {"201=500", "202", UNCOUNTED},
+        {"5,Front-Desk=Unlimited", "front-desk", UNLIMITED},
+        {"5,front-desk=9", "desk", 5},
+        {"0", "no-phone", UNLIMITED},
+    };
+
+    for (size_t i = 0; i < sizeof cases / sizeof *cases; i++) {
+        cr_expect(parse(RULES_MONTHLY_CALLS, cases[i].value, cases[i].phone), "%zu", i);
+        cr_expect_eq(plan.calls.counts, cases[i].max != UNCOUNTED, "%zu", i);
+        cr_expect_eq(plan.calls.has_max, cases[i].max >= 0, "%zu", i);
+        cr_expect(!plan.calls.has_max || plan.calls.max == cases[i].max, "%zu", i);
+    }
+}
+
+Test(rules_settings, an_invalid_allowance_caps_nobody)
+{
+    static const char *const values[] = {
+        "1,000",  "201=1,500", "201=100,000", "1 000", "8h",         "201:5", "5,=3",
+        "5,201=", "-1",        "100 201=5",   ",",     "1000000000", NULL};
+
+    for (const char *const *value = values; *value != NULL; value++)
+        cr_expect(!parse(RULES_MONTHLY_MINUTES, *value, "201") && !plan.minutes.counts,
+                  "%s", *value);
+}
+
+Test(rules_settings, a_list_matches_whole_names_even_if_it_is_invalid)
+{
+    cr_expect(parse(RULES_PREPAID, "200 201&202,", "201") && plan.prepaid);
+    cr_expect(parse(RULES_PREPAID, "room-201,2010,1201,201.a", "201") && !plan.prepaid);
+    cr_expect(!parse(RULES_PREPAID, "PJSIP/201", "201") && plan.prepaid);
+    cr_expect(!parse(RULES_PREPAID, "yes", "201") && !plan.prepaid);
+    cr_expect(parse(RULES_FREE_ROUTES, "4,,5", "") && !plan.is_free);
+}
+
+Test(rules_settings, a_fraud_cap_takes_its_options_in_any_order)
+{
+    static const char *const values[] = {"10,for=1h,route=3&4",
+                                         "10,route=4,for=60m,",
+                                         "route=4,10,for=1h",
+                                         "10,for=1h,route=3,4",
+                                         "for = 1h, max=10, route=4, route=3",
+                                         NULL};
+
+    for (const char *const *value = values; *value != NULL; value++) {
+        cr_expect(parse(RULES_FRAUD_CAP, *value, "4") && plan.fraud_cap.counts, "%s",
+                  *value);
+        cr_expect(plan.fraud_cap.max == 10 && plan.fraud_window_ms == 3600000, "%s",
+                  *value);
+        cr_expect(parse(RULES_FRAUD_CAP, *value, "10") && !plan.fraud_cap.counts &&
+                      plan.checks_locks,
+                  "%s", *value);
+    }
+    cr_expect(parse(RULES_FRAUD_CAP, "0,for=999d", "") && plan.fraud_cap.counts);
+}
+
+Test(rules_settings, an_invalid_fraud_cap_counts_nothing_and_lifts_no_lock)
+{
+    static const char *const values[] = {"10",
+                                         "for=1h",
+                                         "1,000,for=1h",
+                                         "10,for=0s",
+                                         "10,for=3650d",
+                                         "10,for=1M",
+                                         "10,for=1h,for=2h",
+                                         "10,for=1h,route=",
+                                         "10,for=1h,rout=3",
+                                         "off",
+                                         ",",
+                                         NULL};
+
+    for (const char *const *value = values; *value != NULL; value++)
+        cr_expect(!parse(RULES_FRAUD_CAP, *value, "3") && !plan.fraud_cap.counts &&
+                      plan.checks_locks,
+                  "%s", *value);
+}
