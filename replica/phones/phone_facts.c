@@ -7,6 +7,7 @@
 #include "common/request/phone_lock.h"
 #include "common/request/watch.h"
 #include "common/rules/quota_names.h"
+#include "replica/core/limits/call_leases.h"
 #include "replica/core/name_kinds.h"
 #include "replica/core/quotas/quota_internal.h"
 #include "replica/core/request_key.h"
@@ -257,14 +258,83 @@ static void read_slots(const struct phone_scope *scope, const char *limit,
         facts->at_call_limit = older >= last->max;
 }
 
-void phone_facts_read(const struct phone_scope *scope, struct msg_text phone,
-                      struct phone_facts *facts)
+static bool is_same_total(const struct running_call *a, const struct running_call *b)
+{
+    return a->period == b->period && a->name.len == b->name.len &&
+           memcmp(a->name.bytes, b->name.bytes, a->name.len) == 0;
+}
+
+/* A lease names no channel, so it is matched with a call by time. */
+static bool may_have_lease(const struct phone_call *call, uint64_t answered_ms)
+{
+    enum { TOLERANCE_MS = 2000 };
+
+    return call->since_ms <= answered_ms + TOLERANCE_MS &&
+           (!call->is_answered || answered_ms <= call->since_ms + TOLERANCE_MS);
+}
+
+/* A call has a lease for each total that meters it, and may have slots too. owner[i] is the
+ * call of leases[i]. Returns the call of leases[index], or facts->calls if it is new. */
+static size_t find_owner(const struct phone_facts *facts,
+                         const struct running_call *leases, const size_t *owner,
+                         size_t index, uint64_t answered_ms)
+{
+    bool is_taken[PHONE_CALLS_MAX + 1] = {false};
+    size_t found = facts->calls;
+
+    for (size_t i = 0; i < index; i++)
+        is_taken[owner[i]] |= is_same_total(&leases[i], &leases[index]);
+    /* The latest match leaves the earlier slots to calls that were answered earlier. */
+    for (size_t i = 0; i < facts->calls; i++)
+        if (!is_taken[i] && may_have_lease(&facts->call[i], answered_ms) &&
+            (found == facts->calls ||
+             facts->call[i].since_ms > facts->call[found].since_ms))
+            found = i;
+    return found;
+}
+
+static void read_leases(const struct phone_scope *scope, struct phone_facts *facts)
+{
+    const struct msg_text key = {facts->key, (uint8_t)strlen(facts->key)};
+    const uint64_t now_ms = core_wall(scope->core);
+    struct running_call leases[2 * PHONE_CALLS_MAX];
+    size_t owner[sizeof leases / sizeof *leases];
+    const size_t count =
+        call_leases_of_key(scope->core, &key, leases, sizeof leases / sizeof *leases);
+
+    for (size_t i = 0; i < count; i++) {
+        struct phone_call call = {.since_ms =
+                                      now_ms - min_u64(now_ms, leases[i].elapsed_ms)};
+
+        snprintf(call.name, sizeof call.name, "%.*s", leases[i].name.len,
+                 leases[i].name.bytes);
+        owner[i] = scope->may_read(scope->arg, call.name)
+                       ? find_owner(facts, leases, owner, i, call.since_ms)
+                       : PHONE_CALLS_MAX;
+        if (owner[i] == PHONE_CALLS_MAX)
+            continue;
+        if (owner[i] == facts->calls)
+            facts->call[facts->calls++] = call;
+        facts->call[owner[i]].since_ms = call.since_ms;
+        facts->call[owner[i]].is_answered = true;
+    }
+}
+
+void phone_facts_read_totals(const struct phone_scope *scope, struct msg_text phone,
+                             struct phone_facts *facts)
 {
     memset(facts, 0, sizeof *facts);
     refusal_table_key(phone, scope->country, facts->key);
     for (size_t i = 0; i < scope->quotas; i++)
         read_quota(scope, scope->quota[i], phone, facts);
     read_refusals(scope, facts);
+}
+
+void phone_facts_read(const struct phone_scope *scope, struct msg_text phone,
+                      struct phone_facts *facts)
+{
+    phone_facts_read_totals(scope, phone, facts);
     for (size_t i = 0; i < scope->limits; i++)
         read_slots(scope, scope->limit[i], phone, facts);
+    read_leases(scope, facts);
 }

@@ -35,7 +35,8 @@ struct phone_balance {
 struct phone_call {
     char name[NAME_MAX_BYTES + 1];    /* the quota that meters it, or its limit */
     char channel[TEXT_MAX_BYTES + 1]; /* "" if it is unknown */
-    uint64_t since_ms;
+    uint64_t since_ms; /* the time of the answer if `is_answered`, or else of its slot */
+    bool is_answered;
 };
 
 struct phone_facts {
@@ -56,6 +57,9 @@ void phone_scope_fill(struct phone_scope *scope);
 /* `phone` is a valid, nonempty key in any spelling. */
 void phone_facts_read(const struct phone_scope *scope, struct msg_text phone,
                       struct phone_facts *facts);
+/* Reads all but the calls in progress, which take the longest to find. */
+void phone_facts_read_totals(const struct phone_scope *scope, struct msg_text phone,
+                             struct phone_facts *facts);
 
 /* Returns the balance that caused the refusal, or NULL. */
 const struct phone_balance *phone_facts_balance_of(const struct phone_facts *facts,

@@ -101,6 +101,16 @@ choose_balance(const struct phone_facts *facts,
     return best;
 }
 
+static const struct phone_balance *choose_top_up(const struct phone_facts *facts)
+{
+    const struct phone_balance *credit = choose_balance(facts, relevance_as_credit);
+
+    /* Calls without a phone can spend no credit, and have no maximum. */
+    if (strcmp(facts->key, PHONE_NONE) == 0)
+        return NULL;
+    return credit != NULL ? credit : choose_balance(facts, relevance_as_cap);
+}
+
 /* ---- sentences ---- */
 
 /* Returns NULL if the unit is unknown. */
@@ -156,11 +166,8 @@ bool phone_is_unknown(const struct phone_facts *facts)
 struct phone_verdict phone_verdict_of(const struct phone_facts *facts, uint64_t now_ms)
 {
     const struct phone_balance *b = choose_balance(facts, relevance_of);
-    struct phone_verdict v = {.state = "ok",
-                              .top_up = choose_balance(facts, relevance_as_credit)};
+    struct phone_verdict v = {.state = "ok", .top_up = choose_top_up(facts)};
 
-    if (v.top_up == NULL)
-        v.top_up = choose_balance(facts, relevance_as_cap);
     if (facts->locked_ms != 0) {
         v.state = refusal_cause_name(CAUSE_LOCKED);
         append(v.summary, "Locked since ");

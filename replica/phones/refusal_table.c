@@ -9,7 +9,7 @@
 #include "common/ipc/shared_text.h"
 #include "common/ipc/shmem.h"
 #include "common/request/key.h"
-#include "replica/core/quotas/quota_record.h"
+#include "replica/core/quotas/quota_internal.h"
 
 enum {
     BUCKET_SIZE = 16,
@@ -193,9 +193,8 @@ static void store(struct bucket *bucket, const struct label *label,
 
 static uint64_t period_of(const struct refused_call *call)
 {
-    if (call->per >= PER_HOUR && call->per <= PER_MONTH)
-        return QUOTA_CALENDAR + (uint64_t)(call->per - PER_HOUR);
-    return call->for_ms > 0 ? QUOTA_DURATION + call->for_ms : QUOTA_ENDLESS;
+    return quota_named_period(
+        &(struct msg_request){.per = call->per, .for_ms = call->for_ms});
 }
 
 static void record(const struct refused_call *call)

@@ -205,7 +205,7 @@ static json_t *find_refused_totals(struct search *s)
             continue;
         s->scope.quota[0] = r->name;
         s->scope.quotas = 1;
-        phone_facts_read(&s->scope, text_of(r->phone), &facts);
+        phone_facts_read_totals(&s->scope, text_of(r->phone), &facts);
         if (is_latest_of_total(&facts, r) &&
             !add_result(s, phone_json_refused_total(&facts, r)))
             break;
