@@ -15,6 +15,9 @@ unsigned core_name_periods(const struct core *core, const char *name, uint8_t le
 
 /* Returns the union of core_name_periods() over all quotas. It visits every name. */
 unsigned core_quota_periods(const struct core *core);
+/* Returns true if a quota is monthly, or has neither a period nor a positive maximum, as prepaid
+ * credit does. It may visit every name. */
+bool core_has_billed_quota(const struct core *core);
 
 struct name_meaning {
     unsigned kind; /* one enum name_kind, or 0 if the name has no total */

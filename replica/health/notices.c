@@ -3,6 +3,7 @@
 #include <string.h>
 
 #include "replica/dir/history_cut.h"
+#include "replica/health/billing_history.h"
 #include "replica/output/json_get.h"
 #include "replica/output/out.h"
 
@@ -33,6 +34,25 @@ json_t *notice_of_history(const json_t *status)
                      size),
         "raise keep-size or lower keep-time in [log] of tally.conf, and run: systemctl "
         "reload tally");
+}
+
+json_t *notice_of_last_month(const json_t *status, uint64_t now_ms)
+{
+    const struct billing_history billing = billing_history_check(status, now_ms);
+    char rate[CTL_SIZE_SIZE];
+
+    if (billing.settings[0] == '\0')
+        return NULL;
+    ctl_format_size(billing.bytes_per_day, rate);
+    return json_pack(
+        "{s:o, s:o}", "what",
+        json_sprintf(
+            "at %s of log a day, this node will not keep a whole past month of its monthly or prepaid quotas",
+            rate),
+        "do",
+        json_sprintf(
+            "set %s in [log] of tally.conf if you bill from them, and run: systemctl reload tally",
+            billing.settings));
 }
 
 json_t *notice_of_backup(struct last_backup last, uint64_t now_ms)

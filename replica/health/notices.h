@@ -11,6 +11,8 @@
 
 /* Warns if size or free space has cut history short of keep-time. */
 json_t *notice_of_history(const json_t *status);
+/* Warns if the node would delete part of last month before the end of this one. */
+json_t *notice_of_last_month(const json_t *status, uint64_t now_ms);
 /* Warns if the nightly backup is overdue. */
 json_t *notice_of_backup(struct last_backup last, uint64_t now_ms);
 

@@ -421,6 +421,13 @@ bool node_busy(const struct node *node)
            (p->checkpoint_wanted || adoption_in_progress(&node->adoption));
 }
 
+bool node_is_out_of_space(const struct node *node)
+{
+    enum { REQUEST_BYTES = 4096 }; /* more than the core reserves for any one count */
+
+    return node->preallocation.failing && wal_room(node->wal) < REQUEST_BYTES;
+}
+
 bool node_short(const struct node *node)
 {
     return !node->preallocation.failing && wal_room(node->wal) < BLOCK_MAX;

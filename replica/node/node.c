@@ -173,7 +173,7 @@ struct node_history node_history(struct node *node)
         *cache = (struct history_cache){history_start_ms(node->config.disk), oldest,
                                         first_lsn, end_lsn};
     return (struct node_history){cache->start_ms, retention_bytes(node->retention),
-                                 node->config.keep};
+                                 node->config.segment_bytes, node->config.keep};
 }
 
 struct retention_cut node_take_history_cut(struct node *node)

@@ -171,6 +171,8 @@ bool node_busy(const struct node *node);
  * load that outruns the disk: whoever can wait does, until node_maintain() has taken it over. False
  * while the disk is full, which may last. */
 bool node_short(const struct node *node);
+/* Returns true if the disk is full and the log's reserve is used up, so that counts are refused. */
+bool node_is_out_of_space(const struct node *node);
 
 /* Declares that no worker from before node_open() is left, as after a reboot. The slots
  * of their calls are released at once instead of after LEASE_TTL_MS. */
@@ -182,7 +184,7 @@ struct node_clock node_clock(const struct node *node);
 /* The history in the log directory. That in an archive is not included. */
 struct node_history {
     uint64_t start_ms; /* see log/history_start.h */
-    uint64_t retained_bytes;
+    uint64_t retained_bytes, segment_bytes;
     struct retention_limits keep;
 };
 /* Reads from the disk, but only if the oldest segment has changed. */

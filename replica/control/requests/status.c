@@ -17,6 +17,7 @@
 #include "replica/control/warning_table.h"
 #include "replica/core/capacity.h"
 #include "replica/core/final_numbers.h"
+#include "replica/core/name_kinds.h"
 #include "replica/core/peer_rules.h"
 #include "replica/dir/history_cut.h"
 #include "replica/dir/key.h"
@@ -180,12 +181,14 @@ static json_t *status_history(struct node *node)
 {
     const struct node_history h = node_history(node);
 
-    return json_pack("{s:o, s:o, s:o, s:o, s:s?}", "start_ms",
+    return json_pack("{s:o, s:o, s:o, s:o, s:s?, s:o, s:b}", "start_ms",
                      h.start_ms != 0 ? control_json_u64(h.start_ms) : json_null(),
                      "bytes", control_json_u64(h.retained_bytes), "keep_ms",
                      control_json_u64(h.keep.max_age_ms), "keep_bytes",
                      control_json_u64(h.keep.max_bytes), "cut_short",
-                     history_cut_name(history_cut_read(&h.keep, clock_wall_ms())));
+                     history_cut_name(history_cut_read(&h.keep, clock_wall_ms())),
+                     "segment_bytes", control_json_u64(h.segment_bytes), "billed",
+                     core_has_billed_quota(node_core(node)));
 }
 
 static json_t *json_capacity(const struct core *core)
@@ -425,7 +428,8 @@ static bool redact_names(const struct control_view *view, json_t *status)
 
 static json_t *json_notices(const json_t *status, uint64_t now_ms)
 {
-    return json_pack("[o*, o*]", notice_of_history(status),
+    return json_pack("[o*, o*, o*]", notice_of_history(status),
+                     notice_of_last_month(status, now_ms),
                      notice_of_backup(last_backup_read(), now_ms));
 }
 

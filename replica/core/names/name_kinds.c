@@ -94,6 +94,16 @@ unsigned core_quota_periods(const struct core *core)
     return periods;
 }
 
+bool core_has_billed_quota(const struct core *core)
+{
+    for (const struct quota_name *name = quotas_index(core)->names; name != NULL;
+         name = name->hh.next)
+        if ((name->periods & NAME_PERIOD_CALENDAR << CALENDAR_MONTH) != 0 ||
+            ((name->periods & NAME_PERIOD_NONE) != 0 && name->max <= 0))
+            return true;
+    return false;
+}
+
 static int64_t quota_used(const struct core *core, const char *name, uint8_t len)
 {
     const struct quota *quota = quota_without_key(core, name, len);

@@ -88,21 +88,27 @@ static void print_reach(const json_t *status, const json_t *history)
     putchar('\n');
 }
 
-void status_history_print(const json_t *status)
+/* Prints a notice, which may be NULL, and frees it. */
+static void print_notice(json_t *notice)
 {
-    const json_t *history = json_object_get(status, "history"), *dir;
-    json_t *notice = notice_of_history(status);
-    size_t i;
-
-    /* A node that still runs an older version does not report its history. */
-    if (history != NULL)
-        print_reach(status, history);
     if (notice != NULL) {
         printf("%swarning%s      ", ctl_color(CTL_WARN), ctl_color(CTL_PLAIN));
         printf("%s\n             ", json_get_text(notice, "what", ""));
         ctl_print_wrapped(json_get_text(notice, "do", ""), 13, 13);
     }
     json_decref(notice);
+}
+
+void status_history_print(const json_t *status)
+{
+    const json_t *history = json_object_get(status, "history"), *dir;
+    size_t i;
+
+    /* A node that still runs an older version does not report its history. */
+    if (history != NULL)
+        print_reach(status, history);
+    print_notice(notice_of_history(status));
+    print_notice(notice_of_last_month(status, clock_wall_ms()));
     json_array_foreach(json_object_get(status, "old_logs"), i, dir)
     {
         printf("before join  %s/ in the state directory has this node's earlier data, "
