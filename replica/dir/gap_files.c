@@ -62,18 +62,25 @@ void gap_stamp_write(const char *path, uint64_t ms)
     close(fd);
 }
 
-struct gap gap_downtime_until(uint64_t now_ms)
+/* The clock file is later than the stamp if version 0.4.0 has run since, or if the last run had
+ * its clock in the past. */
+static uint64_t stopped_ms(uint64_t alive_ms)
 {
-    const uint64_t alive_ms = gap_stamp_read(GAP_STAMP_ALIVE);
-    /* The clock file is later if version 0.4.0 has run since, or if the last run had its
-     * clock in the past. */
     const struct clock_guard_times clock = clock_file_load().guard;
-    const uint64_t since_ms =
-        max_u64(alive_ms, max_u64(clock.confirmed_ms, clock.candidate_ms));
-    const bool is_gap =
-        alive_ms != 0 && now_ms > since_ms && now_ms - since_ms > GAP_DOWNTIME_MIN_MS;
 
-    return gap_of_all(GAP_DOWN, is_gap ? since_ms : now_ms, now_ms);
+    return max_u64(alive_ms, max_u64(clock.confirmed_ms, clock.candidate_ms));
+}
+
+struct gap gap_stamps_read_outage(bool running, struct outage *outage)
+{
+    const uint64_t able_ms = gap_stamp_read(GAP_STAMP_ABLE),
+                   alive_ms = gap_stamp_read(GAP_STAMP_ALIVE);
+
+    *outage = (struct outage){
+        able_ms != 0 && alive_ms != 0 ? OUTAGE_REFUSING : OUTAGE_NONE, able_ms};
+    return running || alive_ms == 0
+               ? (struct gap){.cause = GAP_DOWN}
+               : outage_enter(outage, OUTAGE_STOPPED, stopped_ms(alive_ms));
 }
 
 static bool has_file(const char *dir, const char *name)

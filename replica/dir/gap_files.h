@@ -6,16 +6,13 @@
 #include <sys/types.h>
 
 #include "common/ipc/ipc.h"
-#include "replica/dir/gap_list.h"
+#include "replica/dir/gap_rules.h"
 
 #define GAPS_FILE            "gaps"
 /* Older releases can delete a backup only if its unknown files are in log/. */
 #define GAPS_FILE_IN_BACKUP  "log/" GAPS_FILE
 /* Marks a directory that a join has set aside, once its usage is in GAPS_FILE. */
 #define GAPS_RECORDED_MARKER "gaps-recorded"
-
-/* Downtime up to this long counts as a restart, and is no gap. */
-enum { GAP_DOWNTIME_MIN_MS = 10 * 60 * 1000 };
 
 /* Adds the gaps in the file at `path`. A missing file has none. Logs nothing.
  * Errors: ERR_MALFORMED, ERR_MEMORY  as for gap_list_parse()
@@ -29,6 +26,8 @@ enum err gap_file_save(int dir, const char *name, const struct gap_list *list,
 /* Empty files whose modification time is their value. They are not synced, so a power
  * failure may set them back by some seconds. */
 #define GAP_STAMP_ALIVE  IPC_FOLDER "/alive" /* when the node was last running */
+/* When the node was last able to count. It is 0 while the node can count. */
+#define GAP_STAMP_ABLE   IPC_FOLDER "/able"
 /* The time up to which the node has the counts of all its peers, if it has peers. */
 #define GAP_STAMP_SYNCED IPC_FOLDER "/synced"
 
@@ -37,9 +36,10 @@ uint64_t gap_stamp_read(const char *path);
 /* A failure is ignored, and leaves the earlier time. */
 void gap_stamp_write(const char *path, uint64_t ms);
 
-/* Returns the downtime of a node that has not run since GAP_STAMP_ALIVE. It is empty if it
- * is unknown or no longer than GAP_DOWNTIME_MIN_MS. */
-struct gap gap_downtime_until(uint64_t now_ms);
+/* Reads the outage that the stamps show into *outage. A stopped node's is OUTAGE_STOPPED, unless
+ * it is unknown when the node last ran. Returns the gap, usually empty, that ended with the stop.
+ * Neither is in GAPS_FILE yet. */
+struct gap gap_stamps_read_outage(bool running, struct outage *outage);
 
 /* Iterates over the directories with a log that was set aside from `state_dir`: old, old2 and
  * so on inside it, and the same names as a suffix beside it. It finds those that the operator

@@ -59,7 +59,7 @@ static bool is_same(const struct gap *a, const struct gap *b)
 
 enum err gap_list_add(struct gap_list *list, const struct gap *gap)
 {
-    if (gap->since_ms >= gap->until_ms)
+    if (gap_is_empty(gap))
         return ERR_OK;
     for (size_t i = 0; i < list->count; i++)
         if (is_same(&list->gap[i], gap))

@@ -11,7 +11,7 @@
 #include "common/request/msg.h"
 
 enum gap_cause {
-    GAP_DOWN,      /* The node was not running. */
+    GAP_DOWN,      /* Calls may have passed unrecorded; see gap_rules.h. */
     GAP_JOIN,      /* A join set the log aside. */
     GAP_RESTORE,   /* A restore lost the end of the log. */
     GAP_RESTORING, /* The same, but a peer may still return it. */
@@ -39,6 +39,11 @@ struct gap_list {
     struct gap *gap; /* in the order in which they were added */
     size_t count, capacity;
 };
+
+static inline bool gap_is_empty(const struct gap *gap)
+{
+    return gap->since_ms >= gap->until_ms;
+}
 
 /* Returns a gap that affects all kinds and names. */
 struct gap gap_of_all(enum gap_cause cause, uint64_t since_ms, uint64_t until_ms);

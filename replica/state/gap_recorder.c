@@ -10,9 +10,10 @@
 #include "replica/core/peer_rules.h"
 #include "replica/dir/gap_files.h"
 #include "replica/dir/state_dir.h"
+#include "replica/state/gap_peers.h"
 #include "replica/state/set_aside_log.h"
 
-enum { HEARTBEAT_MS = 60 * 1000 };
+enum { HEARTBEAT_MS = 60 * 1000, FREEZE_CHECK_MS = 1000 };
 
 /* ---- files ---- */
 
@@ -38,30 +39,83 @@ static enum err finish(struct gap_list *gaps, enum err err)
     return err;
 }
 
-/* ---- downtime ---- */
+/* ---- outages ---- */
 
-/* Replaces any earlier version of the same downtime. */
-static enum err save_downtime(const struct gap *downtime)
+static enum err save_outage(const struct gap *outage)
 {
     struct gap_list gaps = {0};
-    enum err err = load(&gaps);
+    const enum err err = load(&gaps);
 
-    for (size_t i = gaps.count; i-- > 0;)
-        if (gaps.gap[i].cause == GAP_DOWN && gaps.gap[i].since_ms == downtime->since_ms)
-            gap_list_remove(&gaps, i);
-    if (err == ERR_OK && downtime->until_ms > downtime->since_ms + GAP_DOWNTIME_MIN_MS)
-        err = gap_list_add(&gaps, downtime);
-    return finish(&gaps, err);
+    return finish(&gaps, err == ERR_OK ? outage_add(&gaps, outage) : err);
+}
+
+static void queue_outage(struct gap_recorder *r, struct gap gap)
+{
+    if (gap_is_empty(&gap))
+        return;
+    if (outage_reason_of(&gap) == OUTAGE_STOPPED)
+        r->downtime = gap;
+    if (outage_add(&r->unsaved, &gap) != ERR_OK)
+        log_warn("cannot record a gap in the history: out of memory");
+    r->beat_ms = 0;
+}
+
+static void enter(struct gap_recorder *r, enum outage_reason reason, uint64_t wall_ms)
+{
+    /* GAP_STAMP_ABLE must not show an outage that has ended. */
+    if (reason != r->outage.reason && r->outage.since_ms <= r->beat_ms &&
+        r->outage.reason != OUTAGE_NONE)
+        r->beat_ms = 0;
+    queue_outage(r, outage_enter(&r->outage, reason, wall_ms));
+}
+
+static enum outage_reason present_outage(struct node *node)
+{
+    const struct core *core = node_core(node);
+
+    if (node_is_out_of_space(node))
+        return OUTAGE_DISK_FULL;
+    return core_is_open(core) && core_copies_available(core) ? OUTAGE_NONE
+                                                             : OUTAGE_REFUSING;
+}
+
+/* Accounts for a freeze, or a step of the wall clock, since the last check. */
+static void check_clock(struct gap_recorder *r, struct node_time now)
+{
+    const struct node_time before = r->checked;
+    const uint64_t expected_ms = before.wall_ms + (now.mono_ms - before.mono_ms);
+    const bool was_frozen = freeze_detector_check(&r->freezes);
+
+    r->checked = now;
+    if (before.wall_ms == 0)
+        return;
+    if (was_frozen && r->outage.reason == OUTAGE_NONE)
+        enter(r, OUTAGE_FROZEN, before.wall_ms);
+    else if (!was_frozen && now.wall_ms > expected_ms + HEARTBEAT_MS)
+        r->outage.since_ms += now.wall_ms - expected_ms; /* A step lengthens no outage. */
 }
 
 /* A clock that was ahead at the start has made the downtime too long. */
 static void shorten_downtime(struct gap_recorder *r, uint64_t wall_ms)
 {
-    if (r->downtime.since_ms < r->downtime.until_ms && wall_ms < r->downtime.until_ms &&
-        wall_ms >= r->downtime.since_ms) {
-        r->downtime.until_ms = wall_ms;
-        r->downtime_unsaved = true;
-    }
+    const struct gap shorter = outage_gap(OUTAGE_STOPPED, r->downtime.since_ms, wall_ms);
+
+    if (wall_ms >= r->downtime.since_ms && wall_ms < r->downtime.until_ms &&
+        save_outage(&shorter) == ERR_OK)
+        r->downtime = shorter;
+}
+
+/* The stamp needs no free space, so it stands in for the outages that cannot be saved yet. */
+static void save_outages(struct gap_recorder *r)
+{
+    uint64_t able_ms = r->outage.reason != OUTAGE_NONE ? r->outage.since_ms : 0;
+
+    while (r->unsaved.count > 0 && save_outage(&r->unsaved.gap[0]) == ERR_OK)
+        gap_list_remove(&r->unsaved, 0);
+    r->failed = r->unsaved.count > 0;
+    if (r->failed)
+        able_ms = r->unsaved.gap[0].since_ms;
+    gap_stamp_write(GAP_STAMP_ABLE, able_ms);
 }
 
 /* ---- joins ---- */
@@ -175,61 +229,51 @@ static enum err settle_restore(struct gap_recorder *r, const struct core *core,
 
 /* ---- the heartbeat ---- */
 
-static void save_synced(const struct network *network)
-{
-    const uint64_t saved_ms = gap_stamp_read(GAP_STAMP_SYNCED);
-    uint64_t synced_ms = UINT64_MAX;
-
-    for (size_t i = 0; network != NULL && i < network_count(network); i++) {
-        struct network_peer peer;
-
-        network_peer(network, i, &peer);
-        synced_ms =
-            min_u64(synced_ms,
-                    peer.figures.synced_ms == 0 ? saved_ms : peer.figures.synced_wall_ms);
-    }
-    if (synced_ms == UINT64_MAX)
-        (void)unlink(GAP_STAMP_SYNCED);
-    else if (synced_ms != saved_ms)
-        gap_stamp_write(GAP_STAMP_SYNCED, synced_ms);
-}
-
-static void beat(struct gap_recorder *r, const struct network *network,
+static void beat(struct gap_recorder *r, const struct cluster *cluster,
                  struct node_time now)
 {
-    shorten_downtime(r, now.wall_ms);
-    r->failed = r->downtime_unsaved =
-        r->downtime_unsaved && save_downtime(&r->downtime) != ERR_OK;
+    save_outages(r);
+    if (!r->failed)
+        shorten_downtime(r, now.wall_ms);
     r->beat_ms = now.wall_ms;
     gap_stamp_write(GAP_STAMP_ALIVE, now.wall_ms);
-    save_synced(network);
+    gap_peers_update(cluster, now, save_outage);
+}
+
+/* The wall clock paces the recorder, so that the stamps follow a step at once. */
+static bool is_due(uint64_t last_ms, uint64_t interval_ms, uint64_t wall_ms)
+{
+    return wall_ms < last_ms || wall_ms - last_ms >= interval_ms;
 }
 
 /* ---- the interface ---- */
 
-void gap_recorder_start(struct gap_recorder *r, uint64_t wall_ms)
+void gap_recorder_start(struct gap_recorder *r)
 {
     struct gap_list gaps = {0};
 
-    *r = (struct gap_recorder){.join_unchecked = true};
+    r->join_unchecked = true;
     (void)load(&gaps);
     note_restores(r, &gaps);
     /* A restored node has been down at least since the restore. */
     if (r->backup_ms != UINT64_MAX && gap_stamp_read(GAP_STAMP_ALIVE) == 0)
         gap_stamp_write(GAP_STAMP_ALIVE, r->restored_ms);
-    r->downtime = gap_downtime_until(wall_ms);
-    r->downtime_unsaved = r->downtime.since_ms < r->downtime.until_ms;
+    queue_outage(r, gap_stamps_read_outage(false, &r->outage));
     gap_list_clear(&gaps);
 }
 
-void gap_recorder_turn(struct gap_recorder *r, const struct core *core,
-                       const struct network *network, struct node_time now)
+void gap_recorder_turn(struct gap_recorder *r, struct node *node,
+                       const struct cluster *cluster, struct node_time now)
 {
+    const struct core *core = node_core(node);
+    const struct network *network = cluster->network;
     enum restore_outcome outcome;
 
-    /* The wall clock paces the heartbeat, so that the stamp follows a step at once. */
-    if (now.wall_ms < r->beat_ms || now.wall_ms - r->beat_ms >= HEARTBEAT_MS)
-        beat(r, network, now);
+    if (is_due(r->checked.wall_ms, FREEZE_CHECK_MS, now.wall_ms))
+        check_clock(r, now);
+    enter(r, present_outage(node), now.wall_ms);
+    if (is_due(r->beat_ms, HEARTBEAT_MS, now.wall_ms))
+        beat(r, cluster, now);
     if (!r->failed && core_is_open(core)) {
         if (r->join_unchecked)
             r->failed = r->join_unchecked = record_joins(core, now.wall_ms) != ERR_OK;
@@ -242,8 +286,16 @@ void gap_recorder_turn(struct gap_recorder *r, const struct core *core,
         peers_set_restored(network_peers(network), r->restored_ms);
 }
 
-void gap_recorder_stop(struct gap_recorder *r, const struct network *network,
+void gap_recorder_peers_change(struct gap_recorder *r, const struct cluster *cluster,
+                               struct node_time now)
+{
+    gap_peers_update(cluster, now, save_outage);
+    r->beat_ms = 0;
+}
+
+void gap_recorder_stop(struct gap_recorder *r, const struct cluster *cluster,
                        struct node_time now)
 {
-    beat(r, network, now);
+    beat(r, cluster, now);
+    gap_list_clear(&r->unsaved);
 }

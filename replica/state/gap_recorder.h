@@ -4,27 +4,36 @@
  * file. A change that cannot be saved, as on a full disk, is retried every minute. */
 #ifndef REPLICA_STATE_GAP_RECORDER_H
 #define REPLICA_STATE_GAP_RECORDER_H
-#include "replica/dir/gap_list.h"
+#include "replica/cluster/cluster.h"
+#include "replica/dir/gap_rules.h"
 #include "replica/net/network.h"
 #include "replica/node/node.h"
+#include "replica/state/freeze_detector.h"
 
+/* Zero-initialize it, and initialize `freezes`. */
 struct gap_recorder {
-    struct gap downtime;   /* before this run; empty if there was none */
-    bool downtime_unsaved; /* the file differs from `downtime` */
-    bool join_unchecked;   /* logs that a join has set aside may be unrecorded */
+    struct freeze_detector freezes;
+    struct node_time checked; /* the last check for a freeze */
+    struct outage outage;
+    struct gap_list unsaved; /* outages that have ended */
+    struct gap downtime;     /* before this run; empty if there was none */
+    bool join_unchecked;     /* logs that a join has set aside may be unrecorded */
     /* The start of the file's GAP_RESTORING, or UINT64_MAX if it has none. */
     uint64_t backup_ms;
     uint64_t restored_ms; /* the end of the last gap that a restore has left, or 0 */
     bool failed;          /* a change waits for the next heartbeat */
-    uint64_t beat_ms;     /* the wall clock at the last heartbeat */
+    uint64_t beat_ms;     /* the wall clock at the last heartbeat; 0 if one is due */
 };
 
 /* Call it before the run writes the clock file. */
-void gap_recorder_start(struct gap_recorder *r, uint64_t wall_ms);
-/* Call it in each turn of the event loop, after the network's. `network` may be NULL. */
-void gap_recorder_turn(struct gap_recorder *r, const struct core *core,
-                       const struct network *network, struct node_time now);
-void gap_recorder_stop(struct gap_recorder *r, const struct network *network,
+void gap_recorder_start(struct gap_recorder *r);
+/* Call it in each turn of the event loop, after the network's. */
+void gap_recorder_turn(struct gap_recorder *r, struct node *node,
+                       const struct cluster *cluster, struct node_time now);
+/* Call it before the network gets a new list of peers. */
+void gap_recorder_peers_change(struct gap_recorder *r, const struct cluster *cluster,
+                               struct node_time now);
+void gap_recorder_stop(struct gap_recorder *r, const struct cluster *cluster,
                        struct node_time now);
 
 #endif

@@ -179,7 +179,7 @@ void state_settle(struct state *s)
     if (s->cluster.membership.own_etcd_checked)
         verified_log_end_record(s->node);
     forget_restore(s);
-    gap_recorder_turn(&s->gaps, node_core(s->node), s->network, now);
+    gap_recorder_turn(&s->gaps, s->node, &s->cluster, now);
     state_save_slots(s, now.mono_ms);
     member_levels_save(node_core(s->node), &s->member_levels);
     err = node_maintain(s->node, now, &next_ms);

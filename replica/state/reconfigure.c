@@ -91,6 +91,7 @@ enum err state_follow_cluster(struct state *s, bool reloaded)
     enum err err =
         s->network != NULL || !reloaded ? node_flush(s->node, node_time_now()) : ERR_OK;
 
+    gap_recorder_peers_change(&s->gaps, &s->cluster, node_time_now());
     if (err == ERR_OK)
         err = state_set_peers(s);
     if (err == ERR_OK) /* Some who wait may have enough now. */

@@ -292,6 +292,7 @@ int state_main(const struct conf *conf, int settings_fd, struct gauges *gauges,
     enum err err;
 
     ignore_signals();
+    freeze_detector_init(&s->gaps.freezes);
     raise_descriptors();
     json_arena_install();
     s->conf = conf;
@@ -320,7 +321,7 @@ int state_main(const struct conf *conf, int settings_fd, struct gauges *gauges,
         disk_full_wait();
     if (err != ERR_OK)
         return exit_code(err);
-    gap_recorder_start(&s->gaps, clock_wall_ms());
+    gap_recorder_start(&s->gaps);
     state_load_slots(s);
     state_tell_alive(s);
     state_settle(s);
@@ -328,7 +329,7 @@ int state_main(const struct conf *conf, int settings_fd, struct gauges *gauges,
     do
         uv_run(&s->loop, UV_RUN_DEFAULT);
     while (node_busy(s->node));
-    gap_recorder_stop(&s->gaps, s->network, node_time_now());
+    gap_recorder_stop(&s->gaps, &s->cluster, node_time_now());
     close_node(s);
     log_info("stopped, with all data on disk");
     return s->cluster.join_staged ? STATE_EXIT_AGAIN : STATE_EXIT_OK;

@@ -154,12 +154,17 @@ static bool warn_of_shortfall(struct history_context *c,
                                         [SHORTFALL_STOPPED] = "peer_disconnected",
                                         [SHORTFALL_UNREADABLE] = "log_damaged"};
     char message[SHORTFALL_MESSAGE_SIZE];
+    json_t *warning;
 
     shortfall_describe(shortfall, false, message);
+    warning = add_warning(c, types[shortfall->cause], message);
+    if (shortfall->reason != OUTAGE_NONE &&
+        json_object_set_new(warning, "reason",
+                            json_string(outage_reason_name(shortfall->reason))) != 0)
+        return false;
     return json_object_update_new(
-               add_warning(c, types[shortfall->cause], message),
-               range_json(max_u64(shortfall->since_ms, c->query.since_ms),
-                          min_u64(shortfall->until_ms, c->query.until_ms))) == 0;
+               warning, range_json(max_u64(shortfall->since_ms, c->query.since_ms),
+                                   min_u64(shortfall->until_ms, c->query.until_ms))) == 0;
 }
 
 /* Returns the parts of the range that are complete, and adds warnings about the others.

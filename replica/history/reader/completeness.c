@@ -12,17 +12,15 @@
 #include "replica/output/json_get.h"
 #include "replica/output/out.h"
 
-/* A connected peer reports its blocks every second or two. Up to this lag is ordinary. */
-enum { PEER_LAG_MAX_MS = 10 * 1000 };
-
 struct check {
     const struct completeness_query *query;
     struct completeness *result;
     enum err err;
 };
 
-static void add(struct check *c, enum shortfall_cause cause, uint64_t since_ms,
-                uint64_t until_ms, const char *peer)
+/* Returns the new shortfall, or NULL if none was added. */
+static struct shortfall *add(struct check *c, enum shortfall_cause cause,
+                             uint64_t since_ms, uint64_t until_ms, const char *peer)
 {
     struct completeness *result = c->result;
     struct shortfall *added;
@@ -30,14 +28,15 @@ static void add(struct check *c, enum shortfall_cause cause, uint64_t since_ms,
     /* Downtime is not worth naming where the log is incomplete anyway. */
     if (max_u64(since_ms, c->query->since_ms) >= min_u64(until_ms, c->query->until_ms) ||
         (cause == SHORTFALL_DOWN && until_ms <= c->query->log->missing_until_ms))
-        return;
+        return NULL;
     if (!ARRAY_RESERVE(result->shortfall, result->count, result->capacity)) {
         c->err = ERR_MEMORY;
-        return;
+        return NULL;
     }
     added = &result->shortfall[result->count++];
-    *added = (struct shortfall){cause, since_ms, until_ms, ""};
+    *added = (struct shortfall){cause, since_ms, until_ms, "", OUTAGE_NONE};
     snprintf(added->peer, sizeof added->peer, "%s", peer);
+    return added;
 }
 
 /* ---- recorded gaps ---- */
@@ -52,13 +51,35 @@ static bool is_selected(const struct completeness_query *query, const struct gap
             note_filter_matches_name(&query->names, name));
 }
 
-static void add_recorded(struct check *c)
+static void add_gap(struct check *c, const struct gap *gap)
 {
     static const enum shortfall_cause causes[GAP_CAUSES] = {
         [GAP_DOWN] = SHORTFALL_DOWN,
         [GAP_JOIN] = SHORTFALL_JOIN,
         [GAP_RESTORE] = SHORTFALL_RESTORE,
         [GAP_RESTORING] = SHORTFALL_RESTORE};
+    struct shortfall *added =
+        add(c, causes[gap->cause], gap->since_ms, gap->until_ms, "");
+
+    if (added != NULL)
+        added->reason = outage_reason_of(gap);
+}
+
+static void add_present_outage(struct check *c)
+{
+    const struct history_node *node = c->query->node;
+    struct outage outage;
+    struct gap gap = gap_stamps_read_outage(node->peers != NULL, &outage);
+
+    add_gap(c, &gap);
+    gap = outage_enter(&outage, OUTAGE_NONE, node->now_ms + 1);
+    if (!gap_is_empty(&gap) && node->peers == NULL)
+        gap.until_ms = UINT64_MAX;
+    add_gap(c, &gap);
+}
+
+static void add_recorded(struct check *c)
+{
     struct gap_list gaps = {0};
     const enum err err = gap_file_load(
         access(GAPS_FILE_IN_BACKUP, F_OK) == 0 ? GAPS_FILE_IN_BACKUP : GAPS_FILE, &gaps);
@@ -69,8 +90,7 @@ static void add_recorded(struct check *c)
         add(c, SHORTFALL_UNREADABLE, 0, UINT64_MAX, "");
     for (size_t i = 0; i < gaps.count; i++)
         if (is_selected(c->query, &gaps.gap[i]))
-            add(c, causes[gaps.gap[i].cause], gaps.gap[i].since_ms, gaps.gap[i].until_ms,
-                "");
+            add_gap(c, &gaps.gap[i]);
     gap_list_clear(&gaps);
 }
 
@@ -85,7 +105,7 @@ static void add_peer(struct check *c, const json_t *peer)
     const uint64_t lag_ms = (uint64_t)json_integer_value(lag),
                    now_ms = c->query->node->now_ms;
 
-    if (connected && json_is_integer(lag) && lag_ms <= PEER_LAG_MAX_MS)
+    if (connected && json_is_integer(lag) && lag_ms <= GAP_PEER_LAG_MAX_MS)
         return;
     add(c, connected ? SHORTFALL_PEER_AHEAD : SHORTFALL_PEER_DISCONNECTED,
         json_is_integer(lag) ? now_ms - min_u64(now_ms, lag_ms)
@@ -109,12 +129,9 @@ static void add_running(struct check *c)
 /* Without an end, the range of a stopped node ends with its log. */
 static void add_stopped(struct check *c)
 {
-    const struct gap downtime = gap_downtime_until(c->query->node->now_ms);
     const uint64_t synced_ms = gap_stamp_read(GAP_STAMP_SYNCED),
                    end_ms = synced_ms != 0 ? synced_ms : c->query->cluster_log_end_ms;
 
-    if (downtime.since_ms < downtime.until_ms)
-        add(c, SHORTFALL_DOWN, downtime.since_ms, UINT64_MAX, "");
     if (end_ms != 0 && c->query->until_ms != UINT64_MAX)
         add(c, SHORTFALL_STOPPED, end_ms, UINT64_MAX, "");
 }
@@ -157,6 +174,7 @@ enum err completeness_check(const struct completeness_query *query,
     struct check c = {query, result, ERR_OK};
 
     result->log = *query->log;
+    add_present_outage(&c);
     add_recorded(&c);
     if (query->node->peers != NULL)
         add_running(&c);
@@ -216,6 +234,12 @@ static void format_minute(uint64_t ms, char out[CTL_TIME_SIZE])
 static void describe_downtime(const struct shortfall *down,
                               char message[SHORTFALL_MESSAGE_SIZE])
 {
+    static const char *const what[OUTAGE_REASONS] = {
+        [OUTAGE_STOPPED] = "the node was not running",
+        [OUTAGE_FROZEN] = "the node was frozen",
+        [OUTAGE_DISK_FULL] = "the node's disk was full",
+        [OUTAGE_REFUSING] = "the node could not count",
+        [OUTAGE_PEER_REMOVED] = "a node that has been removed was out of contact"};
     char since[CTL_TIME_SIZE], until[CTL_TIME_SIZE];
 
     format_minute(down->since_ms, since);
@@ -227,10 +251,9 @@ static void describe_downtime(const struct shortfall *down,
         return;
     }
     format_minute(down->until_ms, until);
-    snprintf(
-        message, SHORTFALL_MESSAGE_SIZE,
-        "the node was not running from about %s to %s: calls may have passed unrecorded",
-        since, until);
+    snprintf(message, SHORTFALL_MESSAGE_SIZE,
+             "%s from about %s to %s: calls may have passed unrecorded",
+             what[down->reason], since, until);
 }
 
 void shortfall_describe(const struct shortfall *shortfall, bool name_peer,

@@ -7,6 +7,7 @@
 #include <jansson.h>
 
 #include "common/conf/conf.h"
+#include "replica/dir/gap_rules.h"
 #include "replica/history/note_filter.h"
 #include "replica/history/reader/reader.h"
 
@@ -46,6 +47,7 @@ struct shortfall {
     enum shortfall_cause cause;
     uint64_t since_ms, until_ms; /* 0 and UINT64_MAX if it has no known start or end */
     char peer[NODE_NAME_MAX + 1];
+    enum outage_reason reason; /* of SHORTFALL_DOWN */
 };
 
 /* Zero-initialize it. */

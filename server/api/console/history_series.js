@@ -4,7 +4,7 @@ import {formatSpan, formatTime} from "./dom.js";
 
 /**
  * @typedef {{since_ms: number, until_ms: number}} Span
- * @typedef {Partial<Span> & {type: string, message: string}} Warning
+ * @typedef {Partial<Span> & {type: string, message: string, reason?: string}} Warning
  * @typedef {Span & {rows: any[], intervals: number[], covered: Span[], time_zone: string, warnings?: Warning[]}} Report
  * @typedef {object} Point The members from `amount` on are those of tallyctl report.
  * @property {number} startMs
@@ -22,9 +22,17 @@ import {formatSpan, formatTime} from "./dom.js";
  * @property {boolean} approximate
  */
 
-/** @type {Record<string, (when: string) => string>} Warnings whose times the page formats itself. */
+/** @type {Record<string, string>} */
+const OUTAGE_TEXTS = {
+    stopped: "The node was not running",
+    frozen: "The node was frozen",
+    disk_full: "The node's disk was full",
+    refusing: "The node could not count",
+    peer_removed: "A node that has been removed was out of contact",
+};
+/** @type {Record<string, (when: string, reason?: string) => string>} Warnings whose times the page formats itself. */
 const GAP_TEXTS = {
-    node_down: when => `The node was not running ${when.replace("from", "from about")},` +
+    node_down: (when, reason = "stopped") => `${OUTAGE_TEXTS[reason]} ${when.replace("from", "from about")},` +
         " so calls may have passed unrecorded.",
     lost_in_join: when => `This node's own usage ${when} is missing, because it joined the cluster afterwards.`,
     lost_in_restore: when => `Usage ${when} is missing, because the node was restored from a backup.`,
@@ -67,8 +75,10 @@ export function warningsOf({warnings = []}, timeZone) {
     const earlier = warnings.filter(warning => warning.type === "node_down").slice(0, -OUTAGES_LISTED_MAX);
     const earlierMs = earlier.reduce((sum, outage) => sum + outage.until_ms - outage.since_ms, 0);
     /** @param {Warning} warning */
-    const text = ({type, message, since_ms: sinceMs, until_ms: untilMs}) => !(type in GAP_TEXTS) ? sentence(message)
-        : GAP_TEXTS[type](sinceMs ? `from ${format(sinceMs)} to ${format(untilMs)}` : `before ${format(untilMs)}`);
+    const text = ({type, message, reason, since_ms: sinceMs, until_ms: untilMs}) => !(type in GAP_TEXTS)
+        ? sentence(message)
+        : GAP_TEXTS[type](sinceMs ? `from ${format(sinceMs)} to ${format(untilMs)}` : `before ${format(untilMs)}`,
+                          reason);
 
     return [...warnings.filter(warning => warning.type !== "log_incomplete" && !earlier.includes(warning)).map(text),
             ...earlier.length > 0 ? [`Earlier outages add up to ${formatSpan(earlierMs)}.`] : []];
