@@ -2,11 +2,16 @@
 
 import json
 import os
+import random
 import re
 import shutil
+import signal
 import subprocess
 import tempfile
+from collections.abc import Iterator
+from contextlib import contextmanager
 from datetime import datetime, timezone
+from pathlib import Path
 
 from support.harness import ServerTest, call, eventually, free_port, run
 from support.joined_cluster import JoiningNode
@@ -45,9 +50,25 @@ class TimedNode(JoiningNode):
         token, = re.findall(r"cluster join '?([^\s']+)", other.ctl("cluster", "invite", "--no-install").stdout)
         self.ctl("cluster", "join", token, "--no-install", *options)
 
-    def back_up(self) -> str:
+    def log_other_traffic(self, rows: int = 2000) -> None:
+        """Logs about 300 bytes per row."""
+        path = Path(self.folder, "filler.csv")
+        path.write_text("".join(f"k{i},{random.randbytes(120).hex()}\n" for i in range(rows)), encoding="ascii")
+        self.ctl("notes", "filler", "--import", str(path), "--yes")
+
+    @contextmanager
+    def frozen(self) -> Iterator[None]:
+        pid = self.state_pid()
+        os.kill(pid, signal.SIGSTOP)
+        try:
+            eventually(lambda: "T (stopped)" in Path(f"/proc/{pid}/status").read_text(encoding="utf-8"))
+            yield
+        finally:
+            os.kill(pid, signal.SIGCONT)
+
+    def back_up(self, *options: str) -> str:
         path = os.path.join(tempfile.mkdtemp(dir=self.folder), "backup")
-        self.ctl("backup", "--with-key", path)
+        self.ctl("backup", "--with-key", *options, path)
         return path
 
     def restore(self, backup: str, keep_old: bool = False) -> None:

@@ -8,17 +8,21 @@
 #include <stdio.h>
 #include <string.h>
 #include <sys/stat.h>
+#include <sys/statvfs.h>
 #include <unistd.h>
 
 #include "common/base/clock.h"
 #include "replica/ctl/lib/backup/backup_gaps.h"
+#include "replica/ctl/lib/backup/backup_history.h"
 #include "replica/ctl/lib/backup/backup_member_list.h"
+#include "replica/ctl/lib/backup/backup_policy.h"
 #include "replica/ctl/lib/backup/copy.h"
 #include "replica/ctl/lib/backup/manifest.h"
 #include "replica/ctl/lib/backup/rotation.h"
 #include "replica/ctl/lib/history/history.h"
 #include "replica/ctl/lib/history/verify_report.h"
 #include "replica/ctl/lib/interrupt.h"
+#include "replica/dir/clock_file.h"
 #include "replica/dir/key.h"
 #include "replica/dir/last_backup.h"
 
@@ -33,7 +37,9 @@ struct backup {
     struct copy copy;
     json_t *status; /* of the node, as of `end` */
     uint64_t end;
-    uint64_t made_ms; /* The backup has all that was answered before this time. */
+    uint64_t made_ms;   /* The backup has all that was answered before this time. */
+    uint64_t synced_ms; /* The same for the calls at its peers. */
+    struct backup_history history;
     struct place place;
     struct verify_report report;
     json_t *manifest;
@@ -84,6 +90,57 @@ static enum ctl_exit choose_end(struct backup *b)
     }
     ctl_complain("the log files are changing faster than they can be opened: try again");
     return CTL_FAILED;
+}
+
+/* ---- history ---- */
+
+/* Without its tally.conf, only the clock file shows that a stopped node erases history. */
+static bool erases_history(const struct backup *b)
+{
+    struct ctl_location location;
+
+    if (b->ctl->node.running)
+        return json_get_true(b->status, "erase_history");
+    if (b->ctl->cmdline->option[CTL_OPT_DIR] != NULL)
+        return clock_file_load().segment_ended_ms != 0;
+    return ctl_locate_node(b->ctl, &location) == CTL_OK && location.erase_history;
+}
+
+static bool wants_history(const struct backup *b)
+{
+    const char *option = b->ctl->cmdline->option[CTL_OPT_HISTORY];
+
+    return option != NULL ? strcmp(option, "yes") == 0
+                          : b->keep > 0 && !erases_history(b);
+}
+
+static bool has_archive(const struct backup *b)
+{
+    return b->ctl->node.running ? json_is_object(json_object_get(b->status, "archive"))
+                                : b->ctl->archive[0] != '\0';
+}
+
+static uint64_t history_reserve(const struct backup *b, size_t existing)
+{
+    const uint64_t later = b->keep > existing ? b->keep - existing : 1;
+    struct stat node, backup;
+    struct statvfs fs;
+
+    return backup_policy_history_reserve(
+        copy_bytes(&b->copy, b->end), later,
+        fstatvfs(b->place.log, &fs) == 0 ? (uint64_t)fs.f_blocks * fs.f_frsize : 0,
+        stat("log", &node) == 0 && fstat(b->place.log, &backup) == 0 &&
+            node.st_dev == backup.st_dev);
+}
+
+static void add_history(struct backup *b)
+{
+    json_t *backups = b->keep > 0 ? rotation_paths(&b->rotation) : NULL;
+    const struct backup_history_source source = {
+        "log", backups, history_reserve(b, json_array_size(backups))};
+
+    b->history = backup_history_copy(wants_history(b) ? &source : NULL, &b->place);
+    json_decref(backups);
 }
 
 /* ---- making it ---- */
@@ -153,6 +210,11 @@ static enum err make_manifest(struct backup *b)
         (json_int_t)r->blocks, "streams", (json_int_t)r->streams, "checkpoints",
         (json_int_t)r->checkpoints, "bytes", (json_int_t)copy_bytes(&b->copy, b->end),
         "with_key", b->with_key, "nodes_hash", backup_roster_hash(b->beside));
+    if (json_object_update_new(
+            b->manifest,
+            json_pack("{s:I, s:o}", "synced_ms", (json_int_t)b->synced_ms, "history",
+                      backup_history_json(&b->history, has_archive(b)))) != 0)
+        return ERR_MEMORY;
     if (b->keep > 0 &&
         json_object_set_new(b->manifest, "rotation",
                             json_pack("{s:s, s:I}", "name", b->rotation.name, "sequence",
@@ -166,15 +228,17 @@ static enum err fill(struct backup *b)
     enum err err = copy_to(&b->copy, b->end, b->place.log, "copying");
 
     if (err == ERR_OK)
-        err = backup_gaps_save(&b->place);
-    if (err == ERR_OK)
-        err = place_settle(&b->place);
+        err = backup_gaps_save(&b->place, b->ctl->node.running, b->made_ms);
     if (err == ERR_OK)
         err = verify_copy(b);
     if (err == ERR_OK && b->with_key)
         err = copy_key(b);
     if (err == ERR_OK)
         err = backup_copy_roster(".", NULL, &b->place);
+    if (err == ERR_OK)
+        add_history(b);
+    if (err == ERR_OK)
+        err = place_settle(&b->place);
     if (err == ERR_OK)
         err = make_manifest(b);
     if (err == ERR_OK && interrupt_seen())
@@ -295,6 +359,9 @@ static void print_text(const struct backup *b)
     printf("holds        counts %" PRIu64 ", blocks %" PRIu64 ", streams %" PRIu64
            ", checkpoints %" PRIu64 ", in %s\n",
            r->counts, r->blocks, r->streams, r->checkpoints, size);
+    backup_history_print(&b->history, has_archive(b));
+    if (r->end.first > 0 && !has_archive(b) && !wants_history(b))
+        puts("             to include any older history, use --history yes");
     puts(b->with_key
              ? "key          included: anyone with the backup can sign as this node"
              : "key          not included: keep a copy of " KEY_FILE
@@ -347,6 +414,8 @@ static enum ctl_exit backup_run(struct ctl *ctl)
     if (code != CTL_OK)
         return code;
     code = choose_end(&b);
+    if (code == CTL_OK)
+        b.synced_ms = backup_gaps_synced_ms(ctl, b.made_ms);
     if (b.keep > 0)
         record_attempt(&b);
     if (code == CTL_OK && b.keep > 0)
@@ -383,10 +452,12 @@ const struct ctl_command ctl_backup_command = {
         "--with-key: anyone who has the key can sign as this node, so restrict access.\n\n"
         "With --keep, DIR may exist, and gets a dated backup on each run. After a\n"
         "success, all but the latest N of these are deleted. tally-backup.timer does\n"
-        "this nightly.\n\n"
+        "this nightly. These backups include the retained history that reports read,\n"
+        "unless erase-history is set, and share its files with each other.\n\n"
         "Example: a backup before an upgrade\n"
         "  tallyctl backup /backup/tally-$(date +%F)\n",
     .option = {{CTL_OPT_WITH_KEY, "include the node's private key"},
-               {CTL_OPT_KEEP, "add a backup to DIR, and keep only the latest N"}},
+               {CTL_OPT_KEEP, "add a backup to DIR, and keep only the latest N"},
+               {CTL_OPT_HISTORY, "include the retained history (default: with --keep)"}},
     .run = backup_run,
 };

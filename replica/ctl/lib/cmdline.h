@@ -52,6 +52,7 @@ struct ctl_option_row {
     X(EVENTS, "events", 0, NULL, NULL)                          \
     X(WITH_KEY, "with-key", 0, NULL, NULL)                      \
     X(KEEP, "keep", 0, "N", NULL)                               \
+    X(HISTORY, "history", 0, "yes|no", "yes no")                \
     X(KEY, "key", 0, "FILE", NULL)                              \
     X(NEW_KEY, "new-key", 0, NULL, NULL)                        \
     X(SKIP, "skip", 0, "N", NULL)                               \

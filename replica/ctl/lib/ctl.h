@@ -112,6 +112,7 @@ struct ctl_location {
     char archive[PATH_MAX];
     char node_name[NODE_NAME_MAX + 1];
     char user[33];
+    bool erase_history;
     unsigned country; /* 0 if not specified */
     bool peers_gone;  /* there are [peer] sections, and no other node has an address */
     /* path of the API socket for local programs ([programs] in tally.conf); "" if none */

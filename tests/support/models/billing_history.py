@@ -1,5 +1,6 @@
-"""Bills an office from its node's reports, while [log] settings change and the node stops, is restored and joins.
+"""Bills an office from its node's reports, while [log] settings change and the node suffers failures.
 
+The node stops, freezes, is restored with or without its history, joins a cluster and loses its peer.
 Every report must equal the ledger or exit with 4, and may do that only if an event explains it. Each step takes place
 at a quarter past its own hour, so times are hours since 1970, and an interval is a range of them.
 """
@@ -19,6 +20,7 @@ NAMES = ("out", "fax")
 HARMLESS_SETTINGS = {"keep-time": ("400d", "3000d"), "keep-size": ("500m", "1g", "4g"),
                      "checkpoint-size": ("1m", "8m")}
 REPORTS_PER_STEP = 4
+OUTAGE = "(?:not running|frozen|was full|could not count|out of contact)"
 
 
 def overlaps(a: range, b: range) -> bool:
@@ -34,9 +36,9 @@ class BillingHistory:
         self.archive = os.path.join(test.folder, "archive")
         os.mkdir(self.archive)
         self.start = self.hour()
-        self.joined = False
+        self.joined = self.has_lost_peer = False
         self.segments_retired = False
-        self.backup = None  # (path, hour)
+        self.backup = None  # (path, hour, whether it has all history)
         self.ledger = []  # (hour, name, key, amount, node)
         self.losses = []  # (interval, name or None for all) in which a report may declare missing usage
         self.cut_until = 0  # A report may say that the log does not reach back to a time before this.
@@ -51,7 +53,7 @@ class BillingHistory:
         self.clock.elapse((self.hour() + hours) * HOUR + HOUR // 4 - self.clock.now())
 
     def settle(self) -> None:
-        wait_in_sync(*[self.node, self.peer][:1 + self.joined])
+        wait_in_sync(*[self.node, self.peer][:1 + self.joined - self.has_lost_peer])
 
     def log_section(self) -> str:
         return "[log]\n" + "".join(f"{name} = {value}\n" for name, value in self.settings.items())
@@ -77,16 +79,12 @@ class BillingHistory:
             return min(name for name in os.listdir(self.node.file("log")) if name.endswith(".log"))
 
         def write_more() -> bool:
-            with open(path, "w", encoding="ascii") as file:
-                file.writelines(f"k{i},{filler.randbytes(120).hex()}\n" for i in range(2000))
-            self.node.ctl("notes", "filler", "--import", path, "--yes")
+            self.node.log_other_traffic()
             self.settle()
             self.node.ctl("checkpoint")
             return oldest() != before
 
-        # The number of imports depends on timing, so they must not draw from the generator that picks the steps.
-        filler = random.Random(self.random.random())
-        path, before = os.path.join(self.node.folder, "filler.csv"), oldest()
+        before = oldest()
         eventually(write_more, 120, "a segment is retired")
         self.segments_retired = True
 
@@ -130,20 +128,28 @@ class BillingHistory:
         self.node.start()
         self.outages.append(range(since, self.hour() + 1))
 
+    def freeze(self) -> None:
+        since = self.hour()
+        with self.node.frozen():
+            self.advance(self.random.randint(1, 20))
+        self.outages.append(range(since, self.hour() + 1))
+
     def back_up(self) -> None:
         self.settle()
-        self.backup = self.node.back_up(), self.hour()
+        history = self.random.choice(["yes", "yes", "no"])
+        is_whole = history == "yes" and not os.listdir(self.archive) and "archive" not in self.settings
+        self.backup = self.node.back_up("--history", history), self.hour(), is_whole
 
     def restore(self) -> None:
-        path, made = self.backup
+        path, made, is_whole = self.backup
         self.end_node()
         self.node.restore(path, keep_old=self.random.random() < 0.5)
         self.node.start()
         self.outages = [outage for outage in self.outages if outage.start < made]
         if not self.joined:
             self.losses.append((range(made, self.hour() + 1), None))
-        if self.segments_retired:
-            self.cut_until = self.hour() + 1  # A backup omits them.
+        if self.segments_retired and not is_whole:
+            self.cut_until = self.hour() + 1  # The backup omits them.
 
     def join(self) -> None:
         for name in NAMES:
@@ -167,6 +173,19 @@ class BillingHistory:
         self.losses.pop()
         self.peer.start()
 
+    def lose_peer(self) -> None:
+        """The peer's last count is lost with it, so that only a warning remains of it."""
+        self.settle()
+        since = self.hour()
+        self.node.stop()
+        self.peer.use(NAMES[0], "lost", 1)
+        self.peer.kill()
+        self.node.start()
+        self.advance(self.random.randint(1, 20))
+        self.node.ctl("cluster", "remove", self.peer.name, "--force")
+        self.has_lost_peer = True
+        self.outages.append(range(since, self.hour() + 1))
+
     # Checks
 
     def check(self, hours: range, name: str) -> None:
@@ -183,7 +202,7 @@ class BillingHistory:
         may_lack = any(overlaps(hours, lost) and each in (name, None) for lost, each in self.losses)
         assert "missing" not in warnings or may_lack, f"{what}: no event explains the gap"
         assert "is complete from" not in warnings or hours.start < self.cut_until, f"{what}: nothing cut the log"
-        named = [range(since // HOUR, until // HOUR + 1) for since, until in intervals("not running", warnings)]
+        named = [range(since // HOUR, until // HOUR + 1) for since, until in intervals(OUTAGE, warnings)]
         outages = [outage for outage in self.outages if overlaps(hours, outage)]
         # Outages from before the start of a log that was cut go unnamed.
         unnamed = outages[:len(outages) - len(named)]
@@ -211,7 +230,8 @@ class BillingHistory:
     def run_phase(self, rounds: int, *more) -> None:
         """Takes every step in each round. The order is random, except that the backup precedes the restore."""
         for _ in range(rounds):
-            steps = [self.change_settings, self.toggle_archive, self.restart, self.outage, self.back_up, *more]
+            steps = [self.change_settings, self.toggle_archive, self.restart, self.outage, self.freeze,
+                     self.back_up, *more]
             self.random.shuffle(steps)
             steps.insert(self.random.randint(steps.index(self.back_up) + 1, len(steps)), self.restore)
             for step in steps:
@@ -219,9 +239,12 @@ class BillingHistory:
 
     def run(self, rounds: int) -> None:
         self.take(self.fill_segments)
+        self.take(self.back_up)
+        self.take(self.restore)
         self.take(self.toggle_archive)
         self.run_phase(rounds, self.fill_segments)
         self.take(self.join)
         self.run_phase(rounds, self.peer_outage)
         self.take(self.discard_history)
+        self.take(self.lose_peer)
         assert self.verdicts[0, True] and self.verdicts[4, False], f"a verdict never occurred: {self.verdicts}"

@@ -18,6 +18,7 @@
 #include "replica/block/streams.h"
 #include "replica/ctl/cmd/restore/restored_log.h"
 #include "replica/ctl/lib/backup/backup_gaps.h"
+#include "replica/ctl/lib/backup/backup_history.h"
 #include "replica/ctl/lib/backup/backup_member_list.h"
 #include "replica/ctl/lib/backup/copy.h"
 #include "replica/ctl/lib/backup/manifest.h"
@@ -25,6 +26,7 @@
 #include "replica/ctl/lib/history/verify_report.h"
 #include "replica/ctl/lib/interrupt.h"
 #include "replica/ctl/lib/move_aside_state_dir.h"
+#include "replica/dir/gap_rules.h"
 #include "replica/dir/key.h"
 #include "replica/dir/state_dir.h"
 #include "replica/disk/dir_snapshot.h"
@@ -41,6 +43,7 @@ struct restore {
     bool lossless;  /* the node has written nothing since the backup */
     int32_t skip;
     struct copy copy;
+    struct backup_history history;
     struct place place;
     struct key_pair key;
     struct key_pair former; /* with a new key: the one before, if has_former */
@@ -484,6 +487,39 @@ static enum err write_restored(struct restore *r)
     return err;
 }
 
+/* The space that remains free suffices for the node's next segment and checkpoint. */
+static void restore_history(struct restore *r, const char *log)
+{
+    const struct backup_history_source source = {
+        .log = log, .reserve_bytes = 2 * copy_bytes(&r->copy, r->end.lsn)};
+    const uint64_t expected =
+        json_get_unsigned(json_object_get(r->manifest, "history"), "bytes");
+
+    r->history = backup_history_copy(&source, &r->place);
+    if (r->history.truncated || r->history.bytes >= expected || interrupt_seen())
+        return;
+    r->history.truncated = true;
+    ctl_complain(
+        "warning: older history was left out, because segments are missing from %s", log);
+}
+
+static bool omits_archive(const struct restore *r)
+{
+    return r->where.archive[0] != '\0' ||
+           json_get_true(json_object_get(r->manifest, "history"), "omits_archive");
+}
+
+/* Returns the time from which the backup may lack usage, or UINT64_MAX if it lacks none. */
+static uint64_t lost_since_ms(const struct restore *r)
+{
+    const uint64_t synced_ms = json_get_unsigned(r->manifest, "synced_ms"),
+                   made_ms = json_get_unsigned(r->manifest, "made_ms");
+
+    if (synced_ms != 0 && (!r->lossless || synced_ms + GAP_DOWNTIME_MIN_MS < made_ms))
+        return synced_ms;
+    return r->lossless ? UINT64_MAX : made_ms;
+}
+
 static enum err fill(struct restore *r)
 {
     char path[PATH_MAX + 8];
@@ -505,14 +541,13 @@ static enum err fill(struct restore *r)
     if (err == ERR_OK)
         err = write_restored(r);
     if (err == ERR_OK)
+        restore_history(r, path);
+    if (err == ERR_OK)
         err = place_settle(&r->place);
     if (err == ERR_OK && interrupt_seen())
         err = ERR_REFUSED;
     if (err == ERR_OK)
-        err = backup_gaps_restore(r->backup,
-                                  r->lossless ? UINT64_MAX
-                                              : json_get_unsigned(r->manifest, "made_ms"),
-                                  &r->place);
+        err = backup_gaps_restore(r->backup, lost_since_ms(r), &r->place);
     if (err == ERR_OK)
         err = place_put(&r->place, STATE_RESTORED, "", 0);
     if (err == ERR_OK)
@@ -575,6 +610,8 @@ static void print_json(const struct restore *r)
     json_object_set(json, "position", json_object_get(r->manifest, "position"));
     json_object_set(json, "counts", json_object_get(r->manifest, "counts"));
     json_object_set(json, "blocks", json_object_get(r->manifest, "blocks"));
+    json_object_set_new(json, "history",
+                        backup_history_json(&r->history, omits_archive(r)));
     ctl_print_json_new(json);
 }
 
@@ -620,11 +657,15 @@ static void print_text(const struct restore *r)
            ", blocks %" JSON_INTEGER_FORMAT "\n",
            when, json_get_number(r->manifest, "counts"),
            json_get_number(r->manifest, "blocks"));
+    backup_history_print(&r->history, omits_archive(r));
     print_key(r);
     if (r->skip > 0)
         print_skipped(r);
-    if (!r->lossless)
-        printf("reports      exit with 4 for the time from the backup to now%s\n",
+    if (lost_since_ms(r) != UINT64_MAX)
+        printf("reports      exit with 4 for the time from %s to now%s\n",
+               lost_since_ms(r) < json_get_unsigned(r->manifest, "made_ms")
+                   ? "its last sync with all peers"
+                   : "the backup",
                r->shared ? ", unless a peer returns its usage" : "");
     puts(r->shared
              ? "next         start tallyd: it catches up with its peers before issuing "

@@ -36,13 +36,16 @@ static void on_reply(void *arg, uint64_t completion_id,
 
 static enum err open_node(struct writing *s, const struct restored *r)
 {
-    struct node_config config = {.disk = s->disk,
-                                 .segment_bytes = r->segment_bytes,
-                                 .checkpoint_bytes = UINT64_MAX,
-                                 .checkpoint_ms = UINT64_MAX,
-                                 .reply = on_reply,
-                                 .reply_arg = s,
-                                 .random = randombytes_buf};
+    struct node_config config = {
+        .disk = s->disk,
+        .segment_bytes = r->segment_bytes,
+        .checkpoint_bytes = UINT64_MAX,
+        .checkpoint_ms = UINT64_MAX,
+        /* A segment that is released now is still history. */
+        .keep = {.max_bytes = UINT64_MAX, .max_age_ms = UINT64_MAX},
+        .reply = on_reply,
+        .reply_arg = s,
+        .random = randombytes_buf};
     enum err err;
 
     config.core.crypto = &crypto_real;

@@ -3,6 +3,8 @@
 #include <stdio.h>
 
 #include "common/base/clock.h"
+#include "common/base/minmax.h"
+#include "replica/ctl/lib/history/history.h"
 #include "replica/dir/gap_files.h"
 #include "replica/disk/dir_snapshot.h"
 #include "replica/output/out.h"
@@ -27,11 +29,42 @@ static enum err save(const struct place *place, const char *name, struct gap_lis
     return err;
 }
 
-enum err backup_gaps_save(const struct place *backup)
+uint64_t backup_gaps_synced_ms(struct ctl *ctl, uint64_t made_ms)
 {
-    struct gap_list gaps = {0};
+    struct history_node node;
+    const struct completeness_query query = {
+        .until_ms = made_ms, .node = &node, .log = &(struct history_extent){0}};
+    struct completeness result = {0};
+    uint64_t synced_ms = made_ms;
 
-    return save(backup, GAPS_FILE_IN_BACKUP, &gaps, load(GAPS_FILE, &gaps));
+    if (history_get_node(ctl, &node) == CTL_OK)
+        (void)completeness_check(&query, &result);
+    for (size_t i = 0; i < result.count; i++) {
+        const struct shortfall *s = &result.shortfall[i];
+
+        if (s->since_ms != 0 &&
+            (s->cause == SHORTFALL_PEER_DISCONNECTED ||
+             s->cause == SHORTFALL_PEER_AHEAD || s->cause == SHORTFALL_STOPPED))
+            synced_ms = min_u64(synced_ms, s->since_ms);
+    }
+    completeness_clear(&result);
+    json_decref(node.peers);
+    return synced_ms;
+}
+
+enum err backup_gaps_save(const struct place *backup, bool running, uint64_t made_ms)
+{
+    struct outage outage;
+    const struct gap earlier = gap_stamps_read_outage(running, &outage);
+    const struct gap present = outage_enter(&outage, OUTAGE_NONE, made_ms);
+    struct gap_list gaps = {0};
+    enum err err = load(GAPS_FILE, &gaps);
+
+    if (err == ERR_OK)
+        err = gap_list_add(&gaps, &earlier);
+    if (err == ERR_OK)
+        err = gap_list_add(&gaps, &present);
+    return save(backup, GAPS_FILE_IN_BACKUP, &gaps, err);
 }
 
 static enum err skip_frame(void *arg, const struct wal_frame *frame)

@@ -4,12 +4,15 @@
 #define REPLICA_CTL_LIB_BACKUP_BACKUP_GAPS_H
 #include <stdint.h>
 
+#include "replica/ctl/lib/ctl.h"
 #include "replica/ctl/lib/place.h"
 #include "replica/log/wal.h"
 
-/* Copies the gaps of the state directory, which must be the working directory. Call it before
- * place_settle(). Errors: as gap_file_save() */
-enum err backup_gaps_save(const struct place *backup);
+/* Returns the time up to which a backup that is made at made_ms has the counts of all peers. */
+uint64_t backup_gaps_synced_ms(struct ctl *ctl, uint64_t made_ms);
+/* Copies the gaps of the state directory, which must be the working directory, and adds an outage
+ * that lasts until made_ms. Call it before place_settle(). Errors: as gap_file_save() */
+enum err backup_gaps_save(const struct place *backup, bool running, uint64_t made_ms);
 /* Returns true if a restore to `state_dir` of a backup that ends at `end` provably loses
  * nothing: the directory that was moved aside was in use minutes ago, and its log ends
  * there too. */

@@ -3,6 +3,7 @@
 #include <string.h>
 
 #include "common/base/minmax.h"
+#include "replica/log/retention.h"
 #include "replica/output/json_get.h"
 
 enum { RESERVE_BYTES = 1 << 30 };
@@ -21,4 +22,15 @@ uint64_t backup_policy_sequence(const json_t *manifest, const char *name, const 
 uint64_t backup_policy_reserve(uint64_t bytes, uint64_t disk_bytes)
 {
     return max_u64(bytes, min_u64(RESERVE_BYTES, disk_bytes / 10));
+}
+
+uint64_t backup_policy_history_reserve(uint64_t bytes, uint64_t later,
+                                       uint64_t disk_bytes, bool is_node_disk)
+{
+    /* A large --keep can mean "keep all", so the reserve is for at most a week. */
+    enum { LATER_MAX = 7 };
+
+    return min_u64(later, LATER_MAX) * bytes +
+           max_u64(backup_policy_reserve(bytes, disk_bytes),
+                   is_node_disk ? RETENTION_MIN_FREE_BYTES : 0);
 }

@@ -2,6 +2,7 @@
 #ifndef REPLICA_CTL_LIB_BACKUP_BACKUP_POLICY_H
 #define REPLICA_CTL_LIB_BACKUP_BACKUP_POLICY_H
 #include <jansson.h>
+#include <stdbool.h>
 #include <stdint.h>
 
 /* Returns the backup's position in the rotation of the node with the public key `key`,
@@ -14,5 +15,10 @@ uint64_t backup_policy_sequence(const json_t *manifest, const char *name,
 /* Returns the bytes that must remain free after a backup of `bytes` on a file system of
  * `disk_bytes`. They suffice for the node's next checkpoint, of which the backup has one. */
 uint64_t backup_policy_reserve(uint64_t bytes, uint64_t disk_bytes);
+/* Returns the bytes that the history must leave free, so that it does not cost a later backup of
+ * `bytes`, of which `later` are added before the first is deleted. On the node's own file system,
+ * it must not make the node delete its history either. */
+uint64_t backup_policy_history_reserve(uint64_t bytes, uint64_t later,
+                                       uint64_t disk_bytes, bool is_node_disk);
 
 #endif

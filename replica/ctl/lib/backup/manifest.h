@@ -1,6 +1,7 @@
 /* replica/ctl/lib/backup/manifest.h: what a backup says of itself. A backup is a folder that holds
  *     FORMAT     "tally backup 1", one line of JSON, and its hash in hexadecimal: the manifest
  *     log/       segments and checkpoints, as in a state directory (replica/FORMAT.md)
+ *     log/N.old  retained history, if it was included (backup_history.h)
  *     log/gaps   the gaps in the node's history, if it has any (backup_gaps.h)
  *     nodes      the list of nodes, if the node has one (replica/membership/roster.h);
  *                the manifest's "nodes_hash" covers it

@@ -132,6 +132,24 @@ bool rotation_has_space(const struct rotation *r, uint64_t bytes)
     return false;
 }
 
+json_t *rotation_paths(const struct rotation *r)
+{
+    json_t *paths = json_array();
+    struct entry *list;
+    size_t count;
+
+    if (list_own(r, &list, &count) != ERR_OK)
+        return paths;
+    for (size_t i = 0; i < count; i++) {
+        char path[ENTRY_PATH_SIZE];
+
+        path_of(r, list[i].name, path);
+        json_array_append_new(paths, json_string_nocheck(path));
+    }
+    free(list);
+    return paths;
+}
+
 enum err rotation_prune(const struct rotation *r, uint64_t keep, json_t *deleted)
 {
     struct entry *list;

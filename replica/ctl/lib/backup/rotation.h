@@ -23,6 +23,8 @@ struct rotation {
 enum err rotation_begin(struct rotation *r);
 /* Returns false, after printing why, if a backup of `bytes` would leave too little space. */
 bool rotation_has_space(const struct rotation *r, uint64_t bytes);
+/* Returns a new array with the paths of the node's rotated backups, latest first. */
+json_t *rotation_paths(const struct rotation *r);
 /* Deletes all of the node's rotated backups but the `keep` latest, and appends their paths
  * to the array `deleted`. Continues after an error, which is logged. */
 enum err rotation_prune(const struct rotation *r, uint64_t keep, json_t *deleted);

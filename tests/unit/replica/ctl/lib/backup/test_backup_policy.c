@@ -25,3 +25,12 @@ Test(backup_policy, the_reserve_fits_the_disk_and_covers_a_checkpoint)
     cr_assert_eq(backup_policy_reserve(1000, 5 * GIB), GIB / 2);
     cr_assert_eq(backup_policy_reserve(3 * GIB, 500 * GIB), 3 * GIB);
 }
+
+Test(backup_policy, history_leaves_space_for_later_backups_and_for_the_nodes_own_history)
+{
+    cr_assert_eq(backup_policy_history_reserve(1000, 3, 500 * GIB, false), GIB + 3000);
+    cr_assert_eq(backup_policy_history_reserve(1000, UINT64_MAX, 500 * GIB, false),
+                 GIB + 7000);
+    cr_assert_eq(backup_policy_history_reserve(1000, 0, GIB, false), GIB / 10);
+    cr_assert_eq(backup_policy_history_reserve(1000, 0, GIB, true), GIB / 2);
+}

@@ -1,0 +1,213 @@
+#include "replica/ctl/lib/backup/backup_history.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <stdio.h>
+#include <sys/stat.h>
+#include <sys/statvfs.h>
+#include <unistd.h>
+
+#include "replica/ctl/lib/backup/copy.h"
+#include "replica/ctl/lib/interrupt.h"
+#include "replica/disk/listing.h"
+#include "replica/log/history_start.h"
+#include "replica/log/old_segment.h"
+#include "replica/log/retention.h"
+#include "replica/log/wal.h"
+#include "replica/output/out.h"
+
+enum { SEGMENT_PATH_SIZE = PATH_MAX + sizeof "/log/" + DISK_NAME_MAX };
+
+struct transfer {
+    const struct backup_history_source *source;
+    int to;            /* the destination's log directory */
+    struct disk *disk; /* the same directory */
+    /* The oldest segment that the destination has. */
+    char oldest[DISK_NAME_MAX + 1];
+    uint64_t oldest_number;
+    struct backup_history result;
+};
+
+/* ---- one segment ---- */
+
+/* Keeps the new file if it was made without an error and is the oldest segment's predecessor. */
+static enum err keep_if_valid(struct transfer *t, const char *name, uint64_t bytes,
+                              enum err err)
+{
+    if (err == ERR_OK)
+        err = old_segment_verify(t->disk, name, t->oldest_number - 1, t->oldest);
+    if (err != ERR_OK) {
+        (void)unlinkat(t->to, name, 0);
+        return err;
+    }
+    snprintf(t->oldest, sizeof t->oldest, "%s", name);
+    t->oldest_number--;
+    t->result.bytes += bytes;
+    return ERR_OK;
+}
+
+/* Links the copy in the latest backup that has one. Older backups share the same file. */
+static bool link_segment(struct transfer *t, const char *name)
+{
+    for (size_t i = 0; i < json_array_size(t->source->backups); i++) {
+        char path[SEGMENT_PATH_SIZE];
+        struct stat st;
+        enum err err;
+
+        snprintf(path, sizeof path, "%s/log/%s",
+                 json_string_value(json_array_get(t->source->backups, i)), name);
+        if (lstat(path, &st) != 0 || !S_ISREG(st.st_mode) ||
+            linkat(AT_FDCWD, path, t->to, name, 0) != 0)
+            continue;
+        err = keep_if_valid(t, name, (uint64_t)st.st_size, ERR_OK);
+        if (err != ERR_OK)
+            ctl_complain("warning: %s is damaged, so the new backup gets its own copy",
+                         path);
+        return err == ERR_OK;
+    }
+    return false;
+}
+
+static bool has_space(const struct transfer *t, uint64_t bytes)
+{
+    struct statvfs fs;
+
+    /* Some network file systems report no size. */
+    return fstatvfs(t->to, &fs) != 0 || fs.f_blocks == 0 ||
+           (uint64_t)fs.f_bavail * fs.f_frsize >= bytes + t->source->reserve_bytes;
+}
+
+/* Returns ERR_NOT_FOUND if the node has just deleted or archived the segment. */
+static enum err copy_segment(struct transfer *t, const char *name)
+{
+    struct copy_file file = {.base = UINT64_MAX};
+    char path[SEGMENT_PATH_SIZE];
+    struct stat st;
+    enum err err = ERR_FULL;
+
+    snprintf(path, sizeof path, "%s/%s", t->source->log, name);
+    snprintf(file.name, sizeof file.name, "%s", name);
+    file.fd = open(path, O_RDONLY | O_CLOEXEC | O_NOFOLLOW);
+    if (file.fd < 0)
+        return errno == ENOENT ? ERR_NOT_FOUND : err_errno("open", path);
+    if (fstat(file.fd, &st) != 0) {
+        err = err_errno("stat", path);
+    } else if (has_space(t, (uint64_t)st.st_size)) {
+        file.size = (uint64_t)st.st_size;
+        err = copy_to(&(struct copy){.list = &file, .count = 1}, UINT64_MAX, t->to,
+                      "copying history");
+    }
+    close(file.fd);
+    return keep_if_valid(t, name, file.size, err);
+}
+
+/* ---- all segments ---- */
+
+static void warn(struct transfer *t, const char *name, enum err err)
+{
+    char reserve[CTL_SIZE_SIZE];
+
+    t->result.truncated = true;
+    ctl_format_size(t->source->reserve_bytes, reserve);
+    if (err == ERR_FULL)
+        ctl_complain(
+            "warning: older history was left out, because it does not fit: %s must remain free. Free some space, or use another disk",
+            reserve);
+    else
+        ctl_complain("warning: older history was left out, because %s/%s %s",
+                     t->source->log, name,
+                     err == ERR_CORRUPT ? "is damaged"
+                     : err == ERR_RANGE ? "is followed by a missing segment"
+                                        : "cannot be copied");
+}
+
+static void note_oldest(void *arg, const char *name)
+{
+    struct transfer *t = arg;
+    uint64_t number, seconds;
+
+    if ((wal_segment_number(name, &number) ||
+         retention_name_parse(name, &number, &seconds)) &&
+        number < t->oldest_number) {
+        t->oldest_number = number;
+        snprintf(t->oldest, sizeof t->oldest, "%s", name);
+    }
+}
+
+static enum err list_source(const char *path, struct disk_listing *listing)
+{
+    struct disk *disk;
+    enum err err = disk_posix_open_read_only(path, &disk);
+
+    if (err != ERR_OK)
+        return err;
+    err = disk_listing_read(disk, listing);
+    disk_posix_close(disk);
+    return err;
+}
+
+static void add_segments(struct transfer *t)
+{
+    struct disk_listing listing = {0};
+    const char *name = "";
+    enum err err = t->disk->ops->list(t->disk, note_oldest, t);
+
+    if (err == ERR_OK)
+        err = list_source(t->source->log, &listing);
+    for (size_t i = listing.count; err == ERR_OK && !interrupt_seen() && i-- > 0;) {
+        uint64_t number, seconds;
+
+        name = listing.names[i];
+        if (!retention_name_parse(name, &number, &seconds) || number >= t->oldest_number)
+            continue;
+        if (number + 1 < t->oldest_number)
+            err = ERR_RANGE;
+        else if (!link_segment(t, name))
+            err = copy_segment(t, name);
+    }
+    if (err != ERR_OK && err != ERR_NOT_FOUND && !interrupt_seen())
+        warn(t, name, err);
+    disk_listing_free(&listing);
+}
+
+struct backup_history backup_history_copy(const struct backup_history_source *source,
+                                          const struct place *to)
+{
+    struct transfer t = {.source = source, .to = to->log, .oldest_number = UINT64_MAX};
+    char path[SEGMENT_PATH_SIZE];
+
+    snprintf(path, sizeof path, "%s/log", to->path);
+    if (disk_posix_open_read_only(path, &t.disk) != ERR_OK)
+        return (struct backup_history){.truncated = source != NULL};
+    if (source != NULL)
+        add_segments(&t);
+    t.result.start_ms = history_start_ms(t.disk);
+    disk_posix_close(t.disk);
+    return t.result;
+}
+
+json_t *backup_history_json(const struct backup_history *history, bool omits_archive)
+{
+    return json_pack("{s:o, s:I, s:b, s:b}", "start_ms",
+                     history->start_ms != 0 ? json_integer((json_int_t)history->start_ms)
+                                            : json_null(),
+                     "bytes", (json_int_t)history->bytes, "truncated", history->truncated,
+                     "omits_archive", omits_archive);
+}
+
+void backup_history_print(const struct backup_history *history, bool omits_archive)
+{
+    char when[CTL_TIME_SIZE], size[CTL_SIZE_SIZE];
+
+    ctl_format_time(history->start_ms, when);
+    ctl_format_size(history->bytes, size);
+    if (history->start_ms == 0)
+        fputs("history      none", stdout);
+    else
+        printf("history      since %s", when);
+    if (history->bytes > 0)
+        printf(", with %s of old segments (checksums verified)", size);
+    putchar('\n');
+    if (omits_archive)
+        puts("             the backup omits the archive: copy that separately");
+}

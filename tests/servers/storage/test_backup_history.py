@@ -1,0 +1,205 @@
+"""Backups keep the history from which a month is billed."""
+
+import json
+import os
+import random
+import re
+import shutil
+from collections import Counter
+from pathlib import Path
+
+from support.harness import ROOT, TALLYCTL, call, eventually, free_port, run
+from support.http_api import api_settings, request, token, wait_serving
+from support.releases import WITH_MINUTES, programs_of
+from support.shifted_clock import DAY, HOUR
+from support.state_files import flip
+from support.timed_nodes import NOVEMBER, TimedTest
+
+MIB = 1 << 20
+PHONES = ("201", "202", "203")
+
+
+def old_segments(directory):
+    return sorted(Path(directory).glob("log/*.old"))
+
+
+def inodes(paths):
+    return {path.stat().st_ino for path in paths}
+
+
+class HistoryTest(TimedTest):
+    def start(self, log="keep-time = 70d"):
+        self.backups = os.path.join(self.folder, "backups")
+        self.pbx = self.timed_node("pbx", f"[log]\nsegment-size = 1m\n{log}\n")
+        return self.pbx
+
+    def retain(self, count):
+        """Counts until the node retains at least so many segments, and has none left to release."""
+        def write_more():
+            self.pbx.use("minutes", "201", 1)
+            self.pbx.log_other_traffic()
+            self.pbx.ctl("checkpoint")
+            return len(old_segments(self.pbx.state)) >= count
+
+        def release():
+            self.pbx.use("minutes", "201", 1)
+            self.pbx.ctl("checkpoint")
+            log = self.pbx.status()["log"]
+            return log["end"] - log["first"] <= MIB
+
+        eventually(write_more, 120, "segments are retained")
+        eventually(release, 60, "all full segments are released")
+
+    def nightly(self, *options):
+        """Runs the command of the systemd unit. Returns its JSON and its warnings."""
+        unit = Path(ROOT, "deploy/systemd/tally-backup.service.in").read_text(encoding="utf-8")
+        command = re.search(r"(?m)^ExecStart=\S+ -c @CONF@ (.*)", unit)[1]
+        command = command.replace("${BACKUP_KEEP}", re.search(r"BACKUP_KEEP=(\d+)", unit)[1])
+        done = self.pbx.ctl("--json", *command.replace("${BACKUP_DIR}", self.backups).split(), *options)
+        return json.loads(done.stdout), done.stderr
+
+    def lose_disk_and_restore(self, backup):
+        self.pbx.kill()
+        shutil.rmtree(self.pbx.state)
+        done = self.pbx.ctl("restore", backup, "--skip", "5")
+        self.pbx.start()
+        return done
+
+
+class Billing(HistoryTest):
+    def last_month(self):
+        commands = [("report", "minutes", "--by", "month"),
+                    *(("statement", "minutes", "--of", phone) for phone in PHONES)]
+        results = [self.pbx.ctl("--json", *command, "--month", "last") for command in commands]
+        self.assertEqual([done.stderr for done in results], [""] * len(commands))
+        return [done.stdout for done in results]
+
+    def test_after_sixty_nightly_backups_a_lost_disk_costs_nothing_of_last_months_bill(self):
+        node, ledger, calls = self.start(), Counter(), []
+        for day in range(60):
+            for phone in PHONES:
+                minutes, call_id = random.randint(1, 30), f"{self.clock.now()}.{phone}"
+                call(node, "count", ["minutes", f"of={phone}", "per=month", f"by={minutes}",
+                                     f"call-details={minutes * 60}//{call_id}"])
+                node.ctl("count", "prepaid", "--of", phone, "--by", str(minutes))
+                if self.clock.now() >= NOVEMBER + 30 * DAY:
+                    ledger[phone] += minutes
+                    calls.append(call_id)
+            if day % 10 == 0:
+                node.ctl("add", "minutes", "-3", "--of", "201", "--per", "month", "--reason", "refund")
+                node.ctl("count", "tickets")
+            node.log_other_traffic(300)
+            self.clock.elapse(19 * HOUR)
+            backup, warnings = self.nightly()
+            self.assertEqual(warnings, "")
+            self.clock.elapse(5 * HOUR)
+        before, totals = self.last_month(), node.ctl("quotas", "prepaid").stdout
+        self.assertEqual({row["of"]: row["amount"] for row in map(json.loads, before[0].splitlines())}, ledger)
+        self.assertEqual([call_id for call_id in calls if call_id not in "".join(before[1:])], [])
+
+        shared = inodes(Path(self.backups).glob("*/log/*.old"))
+        self.assertEqual((len(os.listdir(self.backups)), len(shared)), (7, len(old_segments(backup["backup"]))))
+        self.assertFalse(shared & inodes(old_segments(node.state)))
+        self.assertRegex(self.lose_disk_and_restore(backup["backup"]).stdout, "history +since 2037-11-02")
+        self.assertFalse(shared & inodes(old_segments(node.state)))
+        self.assertEqual(self.last_month(), before)
+
+        node.programs = programs_of(WITH_MINUTES)
+        self.lose_disk_and_restore(backup["backup"])
+        self.assertEqual((node.ctl("quotas", "prepaid").stdout, node.total("tickets")), (totals, 6 + 5))
+        self.assertEqual(node.ctl("report", "minutes", "--month", "last", check=False).returncode, 4)
+        self.assertEqual(len(self.nightly()[0]["deleted"]), 1, "the release can delete a backup with history")
+
+    def test_status_and_the_api_give_the_line_that_keeps_last_month(self):
+        def notices():
+            return request(port, "GET", "/v1/status", secret="secret-of-all").json["notices"]
+
+        port = free_port()
+        node = self.start(api_settings(port, token("all", read="*", nodes="read")))
+        wait_serving(port)
+        node.log_other_traffic(300)
+        node.ctl("count", "trial", "--of", "201", "--max", "3")
+        node.ctl("count", "faxes", "--of", "201", "--per", "day")
+        self.assertEqual(notices(), [])
+        node.ctl("add", "prepaid", "-60", "--of", "201", "--per", "none", "--reason", "paid")
+        self.assertIn("keep-time = 70d", node.ctl("status").stdout)
+        self.assertIn("keep-time = 70d", notices()[0]["do"])
+        node.stop()
+        node.more = node.more.replace("[log]", "[log]\nkeep-time = 70d")
+        node.write_conf()
+        self.assertNotIn("keep-time", node.start().ctl("status").stdout)
+
+
+class Contents(HistoryTest):
+    def test_the_option_overrides_each_default(self):
+        node = self.start()
+        self.retain(1)
+        self.assertFalse(old_segments(node.back_up()))
+        self.assertTrue(old_segments(node.back_up("--history", "yes")))
+        self.assertFalse(old_segments(self.nightly("--history", "no")[0]["backup"]))
+        self.assertEqual(node.ctl("backup", "--history", "all", self.backups, check=False).returncode, 2)
+        self.assertEqual(run(TALLYCTL, "--h").stdout, run(TALLYCTL, "--help").stdout)
+
+    def test_erase_history_keeps_history_out_even_while_the_node_is_stopped(self):
+        def pass_day():
+            self.clock.elapse(DAY)
+            node.use("minutes", "201", 1)
+            node.ctl("checkpoint")
+            return len(old_segments(node.state)) >= 2
+
+        node = self.start("erase-history = yes")
+        eventually(pass_day, 60, "segments have ended early")
+        self.assertFalse(old_segments(self.nightly()[0]["backup"]))
+        node.stop()
+        self.nightly()
+        run(TALLYCTL, "-d", node.state, "backup", "--keep", "7", self.backups)
+        self.assertFalse(list(Path(self.backups).glob("*/log/*.old")))
+        backup, warnings = self.nightly("--history", "yes")
+        self.assertEqual((len(old_segments(backup["backup"])), warnings), (len(old_segments(node.state)), ""))
+
+    def test_backup_and_restore_say_that_the_archive_is_omitted(self):
+        node = self.start(f"archive = {self.folder}")
+        node.use("minutes", "201", 1)
+        for done in (node.ctl("backup", "--with-key", self.backups),
+                     run(TALLYCTL, "-d", f"{self.folder}/elsewhere", "restore", self.backups, "--skip", "0")):
+            self.assertRegex(done.stdout, r"history +since 2037-11-0.*\n.*omits the archive")
+
+
+class Problems(HistoryTest):
+    def test_damage_costs_only_the_history_that_has_no_good_copy(self):
+        node = self.start()
+        self.retain(3)
+        first, _ = self.nightly()
+        flip(old_segments(first["backup"])[1], MIB // 2)
+        second, warnings = self.nightly()
+        self.assertIn("gets its own copy", warnings)
+        flip(old_segments(node.state)[1], MIB // 2)
+        third, _ = self.nightly()
+        self.assertEqual([second["history"], third["history"]], [first["history"]] * 2)
+        run(TALLYCTL, "-d", third["backup"], "verify")
+
+        self.backups += "2"
+        partial, warnings = self.nightly()
+        self.assertRegex(warnings, r"older history was left out, because \S+ is damaged")
+        self.assertEqual(partial["history"]["bytes"], first["history"]["bytes"] - 2 * MIB)
+        self.assertTrue(partial["history"]["truncated"])
+
+        totals = node.ctl("quotas").stdout
+        old_segments(second["backup"])[0].unlink()
+        old_segments(third["backup"])[1].unlink()
+        for backup, cause in (first, "is damaged"), (second, "are missing"), (third, "a missing segment"):
+            self.assertIn(cause, self.lose_disk_and_restore(backup["backup"]).stderr)
+            self.assertEqual(node.ctl("quotas").stdout, totals)
+            self.assertIn("is complete from", node.report("minutes", NOVEMBER, NOVEMBER + 2 * DAY)[2])
+
+    def test_history_that_does_not_fit_costs_no_backup(self):
+        self.start()
+        self.retain(3)
+        size = self.nightly()[0]["bytes"]
+        self.backups = self.small_disk(100 * MIB)
+        with open(f"{self.backups}/filler", "wb") as file:
+            os.posix_fallocate(file.fileno(), 0, 90 * MIB - 8 * size - 3 * MIB // 2)
+        for _ in range(9):
+            backup, warnings = self.nightly()
+            self.assertIn("does not fit", warnings)
+            self.assertEqual(backup["history"]["bytes"], MIB)
