@@ -95,7 +95,8 @@ class Outages(OutageTest):
             freeze = self.elapse(HOUR)
         self.assert_gaps(node, ("frozen", *freeze))
         wait_serving(port)
-        warning, = request(port, "GET", f"/v1/reports/out?since={iso(NOVEMBER)}", secret="secret-of-all").json["warnings"]
+        report = request(port, "GET", f"/v1/reports/out?since={iso(NOVEMBER)}", secret="secret-of-all").json
+        warning, = report["warnings"]
         self.assertEqual((warning["type"], warning["reason"]), ("node_down", "frozen"))
         node.stop()
         node.programs = programs_of(WITH_MINUTES)
