@@ -9,6 +9,7 @@
 #include "common/base/tcp_listener.h"
 #include "replica/ctl/cmd/doctor/freepbx.h"
 #include "replica/ctl/cmd/doctor/hidden_hook.h"
+#include "replica/ctl/cmd/doctor/open_files.h"
 #include "replica/ctl/cmd/doctor/outbound_rules.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
@@ -50,6 +51,7 @@ static void check_rules(const char *globals, const struct doctor_trunks *trunks)
 
     doctor_outbound_rules(&d, globals, show_context, trunks);
     assert(json_array_size(d.lines) == 0 || strcasestr(globals, "TALLY_") != NULL);
+    doctor_open_files(&d, globals);
     json_decref(d.lines);
 }
 

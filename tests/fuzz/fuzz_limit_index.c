@@ -8,6 +8,7 @@
 #include <string.h>
 
 #include "replica/core/internal.h"
+#include "replica/core/limits/call_leases.h"
 #include "replica/core/limits/limit_index.h"
 #include "tests/lib/history.h"
 
@@ -101,6 +102,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     struct reader r = reader_of(data, size);
     struct listed_key at = {.key = "", .key_len = 0};
     struct core_limit limits[4];
+    struct running_call calls[4];
 
     if (core == NULL)
         abort();
@@ -111,6 +113,9 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     check_leases(core_component_state(core, COMPONENT_LIMITS));
     while (limits_component.next(core, at.key, at.key_len, &at))
         assert(at.amount >= 0 && at.max >= 0);
+    for (size_t i = call_leases_of_key(core, &(struct msg_text){"k", 1}, calls, 4);
+         i-- > 0;)
+        assert(calls[i].units > 0 && name_valid(calls[i].name.bytes, calls[i].name.len));
     core_limits(core, limits, sizeof limits / sizeof *limits);
     check_checkpoint(core, core_component_state(core, COMPONENT_LIMITS));
     core_free(core);

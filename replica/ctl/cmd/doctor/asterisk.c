@@ -11,6 +11,7 @@
 #include "common/conf/value.h"
 #include "replica/ctl/cmd/doctor/freepbx.h"
 #include "replica/ctl/cmd/doctor/hidden_hook.h"
+#include "replica/ctl/cmd/doctor/open_files.h"
 #include "replica/ctl/cmd/doctor/outbound_rules.h"
 
 #define INCLUDE_FILE    "/etc/tally/extensions_tally.conf"
@@ -277,6 +278,15 @@ static void check_hidden_hooks(struct doctor *d)
     free(configs);
 }
 
+static void check_open_files(struct doctor *d)
+{
+    char *settings = NULL;
+
+    if (run_console("core show settings", &settings) == 0)
+        doctor_open_files(d, settings);
+    free(settings);
+}
+
 static void check_dialplan(struct doctor *d, const char *modules, const char *globals,
                            const char *context)
 {
@@ -293,6 +303,7 @@ static void check_dialplan(struct doctor *d, const char *modules, const char *gl
     }
     check_url(d, p.url);
     check_limits(d, &p);
+    check_open_files(d);
     if (p.has_context && strstr(context, "MulticastRTP") == NULL)
         doctor_say(
             d, "asterisk",
