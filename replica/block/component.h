@@ -167,6 +167,9 @@ struct component {
     enum err (*check)(const struct op *op);
     /* Applies an op to the state. Returns false if out of memory, which is fatal. */
     bool (*apply)(struct core *core, const struct op *op, const struct origin *from);
+    /* Only for the limits component: learns that a count has been applied to a counter. It must
+     * not change the replicated state. */
+    void (*on_count)(const struct core *core, const struct op *op);
     /* Optional. Runs before each block is sealed and adds housekeeping ops to it, keeping
      * the block within `space` bytes. */
     void (*gather)(struct core *core, size_t space);

@@ -8,7 +8,6 @@
 #include "common/request/correction.h"
 #include "replica/block/mutant.h"
 #include "replica/core/counter_revision.h"
-#include "replica/core/limits/call_leases.h"
 #include "replica/core/parts.h"
 
 void core_remember(struct core *core, const struct op *op, struct item *item,
@@ -91,7 +90,7 @@ bool core_apply_to_counter(struct core *core, const struct op *op,
         remember_own(core, op, item, from);
     if (op->kind != OP_VOTE && correction_detect(&op->id, op->value, false))
         core_revise_counter(core, op->key, op->key_len);
-    call_leases_on_count(core, op);
+    components[COMPONENT_LIMITS]->on_count(core, op);
     core->ops++;
     return true;
 }

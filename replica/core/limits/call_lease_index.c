@@ -5,7 +5,6 @@
 #include <utlist.h>
 
 #include "replica/block/mutant.h"
-#include "replica/core/quotas/quota_internal.h"
 
 enum {
     /* Precedes the quota's key in that of a lease. No request can name a control character. */
@@ -159,15 +158,14 @@ bool call_lease_is_key(const char *key, uint8_t key_len)
            quota_is_key(key, key_len);
 }
 
-void call_lease_put(struct core *core, const struct quota_key *key,
-                    const struct call_lease *lease)
+struct quota_value call_lease_value(const struct call_lease *lease,
+                                    struct msg_text *reason)
 {
-    quota_put(core, key, (struct entry){.rank = 1},
-              &(struct quota_value){.type = QUOTA_BARRIER,
-                                    .max = (int64_t)lease->period,
-                                    .since_s = lease->renewed_ms / 1000,
-                                    .number = (int64_t)lease->answered_ms},
-              &(struct msg_text){(const char *)&lease->unit_s, 1});
+    *reason = (struct msg_text){(const char *)&lease->unit_s, 1};
+    return (struct quota_value){.type = QUOTA_BARRIER,
+                                .max = (int64_t)lease->period,
+                                .since_s = lease->renewed_ms / 1000,
+                                .number = (int64_t)lease->answered_ms};
 }
 
 /* Decodes the entry with the latest renewal. A key has several if the guard has asked several

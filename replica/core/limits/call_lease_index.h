@@ -61,9 +61,9 @@ struct msg_text call_lease_of(const struct call_lease_group *group);
 /* Returns false if the quota's key has all of OF_MAX_BYTES. Such a lease exists only in memory. */
 bool call_lease_key(const struct call_lease_group *group, const struct call_lease *lease,
                     struct quota_key *key);
-/* Adds an op to the pending block that stores the lease under that key. */
-void call_lease_put(struct core *core, const struct quota_key *key,
-                    const struct call_lease *lease);
+/* Returns the marker to store under that key. *reason points into the lease. */
+struct quota_value call_lease_value(const struct call_lease *lease,
+                                    struct msg_text *reason);
 /* Returns true if a key of the limits component's map is that of a call lease. */
 bool call_lease_is_key(const char *key, uint8_t key_len);
 /* Updates the index after the entries of such a key have changed. Returns false if out of memory. */

@@ -160,22 +160,18 @@ static struct cutoff_others sum_others(const struct core *core,
     return others;
 }
 
-void call_leases_serve(const struct core *core, const struct msg_request *request,
-                       struct msg_response *response)
+struct msg_text call_leases_serve(const struct core *core, const struct msg_request *get,
+                                  struct lease_query query)
 {
-    const struct call_lease *lease;
+    const struct quota_target target = quota_target_of(core, get);
+    const struct call_lease *lease =
+        id_is_zero(&query.id) ? NULL : renew(core, &target, &query);
     struct cutoff_others others;
-    struct quota_target target;
-    struct lease_query query;
 
-    if (!status_has_number(response->status) || !lease_msg_read_query(request, &query))
-        return;
-    target = quota_target_of(core, request);
-    lease = id_is_zero(&query.id) ? NULL : renew(core, &target, &query);
     if (lease != NULL)
         query.call = call_of(core, lease);
     others = sum_others(core, &target, &query);
-    response->text = lease_msg_put_result(&others, index_of(core)->result);
+    return lease_msg_put_result(&others, index_of(core)->result);
 }
 
 /* ---- the log ---- */
@@ -196,6 +192,15 @@ static size_t count_entries(const struct core *core, const struct quota_key *key
     while (entries_next(&c, &entry))
         count++;
     return count;
+}
+
+static void put_entry(struct core *core, const struct quota_key *key,
+                      const struct call_lease *lease)
+{
+    struct msg_text reason;
+    const struct quota_value value = call_lease_value(lease, &reason);
+
+    quota_put(core, key, (struct entry){.rank = 1}, &value, &reason);
 }
 
 /* A peer's entry stays, because that peer may have had a later renewal. */
@@ -234,7 +239,7 @@ static bool update_log(struct core *core, struct call_lease_group *group,
     if (!entries_fit(core, entries + 1, space))
         return false;
     if (running && storable)
-        call_lease_put(core, &key, lease);
+        put_entry(core, &key, lease);
     if (entries > 0)
         drop_own_entries(core, &key);
     lease->must_log = false;

@@ -10,6 +10,7 @@
  * restart. All times are by the wall clock. */
 #ifndef REPLICA_CORE_LIMITS_CALL_LEASES_H
 #define REPLICA_CORE_LIMITS_CALL_LEASES_H
+#include "common/rules/lease_msg.h"
 #include "replica/core/core.h"
 
 enum {
@@ -22,11 +23,10 @@ enum {
     CALL_LEASES_MAX = 50000,
 };
 
-/* Completes the successful response to a get that has a query (common/rules/lease_msg.h), and
- * ignores any other. The request's key must be resolved. response->text is valid until the next
- * call. */
-void call_leases_serve(const struct core *core, const struct msg_request *request,
-                       struct msg_response *response);
+/* Serves the query of a get whose key is resolved. Returns the text for its response, which is
+ * valid until the next call. */
+struct msg_text call_leases_serve(const struct core *core, const struct msg_request *get,
+                                  struct lease_query query);
 /* Ends the lease of a count that has been applied to a counter. Unlike a quota, a counter does
  * not remember the ids of all nodes' counts. */
 void call_leases_on_count(const struct core *core, const struct op *op);

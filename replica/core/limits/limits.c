@@ -329,11 +329,33 @@ static void renew_slots(const struct core *core, const struct msg_request *reque
             lease_renew(core, lease);
 }
 
+/* Calls can run on a counter too, so its get comes here if it asks about them. */
+static bool intercepts(const struct core *core, const struct msg_request *request)
+{
+    struct lease_query query;
+
+    return lease_msg_read_query(request, &query) || quotas_intercept(core, request);
+}
+
+static void read_total(const struct core *core, const struct msg_request *request,
+                       struct msg_response *response)
+{
+    struct lease_query query;
+    const bool has_query = lease_msg_read_query(request, &query);
+
+    if (has_query && !quotas_intercept(core, request))
+        counters_component.read(core, request, response);
+    else
+        quotas_read(core, request, response);
+    if (has_query && status_has_number(response->status))
+        response->text = call_leases_serve(core, request, query);
+}
+
 static void read_or_renew(const struct core *core, const struct msg_request *request,
                           struct msg_response *response)
 {
     if (quotas_handle(request)) {
-        quotas_read(core, request, response);
+        read_total(core, request, response);
         return;
     }
     if (request->verb == VERB_WATCH) {
@@ -518,7 +540,7 @@ const struct component limits_component = {
     .verbs = {&verb_specs[VERB_LIMIT], &verb_specs[VERB_FREE], &verb_specs[VERB_RENEW],
               &verb_specs[VERB_WATCH]},
     .read_level = READS_LIMITS,
-    .intercepts = quotas_intercept,
+    .intercepts = intercepts,
     .has_key = has_key,
     .read = read_or_renew,
     .submit = submit,
@@ -526,5 +548,6 @@ const struct component limits_component = {
     .next = next,
     .check = entries_check,
     .apply = entries_apply,
+    .on_count = call_leases_on_count,
     .gather = gather,
     .due = due};
