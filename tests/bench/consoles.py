@@ -57,6 +57,7 @@ class Console:
         if self.polls_until_ranking <= 0:
             pages = min(len(self.pages(route, sort=order, limit=5)) for route, order in rankings)
             self.polls_until_ranking = pages * RANKING_PAGE_S // POLL_S
+        self.get("locks")
         return self.get("usage")
 
     def overview(self) -> None:

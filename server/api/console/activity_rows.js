@@ -5,7 +5,7 @@ import {$, confirmAction, describe, element, formatTime, historyLink, onClick, p
         setText} from "./dom.js";
 import {balanceText, readKey} from "./quota_totals.js";
 import {canRestore, confirmRestore} from "./restore.js";
-import {isInEffect, isReversal, isUndoneInLog, notifyAlreadyUndone, undoCorrections} from "./undo.js";
+import {isInEffect, isReset, isReversal, isUndoneInLog, notifyAlreadyUndone, undoCorrections} from "./undo.js";
 
 /**
  * @typedef {{changes: number, deletions: number, last_ms: number, before: string}} Run
@@ -73,7 +73,7 @@ function actionOf(event, isUndone) {
 
 /** @param {LogEvent} event */
 function changeText({kind, op, amount, text = ""}) {
-    const [lowered, raised] = /: (reset|check-out)$/.test(text) ? ["Reset usage of", "Reset credit of"]
+    const [lowered, raised] = isReset(text) ? ["Reset usage of", "Reset credit of"]
         : [isReversal(text) ? "Gave back" : "Topped up by", "Took back"];
 
     if (kind === "quota" && op === "correct")

@@ -29,8 +29,8 @@ async function showControls(name, month, signal) {
 /** @param {Node | string} title @param {(member: keyof Sums) => number} valueOf */
 const tableRow = (title, valueOf) => element(
     "tr", {}, element("th", {scope: "row"}, element("bdi", {}, title)),
-    ...COLUMNS.map(member => element(
-        "td", {}, valueOf(member).toLocaleString([], {signDisplay: member === "corrections" ? "exceptZero" : "auto"}))));
+    ...COLUMNS.map(member => element("td", {}, valueOf(member)
+        .toLocaleString([], {signDisplay: member === "corrections" ? "exceptZero" : "auto"}))));
 
 /**
  * @param {import("./history_series.js").Report} report
@@ -51,7 +51,7 @@ function showBill(report, name, month, period) {
     $("#bill").hidden = $("#bill-download").disabled = rows.length === 0;
     setText($(".summary", section), [
         rows.length === 0 ? `The log has no usage of ${name} in ${monthText(month)}.`
-            : "Top-ups, refunds and resets of usage add credit. Corrections are the credit removed less the credit added.",
+            : "Top-ups, refunds and resets of usage add credit. Corrections are credit removed less credit added.",
         rows.length > ROWS_SHOWN && `The first ${ROWS_SHOWN.toLocaleString()} of ${rows.length.toLocaleString()} ` +
             "rows are shown. The total and the download include them all.",
         `Months are in ${report.time_zone}.`].filter(Boolean).join(" "));

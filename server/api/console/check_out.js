@@ -3,23 +3,21 @@ import {may, mayHistory} from "./api.js";
 import {element, plural, viewUrl} from "./dom.js";
 import {confirmReset} from "./quota_reset.js";
 import {fetchStatement, statementSheet} from "./statement_sheet.js";
-import {findUndone, readChanges} from "./undo.js";
+import {findUndone, isReset, readChanges} from "./undo.js";
 
 /** @typedef {import("./usage.js").Quota} Quota @typedef {import("./activity_rows.js").LogEvent} LogEvent */
-
-const REASON = "check-out";
 
 /** @param {Quota} quota */
 export const mayCheckOut = ({name}) => may("write", name) && mayHistory(name);
 
 /**
- * Returns the change that ended the previous stay. At a balance of 0, a check-out is logged as a reset.
+ * Returns the check-out or reset that ended the previous stay.
  * @param {LogEvent[]} changes Newest first.
  */
 function findCheckOut(changes) {
     const undone = findUndone(changes);
 
-    return changes.find(each => each.op === "reset" || ((each.text || "").endsWith(`: ${REASON}`) && !undone.has(each)));
+    return changes.find(each => each.op === "reset" || (isReset(each.text || "") && !undone.has(each)));
 }
 
 /** @param {Quota} quota @param {number} calls Those in progress. */
@@ -28,14 +26,17 @@ export async function confirmCheckOut(quota, calls) {
     const previous = findCheckOut(await readChanges({kind: "quota", name, of}, read => Boolean(findCheckOut(read))));
     const choice = {of, name, period, after: previous ? String(previous.time_ms) : "start"};
     const details = element("div", {});
-    const remark = calls === 0 ? element("p", {className: "hint"}, "The page keeps this statement, to print or download.")
+    const remark = calls === 0
+        ? element("p", {className: "hint"}, "The page keeps this statement, to print or download.")
         : element("p", {className: "banner"}, `The phone has ${plural(calls, "call")} in progress. A call is counted ` +
                                               "when it ends, so wait until then, or the next guest pays for it.");
-    const updateDetails = async () => details.replaceChildren(statementSheet(await fetchStatement(choice), choice), remark);
+    const updateDetails = async () =>
+        details.replaceChildren(statementSheet(await fetchStatement(choice), choice), remark);
 
     await updateDetails();
     if (location.hash !== page)
         return;
     location.replace(viewUrl("phone", choice));
-    confirmReset(quota, {verb: "Check out", noun: of, done: "Checked out", reason: REASON, details, updateDetails});
+    confirmReset(quota,
+                 {verb: "Check out", noun: of, done: "Checked out", reason: "check-out", details, updateDetails});
 }

@@ -147,7 +147,7 @@ export function openTopUp(quota, unlisted) {
                 throw new Error("Enter an amount other than 0.");
             return {by: amountOf(number)};
         },
-        success: total => `${describe(quota)} ${total < 0 ? "now has" : "has now"} ` +
+        success: total => `${describe(quota)} ${total < 0 || quota.prepaid ? "now has" : "has now"} ` +
             `${balanceText(Number(total), quota)}.`,
     });
 }

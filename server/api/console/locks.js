@@ -5,6 +5,8 @@ import {$, confirmAction, element, formatTime, notifyWritten, phoneLink, plural,
 /** @typedef {{phone: string, name: string, period: string, since_ms: number}} Lock */
 
 const LOCKS_SHOWN = 20;
+export const UNLOCK_ADVICE = "Someone else may be calling on this phone's account. First change its password and " +
+    "remove its call forwards, or those calls will resume.";
 
 /** @param {AbortSignal} signal @returns {Promise<Lock[]>} */
 export const readLocks = signal => listAll("locks", {}, signal);
@@ -27,10 +29,7 @@ export function showLocks(locks) {
  * @param {string} phone @param {{name: string, since_ms: number}} shown
  */
 export function confirmUnlock(phone, shown) {
-    const advice = "Someone else may be calling on this phone's account. First change its password and remove its " +
-        "call forwards, or those calls will resume.";
-
-    confirmAction("Unlock", phone, advice, async () => {
+    confirmAction("Unlock", phone, UNLOCK_ADVICE, async () => {
         const {lock} = await request("GET", "phone", {phone});
 
         if (!lock)

@@ -1,11 +1,12 @@
 // The page of one phone or caller: the node's verdict, what it rests on, and the remedies. The URL names the key, as
 // in #phone?of=204.
-import {may, request} from "./api.js";
+import {may, request, session} from "./api.js";
 import {confirmCheckOut, mayCheckOut} from "./check_out.js";
 import {openTopUp} from "./corrections.js";
 import {$, element, formatTime, historyLink, onClick, periodText, renderRows, rowButton, setText,
         urlOptions} from "./dom.js";
 import {confirmUnlock} from "./locks.js";
+import {openNewKey} from "./new_key.js";
 import {loadStatement} from "./statement.js";
 
 /**
@@ -20,11 +21,10 @@ import {loadStatement} from "./statement.js";
  */
 
 const section = $("#phone-view");
-let shownKey = "";
 
 /** @param {string} of @param {Partial<Balance>} balance @returns {import("./usage.js").Quota} */
-const quotaOf = (of, {name, period, amount = 0, max, ends_ms: endsMs}) =>
-    ({name, of, period, amount, max: max || undefined, ends_ms: endsMs || undefined});
+const quotaOf = (of, {name, period, amount = 0, max, prepaid, ends_ms: endsMs}) =>
+    ({name, of, period, amount, prepaid, max: max || undefined, ends_ms: endsMs || undefined});
 
 /** @param {Balance} balance */
 function leftText({amount, max, left, prepaid}) {
@@ -61,6 +61,14 @@ const refusalRow = ({time_ms: timeMs, message, entry, number}) => element("li", 
     element("small", {}, formatTime(timeMs, "medium"), ...number ? [", dialed ", element("bdi", {}, number)] : [],
             ...entry ? [", matched the entry ", element("bdi", {}, entry)] : [])));
 
+/** Asks for the quota, because the node knows of none that caps the phone. @param {string} phone */
+async function chooseTopUp(phone) {
+    /** @type {{quotas: {name: string, keyed: boolean}[]}} */
+    const {quotas} = await request("GET", "usage");
+
+    openNewKey(urlOptions().name || "", phone, quotas.filter(quota => quota.keyed).map(quota => quota.name));
+}
+
 /** @param {Phone} phone */
 function showActions({phone, lock, balances, calls, top_up: target}) {
     const quota = target && quotaOf(
@@ -68,8 +76,9 @@ function showActions({phone, lock, balances, calls, top_up: target}) {
 
     Object.assign($("#phone-unlock"), {hidden: !lock || !may("write", lock.name),
                                        onclick: () => confirmUnlock(phone, lock)});
-    Object.assign($("#phone-top-up"), {hidden: !quota || !may("correct", quota.name), onclick: () => openTopUp(quota),
+    Object.assign($("#phone-top-up"), {hidden: quota ? !may("correct", quota.name) : session.token.correct.length === 0,
                                        className: lock ? "" : "primary"});
+    onClick($("#phone-top-up"), async () => quota ? openTopUp(quota) : chooseTopUp(phone));
     $("#phone-check-out").hidden = !quota || !mayCheckOut(quota);
     onClick($("#phone-check-out"), () => confirmCheckOut(quota, calls.length));
 }
@@ -94,19 +103,18 @@ function showPhone(phone) {
 
 /** @param {AbortSignal} signal @param {boolean} isPoll */
 export async function loadPhone(signal, isPoll) {
-    const {of = ""} = urlOptions(), isAnother = of !== shownKey;
+    const {of = ""} = urlOptions(), content = $("#phone");
 
     // The buttons of the previous phone must not stay under this one's name.
-    if (isAnother) {
-        shownKey = "";
-        $("#phone").hidden = true;
+    if (content.dataset.of !== of) {
+        content.dataset.of = of;
+        content.hidden = true;
         setText($("h2", section), of);
     }
     const phone = await request("GET", "phone", {phone: of});
     signal.throwIfAborted();
     showPhone(phone);
-    shownKey = of;
-    $("#phone").hidden = false;
-    if (!isPoll || isAnother)
+    if (!isPoll || content.hidden)
         loadStatement(phone); // Reading the log may take a while, so the page does not wait for it.
+    content.hidden = false;
 }

@@ -20,8 +20,11 @@ async function find(text) {
         .map(search => request("GET", "phones", {search})));
     const matches = [...new Map(pages.flatMap(page => page.phones).map(each => [each.phone, each])).values()];
 
-    return {matches, hint: pages.some(page => page.more) ? "There may be more. Type the whole number or name."
-        : matches.length === 0 ? `No balance or refusal that you may see matches “${text}”.` : ""};
+    // Its page still has the statements of earlier months, and takes a first payment.
+    if (matches.length === 0)
+        matches.push({phone: callerOf(text) || text, state: "unknown",
+                      summary: "No balance or refusal that you may see"});
+    return {matches, hint: pages.some(page => page.more) ? "There may be more. Type the whole number or name." : ""};
 }
 
 /** Shows the matches for the text in the field, and returns them. It returns none if the text has changed since. */

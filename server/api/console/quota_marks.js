@@ -26,7 +26,8 @@ export function markLocks(quotas, locks) {
 async function lookUp({phone, name, period}) {
     /** @type {import("./phone.js").Phone} */
     const {balances} = await request("GET", "phone", {phone});
-    const {amount = 0, max, ends_ms: endsMs} = balances.find(each => each.name === name && each.period === period) || {};
+    const {amount = 0, max, ends_ms: endsMs} =
+        balances.find(each => each.name === name && each.period === period) || {};
 
     return {name, of: phone, period, amount, max: max || undefined, ends_ms: endsMs || undefined, hasNoTotal: !amount};
 }
@@ -39,8 +40,8 @@ export async function markQuotas(found, name, text, signal) {
     const [locks, ...pages] = await Promise.all(
         [readLocks(signal), ...[...searchTerms(text)].map(search => request("GET", "refusals", {name, search}))]);
     /** @type {Map<string, Refusal>} */
-    const refusals = new Map(pages.flatMap(page => page.refusals).filter(each => each.current && each.cause !== "locked")
-        .map(each => [idOf(each), each]));
+    const refusals = new Map(pages.flatMap(page => page.refusals)
+        .filter(each => each.current && each.cause !== "locked").map(each => [idOf(each), each]));
     const rows = new Map(found.map(row => [idOf(row), row]));
     // The phone may have no total, be further down in the listing, or be listed with a maximum that was lowered since.
     const unexplained = [...refusals].filter(([id]) => !rows.has(id) || rows.get(id).amount < rows.get(id).max);

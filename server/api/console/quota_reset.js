@@ -20,7 +20,7 @@ import {reverse, undoCorrections} from "./undo.js";
  */
 
 /** @type {Purpose} */
-const RESET = {verb: "Reset", noun: "quota", done: "Reset", reason: "reset"};
+export const RESET = {verb: "Reset", noun: "quota", done: "Reset", reason: "reset"};
 
 /** @param {Quota[]} totals */
 const creditIn = totals => totals.reduce((sum, total) => sum + Math.max(0, -total.amount), 0);
@@ -37,11 +37,12 @@ const removesEmptyRow = (quota, totals) => [quota, ...totals].every(total => tot
 
 /** @param {Quota} quota @param {Quota[]} totals */
 function consequence(quota, totals) {
-    const balances = totals.map(total => balanceText(total.amount, total)).join(", and ");
+    const balances = totals.map(total => ({...total, prepaid: quota.prepaid && total.period === quota.period}))
+        .map(total => balanceText(total.amount, total)).join(", and ");
     const credit = creditIn(totals), isEmpty = removesEmptyRow(quota, totals);
 
     return [balances && `${describe(quota)} has ${balances}.`,
-            isEmpty ? "A reset removes it from the list." : "Its total will be 0 in all its periods.",
+            isEmpty ? "A reset removes it from the list of quotas." : "Its total will be 0 in all its periods.",
             credit > 0 && `This removes its credit of ${credit.toLocaleString()}.`,
             !isEmpty && (!totals.every(canCorrect) ? "This cannot be undone."
                 : totals.some(isRolling) && "It has a rolling window, so undoing this would start a new period."),

@@ -1,11 +1,10 @@
 // Reads the totals of a quota's key, and puts them into words. A negative total is credit.
-import {listAll, request} from "./api.js";
+import {listAll, newIdempotencyKey, request} from "./api.js";
 import {periodText} from "./dom.js";
 
 /** @typedef {import("./usage.js").Quota} Quota */
 
 export const AMOUNT_MAX = 2 ** 31 - 1; // of one correction
-const READ_ATTEMPTS = 3;
 
 /** Returns the options that select a total in a correction. @param {{of?: string, period?: string}} total */
 export function targetOf({of, period = ""}) {
@@ -26,14 +25,10 @@ export async function readTotals({name, of}) {
  */
 export async function readKey(item) {
     const readRevision = async () => (await request("GET", `revisions/${item.name}`, {of: item.of})).revision;
+    const revision = await readRevision(), totals = await readTotals(item);
 
-    for (let attempt = 0; attempt < READ_ATTEMPTS; attempt++) {
-        const revision = await readRevision(), totals = await readTotals(item);
-
-        if (revision === await readRevision())
-            return {totals, revision};
-    }
-    throw new Error("Someone else is correcting this total right now. Try again.");
+    // Totals that were read during a correction get a revision that equals no other.
+    return {totals, revision: revision === await readRevision() ? revision : newIdempotencyKey()};
 }
 
 /**
@@ -51,5 +46,9 @@ export function amountText(amount, {max, period}) {
  * Returns what follows "has", as in "used 2 of 5 per day" or "437 left".
  * @param {number} amount @param {Quota} quota
  */
-export const balanceText = (amount, quota) => `${amount < 0 ? "" : "used "}${amountText(amount, quota)}` +
-    (amount < 0 && quota.period === "none" ? "" : ` ${periodText(quota.period)}`);
+export function balanceText(amount, quota) {
+    if (quota.prepaid && amount >= 0)
+        return amount === 0 ? "no credit" : `a debt of ${amount.toLocaleString()}`;
+    return `${amount < 0 ? "" : "used "}${amountText(amount, quota)}` +
+        (amount < 0 && quota.period === "none" ? "" : ` ${periodText(quota.period)}`);
+}

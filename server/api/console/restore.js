@@ -21,7 +21,7 @@ const isUnexpired = previous => (previous.ends_ms || Infinity) > nodeTimeMs() + 
 /** @param {Change} change */
 export const canRestore = change => changedValue(change) && isUnexpired(change.previous);
 
-/** Returns the item of a batch that reverses a change. Without a value to restore, it deletes. @param {Change} change */
+/** Returns the write that reverses a change. Without a value to restore, it deletes. @param {Change} change */
 export const reversalOf = ({of, text = "", previous}) => previous && isUnexpired(previous)
     ? {of, if: text, value: previous.text, for: remaining(previous.ends_ms)} : {of, if: text, value: ""};
 

@@ -30,7 +30,8 @@ function showDayFields() {
 /** @param {Choice} choice @param {string[]} names */
 function showControls({name, month, first = "", last = "", after}, names) {
     setOptions(fields.quota, names.map(each => [each, each]), name);
-    setOptions(fields.range, [...after ? [["stay", "This stay"]] : [], ["days", "Choose days…"], ...monthOptions(month)],
+    setOptions(fields.range,
+               [...after ? [["stay", "This stay"]] : [], ["days", "Choose days…"], ...monthOptions(month)],
                after ? "stay" : first ? "days" : month);
     fields.first.value = first;
     fields.last.value = last;

@@ -53,12 +53,12 @@ const tableRow = cells =>
  * @param {(Node | string | number)[][]} rows @param {(string | number)[]} sums
  */
 function table(caption, titles, rows, sums) {
+    const head = element("tr", {}, ...titles.map(title => element("th", {scope: "col"}, title)));
     const body = element("tbody", {});
 
     rows.forEach(cells => body.append(tableRow(cells)));
     return element("table", {}, element("caption", {}, caption),
-                   element("thead", {}, element("tr", {}, ...titles.map(title => element("th", {scope: "col"}, title)))),
-                   body, element("tfoot", {}, tableRow(["Total", ...sums])));
+                   element("thead", {}, head), body, element("tfoot", {}, tableRow(["Total", ...sums])));
 }
 
 /** @param {Row} call */
@@ -95,7 +95,8 @@ export function statementSheet(statement, {of, name, period}, periodMenu) {
 
 /** @param {Statement} statement @param {Choice} choice */
 export function downloadStatement(statement, {of, name, period}) {
-    const cell = (/** @type {string | number} */ value = "") => typeof value === "number" ? value : spreadsheetCell(value);
+    /** @param {string | number} value */
+    const cell = (value = "") => typeof value === "number" ? value : spreadsheetCell(value);
     const lines = rowsOfOnePeriod(statement.rows, period).map(row => [
         row.time_ms ? new Date(row.time_ms).toISOString() : "", ...CSV_COLUMNS.map(member => cell(row[member])),
         isIncomplete(statement) ? "incomplete" : ""].join("\t"));

@@ -3,9 +3,10 @@ import {listAll, may, mayHistory, request} from "./api.js";
 import {openTopUp} from "./corrections.js";
 import {$, element, formatTime, historyLink, periodText, phoneLink, plural, renderRows, rowButton, setText,
         viewUrl} from "./dom.js";
+import {UNLOCK_ADVICE} from "./locks.js";
 import {openNewKey} from "./new_key.js";
 import {markQuotas} from "./quota_marks.js";
-import {confirmReset} from "./quota_reset.js";
+import {RESET, confirmReset} from "./quota_reset.js";
 import {amountText} from "./quota_totals.js";
 import {SearchView, searchTerms} from "./search.js";
 import {latestToday} from "./today.js";
@@ -13,7 +14,7 @@ import {isBookkeeping} from "./trunks.js";
 
 /**
  * @typedef {import("./api.js").Item & {amount: number, max?: number}} Usage
- * @typedef {Usage & {period: string, ends_ms?: number, last_ends_ms?: number}} Quota
+ * @typedef {Usage & {period: string, ends_ms?: number, last_ends_ms?: number, prepaid?: boolean}} Quota
  * @typedef {import("./quota_marks.js").Marks} Marks
  * @typedef {{kind: string, name: string, denied_today: number, last_denied_ms?: number | null}} Denials
  */
@@ -38,11 +39,12 @@ export function usageRow(kind, {name, of, period, amount, max, locked_ms: locked
     const full = max !== undefined && amount >= max, used = amountText(amount, {max, period});
     const text = lockedMs ? "Locked" : full ? `Full: ${used}` : !refusal ? used
         : refusal.cause !== "no-credit" || amount < 0 ? `Refused: ${used}` : amount > 0 ? `Owes ${used}` : "No credit";
-    const link = kind === "quota" && of ? phoneLink(of) : historyLink({kind, name, of, period}, of || name);
+    const key = kind === "quota" && of ? Object.assign(phoneLink(of), {className: "key", dir: "auto"})
+        : element("bdi", {className: "key"}, historyLink({kind, name, of, period}, of || name));
 
     return element("li", {}, element(
         "div", {className: full || refusal ? "danger" : ""},
-        element("p", {className: "usage"}, element("bdi", {className: "key"}, link), element("span", {}, text)),
+        element("p", {className: "usage"}, key, element("span", {}, text)),
         max && !lockedMs ? element("progress", {max, value: amount, ariaHidden: "true"}) : "",
         element("small", {}, details.filter(Boolean).join("\n"))));
 }
@@ -109,12 +111,14 @@ function quotaRow(quota) {
         quotaTitle(quota), quota.ends_ms && !quota.locked_ms ? `${change} ${formatTime(quota.ends_ms)}` : "",
         quota.refusal ? `Refused ${formatTime(quota.refusal.time_ms)}: ${quota.refusal.message}` : ""]);
     const period = quota.period === "none" ? "" : periodText(quota.period);
+    const reset = () => confirmReset(quota, !quota.locked_ms ? RESET
+        : {...RESET, details: element("p", {className: "banner"}, `This unlocks the phone. ${UNLOCK_ADVICE}`)});
 
     row.append(element(
         "span", {className: "actions"},
         may("correct", quota.name) && !quota.locked_ms
             ? rowButton("Top up", quota, () => openTopUp(quota), period) : "",
-        may("write", quota.name) && !quota.hasNoTotal ? rowButton("Reset", quota, () => confirmReset(quota)) : ""));
+        may("write", quota.name) && !quota.hasNoTotal ? rowButton("Reset", quota, reset) : ""));
     return row;
 }
 

@@ -260,7 +260,8 @@ class Console(ConsoleTest):
         self.click('[href="#quotas"]')
         self.wait_keys("anna", "<script>")  # The exhausted quota comes first.
         # This token has neither history nor correct.
-        self.assertEqual((self.texts("li button"), self.texts("main a, [href='#activity']")), (["Reset", "Reset"], []))
+        self.assertEqual((self.texts("li button"), self.texts("main a, [href='#activity']")),
+                         (["Reset", "Reset"], ["anna", "<script>"]))
         self.wait_text("li small", "faxes in 1 day")
         self.check_layout("quotas")
         self.click('[aria-label="Reset anna in faxes"]')

@@ -4,7 +4,7 @@ from urllib.parse import quote
 
 from support import phones
 from support.browser import HOSTILE
-from support.console import ENTER, MONDAY, SupervisorTest
+from support.console import ENTER, MONDAY, TAB, SupervisorTest
 from support.harness import call
 from support.limit_callers import LimitCall
 from support.shifted_clock import DAY, HOUR
@@ -75,6 +75,14 @@ class Phones(SupervisorTest):
         self.click('[href="#quotas"]')
         self.wait("li .danger .key", lambda texts: texts == ["204", "208", "305"])
 
+        self.click('[href="#overview"]')
+        self.fill("#phone-search input", "400" + ENTER)  # The node has never heard of this phone.
+        self.wait_text("#phone-summary", "No totals")
+        self.click("#phone-top-up")
+        self.wait("#new-key", bool)
+        self.window.press("prepaid" + TAB + TAB + "Never" + TAB + TAB + ENTER)
+        self.wait_text("#correction-text", "400 is new in prepaid")
+
     def test_a_check_out_shows_only_this_stay_and_never_resets_an_unseen_balance(self):
         self.pay("302", 30)
         self.talk("302", 4, "0305550111")
@@ -101,7 +109,7 @@ class Phones(SupervisorTest):
             self.wait("#phone-balances .usage span", lambda texts, left=paid - used: texts == [f"{left} left"])
             self.click("#phone-check-out")
             self.wait_sums("#confirm", f"Total 1 call {used}", f"Total {paid} 0")
-            self.confirm("302")
+            self.confirm("has no credit" if paid == used else "has 13 left")
         self.click("#undo")
         self.wait_text("#phone-balances", "13 left")
         self.click("#phone-check-out")
@@ -124,7 +132,8 @@ class Phones(SupervisorTest):
                         "form.first.value = form.last.value = '2027-03-10'; form.requestSubmit()")
         self.wait_sums("#statement", "Total 1 call 2")
         row = self.download("#statement-download").decode("utf-16").splitlines()[1].split("\t")
-        self.assertEqual(row[1:8], ['"call"', f'"\'{phone}"', '"none"', "115", '"\'0305550102"', '"\'1804500000.7"', "2"])
+        self.assertEqual(row[1:8],
+                         ['"call"', f'"\'{phone}"', '"none"', "115", '"\'0305550102"', '"\'1804500000.7"', "2"])
         self.window.devtools("Emulation.setEmulatedMedia", media="print")
         self.assertEqual(self.texts("h2, h3, button, nav"), [f"Statement of {phone}, prepaid"])
         self.window.devtools("Emulation.setEmulatedMedia", media="")
