@@ -5,6 +5,8 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "common/request/name_kind.h"
+
 /* Maximum wait for etcd to confirm the counter's new value (a FINAL number). It is short
  * because a manual correction changes the total with or without that confirmation. */
 enum { FINAL_WAIT_MS = 1000 };
@@ -38,6 +40,15 @@ void correction_set_quota(struct msg_request *correction, const struct msg_reque
     correction->country = get->country;
     correction->for_ms = get->for_ms;
     correction->per = get->per == PER_LATEST ? PER_ANY : get->per;
+}
+
+const char *correction_period_warning(unsigned periods)
+{
+    /* Counts from 0.1.0 belong to every period. */
+    if ((periods & NAME_PERIOD_NONE) == 0 || periods == NAME_PERIOD_NONE ||
+        periods == NAME_PERIOD_ANY)
+        return NULL;
+    return "the quota has several periods, and this went to the one that was counted last, where it may expire: check the key's totals, and give the period, which is none for prepaid credit";
 }
 
 bool correction_detect(const struct id *id, int64_t amount, bool has_receipt)

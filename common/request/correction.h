@@ -11,6 +11,11 @@ struct msg_request correction_request(const char *name, int32_t amount,
 /* Makes the correction apply to the quota that `get` reads. It then points into *get. */
 void correction_set_quota(struct msg_request *correction, const struct msg_request *get);
 
+/* For a key without a total, a correction without a period takes the one that was counted last.
+ * Returns a warning if that could make a payment expire, or NULL. `periods` is the set of enum
+ * name_period that the quota has. */
+const char *correction_period_warning(unsigned periods);
+
 enum correction_interface { CORRECTION_HTTP, CORRECTION_TALLYCTL };
 /* Derives `id` and `other_id` from a client's idempotency key. The two interfaces derive
  * different ids, which must not change: an older node would count a repeat again. */

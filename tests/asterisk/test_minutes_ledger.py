@@ -1,9 +1,10 @@
 """Mixed SIP calls through two Asterisks and two nodes, of which one is restarted and the other killed.
-For each phone, `tallyctl report` equals the carrier's own ledger."""
+For each phone, `tallyctl report` equals the carrier's own ledger, and its statement does so call by call."""
 
 import collections
 import concurrent.futures
 import itertools
+import json
 import math
 import random
 import shutil
@@ -20,6 +21,7 @@ from support.harness import LONG, avoid_midnight, eventually
 CALLS, CONCURRENT = (300 if LONG else 60), 8
 # Asterisk and the carrier may round a call differently if it ends this close to a whole second.
 TOLERANCE = 0.2
+ITEMIZED = "unit=second,number=${EXTEN}"
 POSTPAID = ("101", "102", "front-desk")
 # Prepaid phones with their route and credit in seconds. The first two call only while both nodes are up.
 PREPAID = {"103": (1, CALLS // 20), "104": (2, CALLS // 20), "105": (1, CALLS // 12), "106": (2, CALLS // 12)}
@@ -28,9 +30,9 @@ CALM_PREPAID, LATER_PREPAID = ("103", "104"), ("105", "106")
 
 def route(arguments):
     """Returns the manual's route with a SIM card and overflow, which counts seconds."""
-    lines = example("minutes.md", "(overflow)").replace("max=3000", "max=3000,unit=second")
+    lines = example("minutes.md", "(overflow)").replace("max=3000", f"max=3000,{ITEMIZED}")
     first, _, rest = lines.replace("gateway=4", "gateway=20").partition("\n")
-    return (first.replace("minutes,of=phone,per=month", f"{arguments},unit=second") +
+    return (first.replace("minutes,of=phone,per=month", f"{arguments},{ITEMIZED}") +
             f'\n same => n,ExecIf($["${{TALLY_STATUS}}" = "DENIED"]?Hangup(21))\n{rest} same => n,Hangup()\n')
 
 
@@ -105,6 +107,21 @@ class Ledger(Cluster):
                 elif stop and ended > len(calls) // 3 and node.master.poll() is not None and ended >= restart_at:
                     node.start()
 
+    def assert_statement(self, node, account, dialogs, billed):
+        name, phone = account
+        output = node.ctl("--json", "statement", name, *(("--of", phone) if phone else ())).stdout
+        *items, total = map(json.loads, output.splitlines())
+        calls = sorted((item for item in items if item["type"] == "call"), key=lambda item: item["number"])
+        dialogs = sorted(dialogs, key=lambda dialog: dialog.number)
+        self.assertEqual([call["number"] for call in calls], [dialog.number for dialog in dialogs], account)
+        for call, dialog in zip(calls, dialogs):
+            least, most = bounds([dialog])
+            self.assertTrue(least <= call["seconds"] == call["amount"] <= most, (call, dialog.duration))
+            self.assertIn(call["call_id"], self.call_ids[dialog.number], call)
+        payments = [-PREPAID[phone][1]] if phone in PREPAID else []
+        self.assertEqual([item["corrections"] for item in items[len(calls):]], payments, account)
+        self.assertEqual((total["amount"], total["corrections"]), (billed, sum(payments)), account)
+
     def test_the_report_equals_the_carriers_ledger(self):
         avoid_midnight(900)
         nodes = self.cluster(2)
@@ -132,6 +149,12 @@ class Ledger(Cluster):
                 ledger["prepaid" if phone in PREPAID else "minutes", phone].append(dialog)
                 if trunk == "sim7":
                     ledger["sim7", ""].append(dialog)
+        self.call_ids = {}
+        for office in self.offices:
+            records = office.pbx.flush_records(0)
+            for dialog in (dialog for trunk in TRUNKS for dialog in office[trunk].received if dialog.answered):
+                self.call_ids[dialog.number] = {record["UniqueID"] for record in records
+                                                if f"/{dialog.number}@" in record["LastData"]}
         for node in nodes:
             billed = {(name, key): amount for name in ("minutes", "prepaid", "sim7") for key, amount in
                       eventually(lambda: reported(node, name), 30, f"the report of {name} is complete").items()}
@@ -141,6 +164,7 @@ class Ledger(Cluster):
                 result = f"{account}: {len(dialogs)} calls, carrier {least} to {most} s, Tally {billed[account]} s"
                 print(node.name, result)
                 self.assertTrue(least <= billed[account] <= most, result)
+                self.assert_statement(node, account, dialogs, billed[account])
         # minutes.md: in a pair, the credit can be spent twice while a node is unreachable.
         for phone, (_, credit) in PREPAID.items():
             self.assertLessEqual(billed.get(("prepaid", phone), 0), credit * (1 if phone in CALM_PREPAID else 2), phone)

@@ -149,6 +149,20 @@ static void warn_of_duration(const struct control_view *view,
     remarks_warn(WARNING_AMBIGUOUS, message);
 }
 
+static void warn_of_chosen_period(const struct core *core, struct msg_request get)
+{
+    const char *warning =
+        correction_period_warning(core_name_periods(core, get.name, get.name_len));
+    struct msg_response response;
+
+    if (warning == NULL || get.per != PER_LATEST || get.of.len == 0)
+        return;
+    get.per = PER_ANY;
+    core_read(core, &get, &response);
+    if (response.total == 0)
+        remarks_warn(WARNING_AMBIGUOUS, warning);
+}
+
 /* A retry passes, because its own first attempt has changed the revision. */
 static bool has_revision(const struct core *core, const struct msg_request *request,
                          const char *expected)
@@ -242,6 +256,7 @@ static json_t *do_correct(const struct control_view *view, const json_t *json)
     if (refusal != NULL)
         return refusal;
     warn_of_duration(view, &target.get);
+    warn_of_chosen_period(view->core, target.get);
     if (is_quota)
         correction_set_quota(&request, &target.get);
     if (json_get_true(json, "with_id"))

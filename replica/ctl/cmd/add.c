@@ -146,6 +146,8 @@ static enum ctl_exit print_result(struct ctl *ctl, const struct correction *c,
     if (c->quota.applies && !c->quota.is_prepaid && c->request.amount < 0 &&
         c->response.total == c->request.amount)
         quotas_warn_unused(ctl->cmdline->arg[0], &c->request);
+    if (c->quota.period_warning != NULL && c->response.total == c->request.amount)
+        ctl_complain("warning: %s", c->quota.period_warning);
     quota_target_suggest_period(ctl, &c->quota, c->request.amount, lookup->is_new);
     return CTL_OK;
 }

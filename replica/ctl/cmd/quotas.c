@@ -91,6 +91,8 @@ static enum ctl_exit inspect_quota(struct ctl *ctl, const char *name,
     if (code != CTL_OK)
         return code;
     target->period_unknown = target->get.per == PER_ANY;
+    if (target->period_unknown)
+        target->period_warning = correction_period_warning(found.periods);
     target->is_prepaid =
         found.kinds >= 0 && (found.periods & ~(unsigned)NAME_PERIOD_NONE) == 0;
     (void)listing_each(ctl, "limits", name, check_first_total, target);

@@ -19,6 +19,7 @@ struct quota_target {
     /* As far as the node knows, the quota has no period and no maximum. A negative total
      * is then prepaid credit, which keys get before their first call. */
     bool is_prepaid;
+    const char *period_warning; /* applies if the key has no total; may be NULL */
     bool lacks_key; /* the name is a quota with keys, and no option was given */
 };
 #define QUOTA_TARGET_OPTIONS                                         \

@@ -131,6 +131,8 @@ static enum ctl_exit print_result(struct ctl *ctl, const struct set_state *s)
     if (s->quota.applies && s->old_total == 0 &&
         (s->target == 0 || (s->target < 0 && !s->quota.is_prepaid)))
         quotas_warn_unused(s->name, &s->quota.get);
+    if (s->quota.period_warning != NULL && s->old_total == 0 && s->target != 0)
+        ctl_complain("warning: %s", s->quota.period_warning);
     quota_target_suggest_period(ctl, &s->quota, s->target - s->old_total,
                                 s->lookup.is_new);
     /* tallyctl add requires --reason, but scripts rely on running tallyctl set without

@@ -159,6 +159,16 @@ class OneNode(ApiTest):
         self.assertNotIn("repeat", by_tallyctl(self.server, Payment("p", -60, "202")))
         self.assertNotIn("repeat", by_tallyctl(self.server, Payment("p", -60), "month"))
 
+    def test_a_new_phones_payment_without_a_period_warns_if_it_could_expire(self):
+        node, warning = self.server, "where it may expire"
+        for period in "none", "day":
+            call(node, "count", ["prepaid", "of=201", f"per={period}"])
+            outputs = [str(by_http(node, Payment("p", -60, f"http-{period}"), None)),
+                       *(node.ctl(verb, "prepaid", "-60", "--of", f"{verb}-{period}", "--reason", "paid").stderr
+                         for verb in ("add", "set"))]
+            self.assertEqual([warning in output for output in outputs], 3 * [period == "day"])
+        self.assertNotIn("warnings", by_http(node, Payment("p", -60, "202")))
+
     def test_a_counters_negative_correction_is_reported_as_one_whatever_its_id(self):
         self.server.ctl("count", "tickets", "--by", "9")
         self.server.ctl("add", "tickets", "-2", "--id", new_id(lambda u: u.hex), "--reason", "tests")

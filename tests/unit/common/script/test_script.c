@@ -86,7 +86,7 @@ Test(script, each_mistake_in_a_step_is_told_with_its_place_and_what_was_expected
         {"answer now", "too many words: expected answer"},
         {"answer # now",
          "too many words: expected answer; a comment after a step begins with ;"},
-        {"answer # a comment of more than twelve words that goes on and on and on",
+        {"answer # a comment of more than twelve words that goes on and on and on and on",
          "too many words; quote text that has spaces, and begin a comment with ;"},
         {"wait", "too few words: expected wait DURATION"},
         {"wait soon", "\"soon\" is not a duration: expected a number and ms, s, m or h"},
