@@ -102,7 +102,8 @@ class TwoNodes(Cluster):
         for number in range(ROUNDS):
             # Four rounds give each shape both signs at both interfaces.
             interface, sign = (by_http, by_tallyctl)[number % 2], (-1, 1)[number // 2 % 2]
-            fresh = [Payment(new_id(shape), sign * random.randint(1, 500), random.choice(PHONES)) for shape in ID_SHAPES]
+            fresh = [Payment(new_id(shape), sign * random.randint(1, 500), random.choice(PHONES))
+                     for shape in ID_SHAPES]
             for payment in fresh:
                 node = random.choice(nodes)
                 self.use(node, payment.phone)
