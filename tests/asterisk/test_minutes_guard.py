@@ -1,5 +1,6 @@
 """A guard holds the deadline of a metered call, keeps it current, and ends the call when it is due."""
 
+import calendar
 import os
 import signal
 import time
@@ -12,6 +13,7 @@ from support.asterisk.one_asterisk import install_tally_agi
 from support.asterisk.pbx import Manager, read, write
 from support.asterisk.softphones import OK
 from support.harness import BIN, alive, eventually
+from support.shifted_clock import ShiftedClock
 
 
 class GuardTest(MinutesTest):
@@ -69,6 +71,17 @@ class Requests(GuardTest):
             self.assertCutOff(call, seconds)
         self.assertBilled(prepaid=expected)
         self.assertQuiet()
+
+    def test_a_new_month_extends_a_call(self):
+        new_month = calendar.timegm((time.gmtime().tm_year + 1, 2, 1, 0, 0, 0))
+        self.node_ = self.node("shifted", scripts="", workers=1)
+        clock = ShiftedClock(self.node_, new_month - 600)
+        self.node_.start()
+        self.use(meter("seconds,of=phone,max=10,per=month,unit=second") + DIAL)
+        self.node_.ctl("count", "seconds", "--of", "101", "--per", "month", "--by", "3")
+        call = self.office.direct("101", number_on(0))
+        clock.set(new_month)
+        self.assertCutOff(call, 10)
 
     def test_the_deadline_stands_while_the_node_is_frozen_or_dead(self):
         self.use(meter(PREPAID) + DIAL)

@@ -6,7 +6,7 @@ import re
 
 import pytest
 
-from support.asterisk.dialplans import include_file
+from support.asterisk.dialplans import example, include_file
 from support.asterisk.metered_calls import DIAL, PATH_PHONES, MinutesTest, dial, meter
 from support.asterisk.metered_office import CALL_PATHS, MeteredOffice, number_on, talk
 from support.asterisk.pbx import read, write
@@ -91,6 +91,12 @@ class Accounts(MinutesTest):
         self.assertEqual(self.status_of("101"), OK)
         self.assertBilled(lower={"": 1}, misspelled={"": 1}, group={}, other={})
         self.assertEqual(sorted(warning.split(":")[0] for warning in self.warnings()), ["group", "misspelled"])
+
+    def test_a_routes_own_channel_group_limits_prepaid_calls(self):
+        self.use(meter("prepaid,of=phone,max=0") + example("minutes.md", "GROUP_COUNT").replace("> 30", "> 1") + DIAL)
+        for phone in "101", "102":
+            self.pay(phone, 5)
+        self.assertEqual([self.office[phone].call(number_on(0)).result() for phone in ("101", "102")], [OK, UNAVAILABLE])
 
     def test_a_step_of_the_clock_bills_no_more_than_the_call_was_allowed(self):
         clock = "${STRFTIME(,,%s%3q)}"
