@@ -1,4 +1,4 @@
-"""Asterisk's CPU time for a prepaid SIP call with tally-minutes, beside the recipe of 0.4.0 and a plain call."""
+"""Asterisk's CPU time for SIP calls with tally-minutes, beside the include file of 0.5.0 and a plain call."""
 
 import collections
 import contextlib
@@ -11,22 +11,28 @@ from figures import Report, Series
 from processes import Failed
 from real_asterisk import Asterisk, running_asterisk
 from rivals import Measured, new_folder
-from support.asterisk import released_recipes
 from support.asterisk.dialplans import as_route, example, include_file
-from support.asterisk.softphones import OK, Softphones
+from support.asterisk.include_files import released
+from support.asterisk.softphones import OK, REDIRECT, Dialog, Softphones
 from support.harness import ROOT, Node, eventually, free_port
 from support.limit_callers import in_use
+from support.releases import WITH_MINUTES
 from support.reports import listing
 
 PHONES = [str(phone) for phone in range(100, 120)]
-TALK_SECONDS = 2.1  # The old recipe counts only calls whose ANSWEREDTIME is at least 1.
-PLAIN, OLD, NEW = "no minutes", "the recipe of 0.4.0", "tally-minutes"
+TALK_SECONDS, IDLE_SECONDS = 2.1, 10
+GUARD_POLL_SECONDS, GUARD_PERIOD_SECONDS = 5, 30  # The intervals of a guard's checks and of its requests.
+PLAIN, OLD, NEW = "no minutes", "the include file of 0.5.0", "tally-minutes"
 RTP_PORTS = 200
+NUMBER = "05550100"
 
 
-def routes() -> dict[str, str]:
-    return {PLAIN: " same => n,Dial(PJSIP/${EXTEN}@trunk1,60)\n", OLD: released_recipes.PREPAID,
-            NEW: example("recipes.md", "(prepaid,")}
+def dialplan(node: Node, name: str) -> str:
+    """Return a prepaid route, and an extension that offers the call to a phone, which forwards it to that route."""
+    route = " same => n,Dial(PJSIP/${EXTEN}@trunk1,60)\n" if name == PLAIN else example("recipes.md", "(prepaid,")
+    include = Path(released(WITH_MINUTES)).read_text(encoding="utf-8") if name == OLD else include_file()
+    return (f"[bench]\nexten => _1XX,1,Dial(PJSIP/{NUMBER}@${{EXTEN}})\n{as_route('_0X.', route)}" +
+            include.replace(":4573", f":{node.port}"))
 
 
 def sip_configs(phones: Softphones) -> dict[str, str]:
@@ -37,23 +43,48 @@ def sip_configs(phones: Softphones) -> dict[str, str]:
             "rtp": f"[general]\nrtpstart = {rtp + 1}\nrtpend = {rtp + RTP_PORTS - 2}\nstrictrtp = no\n"}
 
 
-def measure(asterisk: Asterisk, node: Node, phones: Softphones, name: str) -> float:
-    """Let every phone make one call. Return Asterisk's CPU time per call, in ms."""
-    used, calls = asterisk.cpu(), []
-    for phone in PHONES:
-        calls.append(phones[phone].call(f"{list(routes()).index(name)}5550100"))
-        if calls[-1].result() != OK:
-            raise Failed(f"a call with {name} got {calls[-1].status}\n{asterisk.errors()}")
-    time.sleep(TALK_SECONDS)
+def connect(asterisk: Asterisk, call: Dialog) -> Dialog:
+    if call.result() != OK:
+        raise Failed(f"a call got {call.status}\n{asterisk.errors()}")
+    return call
+
+
+def hang_up(asterisk: Asterisk, node: Node, calls: list[Dialog]) -> None:
     for call in calls:
         call.hang_up()
         time.sleep(0.02)
-    time.sleep(1.5)  # The counts are sent, and the watcher releases the slots.
+    asterisk.discard_events(GUARD_POLL_SECONDS + 0.5)  # The counts are sent, and the guards end.
     # The listing also has the credits, which are negative.
     eventually(lambda: max(in_use(node).values()) <= 0, 60, "the slots are free")
-    asterisk.send("Ping")
-    asterisk.read_until(b"Ping: Pong")
+
+
+def short_call(asterisk: Asterisk, node: Node, phones: Softphones, name: str) -> float:
+    """Let every phone make one call. Return Asterisk's CPU time per call, in ms."""
+    asterisk.use(dialplan(node, name))
+    used = asterisk.cpu()
+    calls = [connect(asterisk, phones[phone].call(NUMBER)) for phone in PHONES]
+    asterisk.discard_events(TALK_SECONDS)
+    hang_up(asterisk, node, calls)
     return 1000 * (asterisk.cpu() - used) / len(PHONES)
+
+
+def cpu_per_minute(asterisk: Asterisk, seconds: float) -> float:
+    before = asterisk.cpu()
+    asterisk.discard_events(seconds)
+    return (asterisk.cpu() - before) * 60 / seconds
+
+
+def forwarded_minute(asterisk: Asterisk, node: Node, phones: Softphones, name: str) -> float:
+    """Let every phone forward one call. Return Asterisk's CPU time per call and minute of talk, in ms.
+
+    The CPU time of an idle Asterisk is subtracted, or the result would depend on the number of calls."""
+    idle = cpu_per_minute(asterisk, IDLE_SECONDS)
+    asterisk.use(dialplan(node, name))
+    calls = [connect(asterisk, phones["trunk1"].call(phone)) for phone in PHONES]
+    asterisk.discard_events(TALK_SECONDS)
+    busy = cpu_per_minute(asterisk, GUARD_PERIOD_SECONDS)
+    hang_up(asterisk, node, calls)
+    return 1000 * (busy - idle) / len(PHONES)
 
 
 def check_minutes(asterisk: Asterisk, node: Node, expected: int) -> None:
@@ -70,26 +101,28 @@ def minutes(report: Report, settings) -> None:
     if why := real_asterisk.missing():
         report.note(f"rows for minutes are left out: {why}")
         return
-    cpu, passes = collections.defaultdict(Series), max(1, round(settings.seconds))
+    cpu, talk = collections.defaultdict(Series), collections.defaultdict(Series)
+    passes = max(1, round(settings.seconds))
     with contextlib.ExitStack() as stack:
-        node = stack.enter_context(contextlib.closing(
-            Measured(new_folder("minutes"), scripts=released_recipes.SCRIPTS).start()))
+        node = stack.enter_context(contextlib.closing(Measured(new_folder("minutes"), scripts="").start()))
         phones = stack.enter_context(contextlib.closing(Softphones(free_port(), [*PHONES, "trunk1"], audio=False)))
         asterisk = stack.enter_context(running_asterisk(**sip_configs(phones)))
-        extensions = "".join(as_route(f"_{digit}X.", lines) for digit, lines in enumerate(routes().values()))
-        include = include_file().replace(":4573", f":{node.port}")
-        asterisk.use(f"[bench]\n{extensions}{released_recipes.HANDLERS}{include}")
         for phone in PHONES:
+            phones[phone].respond = lambda _: REDIRECT
             node.ctl("add", "prepaid", "-10000", "--of", phone, "--reason", "payment")
-        measure(asterisk, node, phones, PLAIN)  # The first calls start threads and fill caches.
+        short_call(asterisk, node, phones, PLAIN)  # The first calls start threads and fill caches.
         for number in range(settings.rounds):
             report.say(f"calls with minutes, round {number + 1} of {settings.rounds}")
             results = collections.defaultdict(list)
             for index in range(passes):
-                for name in list(routes())[::-1 if (number + index) % 2 else 1]:
-                    results[name].append(measure(asterisk, node, phones, name))
+                for name in (PLAIN, OLD, NEW)[::-1 if (number + index) % 2 else 1]:
+                    results[name].append(short_call(asterisk, node, phones, name))
             for name, values in results.items():
                 cpu[name].add(statistics.median(values))
-        check_minutes(asterisk, node, 2 * len(PHONES) * passes * settings.rounds)
-    report.row("minutes", "a prepaid SIP call: Asterisk's CPU time", cpu[NEW], cpu[OLD], OLD, "2.00 or less", "ms")
+            for name in (OLD, NEW)[::-1 if number % 2 else 1]:
+                talk[name].add(forwarded_minute(asterisk, node, phones, name))
+        check_minutes(asterisk, node, 2 * len(PHONES) * (passes + 1) * settings.rounds)
+    report.row("minutes", "a prepaid SIP call: Asterisk's CPU time", cpu[NEW], cpu[OLD], OLD, "1.25 or less", "ms")
     report.row("minutes", "a prepaid SIP call: Asterisk's CPU time", cpu[NEW], cpu[PLAIN], PLAIN, unit="ms")
+    report.row("minutes", "a minute of a forwarded call: Asterisk's CPU time above idle", talk[NEW], talk[OLD], OLD,
+               "0.15 or less", "ms")

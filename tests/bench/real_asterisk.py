@@ -5,8 +5,10 @@ import contextlib
 import glob
 import os
 import re
+import select
 import shutil
 import socket
+import time
 from collections.abc import Iterator
 from pathlib import Path
 
@@ -53,6 +55,13 @@ class Asterisk:
             self._received = self._received[-4096:] + data
         before, _, self._received = self._received.partition(marker)
         return before
+
+    def discard_events(self, seconds: float) -> None:
+        """Wait, and keep reading, because Asterisk disconnects a client that does not."""
+        end = time.monotonic() + seconds
+        while (left := end - time.monotonic()) > 0:
+            if select.select([self._ami], [], [], left)[0] and not self._ami.recv(1 << 20):
+                raise Failed("Asterisk has ended")
 
     def use(self, dialplan: str) -> None:
         (self._folder / "etc" / "extensions.conf").write_text(dialplan, encoding="utf-8")
