@@ -14,13 +14,18 @@ enum {
     SCATTERED_ZONES = 4,
     /* The largest average distance between the extensions of one block. */
     EXTENSION_DISTANCE = 3,
+    EXTENSION_MAX = 99999,
+    /* A range of prefixes that differ in their last digit, such as 491801 to 491806. */
+    RANGE_CODES_MAX = 10,
 };
 
-/* Removes the country code from the key and returns it, or returns 0. */
+/* Removes the country code, and any 00 before it, from the key. Returns the code, or 0. */
 static unsigned take_country(struct slice *key)
 {
     unsigned code = 0;
 
+    if (slice_starts_with(*key, "00"))
+        *key = slice_from(*key, 2);
     for (size_t i = 0; i < COUNTRY_DIGITS_MAX && i < key->len && key->at[0] != '0'; i++) {
         code = 10 * code + (unsigned)(key->at[i] - '0');
         if (phone_country_exists(code)) {
@@ -76,8 +81,10 @@ static bool are_scattered(const struct home_prefixes *prefixes,
            2 * codes->steps < codes->count && 2 * codes->round < codes->count;
 }
 
-static bool are_consecutive(const struct short_codes *codes)
+static bool are_numbered_in_sequence(const struct short_codes *codes)
 {
+    if (codes->lowest > EXTENSION_MAX && codes->count <= RANGE_CODES_MAX)
+        return false;
     return 2 * codes->steps >= codes->count ||
            (codes->count > 1 &&
             codes->highest - codes->lowest < EXTENSION_DISTANCE * codes->count);
@@ -98,5 +105,5 @@ bool home_prefixes_are_likely(const struct home_prefixes *prefixes,
         return prefixes->shortest < prefixes->longest &&
                prefixes->shortest >= AREA_CODE_DIGITS && prefixes->count == codes->count;
     return prefixes->longest >= AREA_CODE_DIGITS &&
-           (prefixes->shortest < prefixes->longest || !are_consecutive(codes));
+           (prefixes->shortest < prefixes->longest || !are_numbered_in_sequence(codes));
 }

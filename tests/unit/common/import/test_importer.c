@@ -344,6 +344,10 @@ Test(importer, prefixes_with_the_own_country_code_are_pointed_out)
     expect("1212\n1305\n1646\n1718\n",
            "1212=1 1305=1 1646=1 1718=1 !short_code ?prefixes=true");
     options.country = 49;
+    expect("0049900\n0049137\n", "0049900=1 0049137=1 !short_code ?prefixes=true");
+    expect("499001\n499003\n499005\n",
+           "499001=1 499003=1 499005=1 !short_code ?prefixes=true");
+    expect("491801\n491802\n", "491801=1 491802=1 !short_code ?prefixes=true");
     expect("49900\n", "49900=1 !short_code ?prefixes=true");
     expect("49151\n49160\n49170\n", "49151=1 49160=1 49170=1 !short_code ?prefixes=true");
     expect("Phone\n49900\n49137\n", "49900=1 49137=1 !short_code ?prefixes=true");
