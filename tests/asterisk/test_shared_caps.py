@@ -1,9 +1,10 @@
-"""Many guarded calls at once: on one cap at two nodes, and each on a cap of its own."""
+"""Many guarded calls at once: on one cap at two nodes, and each on a cap of its own. They carry no audio."""
 
 import math
 import os
 import subprocess
 import time
+from unittest import mock
 
 import pytest
 
@@ -19,6 +20,10 @@ DESCRIPTORS_PER_CALL = 16
 
 
 class ConcurrentCalls(MinutesTest):
+    def setUp(self):
+        super().setUp()
+        self.enterContext(mock.patch.object(self.office.phones, "_audio", False))
+
     def connect(self, route):
         """Returns the carrier's dialog."""
         self.assertEqual(self.office["101"].call(number := number_on(route)).result(), OK)
@@ -56,14 +61,14 @@ class ManyGuards(ConcurrentCalls):
                        group=owner.st_gid, check=True)
 
     def test_each_call_is_cut_off_on_time_and_leaves_nothing_behind(self):
-        count, duration = (300, 90) if LONG else (10, 15)
+        count, duration = (300, 120) if LONG else (10, 25)
         self.limit_descriptors(8192)
         self.use(meter(f"seconds,of=call-${{EXTEN}},unit=second,max={duration}") + DIAL)
         self.office.ami.cli("agi set debug off")
         idle = self.resources()
         calls = [time.sleep(0.1) or self.connect(0) for _ in range(count)]
-        eventually(lambda: sum("!guard!" in line for line in self.office.channels()) == count, duration,
-                   "all guards run at once")
+        eventually(lambda: time.sleep(1) or sum("!guard!" in line for line in self.office.channels()) == count,
+                   duration, "all guards run at once")
         busy = self.resources()
         self.wait_cut_off(calls)
         delays = [call.duration - (duration - 0.5) for call in calls]

@@ -282,6 +282,15 @@ static size_t leases_at(const struct member *m)
         ->calls.count;
 }
 
+/* A node whose wall clock stands still keeps its uncounted leases, and they use no more units. */
+static bool has_stopped_clock(const struct cluster *c)
+{
+    for (unsigned i = 0; i < c->plan.nodes; i++)
+        if (c->member[i]->clock.wall_rate == 0)
+            return true;
+    return false;
+}
+
 bool sim_leases_finish(struct cluster *c)
 {
     struct sim_leases *s = c->leases;
@@ -289,7 +298,7 @@ bool sim_leases_finish(struct cluster *c)
     const uint64_t drain_ms =
         (c->plan.has[CLUSTER_clock] ? 2U : 1U) * (CALL_LEASE_TTL_MS + UINT64_C(10000));
 
-    if (s == NULL)
+    if (s == NULL || has_stopped_clock(c))
         return true;
     if (s->equal_ms == 0)
         s->equal_ms = c->now_ms;

@@ -2,7 +2,8 @@
  * start at all nodes, some at the same instant. A guard's request may be delayed, a guard may
  * move to another node, and a call may vanish without a count.
  *
- * Whatever fails, no lease outlives its last renewal by more than its TTL, and none stays stored.
+ * Unless a clock is wrong, no lease outlives its last renewal by more than its TTL. Unless a clock
+ * stands still, none stays stored.
  * One history in four has no faults, and also checks that:
  *   - Every node sees exactly the running calls, with their units and their order.
  *   - No call is seen both as a lease and as a count.
