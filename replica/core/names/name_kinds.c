@@ -94,12 +94,19 @@ unsigned core_quota_periods(const struct core *core)
     return periods;
 }
 
+/* A name has one maximum, which may belong to another of its periods, such as a daily cap. */
+static bool may_be_prepaid(const struct quota_name *name)
+{
+    return (name->periods & NAME_PERIOD_NONE) != 0 &&
+           (name->max <= 0 || name->periods != NAME_PERIOD_NONE);
+}
+
 bool core_has_billed_quota(const struct core *core)
 {
     for (const struct quota_name *name = quotas_index(core)->names; name != NULL;
          name = name->hh.next)
         if ((name->periods & NAME_PERIOD_CALENDAR << CALENDAR_MONTH) != 0 ||
-            ((name->periods & NAME_PERIOD_NONE) != 0 && name->max <= 0))
+            may_be_prepaid(name))
             return true;
     return false;
 }

@@ -96,6 +96,10 @@ static enum ctl_exit inspect_quota(struct ctl *ctl, const char *name,
     target->is_prepaid =
         found.kinds >= 0 && (found.periods & ~(unsigned)NAME_PERIOD_NONE) == 0;
     (void)listing_each(ctl, "limits", name, check_first_total, target);
+    /* Beside other periods, the listed maximum may be that of a cap with the same name. */
+    if (target->get.per == PER_NONE && (found.periods & NAME_PERIOD_NONE) != 0 &&
+        found.periods != NAME_PERIOD_NONE)
+        target->is_prepaid = true;
     return CTL_OK;
 }
 

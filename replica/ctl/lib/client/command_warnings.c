@@ -140,6 +140,9 @@ static unsigned other_periods(const struct ctl_cmdline *cmdline, unsigned period
     if ((wanted == 0 && cmdline->option[CTL_OPT_OF] != NULL) ||
         periods == NAME_PERIOD_ANY)
         return 0;
+    /* Prepaid credit may share its name with a cap, and every payment gives --per none. */
+    if ((wanted & periods) == NAME_PERIOD_NONE)
+        return 0;
     return periods & ~wanted;
 }
 
@@ -183,6 +186,8 @@ static void check_arguments(struct ctl *ctl, const struct name_arguments *row)
 
     if (option[CTL_OPT_OF] != NULL)
         wanted = row->selected_kinds & NAME_KEYED;
+    else if (wanted_period(ctl->cmdline) == NAME_PERIOD_NONE)
+        wanted = row->kinds; /* Without a key, that total is the counter. */
     else if (option[CTL_OPT_FOR] != NULL || option[CTL_OPT_PER] != NULL)
         wanted = row->selected_kinds & NAME_UNKEYED;
     if (option[CTL_OPT_QUOTA] != NULL)
