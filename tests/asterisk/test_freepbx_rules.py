@@ -261,6 +261,19 @@ class Emergency(RulesTest):
         for path, numbers in connected.items():
             self.assertEqual([number for number in numbers if office["trunk1"].find(number).ended], [], path)
 
+    def count_for_all(self, quota, *options):
+        for extension in EXTENSIONS:
+            self.node_.ctl("count", quota, "--of", extension, *options)
+
+    def test_transfer_to_an_emergency_number_survives_the_end_of_its_minutes(self):
+        self.use(includes=self.in_seconds(), TALLY_MONTHLY_MINUTES=9000)
+        self.assertOnlyOrdinaryCallsEnd(lambda: self.count_for_all("minutes", "--per", "month", "--by", "9000"))
+        self.assertEqual(self.warnings(), [])
+
+    def test_transfer_to_an_emergency_number_survives_a_lock(self):
+        self.use(TALLY_FRAUD_CAP="99,for=1h")
+        self.assertOnlyOrdinaryCallsEnd(lambda: self.count_for_all("toll-fraud", "--for", "3650d"))
+
     def test_transfer_to_an_emergency_number_survives_its_deadline_at_a_frozen_node(self):
         self.use(includes=self.in_seconds(), TALLY_MONTHLY_MINUTES=25)
         self.addCleanup(os.killpg, self.node_.master.pid, signal.SIGCONT)

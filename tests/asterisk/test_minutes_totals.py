@@ -96,12 +96,14 @@ class Accounts(MinutesTest):
         self.use(meter("prepaid,of=phone,max=0") + example("minutes.md", "GROUP_COUNT").replace("> 30", "> 1") + DIAL)
         for phone in "101", "102":
             self.pay(phone, 5)
-        self.assertEqual([self.office[phone].call(number_on(0)).result() for phone in ("101", "102")], [OK, UNAVAILABLE])
+        self.assertEqual([self.office[phone].call(number_on(0)).result() for phone in ("101", "102")],
+                         [OK, UNAVAILABLE])
 
     def test_a_step_of_the_clock_bills_no_more_than_the_call_was_allowed(self):
         clock = "${STRFTIME(,,%s%3q)}"
         write(self.folder, stepped=include_file().replace(clock, f"$[{clock} + ${{CLOCK_STEP}}]"))
-        self.use(meter("prepaid,of=phone,max=0") + DIAL, include=os.path.join(self.folder, "stepped.conf"), CLOCK_STEP=0)
+        self.use(meter("prepaid,of=phone,max=0") + DIAL, include=os.path.join(self.folder, "stepped.conf"),
+                 CLOCK_STEP=0)
         for phone in "101", "102":
             self.pay(phone, 5)
         first, second = (self.office.direct(phone, number_on(0)) for phone in ("101", "102"))
@@ -171,7 +173,8 @@ class Causes(MinutesTest):
                                     ("104", 2, "no-credit"), ("105", 3, "no-credit"), ("105", 4, "unavailable")):
             self.assertEqual(self.cause_of(phone, route), f"DENIED/{cause}", (phone, route))
         self.assertEqual([self.refusals_of(phone) for phone in ("101", "102", "103", "104")],
-                         [[("no-minutes", "0301")], [("no-credit", None)], [("call-limit", None)], [("no-credit", None)]])
+                         [[("no-minutes", "0301")], [("no-credit", None)], [("call-limit", None)],
+                          [("no-credit", None)]])
         self.node_.kill()
         self.assertEqual([self.cause_of("106", route) for route in (0, 1)], ["/", "DENIED/unavailable"])
 
