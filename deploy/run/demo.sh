@@ -11,22 +11,18 @@ set -eu
 agicall=$1
 shift
 
-# refused CONF REQUEST: places a call that the node may deny.
-refused() {
-    "$agicall" --conf "$1" --quiet "$2" >/dev/null 2>&1 || :
-}
-
 # set_up_phones CONF: locks 207 for toll fraud, sells 302 some minutes, and lets 303 call without credit.
 set_up_phones() {
     for _ in 1 2 3 4; do
-        refused "$1" /count,toll-fraud,of=207,max=3,for=1h,rolling=yes
+        "$agicall" --conf "$1" --quiet --var TALLY_FRAUD_CAP=3,for=1h \
+            /@charge,phone=207,route=abroad,dialed=011442079460000
     done
-    refused "$1" /count,toll-fraud,of=207,max=1,for=3650d
-    refused "$1" /count,prepaid,of=303,max=0,by=2147483647
-    "${agicall%/*}/tallyctl" -c "$1" add prepaid -60 --of 302 --per none --reason 'paid at the desk' >/dev/null
+    # This is how tally-minutes reports a call without credit. The node denies it.
+    "$agicall" --conf "$1" --quiet /count,prepaid,of=303,max=0,by=2147483647 2>&1 || :
+    "${agicall%/*}/tallyctl" -c "$1" add prepaid -60 --of 302 --per none --reason 'paid at the desk'
     for seconds in 95 412 187; do
         "$agicall" --conf "$1" --quiet /count,prepaid,of=302 "by=$(((seconds + 59) / 60))" \
-            "call-details=$seconds/+155555501$((seconds % 100))/$(date +%s).$seconds" >/dev/null
+            "call-details=$seconds/+155555501$((seconds % 100))/$(date +%s).$seconds"
     done
 }
 
@@ -65,6 +61,6 @@ schedule() {
 }
 
 trap 'trap "" TERM; kill -TERM -$$; exit 0' TERM
-set_up_phones "$1" &
+set_up_phones "$1" >/dev/null &
 schedule "$@" | xargs -L 1 -P 32 "$agicall" --quiet >/dev/null &
 wait

@@ -1,7 +1,10 @@
 """What a client needs to undo its changes: a correction's logged id, a quota's revision, and the notes of keys."""
 
-from support.harness import call
-from support.http_api import ApiTest, token
+import os
+
+from support.cluster import Member
+from support.harness import call, eventually, free_port
+from support.http_api import ApiTest, api_settings, request, token
 
 DESK = "secret-of-desk"
 
@@ -48,3 +51,27 @@ class Undo(ApiTest):
         for name in "", "no name", ["list"]:
             self.ask(400, "POST", "/v1/keys", {"name": name, "keys": keys})
         self.assert_described()
+
+
+class Cluster(ApiTest):
+    def test_another_node_notices_a_correction_and_does_not_repeat_its_undo(self):
+        def at(name, method, path, *body, **options):
+            return request(ports[name], method, f"/v1/{path}", *body, secret=DESK, **options).json
+
+        def correct(name, by, key):
+            return at(name, "POST", "corrections/prepaid?of=302&per=none&with_id=true", {"by": by}, key=key)
+
+        ports, desk = {name: free_port() for name in "ab"}, token("desk", read="*", history="*", correct="*")
+        a, b = (Member(os.path.join(self.folder, name), name, scripts=api_settings(ports[name], desk)) for name in "ab")
+        self.nodes += [a, b]
+        a.knows(b).launch()
+        b.knows(a).launch()
+        eventually(lambda: all(node.ctl("status", check=False).returncode == 0 for node in (a, b)), 60, "they connect")
+        before = at("b", "GET", "revisions/prepaid?of=302")["revision"]
+        made = correct("a", -60, "payment")
+        event, = eventually(lambda: at("b", "GET", "events?changes=true")["events"], 60, "the top-up arrives")
+        self.assertNotEqual(at("b", "GET", "revisions/prepaid?of=302")["revision"], before)
+        correct("a", 60, f"console:undo:{made['id']}")
+        eventually(lambda: at("b", "GET", "counters/prepaid?of=302")["total"] == 0, 60, "the undo arrives")
+        again = correct("b", 60, f"console:undo:{event['id']}")
+        self.assertEqual((again["total"], again.get("repeat")), (0, True))
