@@ -105,7 +105,7 @@
  *       resets a quota's key in all periods. The response is that of "forget".
  *   {"do": "history", "name": NAME}
  *       authorizes a query of the log for a client with a token, and describes the log (requests/history.c). "name" is optional.
- *   {"do": "correct"}, {"do": "usage"}, {"do": "votes"}
+ *   {"do": "correct"}, {"do": "revision"}, {"do": "usage"}, {"do": "votes"}
  *       are for the HTTP API, and described in server/api/openapi.json. So are "caller", "force", and the remarks of remarks.h.
  *   {"do": "token"}
  *       "name", an array for each of conf_right_names, and "nodes": the rights of the request's token (token_access.h)

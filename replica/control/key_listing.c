@@ -8,7 +8,6 @@
 #include "common/request/key.h"
 #include "replica/control/token_access.h"
 #include "replica/control/verb_options.h"
-#include "replica/core/entries/replicated_entries.h"
 #include "replica/core/request_key.h"
 #include "replica/output/json_arena.h"
 #include "replica/output/json_get.h"
@@ -306,10 +305,15 @@ static bool find_note(const struct core *core, const struct msg_request *recall,
                       struct listed_key *note)
 {
     struct request_key storage;
-    struct key key, before;
+    const struct msg_text of =
+        request_key_resolve(core, &notes_component, recall, &storage)->of;
+    struct key key = {.len = recall->name_len}, before;
 
-    key.len = entries_key(request_key_resolve(core, &notes_component, recall, &storage),
-                          key.bytes);
+    memcpy(key.bytes, recall->name, key.len);
+    if (of.len > 0) {
+        memcpy(key.bytes + key.len + 1, of.bytes, of.len);
+        key.len = (uint8_t)(key.len + 1 + of.len);
+    }
     before = key;
     before.bytes[key.len - 1]--;
     seek_past(&before, key.len);

@@ -10,6 +10,8 @@
 
 /* Returns a value that is only good for comparison. */
 struct id core_counter_revision(const struct core *core, const char *name, uint8_t len);
+/* Turns a number of corrections, which is kept only in memory, into a revision. */
+struct id core_revision_of(const struct core *core, uint32_t corrections);
 /* Changes the revision. The core calls this when it applies a correction of any node. */
 void core_revise_counter(struct core *core, const char *name, uint8_t len);
 /* Returns true if this node would treat a count with this id as a retry. */

@@ -11,7 +11,7 @@
 #include "replica/control/verb_options.h"
 #include "replica/core/counter_revision.h"
 #include "replica/core/name_kinds.h"
-#include "replica/core/quotas/quota_corrections.h"
+#include "replica/core/quota_corrections.h"
 #include "replica/output/json_get.h"
 
 /* Returns NULL, or what is wrong with the members that "get" does not have. */

@@ -1,6 +1,6 @@
-#include "replica/core/quotas/quota_corrections.h"
+#include "replica/core/quota_corrections.h"
 
-#include "replica/core/parts.h"
+#include "replica/core/counter_revision.h"
 #include "replica/core/quotas/quota_internal.h"
 #include "replica/core/request_key.h"
 
@@ -21,10 +21,6 @@ struct id core_quota_revision(const struct core *core, const struct msg_request 
     struct request_key storage;
     const struct quota_target target = quota_target_of(
         core, request_key_resolve(core, &limits_component, get, &storage));
-    const uint32_t counts[] = {core->adoptions,
-                               target.quota != NULL ? target.quota->revision : 0};
 
-    /* Each run of a node has its own stream. */
-    return id_of_text((const char *)core->config.stream.byte, ID_BYTES,
-                      (const char *)counts, sizeof counts);
+    return core_revision_of(core, target.quota != NULL ? target.quota->revision : 0);
 }

@@ -1,7 +1,7 @@
-/* replica/core/quotas/quota_corrections.h: What a client needs in order to undo a correction of
+/* replica/core/quota_corrections.h: What a client needs in order to undo a correction of
  * a quota only once, and not to overwrite somebody else's. A request's key may have any spelling. */
-#ifndef REPLICA_CORE_QUOTAS_QUOTA_CORRECTIONS_H
-#define REPLICA_CORE_QUOTAS_QUOTA_CORRECTIONS_H
+#ifndef REPLICA_CORE_QUOTA_CORRECTIONS_H
+#define REPLICA_CORE_QUOTA_CORRECTIONS_H
 #include "replica/core/core.h"
 
 /* Returns the id that the correction has in the log, or would get if it were submitted now. */
