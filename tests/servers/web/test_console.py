@@ -453,6 +453,19 @@ class Console(ConsoleTest):
         self.confirm_import("crm", {"49301234567": "Li", "49407654321": "Na", "late": "kept"})
 
     @pytest.mark.long
+    def test_an_import_of_100_000_notes_is_taken_back(self):
+        self.start()
+        self.open(DESKTOP)
+        self.sign_in()
+        self.upload("crm", "".join(f"+4930{1000000 + i},Customer {i}\n" for i in range(100_000)).encode())
+        self.wait_text("#import-submit", "Import 100,000 notes", 60)
+        self.click("#import-submit")
+        self.wait_closed(600)
+        self.click("#undo")
+        self.wait_text("#notice", "Took back 100,000 changes", 600)
+        self.assertEqual(self.values("crm"), {})
+
+    @pytest.mark.long
     def test_100_000_notes_are_imported_and_searched(self):
         self.start()
         self.open(DESKTOP)
