@@ -129,11 +129,16 @@ class Shared:
         self.assertEqual((self.heard(start), self.office.carrier_calls()), (NEUTRAL, []))
 
     def test_locked_phone_cannot_transfer_a_call_to_a_forwarded_colleague(self):
-        self.rules(FRAUD_CAP="5,for=1h")
+        # 5000 waits until the locked phone has left the call. The rules then search all channels for the other party.
+        self.rules("[from-internal-custom]\nexten => 5000,1,Wait(0.1)\n"
+                   f" same => n,GotoIf(${{LEN(${{CHANNELS(PJSIP/201)}})}}?1:from-internal,*102*{ABROAD},1)\n",
+                   FRAUD_CAP="5,for=1h")
         self.lock("201")
-        self.office.talks("201", colleague := number_on(9)).transfer(f"*102*{ABROAD}")
+        self.office.talks("101", number_on(9))
+        self.office.talks("201", colleague := number_on(9)).transfer("5000")
         eventually(lambda: self.office["202"].find(colleague).ended or self.office.carrier_calls(), 30, "a result")
         self.assertEqual(self.office.carrier_calls(), [])
+        self.assertIn("TALLY_CAUSE=locked", self.office.pbx.flush_log()[self.log_start:])
         self.run_guide_command("unlock")
         self.connects("201")
 
@@ -162,6 +167,7 @@ class Shared:
         self.assertEqual([(phone, number, self.outcome(phone, number)) for phone, number, _ in calls], calls)
         self.node_.start()
         self.assertBilled(minutes={"101": 1})
+        self.assertEqual(re.findall(r"WARNING.* (?:func_|ast_expr).*", self.office.pbx.log()[self.log_start:]), [])
 
     def test_node_of_the_last_release_counts_minutes_enforces_prepaid_and_warns(self):
         self.node_.stop()
@@ -212,7 +218,8 @@ class OnFreepbx(Shared, RulesTest):
         for caller in "101", "sim7":
             self.assertEqual([self.outcome(caller, number) for number in (
                 f"46{HOME}", f"46{busy}", f"46{outside}", f"47{nested}", f"46{ABROAD}")], [OK] * 4 + [SILENT])
-        self.assertBilled(outbound={"103": 2, "104": 2, "105": 2, "101": 1, "no-phone": 1})
+        self.connects("sim7", f"4310847{nested}")  # 108 follows itself to the number to which 105 forwards.
+        self.assertBilled(outbound={"103": 2, "104": 2, "105": 2, "108": 1, "101": 1, "no-phone": 1})
         self.assertQuiet()
 
     def test_call_forward_neither_serves_a_locked_phone_nor_explains_itself_to_a_customer(self):

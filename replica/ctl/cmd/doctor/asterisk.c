@@ -32,9 +32,9 @@ static const char *const subroutine_modules[] = {
     "func_rand", "func_strings",  NULL};
 
 /* Further modules for the outbound rules, and for those that count minutes or end calls. */
-static const char *const rule_modules[] = {
-    "app_playback",  "app_verbose", "func_channel", "func_db",
-    "func_dialplan", "func_logic",  "func_timeout", NULL};
+static const char *const rule_modules[] = {"app_playback", "app_verbose",  "func_channel",
+                                           "func_logic",   "func_timeout", NULL};
+static const char *const freepbx_rule_modules[] = {"func_db", "func_dialplan", NULL};
 static const char *const meter_modules[] = {"app_originate",     "chan_rtp",
                                             "res_rtp_multicast", "func_cdr",
                                             "func_hangupcause",  NULL};
@@ -262,6 +262,9 @@ static void check_rule_modules(struct doctor *d, const char *modules, const char
 
     if (set.any)
         list_missing(modules, rule_modules, missing, sizeof missing);
+    if (set.any &&
+        dialplan_exists(&(struct dialplan_console){.show = show_context}, "tally-trunk"))
+        list_missing(modules, freepbx_rule_modules, missing, sizeof missing);
     if (set.metered || set.locks)
         list_missing(modules, meter_modules, missing, sizeof missing);
     if (missing[0] != '\0')
