@@ -114,6 +114,16 @@ static struct slice only_word(struct slice value)
 
 /* ---- lists of names ---- */
 
+/* Returns true for two ascending numbers of the same length, such as 201-205. */
+static bool looks_like_range(struct slice name)
+{
+    const size_t len = slice_span(name, SLICE_DIGITS);
+
+    return name.len == 2 * len + 1 && name.at[len] == '-' &&
+           slice_span(slice_from(name, len + 1), SLICE_DIGITS) == len &&
+           memcmp(name.at, name.at + len + 1, len) < 0;
+}
+
 /* Sets *found if the list has the wanted name, even if the list is invalid. */
 static bool parse_names(struct slice list, const struct rules_query *query,
                         struct slice wanted, bool *found)
@@ -133,6 +143,12 @@ static bool parse_names(struct slice list, const struct rules_query *query,
         }
         has_name = true;
         *found |= visit_name(query, name, wanted);
+        /* As in version 0.5.0, a range is reported, and only its ends apply. */
+        if (looks_like_range(name)) {
+            valid = false;
+            *found |= visit_name(query, (struct slice){name.at, name.len / 2}, wanted);
+            *found |= visit_name(query, slice_from(name, name.len / 2 + 1), wanted);
+        }
         list = slice_from(list, name.len);
     }
     return valid && has_name;
@@ -172,7 +188,8 @@ static bool parse_monthly(struct slice list, const struct rules_query *query,
             if (common.counts || continues_number(before, entry.value))
                 return false;
             common = allowance;
-        } else if (entry.key.len == 0 || name_length(entry.key) < entry.key.len) {
+        } else if (entry.key.len == 0 || name_length(entry.key) < entry.key.len ||
+                   looks_like_range(entry.key)) {
             return false;
         } else if (visit_name(query, entry.key, query->phone)) {
             own = allowance;

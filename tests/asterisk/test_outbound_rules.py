@@ -289,7 +289,8 @@ class OnAsterisk(Shared, RulesTest):
 
     def test_both_include_files_apply_the_rules_with_the_same_lines(self):
         base, freepbx = (re.search(r"(?ms)^; From here to the end.*?^exten => refuse,.*?n,Hangup\(21\)$",
-                                   read(ROOT, "deploy", "asterisk", name))[0] for name in (BASE_INCLUDE, FREEPBX_INCLUDE))
+                                   read(ROOT, "deploy", "asterisk", name))[0]
+                         for name in (BASE_INCLUDE, FREEPBX_INCLUDE))
         self.assertEqual(base, freepbx)
 
     def test_endpoint_is_named_in_settings_and_the_route_learns_the_cause(self):

@@ -57,8 +57,9 @@ Test(rules_settings, a_phone_gets_its_last_entry_or_else_the_default)
 Test(rules_settings, an_invalid_allowance_caps_nobody)
 {
     static const char *const values[] = {
-        "1,000",  "201=1,500", "201=100,000", "1 000", "8h",         "201:5", "5,=3",
-        "5,201=", "-1",        "100 201=5",   ",",     "1000000000", NULL};
+        "1,000",     "201=1,500",   "201=100,000", "1 000",  "8h",
+        "201:5",     "5,201-205=9", "5,=3",        "5,201=", "-1",
+        "100 201=5", ",",           "1000000000",  NULL};
 
     for (const char *const *value = values; *value != NULL; value++)
         cr_expect(!parse(RULES_MONTHLY_MINUTES, *value, "201") && !plan.minutes.counts,
@@ -72,6 +73,14 @@ Test(rules_settings, a_list_matches_whole_names_even_if_it_is_invalid)
     cr_expect(!parse(RULES_PREPAID, "PJSIP/201", "201") && plan.prepaid);
     cr_expect(!parse(RULES_PREPAID, "yes", "201") && !plan.prepaid);
     cr_expect(parse(RULES_FREE_ROUTES, "4,,5", "") && !plan.is_free);
+}
+
+Test(rules_settings, a_range_is_invalid_and_only_its_ends_apply)
+{
+    cr_expect(!parse(RULES_PREPAID, "201-205", "201") && plan.prepaid);
+    cr_expect(!parse(RULES_PREPAID, "201-205", "205") && plan.prepaid);
+    cr_expect(!parse(RULES_PREPAID, "201-205", "203") && !plan.prepaid);
+    cr_expect(parse(RULES_PREPAID, "201-2,7-201", "201") && !plan.prepaid);
 }
 
 Test(rules_settings, a_fraud_cap_takes_its_options_in_any_order)
