@@ -12,7 +12,8 @@
 enum {
     /* The duration of a call that nothing limits: 23 days. No time here is greater. */
     CUTOFF_NEVER_MS = 2000000000,
-    /* A call is cut off this much early, so that the carrier starts no further unit. */
+    /* A call is cut off this much early, so that the carrier starts no further unit.
+     * extensions_tally.conf repeats this number for a call's first deadline. */
     CUTOFF_MARGIN_MS = 500,
     CUTOFF_INTERVAL_MS = 30 * 1000, /* between a guard's regular requests */
     CUTOFF_LEAD_MS = 3000,          /* from its last request to the end of a unit */
