@@ -12,6 +12,7 @@
 #include "replica/core/quotas/quota_internal.h"
 #include "replica/core/request_key.h"
 #include "replica/phones/key_scan.h"
+#include "replica/phones/terms_table.h"
 
 /* ---- names ---- */
 
@@ -93,19 +94,26 @@ static struct key_scan scan_phone(const struct phone_scope *scope, const char *n
 
 /* ---- balances ---- */
 
-/* Returns when a count last gave a maximum for the scanned key. Ranks follow the clock. */
-static uint64_t time_of_max(const struct core *core, const struct key_scan *scan)
+/* Returns the records of the scanned key, or NULL. */
+static const struct quota *quota_of(const struct core *core, const struct key_scan *scan)
 {
     char prefix[sizeof scan->cursor];
-    const struct quota *quota;
-    uint64_t rank = 0;
 
     memcpy(prefix, scan->cursor, scan->prefix_len);
     prefix[scan->prefix_len] = QUOTA_KEY_KIND;
-    quota = quota_index_find(quotas_index(core), prefix, (uint8_t)(scan->prefix_len + 1));
+    return quota_index_find(quotas_index(core), prefix, (uint8_t)(scan->prefix_len + 1));
+}
+
+/* Returns when a count last gave a maximum. Prepaid credit stores none, so any change of it
+ * counts. Ranks follow the clock. */
+static uint64_t time_of_max(const struct core *core, const struct quota *quota,
+                            bool is_credit)
+{
+    uint64_t rank = 0;
+
     FOR_OPEN_WINDOWS(w, quota, core_wall(core))
     {
-        rank = max_u64(rank, w->max_rank);
+        rank = max_u64(rank, is_credit ? w->top_rank : w->max_rank);
     }
     return rank;
 }
@@ -113,10 +121,8 @@ static uint64_t time_of_max(const struct core *core, const struct key_scan *scan
 static struct phone_balance balance_of(const char *name, const struct listed_key *item,
                                        uint64_t max_ms)
 {
-    struct phone_balance b = {.amount = item->amount,
-                              .max = item->max,
-                              .max_ms = item->max > 0 ? max_ms : 0,
-                              .ends_ms = item->ends_ms};
+    struct phone_balance b = {
+        .amount = item->amount, .max = item->max, .ends_ms = item->ends_ms};
 
     snprintf(b.name, sizeof b.name, "%s", name);
     snprintf(b.period, sizeof b.period, "%.*s", item->period.len, item->period.bytes);
@@ -124,6 +130,7 @@ static struct phone_balance balance_of(const char *name, const struct listed_key
     b.is_prepaid = b.max == 0 && strcmp(b.period, "none") == 0 &&
                    (b.amount < 0 || strcmp(name, PREPAID_QUOTA) == 0);
     b.has_max = b.max > 0 || b.is_prepaid;
+    b.max_ms = b.has_max ? max_ms : 0;
     return b;
 }
 
@@ -131,9 +138,12 @@ static void read_quota(const struct phone_scope *scope, const char *name,
                        struct msg_text phone, struct phone_facts *facts)
 {
     struct key_scan scan = scan_phone(scope, name, VERB_GET, phone);
-    const uint64_t max_ms = time_of_max(scope->core, &scan);
+    const struct quota *quota = quota_of(scope->core, &scan);
+    const bool is_credit = strcmp(name, PREPAID_QUOTA) == 0;
+    const uint64_t max_ms = time_of_max(scope->core, quota, is_credit);
     struct listed_key item;
 
+    facts->may_be_prepaid |= is_credit && quota != NULL && max_ms == 0;
     while (facts->balances < PHONE_BALANCES_MAX &&
            key_scan_next(scope->core, &scan, &item)) {
         const uint64_t locked_ms =
@@ -218,6 +228,53 @@ static void read_refusals(const struct phone_scope *scope, struct phone_facts *f
                     sizeof *facts->refusal);
     for (size_t i = facts->refusals; i-- > 0;)
         apply_refusal(facts, &facts->refusal[i]);
+}
+
+/* ---- the outbound rules of the latest call ---- */
+
+/* The totals that the rules cap, as they are before their first count. */
+static const struct phone_balance rule_totals[TERMS_QUOTAS] = {
+    [TERMS_CALLS] = {.name = CALLS_QUOTA, .period = "per=month"},
+    [TERMS_MINUTES] = {.name = MINUTES_QUOTA, .period = "per=month"},
+    [TERMS_PREPAID] = {.name = PREPAID_QUOTA, .period = "none"},
+};
+
+static void apply_term(struct phone_facts *facts, enum terms_quota quota, int64_t max,
+                       uint64_t time_ms)
+{
+    const struct phone_balance *total = &rule_totals[quota],
+                               *end = facts->balance + facts->balances;
+    struct phone_balance *b = facts->balance;
+
+    while (b < end &&
+           (strcmp(b->name, total->name) != 0 || strcmp(b->period, total->period) != 0))
+        b++;
+    if (b == end) {
+        if (max < 0 || facts->balances == PHONE_BALANCES_MAX)
+            return;
+        facts->balance[facts->balances++] = *total;
+    }
+    if (time_ms < b->max_ms)
+        return;
+    b->has_max = max >= 0;
+    b->is_prepaid = b->has_max && quota == TERMS_PREPAID;
+    b->max = b->has_max ? max : 0;
+    b->max_ms = time_ms;
+}
+
+static void read_terms(const struct phone_scope *scope, struct phone_facts *facts)
+{
+    struct phone_terms terms;
+    const uint64_t time_ms = terms_table_find(facts->key, &terms);
+
+    if (time_ms == 0)
+        return;
+    facts->may_be_prepaid = false;
+    facts->locks_are_off = !terms.checks_locks && time_ms > facts->locked_ms;
+    for (enum terms_quota quota = 0; quota < TERMS_QUOTAS; quota++)
+        if (terms.max[quota] != TERMS_UNKNOWN &&
+            scope->may_read(scope->arg, rule_totals[quota].name))
+            apply_term(facts, quota, terms.max[quota], time_ms);
 }
 
 /* ---- calls in progress ---- */
@@ -328,6 +385,7 @@ void phone_facts_read_totals(const struct phone_scope *scope, struct msg_text ph
     for (size_t i = 0; i < scope->quotas; i++)
         read_quota(scope, scope->quota[i], phone, facts);
     read_refusals(scope, facts);
+    read_terms(scope, facts);
 }
 
 void phone_facts_read(const struct phone_scope *scope, struct msg_text phone,

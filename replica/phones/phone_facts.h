@@ -26,9 +26,9 @@ struct phone_balance {
     char name[NAME_MAX_BYTES + 1], period[QUOTA_PERIOD_SIZE];
     int64_t amount;
     bool has_max, is_prepaid;
-    int64_t max;      /* from the latest count or refusal; 0 for prepaid credit */
-    uint64_t max_ms;  /* the wall-clock time of that request */
-    uint64_t ends_ms; /* 0 if the total never resets */
+    int64_t max;                /* from the latest call; 0 for prepaid credit */
+    uint64_t max_ms;            /* the wall-clock time of that request */
+    uint64_t ends_ms;           /* 0 if the total never resets */
     enum refusal_cause refused; /* the cause of its latest refusal, or CAUSE_NONE */
 };
 
@@ -42,8 +42,11 @@ struct phone_call {
 struct phone_facts {
     char key[OF_MAX_BYTES + 1]; /* the canonical spelling */
     uint64_t locked_ms;         /* the time of the lock, or 0 */
+    bool locks_are_off;         /* A call after the lock had no TALLY_FRAUD_CAP. */
     bool
         at_call_limit; /* A limit has refused a call, and the same calls still fill it. */
+    /* Its credit was deleted, as by a check-out at 0, and its rules are unknown. */
+    bool may_be_prepaid;
     struct phone_balance balance[PHONE_BALANCES_MAX];
     struct phone_call call[PHONE_CALLS_MAX];
     struct recent_refusal refusal[REFUSAL_TABLE_PER_PHONE]; /* newest first */

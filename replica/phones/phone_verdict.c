@@ -64,7 +64,8 @@ static enum relevance relevance_of(const struct phone_balance *b)
     const enum refusal_cause cause = cause_of(b);
 
     /* A total that never resets may be under a name with a past date, which no call uses. */
-    if (!b->has_max || (b->ends_ms == 0 && !b->is_prepaid && b->refused == CAUSE_NONE))
+    if (!b->has_max ||
+        (strcmp(b->period, "none") == 0 && !b->is_prepaid && b->refused == CAUSE_NONE))
         return IRRELEVANT;
     if (cause == CAUSE_FRAUD_CAP)
         return phone_balance_left(b) <= 0 ? AT_FRAUD_CAP : IRRELEVANT;
@@ -108,7 +109,9 @@ static const struct phone_balance *choose_top_up(const struct phone_facts *facts
     /* Calls without a phone can spend no credit, and have no maximum. */
     if (strcmp(facts->key, PHONE_NONE) == 0)
         return NULL;
-    return credit != NULL ? credit : choose_balance(facts, relevance_as_cap);
+    return credit != NULL || facts->may_be_prepaid
+               ? credit
+               : choose_balance(facts, relevance_as_cap);
 }
 
 /* ---- sentences ---- */
@@ -172,6 +175,10 @@ struct phone_verdict phone_verdict_of(const struct phone_facts *facts, uint64_t 
         v.state = refusal_cause_name(CAUSE_LOCKED);
         append(v.summary, "Locked since ");
         append_time(v.summary, facts->locked_ms, now_ms);
+        if (facts->locks_are_off)
+            append(
+                v.summary,
+                ", but TALLY_FRAUD_CAP was empty at its last call, so the lock is not in force");
     } else if (b != NULL && phone_balance_left(b) <= 0) {
         v.state = refusal_cause_name(cause_of(b));
         append_cause(v.summary, cause_of(b), b->name);
@@ -180,6 +187,8 @@ struct phone_verdict phone_verdict_of(const struct phone_facts *facts, uint64_t 
         append_cause(v.summary, CAUSE_CALL_LIMIT, "");
     } else if (b != NULL) {
         append_left(v.summary, b, facts->calls);
+        if (facts->may_be_prepaid && v.top_up == NULL)
+            append(v.summary, ", but no prepaid credit");
     } else if (facts->refusals > 0) {
         append(v.summary, "Last refused at ");
         append_time(v.summary, facts->refusal[0].time_ms, now_ms);

@@ -6,6 +6,7 @@
 #include "common/request/key.h"
 #include "common/request/phone_lock.h"
 #include "common/request/warning.h"
+#include "common/rules/phone_terms.h"
 #include "common/rules/ruling.h"
 #include "server/call/last_error_text.h"
 
@@ -15,6 +16,7 @@ struct rules_request {
     struct ruling ruling;
     struct rules_query query;
     enum rules_setting unread; /* the first setting that has not been read */
+    bool is_set[RULES_SETTINGS];
     bool reads_singly, has_warned;
     char text[TEXT_SIZE]; /* the current expression, warning or result */
 };
@@ -106,6 +108,7 @@ static void apply_setting(struct rules_request *r, struct slice value)
 {
     const struct rules_setting_spec *spec = &rules_setting_specs[r->unread];
 
+    r->is_set[r->unread] = !rules_setting_is_empty(value);
     if (!rules_setting_parse(r->unread++, value, &r->query, &r->ruling.plan))
         warning_report(
             WARNING_IGNORED, spec->variable, strlen(spec->variable),
@@ -215,6 +218,7 @@ static struct internal_action next(struct call *call, void *state, int64_t unix_
                  payer->len, payer->bytes);
         return (struct internal_action){.warning = r->text};
     }
+    phone_terms_report(*payer, r->ruling.facts.country, &r->ruling.plan, r->is_set);
     set_results(call, r);
     return (struct internal_action){0};
 }

@@ -1,8 +1,10 @@
 """Sends the requests with which dialplans lock and refuse phones, and reads what the node makes of them."""
 
 import json
+import re
 
-from support.harness import call
+from support.guards import results_of
+from support.harness import Call, Caller, answer_of, call
 
 
 def lock(node, phone):
@@ -29,3 +31,32 @@ def describe(node, phone):
 def causes(node, phone):
     """Returns the causes of the phone's refusals, newest first."""
     return [refusal["cause"] for refusal in describe(node, phone)["refusals"]]
+
+
+def dial_out(node, phone, settings, minutes=1, number="0305550100"):
+    """Sends the requests of tally-rules for one call, and returns "allowed" or the cause of its refusal.
+    `settings` has the global variables without TALLY_."""
+    def ask(request):
+        result = Call()
+        with Caller(node, request, (f"phone={phone}", "route=national", f"dialed={number}")) as caller:
+            while (command := caller.command()) is not None:
+                result.heard(command)
+                values = "".join(settings.get(name, "") + "|" for name in re.findall(r"\$\{TALLY_(\w+)\}\|", command))
+                caller.reply(f"200 result=1 ({values})" if values else answer_of(command))
+        return results_of(result.commands)
+
+    plan, meters = ask("@check"), {}
+    if plan["TALLY_RULING"] != "allowed":
+        return plan["TALLY_RULING"]
+    if "TALLY_MONTHLY" in plan:
+        meters["no-minutes"] = ("minutes", "per=month"), plan["TALLY_MONTHLY"].partition("max=")[2]
+    if "TALLY_CREDIT" in plan:
+        meters["no-credit"] = ("prepaid",), "0"
+    for cause, (quota, cap) in meters.items():
+        if cap and int(call(node, "get", (*quota, f"of={phone}")).variables["TALLY_TOTAL"]) >= int(cap):
+            refuse_time(node, phone, *quota, f"max={cap}")
+            return cause
+    ruling = ask("@charge")["TALLY_RULING"]
+    for quota, cap in meters.values() if ruling == "allowed" else ():
+        call(node, "count", (*quota, f"of={phone}", f"by={minutes}", *[f"soft-max={cap}"] * (cap not in ("", "0"))))
+    return ruling

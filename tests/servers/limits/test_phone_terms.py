@@ -1,0 +1,81 @@
+"""A phone's verdict follows the outbound rules of its latest call."""
+
+import pytest
+
+from support.harness import ServerTest, avoid_midnight, call, eventually
+from support.phones import describe, dial_out, lock
+
+
+@pytest.mark.sanitized
+class Terms(ServerTest):
+    def setUp(self):
+        super().setUp()
+        avoid_midnight()
+        self.server = self.node().start()
+
+    def dial(self, outcome, minutes=1, **settings):
+        self.assertEqual(dial_out(self.server, "204", settings, minutes), outcome)
+
+    def pay(self, minutes, quota="prepaid", per="none"):
+        self.server.ctl("add", quota, str(-minutes), "--of", "204", "--per", per, "--reason", "paid")
+
+    def assert_verdict(self, state, summary, top_up):
+        found = describe(self.server, "204")
+        self.assertEqual((found["state"], (found["top_up"] or {}).get("name")), (state, top_up))
+        self.assertRegex(found["summary"], summary)
+
+    def test_a_lifted_cap_no_longer_stops_the_phone(self):
+        for lifted in "10,204=unlimited", "201=10", "":
+            dial_out(self.server, "204", {"MONTHLY_MINUTES": "10"}, 10)
+            self.dial("no-minutes", MONTHLY_MINUTES="10")
+            self.assert_verdict("no-minutes", "No minutes left", "minutes")
+            self.dial("allowed", MONTHLY_MINUTES=lifted, MONTHLY_CALLS="100")
+            self.assert_verdict("ok", "calls left", "outbound")
+        self.dial("no-calls", MONTHLY_CALLS="3")
+        self.assert_verdict("no-calls", "No calls left", "outbound")
+        self.dial("allowed", MONTHLY_CALLS="unlimited")
+        self.assert_verdict("ok", "Last refused", None)
+
+    def test_credit_matters_only_while_the_phone_is_prepaid(self):
+        self.dial("no-credit", PREPAID="204")
+        self.assert_verdict("no-credit", "No credit", "prepaid")
+        self.dial("allowed", PREPAID="201", MONTHLY_MINUTES="500")
+        self.assert_verdict("ok", "499 minutes left", "minutes")
+        self.pay(30)  # The setting may have changed again.
+        self.assert_verdict("ok", "credit of 30", "prepaid")
+        self.dial("allowed", PREPAID="201", MONTHLY_MINUTES="500")
+        self.assert_verdict("ok", "498 minutes left", "minutes")
+
+    def test_a_prepaid_phone_needs_credit_after_its_total_is_deleted(self):
+        self.pay(5)
+        self.dial("allowed", 5, PREPAID="204", MONTHLY_MINUTES="500")
+        self.server.ctl("forget", "prepaid", "--of", "204")
+        self.assert_verdict("no-credit", "No credit", "prepaid")
+        # Without the rules, the node must not guess that the next guest's payment is for the monthly cap.
+        self.server.stop()
+        self.server.start()
+        self.assert_verdict("ok", "495 minutes left, but no prepaid credit", None)
+        self.dial("allowed", PREPAID="201", MONTHLY_MINUTES="500")
+        self.assert_verdict("ok", "494 minutes left$", "minutes")
+
+    def test_a_cap_of_0_leaves_only_the_top_ups(self):
+        self.pay(5, "minutes", "month")
+        self.dial("allowed", 2, MONTHLY_MINUTES="0")
+        self.assert_verdict("ok", "3 minutes left", "minutes")
+
+    def test_rules_that_were_never_set_leave_the_dialplans_own_caps(self):
+        self.pay(30)
+        call(self.server, "count", ("minutes", "of=204", "per=month", "soft-max=10"))
+        self.assert_verdict("ok", "9 minutes left", "prepaid")
+        self.dial("allowed", BARRED="barred")
+        self.assert_verdict("ok", "9 minutes left", "prepaid")
+
+    def test_a_lock_that_is_not_in_force_says_so(self):
+        def is_reported():
+            self.dial("allowed", BARRED="barred")
+            return "but TALLY_FRAUD_CAP was empty" in describe(self.server, "204")["summary"]
+
+        lock(self.server, "204")
+        eventually(is_reported, 20, "a call is later than the lock")
+        self.dial("locked", FRAUD_CAP="9,for=1h")
+        self.assert_verdict("locked", r"^Locked since \d\d:\d\d$", None)
