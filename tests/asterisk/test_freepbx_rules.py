@@ -218,7 +218,7 @@ class Emergency(RulesTest):
     """Numbers that begin with 112 take the emergency route."""
 
     def assertOnlyOrdinaryCallsEnd(self, cause):
-        """Transfers outside calls to an emergency number in every way, and then runs `cause`, which ends other calls."""
+        """Transfers outside calls to an emergency number in every way, and runs `cause`, which ends other calls."""
         office = self.office
 
         def blindly(phone, first, second):
