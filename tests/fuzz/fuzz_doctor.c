@@ -50,6 +50,7 @@ static void check_rules(const char *globals, const struct doctor_trunks *trunks)
     struct doctor d = {.lines = json_array()};
 
     doctor_outbound_rules(&d, globals, show_context, trunks);
+    doctor_rule_phones(&d, globals, globals);
     assert(json_array_size(d.lines) == 0 || strcasestr(globals, "TALLY_") != NULL);
     doctor_open_files(&d, globals);
     json_decref(d.lines);

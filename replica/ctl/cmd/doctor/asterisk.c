@@ -281,6 +281,15 @@ static void check_hidden_hooks(struct doctor *d)
     free(configs);
 }
 
+static void check_rule_phones(struct doctor *d, const char *globals)
+{
+    char *endpoints = NULL;
+
+    if (run_console("pjsip list endpoints", &endpoints) == 0)
+        doctor_rule_phones(d, globals, endpoints);
+    free(endpoints);
+}
+
 static void check_open_files(struct doctor *d)
 {
     char *settings = NULL;
@@ -317,6 +326,8 @@ static void check_dialplan(struct doctor *d, const char *modules, const char *gl
     check_rule_modules(d, modules, globals);
     if (doctor_trunks(d, globals, show_context))
         check_hidden_hooks(d);
+    else if (outbound_rules_set(globals).any)
+        check_rule_phones(d, globals);
 }
 
 /* Reports how the last limit call of each Asterisk, local or remote, held its slot. */

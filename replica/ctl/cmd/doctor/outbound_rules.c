@@ -3,6 +3,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 
+#include "common/request/phone_lock.h"
 #include "replica/ctl/cmd/doctor/rules_dialplan.h"
 #include "replica/ctl/lib/client/locked_phones.h"
 
@@ -19,6 +20,7 @@ struct inspection {
     struct slice value[RULES_SETTINGS];
     bool is_freepbx;
     char *dialplan;             /* all of it; read only without FreePBX */
+    const char *endpoints;      /* the list of PJSIP endpoints */
     enum rules_setting setting; /* the one whose names are being checked */
     bool has_wrong_name;
 };
@@ -128,7 +130,7 @@ static void check_route(struct inspection *in, struct slice name, const char *sh
 }
 
 /* The setting may be shared with another PBX that has the extension, so a missing one is only a
- * warning. Without FreePBX, a phone can also be an account code, which cannot be checked. */
+ * warning. */
 static void check_name(void *owner, struct slice name)
 {
     struct inspection *in = owner;
@@ -143,6 +145,46 @@ static void check_name(void *owner, struct slice name)
         doctor_warn(in->doctor, RULES_CHECK,
                     "%s names the extension %s, which this PBX does not have",
                     rules_setting_specs[in->setting].variable, shown);
+}
+
+/* A phone can also be an account code or use another technology, so these are only warnings. */
+static void check_endpoint(void *owner, struct slice name)
+{
+    const struct inspection *in = owner;
+    const char *variable = rules_setting_specs[in->setting].variable;
+    const struct slice endpoint = asterisk_find_endpoint(in->endpoints, name);
+    const size_t size = name.len < SHOWN_MAX ? name.len + 1 : SHOWN_MAX;
+    char shown[SHOWN_MAX], actual[SHOWN_MAX];
+
+    if (slice_equals(name, PHONE_NONE))
+        return;
+    doctor_copy_line(shown, size, name.at);
+    if (endpoint.at == NULL) {
+        doctor_warn(in->doctor, RULES_CHECK,
+                    "%s names the phone %s, which is no PJSIP endpoint of this PBX",
+                    variable, shown);
+    } else if (memcmp(endpoint.at, name.at, name.len) != 0) {
+        doctor_copy_line(actual, size, endpoint.at);
+        doctor_warn(
+            in->doctor, RULES_CHECK,
+            "%s names the phone %s, but its endpoint is %s: top-ups need that spelling",
+            variable, shown, actual);
+    }
+}
+
+void doctor_rule_phones(struct doctor *d, const char *globals, const char *endpoints)
+{
+    struct inspection in = {.doctor = d, .endpoints = endpoints};
+    const struct rules_query query = {.on_name = check_endpoint, .owner = &in};
+    struct rules_plan plan = {0};
+
+    if (strstr(endpoints, ENDPOINT_LABEL) == NULL)
+        return;
+    read_settings(globals, in.value);
+    for (in.setting = 0; in.setting < RULES_SETTINGS; in.setting++)
+        if (in.value[in.setting].len > 0 &&
+            (is_metered_rule(in.setting) || in.setting == RULES_MONTHLY_CALLS))
+            (void)rules_setting_parse(in.setting, in.value[in.setting], &query, &plan);
 }
 
 static void report_invalid(struct doctor *d, enum rules_setting s, const char *value)
@@ -218,6 +260,10 @@ static struct rules_obstacle check_own_routes(struct inspection *in)
             in->doctor, RULES_CHECK,
             "give emergency numbers an extension of their own, without tally-rules",
             "an emergency route calls tally-rules, which can refuse its calls");
+    if (routes.has_unmetered_trunk)
+        doctor_warn(
+            in->doctor, RULES_CHECK,
+            "a route dials one trunk with U(tally-answered) and another without it, where calls use no minutes or credit and outlast a lock: add that option to each trunk's Dial()");
     if (!routes.any)
         return (struct rules_obstacle){
             "no extension calls tally-rules",

@@ -16,5 +16,8 @@ struct outbound_rules outbound_rules_set(const char *globals);
  * console command. */
 void doctor_outbound_rules(struct doctor *d, const char *globals,
                            doctor_show_context *show, const struct doctor_trunks *trunks);
+/* Without FreePBX: warns about each phone in the settings that is missing from `endpoints`, the
+ * output of "pjsip list endpoints". It does nothing if Asterisk has no PJSIP endpoint. */
+void doctor_rule_phones(struct doctor *d, const char *globals, const char *endpoints);
 
 #endif

@@ -40,7 +40,14 @@ struct asterisk_routes {
     bool lacks_answer;  /* one of those has a Dial(), but no U(tally-answered) */
     bool has_emergency; /* one of those sets TALLY_EMERGENCY */
     bool may_have_name; /* one of those passes `name`, or a variable, as the route */
+    bool
+        has_unmetered_trunk; /* one of those has U(tally-answered) for only some trunks */
 };
 struct asterisk_routes asterisk_find_routes(const char *dialplan, struct slice name);
+
+/* Begins each endpoint's line in `endpoints`, the output of "pjsip list endpoints". */
+#define ENDPOINT_LABEL " Endpoint: "
+/* Returns the endpoint with this name, or else one that differs in case. `at` is NULL if neither exists. */
+struct slice asterisk_find_endpoint(const char *endpoints, struct slice name);
 
 #endif

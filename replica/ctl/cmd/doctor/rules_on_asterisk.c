@@ -6,7 +6,7 @@
 #define RULES_CALL "tally-rules,s,1("
 
 struct extension {
-    bool calls_rules, dials, may_run_answer, is_emergency;
+    bool calls_rules, dials, may_run_answer, has_unmetered_dial, is_emergency;
 };
 
 /* Returns what follows `word` in the text. `at` is NULL if the text lacks the word. */
@@ -56,9 +56,15 @@ static void read_priority(struct slice line, struct extension *e)
     e->is_emergency |= after(line, "Set(__TALLY_EMERGENCY=1").at != NULL &&
                        after(line, "ExecIf(").at == NULL;
     if (e->calls_rules && dial.at != NULL) {
-        e->dials = true;
-        e->may_run_answer |=
+        const struct slice target = argument(dial, 0);
+        const bool may_run_answer =
             slice_has_any(options, "$") || after(options, "U(tally-answered").at != NULL;
+
+        e->dials = true;
+        e->may_run_answer |= may_run_answer;
+        /* A fixed target, such as the reception, is probably no trunk. */
+        e->has_unmetered_dial |= !may_run_answer && slice_has_any(target, "$") &&
+                                 !slice_starts_with(target, "Local/");
     }
 }
 
@@ -79,9 +85,30 @@ struct asterisk_routes asterisk_find_routes(const char *dialplan, struct slice n
         /* An extension begins with its quoted name. */
         if (*at == '\0' || at[strspn(at, " ")] == '\'') {
             routes.lacks_answer |= e.dials && !e.may_run_answer;
+            routes.has_unmetered_trunk |= e.may_run_answer && e.has_unmetered_dial;
             routes.has_emergency |= e.calls_rules && e.is_emergency;
             e = (struct extension){0};
         }
     }
     return routes;
+}
+
+struct slice asterisk_find_endpoint(const char *endpoints, struct slice name)
+{
+    struct slice found = {0};
+
+    for (const char *at = endpoints; *at != '\0'; at = next_line(at)) {
+        struct slice id = after((struct slice){at, strcspn(at, "\n")}, ENDPOINT_LABEL);
+
+        if (id.at == NULL)
+            continue;
+        id = slice_trim(id);
+        id.len = slice_find(id, " /"); /* A slash precedes the caller ID. */
+        if (id.len != name.len || strncasecmp(id.at, name.at, name.len) != 0)
+            continue;
+        found = id;
+        if (memcmp(id.at, name.at, name.len) == 0)
+            break;
+    }
+    return found;
 }
