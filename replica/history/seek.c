@@ -30,11 +30,13 @@ static bool has_key(const struct stream *stream, const struct public_key *key)
     return key != NULL && memcmp(stream->key.byte, key->byte, sizeof key->byte) == 0;
 }
 
+/* A log that has never had a peer was all written locally, even if a restore changed the key. */
 static bool is_own(const struct index_builder *builder, const struct id *id)
 {
     const struct stream *stream = streams_find(builder->streams, id);
 
-    return stream != NULL && has_key(stream, builder->own);
+    return stream != NULL &&
+           (!builder->streams->provisional || has_key(stream, builder->own));
 }
 
 static enum err index_frame(void *arg, const struct wal_mark *mark,

@@ -110,6 +110,28 @@ class Billing(HistoryTest):
         self.assertEqual(node.ctl("report", "minutes", "--month", "last", check=False).returncode, 4)
         self.assertEqual(len(self.nightly()[0]["deleted"]), 1, "the release can delete a backup with history")
 
+    def test_a_new_key_costs_nothing_of_a_history_whose_start_has_expired(self):
+        node = self.start()
+        self.retain(2)
+        node.stop()
+        old_segments(node.state)[0].unlink()
+        node.start()
+        self.clock.elapse(2 * DAY)
+        node.use("minutes", "201", 7)
+        self.clock.elapse(2 * DAY)
+        days = NOVEMBER + 2 * DAY, NOVEMBER + 4 * DAY
+        bill = node.report("minutes", *days)
+        self.assertEqual((bill[0], sum(row["amount"] for row in bill[1])), (0, 7))
+        backup, _ = self.nightly()
+        node.kill()
+        shutil.rmtree(node.state)
+        restore = json.loads(node.ctl("--json", "restore", backup["backup"], "--new-key", "--skip", "0").stdout)
+        self.assertEqual(restore["history"]["start_ms"], backup["history"]["start_ms"])
+        node.start()
+        self.retain(len(old_segments(node.state)) + 1)
+        self.assertEqual(node.report("minutes", *days), bill)
+        self.assertEqual(node.report("minutes", NOVEMBER, days[1])[0], 4)
+
     def test_status_and_the_api_give_the_line_that_keeps_last_month(self):
         def notices():
             return request(port, "GET", "/v1/status", secret="secret-of-all").json["notices"]
