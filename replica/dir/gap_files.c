@@ -71,16 +71,29 @@ static uint64_t stopped_ms(uint64_t alive_ms)
     return max_u64(alive_ms, max_u64(clock.confirmed_ms, clock.candidate_ms));
 }
 
+bool gap_stamps_are_stale(bool running)
+{
+    /* The node writes the two stamps in the opposite order. */
+    const uint64_t alive_ms = gap_stamp_read(GAP_STAMP_ALIVE);
+    const uint64_t updated_ms = gap_stamp_read(GAP_STAMP_UPDATED);
+
+    return alive_ms > updated_ms ||
+           (!running && stopped_ms(alive_ms) > updated_ms + GAP_DOWNTIME_MIN_MS);
+}
+
 struct gap gap_stamps_read_outage(bool running, struct outage *outage)
 {
     const uint64_t able_ms = gap_stamp_read(GAP_STAMP_ABLE),
                    alive_ms = gap_stamp_read(GAP_STAMP_ALIVE);
+    struct gap downgraded = {.cause = GAP_DOWN}, stopped = {.cause = GAP_DOWN};
 
     *outage = (struct outage){
         able_ms != 0 && alive_ms != 0 ? OUTAGE_REFUSING : OUTAGE_NONE, able_ms};
-    return running || alive_ms == 0
-               ? (struct gap){.cause = GAP_DOWN}
-               : outage_enter(outage, OUTAGE_STOPPED, stopped_ms(alive_ms));
+    if (gap_stamps_are_stale(running))
+        downgraded = outage_enter(outage, OUTAGE_NONE, gap_stamp_read(GAP_STAMP_UPDATED));
+    if (!running && alive_ms != 0)
+        stopped = outage_enter(outage, OUTAGE_STOPPED, stopped_ms(alive_ms));
+    return gap_is_empty(&downgraded) ? stopped : downgraded;
 }
 
 static bool has_file(const char *dir, const char *name)

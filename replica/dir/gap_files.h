@@ -25,20 +25,26 @@ enum err gap_file_save(int dir, const char *name, const struct gap_list *list,
 
 /* Empty files whose modification time is their value. They are not synced, so a power
  * failure may set them back by some seconds. */
-#define GAP_STAMP_ALIVE  IPC_FOLDER "/alive" /* when the node was last running */
+#define GAP_STAMP_ALIVE   IPC_FOLDER "/alive" /* when the node was last running */
 /* When the node was last able to count. It is 0 while the node can count. */
-#define GAP_STAMP_ABLE   IPC_FOLDER "/able"
+#define GAP_STAMP_ABLE    IPC_FOLDER "/able"
 /* The time up to which the node has the counts of all its peers, if it has peers. */
-#define GAP_STAMP_SYNCED IPC_FOLDER "/synced"
+#define GAP_STAMP_SYNCED  IPC_FOLDER "/synced"
+/* When GAP_STAMP_ABLE and the stamps of single peers were last updated. */
+#define GAP_STAMP_UPDATED IPC_FOLDER "/updated"
 
 /* Returns a Unix time in milliseconds, or 0 if the file is missing. */
 uint64_t gap_stamp_read(const char *path);
 /* A failure is ignored, and leaves the earlier time. */
 void gap_stamp_write(const char *path, uint64_t ms);
 
+/* Returns true if an older release has run since GAP_STAMP_UPDATED. It does not maintain the
+ * stamps that this one dates, so they say nothing about the time since. */
+bool gap_stamps_are_stale(bool running);
+
 /* Reads the outage that the stamps show into *outage. A stopped node's is OUTAGE_STOPPED, unless
- * it is unknown when the node last ran. Returns the gap, usually empty, that ended with the stop.
- * Neither is in GAPS_FILE yet. */
+ * it is unknown when the node last ran. Returns the gap, usually empty, that ended with the stop
+ * or with a downgrade. Neither is in GAPS_FILE yet. */
 struct gap gap_stamps_read_outage(bool running, struct outage *outage);
 
 /* Iterates over the directories with a log that was set aside from `state_dir`: old, old2 and

@@ -111,3 +111,14 @@ void gap_peers_update(const struct cluster *cluster, struct node_time now,
     }
     globfree(&stamps);
 }
+
+void gap_peers_forget(void)
+{
+    glob_t stamps;
+
+    if (glob(STAMP_PREFIX "*", GLOB_NOSORT, NULL, &stamps) != 0)
+        return;
+    for (size_t i = 0; i < stamps.gl_pathc; i++)
+        (void)unlink(stamps.gl_pathv[i]);
+    globfree(&stamps);
+}

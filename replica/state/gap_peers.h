@@ -12,5 +12,7 @@ typedef enum err gap_save_fn(const struct gap *gap);
  * If that fails, the peer's stamp stays for a later call. */
 void gap_peers_update(const struct cluster *cluster, struct node_time now,
                       gap_save_fn *save);
+/* Deletes the stamps of single peers. The next update starts them from GAP_STAMP_SYNCED. */
+void gap_peers_forget(void);
 
 #endif

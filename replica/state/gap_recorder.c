@@ -236,6 +236,7 @@ static void beat(struct gap_recorder *r, const struct cluster *cluster,
     if (!r->failed)
         shorten_downtime(r, now.wall_ms);
     r->beat_ms = now.wall_ms;
+    gap_stamp_write(GAP_STAMP_UPDATED, now.wall_ms);
     gap_stamp_write(GAP_STAMP_ALIVE, now.wall_ms);
     gap_peers_update(cluster, now, save_outage);
 }
@@ -258,6 +259,8 @@ void gap_recorder_start(struct gap_recorder *r)
     /* A restored node has been down at least since the restore. */
     if (r->backup_ms != UINT64_MAX && gap_stamp_read(GAP_STAMP_ALIVE) == 0)
         gap_stamp_write(GAP_STAMP_ALIVE, r->restored_ms);
+    if (gap_stamps_are_stale(false))
+        gap_peers_forget();
     queue_outage(r, gap_stamps_read_outage(false, &r->outage));
     gap_list_clear(&gaps);
 }

@@ -153,6 +153,9 @@ class Removals(OutageTest):
         wait_in_sync(*nodes)
         first.use("out", "201", 1)
         prompt.stop()
+        self.elapse(DAY)
+        wait_in_sync(first, late, prompt.start())  # This proves that it has counted nothing meanwhile.
+        prompt.stop()
         self.elapse(5 * 60)
         configure(prompt)
         first.master.send_signal(signal.SIGHUP)
@@ -162,6 +165,27 @@ class Removals(OutageTest):
         first.stop()
         configure(prompt, late)
         self.assert_gaps(first.start(), ("out of contact", *silence))
+
+    def test_an_outage_and_a_membership_that_end_during_a_downgrade_leave_no_false_gap(self):
+        def restart(programs, settings=""):
+            first.stop()
+            first.programs, first.node_settings = programs, settings
+            first.write_conf()
+            first.launch()
+            eventually(lambda: first.status().get("running"), 30, "the node runs")
+
+        first, second = self.cluster(2)
+        second.stop()
+        restart(BIN, "copies = 2")
+        eventually(lambda: not first.status()["copies"]["to_be_had"], 30, "the peer is missed")
+        outage = self.elapse(HOUR)
+        restart(programs_of(WITH_MINUTES))
+        wait_in_sync(first, second.start())
+        first.ctl("cluster", "remove", second.name)
+        self.wait_gone(second.name, first)
+        self.elapse(DAY)
+        restart(BIN)
+        self.assert_gaps(first, ("could not count", *outage))
 
 
 class Restores(OutageTest):
