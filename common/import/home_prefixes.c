@@ -36,16 +36,47 @@ static unsigned take_country(struct slice *key)
     return 0;
 }
 
-/* Premium services, and the islands that are dialed like the mainland at other rates. */
-static bool is_costly(struct slice national)
+/* Returns the ranges that lists commonly bar or price: premium and other services, mobile
+ * networks, and the islands that are dialed like North America at other rates. */
+static const char *costly_ranges(unsigned country)
 {
-    static const char codes[] =
-        "900 976 242 246 264 268 284 340 345 441 473 649 658 664 670 "
-        "671 684 721 758 767 784 787 809 829 849 868 869 876 939";
-    char area[AREA_CODE_DIGITS + 1] = "";
+    static const struct {
+        unsigned country;
+        const char *ranges;
+    } plans[] = {
+        {NORTH_AMERICA, "900 976 242 246 264 268 284 340 345 441 473 649 658 664 670 "
+                        "671 684 721 758 767 784 787 809 829 849 868 869 876 939"},
+        {RUSSIA, "803 809"},
+        {31, "90 84 87"},
+        {32, "90 70 78"},
+        {33, "89 81 82"},
+        {34, "90 803 806 807"},
+        {39, "89 84 144 166 199"},
+        {41, "90 84 878"},
+        {43, "90 93 81 82"},
+        {44, "90 91 98 84 87 70 118"},
+        {48, "70 801"},
+        {49, "900 137 138 180 700 118 15 16 17"},
+        {61, "190 13"},
+    };
 
-    memcpy(area, national.at, AREA_CODE_DIGITS);
-    return strstr(codes, area) != NULL;
+    for (size_t i = 0; i < sizeof plans / sizeof *plans; i++)
+        if (plans[i].country == country)
+            return plans[i].ranges;
+    return "90"; /* the most common range for premium services */
+}
+
+/* Returns true if the prefix lies in a costly range, or includes one. */
+static bool is_costly(struct slice national, unsigned country)
+{
+    for (const char *at = costly_ranges(country); national.len > 1 && *at != '\0';) {
+        const size_t len = strcspn(at, " ");
+
+        if (memcmp(at, national.at, min_u64(len, national.len)) == 0)
+            return true;
+        at += len + (at[len] == ' ');
+    }
+    return false;
 }
 
 static bool starts_with_area_code(struct slice national, unsigned country)
@@ -63,13 +94,15 @@ void home_prefixes_add(struct home_prefixes *prefixes, struct slice key, unsigne
 
     if (prefixes->country == 0)
         prefixes->country = country != 0 ? country : code;
-    if (code == 0 || code != prefixes->country || !starts_with_area_code(key, code))
+    if (code == 0 || !starts_with_area_code(key, code))
+        return;
+    prefixes->costly += is_costly(key, code);
+    if (code != prefixes->country)
         return;
     prefixes->shortest =
         prefixes->count > 0 ? min_u64(prefixes->shortest, key.len) : key.len;
     prefixes->longest = max_u64(prefixes->longest, key.len);
     prefixes->zones |= 1U << (key.at[0] - '0');
-    prefixes->costly += code == NORTH_AMERICA && is_costly(key);
     prefixes->count++;
 }
 
@@ -90,20 +123,32 @@ static bool are_numbered_in_sequence(const struct short_codes *codes)
             codes->highest - codes->lowest < EXTENSION_DISTANCE * codes->count);
 }
 
+/* Extensions fall into costly ranges by chance: a few of a list, or a whole block. */
+static bool are_costly(const struct home_prefixes *prefixes,
+                       const struct short_codes *codes, unsigned country)
+{
+    if (are_numbered_in_sequence(codes))
+        return false;
+    if (prefixes->longest >= AREA_CODE_DIGITS)
+        return 3 * prefixes->costly >= 2 * codes->count;
+    return country != 0 && prefixes->count > 1 && prefixes->costly == codes->count;
+}
+
 bool home_prefixes_are_likely(const struct home_prefixes *prefixes,
                               const struct short_codes *codes, unsigned country)
 {
-    if (2 * prefixes->count <= codes->count)
+    const bool lengths_differ = prefixes->shortest < prefixes->longest;
+
+    if (are_costly(prefixes, codes, country))
+        return true;
+    if (2 * prefixes->count <= codes->count || prefixes->longest < AREA_CODE_DIGITS)
         return false;
-    if (2 * prefixes->costly > codes->count)
+    if (country != 0 && are_scattered(prefixes, codes))
         return true;
     /* A code of one digit says little, because many extensions start with 1 or 7. */
     if (prefixes->country == NORTH_AMERICA || prefixes->country == RUSSIA)
-        return country != 0 && are_scattered(prefixes, codes);
+        return false;
     /* Nearly any digits start with some country's code. */
-    if (country == 0)
-        return prefixes->shortest < prefixes->longest &&
-               prefixes->shortest >= AREA_CODE_DIGITS && prefixes->count == codes->count;
-    return prefixes->longest >= AREA_CODE_DIGITS &&
-           (prefixes->shortest < prefixes->longest || !are_numbered_in_sequence(codes));
+    return lengths_differ && (country != 0 || (prefixes->shortest >= AREA_CODE_DIGITS &&
+                                               prefixes->count == codes->count));
 }

@@ -119,6 +119,15 @@ static bool is_meant_as_number(const struct notes_file *file,
            key_cell_is_whole(key, file->options->country);
 }
 
+/* Programs that store numbers as floating point export 49900 as 49900.0. */
+static struct slice without_zero_fraction(struct slice key)
+{
+    const size_t digits = slice_span(key, SLICE_DIGITS);
+
+    return slice_equals(slice_from(key, digits), ".0") ? (struct slice){key.at, digits}
+                                                       : key;
+}
+
 /* Finds the keys that may be prefixes without their star: 4915, +1212555, (0)1511. */
 static void check_code(struct key_check *check, const struct notes_file *file,
                        const struct notes_file_row *row, enum key_shape shape,
@@ -127,7 +136,8 @@ static void check_code(struct key_check *check, const struct notes_file *file,
     char buffer[KEY_CELL_DIGITS_SIZE];
     const struct slice key = row->of;
     const bool is_marked = key.at[0] == '+' || key.at[0] == '(';
-    const struct slice text = is_marked ? key_cell_digits(key, buffer) : key;
+    const struct slice text =
+        is_marked ? key_cell_digits(key, buffer) : without_zero_fraction(key);
     const size_t digits = text.len - slice_span(text, "+");
 
     if (shape == KEY_SHAPE_PREFIX || digits == 0 || digits > SHORT_CODE_DIGITS_MAX ||
@@ -135,8 +145,8 @@ static void check_code(struct key_check *check, const struct notes_file *file,
         return;
     if (is_marked)
         check->marked_codes++;
-    else if (short_codes_add(&check->codes, key, &row->cells))
-        home_prefixes_add(&check->home_prefixes, key, file->options->country);
+    else if (short_codes_add(&check->codes, text, &row->cells))
+        home_prefixes_add(&check->home_prefixes, text, file->options->country);
     else
         return;
     findings_add(findings, FINDING_SHORT_CODE, row->line, key);
@@ -300,7 +310,8 @@ static bool has_prefix_codes(const struct key_check *check, const struct notes_f
 {
     if (2 * check->marked_codes > check->lines)
         return true;
-    if ((file->columns.phone_title || file->columns.code_title) &&
+    if ((file->columns.phone_title || file->columns.code_title ||
+         file->columns.key_title == TITLE_KEY) &&
         home_prefixes_are_likely(&check->home_prefixes, &check->codes,
                                  file->options->country))
         return true;

@@ -353,6 +353,10 @@ Test(importer, prefixes_with_the_own_country_code_are_pointed_out)
     expect("Phone\n49900\n49137\n", "49900=1 49137=1 !short_code ?prefixes=true");
     expect("Number\n49900\n49137\n", "49900=1 49137=1 !short_code ?prefixes=true");
     expect("49900\n49137\n43900\n", "49900=1 49137=1 43900=1 !short_code ?prefixes=true");
+    expect("49900\n44909\n43930\n", "49900=1 44909=1 43930=1 !short_code ?prefixes=true");
+    expect("4990\n4913\n", "4990=1 4913=1 !short_code ?prefixes=true");
+    expect("key,value\n49900,a\n49137,b\n", "49900=a 49137=b !short_code ?prefixes=true");
+    expect("49900.0\n49137.0\n", "49900.0=1 49137.0=1 !short_code ?prefixes=true");
     options.country = 0;
     expect("49900\n491805\n", "49900=1 491805=1 !short_code ?prefixes=true");
 }
@@ -365,6 +369,12 @@ Test(importer, extensions_that_start_like_the_country_code_are_no_prefixes)
     expect("120\n134\n146\n157\n", "120=1 134=1 146=1 157=1");
     options.country = 49;
     expect("4910\n4925\n4980\n", "4910=1 4925=1 4980=1");
+    expect("49101\n49120\n49205\n", "49101=1 49120=1 49205=1");
+    expect("key,value\n49101,a\n49137,b\n", "49101=a 49137=b");
+    expect("4915\n4916\n4918\n", "4915=1 4916=1 4918=1");
+    expect("4911\n4915\n4930\n", "4911=1 4915=1 4930=1");
+    expect("4470\n4490\n", "4470=1 4490=1");
+    expect("4990\n", "4990=1");
     expect("49103\n49101\n49106\n", "49103=1 49101=1 49106=1");
     expect("49101\n49102\n49201\n49202\n", "49101=1 49102=1 49201=1 49202=1");
     expect("Extension\n49900\n49137\n", "49900=1 49137=1");
