@@ -168,8 +168,9 @@ static bool is_supported(const struct msg_request *request)
         return false;
     if (request->verb == VERB_COUNT)
         return !has_note_options;
+    /* A meter's maximum helps to select the total of a duration. */
     if (request->verb == VERB_GET)
-        return !has_note_options && request->max == 0;
+        return !has_note_options && (request->max == 0 || request->for_ms > 0);
     return component_by_verb(request->verb) != NULL;
 }
 

@@ -47,7 +47,7 @@ static bool parse_option(struct call *call, const struct agi_env *env,
         return call_voter_apply_of(call, &value, argument_source(env, &value),
                                    &quota->get, quota->key);
     if (option != VERB_OPTION_PER && option != VERB_OPTION_FOR &&
-        option != VERB_OPTION_ROLLING)
+        option != VERB_OPTION_ROLLING && option != VERB_OPTION_SOFT_MAX)
         return true;
     expected = verb_parse_option(option, value.at, value.len, &quota->get);
     if (expected != NULL)
@@ -67,6 +67,8 @@ bool meter_quota_parse(struct call *call, const struct agi_env *env, size_t firs
     for (size_t i = first + 1; i < end; i++)
         if (!parse_option(call, env, &env->arg[i], quota))
             return false;
+    if (quota->get.for_ms == 0)
+        quota->get.max = 0;
     if (verb_check_combination(VERB_GET, verb_quota_options(&quota->get), &conflict))
         return true;
     call_error_set_option(call, conflict.option, "", 0, conflict.message);
@@ -82,9 +84,11 @@ struct msg_request *meter_quota_request(const struct call *call,
 
 bool meter_quota_fall_back(struct meter_quota *quota, const struct msg_response *response)
 {
-    if (response->status != STATUS_ERROR || quota->get.text.len == 0)
+    if (response->status != STATUS_ERROR ||
+        (quota->get.text.len == 0 && quota->get.max == 0))
         return false;
     quota->get.text.len = 0;
+    quota->get.max = 0;
     quota->without_query = true;
     return true;
 }

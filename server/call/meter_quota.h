@@ -1,7 +1,7 @@
 /* server/call/meter_quota.h: Parses the arguments that name the total of a *meter*, which is one use
  * of tally-minutes by a call. No I/O.
  *
- *     NAME[,of=KEY][,per=UNIT|,for=DURATION][,rolling=yes]
+ *     NAME[,of=KEY][,per=UNIT|,for=DURATION][,rolling=yes][,soft-max=N]
  *
  * They select exactly the total that `count` with the same arguments adds to. */
 #ifndef SERVER_CALL_METER_QUOTA_H
@@ -25,7 +25,7 @@ struct msg_request *meter_quota_request(const struct call *call,
                                         struct meter_quota *quota, int64_t unix_s);
 
 /* Returns true if the request must be sent again, now without its query about running calls
- * (common/rules/lease_msg.h), because the state process is of an older release. */
+ * (common/rules/lease_msg.h) and its maximum, because the state process is of an older release. */
 bool meter_quota_fall_back(struct meter_quota *quota,
                            const struct msg_response *response);
 

@@ -3,6 +3,7 @@
 import json
 import os
 import re
+import time
 
 import pytest
 
@@ -23,6 +24,17 @@ class Periods(MinutesTest):
             expected = min(paid, 3) * [OK] + [BUSY]
             self.assertEqual([self.status_of(phone, route) for _ in expected], expected, phone)
         self.assertQuiet()
+
+    def test_two_durations_that_end_together_are_separate_caps(self):
+        self.use(meter("minutes,of=phone,max=1,for=99m") + meter("minutes,of=phone,max=100,for=100m") + DIAL)
+        self.node_.ctl("count", "minutes", "--of", "101", "--for", "100m", "--max", "100", "--by", "50")
+        time.sleep(1)  # Totals that begin within a second are always separate.
+        call = self.office.direct("101", number_on(0))
+        time.sleep(2)  # The guard must not cut the call off.
+        self.assertIsNone(call.ended)
+        call.hang_up()
+        self.assertBilled(minutes={"101": 51 + 1})
+        self.assertEqual(self.status_of("101"), BUSY)
 
     def test_per_none_is_the_meter_without_a_period(self):
         self.use(meter("minutes,of=phone") + meter("minutes,of=phone,per=none") + DIAL)

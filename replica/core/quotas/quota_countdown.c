@@ -9,6 +9,7 @@
  *   - The key counts the two durations *side by side*.
  *   - One of them is *round*, and the maximum has *changed*.
  *   - Both are whole hours, and they begin in the same quarter of an hour on the clock.
+ *   - The request is a meter's, both are round, and the shorter one has the lower maximum.
  *
  * Round: whole days or hours, or fewer than 120 minutes or seconds. 3600s is the same as 1h.
  * Changed: both give a maximum, and the two differ. A higher maximum with a shorter duration
@@ -29,6 +30,7 @@
 #include "replica/core/quotas/quota_internal.h"
 
 #include "common/base/minmax.h"
+#include "common/request/call_details.h"
 #include "replica/block/mutant.h"
 
 #define QUARTER_HOUR_MS (QUOTA_HOUR_MS / 4)
@@ -60,6 +62,30 @@ static bool was_counted_beside(const struct quota_window *own,
                opened_ms(window);
 }
 
+/* Returns the maximum of the meter (tally-minutes) that sent the request, or 0. Only a meter
+ * gives a get a maximum, or a count the details of a call. */
+static int64_t meter_max(const struct msg_request *request)
+{
+    struct call_details details;
+
+    return request->verb == VERB_GET ||
+                   call_details_parse(request->tag, request->tag_len, &details)
+               ? request->max
+               : 0;
+}
+
+/* Returns true if the meter and the window are caps such as 10 an hour and 100 a day. */
+static bool is_second_cap(const struct quota_window *window,
+                          const struct msg_request *request)
+{
+    const int64_t max = meter_max(request);
+
+    if (max <= 0 || window->max <= 0)
+        return false;
+    return request->for_ms < quota_period_length_ms(window->period) ? max < window->max
+                                                                    : max > window->max;
+}
+
 static enum reading classify(const struct quota_window *own,
                              const struct quota_window *window,
                              const struct msg_request *request, uint64_t wall_ms)
@@ -88,6 +114,8 @@ static enum reading classify(const struct quota_window *own,
     /* In every time zone, a countdown in hours falls only at a quarter hour of UTC. */
     if (min_u64(old_unit, new_unit) >= QUOTA_HOUR_MS &&
         wall_ms / QUARTER_HOUR_MS == opened_ms(window) / QUARTER_HOUR_MS)
+        return PROBABLY_FIXED;
+    if (round_count == 2 && is_second_cap(window, request))
         return PROBABLY_FIXED;
     if (have_max && !max_fits && !MUTANT(quota_ignore_max))
         return round_count > 0 ? PROBABLY_FIXED : PROBABLY_COUNTDOWN;

@@ -4,7 +4,8 @@
 
 #include "server/call/call.h"
 
-/* Plays the state process of version 0.5.0, which has the total 7 and rejects a get with a text. */
+/* Plays the state process of version 0.5.0, which has the total 7 and rejects a get with a text
+ * or a maximum. */
 static void expect_result(const char *greeting, const char *result)
 {
     static const struct call_limits limits = {.greeting_bytes = 4096,
@@ -16,6 +17,7 @@ static void expect_result(const char *greeting, const char *result)
     cr_assert(todo.what == CALL_REQUEST && todo.request->text.len > 0);
     call_answered(call, &(struct msg_response){.status = STATUS_ERROR}, 0, &todo);
     cr_assert(todo.what == CALL_REQUEST && todo.request->text.len == 0);
+    cr_assert_eq(todo.request->max, 0);
     call_answered(call, &(struct msg_response){.status = STATUS_FINAL, .total = 7}, 0,
                   &todo);
     cr_assert_eq(todo.what, CALL_SEND);
@@ -26,9 +28,10 @@ static void expect_result(const char *greeting, const char *result)
 
 Test(meter_requests, admission_falls_back_on_the_total_and_its_results_stay_text)
 {
-    expect_result("agi_network: yes\nagi_network_script: get\nagi_arg_1: minutes\n"
-                  "agi_arg_2: meter=running\n\n",
-                  "${SET(TALLY_TOTAL=7)}${SET(TALLY_NODE=a??[b]])}");
+    expect_result(
+        "agi_network: yes\nagi_network_script: get\nagi_arg_1: minutes\n"
+        "agi_arg_2: for=1h\nagi_arg_3: soft-max=9\nagi_arg_4: meter=running\n\n",
+        "${SET(TALLY_TOTAL=7)}${SET(TALLY_NODE=a??[b]])}");
 }
 
 Test(meter_requests, a_guard_falls_back_on_the_rest_of_the_cap)
