@@ -60,18 +60,21 @@ export function notify(text, durationMs = NOTICE_MS) {
     noticeTimer = setTimeout(() => $("#notice").replaceChildren(), durationMs);
 }
 
-/** Adds the button Undo to the message that notifyWritten() has just shown. @param {() => Promise<void>} undo */
-export function offerUndo(undo) {
+/**
+ * Adds the button Undo to the message that notifyWritten() has just shown.
+ * @param {() => Promise<void>} undo @param {number} durationMs
+ */
+export function offerUndo(undo, durationMs = UNDO_MS) {
     const button = $("#undo");
 
-    notify($("#notice").textContent, UNDO_MS);
+    notify($("#notice").textContent, durationMs);
     $($("#warning").hidden ? "#toast" : "#warning").append(button);
     button.hidden = false;
     // The button stays after a failure, so that the user can retry.
     onClick(button, () => undo().catch(error => {
         notify("");
         warn(error.message);
-        offerUndo(undo);
+        offerUndo(undo, durationMs);
     }).finally(refresh));
 }
 

@@ -7,6 +7,7 @@ import {reversalOf, writeUnlessChanged} from "./restore.js";
 /** @typedef {{of?: string, value: string, for?: string}} Write An empty value deletes the note. */
 
 const PROGRESS_MS = 60000; // longer than any request
+const OFFER_MS = 5 * 60000; // long enough to look through the list
 const NOT_WRITTEN = ["ERROR", "DENIED", "UNAVAILABLE"];
 
 /**
@@ -67,6 +68,6 @@ export class ImportJournal {
     /** Adds Undo to the current message, if there is anything to undo. */
     offerUndo() {
         if (this.batches.length > 0)
-            offerUndo(() => this.undo());
+            offerUndo(() => this.undo(), OFFER_MS);
     }
 }

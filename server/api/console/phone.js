@@ -1,7 +1,7 @@
 // The page of one phone or caller: the node's verdict, what it rests on, and the remedies. The URL names the key, as
 // in #phone?of=204.
 import {may, request, session} from "./api.js";
-import {confirmCheckOut, mayCheckOut} from "./check_out.js";
+import {billedBalance, confirmCheckOut, mayCheckOut} from "./check_out.js";
 import {openTopUp} from "./corrections.js";
 import {$, element, formatTime, historyLink, onClick, periodText, renderRows, rowButton, setText,
         urlOptions} from "./dom.js";
@@ -19,6 +19,8 @@ import {loadStatement} from "./statement.js";
  *            balances: Balance[], calls: Call[], refusals: Refusal[], refusals_since_ms: number, node: string,
  *            top_up: {name: string, period: string} | null}} Phone Phone in openapi.json.
  */
+
+const LOCK_QUOTA = "toll-fraud";
 
 const section = $("#phone-view");
 
@@ -73,14 +75,26 @@ async function chooseTopUp(phone) {
 function showActions({phone, lock, balances, calls, top_up: target}) {
     const quota = target && quotaOf(
         phone, balances.find(each => each.name === target.name && each.period === target.period) || target);
+    const billed = billedBalance(balances, target);
 
     Object.assign($("#phone-unlock"), {hidden: !lock || !may("write", lock.name),
                                        onclick: () => confirmUnlock(phone, lock)});
     Object.assign($("#phone-top-up"), {hidden: quota ? !may("correct", quota.name) : session.token.correct.length === 0,
                                        className: lock ? "" : "primary"});
     onClick($("#phone-top-up"), async () => quota ? openTopUp(quota) : chooseTopUp(phone));
-    $("#phone-check-out").hidden = !quota || !mayCheckOut(quota);
-    onClick($("#phone-check-out"), () => confirmCheckOut(quota, calls.length));
+    $("#phone-check-out").hidden = !billed || !mayCheckOut(billed);
+    onClick($("#phone-check-out"), () => confirmCheckOut(quotaOf(phone, billed), calls.length));
+}
+
+/** Returns what the verdict and its buttons leave out. @param {Phone} phone */
+function verdictHint({balances}) {
+    const usedUp = balances.find(each => each.period.startsWith("per=") && each.left !== null && each.left <= 0);
+
+    return [usedUp && balances.some(each => each.prepaid) &&
+                `Credit alone does not help: top up ${usedUp.name} under Balances.`,
+            !may("read", LOCK_QUOTA) && "Your token may not see locks, so the phone could be locked.",
+            !session.token.read.includes("*") && "This covers only the quotas and lists that you may see.",
+    ].filter(Boolean).join(" ");
 }
 
 /** @param {Phone} phone */
@@ -91,6 +105,7 @@ function showPhone(phone) {
     setText($("h2", section), of);
     $("#phone-verdict").dataset.verdict = state === "unknown" ? "" : state === "ok" ? "ok" : "not ok";
     setText($("#phone-summary"), phone.summary);
+    setText($("#phone-hint"), verdictHint(phone));
     showActions(phone);
     renderRows($("#phone-balances"), balances.map(each =>
         ({...each, of, hasButton: balances.length > 1 && may("correct", each.name)})), balanceRow);

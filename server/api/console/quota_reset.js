@@ -15,6 +15,7 @@ import {reverse, undoCorrections} from "./undo.js";
  * @property {string} noun
  * @property {string} done Begins the message of success.
  * @property {string} reason For the log.
+ * @property {string} [atZero] The effect on a key that is at 0 or has no total, if it is more than its removal.
  * @property {Node} [details] Shown above the balance.
  * @property {() => Promise<void>} [updateDetails] If given, the user confirms again after a call has changed a total.
  */
@@ -35,14 +36,14 @@ const isRolling = total => total.last_ends_ms !== undefined;
 /** @param {Quota} quota The row on which the user has clicked. @param {Quota[]} totals */
 const removesEmptyRow = (quota, totals) => [quota, ...totals].every(total => total.amount === 0);
 
-/** @param {Quota} quota @param {Quota[]} totals */
-function consequence(quota, totals) {
+/** @param {Quota} quota @param {Quota[]} totals @param {Purpose} purpose */
+function consequence(quota, totals, {atZero = "A reset removes it from the list of quotas."}) {
     const balances = totals.map(total => ({...total, prepaid: quota.prepaid && total.period === quota.period}))
         .map(total => balanceText(total.amount, total)).join(", and ");
     const credit = creditIn(totals), isEmpty = removesEmptyRow(quota, totals);
 
     return [balances && `${describe(quota)} has ${balances}.`,
-            isEmpty ? "A reset removes it from the list of quotas." : "Its total will be 0 in all its periods.",
+            isEmpty ? atZero : "Its total will be 0 in all its periods.",
             credit > 0 && `This removes its credit of ${credit.toLocaleString()}.`,
             !isEmpty && (!totals.every(canCorrect) ? "This cannot be undone."
                 : totals.some(isRolling) && "It has a rolling window, so undoing this would start a new period."),
@@ -80,7 +81,8 @@ async function reset(quota, totals, attempt) {
     const result = needsDeletion(quota, totals)
         ? await request("DELETE", writePath("quotas", quota.name), {of: quota.of}) : corrections.at(-1);
     // To the node, a total of 0 is not found.
-    notifyWritten(`${attempt.done} ${describe(quota)}.`, {...result, found: totals.length > 0 || result.found},
+    const found = totals.length > 0 || Boolean(attempt.atZero) || result.found;
+    notifyWritten(`${attempt.done} ${describe(quota)}.`, {...result, found},
                   `Nothing was reset: ${describe(quota)} has no total.`);
     if (corrections.length > 0)
         offerUndo(() => undoCorrections(corrections, () => `Undone: ${describe(quota)} has its total again.` +
@@ -111,13 +113,13 @@ export function confirmReset(quota, purpose = RESET) {
     let shown = {totals: [quota], revision: ""};
     /** The dialog may have been opened for another item meanwhile. @param {typeof shown} current */
     const show = current => {
-        if (text.textContent === consequence(quota, shown.totals))
-            setText(text, consequence(quota, current.totals));
+        if (text.textContent === consequence(quota, shown.totals, purpose))
+            setText(text, consequence(quota, current.totals, purpose));
         shown = current;
     };
     const firstLook = readKey(quota).then(show, () => {}); // Submitting reads again, and reports a failure.
 
-    confirmAction(purpose.verb, purpose.noun, consequence(quota, shown.totals), async () => {
+    confirmAction(purpose.verb, purpose.noun, consequence(quota, shown.totals, purpose), async () => {
         const {totals} = shown;
         await firstLook;
         const current = await readKey(quota), conflict = conflictOf({...shown, totals}, current, purpose);

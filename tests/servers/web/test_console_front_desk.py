@@ -1,0 +1,43 @@
+"""A hotel's front desk uses a phone's page in a real browser, with the outbound rules."""
+
+from support.console import ENTER, SupervisorTest
+from support.phones import describe, dial_out, lock
+from support.shifted_clock import DAY
+
+
+class FrontDesk(SupervisorTest):
+    def test_the_next_guest_gets_credit_after_a_guest_has_used_everything(self):
+        self.server.ctl("add", "prepaid", "-5", "--of", "302", "--per", "none", "--reason", "paid")
+        dial_out(self.server, "302", {"PREPAID": "302", "MONTHLY_MINUTES": "5"}, 5)
+        self.visit("phone?of=302")
+        self.click("#phone-check-out")
+        self.confirm("The next stay begins now")
+        self.click("#phone-top-up")
+        self.window.press("20" + ENTER)
+        self.wait_text("#phone-balances", "20 left")
+        self.assertEqual({each["name"]: each["left"] for each in describe(self.server, "302")["balances"]},
+                         {"prepaid": 20, "minutes": 0})
+        self.wait_text("#phone-hint", "Credit alone does not help: top up minutes")
+        self.check_both_layouts("capped-credit")
+
+    def test_a_postpaid_room_is_checked_out_by_the_minutes_of_its_whole_stay(self):
+        dial_out(self.server, "302", {"MONTHLY_MINUTES": "unlimited"}, 7)
+        self.clock.set(self.clock.now() + 25 * DAY)
+        dial_out(self.server, "302", {"MONTHLY_MINUTES": "unlimited", "MONTHLY_CALLS": "1"}, 4)
+        self.visit("phone?of=302")
+        self.click("#phone-check-out")
+        self.wait("#confirm tfoot", lambda texts: texts[0].split() == ["Total", "2", "calls", "11"])
+        self.wait_text("#confirm", "Bill the statement's total")
+        self.confirm("302 in minutes has used 4")
+
+    def test_a_room_without_a_total_is_checked_out(self):
+        dial_out(self.server, "302", {"PREPAID": "302"})
+        self.visit("phone?of=302")
+        self.click("#phone-check-out")
+        self.confirm("")
+        self.wait_text("#notice", "Checked out 302")
+
+    def test_a_token_that_cannot_see_a_lock_is_told_so(self):
+        lock(self.server, "302")
+        self.visit("phone?of=302", secret="secret-of-cleo")
+        self.wait_text("#phone-hint", "may not see locks")
