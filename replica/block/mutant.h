@@ -224,6 +224,7 @@
     X(quota_sum_loses_order, "merging changes which period was counted last")            \
     X(quota_share_ids, "an id that was counted in one period is a retry in another")     \
     X(quota_skip_barrier, "a retry at another node does not await agreement")            \
+    X(quota_hide_reset, "a reset leaves the revision of its key")                        \
     X(quota_miss_reset, "a count does not see a reset in its block")                     \
     X(count_for_ever, "a quota does not begin again")                                    \
     X(slide_quota, "each count of a quota ends at a time of its own")                    \
@@ -238,6 +239,8 @@
     X(quota_enforce_soft_max, "a count above a soft maximum is denied")              \
     X(quota_hide_soft_max, "a soft maximum is not stored")                           \
     X(sync_one_way, "a count is merged before a peer's duplicate of it has arrived") \
+    X(quota_hide_correction, "a correction leaves the revision of its key")          \
+    X(quota_revise_on_count, "a count changes the revision of its key")              \
     X(quota_skip_receipt, "the id of a correction expires like that of a count")     \
     X(quota_share_receipts, "the id of one key's correction is a repeat for another")
 #define LEASES_MUTANTS(X)                                                           \

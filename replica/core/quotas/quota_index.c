@@ -352,10 +352,11 @@ void quota_index_requeue(struct quota_index *index, struct quota_record *record,
 /* A correction is a count that is followed by a receipt of the same rank. */
 static void update_revision(struct quota_index *index, const struct quota_record *added)
 {
-    if (added->value.type == QUOTA_RESET)
+    if ((added->value.type == QUOTA_RESET && !MUTANT(quota_hide_reset)) ||
+        MUTANT(quota_revise_on_count))
         added->quota->revision = ++index->revisions;
     else if (quota_is_receipt(&added->value) && index->latest != NULL &&
-             index->latest->rank == added->rank)
+             index->latest->rank == added->rank && !MUTANT(quota_hide_correction))
         index->latest->quota->revision = ++index->revisions;
     index->latest = added;
 }

@@ -3,6 +3,8 @@
 #include <inttypes.h>
 #include <stdlib.h>
 
+#include "replica/core/counter_revision.h"
+#include "replica/core/quota_corrections.h"
 #include "replica/core/quotas/quota_internal.h"
 #include "tests/simulation/broken.h"
 #include "tests/simulation/cluster/standalone_to_cluster_scenario.h"
@@ -32,12 +34,19 @@ struct payment {
     bool credited; /* a response has confirmed it */
 };
 
+/* What a client has last read of IDLE_ACCOUNT at one node. */
+struct reading {
+    int64_t balance;
+    struct id revision;
+};
+
 struct sim_credit {
     struct cluster *cluster;
     struct rng rng;
     int64_t paid[ACCOUNTS];  /* the sum of all payments that were sent */
     int64_t spent[ACCOUNTS]; /* the sum of all FINAL counts */
     uint64_t equal_ms; /* when the nodes first had the same state after the faults */
+    struct reading readings[MEMBERS_MAX];
     size_t ticks, count;
     struct payment payments[PAYMENTS_MAX];
 };
@@ -99,6 +108,42 @@ static void check_index(const struct member *m)
         broken("in the quota index, %s", invariant);
 }
 
+static struct quota_total total_at(const struct member *m, unsigned account)
+{
+    const struct msg_request request = request_for(account);
+    const struct quota_key key = quota_key_of(&request, &request.id);
+    const struct quota *quota =
+        quota_index_find(quotas_index(node_core(m->process)), key.bytes, key.prefix_len);
+
+    return quota_total(quota, QUOTA_ENDLESS, member_time(m).wall_ms);
+}
+
+static int64_t balance_at(const struct member *m, unsigned account)
+{
+    return -total_at(m, account).amount;
+}
+
+static struct id revision_at(const struct member *m, unsigned account)
+{
+    const struct msg_request request = request_for(account);
+
+    return core_quota_revision(node_core(m->process), &request);
+}
+
+static void check_revisions(const struct member *m, struct reading *last)
+{
+    const struct reading now = {balance_at(m, IDLE_ACCOUNT),
+                                revision_at(m, IDLE_ACCOUNT)};
+    const struct id postpaid = revision_at(m, POSTPAID_ACCOUNT),
+                    initial = core_revision_of(node_core(m->process), 0);
+
+    if (now.balance > last->balance && id_equal(&now.revision, &last->revision))
+        broken("a payment has not changed its account's revision");
+    if (!id_equal(&postpaid, &initial))
+        broken("the revision of an account without payments has changed");
+    *last = now;
+}
+
 void sim_credit_tick(struct cluster *c)
 {
     struct sim_credit *s = c->credit;
@@ -106,6 +151,9 @@ void sim_credit_tick(struct cluster *c)
 
     if (++s->ticks % CHECK_TICKS == 0)
         check_index(c->member[s->ticks / CHECK_TICKS % c->plan.nodes]);
+    for (unsigned i = 0; i < c->plan.nodes && !sim_quotas_lost_a_disk(c); i++)
+        if (c->member[i]->process != NULL)
+            check_revisions(c->member[i], &s->readings[i]);
     if (c->calm)
         return;
     if (rng_chance(&s->rng, 1, 4))
@@ -150,21 +198,6 @@ void sim_credit_on_response(struct member *m, const struct msg_request *request,
     if (response->repeat && payment->requests == 1 && !request->resent)
         broken("a new payment is taken for a repeat");
     payment->credited |= status_has_number(response->status);
-}
-
-static struct quota_total total_at(const struct member *m, unsigned account)
-{
-    const struct msg_request request = request_for(account);
-    const struct quota_key key = quota_key_of(&request, &request.id);
-    const struct quota *quota =
-        quota_index_find(quotas_index(node_core(m->process)), key.bytes, key.prefix_len);
-
-    return quota_total(quota, QUOTA_ENDLESS, member_time(m).wall_ms);
-}
-
-static int64_t balance_at(const struct member *m, unsigned account)
-{
-    return -total_at(m, account).amount;
 }
 
 static void check_balances(const struct sim_credit *s)

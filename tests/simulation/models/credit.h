@@ -3,6 +3,7 @@
  * once with max=0. Unless a disk is lost, it checks that:
  *   - The FINAL counts of an account never exceed its payments.
  *   - Each payment is credited once, however late and at whichever node it is repeated.
+ *   - A payment changes its account's revision at each node that it reaches, and a call does not.
  *   - An account with a soft maximum shows that maximum, and none of its counts is denied. */
 #ifndef SIMULATION_MODELS_CREDIT_H
 #define SIMULATION_MODELS_CREDIT_H

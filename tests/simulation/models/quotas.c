@@ -3,6 +3,8 @@
 #include <inttypes.h>
 #include <stdlib.h>
 
+#include "replica/core/counter_revision.h"
+#include "replica/core/quota_corrections.h"
 #include "replica/core/quotas/quota_internal.h"
 #include "tests/simulation/broken.h"
 #include "tests/simulation/cluster/standalone_to_cluster_scenario.h"
@@ -249,6 +251,15 @@ static void check_calm(const struct sim_quotas *q, const struct count *count,
         broken("a count is denied although a reset precedes it in its block");
 }
 
+static void check_revised(const struct member *m, const struct msg_request *reset)
+{
+    const struct id revision = core_quota_revision(node_core(m->process), reset),
+                    initial = core_revision_of(node_core(m->process), 0);
+
+    if (id_equal(&revision, &initial))
+        broken("a reset has not changed its key's revision");
+}
+
 void sim_quotas_on_response(struct member *m, const struct msg_request *request,
                             const struct msg_response *response)
 {
@@ -265,6 +276,9 @@ void sim_quotas_on_response(struct member *m, const struct msg_request *request,
         broken("the retry of a FINAL count is taken for a new one");
     if (q->stage >= RACING && !m->cluster->plan.has[CLUSTER_clock])
         check_calm(q, count, response);
+    if (count->quota == BATCHED && count->amount == 0 && counted && !request->resent &&
+        m->process != NULL)
+        check_revised(m, request);
     count->waiting--;
     count->answered = ++q->events;
     /* Each late resend may count again, once the node has forgotten the request id. */
