@@ -55,6 +55,23 @@ class Deadlines(GuardTest):
         eventually(lambda: not alive(self.office.pbx.pid), 60, "Asterisk stops")
         self.assertEqual(set(reported(self.node_, "seconds")), {"101", "102"})
 
+    def test_a_transfer_to_an_emergency_call_lifts_the_cut_off_while_asterisk_shuts_down(self):
+        self.use(meter("seconds,of=phone,max=6,unit=second") + DIAL, EMERGENCY_ROUTE)
+        self.office.ringing.add(number := number_on(0))
+        call, ringing = self.office["101"].call(number), self.office["trunk1"].gets(number)
+        emergency = self.office.talks("101", target := number_on(1))
+        Manager(self.office.pbx.ami_port).send("Command", Command="core stop gracefully")
+        eventually(lambda: self.office.ami.action("Ping")["Response"] == "Error", 30, "the shutdown begins")
+        ringing.respond(OK)
+        call.result()
+        time.sleep(1)  # The manager interface no longer reports when the call is bridged.
+        call.transfer(target, replaces=emergency)
+        time.sleep(7)
+        was_cut_off = ringing.ended
+        ringing.hang_up()
+        eventually(lambda: not alive(self.office.pbx.pid), 60, "Asterisk stops")
+        self.assertIsNone(was_cut_off)
+
 
 class Requests(GuardTest):
     def test_a_top_up_extends_a_call_up_to_its_longest_duration(self):

@@ -252,6 +252,7 @@ class OnFreepbx(Shared, RulesTest):
                         ("201", HOME): NO_MINUTES}
             self.assertEqual({call: self.outcome(*call) for call in expected}, expected, includes)
             self.assertIn("a lock cannot end calls", self.doctor())
+            self.assertEqual("do not share" in self.doctor("minutes"), includes[0] != BASE_INCLUDE)
         self.assertBilled(**dict.fromkeys(("minutes", "outbound"), {"101": 1, "102": 1, "103": 1}))
 
     def test_reload_from_the_last_release_keeps_connected_and_ringing_calls_and_their_counts(self):

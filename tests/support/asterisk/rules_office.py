@@ -101,8 +101,8 @@ class RulesTest(ServerTest):
         return [f"{each['name']}: {each['advice']}"
                 for each in json.loads(self.node_.ctl("--json", "status", check=False).stdout)["warnings"]]
 
-    def doctor(self):
-        return doctor_findings(self.node_, self.folder, self.office.pbx.chroot, self.office.pbx.ami_port, "rules")
+    def doctor(self, check="rules"):
+        return doctor_findings(self.node_, self.folder, self.office.pbx.chroot, self.office.pbx.ami_port, check)
 
     def assertBilled(self, **quotas):
         self.office.wait_idle()

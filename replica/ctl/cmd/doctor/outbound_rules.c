@@ -309,6 +309,12 @@ static void check_rules(struct inspection *in, struct outbound_rules set,
                  "no minutes are counted, and prepaid calls are free");
     char shown[RULES_VALUE_MAX + 1];
 
+    if (has_meters && !dialplan_exists(&in->console, "guard@tally-minutes") &&
+        !in->console.failed)
+        doctor_warn(
+            in->doctor, "minutes",
+            "concurrent calls do not share a cap, and a top-up extends no call, because %s: %s",
+            outdated_include.cause, outdated_include.remedy);
     if (is_hooked && set.locks)
         check_locks_end_calls(in);
     if (is_hooked && in->is_freepbx &&
