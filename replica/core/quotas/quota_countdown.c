@@ -9,11 +9,10 @@
  *   - The key counts the two durations *side by side*.
  *   - One of them is *round*, and the maximum has *changed*.
  *   - Both are whole hours, and they begin in the same quarter of an hour on the clock.
- *   - The request is a meter's, both are round, and the shorter one has the lower maximum.
  *
  * Round: whole days or hours, or fewer than 120 minutes or seconds. 3600s is the same as 1h.
  * Changed: both give a maximum, and the two differ. A higher maximum with a shorter duration
- *   is no change.
+ *   is no change. A soft maximum, such as a meter's, counts only if both durations are round.
  * Ends at about the same time: within two hours, which allows for daylight saving time and
  *   for a value computed earlier in the call. Within 25 hours if both are whole days. Within
  *   their common unit, plus a second, if both are round and at most 6h.
@@ -30,7 +29,6 @@
 #include "replica/core/quotas/quota_internal.h"
 
 #include "common/base/minmax.h"
-#include "common/request/call_details.h"
 #include "replica/block/mutant.h"
 
 #define QUARTER_HOUR_MS (QUOTA_HOUR_MS / 4)
@@ -62,30 +60,6 @@ static bool was_counted_beside(const struct quota_window *own,
                opened_ms(window);
 }
 
-/* Returns the maximum of the meter (tally-minutes) that sent the request, or 0. Only a meter
- * gives a get a maximum, or a count the details of a call. */
-static int64_t meter_max(const struct msg_request *request)
-{
-    struct call_details details;
-
-    return request->verb == VERB_GET ||
-                   call_details_parse(request->tag, request->tag_len, &details)
-               ? request->max
-               : 0;
-}
-
-/* Returns true if the meter and the window are caps such as 10 an hour and 100 a day. */
-static bool is_second_cap(const struct quota_window *window,
-                          const struct msg_request *request)
-{
-    const int64_t max = meter_max(request);
-
-    if (max <= 0 || window->max <= 0)
-        return false;
-    return request->for_ms < quota_period_length_ms(window->period) ? max < window->max
-                                                                    : max > window->max;
-}
-
 static enum reading classify(const struct quota_window *own,
                              const struct quota_window *window,
                              const struct msg_request *request, uint64_t wall_ms)
@@ -95,8 +69,9 @@ static enum reading classify(const struct quota_window *own,
     const uint64_t old_unit = quota_round_unit_ms(old_ms),
                    new_unit = quota_round_unit_ms(new_ms);
     const int round_count = (old_unit != 0) + (new_unit != 0);
-    const bool have_max =
-        request->max_kind == MAX_HARD && request->max > 0 && window->max > 0;
+    const bool have_max = request->max > 0 && window->max > 0 &&
+                          (request->max_kind == MAX_HARD ||
+                           (round_count == 2 && !MUTANT(quota_ignore_soft_max)));
     const bool same_max = have_max && request->max == window->max;
     /* A shorter fixed period would limit nothing unless its maximum were lower. */
     const bool max_fits =
@@ -114,8 +89,6 @@ static enum reading classify(const struct quota_window *own,
     /* In every time zone, a countdown in hours falls only at a quarter hour of UTC. */
     if (min_u64(old_unit, new_unit) >= QUOTA_HOUR_MS &&
         wall_ms / QUARTER_HOUR_MS == opened_ms(window) / QUARTER_HOUR_MS)
-        return PROBABLY_FIXED;
-    if (round_count == 2 && is_second_cap(window, request))
         return PROBABLY_FIXED;
     if (have_max && !max_fits && !MUTANT(quota_ignore_max))
         return round_count > 0 ? PROBABLY_FIXED : PROBABLY_COUNTDOWN;

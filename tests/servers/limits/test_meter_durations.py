@@ -24,7 +24,7 @@ class Durations(TimedTest):
         node = self.timed_node("pbx")
         count(node, "out,of=201,for=1d,soft-max=10", 5)
         self.clock.elapse(HOUR // 2)
-        self.assertEqual(count(node, "out,of=201,for=2d,soft-max=15", 1), 1)
+        self.assertEqual(count(node, "out,of=201,for=2d,soft-max=15", 1, details=""), 1)
 
     def test_countdowns_and_plain_requests_continue_the_total(self):
         node = self.timed_node("pbx")
@@ -33,7 +33,7 @@ class Durations(TimedTest):
         for total, terms in enumerate(["1h,soft-max=100", "1h,soft-max=200", "3599s,soft-max=80", "1h"], 50):
             quota = f"out,of=201,for={terms}"
             self.assertEqual([used(node, quota), count(node, quota, 1)], [total, total + 1], terms)
-        self.assertEqual(count(node, "out,of=201,for=1h,soft-max=10", 1, details=""), 55)
+        self.assertEqual(count(node, "out,of=201,for=1h", 1, details=""), 55)
         self.assertEqual(request(node, "get,out,of=201,for=1h")["TALLY_TOTAL"], "55")
 
     def test_a_lock_is_separate_from_the_longest_fraud_window(self):

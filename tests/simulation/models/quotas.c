@@ -26,6 +26,9 @@ enum {
     /* Periods that end close enough together for SHORT_MS to look like a countdown. */
     LONG_MS = 7000 * 1000,
     SHORT_MS = 5 * 1000,
+    /* Round periods that end together if they begin DRAIN_MS apart. */
+    ROUND_LONG_MS = 100 * 60 * 1000,
+    ROUND_SHORT_MS = ROUND_LONG_MS - DRAIN_MS,
     /* A retry or resend within this time finds its id, even on a fast clock. */
     REMEMBERED_MS = 10 * 1000,
 };
@@ -46,6 +49,9 @@ enum sim_quota {
     /* two periods of one key; the shorter is added later, with a lower max */
     ADDED_LONG,
     ADDED_SHORT,
+    /* two round periods of one key; the shorter is added later, with a lower soft maximum */
+    METERED_LONG,
+    METERED_SHORT,
     /* two periods of one key; the first is counted before and after the second */
     OUTER,
     INNER,
@@ -89,9 +95,14 @@ struct sim_quotas {
 
 static uint64_t duration_ms(const struct sim_quotas *q, enum sim_quota quota)
 {
-    static const uint64_t fixed_ms[QUOTAS] = {
-        [TIMED] = WINDOW_MS,    [PAIRED_LONG] = LONG_MS,  [PAIRED_SHORT] = SHORT_MS,
-        [ADDED_LONG] = LONG_MS, [ADDED_SHORT] = SHORT_MS, [INNER] = LONG_MS};
+    static const uint64_t fixed_ms[QUOTAS] = {[TIMED] = WINDOW_MS,
+                                              [PAIRED_LONG] = LONG_MS,
+                                              [PAIRED_SHORT] = SHORT_MS,
+                                              [ADDED_LONG] = LONG_MS,
+                                              [ADDED_SHORT] = SHORT_MS,
+                                              [INNER] = LONG_MS,
+                                              [METERED_LONG] = ROUND_LONG_MS,
+                                              [METERED_SHORT] = ROUND_SHORT_MS};
 
     if (quota != COUNTDOWN)
         return fixed_ms[quota];
@@ -102,20 +113,22 @@ static uint64_t duration_ms(const struct sim_quotas *q, enum sim_quota quota)
 static struct msg_request make_request(const struct sim_quotas *q, enum verb verb,
                                        enum sim_quota quota)
 {
-    static const char keys[QUOTAS + 1] = "abbdefgPPQQRRhijklmnopqrstuvwxyzA";
+    static const char keys[QUOTAS + 1] = "abbdefgPPQQMMRRhijklmnopqrstuvwxyzA";
     const int64_t maxima[QUOTAS] = {
-        [SMALL] = q->max, [TIMED] = q->max, [RACED] = 2,
-        [BATCHED] = 10,   [ADDED_LONG] = 9, [ADDED_SHORT] = 5};
+        [SMALL] = q->max, [TIMED] = q->max,  [RACED] = 2,        [BATCHED] = 10,
+        [ADDED_LONG] = 9, [ADDED_SHORT] = 5, [METERED_LONG] = 9, [METERED_SHORT] = 5};
+    const bool is_soft = quota == METERED_LONG || quota == METERED_SHORT;
 
-    return (struct msg_request){
-        .verb = (uint8_t)verb,
-        .name = "faxes",
-        .name_len = 5,
-        .of = {&keys[quota], 1},
-        .max = verb == VERB_COUNT ? maxima[quota] : 0,
-        .max_kind = verb == VERB_COUNT && maxima[quota] > 0 ? MAX_HARD : MAX_NONE,
-        .for_ms = duration_ms(q, quota),
-        .per = verb == VERB_FORGET ? PER_ANY : PER_NONE};
+    return (struct msg_request){.verb = (uint8_t)verb,
+                                .name = "faxes",
+                                .name_len = 5,
+                                .of = {&keys[quota], 1},
+                                .max = verb == VERB_COUNT ? maxima[quota] : 0,
+                                .max_kind = verb == VERB_COUNT && maxima[quota] > 0
+                                                ? (is_soft ? MAX_SOFT : MAX_HARD)
+                                                : MAX_NONE,
+                                .for_ms = duration_ms(q, quota),
+                                .per = verb == VERB_FORGET ? PER_ANY : PER_NONE};
 }
 
 static void send_request(struct sim_quotas *q, struct count *count, unsigned node)
@@ -240,7 +253,8 @@ static void check_calm(const struct sim_quotas *q, const struct count *count,
 {
     if (count->quota == COUNTDOWN && q->stage == REOPENED && response->total != 2)
         broken("two counts until one deadline do not share a total");
-    if ((count->quota == PAIRED_SHORT || count->quota == ADDED_SHORT) &&
+    if ((count->quota == PAIRED_SHORT || count->quota == ADDED_SHORT ||
+         count->quota == METERED_SHORT) &&
         response->total > count->amount)
         broken("two fixed periods of a key share a total");
     if (count->quota == RESTARTED && count->final != 0 &&
@@ -394,8 +408,8 @@ static void start_draining(struct sim_quotas *q)
 
 static void start_periods(struct sim_quotas *q)
 {
-    static const enum sim_quota quotas[] = {PAIRED_LONG, PAIRED_SHORT, ADDED_LONG,
-                                            OUTER,       INNER,        OUTER};
+    static const enum sim_quota quotas[] = {
+        PAIRED_LONG, PAIRED_SHORT, ADDED_LONG, METERED_LONG, OUTER, INNER, OUTER};
     const unsigned node = draw_node(q);
 
     for (size_t i = 0; i < sizeof quotas / sizeof *quotas; i++)
@@ -461,6 +475,7 @@ static void start_race(struct sim_quotas *q)
     start(q, RESTARTED, 0, draw_node(q));
     start(q, PAIRED_SHORT, 1, draw_node(q));
     start(q, ADDED_SHORT, 1, draw_node(q));
+    start(q, METERED_SHORT, 1, node);
     start(q, COUNTDOWN, 1, draw_node(q));
     for (unsigned i = 0; i < 5; i++)
         start(q, RACED, 1, draw_node(q));
