@@ -43,7 +43,8 @@ NODE = under("replica", "disk log node link peers net membership etcd dir cluste
                         "phones control control/requests")
 STATE = under("replica", "shm state")
 CTL = ("replica/ctl/lib", *under("replica/ctl/lib", "input client history backup"), "replica/ctl/cmd")
-COMMANDS = under("replica/ctl/cmd", "cluster doctor etcd export import notes phones report restore token top verify watch")
+COMMANDS = under("replica/ctl/cmd",
+                 "cluster doctor etcd export import notes phones report restore token top verify watch")
 SERVER = under("server", "process metrics web listen worker history api master")
 REPLICA = COMMON + CORE + NODE
 # For each directory, the other directories whose headers it may include.
