@@ -98,7 +98,7 @@ function conflictOf(shown, current, purpose) {
 
     if (creditIn(current.totals) > creditIn(shown.totals))
         return "there is more credit than was shown";
-    if (current.revision !== shown.revision)
+    if (current.revision !== shown.revision && current.totals.length > 0)
         return "the total has been corrected meanwhile, or the node has restarted";
     return purpose.updateDetails && sumOf(current.totals) !== sumOf(shown.totals) ? "the balance has changed" : "";
 }
