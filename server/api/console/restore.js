@@ -10,7 +10,7 @@ import {untilClosed} from "./lists.js";
  */
 
 const EXPIRY_MARGIN_MS = 5000;
-const KEYS_NAMED = 3; // in a confirmation
+const KEYS_NAMED = 3; // from each end of a run, in a confirmation
 
 /** @param {Change} change */
 const changedValue = ({text, previous}) => Boolean(previous) && previous.text !== text;
@@ -94,11 +94,14 @@ export async function confirmDeleteAdded(name, changes) {
     const added = [...notes.values()].filter(note => note.text && !note.previous).reverse();
     if (added.length === 0)
         return notify("These changes added no notes.");
-    const signal = untilClosed(), keys = added.slice(0, KEYS_NAMED).map(note => note.of).join(", ");
+    const signal = untilClosed(), keys = added.map(note => note.of);
+    // The log does not distinguish an import from the edits just before and after it, so both ends are named.
+    const named = keys.length > 2 * KEYS_NAMED ? [...keys.slice(0, KEYS_NAMED), "…", ...keys.slice(-KEYS_NAMED)] : keys;
 
     confirmAction("Delete", `${plural(added.length, "note")} from ${name}`,
-                  `These changes set ${keys}${added.length > KEYS_NAMED ? " and others" : ""}. Their earlier values ` +
-                  "are unknown: they were either new, or older than the log. Notes that have changed since stay.",
+                  `The changes in this row set ${named.join(", ")}. They include any edits made within a minute of ` +
+                  "an import. Their earlier values are unknown: the notes were either new, or older than the log. " +
+                  "Notes that changed after this row stay.",
                   async () => {
         const deleted = await reverseAll(name, added, "deleting", signal), changed = added.length - deleted;
 

@@ -142,3 +142,12 @@ class Undo(SupervisorTest):
         self.put("list/b", "newer")
         self.confirm("earlier values are unknown")
         self.assertEqual(self.values("list"), {"a": "new", "b": "newer"})
+
+    def test_activity_names_a_note_that_was_added_right_after_an_import_before_it_deletes_it(self):
+        self.ask(200, "POST", "/v1/notes/list", {"notes": [{"of": key, "value": "new"} for key in "abcdefgh"]})
+        self.put("list/typed", "by hand")
+        self.visit("activity")
+        self.click(".run summary")
+        self.click('[aria-label="Delete added notes in list"]')
+        self.confirm("a, b, c, …, g, h, typed. They include any edits")
+        self.assertEqual(self.values("list"), {})
