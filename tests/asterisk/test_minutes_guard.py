@@ -60,13 +60,16 @@ class Deadlines(GuardTest):
         self.office.ringing.add(number := number_on(0))
         call, ringing = self.office["101"].call(number), self.office["trunk1"].gets(number)
         emergency = self.office.talks("101", target := number_on(1))
+        start = len(self.office.pbx.flush_log())
         Manager(self.office.pbx.ami_port).send("Command", Command="core stop gracefully")
         eventually(lambda: self.office.ami.action("Ping")["Response"] == "Error", 30, "the shutdown begins")
         ringing.respond(OK)
         call.result()
-        time.sleep(1)  # The manager interface no longer reports when the call is bridged.
+        # The manager interface sends no events during a shutdown.
+        eventually(lambda: self.office.pbx.log()[start:].count(" joined 'simple_bridge'") >= 2, 30,
+                   "the call is bridged")
         call.transfer(target, replaces=emergency)
-        time.sleep(7)
+        time.sleep(7)  # The call outlasts its six seconds.
         was_cut_off = ringing.ended
         ringing.hang_up()
         eventually(lambda: not alive(self.office.pbx.pid), 60, "Asterisk stops")
