@@ -38,7 +38,7 @@ struct backup {
     json_t *status; /* of the node, as of `end` */
     uint64_t end;
     uint64_t made_ms;   /* The backup has all that was answered before this time. */
-    uint64_t synced_ms; /* The same for the calls at its peers. */
+    uint64_t synced_ms; /* It has all that peers answered before this time. */
     struct backup_history history;
     struct place place;
     struct verify_report report;
