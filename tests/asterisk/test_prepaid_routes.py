@@ -5,8 +5,11 @@ import pytest
 from support.asterisk.metered_office import number_on
 from support.asterisk.rules_office import PlainOffice, RulesTest
 from support.asterisk.softphones import OK
+from support.harness import eventually
+from support.phones import lock
 
-NUMBER = "0305550100"
+NUMBER, OTHER_NUMBER = "0305550100", "0305550199"
+ONE_HOP, THREE_HOPS = "610000", "630000"  # Speed dials. A phone forwards only to numbers of this length.
 SPEED_DIALS = f"""exten => 55,1,Dial(Local/{NUMBER}@from-internal)
  same => n,Hangup()
 exten => 56,1,Set(CHANNEL(accountcode)=sales)
@@ -16,6 +19,15 @@ exten => 57,1,Set(_TALLY_PAYER=103)
 exten => _58X.,1,Dial(PJSIP/${{EXTEN}}@202,,g)
  same => n,Wait(0.5)
  same => n,Hangup()
+exten => _59X.,1,Dial(PJSIP/${{EXTEN}}@202,,t)
+exten => {ONE_HOP},1,Goto(55,1)
+exten => {THREE_HOPS},1,Dial(Local/${{EXTEN}}@hop/n)
+exten => 60,1,Dial(PJSIP/{ONE_HOP}@102&Local/late@hop)
+[hop]
+exten => _X.,1,Dial(Local/55@from-internal)
+exten => late,1,Wait(0.1)
+ same => n,GotoIf(${{ISNULL(${{CHANNELS(PJSIP/trunk1)}})}}?1)
+ same => n,Dial(Local/{OTHER_NUMBER}@from-internal)
 """
 
 
@@ -41,6 +53,44 @@ class PrepaidRoutes(RulesTest):
         self.office.talks("201", "5800").transfer("55")
         self.office.answered(NUMBER).hang_up()
         self.assertBilled(prepaid={"201": 1})
+
+    def sell_credit(self, *phones):
+        self.use(SPEED_DIALS, TALLY_PREPAID=",".join(phones))
+        for phone in phones:
+            self.node_.ctl("add", "prepaid", "-60", "--of", phone, "--per", "none", "--reason", "paid")
+
+    def test_phone_that_forwards_to_a_speed_dial_pays_and_its_caller_does_not(self):
+        self.sell_credit("101", "102", "103", "104")
+        for number in f"*102*{ONE_HOP}", f"*103*{THREE_HOPS}", f"*105*{ONE_HOP}":
+            self.connects("101", number)
+        self.connects("104", THREE_HOPS)
+        self.assertBilled(prepaid={"102": 1, "103": 1, "104": 1})
+        self.assertQuiet()
+
+    def test_phone_that_forwards_does_not_pay_for_another_member_of_its_ring_group(self):
+        self.sell_credit("101", "102")
+        self.office.ringing.add(NUMBER)
+        self.connects("101", "60")
+        self.assertBilled(prepaid={"101": 1})
+
+    def test_phone_that_transfers_to_a_speed_dial_by_feature_code_pays(self):
+        self.sell_credit("101", "202")
+        caller, callee = self.office.talks("101", "5900"), self.office["202"].find("5900")
+        callee.press("*2")
+        eventually(lambda: "pbx-transfer" in self.office.pbx.log()[self.log_start:], 30, "the prompt is played")
+        callee.press("55#")
+        for call in self.office.answered(NUMBER), caller, callee:
+            call.hang_up()
+        self.assertBilled(prepaid={"202": 1})
+
+    def test_speed_dial_serves_neither_a_locked_phone_nor_one_without_minutes_or_calls(self):
+        self.use(SPEED_DIALS, TALLY_MONTHLY_MINUTES="500,101=0", TALLY_MONTHLY_CALLS="102=0",
+                 TALLY_FRAUD_CAP="5,for=1h")
+        lock(self.node_, "103")
+        for call in [self.office[phone].call(number)
+                     for phone, number in (("101", "55"), ("102", "55"), ("sim7", f"*103*{ONE_HOP}"))]:
+            self.assertNotEqual(call.result(), OK)
+        self.assertEqual(self.office.carrier_calls(), [])
 
     def test_doctor_reports_a_phone_that_is_no_endpoint(self):
         self.use(TALLY_PREPAID="201,2O2,Front-Desk", TALLY_MONTHLY_MINUTES="500,10=5,101=5,no-phone=unlimited")
