@@ -1,7 +1,7 @@
 // The dialog that tops up a quota or sets a counter. Both are corrections: additions with an idempotency key.
 import {ApiError, may, newIdempotencyKey, request, session} from "./api.js";
 import {$, describe, formatTime, notify, notifyWritten, offerUndo, openDialog, setText} from "./dom.js";
-import {AMOUNT_MAX, balanceText, targetOf} from "./quota_totals.js";
+import {AMOUNT_MAX, CALLS_QUOTA, MINUTES_QUOTA, PREPAID_QUOTA, balanceText, targetOf} from "./quota_totals.js";
 import {isInEffect, undoCorrections} from "./undo.js";
 
 /**
@@ -19,6 +19,7 @@ import {isInEffect, undoCorrections} from "./undo.js";
  * @property {boolean} [hasDirection] The user chooses whether the number is added or subtracted.
  * @property {() => Promise<string>} [onConflict] Returns the error after someone else has corrected the total.
  * @property {string} [doubt] Shown, with the choice to go on, if the node knows of no call that reads the total.
+ * @property {() => void} [switchToCredit] Opens the dialog for the key's prepaid credit instead.
  */
 
 const RETRY_MS = 9 * 60000; // A busy counter, or an older node, soon forgets an idempotency key.
@@ -26,6 +27,7 @@ const REASON_BYTES = 64;
 
 const dialog = $("#correction"), numberField = $("#correction-number"), reasonField = $("#correction-reason");
 const forceField = $("#correction-force"), directionField = $("#correction-direction");
+const creditButton = $("#correction-credit");
 
 /** Returns the typed number, or null. Separators are refused, because 1.000 is one in some locales. */
 const typedNumber = () => /^-?\d{1,19}$/.test(numberField.value.trim()) ? BigInt(numberField.value.trim()) : null;
@@ -33,6 +35,7 @@ const typedNumber = () => /^-?\d{1,19}$/.test(numberField.value.trim()) ? BigInt
 /** @param {boolean} isLocked @param {string} verb */
 function lockFields(isLocked, verb) {
     numberField.readOnly = reasonField.readOnly = forceField.disabled = directionField.disabled = isLocked;
+    creditButton.disabled = isLocked;
     setText($(".primary", dialog), isLocked ? "Retry" : verb);
 }
 
@@ -89,6 +92,7 @@ function openCorrection(correction) {
         throw new Error(correction.doubt);
     };
     const submit = async () => {
+        creditButton.disabled = true;
         const attempt = pending || await prepare(correction);
 
         if (!attempt)
@@ -110,6 +114,7 @@ function openCorrection(correction) {
     Object.assign(reasonField, {value: "", maxLength: REASON_BYTES - `${session.token.name}: `.length});
     forceField.checked = false;
     forceField.parentElement.hidden = true;
+    Object.assign(creditButton, {hidden: !correction.switchToCredit, onclick: correction.switchToCredit});
     update();
     openDialog(dialog, () => submit().finally(update));
     numberField.focus();
@@ -121,8 +126,11 @@ function openCorrection(correction) {
  * @param {import("./usage.js").Quota} quota
  * @param {{of: string, text: string}} [unlisted] For a total that is not listed: the key as it was typed, which the
  *     node normalizes as it does a call's, and the text that replaces the current total.
+ * @param {boolean} [mayBePrepaid] The phone has no prepaid total. The node learns of TALLY_PREPAID only from its calls.
  */
-export function openTopUp(quota, unlisted) {
+export function openTopUp(quota, unlisted, mayBePrepaid) {
+    const offersCredit = mayBePrepaid && [MINUTES_QUOTA, CALLS_QUOTA].includes(quota.name) &&
+        may("correct", PREPAID_QUOTA) && may("read", PREPAID_QUOTA);
     const expiry = quota.period.startsWith("for=") && quota.ends_ms
         ? ` The top-up expires with the oldest count, ${formatTime(quota.ends_ms)}. In a rolling window, the total ` +
           "can then rise again."
@@ -139,7 +147,9 @@ export function openTopUp(quota, unlisted) {
         name: quota.name, quota: {...quota, ...unlisted}, title: "Top up or take back", label: "Amount",
         initial: "", hasDirection: true,
         verb: () => directionField.value === "1" || amountOf(typedNumber()) > 0 ? "Take back" : "Top up",
-        consequence: number => `${before}${after(amountOf(number))}${expiry}`,
+        consequence: number => `${before}${after(amountOf(number))}${expiry}` +
+            (offersCredit ? " This changes its monthly allowance, and is not prepaid credit." : ""),
+        switchToCredit: offersCredit ? () => openFirstCredit(quota.of) : undefined,
         doubt: unlisted && `Nothing was changed: the node knows of no call that counts ${quota.name} for a phone or ` +
             "caller in that period. Check the quota's name and period.",
         change: async number => {
@@ -150,6 +160,13 @@ export function openTopUp(quota, unlisted) {
         success: total => `${describe(quota)} ${total < 0 || quota.prepaid ? "now has" : "has now"} ` +
             `${balanceText(Number(total), quota)}.`,
     });
+}
+
+/** @param {string} of */
+function openFirstCredit(of) {
+    dialog.close();
+    openTopUp({name: PREPAID_QUOTA, of, period: "none", amount: 0, prepaid: true},
+              {of, text: `${of} has no prepaid credit. Its calls use credit only if TALLY_PREPAID names it.`});
 }
 
 /** Returns a counter's total and revision. @param {string} name */

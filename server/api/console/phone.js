@@ -7,6 +7,7 @@ import {$, element, formatTime, historyLink, onClick, periodText, renderRows, ro
         urlOptions} from "./dom.js";
 import {confirmUnlock} from "./locks.js";
 import {openNewKey} from "./new_key.js";
+import {PREPAID_QUOTA} from "./quota_totals.js";
 import {loadStatement} from "./statement.js";
 
 /**
@@ -81,9 +82,11 @@ function showActions({phone, lock, balances, calls, top_up: target}) {
                                        onclick: () => confirmUnlock(phone, lock)});
     Object.assign($("#phone-top-up"), {hidden: quota ? !may("correct", quota.name) : session.token.correct.length === 0,
                                        className: lock ? "" : "primary"});
-    onClick($("#phone-top-up"), async () => quota ? openTopUp(quota) : chooseTopUp(phone));
-    $("#phone-check-out").hidden = !billed || !mayCheckOut(billed);
-    onClick($("#phone-check-out"), () => confirmCheckOut(quotaOf(phone, billed), calls.length));
+    onClick($("#phone-top-up"), async () => quota
+        ? openTopUp(quota, undefined, !balances.some(each => each.prepaid || each.name === PREPAID_QUOTA))
+        : chooseTopUp(phone));
+    $("#phone-check-out").hidden = !mayCheckOut(billed);
+    onClick($("#phone-check-out"), () => confirmCheckOut(quotaOf(phone, billed), calls.length, balances));
 }
 
 /** Returns what the verdict and its buttons leave out. @param {Phone} phone */

@@ -4,6 +4,9 @@ import {periodText} from "./dom.js";
 
 /** @typedef {import("./usage.js").Quota} Quota */
 
+// The quotas of the outbound rules, as in common/rules/quota_names.h.
+export const CALLS_QUOTA = "outbound", MINUTES_QUOTA = "minutes", PREPAID_QUOTA = "prepaid";
+
 export const AMOUNT_MAX = 2 ** 31 - 1; // of one correction
 
 /** Returns the options that select a total in a correction. @param {{of?: string, period?: string}} total */

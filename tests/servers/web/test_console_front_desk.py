@@ -28,7 +28,48 @@ class FrontDesk(SupervisorTest):
         self.click("#phone-check-out")
         self.wait("#confirm tfoot", lambda texts: texts[0].split() == ["Total", "2", "calls", "11"])
         self.wait_text("#confirm", "Bill the statement's total")
+        self.wait_text("#confirm", "next guest shares this month's allowance: 1 of 1 used in outbound")
         self.confirm("302 in minutes has used 4")
+
+    def test_a_room_is_checked_out_in_a_month_in_which_the_node_has_seen_no_call_of_it(self):
+        self.dial("minutes", "of=302", "by=7", "per=month")
+        self.clock.set(self.clock.now() + 25 * DAY)
+        self.visit("phone?of=302")
+        self.click("#phone-check-out")
+        self.wait("#confirm tfoot", lambda texts: texts[0].split() == ["Total", "1", "call", "7"])
+        self.confirm("The next stay begins now")
+        self.dial("minutes", "of=302", "by=2", "per=month")
+        self.wait_text("#phone-balances", "2 used")
+        self.click("#phone-check-out")
+        self.wait("#confirm tfoot", lambda texts: texts[0].split() == ["Total", "1", "call", "2"])
+
+    def test_a_postpaid_guest_is_not_billed_for_the_calls_of_a_prepaid_one(self):
+        self.server.ctl("add", "prepaid", "-5", "--of", "302", "--per", "none", "--reason", "paid")
+        dial_out(self.server, "302", {"PREPAID": "302", "MONTHLY_MINUTES": "500"}, 5)
+        self.visit("phone?of=302")
+        self.click("#phone-check-out")
+        self.confirm("The next stay begins now")
+        dial_out(self.server, "302", {"MONTHLY_MINUTES": "500"}, 3)
+        self.server.ctl("add", "prepaid", "-9", "--of", "302", "--per", "none", "--reason", "wrong room")
+        self.server.ctl("forget", "prepaid", "--of", "302")
+        dial_out(self.server, "302", {"MONTHLY_MINUTES": "500"}, 1)
+        self.wait_text("#phone-summary", "491 minutes left")
+        self.click("#phone-check-out")
+        self.wait("#confirm tfoot", lambda texts: texts[0].split() == ["Total", "2", "calls", "4"])
+
+    def test_a_room_that_has_just_become_prepaid_gets_credit_before_its_next_call(self):
+        self.server.ctl("add", "prepaid", "-5", "--of", "301", "--per", "none", "--reason", "paid")
+        dial_out(self.server, "302", {"MONTHLY_MINUTES": "500"})
+        self.visit("phone?of=302")
+        self.click("#phone-top-up")
+        self.wait_text("#correction-text", "is not prepaid credit")
+        self.check_both_layouts("first-credit")
+        self.click("#correction-credit")
+        self.window.press("30" + ENTER)
+        self.wait_text("#phone-balances", "30 left")
+        self.assertEqual(dial_out(self.server, "302", {"PREPAID": "302", "MONTHLY_MINUTES": "500"}), "allowed")
+        self.assertEqual({each["name"]: each["left"] for each in describe(self.server, "302")["balances"]},
+                         {"prepaid": 29, "minutes": 498})
 
     def test_a_room_without_a_total_is_checked_out(self):
         dial_out(self.server, "302", {"PREPAID": "302"})
