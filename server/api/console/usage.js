@@ -7,7 +7,7 @@ import {UNLOCK_ADVICE} from "./locks.js";
 import {openNewKey} from "./new_key.js";
 import {markQuotas} from "./quota_marks.js";
 import {RESET, confirmReset} from "./quota_reset.js";
-import {amountText} from "./quota_totals.js";
+import {PREPAID_QUOTA, amountText} from "./quota_totals.js";
 import {SearchView, searchTerms} from "./search.js";
 import {latestToday} from "./today.js";
 import {isBookkeeping} from "./trunks.js";
@@ -37,8 +37,10 @@ export const quotaTitle = ({name, period, locked_ms: lockedMs}) =>
 /** @param {string} kind @param {Usage & Marks & {period?: string}} usage @param {string[]} details */
 export function usageRow(kind, {name, of, period, amount, max, locked_ms: lockedMs, refusal}, details) {
     const full = max !== undefined && amount >= max, used = amountText(amount, {max, period});
-    const text = lockedMs ? "Locked" : full ? `Full: ${used}` : !refusal ? used
-        : refusal.cause !== "no-credit" || amount < 0 ? `Refused: ${used}` : amount > 0 ? `Owes ${used}` : "No credit";
+    const lacksCredit = amount >= 0 &&
+        (refusal ? refusal.cause === "no-credit" : name === PREPAID_QUOTA && period === "none" && max === undefined);
+    const text = lockedMs ? "Locked" : full ? `Full: ${used}` : lacksCredit ? (amount ? `Owes ${used}` : "No credit")
+        : refusal ? `Refused: ${used}` : used;
     const key = kind === "quota" && of ? Object.assign(phoneLink(of), {className: "key", dir: "auto"})
         : element("bdi", {className: "key"}, historyLink({kind, name, of, period}, of || name));
 

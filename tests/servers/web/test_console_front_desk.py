@@ -9,7 +9,9 @@ class FrontDesk(SupervisorTest):
     def test_the_next_guest_gets_credit_after_a_guest_has_used_everything(self):
         self.server.ctl("add", "prepaid", "-5", "--of", "302", "--per", "none", "--reason", "paid")
         dial_out(self.server, "302", {"PREPAID": "302", "MONTHLY_MINUTES": "5"}, 5)
-        self.visit("phone?of=302")
+        self.visit("quotas")
+        self.wait_text("#quotas-view", "No credit")
+        self.click("#quotas-view li a")
         self.click("#phone-check-out")
         self.confirm("The next stay begins now")
         self.click("#phone-top-up")
