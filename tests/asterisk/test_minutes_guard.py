@@ -75,6 +75,26 @@ class Deadlines(GuardTest):
         eventually(lambda: not alive(self.office.pbx.pid), 60, "Asterisk stops")
         self.assertIsNone(was_cut_off)
 
+    def test_forwarded_calls_get_no_timeout_that_a_transfer_to_an_emergency_call_could_not_lift(self):
+        self.use(meter("minutes,of=phone,longest=10s") + DIAL)
+        self.office.ringing.add(number := number_on(0))
+        self.office["103"].call(f"*101*{number}")
+        ringing, talking = self.office["trunk1"].gets(number), self.office.forwarded("102", number_on(0))
+        guard, = eventually(self.guards, 30, "the call has a guard")
+        # The guard's first request would clear its timeout.
+        eventually(lambda: any(line.startswith(f"{guard}!") and "!Wait!5!" in line for line in self.office.channels()),
+                   30, "the guard waits")
+        self.office.ami.action("Setvar", Channel=guard, Variable="TIMEOUT(absolute)", Value=3)
+        Manager(self.office.pbx.ami_port).send("Command", Command="core stop gracefully")
+        eventually(lambda: self.office.ami.action("Ping")["Response"] == "Error", 30, "the shutdown begins")
+        ringing.respond(OK)
+        time.sleep(11)  # The calls outlast their ten seconds.
+        ended = [call.ended for call in (ringing, talking)]
+        for call in ringing, talking:
+            call.hang_up()
+        eventually(lambda: not alive(self.office.pbx.pid), 60, "Asterisk stops")
+        self.assertEqual(ended, [None, None])
+
 
 class Requests(GuardTest):
     def test_a_top_up_extends_a_call_up_to_its_longest_duration(self):

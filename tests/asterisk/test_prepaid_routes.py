@@ -23,7 +23,10 @@ exten => _59X.,1,Dial(PJSIP/${{EXTEN}}@202,,t)
 exten => {ONE_HOP},1,Goto(55,1)
 exten => {THREE_HOPS},1,Dial(Local/${{EXTEN}}@hop/n)
 exten => 60,1,Dial(PJSIP/{ONE_HOP}@102&Local/late@hop)
+exten => 62,1,Dial(Local/announce@hop)
 [hop]
+exten => announce,1,Playback(silence/1)
+ same => n,Goto(from-internal,{NUMBER},1)
 exten => _X.,1,Dial(Local/55@from-internal)
 exten => late,1,Wait(0.1)
  same => n,GotoIf(${{ISNULL(${{CHANNELS(PJSIP/trunk1)}})}}?1)
@@ -66,6 +69,12 @@ class PrepaidRoutes(RulesTest):
         self.connects("104", THREE_HOPS)
         self.assertBilled(prepaid={"102": 1, "103": 1, "104": 1})
         self.assertQuiet()
+
+    def test_phone_pays_for_a_speed_dial_that_answers_before_it_dials(self):
+        self.sell_credit("101")
+        self.office["101"].call("62")
+        self.office.answered(NUMBER).hang_up()
+        self.assertBilled(prepaid={"101": 1})
 
     def test_phone_that_forwards_does_not_pay_for_another_member_of_its_ring_group(self):
         self.sell_credit("101", "102")
