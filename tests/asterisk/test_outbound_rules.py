@@ -142,6 +142,18 @@ class Shared:
         self.run_guide_command("unlock")
         self.connects("201")
 
+    def test_locked_phone_cannot_consult_a_forwarded_colleague_during_an_incoming_call(self):
+        self.rules("[from-internal-custom]\nexten => 5000,1,Dial(PJSIP/5000@202,,t)\n"
+                   f"exten => 5001,1,Goto(from-internal,*102*{ABROAD},1)\n", FRAUD_CAP="5,for=1h")
+        self.lock("202")
+        self.office.talks("101", "5000")
+        (callee := self.office["202"].find("5000")).press("*2")
+        eventually(lambda: "pbx-transfer" in self.office.pbx.log()[self.log_start:], 30, "the prompt is played")
+        callee.press("5001#")
+        eventually(lambda: "TALLY_CAUSE=locked" in self.office.pbx.log()[self.log_start:] or
+                   self.office.carrier_calls(), 30, "a result")
+        self.assertEqual(self.office.carrier_calls(), [])
+
     def test_free_route_after_a_failed_one_uses_no_minutes(self):
         self.rules(self.failover, MONTHLY_MINUTES="5", PREPAID="201", FREE_ROUTES="{national}")
         self.run_guide_command("add prepaid")
