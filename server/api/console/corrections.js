@@ -126,7 +126,7 @@ function openCorrection(correction) {
  * @param {import("./usage.js").Quota} quota
  * @param {{of: string, text: string}} [unlisted] For a total that is not listed: the key as it was typed, which the
  *     node normalizes as it does a call's, and the text that replaces the current total.
- * @param {boolean} [mayBePrepaid] The phone has no prepaid total. The node learns of TALLY_PREPAID only from its calls.
+ * @param {boolean} [mayBePrepaid] The phone has no credit or debt. The node learns of TALLY_PREPAID only from its calls.
  */
 export function openTopUp(quota, unlisted, mayBePrepaid) {
     const offersCredit = mayBePrepaid && [MINUTES_QUOTA, CALLS_QUOTA].includes(quota.name) &&

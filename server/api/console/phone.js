@@ -83,7 +83,7 @@ function showActions({phone, lock, balances, calls, top_up: target}) {
     Object.assign($("#phone-top-up"), {hidden: quota ? !may("correct", quota.name) : session.token.correct.length === 0,
                                        className: lock ? "" : "primary"});
     onClick($("#phone-top-up"), async () => quota
-        ? openTopUp(quota, undefined, !balances.some(each => each.prepaid || each.name === PREPAID_QUOTA))
+        ? openTopUp(quota, undefined, !balances.some(each => each.prepaid || (each.name === PREPAID_QUOTA && each.amount)))
         : chooseTopUp(phone));
     $("#phone-check-out").hidden = !mayCheckOut(billed);
     onClick($("#phone-check-out"), () => confirmCheckOut(quotaOf(phone, billed), calls.length, balances));

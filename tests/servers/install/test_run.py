@@ -185,7 +185,8 @@ class FirstCommand(ServerTest):
                              *((f"reports/{name}?since=24h", "rows") for name in ("tickets", "trunk", "outbound"))):
             eventually(lambda: self.through_console(f"/v1/{path}")[member], 20, f"{path} is not empty")
         for phone, summary in ("207", "Locked"), ("302", " 47 "), ("303", "No credit"):
-            eventually(lambda: summary in " " + self.through_console(f"/v1/phone?phone={phone}")["summary"], 20, summary)
+            eventually(lambda: summary in " " + self.through_console(f"/v1/phone?phone={phone}")["summary"],
+                       20, summary)
         self.assertEqual(os.listdir(directory), ["demo"])
         self.assertIn("\nkeep-time = 70d\n", (directory / "demo" / "tally.conf").read_text())
         process.terminate()

@@ -60,9 +60,12 @@ class FrontDesk(SupervisorTest):
         self.wait("#confirm tfoot", lambda texts: texts[0].split() == ["Total", "2", "calls", "4"])
 
     def test_a_room_that_has_just_become_prepaid_gets_credit_before_its_next_call(self):
-        self.server.ctl("add", "prepaid", "-5", "--of", "301", "--per", "none", "--reason", "paid")
-        dial_out(self.server, "302", {"MONTHLY_MINUTES": "500"})
+        for amount, reason in ("-5", "an earlier guest"), ("5", "refund"):
+            self.server.ctl("add", "prepaid", amount, "--of", "302", "--per", "none", "--reason", reason)
+        self.clock.set(self.clock.now() + DAY)
+        dial_out(self.server, "302", {"PREPAID": "301", "MONTHLY_MINUTES": "500"})
         self.visit("phone?of=302")
+        self.wait_text("#phone-summary", "499 minutes left")
         self.click("#phone-top-up")
         self.wait_text("#correction-text", "is not prepaid credit")
         self.check_both_layouts("first-credit")
