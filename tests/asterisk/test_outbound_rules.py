@@ -142,17 +142,27 @@ class Shared:
         self.run_guide_command("unlock")
         self.connects("201")
 
-    def test_locked_phone_cannot_consult_a_forwarded_colleague_during_an_incoming_call(self):
-        self.rules("[from-internal-custom]\nexten => 5000,1,Dial(PJSIP/5000@202,,t)\n"
+    def consult_forwarded_colleague(self, number, by_callee):
+        """101 calls the locked phone 202, and one of them begins a transfer. Returns the calls at the carrier."""
+        self.rules("[from-internal-custom]\nexten => 5000,1,Dial(PJSIP/5000@202,,tT)\n"
+                   "exten => 5002,1,Dial(Local/5000@from-internal/n)\n"
                    f"exten => 5001,1,Goto(from-internal,*102*{ABROAD},1)\n", FRAUD_CAP="5,for=1h")
         self.lock("202")
-        self.office.talks("101", "5000")
-        (callee := self.office["202"].find("5000")).press("*2")
+        caller = self.office["101"].call(number)
+        self.assertEqual(caller.result(), OK)
+        self.office.wait_bridged("5000")
+        (party := self.office["202"].find("5000") if by_callee else caller).press("*2")
         eventually(lambda: "pbx-transfer" in self.office.pbx.log()[self.log_start:], 30, "the prompt is played")
-        callee.press("5001#")
+        party.press("5001#")
         eventually(lambda: "TALLY_CAUSE=locked" in self.office.pbx.log()[self.log_start:] or
                    self.office.carrier_calls(), 30, "a result")
-        self.assertEqual(self.office.carrier_calls(), [])
+        return self.office.carrier_calls()
+
+    def test_locked_phone_cannot_consult_a_forwarded_colleague_during_an_incoming_call(self):
+        self.assertEqual(self.consult_forwarded_colleague("5002", by_callee=True), [])
+
+    def test_caller_of_a_locked_phone_can_consult_a_forwarded_colleague(self):
+        self.assertEqual(len(self.consult_forwarded_colleague("5000", by_callee=False)), 1)
 
     def test_free_route_after_a_failed_one_uses_no_minutes(self):
         self.rules(self.failover, MONTHLY_MINUTES="5", PREPAID="201", FREE_ROUTES="{national}")
