@@ -58,10 +58,17 @@ static enum err see_lock(bool *held)
     return ERR_OK;
 }
 
+static enum err inspect_directory(struct ctl_node *node)
+{
+    node->is_backup = place_has_format(AT_FDCWD, BACKUP_FORMAT);
+    return see_lock(&node->running);
+}
+
 enum err ctl_node_open(struct ctl_node *node, const char *state_dir, const char *name)
 {
     *node = (struct ctl_node){.running = false};
     snprintf(node->name, sizeof node->name, "%s", name);
+    snprintf(node->state_dir, sizeof node->state_dir, "%s", state_dir);
     if (chdir(state_dir) != 0)
         return complain("enter", state_dir);
     if (access("FORMAT", F_OK) != 0 && errno == ENOENT) {
@@ -78,7 +85,7 @@ enum err ctl_node_open(struct ctl_node *node, const char *state_dir, const char 
                 state_dir);
         return ERR_NOT_FOUND;
     }
-    return ctl_node_refresh(node);
+    return inspect_directory(node);
 }
 
 void ctl_node_open_socket(struct ctl_node *node, const char *socket)
@@ -88,8 +95,10 @@ void ctl_node_open_socket(struct ctl_node *node, const char *socket)
 
 enum err ctl_node_refresh(struct ctl_node *node)
 {
-    node->is_backup = place_has_format(AT_FDCWD, BACKUP_FORMAT);
-    return see_lock(&node->running);
+    /* Until the new directory exists, the node may still be running in the renamed one. */
+    if (chdir(node->state_dir) != 0 && errno != ENOENT)
+        return ERR_IO;
+    return inspect_directory(node);
 }
 
 void ctl_node_close(struct ctl_node *node)

@@ -4,6 +4,7 @@
 #ifndef REPLICA_CTL_LIB_NODE_CLIENT_H
 #define REPLICA_CTL_LIB_NODE_CLIENT_H
 #include <jansson.h>
+#include <limits.h>
 #include <stdbool.h>
 
 #include "common/base/err.h"
@@ -31,6 +32,7 @@ struct ctl_node {
     struct look look;
     struct control_view view;
     char name[NODE_NAME_MAX + 1];
+    char state_dir[PATH_MAX]; /* as given to ctl_node_open(); "" with `socket` */
 };
 
 /* Changes into the state directory and checks whether a tallyd is using it. `name` is the
@@ -48,7 +50,8 @@ void ctl_node_unload(struct ctl_node *node);
 void ctl_node_open_socket(struct ctl_node *node, const char *socket);
 
 /* Checks again whether a tallyd is using the state directory, for commands that wait for
- * one to start. Errors: ERR_IO. */
+ * one to start. A restore replaces that directory, so this first changes into it again,
+ * which requires that ctl_node_open() got an absolute path. Errors: ERR_IO. */
 enum err ctl_node_refresh(struct ctl_node *node);
 
 /* Builds the control request {"do": what}, without arguments (see
