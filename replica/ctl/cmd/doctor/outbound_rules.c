@@ -264,6 +264,11 @@ static struct rules_obstacle check_own_routes(struct inspection *in)
         doctor_warn(
             in->doctor, RULES_CHECK,
             "a route dials one trunk with U(tally-answered) and another without it, where calls use no minutes or credit and outlast a lock: add that option to each trunk's Dial()");
+    if (routes.has_late_limit &&
+        (in->value[RULES_FRAUD_CAP].len > 0 || in->value[RULES_MONTHLY_CALLS].len > 0))
+        doctor_warn(
+            in->doctor, RULES_CHECK,
+            "a route calls tally-rules before tally-outbound, so a call that finds the trunk full still counts toward the phone's fraud cap and monthly calls: move tally-rules to just before each Dial()");
     if (!routes.any)
         return (struct rules_obstacle){
             "no extension calls tally-rules",

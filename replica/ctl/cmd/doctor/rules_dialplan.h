@@ -40,8 +40,10 @@ struct asterisk_routes {
     bool lacks_answer;  /* one of those has a Dial(), but no U(tally-answered) */
     bool has_emergency; /* one of those sets TALLY_EMERGENCY */
     bool may_have_name; /* one of those passes `name`, or a variable, as the route */
-    bool
-        has_unmetered_trunk; /* one of those has U(tally-answered) for only some trunks */
+    /* One of those has U(tally-answered) for only some trunks. */
+    bool has_unmetered_trunk;
+    /* One of those calls tally-outbound between tally-rules and its first Dial(). */
+    bool has_late_limit;
 };
 struct asterisk_routes asterisk_find_routes(const char *dialplan, struct slice name);
 

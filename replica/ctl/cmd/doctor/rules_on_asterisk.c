@@ -4,6 +4,7 @@
 #include "replica/ctl/cmd/doctor/rules_dialplan.h"
 
 #define RULES_CALL "tally-rules,s,1("
+#define LIMIT_CALL "tally-outbound,s,1("
 
 struct extension {
     bool calls_rules, dials, may_run_answer, has_unmetered_dial, is_emergency;
@@ -81,6 +82,8 @@ struct asterisk_routes asterisk_find_routes(const char *dialplan, struct slice n
             routes.may_have_name |= may_be(argument(call, 1), name);
         }
         read_priority(line, &e);
+        routes.has_late_limit |=
+            e.calls_rules && !e.dials && after(line, LIMIT_CALL).at != NULL;
         at = next_line(at);
         /* An extension begins with its quoted name. */
         if (*at == '\0' || at[strspn(at, " ")] == '\'') {
