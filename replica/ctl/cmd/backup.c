@@ -359,6 +359,7 @@ static void print_text(const struct backup *b)
     printf("holds        counts %" PRIu64 ", blocks %" PRIu64 ", streams %" PRIu64
            ", checkpoints %" PRIu64 ", in %s\n",
            r->counts, r->blocks, r->streams, r->checkpoints, size);
+    puts("             also all quotas and notes, which \"counts\" leaves out");
     backup_history_print(&b->history, has_archive(b));
     if (r->end.first > 0 && !has_archive(b) && !wants_history(b))
         puts("             to include any older history, use --history yes");

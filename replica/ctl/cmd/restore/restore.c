@@ -657,6 +657,7 @@ static void print_text(const struct restore *r)
            ", blocks %" JSON_INTEGER_FORMAT "\n",
            when, json_get_number(r->manifest, "counts"),
            json_get_number(r->manifest, "blocks"));
+    puts("             also all quotas and notes, which \"counts\" leaves out");
     backup_history_print(&r->history, omits_archive(r));
     print_key(r);
     if (r->skip > 0)
