@@ -7,6 +7,11 @@
 
 enum { CALLS_MAX = 20 };
 
+/* Unlike cr_assert_eq() alone, this prints both values. */
+#define ASSERT_MS(actual, expected)                                    \
+    cr_assert_eq(actual, expected, "%s is %lld ms, not %lld", #actual, \
+                 (long long)(actual), (long long)(expected))
+
 static struct cutoff decide(const struct cutoff_call *calls, size_t count, size_t own,
                             int64_t max, int64_t total)
 {
@@ -28,22 +33,22 @@ static struct cutoff alone(uint32_t elapsed_ms, uint8_t unit_s, int64_t max,
 
 Test(cutoff, a_single_call_gets_the_rest_of_a_cap_or_of_its_credit)
 {
-    cr_assert_eq(alone(0, 60, 500, 497).allowed_ms, 180000);
-    cr_assert_eq(alone(117000, 60, 500, 497).allowed_ms, 180000);
-    cr_assert_eq(alone(2500, 1, 0, -10).allowed_ms, 10000);
+    ASSERT_MS(alone(0, 60, 500, 497).allowed_ms, 180000);
+    ASSERT_MS(alone(117000, 60, 500, 497).allowed_ms, 180000);
+    ASSERT_MS(alone(2500, 1, 0, -10).allowed_ms, 10000);
 }
 
 Test(cutoff, a_call_keeps_the_unit_that_it_has_started)
 {
-    cr_assert_eq(alone(0, 60, 10, 10).allowed_ms, 60000);
-    cr_assert_eq(alone(59999, 60, 10, 99).allowed_ms, 60000);
-    cr_assert_eq(alone(60000, 60, 10, 99).allowed_ms, 120000);
+    ASSERT_MS(alone(0, 60, 10, 10).allowed_ms, 60000);
+    ASSERT_MS(alone(59999, 60, 10, 99).allowed_ms, 60000);
+    ASSERT_MS(alone(60000, 60, 10, 99).allowed_ms, 120000);
 }
 
 Test(cutoff, extreme_totals_do_not_overflow)
 {
-    cr_assert_eq(alone(0, 60, TOTAL_MAX, -TOTAL_MAX).allowed_ms, CUTOFF_NEVER_MS);
-    cr_assert_eq(alone(0, 1, 0, TOTAL_MAX).allowed_ms, 1000);
+    ASSERT_MS(alone(0, 60, TOTAL_MAX, -TOTAL_MAX).allowed_ms, CUTOFF_NEVER_MS);
+    ASSERT_MS(alone(0, 1, 0, TOTAL_MAX).allowed_ms, 1000);
     cr_assert_gt(alone(CUTOFF_NEVER_MS, 1, TOTAL_MAX, 0).next_ms, CUTOFF_NEVER_MS);
 }
 
@@ -52,19 +57,19 @@ Test(cutoff, the_shortest_limit_applies_half_a_second_early)
     struct cutoff cutoff = alone(0, 60, 3, 0);
 
     cutoff_apply_duration(&cutoff, UINT64_MAX);
-    cr_assert_eq(cutoff_deadline_ms(&cutoff), 179500);
+    ASSERT_MS(cutoff_deadline_ms(&cutoff), 179500);
     cutoff_apply_duration(&cutoff, 90000);
-    cr_assert_eq(cutoff_deadline_ms(&cutoff), 89500);
+    ASSERT_MS(cutoff_deadline_ms(&cutoff), 89500);
     cutoff_apply_duration(&cutoff, 100);
-    cr_assert_eq(cutoff_deadline_ms(&cutoff), 0);
+    ASSERT_MS(cutoff_deadline_ms(&cutoff), 0);
 }
 
 Test(cutoff, a_guard_asks_at_seconds_27_and_57)
 {
-    cr_assert_eq(alone(0, 60, 1, 0).next_ms, 27000);
-    cr_assert_eq(alone(26990, 60, 1, 0).next_ms, 57000);
-    cr_assert_eq(alone(57010, 60, 9, 0).next_ms, 87000);
-    cr_assert_eq(alone(0, 1, 3600, 0).next_ms, 27000);
+    ASSERT_MS(alone(0, 60, 1, 0).next_ms, 27000);
+    ASSERT_MS(alone(26990, 60, 1, 0).next_ms, 57000);
+    ASSERT_MS(alone(57010, 60, 9, 0).next_ms, 87000);
+    ASSERT_MS(alone(0, 1, 3600, 0).next_ms, 27000);
 }
 
 Test(cutoff, the_last_request_for_seconds_comes_shortly_before_the_end)
@@ -117,6 +122,6 @@ Test(cutoff, units_go_to_the_calls_in_the_order_in_which_they_reach_them)
                 (struct cutoff_call){(round + i * i * round) % 37 * unit_s * 100, unit_s};
         hand_out(calls, count, left, paid_ms);
         for (size_t i = 0; i < count; i++)
-            cr_assert_eq(decide(calls, count, i, left + 7, 7).allowed_ms, paid_ms[i]);
+            ASSERT_MS(decide(calls, count, i, left + 7, 7).allowed_ms, paid_ms[i]);
     }
 }
