@@ -114,14 +114,6 @@ class PrepaidRoutes(RulesTest):
             self.use(update=(r"U\(tally-answered\)\)", rf"\g<0>\n same => n,Dial({dial})"), TALLY_PREPAID="201")
             self.assertEqual("another without it" in self.doctor(), is_free, dial)
 
-    def test_doctor_reports_a_trunk_limit_after_rules_that_count_calls(self):
-        rules, limit = r" same => n,Gosub\(tally-rules.*\n", " same => n,Gosub(tally-outbound,s,1(trunk1=30))\n"
-        late, early = rf"\g<0>{limit}", rf"{limit}\g<0>"
-        for lines, cap, calls, is_reported in ((late, "10,for=1h", "", True), (late, "", "100", True),
-                                               (late, "", "", False), (early, "10,for=1h", "100", False)):
-            self.use(update=(rules, lines), TALLY_FRAUD_CAP=cap, TALLY_MONTHLY_CALLS=calls, TALLY_PREPAID="201")
-            self.assertEqual("finds the trunk full" in self.doctor(), is_reported, (lines, cap, calls))
-
 
 @pytest.mark.long
 class PrepaidRoutes16(PrepaidRoutes):

@@ -5,7 +5,7 @@ import os
 import re
 import shlex
 
-from support.asterisk.dialplans import example, route_with
+from support.asterisk.dialplans import as_route, example
 from support.asterisk.freepbx_office import DEVICES, FreepbxOffice
 from support.asterisk.metered_office import INTERNAL, MeteredOffice, number_on, reported
 from support.asterisk.one_asterisk import doctor_findings
@@ -28,8 +28,9 @@ class PlainOffice(MeteredOffice):
     phone_names = (*DEVICES, "front-desk")
 
     def use(self, node, custom="", update=("", ""), includes=(BASE_INCLUDE,), **variables):
-        routes = re.sub(*update, route_with("_0X.", "national", "outbound-rules.md") +
-                        route_with("_00.", "abroad", "outbound-rules.md") + example("recipes.md", "TALLY_EMERGENCY"))
+        national, abroad = re.findall(r"(?s)```dialplan\n(.*?)```", GUIDE)[:2]
+        routes = re.sub(*update, as_route("_0X.", national) + as_route("_00.", abroad) +
+                        example("recipes.md", "TALLY_EMERGENCY"))
         self.pbx.use(node, f"{INTERNAL}{routes}include => from-internal-custom\n[from-internal-custom]\n{custom}"
                      "[sentinel]\nexten => s,1,Answer()\n", includes, **variables)
 

@@ -247,6 +247,21 @@ static bool is_clear(struct inspection *in, struct rules_obstacle obstacle,
     return obstacle.cause == NULL;
 }
 
+/* Does nothing if `route` is empty. */
+static void warn_of_order(struct inspection *in, struct slice route, const char *problem)
+{
+    char shown[SHOWN_MAX];
+
+    if (route.len == 0)
+        return;
+    doctor_copy_line(shown, route.len < sizeof shown ? route.len + 1 : sizeof shown,
+                     route.at);
+    doctor_warn(
+        in->doctor, RULES_CHECK,
+        "the route %s %s: call tally-rules immediately before every trunk's Dial(), and nowhere else",
+        shown, problem);
+}
+
 static struct rules_obstacle check_own_routes(struct inspection *in)
 {
     struct asterisk_routes routes;
@@ -264,11 +279,13 @@ static struct rules_obstacle check_own_routes(struct inspection *in)
         doctor_warn(
             in->doctor, RULES_CHECK,
             "a route dials one trunk with U(tally-answered) and another without it, where calls use no minutes or credit and outlast a lock: add that option to each trunk's Dial()");
-    if (routes.has_late_limit &&
-        (in->value[RULES_FRAUD_CAP].len > 0 || in->value[RULES_MONTHLY_CALLS].len > 0))
-        doctor_warn(
-            in->doctor, RULES_CHECK,
-            "a route calls tally-rules before tally-outbound, so a call that finds the trunk full still counts toward the phone's fraud cap and monthly calls: move tally-rules to just before each Dial()");
+    warn_of_order(
+        in, routes.skips_rules,
+        "may reach a trunk without passing tally-rules, so those calls are neither checked nor billed");
+    if (in->value[RULES_FRAUD_CAP].len > 0 || in->value[RULES_MONTHLY_CALLS].len > 0)
+        warn_of_order(
+            in, routes.late_limit,
+            "tests a limit after tally-rules, so a call that finds the trunk full can count toward a phone's caps");
     if (!routes.any)
         return (struct rules_obstacle){
             "no extension calls tally-rules",

@@ -42,8 +42,9 @@ struct asterisk_routes {
     bool may_have_name; /* one of those passes `name`, or a variable, as the route */
     /* One of those has U(tally-answered) for only some trunks. */
     bool has_unmetered_trunk;
-    /* One of those calls tally-outbound between tally-rules and its first Dial(). */
-    bool has_late_limit;
+    /* Each of these is the name of one such extension, or empty. */
+    struct slice skips_rules; /* It may reach a trunk without passing tally-rules. */
+    struct slice late_limit;  /* It tests a trunk limit between tally-rules and Dial(). */
 };
 struct asterisk_routes asterisk_find_routes(const char *dialplan, struct slice name);
 

@@ -8,6 +8,12 @@
 
 struct extension {
     bool calls_rules, dials, may_run_answer, has_unmetered_dial, is_emergency;
+    struct slice name;
+    bool has_limit;
+    bool jumps_early; /* A Goto precedes the first tally-rules. */
+    bool is_checked;  /* Every path to the current priority passes tally-rules. */
+    bool awaits_dial; /* No Dial() has followed the last tally-rules yet. */
+    bool skips_rules, has_late_limit;
 };
 
 /* Returns what follows `word` in the text. `at` is NULL if the text lacks the word. */
@@ -69,6 +75,23 @@ static void read_priority(struct slice line, struct extension *e)
     }
 }
 
+/* Checks the position of tally-rules. Any label is assumed to be the target of an early jump. */
+static void check_order(struct slice line, struct extension *e)
+{
+    e->has_limit |= after(line, LIMIT_CALL).at != NULL;
+    e->jumps_early |= !e->calls_rules && after(line, "Goto").at != NULL;
+    if (e->jumps_early && slice_starts_with(slice_trim(line), "["))
+        e->is_checked = false;
+    if (after(line, RULES_CALL).at != NULL) {
+        e->is_checked = e->awaits_dial = true;
+    } else if (after(line, "Dial(").at != NULL) {
+        e->skips_rules |= !e->is_checked && after(line, "U(tally-answered").at != NULL;
+        e->awaits_dial = false;
+    } else if (after(line, "${TALLY_STATUS}").at != NULL) {
+        e->has_late_limit |= e->has_limit && e->awaits_dial;
+    }
+}
+
 struct asterisk_routes asterisk_find_routes(const char *dialplan, struct slice name)
 {
     struct asterisk_routes routes = {0};
@@ -82,15 +105,19 @@ struct asterisk_routes asterisk_find_routes(const char *dialplan, struct slice n
             routes.may_have_name |= may_be(argument(call, 1), name);
         }
         read_priority(line, &e);
-        routes.has_late_limit |=
-            e.calls_rules && !e.dials && after(line, LIMIT_CALL).at != NULL;
+        check_order(line, &e);
         at = next_line(at);
         /* An extension begins with its quoted name. */
         if (*at == '\0' || at[strspn(at, " ")] == '\'') {
             routes.lacks_answer |= e.dials && !e.may_run_answer;
             routes.has_unmetered_trunk |= e.may_run_answer && e.has_unmetered_dial;
             routes.has_emergency |= e.calls_rules && e.is_emergency;
-            e = (struct extension){0};
+            if (e.calls_rules && e.skips_rules)
+                routes.skips_rules = e.name;
+            if (e.has_late_limit)
+                routes.late_limit = e.name;
+            e = (struct extension){.name.at = at + strspn(at, " '")};
+            e.name.len = strcspn(e.name.at, "'\n");
         }
     }
     return routes;
