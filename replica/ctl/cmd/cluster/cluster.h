@@ -62,9 +62,10 @@ enum ctl_exit ctl_cluster_sum_totals(struct ctl *ctl, struct ctl_cluster_totals 
 enum ctl_exit ctl_cluster_add_totals(struct ctl *ctl, const json_t *status,
                                      struct ctl_cluster_totals *added);
 
-/* ---- prepaid_credit.c ---- */
+/* ---- join_warnings.c ---- */
 
-/* Names the node's prepaid credit, which a join that sets the log aside does not carry over. */
-void ctl_cluster_warn_of_credit(struct ctl *ctl);
+/* Names the node's prepaid credit and locked phones, which a join that sets the log aside does
+ * not carry over. */
+void ctl_cluster_warn_of_losses(struct ctl *ctl);
 
 #endif

@@ -111,10 +111,10 @@ static const char *inspect_roster(struct join *j)
 }
 
 /* A node that is catching up cannot list its quotas. */
-static void warn_of_credit(const struct join *j)
+static void warn_of_losses(const struct join *j)
 {
     if (j->has_blocks && !json_get_true(j->status, "catching_up"))
-        ctl_cluster_warn_of_credit(j->ctl);
+        ctl_cluster_warn_of_losses(j->ctl);
 }
 
 static enum ctl_exit require_add_or_drop(struct join *j)
@@ -135,7 +135,7 @@ static enum ctl_exit require_add_or_drop(struct join *j)
         "or --drop to discard it. Both move its log, including notes, quotas and voters, to "
         "old/ in its state directory",
         counted);
-    warn_of_credit(j);
+    warn_of_losses(j);
     return CTL_FAILED;
 }
 
@@ -360,7 +360,7 @@ static enum ctl_exit send_roster_to_node(struct join *j)
     enum ctl_exit code;
 
     if (!keep_log)
-        warn_of_credit(j);
+        warn_of_losses(j);
     roster_write(&j->response.roster, NULL, &w);
     code = ctl_request(j->ctl,
                        json_pack("{s:s, s:s%, s:s, s:s}", "do", "enter", "nodes", text,

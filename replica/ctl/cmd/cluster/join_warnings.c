@@ -1,7 +1,9 @@
-/* replica/ctl/cmd/cluster/prepaid_credit.c: Warns of the prepaid credit that a join sets aside. */
+/* replica/ctl/cmd/cluster/join_warnings.c: Warns of the prepaid credit and the phone locks that
+ * a join sets aside. */
 #include <inttypes.h>
 
 #include "replica/ctl/cmd/cluster/cluster.h"
+#include "replica/ctl/lib/client/locked_phones.h"
 #include "replica/ctl/lib/client/paged_entry_listing.h"
 
 enum { ACCOUNTS_SHOWN = 20 };
@@ -24,7 +26,7 @@ static bool print_credit(void *arg, const json_t *item)
     return true;
 }
 
-void ctl_cluster_warn_of_credit(struct ctl *ctl)
+static void warn_of_credit(struct ctl *ctl)
 {
     size_t accounts = 0;
 
@@ -34,4 +36,23 @@ void ctl_cluster_warn_of_credit(struct ctl *ctl)
     if (accounts > 0)
         ctl_complain(
             "unless the cluster has that credit already, see \"Carry over prepaid credit\" in cluster.md");
+}
+
+static void warn_of_locks(struct ctl *ctl)
+{
+    json_t *locks = locked_phones_fetch(&ctl->node);
+
+    for (size_t i = 0; i < json_array_size(locks); i++)
+        ctl_complain("warning: the join drops this node's lock of phone %s",
+                     json_get_text(json_array_get(locks, i), "phone", "?"));
+    if (json_array_size(locks) > 0)
+        ctl_complain(
+            "after the join, lock each phone again: tallyctl count toll-fraud --of PHONE --for 3650d --max 1");
+    json_decref(locks);
+}
+
+void ctl_cluster_warn_of_losses(struct ctl *ctl)
+{
+    warn_of_credit(ctl);
+    warn_of_locks(ctl);
 }
