@@ -50,6 +50,20 @@ class Top(Cluster):
             self.addCleanup(LimitCall(node, *arguments).end)
         self.top(node).shows(lambda text: re.search(r"(?m)^limit trunk +2 of 30 +each +1\b", text))
 
+    def test_a_counter_that_a_restore_has_dropped_disappears(self):
+        node, backup = self.node().start(), os.path.join(self.folder, "backup")
+        node.ctl("count", "older")
+        node.ctl("backup", backup, "--with-key")
+        node.ctl("count", "newer")
+        terminal = self.top(node)
+        terminal.shows(lambda text: "newer" in text)
+        node.stop()
+        shutil.rmtree(node.state)
+        node.ctl("restore", backup, "--skip", "0")
+        node.start().ctl("count", "latest")
+        text = terminal.shows(lambda text: "older" in text and "latest" in text and text)
+        self.assertNotIn("newer", text)
+
     def test_a_cluster_under_load_is_shown_at_every_size(self):
         a, b, c = self.cluster()
         call(a, "count", ["quiet"])

@@ -86,12 +86,25 @@ static void take_page(struct top *t)
     json_decref(reply);
 }
 
+/* Returns true if the log no longer continues from the last sample, as after a restore. */
+static bool is_log_replaced(struct changes *c, const json_t *status)
+{
+    struct wal_mark at;
+
+    if (!history_position(c->history, &at))
+        return false;
+    history_resume(c->history, at, false);
+    return changes_where(c, status) == HISTORY_OTHER_LOG;
+}
+
 /* What was counted since the last sample. All of it is looked at, and the totals are asked for at once. */
 static void take_changes(struct top *t, const json_t *status)
 {
     struct changes *c = &t->changes;
 
     if (!t->placed || changes_where(c, status) != HISTORY_VALID) {
+        if (is_log_replaced(c, status))
+            top_free(&t->figures);
         changes_skip(c, status);
         t->placed = true;
         t->listed = false;
