@@ -33,7 +33,6 @@ struct when {
     struct verb_args given; /* the name and options, as arguments of a get */
     bool quota_selected;    /* there is --of, --for or --per */
     struct live live;
-    bool reported_lost;
 };
 
 /* Returns early if a signal arrives. */
@@ -53,13 +52,6 @@ static void warn_if_unknown(struct when *w)
         ctl_complain("%s has not been counted yet: waiting for it%s%s%s", w->name,
                      has_suggestion ? ". Did you mean " : "", lookup.suggestion,
                      has_suggestion ? "?" : "");
-}
-
-static void report_lost_node(struct when *w)
-{
-    if (!w->reported_lost)
-        ctl_complain("the node %s; waiting for it", live_why(&w->live));
-    w->reported_lost = true;
 }
 
 /* Returns an object with the total, which the caller releases, or NULL. */
@@ -89,10 +81,7 @@ static int64_t poll_total(struct when *w)
     if (counter != NULL)
         total = json_get_number(counter, "total");
     json_decref(counter);
-    if (w->live.lost)
-        report_lost_node(w);
-    else
-        w->reported_lost = false;
+    live_report_outage(&w->live);
     return total;
 }
 

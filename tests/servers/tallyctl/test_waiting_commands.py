@@ -44,13 +44,14 @@ class AfterRestore(Cluster):
         node.stop()
         remove_state(node.state)
         self.wait_output(locks, "waiting for it")
-        node.ctl("restore", backup, "--skip", "0")
+        self.assertIn("payments, locks and unlocks are lost", node.ctl("restore", backup, "--skip", "0").stderr)
         lock(node.start(), "205")
         node.ctl("count", "tickets")
         for output, text in ((locks, "locked 205"), (notes, "night off"), (when, "reached"),
                              (counters, "log was replaced"), (counters, "tickets")):
-            with self.subTest(text):
-                self.wait_output(output, text)
+            self.wait_output(output, text)
+        for output in locks, notes, when, counters:
+            self.wait_output(output, "is responding again")
 
     def test_the_old_directory_was_renamed(self):
         self.check_commands_continue(lambda state: os.rename(state, state + ".old"))

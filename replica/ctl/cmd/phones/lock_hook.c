@@ -123,6 +123,8 @@ static bool poll_locks(struct hook *h)
         ctl_complain("the node %s; waiting for it",
                      h->ctl->node.running ? "is not ready, or runs version 0.5.0 or older"
                                           : "is not running");
+    else if (locks != NULL && h->is_waiting)
+        ctl_complain("the node is responding again");
     h->is_waiting = locks == NULL;
     for (size_t i = 0; ok && i < json_array_size(locks); i++)
         ok = track(h, json_array_get(locks, i));

@@ -311,7 +311,8 @@ static void warn_of_rollback(const struct restore *r)
     ctl_complain(
         "warning: notes, quotas and votes revert to their state of %s%s. Vouchers used "
         "since then become valid again, quotas are refilled, closed votes reopen, and "
-        "later voters can vote again. Repeat those changes before you admit callers",
+        "later voters can vote again. Later prepaid payments, locks and unlocks are lost. "
+        "Repeat those changes before you admit callers",
         when, r->shared ? ", unless a peer still has the later changes" : "");
 }
 
@@ -663,11 +664,11 @@ static void print_text(const struct restore *r)
     if (r->skip > 0)
         print_skipped(r);
     if (lost_since_ms(r) != UINT64_MAX)
-        printf("reports      exit with 4 for the time from %s to now%s\n",
+        printf("reports      lack the usage from %s to now (exit status 4)%s\n",
                lost_since_ms(r) < json_get_unsigned(r->manifest, "made_ms")
                    ? "its last sync with all peers"
                    : "the backup",
-               r->shared ? ", unless a peer returns its usage" : "");
+               r->shared ? ", unless a peer returns it" : "");
     puts(r->shared
              ? "next         start tallyd: it catches up with its peers before issuing "
                "numbers"

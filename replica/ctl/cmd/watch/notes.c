@@ -50,7 +50,7 @@ struct watch {
     struct live live;
     struct watched_note *notes;
     unsigned poll_count;
-    bool reported_lost, alloc_ok;
+    bool alloc_ok;
 };
 
 /* ---- polling ---- */
@@ -214,13 +214,6 @@ static void report_changes(struct watch *w)
 
 /* ---- main loop ---- */
 
-static void report_lost_node(struct watch *w)
-{
-    if (w->live.lost && !w->reported_lost)
-        ctl_complain("the node %s; waiting for it", live_why(&w->live));
-    w->reported_lost = w->live.lost;
-}
-
 /* Polls once and reports the changes. Returns the delay until the next poll, in
  * milliseconds. */
 static unsigned poll_and_report(struct watch *w)
@@ -235,7 +228,7 @@ static unsigned poll_and_report(struct watch *w)
         if (fflush(stdout) != 0)
             (void)ctl_out_broken();
     }
-    report_lost_node(w);
+    live_report_outage(&w->live);
     return w->live.lost ? w->live.pause_ms
                         : POLL_MS + HASH_COUNT(w->notes) / NOTES_PER_MS;
 }

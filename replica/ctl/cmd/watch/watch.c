@@ -25,7 +25,6 @@ enum {
 struct watch {
     struct ctl *ctl;
     struct live live;
-    bool told_lost;
     bool unread;             /* whoever read the output is gone */
     uint64_t limit, printed; /* lines */
     /* counters */
@@ -210,30 +209,14 @@ static enum ctl_exit see_changes(struct watch *w, const json_t *status)
 
 /* ---- both ---- */
 
-static void tell_lost(struct watch *w)
-{
-    if (!w->told_lost)
-        ctl_complain("the node %s; waiting for it", live_why(&w->live));
-    w->told_lost = true;
-}
-
-static void tell_found(struct watch *w)
-{
-    if (w->told_lost)
-        ctl_complain("the node is responding again");
-    w->told_lost = false;
-}
-
 static enum ctl_exit turn(struct watch *w, bool events)
 {
     json_t *status = live_status(&w->live);
     enum ctl_exit code = CTL_OK;
 
-    if (status == NULL) {
-        tell_lost(w);
+    live_report_outage(&w->live);
+    if (status == NULL)
         return CTL_OK;
-    }
-    tell_found(w);
     if (events)
         see_events(w, status);
     else

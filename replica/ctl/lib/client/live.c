@@ -1,6 +1,7 @@
 #include "replica/ctl/lib/client/live.h"
 
 #include "replica/output/json_get.h"
+#include "replica/output/out.h"
 
 enum {
     PAUSE_FIRST_MS = 100,
@@ -54,4 +55,13 @@ json_t *live_status(struct live *live)
 const char *live_why(const struct live *live)
 {
     return live->node->running ? "is running but not responding" : "is not running";
+}
+
+void live_report_outage(struct live *live)
+{
+    if (live->lost && !live->reported_lost)
+        ctl_complain("the node %s; waiting for it", live_why(live));
+    else if (!live->lost && live->reported_lost)
+        ctl_complain("the node is responding again");
+    live->reported_lost = live->lost;
 }

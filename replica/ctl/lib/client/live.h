@@ -14,6 +14,7 @@ struct live {
     bool changed;     /* another process answered it than the one before; at first, too */
     unsigned pause_ms;          /* while it is lost: until it is asked again; grows */
     json_int_t pid, started_ms; /* of the process that answered last */
+    bool reported_lost;         /* `lost` at the last live_report_outage() */
 };
 
 /* Its status, the caller's; NULL, and `lost`: no answer. Nothing is written. */
@@ -24,5 +25,7 @@ json_t *live_ask(struct live *live, json_t *request);
 void live_note_process(struct live *live, const json_t *status);
 /* Why it is lost: "does not run", "runs, but does not answer". */
 const char *live_why(const struct live *live);
+/* Prints a line to standard error if the node was lost or has returned since the last call. */
+void live_report_outage(struct live *live);
 
 #endif
