@@ -412,7 +412,8 @@ bool phone_is_local(const char *digits, unsigned country)
         return false;
     /* Carriers also take short codes after the own country code, as in 44118999. */
     return plan == NULL ||
-           !(plan->code == country || is_national_length(plan, len - code_len) ||
+           !((plan->code == country && phone_may_be_short_code(digits, code_len)) ||
+             is_national_length(plan, len - code_len) ||
              phone_short_number_exists(digits));
 }
 

@@ -61,7 +61,7 @@ bool phone_has_trunk_zero(const char *number);
 /* Returns true if the digits are a country code and a number of that country's length. */
 bool phone_may_be_international(const char *digits);
 /* Returns true if digits without any prefix are too short for a foreign number, and so are a
- * local number without its area code. Digits that start with `country` never are. */
+ * local number without its area code. `country` followed by a short code is not local. */
 bool phone_is_local(const char *digits, unsigned country);
 /* Returns true if the national numbers of `country` need no leading 0, so that they
  * resemble international numbers without their "+". */

@@ -17,6 +17,7 @@ WITH_LATE_FAIL = "e9fd1fdf5273710df7ac2696b9a9de0437b56cfa"  # 0.2.0, the first 
 WITH_NOTE_LOCKS = "ce8e61776a12d39ed2eb41c27c3952f394952f2a"  # the first release that locks notes for writing
 WITH_REPORTS = "7d2c6066480d232f1caf88dbd2a4469d11d12e44"  # the first release with reports
 WITH_MINUTES = "d5495a8b574b1638c751c56645c3334ccd39b2ac"  # 0.5.0, the first release that meters calls
+WITH_RULES = "3df1536259265caf39cfad98a82c4d6a9892c855"  # 0.6.0, the first release with tally-rules
 
 
 def programs_of(release, names=("tallyd", "tallyctl")):
