@@ -12,7 +12,10 @@
  *
  * Round: whole days or hours, or fewer than 120 minutes or seconds. 3600s is the same as 1h.
  * Changed: both give a maximum, and the two differ. A higher maximum with a shorter duration
- *   is no change. A soft maximum, such as a meter's, counts only if both durations are round.
+ *   is no change. A soft maximum, such as a meter's, counts only if both durations are round,
+ *   and not if the new one is *odd*: then the cap of a countdown was lowered.
+ * Odd: shorter, in whole hours or days, but neither a divisor of the longer duration nor a
+ *   common period such as a week. 16d is odd beside 26d.
  * Ends at about the same time: within two hours, which allows for daylight saving time and
  *   for a value computed earlier in the call. Within 25 hours if both are whole days. Within
  *   their common unit, plus a second, if both are round and at most 6h.
@@ -60,6 +63,18 @@ static bool was_counted_beside(const struct quota_window *own,
                opened_ms(window);
 }
 
+/* Returns true if only a countdown is likely to send new_ms after old_ms. */
+static bool is_odd(uint64_t old_ms, uint64_t new_ms)
+{
+    static const uint64_t common_days[] = {1, 2, 3, 7, 14, 30, 90};
+
+    for (size_t i = 0; i < sizeof common_days / sizeof *common_days; i++)
+        if (new_ms == common_days[i] * QUOTA_DAY_MS)
+            return false;
+    return new_ms > QUOTA_HOUR_MS && new_ms % QUOTA_HOUR_MS == 0 && new_ms < old_ms &&
+           old_ms % new_ms != 0 && !MUTANT(quota_split_lowered_cap);
+}
+
 static enum reading classify(const struct quota_window *own,
                              const struct quota_window *window,
                              const struct msg_request *request, uint64_t wall_ms)
@@ -74,8 +89,9 @@ static enum reading classify(const struct quota_window *own,
                            (round_count == 2 && !MUTANT(quota_ignore_soft_max)));
     const bool same_max = have_max && request->max == window->max;
     /* A shorter fixed period would limit nothing unless its maximum were lower. */
-    const bool max_fits =
-        same_max || (have_max && new_ms < old_ms && request->max > window->max);
+    const bool max_fits = same_max ||
+                          (have_max && new_ms < old_ms && request->max > window->max) ||
+                          (request->max_kind != MAX_HARD && is_odd(old_ms, new_ms));
     /* No countdown changes this much between two lines of a dialplan. */
     const bool is_next_line = distance(wall_ms, opened_ms(window)) < QUOTA_SAME_CALL_MS &&
                               (min_u64(old_unit, new_unit) >= QUOTA_MINUTE_MS ||
