@@ -170,12 +170,13 @@ part_previous() { # the last release's server tests that have changed since, aga
     ! build release server_test_programs || released_tests previous "$many_jobs" servers
 }
 
-part_dialplans() { # the last release's Asterisk tests of outbound calls, with today's include files and with its own
+part_dialplans() { # the last release's Asterisk tests of outbound calls, with today's include files and with released ones
     build release server_test_programs || return 0
     [ "$(id -u)" -eq 0 ] || { skip dialplans "the Asterisk chroot needs root"; return; }
     install_asterisk || return 0
     released_tests dialplans "$dialplan_jobs" asterisk
     released_tests dialplans-old-includes "$dialplan_jobs" old-includes
+    released_tests dialplans-includes-0.5.0 "$dialplan_jobs" includes-0.5.0
 }
 
 part_sanitized() { # real servers with ASan and UBSan, and their threads with TSan; with --long, all with both

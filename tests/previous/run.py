@@ -76,7 +76,7 @@ def run(release: str, suite: selection.Suite, arguments: list[str], include_unch
     named = [word for word in arguments if re.fullmatch(r"[\w/]+\.py(::\w+)*", word)]
     options = [word for word in arguments if word not in named]
     tests = [os.path.basename(word) for word in named]
-    required = tests + (suite.tests + suite.long_tests if release == selection.LAST_RELEASE else [])
+    required = tests + (suite.tests + suite.long_tests if release == suite.release else [])
     if missing := [test for test in required if not exists(test, files)]:
         sys.exit(f"{release} has no such tests in tests/{suite.directory} (see --suite): {', '.join(missing)}")
     if not suite.verbatim:
@@ -107,7 +107,7 @@ def run(release: str, suite: selection.Suite, arguments: list[str], include_unch
 
 def main() -> int:
     parser = argparse.ArgumentParser(description=__doc__, allow_abbrev=False)
-    parser.add_argument("--release", default=selection.LAST_RELEASE, help="a commit hash (default: %(default)s)")
+    parser.add_argument("--release", help="a commit hash (default: the release of the suite)")
     parser.add_argument("--suite", choices=selection.SUITES, default="servers", help="default: %(default)s")
     parser.add_argument("--all", action="store_true", help="include the tests that today's suite has unchanged")
     parser.add_argument("--junit-xml", type=Path, metavar="FILE", help="write a JUnit report")
@@ -115,8 +115,9 @@ def main() -> int:
     with tempfile.TemporaryDirectory(prefix="tally-previous-") as tree:
         os.chmod(tree, 0o755)  # Some tests run clients as other users.
         suite, report = selection.SUITES[options.suite], Path(tree, REPORT)
-        check_out(options.release, suite, Path(tree))
-        status = run(options.release[:7], suite, arguments, options.all, Path(tree))
+        release = options.release or suite.release
+        check_out(release, suite, Path(tree))
+        status = run(release[:7], suite, arguments, options.all, Path(tree))
         if options.junit_xml and report.exists():
             shutil.copyfile(report, options.junit_xml)
         return status

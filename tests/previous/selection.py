@@ -2,7 +2,7 @@
 
 from typing import NamedTuple
 
-LAST_RELEASE = "d5495a8"
+LAST_RELEASE = "3df1536"
 
 FILES = [
     # tallyctl
@@ -24,13 +24,22 @@ FILES = [
     # dialplan requests
     "test_calls.py", "test_keys.py", "test_limits.py", "test_notes.py", "test_quotas.py", "test_request_matrix.py",
     "test_request_warnings.py", "test_tally_agi.py", "test_prepaid_credit.py", "test_rolling_quotas.py",
+    "test_short_numbers.py",
+    # phones, locks, payments and statements
+    "test_ctl_report_outages.py", "test_ctl_statement.py", "test_http_api_phone_search.py", "test_http_api_phones.py",
+    "test_http_api_undo.py", "test_payments.py", "test_phone_locks.py", "test_phone_refusals.py", "test_phone_terms.py",
+    "test_prepaid_beside_caps.py", "test_upgrade_locks.py", "test_waiting_commands.py",
+    # the front desk
+    "test_console_front_desk.py", "test_console_phones.py", "test_console_undo.py",
+    # the guard's requests
+    "test_call_leases.py", "test_meter_durations.py", "test_time_left.py",
 ]
 
 # Long runs add these files.
 LONG_FILES = ["test_agicall.py", "test_backup.py", "test_backup_rotation.py", "test_clock_and_erasure.py",
               "test_ctl_doctor.py", "test_ctl_fsck.py", "test_ctl_status.py", "test_dated_names.py",
               "test_import_properties.py", "test_metrics.py", "test_restore_dated.py", "test_retention.py",
-              "test_watch.py"]
+              "test_watch.py", "test_backup_history.py"]
 
 # Only long runs include these tests of FILES. They need load, large data, precise timing or the build of a release.
 # Each entry is a prefix of FILE::CLASS::TEST.
@@ -77,10 +86,11 @@ LONG_TESTS = [
     "test_tallyctl.py::Tallyctl::test_the_log_of_a_node_under_load",
 ]
 
-# Minutes, the outbound recipes and FreePBX's rules
+# Minutes, the guard, the outbound rules and their recipes
 ASTERISK_TESTS = [
     "test_minutes.py", "test_minutes_ledger.py", "test_freepbx_rules.py", "test_outbound_recipes.py",
-    "test_unwanted_calls.py",
+    "test_unwanted_calls.py", "test_minutes_guard.py", "test_minutes_totals.py", "test_outbound_rules.py",
+    "test_phone_page.py", "test_prepaid_routes.py", "test_rules_with_limits.py", "test_shared_caps.py",
     "test_recipes.py::Recipes::test_full_trunk_or_customer_limit_blocks_dialling_until_a_call_ends",
     "test_recipes.py::Recipes::test_monthly_quota_of_the_quotas_page_blocks_only_the_phone_that_used_it_up",
     "test_recipes.py::Recipes::test_sim_card_is_used_until_its_minutes_run_out_and_partial_minutes_round_up",
@@ -96,6 +106,13 @@ OLD_INCLUDES_TESTS = [
     "test_minutes.py::Credit::test_lists_and_status_show_the_maximum_and_the_denied_calls",
     "test_minutes.py::Outages::test_no_bye_waits_for_a_frozen_node_and_retries_count_once",
 ]
+OLD_INCLUDES_LONG_TESTS = ["test_minutes_ledger.py", "test_freepbx_rules.py::Charging"]
+# The include files of 0.6.0 also have a guard, and rules for plain Asterisk.
+GUARD_AND_RULES_TESTS = [
+    "test_minutes_guard.py::Requests::test_a_top_up_extends_a_call_up_to_its_longest_duration",
+    "test_outbound_rules.py::OnAsterisk::test_endpoint_is_named_in_settings_and_the_route_learns_the_cause",
+    "test_outbound_rules.py::OnAsterisk::test_lock_of_the_caller_ends_a_call_without_minutes_that_a_colleague_pays_for",
+]
 
 
 class Suite(NamedTuple):
@@ -105,6 +122,7 @@ class Suite(NamedTuple):
     inputs: list[str]  # What users have copied from the release. The tests get these paths as they were released.
     markers: str = "not (long or alone)"
     verbatim: bool = False  # No test is amended, or left out because today's suite has it.
+    release: str = LAST_RELEASE
 
 
 SUITES = {
@@ -112,6 +130,8 @@ SUITES = {
     "servers": Suite("servers", FILES, LONG_FILES, ["deploy/docs/dialplan.md"],
                      markers="not (long or alone or slow or faults or breakage)"),
     "asterisk": Suite("asterisk", ASTERISK_TESTS, [], ["deploy/docs"]),
-    "old-includes": Suite("asterisk", OLD_INCLUDES_TESTS, ["test_minutes_ledger.py", "test_freepbx_rules.py::Charging"],
+    "old-includes": Suite("asterisk", OLD_INCLUDES_TESTS + GUARD_AND_RULES_TESTS, OLD_INCLUDES_LONG_TESTS,
                           ["deploy/docs", "deploy/asterisk"], verbatim=True),
+    "includes-0.5.0": Suite("asterisk", OLD_INCLUDES_TESTS, OLD_INCLUDES_LONG_TESTS,
+                            ["deploy/docs", "deploy/asterisk"], verbatim=True, release="d5495a8"),
 }
