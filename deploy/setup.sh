@@ -5,6 +5,7 @@
 #
 #   sh deploy/setup.sh            what building and running needs
 #   sh deploy/setup.sh --quick    also what `sh tests/run.sh` needs
+#   sh deploy/setup.sh --ci       as --quick, with the compiler cache that .ci/run uses
 #   sh deploy/setup.sh --tests    also what `sh tests/run.sh --all` needs. Servers such as etcd and nginx are unpacked
 #                                 in build/PACKAGE, because installing them would add users and enable services
 #   sh deploy/setup.sh --long     also what `sh tests/run.sh --long` needs
@@ -32,9 +33,17 @@ quick_packages="libcriterion-dev libnanomsg-dev python3 python3-pytest python3-p
 # The libraries of the packages that are only unpacked.
 redis_libraries="libatomic1 libjemalloc2 liblzf1"
 php_libraries="libargon2-1 libedit2 libxml2 tzdata"
-apache_libraries="libapr1 libaprutil1"
-sipp_libraries="libgsl27 libpcap0.8 libsctp1"
-haproxy_libraries="liblua5.3-0 libopentracing-c-wrapper0"
+if grep -qsx VERSION_CODENAME=bookworm /etc/os-release; then
+    php=php8.2-cli
+    apache_libraries="libapr1 libaprutil1"
+    sipp_libraries="libgsl27 libpcap0.8 libsctp1"
+    haproxy_libraries="liblua5.3-0 libopentracing-c-wrapper0"
+else # Debian 13
+    php=php8.4-cli
+    apache_libraries="libapr1t64 libaprutil1t64"
+    sipp_libraries="libgsl28 libpcap0.8t64 libsctp1 libwolfssl42t64"
+    haproxy_libraries="liblua5.4-0 libopentracing-c-wrapper0t64"
+fi
 # Tests of upgrades build earlier releases, which need libraries that this one does not.
 release_libraries="libinih-dev"
 # Line by line: sanitizers and fuzzers; linters; clients and tools that tests drive; network namespaces and file systems;
@@ -46,11 +55,11 @@ test_packages="$quick_packages git $release_libraries $redis_libraries $php_libr
     clang-format clang-tidy shellcheck python3-flake8 eslint
     python3-hypothesis python3-phonenumbers python3-openpyxl tmux nng-utils etcd-client openssl curl libjson-validator-perl
     iproute2 nftables procps btrfs-progs
-    dbus-x11 chromium chromium-driver
+    dbus-x11 chromium-headless-shell chromium-driver
     mmdebstrap debian-archive-keyring libsystemd-shared
     $package_packages lintian"
 # These are unpacked instead of installed. tests/support/harness.py puts them on PATH.
-test_servers="apache2-bin etcd-server nginx prometheus redis-tools php8.2-cli systemd-container sip-tester haproxy"
+test_servers="apache2-bin etcd-server nginx prometheus redis-tools $php systemd-container sip-tester haproxy"
 
 # Containers with their network and DNS, a machine of another architecture, and the portable RPM.
 long_packages="podman podman-compose netavark aardvark-dns iptables runc qemu-system-arm cpio rpm rpmlint"
@@ -63,6 +72,7 @@ for option; do
     case $option in
     --tests) packages="$build_packages $test_packages" servers=$test_servers ;;
     --quick) packages="$build_packages $quick_packages" ;;
+    --ci) packages="$build_packages $quick_packages ccache" ;;
     --long) packages="$build_packages $test_packages $long_packages" servers=$test_servers ;;
     --bench) packages="$build_packages $redis_libraries etcd-client python3-matplotlib python3-pytest"
         servers="etcd-server redis-tools" ;;
@@ -129,7 +139,22 @@ if ! command -v dpkg-query >/dev/null || ! command -v apt-get >/dev/null; then o
 folder=${TALLY_BUILD:-$(cd "$(dirname "$0")/.." && pwd)/build}
 log=$folder/setup.log
 
-# unpack PACKAGE: into $folder/PACKAGE. apt-get checks where the package comes from, as if it installed it.
+# directory_of PACKAGE: prints where the package is unpacked.
+directory_of() { if [ "$1" = "$php" ]; then echo "$folder/php-cli"; else echo "$folder/$1"; fi; }
+
+# report_unknown PACKAGE...: names those that apt's lists lack. Fails if there are none, or if there are no lists.
+report_unknown() {
+    [ -n "$(apt-cache madison libc6 2>/dev/null)" ] || return 1
+    unknown=
+    for name; do
+        [ -n "$(apt-cache madison "$name" 2>/dev/null)" ] || unknown="$unknown $name"
+    done
+    [ -n "$unknown" ] || return 1
+    say "this system's package lists do not have:$unknown"
+    say "The names are those of Debian 12 and 13. Check the sources in /etc/apt, or use one of those releases."
+}
+
+# unpack PACKAGE: into its directory. apt-get checks where the package comes from, as if it installed it.
 unpack() {
     rm -rf "$folder/$1.new"
     mkdir -p "$folder/$1.new"
@@ -137,8 +162,8 @@ unpack() {
         </dev/null >>"$log" 2>&1 || return
     # The package's installer would create this link.
     case $1 in php*-cli) ln -s "${1%-cli}" "$folder/$1.new/usr/bin/php" ;; esac
-    rm -rf "${folder:?}/$1"
-    mv "$folder/$1.new" "$folder/$1"
+    rm -rf "$(directory_of "$1")"
+    mv "$folder/$1.new" "$(directory_of "$1")"
 }
 # update_lists: apt-get's lists of packages may be missing or old.
 update_lists() {
@@ -150,6 +175,7 @@ fetch() {
     mkdir -p "$folder"
     : >"$log"
     unpack "$1" || { update_lists && unpack "$1"; } && return
+    ! report_unknown "$1" || return 1
     grep '^E:' "$log" | tail -n 2 >&2
     say "apt-get could not fetch $1. Is the network up? Its lists of packages may be old: as root, run"
     say "    apt-get update"
@@ -174,7 +200,7 @@ missing() {
 wanted=$(missing)
 absent=
 for package in $servers; do
-    [ -d "$folder/$package/usr" ] || absent="$absent$package "
+    [ -d "$(directory_of "$package")/usr" ] || absent="$absent$package "
 done
 [ -n "$wanted$absent" ] || exit 0
 if [ "$check" = yes ]; then
@@ -220,6 +246,7 @@ say "installing $wanted"
 if ! apt install --no-install-recommends $wanted; then
     apt update || :
     if ! apt install --no-install-recommends $wanted; then
+        ! report_unknown $wanted || exit 1
         tail -n 15 "$log" >&2
         say "apt-get could not install: $wanted"
         say "Is the network up, and does /etc/apt name a mirror that is reached? All of it: $log"

@@ -60,6 +60,18 @@ lint_in_root() {
         in_root "$root" lintian --allow-root --fail-on error /srv/tally.deb
 }
 
+# set_up_tests_on RELEASE: runs setup.sh --tests on a bare system, where the unpacked servers must then find their libraries.
+set_up_tests_on() {
+    root=$TALLY_BUILD/roots/$1-setup
+    # shellcheck disable=SC2016
+    make_root "$1" "$root" --variant=minbase && install -D deploy/setup.sh "$root/srv/deploy/setup.sh" &&
+        in_root "$root" sh -ec 'sh /srv/deploy/setup.sh --tests
+            for name in apache2 etcd haproxy nginx php prometheus redis-cli sipp systemd-nspawn; do
+                ldd /srv/build/*/usr/*bin/$name >/srv/libraries
+                ! grep "not found" /srv/libraries || exit 1
+            done' && rm -rf --one-file-system "$root"
+}
+
 # have_root RELEASE NAME: creates the chroot in which package.sh builds.
 have_root() { step "package-$2-root" keep_root "$1" "$TALLY_BUILD/roots/$2" --variant=buildd; }
 
@@ -183,6 +195,7 @@ test_packages() {
     test_upgrade_from released previous.selection LAST_RELEASE
     test_upgrade_from released-0.2.0 support.releases WITH_LATE_FAIL
     test_release trixie
+    step setup-trixie set_up_tests_on trixie || :
     test_portable
     test_container
     test_arm64

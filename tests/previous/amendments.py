@@ -19,10 +19,11 @@ def find_definition(source: str, names: list[str]) -> ast.AST | None:
 
 def replace_once(source: str, names: list[str], old: str, new: str) -> str:
     """Replaces `old` within the named definition. Raises ValueError unless it occurs there exactly once."""
-    scope, lines = find_definition(source, names), source.split("\n")
-    if scope is None:
-        raise ValueError("the release has no such class or function")
-    span = slice(scope.lineno - 1, scope.end_lineno) if names else slice(None)
+    span, lines = slice(None), source.split("\n")
+    if names:
+        if (scope := find_definition(source, names)) is None:
+            raise ValueError("the release has no such class or function")
+        span = slice(scope.lineno - 1, scope.end_lineno)
     text = "\n".join(lines[span])
     if text.count(old) != 1:
         raise ValueError(f"expected {old!r} once, but found it {text.count(old)} times")
@@ -40,7 +41,8 @@ def apply_entry(entry: dict[str, str], tests: Path) -> str:
     if len(paths) != 1:
         raise ValueError(f"the release has {len(paths)} files of that name")
     source = replace_once(paths[0].read_text(encoding="utf-8"), names, entry["old"], entry["new"])
-    ast.parse(source, file)
+    if file.endswith(".py"):
+        ast.parse(source, file)
     paths[0].write_text(source, encoding="utf-8")
     return reasons[0]
 

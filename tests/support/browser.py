@@ -12,7 +12,7 @@ from typing import Any
 
 from support.harness import die_with_parent, eventually, free_port, seconds
 
-PROGRAMS = ("chromium", "chromedriver")
+PROGRAMS = ("chromium-headless-shell", "chromedriver")
 # Command prefix that creates a PID namespace, so that all browser processes die with the first, however it exits.
 UNSHARE = ("unshare", *(() if os.geteuid() == 0 else ("--map-root-user",)), "--pid", "--fork", "--kill-child",
            "--mount-proc")
@@ -67,7 +67,7 @@ def lacking() -> str:
     """Return the reason why the browser cannot run on this machine, or "" if it can."""
     missing = [name for name in PROGRAMS if not shutil.which(name)]
     if missing:
-        return f"{' and '.join(missing)} not here (Debian's packages chromium and chromium-driver)"
+        return f"{' and '.join(missing)} not here (Debian's packages chromium-headless-shell and chromium-driver)"
     result = subprocess.run([*UNSHARE, "true"], capture_output=True, text=True, check=False)
     return f"a browser's processes cannot be kept apart: {result.stderr.strip()}" if result.returncode != 0 else ""
 
@@ -109,11 +109,9 @@ class Browser:
                 "--no-proxy-server", "--disable-background-networking", "--disable-component-update",
                 "--disable-sync", "--no-first-run",  # The next option blocks every host but 127.0.0.1.
                 "--host-resolver-rules=MAP * ~NOTFOUND, EXCLUDE 127.0.0.1", "--lang=en-US",
-                # Parts of the toolbar are web pages, which take CPU time although nobody sees them.
-                "--disable-features=InitialWebUI,WebUIReloadButton,WebUIOmniboxPopup,WebUIOmniboxAimPopup,"
-                "PreloadTopChromeWebUI",
                 f"--user-data-dir={self.folder.name}/profile"]
-        capabilities = {"browserName": "chrome", "goog:chromeOptions": {"args": args},
+        capabilities = {"browserName": "chrome-headless-shell",
+                        "goog:chromeOptions": {"args": args, "binary": shutil.which(PROGRAMS[0])},
                         "goog:loggingPrefs": {"browser": "ALL"}}
         response = self.send_command("POST", "/session", {"capabilities": {"alwaysMatch": capabilities}})
         return response["sessionId"]

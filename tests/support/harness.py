@@ -42,7 +42,7 @@ LONG = os.environ.get("TALLY_LONG") == "1"
 SLOW = float(os.environ.get("TALLY_SLOW", "1"))
 
 # The servers that deploy/setup.sh unpacks take precedence over installed ones.
-UNPACKED = ("etcd-server/usr/bin", "nginx/usr/sbin", "prometheus/usr/bin", "redis-tools/usr/bin", "php8.2-cli/usr/bin",
+UNPACKED = ("etcd-server/usr/bin", "nginx/usr/sbin", "prometheus/usr/bin", "redis-tools/usr/bin", "php-cli/usr/bin",
             "systemd-container/usr/bin", "sip-tester/usr/bin", "apache2-bin/usr/sbin", "haproxy/usr/sbin")
 os.environ["PATH"] = os.pathsep.join([*(os.path.join(BUILD, path) for path in UNPACKED), os.environ["PATH"]])
 

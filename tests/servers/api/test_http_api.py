@@ -248,6 +248,9 @@ class Routes(ApiTest):
                         if "does not take" not in self.ask(400, method, path, {option: []}, key="1").json["detail"]}
             self.assertEqual(accepted, set(schemas[schema]["properties"]))
 
+    def test_the_description_is_valid(self):
+        self.assertEqual(validate([]), [])
+
     def test_the_validator_finds_violations(self):
         headers = http.client.HTTPMessage()
         headers["Content-Type"] = "application/json"
@@ -257,6 +260,7 @@ class Routes(ApiTest):
             json.dump(broken, file)
         found = validate([("GET", "/v1/counters/n", Response(200, headers, '{"name": "n", "total": "1"}')),
                           ("GET", "/v1/counters/n", Response(418, headers, "{}"))], file.name)
+        found = validate([], file.name) + found
         self.assertRegex("\n".join(found), "(?s)description: .*title.*200: /body/total.*418: undocumented")
 
 

@@ -8,9 +8,11 @@ use JSON::Validator::Schema::OpenAPIv3;
 use Mojo::JSON qw(decode_json);
 
 my $schema = JSON::Validator::Schema::OpenAPIv3->new($ARGV[0]);
-print "description: $_\n" for @{$schema->errors};
+my @responses = @{decode_json(do { local $/; <STDIN> })};
+# Checking the description takes most of the time, so that is done only if there are no responses.
+print "description: $_\n" for @responses ? () : @{$schema->errors};
 $schema->coerce({});
-for my $response (@{decode_json(do { local $/; <STDIN> })}) {
+for my $response (@responses) {
     my @operation = @$response{qw(method path code)};
     my $body = sub { +{exists => 1, value => $response->{body}, content_type => $response->{type}} };
 
