@@ -5,6 +5,7 @@
 
 FOLDER is a build directory with compile_commands.json. Only files added since OLD are checked, and in them only new
 lines: code that merely moved from an older file is exempt.
+If TALLY_LINT_SINCE names a commit, only files that have changed since then are checked, or whose own header has.
 Exit code: 0 no findings, 1 findings (one per line), 2 git cannot determine which code is new."""
 
 import functools
@@ -30,6 +31,8 @@ GCC_OPTIONS = "--extra-arg=-Wno-unknown-warning-option"
 # after tests/component/add.sh has added it to the table of components.
 MORE = {"tests/component/example_component.c": ["--extra-arg=-DCOMPONENT_NAMES=COMPONENT_END"]}
 KINDS = (".c", ".h", ".sh", ".py", ".js")
+# A change to one of these can cause findings in any file.
+SETTINGS = {".clang-tidy", "tests/eslint.json"}
 FINDING = re.compile(r"(?P<file>[^:\s][^:]*):(?P<line>\d+):")
 
 
@@ -49,6 +52,12 @@ def new_files() -> list[str]:
     rows = [line.split("\t") for line in since]
     names = sorted({*added, *untracked(), *(row[-1] for row in rows if row[0] == "A" or row[1] in added)})
     return [name for name in names if name and os.path.isfile(os.path.join(ROOT, name)) and kind_of(name) in KINDS]
+
+
+def changed_since(commit: str, names: list[str]) -> list[str]:
+    """Returns the files that differ from the commit, or whose own header does."""
+    changed = {*git("diff", "--name-only", "--no-renames", commit, "--").splitlines(), *untracked()}
+    return [name for name in names if changed & {name, re.sub(r"\.c$", ".h", name), *SETTINGS}]
 
 
 def new_lines(name: str) -> set[int]:
@@ -156,6 +165,8 @@ def main() -> int:
         write_compile_commands(sys.argv[1], database)
         try:
             names = new_files()
+            if since := os.environ.get("TALLY_LINT_SINCE"):
+                names = changed_since(since, names)
             found = placed(findings(names, database, pool))
             # Run git blame only on files with findings: on all files it takes almost as long as the linters.
             named = sorted({name for name, _, _ in found} & set(names))

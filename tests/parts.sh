@@ -4,7 +4,8 @@
 #   sh tests/parts.sh NAME...
 #
 # NAME is a part, "prerequisites", or the tier "quick" or "rest". tests/run.sh calls this from the repository root and sets
-# TALLY_BUILD, TALLY_RESULTS and TALLY_LONG. Test failures are recorded in TALLY_RESULTS and do not affect the exit status.
+# TALLY_BUILD, TALLY_RESULTS, TALLY_LONG and TALLY_TIER. Test failures are recorded in TALLY_RESULTS and do not affect the
+# exit status.
 set -eu
 # shellcheck source=deploy/build_dir.sh
 . deploy/build_dir.sh
@@ -27,6 +28,9 @@ huge_pages=glibc.malloc.hugetlb=1
 # Yes if the quick tier has run: its builds and tests are not repeated. Background parts inherit this.
 export TALLY_AFTER_QUICK="${TALLY_AFTER_QUICK:-no}"
 
+in_tier() { [ "${TALLY_TIER:-all}" = "$1" ]; }
+last_release() { (cd tests && /usr/bin/python3 -c 'from previous.selection import LAST_RELEASE; print(LAST_RELEASE)'); }
+
 # step NAME COMMAND...: runs a command and copies its output to NAME.log. If it fails, NAME.failed is created.
 # NAME.time gets the start and the end in seconds since 1970, and then the output of `times`.
 step() {
@@ -48,7 +52,10 @@ once() { if [ -e "$TALLY_RESULTS/$1.log" ]; then [ ! -e "$TALLY_RESULTS/$1.faile
 build_dir() { if [ "$1" = release ]; then echo "$TALLY_BUILD"; else echo "$TALLY_BUILD/$1"; fi; }
 configure() {
     [ "$1" != release ] || adopt_build_dir "$TALLY_BUILD"
-    cmake --preset "$1" -B "$(build_dir "$1")" -DTALLY_TESTS=ON --log-level=WARNING >/dev/null
+    # The quick tier never adds -Werror. That would recompile what deploy/run.sh has built, and fail with newer compilers.
+    werror=ON
+    ! in_tier quick || werror=$(grep -s '^TALLY_WERROR:' "$TALLY_BUILD/CMakeCache.txt" | cut -d = -f 2)
+    cmake --preset "$1" -B "$(build_dir "$1")" -DTALLY_TESTS=ON -DTALLY_WERROR="${werror:-OFF}" --log-level=WARNING >/dev/null
 }
 
 # compile PRESET [TARGET...]: prints every 100th progress line, and all diagnostics.
@@ -75,6 +82,7 @@ build() {
 configured() { [ -e "$TALLY_RESULTS/build-release.log" ] || step configure configure release; }
 
 build_component() {
+    ! in_tier ci || return 0
     flock 9
     once build-component env GLIBC_TUNABLES=$huge_pages sh tests/component/add.sh "$TALLY_BUILD/component" || :
 } 9>"$TALLY_BUILD/component.lock"
@@ -109,6 +117,7 @@ pytest_step() {
 run_pytest() {
     run_name=$1 run_jobs=$2 markers="($3)"
     shift 3
+    ! in_tier ci || set -- -p tests.ci_share "$@"
     [ "$TALLY_LONG" = 1 ] || markers="$markers and not long"
     [ "$TALLY_AFTER_QUICK" = no ] || [ -n "$wrapper" ] || markers="$markers and not quick"
     [ "$phase" = alone ] || pytest_step "$run_name" -n "$run_jobs" -m "$markers and not alone" "$@"
@@ -128,13 +137,18 @@ part_format() { # clang-format, and the syntax of shell scripts
 part_build() { # gcc and sanitized clang builds without warnings, a debug build with an added component, and the layering check
     build_component
     build asan || :
-    build tsan tallyd tallyctl agicall || :
+    in_tier ci || build tsan tallyd tallyctl agicall || :
     build release || return 0
     [ "$TALLY_AFTER_QUICK" = yes ] || run_ctest layers release -L '^layers$'
 }
 
 part_lint() { # clang-tidy, shellcheck, flake8 and ESLint on new code
-    ! configured || (export GLIBC_TUNABLES=$huge_pages && run_ctest lint release -L '^lint$')
+    configured || return 0
+    (
+        TALLY_LINT_SINCE=$(! in_tier ci || last_release)
+        export GLIBC_TUNABLES=$huge_pages TALLY_LINT_SINCE
+        run_ctest lint release -L '^lint$'
+    )
 }
 
 part_unit() { # unit tests with ASan and UBSan, the slowest ones without; with --long, all on both builds
@@ -180,7 +194,7 @@ part_dialplans() { # the last release's Asterisk tests of outbound calls, with t
 }
 
 part_sanitized() { # real servers with ASan and UBSan, and their threads with TSan; with --long, all with both
-    for preset in asan tsan; do
+    for preset in asan $(in_tier ci || echo tsan); do
         build "$preset" tallyd tallyctl agicall || continue
         if [ "$TALLY_LONG" = 1 ]; then
             selected='sanitized or threads'
@@ -279,7 +293,7 @@ tier_rest() {
     background 0 dialplans
     part_monitoring
     server_tests faults "$few_jobs" 'faults or breakage'
-    part_bench
+    in_tier ci || part_bench
     build_component
     server_tests servers "$many_jobs" '(servers or cluster) and not slow'
     part_previous

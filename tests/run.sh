@@ -5,6 +5,7 @@
 #   sh tests/run.sh --all           the full suite: up to an hour, as root
 #   sh tests/run.sh --long          the full suite with fresh seeds, fuzzing, latency bounds and other platforms: hours
 #   sh tests/run.sh --rest          what --all adds to the quick tier; the summary includes the preceding quick run
+#   sh tests/run.sh --ci            CI's share of --rest
 #   sh tests/run.sh --only PART     one part of the full suite; may be repeated, and combined with --long
 #   sh tests/run.sh --list          list the parts
 #
@@ -26,7 +27,7 @@ cd "$(dirname "$0")/.."
 tier='' only='' install=yes strict=''
 while [ $# -gt 0 ]; do
     case $1 in
-    --quick | --all | --long | --rest)
+    --quick | --all | --long | --rest | --ci)
         [ -z "$tier" ] || die "--$tier and $1 cannot be combined"
         tier=${1#--}
         ;;
@@ -47,16 +48,17 @@ done
 case $tier${only:+ only} in
 '') tier=quick ;;
 ' only') tier=all ;;
-'quick only' | 'rest only') die "--$tier and --only cannot be combined" ;;
+'quick only' | 'rest only' | 'ci only') die "--$tier and --only cannot be combined" ;;
 esac
 
 TALLY_BUILD=$(realpath -ms "${TALLY_BUILD:-build}")
-TALLY_RESULTS=$TALLY_BUILD/test-results TALLY_LONG=0 packages=--tests
+TALLY_RESULTS=$TALLY_BUILD/test-results TALLY_LONG=0 TALLY_TIER=$tier packages=--tests
 case $tier in
 quick) packages=--quick ;;
+ci) tier=rest ;;
 long) packages=--long TALLY_LONG=1 ;;
 esac
-export TALLY_BUILD TALLY_RESULTS TALLY_LONG
+export TALLY_BUILD TALLY_RESULTS TALLY_LONG TALLY_TIER
 # Without cached bytecode, every pytest worker would compile all tests again.
 unset PYTHONDONTWRITEBYTECODE
 
@@ -89,5 +91,7 @@ Not run: formatting and lint, sanitizers, the fuzz corpus, the slowest unit test
 most server and cluster tests, etcd, browsers, the benchmark, Asterisk, Prometheus and the Debian package.
 To run those too, as root: sh tests/run.sh --all
 END
+elif [ "$TALLY_TIER" = ci ]; then
+    echo 'Not run: the tests under "What CI leaves out" in tests/README.md. To run those too: sh tests/run.sh --all'
 fi
 exec /usr/bin/python3 tests/summary.py $strict "$TALLY_RESULTS"

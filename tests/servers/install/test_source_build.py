@@ -1,5 +1,6 @@
 """Tests what a user who builds from source sees: CMake's configuration, and deploy/setup.sh on other distributions."""
 
+import json
 import os
 import shutil
 import tempfile
@@ -42,6 +43,30 @@ class Configure(Scratch):
         self.assertNotIn("libsodium", done.stderr)
 
 
+class SharedBuild(Scratch):
+    """README's two commands share one build. Here, ninja refuses to compile, so they only configure it."""
+
+    def commands_after(self, tier, *script):
+        build, results = self.folder / "build", tempfile.mkdtemp(dir=self.folder)
+        build.mkdir(exist_ok=True)
+        ninja = self.folder / "ninja"
+        ninja.write_text(f'#!/bin/sh\n[ "$1" != -C ] || [ "$3" = -t ] && exec {shutil.which("ninja")} "$@"\n')
+        ninja.chmod(0o755)
+        run("env", "-C", ROOT, f"PATH={self.folder}:{os.environ['PATH']}", f"TALLY_BUILD={build}", f"TALLY_TIER={tier}",
+            f"TALLY_RESULTS={results}", "TALLY_LONG=0", "sh", *script, check=False, limit=300)
+        return {entry["command"] for entry in json.loads((build / "compile_commands.json").read_text())}
+
+    def test_the_quick_tier_keeps_the_demos_compile_commands_and_only_the_full_suite_adds_werror(self):
+        demo, tests = ("deploy/run.sh", "--no-install", "--port", str(free_port(17))), ("tests/parts.sh", "quick")
+        programs = self.commands_after("", *demo)
+        with_tests = self.commands_after("quick", *tests)
+        self.assertLess(programs, with_tests)
+        self.assertEqual(self.commands_after("", *demo), with_tests)
+        self.assertFalse(any("-Werror" in command for command in with_tests))
+        for tier in "all", "quick":
+            self.assertTrue(all("-Werror" in command for command in self.commands_after(tier, *tests)), tier)
+
+
 class ConfiguredDirectory(Scratch):
     """Runs the scripts of README's commands after a plain `cmake -B build`, on a project that compiles nothing."""
 
@@ -77,6 +102,21 @@ class ConfiguredDirectory(Scratch):
 
     def test_the_tests_run_in_a_directory_for_the_default_compiler(self):
         self.assert_script_creates("tests.ON.kept", "Ninja", "tests/parts.sh", "format")
+
+
+class FailedInstallation(Scratch):
+    def test_the_network_is_suspected_only_if_apt_knows_the_package_or_has_no_lists(self):
+        for option, unknown, cause in (("--quick", "libnng-dev", "do not have: libnng-dev\n"),
+                                       ("--tests", "apache2-bin", "do not have: apache2-bin\n"),
+                                       ("--tests", "nothing", "network"), ("--quick", "*", "network")):
+            for name, script in {"id": "echo 0", "dpkg-query": "exit 1", "apt-get": "exit 100",
+                                 "apt-cache": f"case $2 in {unknown}) ;; *) echo $2; esac"}.items():
+                (self.folder / name).write_text(f"#!/bin/sh\n{script}\n")
+                (self.folder / name).chmod(0o755)
+            done = run("sh", os.path.join(ROOT, "deploy", "setup.sh"), option, check=False,
+                       env={"PATH": f"{self.folder}:/usr/bin:/bin", "TALLY_BUILD": str(self.folder)})
+            self.assertIn(cause, done.stderr)
+            self.assertEqual((done.returncode, "network" in done.stderr), (1, cause == "network"))
 
 
 class OtherDistributions(Scratch):

@@ -1,0 +1,51 @@
+"""A pytest plugin that deselects the tests that CI leaves to the full suite. See "What CI leaves out" in README.md.
+
+Each entry is a prefix of FILE::CLASS::TEST. A test runs unless it is in LEFT_OUT and not in KEPT."""
+
+import pytest
+
+LEFT_OUT = (
+    # Slow tests of clusters and storage
+    "test_backup.py::InACluster", "test_backup.py::Restore::test_killed_at_any_moment", "test_backup.py::UnderLoad",
+    "test_clone.py", "test_ctl_fsck.py::Fsck::test_verify_finds", "test_ctl_fsck.py::Fsck::test_what_it_says_of_each",
+    "test_distant_nodes.py", "test_final_numbers_under_faults.py", "test_join_failures.py", "test_limits_cluster.py",
+    "test_managed_etcd.py", "test_membership_changes.py", "test_network.py", "test_rot.py",
+    # Tests that build a release before 0.5.0
+    "test_downgrade.py::Downgrade::test_the_steps_for_0_2_0",
+    "test_request_warnings.py::InCluster::test_a_counter_is_not_closed_while_an_older_node",
+    "test_result_batch.py::ResultBatch::test_agicall_and_its_last_release",
+    "test_retire.py::Close::test_an_unknown_name_is_also_reported_if_the_node_is_an_older_release",
+    "test_upgrade.py",
+    # These need a build with an added component.
+    "test_example_component.py",
+)
+
+KEPT = (
+    "test_backup.py::InACluster::test_a_node_that_is_restored_says_no_number",
+    "test_backup.py::UnderLoad::test_every_count_answered_before_it_began",
+    "test_clone.py::CloneTest::test_what_both_copies_count_stands",
+    "test_distant_nodes.py::DistantNodes::test_a_distant_node_reconnects",
+    "test_final_numbers_under_faults.py::LateFails",
+    "test_final_numbers_under_faults.py::Storms",
+    "test_join_failures.py::OneOfThree::test_any_dead_machine_can_be_replaced",
+    "test_join_failures.py::QuorumLoss::test_after_a_total_power_failure",
+    "test_limits_cluster.py::Nodes::test_a_dead_node_makes_grants_provisional",
+    "test_limits_cluster.py::Nodes::test_concurrent_callers_on_all_nodes",
+    "test_managed_etcd.py::Voters::test_three_nodes_that_become_two",
+    "test_membership_changes.py::Adding",
+    "test_membership_changes.py::Removal::test_a_removed_node_delivers_its_counts",
+    "test_network.py::Network::test_nodes_that_are_apart_count_on",
+    "test_network.py::Wire",
+    "test_rot.py::Rot::test_a_peer_gets_a_checkpoint",
+    "test_upgrade.py::MidCall::test_a_rolling_upgrade_from_",
+)
+
+
+def runs_in_ci(test: str) -> bool:
+    return test.startswith(KEPT) or not test.startswith(LEFT_OUT)
+
+
+def pytest_collection_modifyitems(config: pytest.Config, items: list[pytest.Item]) -> None:
+    runs = {item: runs_in_ci(f"{item.path.name}::{item.parent.name}::{item.name}") for item in items}
+    config.hook.pytest_deselected(items=[item for item in items if not runs[item]])
+    items[:] = [item for item in items if runs[item]]
