@@ -1,17 +1,23 @@
 #include "server/call/time_left.h"
 
+#include <stdio.h>
+
 #include "common/request/phone_lock.h"
+#include "common/request/warning.h"
 #include "common/rules/lease_msg.h"
+#include "common/rules/warning_tone.h"
+#include "server/call/last_error_text.h"
 #include "server/call/time_left_args.h"
 
-/* The request reads all locks, and then all meters. */
+/* The request reads all locks, then all meters, and then the setting of the tone. */
 struct time_left {
     struct time_left_args args;
     size_t phones_read, meters_read;
     struct msg_request lock_request;
     char query[LEASE_QUERY_SIZE];
     struct cutoff cutoff;
-    bool locked, undecided;
+    struct warning_tone tone;
+    bool locked, undecided, setting_read;
 };
 
 static bool parse(struct call *call, void *state, const struct agi_env *env)
@@ -22,6 +28,7 @@ static bool parse(struct call *call, void *state, const struct agi_env *env)
         return false;
     t->cutoff = cutoff_unlimited(t->args.elapsed_ms);
     cutoff_apply_duration(&t->cutoff, t->args.longest_ms);
+    t->tone.warned_ms = t->args.warned_ms;
     return true;
 }
 
@@ -59,12 +66,27 @@ static const struct msg_request *next_request(const struct call *call,
     return t->meters_read < t->args.meter_count ? meter_request(call, t, unix_s) : NULL;
 }
 
+static void schedule_tone(struct call *call, struct time_left *t)
+{
+    char payer[UINT8_MAX + 1];
+
+    if (warning_tone_schedule(&t->tone, &t->cutoff, t->args.elapsed_ms)) {
+        snprintf(payer, sizeof payer, "%.*s", (int)t->args.payer.len, t->args.payer.at);
+        internal_request_set(call, "TALLY_TONE_FOR", payer);
+    }
+    internal_request_set_number(call, "TALLY_WARNED", t->tone.warned_ms);
+}
+
 static struct internal_action next(struct call *call, void *state, int64_t unix_s)
 {
     struct time_left *t = state;
     const struct msg_request *request = next_request(call, t, unix_s);
 
     if (request == NULL && !t->undecided) {
+        if (t->args.payer.len > 0 && !t->locked && !t->setting_read)
+            return (struct internal_action){.expression = "${" WARNING_TONE_SETTING "}"};
+        if (t->tone.lead_ms > 0)
+            schedule_tone(call, t);
         internal_request_set_number(call, "TALLY_END",
                                     t->locked ? 0 : cutoff_deadline_ms(&t->cutoff));
         internal_request_set_number(call, "TALLY_NEXT", t->cutoff.next_ms);
@@ -101,9 +123,23 @@ static void on_response(struct call *call, void *state,
     }
 }
 
+static void on_value(struct call *call, void *state, const struct agi_text *value)
+{
+    struct time_left *t = state;
+
+    (void)call;
+    t->setting_read = true;
+    if (!warning_tone_parse(value->at, value->len, &t->tone.lead_ms))
+        warning_report(
+            WARNING_IGNORED, WARNING_TONE_SETTING, sizeof WARNING_TONE_SETTING - 1,
+            "no tone is played: expected " WARNING_TONE_EXPECTED ", not '%.*s'",
+            CALL_ERROR_QUOTE(value));
+}
+
 const struct internal_request_type time_left_request = {.script = {.name = "@left"},
                                                         .state_size =
                                                             sizeof(struct time_left),
                                                         .parse = parse,
                                                         .next = next,
+                                                        .on_value = on_value,
                                                         .on_response = on_response};

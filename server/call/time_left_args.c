@@ -88,6 +88,18 @@ static bool parse_elapsed(struct call *call, struct agi_text text,
     return true;
 }
 
+/* An invalid value is ignored, because the cut-off must not depend on the tone. */
+static void parse_tone(const struct section *s, struct time_left_args *args)
+{
+    const struct agi_text payer = option_of(s, "payer"), warned = option_of(s, "warned");
+    uint64_t ms;
+
+    if (payer.len > 0 && key_check(payer.at, payer.len) == NULL)
+        args->payer = payer;
+    if (decimal_parse(warned.at, warned.len, CUTOFF_NEVER_MS, &ms))
+        args->warned_ms = (uint32_t)ms;
+}
+
 static bool parse_call(struct call *call, const struct section *s,
                        struct time_left_args *args)
 {
@@ -100,6 +112,7 @@ static bool parse_call(struct call *call, const struct section *s,
             (argument_equals(&name, "elapsed") && !parse_elapsed(call, value, args)))
             return false;
     }
+    parse_tone(s, args);
     return true;
 }
 

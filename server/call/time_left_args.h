@@ -5,6 +5,8 @@
  * The arguments at the start and after ":call" describe the call:
  *     lock=PHONE&...     the phones whose locks end it
  *     elapsed=MS         the time since its answer
+ *     payer=PHONE        the phone that hears the warning tone; without it, there is none
+ *     warned=MS          TALLY_WARNED of the previous response
  * Each ":meter" is followed by a quota (meter_quota.h) and by:
  *     unit=SECONDS       1 or 60
  *     id=TEXT            the id of the count that the call will send at its end
@@ -28,8 +30,9 @@ struct time_left_meter {
 
 /* The texts point into the arguments. */
 struct time_left_args {
-    uint32_t elapsed_ms;
-    uint64_t longest_ms; /* the shortest of all fixed durations */
+    uint32_t elapsed_ms, warned_ms;
+    struct agi_text payer; /* empty, or a valid key */
+    uint64_t longest_ms;   /* the shortest of all fixed durations */
     size_t phone_count, meter_count;
     struct msg_text phones[TIME_LEFT_PHONES_MAX];
     struct time_left_meter meters[TIME_LEFT_METERS_MAX];

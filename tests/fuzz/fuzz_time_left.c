@@ -1,12 +1,14 @@
 /* tests/fuzz/fuzz_time_left.c: Fuzzes the arguments of @left and of a meter's get, and the results
  * that the state process returns for them. The input is the arguments, separated by commas.
- * Every request must be valid, and every call must end after a bounded number of steps. */
+ * Every request must be valid, and every call must end after a bounded number of steps.
+ * The input is also parsed as the setting of the warning tone. */
 #include <assert.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
 #include "common/rules/lease_msg.h"
+#include "common/rules/warning_tone.h"
 #include "server/call/time_left_args.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
@@ -52,7 +54,7 @@ static void run(const struct script_table *table, const char *script, const uint
                 size_t size)
 {
     static const struct call_limits limits = {.greeting_bytes = 8192, .node_name = "n"};
-    static const char ok[] = "200 result=1\n";
+    static const char ok[] = "200 result=1 (30)\n"; /* the setting of the tone */
     char *greeting = greeting_for(script, data, size);
     struct call *call = call_new(table, &limits);
     struct reader r = reader_of(data, size);
@@ -75,6 +77,14 @@ static void run(const struct script_table *table, const char *script, const uint
     call_free(call);
 }
 
+static void parse_tone_setting(const uint8_t *data, size_t size)
+{
+    uint32_t lead_ms = 1;
+    const bool valid = warning_tone_parse((const char *)data, size, &lead_ms);
+
+    assert(lead_ms == 0 || (valid && lead_ms >= 3000 && lead_ms <= 600000));
+}
+
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
     static const char text[] = "[node]\nstate = x\n";
@@ -88,5 +98,6 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
         abort();
     run(table, "@left", data, size);
     run(table, "get", data, size);
+    parse_tone_setting(data, size);
     return 0;
 }
