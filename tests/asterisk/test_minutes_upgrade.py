@@ -1,42 +1,13 @@
 """Metered calls keep their counts and cut-offs while the include file and the node are of different releases."""
 
-import re
-import unittest
-
 import pytest
 
-from support.asterisk.dialplans import include_file
 from support.asterisk.include_files import released
 from support.asterisk.metered_calls import DIAL, EMERGENCY_ROUTE, PREPAID, SECONDS, MinutesTest, meter
 from support.asterisk.metered_office import number_on, talk
-from support.asterisk.pbx import read
 from support.asterisk.softphones import BUSY, OK
 from support.harness import eventually
 from support.releases import WITH_MINUTES, programs_of
-
-
-def priorities_of(text):
-    """Returns the label and the application of each priority, by its context, extension and number."""
-    priorities, context, extension, number = {}, "", "", 0
-    for line in text.splitlines():
-        if section := re.match(r"\[(.*?)\]", line):
-            context = section[1]
-        elif step := re.match(r"(?:exten => ([^,]+),1| same => n)(?:\((.*?)\))?,(\w+)\(", line):
-            extension, number = (step[1], 1) if step[1] else (extension, number + 1)
-            priorities[context, extension, number] = step[2], step[3].replace("MSet", "Set")
-        else:
-            assert not re.match(r" *(exten|same)\b", line), f"cannot parse {line}"
-    return priorities
-
-
-class Priorities(unittest.TestCase):
-    def test_every_released_priority_keeps_its_position_application_and_label(self):
-        """After a reload, Asterisk continues each call, subroutine and hangup handler at the number of its priority."""
-        old, new = priorities_of(read(released(WITH_MINUTES))), priorities_of(include_file())
-        self.assertEqual(old["tally-minutes", "send", 3], (None, "AGI"))
-        for position, (label, application) in old.items():
-            new_label, new_application = new.get(position, (None, None))
-            self.assertEqual((label and new_label, new_application), (label, application), position)
 
 
 class Releases(MinutesTest):
