@@ -1,5 +1,5 @@
 /* tests/fuzz/fuzz_doctor.c: Fuzzes the parsers with which `tallyctl doctor` reads
- * /proc/net/tcp, dialplan files and the output of Asterisk's console. The URL that it reports
+ * /proc/net/tcp, Asterisk's configuration files and the output of its console. What it reports
  * must be printable ASCII, because a line with invalid UTF-8 would be missing from its JSON. */
 #include <assert.h>
 #include <netinet/in.h>
@@ -7,8 +7,10 @@
 #include <string.h>
 
 #include "common/base/tcp_listener.h"
+#include "replica/ctl/cmd/doctor/emergency.h"
 #include "replica/ctl/cmd/doctor/freepbx.h"
 #include "replica/ctl/cmd/doctor/hidden_hook.h"
+#include "replica/ctl/cmd/doctor/modules.h"
 #include "replica/ctl/cmd/doctor/open_files.h"
 #include "replica/ctl/cmd/doctor/outbound_rules.h"
 
@@ -58,7 +60,7 @@ static void check_rules(const char *globals, const struct doctor_trunks *trunks)
 
 static void check_console(const char *text)
 {
-    const struct doctor_dialplan p = doctor_parse_console(text, text, text);
+    const struct doctor_dialplan p = doctor_parse_console(text, text);
     struct doctor_trunks trunks;
 
     dialplan = text;
@@ -70,7 +72,63 @@ static void check_console(const char *text)
     assert(p.has_url ? strstr(text, "TALLY=") != NULL : p.url[0] == '\0');
     for (const char *at = p.url; *at != '\0'; at++)
         assert(*at >= ' ' && *at <= '~');
-    assert(p.missing[0] == '\0' || strcmp(strrchr(p.missing, '.'), ".so") == 0);
+}
+
+static void check_modules(const char *listing)
+{
+    const struct features used = features_find(listing, "", true);
+    struct doctor d = {.lines = json_array()};
+    struct modules m = {.doctor = &d, .listing = listing};
+
+    modules_warn_of_others(&m, &used);
+    assert(!d.ill);
+    modules_check_agi(&m);
+    (void)modules_check_watcher(&m);
+    modules_check_subroutines(&m, show_context);
+    modules_check_rules(&m, &used);
+    assert(strlen(m.reported.text) < sizeof m.reported.text - 1);
+    json_decref(d.lines);
+}
+
+static void check_setting(void *owner, const struct config_setting *setting)
+{
+    struct features used = {0};
+
+    assert(strchr(setting->value, '\n') == NULL && !slice_has_any(setting->name, "="));
+    for (const char *at = setting->section; *at != '\0'; at++)
+        assert(*at >= ' ' && *at <= '~');
+    features_add_step(&used, setting);
+    emergency_search_setting(owner, setting);
+}
+
+static char *show_endpoint(const char *name)
+{
+    assert(name[strcspn(name, " \n")] == '\0');
+    return strdup(dialplan);
+}
+
+/* The paths in the input are parsed, but never opened. */
+static void check_configuration(char *text)
+{
+    struct doctor d = {.lines = json_array()};
+    FILE *file = fmemopen(text, strlen(text) + 1, "r");
+    struct config_file listed;
+
+    if (file == NULL)
+        abort();
+    for (const char *rows = text; config_list_next(&rows, &listed);)
+        assert(strchr(listed.path, '\n') == NULL);
+    config_visit_file(file, "pjsip.conf", check_setting,
+                      &(struct emergency_search){.doctor = &d});
+    fclose(file);
+    emergency_check_globals(&d, text);
+    assert(json_array_size(d.lines) == 0 || strchr(text, '=') != NULL);
+    emergency_check_endpoints(&d, text, show_endpoint);
+    emergency_check_overload(&d, text, false);
+    emergency_check_routes(&d, text);
+    emergency_check_freepbx_routes(&d, &(struct dialplan_console){.show = show_context});
+    assert(!d.ill);
+    json_decref(d.lines);
 }
 
 static void check_dialplan_file(const char *text, enum hidden_hook hook,
@@ -98,6 +156,8 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     check_table(text, AF_INET);
     check_table(text, AF_INET6);
     check_console(text);
+    check_modules(text);
+    check_configuration(text);
     check_dialplan_file(text, HIDDEN_TRUNK_HOOK, FREEPBX_TRUNK_HOOK);
     check_dialplan_file(text, HIDDEN_ANSWER_HOOK, "sub-send-obroute-email");
     free(text);

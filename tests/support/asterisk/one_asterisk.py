@@ -14,8 +14,8 @@ RIG = os.path.join(ROOT, "tests", "asterisk", "rig.sh")
 DIRECTORY = os.environ.get("ASTERISK_DIR", "")
 
 
-def doctor_findings(node, folder, chroot, ami_port, check):
-    """Returns the lines of one check of `tallyctl doctor`. A script in `folder` stands in for the installed program
+def run_doctor(node, folder, chroot, ami_port):
+    """Runs `tallyctl --json doctor`. A script in `folder` stands in for the installed program
     asterisk, reaches the rig's Asterisk, and appends each console command to the file asterisk.commands."""
     program = os.path.join(folder, "asterisk")
     with open(program, "w", encoding="utf-8") as file:
@@ -23,8 +23,13 @@ def doctor_findings(node, folder, chroot, ami_port, check):
         file.write(f'#!/bin/sh\necho "$2" >>"$0.commands"\n[ "$2" = "config list" ] || exec {console}\n'
                    f'{console} | sed "s| /srv/| {os.path.abspath(chroot)}/srv/|"\n')
     os.chmod(program, 0o755)
-    done = run(TALLYCTL, "--json", "-c", node.conf, "doctor", check=False,
+    return run(TALLYCTL, "--json", "-c", node.conf, "doctor", check=False,
                env=dict(os.environ, PATH=f"{folder}:{os.environ['PATH']}"))
+
+
+def doctor_findings(node, folder, chroot, ami_port, check):
+    """Returns the lines of one check of `tallyctl doctor`."""
+    done = run_doctor(node, folder, chroot, ami_port)
     return "\n".join(f"{'ok' if line['ok'] else 'FAIL'} {line['what']}"
                      for line in map(json.loads, done.stdout.splitlines()) if line["check"] == check)
 

@@ -9,8 +9,10 @@
 
 #include "common/base/tcp_listener.h"
 #include "common/conf/value.h"
+#include "replica/ctl/cmd/doctor/emergency.h"
 #include "replica/ctl/cmd/doctor/freepbx.h"
 #include "replica/ctl/cmd/doctor/hidden_hook.h"
+#include "replica/ctl/cmd/doctor/modules.h"
 #include "replica/ctl/cmd/doctor/open_files.h"
 #include "replica/ctl/cmd/doctor/outbound_rules.h"
 
@@ -20,24 +22,6 @@
 
 /* Exit codes of sh(1) and timeout(1), whose code after a SIGKILL depends on its version. */
 enum { EXIT_TIMED_OUT = 124, EXIT_NOT_FOUND = 127, EXIT_KILLED = 137 };
-
-static const char *const watcher_modules[] = {
-    "app_dial",          "app_originate", "app_stack",    "chan_rtp",
-    "res_rtp_multicast", "func_cdr",      "func_channel", "func_global",
-    "func_logic",        "func_sysinfo",  "func_timeout", NULL};
-
-/* Further modules for tally-request and tally-outbound. */
-static const char *const subroutine_modules[] = {
-    "app_exec",  "func_callerid", "func_cut", "func_groupcount",
-    "func_rand", "func_strings",  NULL};
-
-/* Further modules for the outbound rules, and for those that count minutes or end calls. */
-static const char *const rule_modules[] = {"app_playback", "app_verbose",  "func_channel",
-                                           "func_logic",   "func_timeout", NULL};
-static const char *const freepbx_rule_modules[] = {"func_db", "func_dialplan", NULL};
-static const char *const meter_modules[] = {"app_originate",     "chan_rtp",
-                                            "res_rtp_multicast", "func_cdr",
-                                            "func_hangupcause",  NULL};
 
 /* Runs a console command. Returns the exit code of asterisk, or -1. If that is 0, *output
  * is its output, which the caller frees; otherwise it is NULL. */
@@ -59,18 +43,6 @@ static char *show_context(const char *context)
     snprintf(command, sizeof command, "dialplan show %s", context);
     run_console(command, &output);
     return output;
-}
-
-/* Returns the rest of the first line that begins with `prefix`, ignoring indentation, or
- * NULL. */
-static const char *after_prefix(const char *text, const char *prefix)
-{
-    for (const char *at = text; at != NULL; at = strchr(at, '\n')) {
-        at += strspn(at, " \n");
-        if (strncmp(at, prefix, strlen(prefix)) == 0)
-            return at + strlen(prefix);
-    }
-    return NULL;
 }
 
 /* ---- the URL ---- */
@@ -190,44 +162,22 @@ static const char include_remedy[] =
     "add the line \"#tryinclude " INCLUDE_FILE "\" to the end of extensions.conf (with "
     "FreePBX, extensions_custom.conf)" THEN_RELOAD;
 
-/* `modules` is the output of "module show", whose rows end with the status and the
- * support level. */
-static bool is_running(const char *modules, const char *name)
+struct doctor_dialplan doctor_parse_console(const char *globals, const char *context)
 {
-    char file[64];
-    const char *row;
-
-    snprintf(file, sizeof file, "%s.so ", name);
-    row = after_prefix(modules, file);
-    return row != NULL && memmem(row, strcspn(row, "\n"), "Not Running", 11) == NULL;
-}
-
-/* Appends " NAME.so" to `missing` for each of `names` that is not running. */
-static void list_missing(const char *modules, const char *const *names, char *missing,
-                         size_t size)
-{
-    for (; *names != NULL; names++)
-        if (!is_running(modules, *names))
-            snprintf(missing + strlen(missing), size - strlen(missing), " %s.so", *names);
-}
-
-struct doctor_dialplan doctor_parse_console(const char *modules, const char *globals,
-                                            const char *context)
-{
-    const char *url = after_prefix(globals, "TALLY=");
+    const char *url = doctor_after_prefix(globals, "TALLY=");
     struct doctor_dialplan p = {
-        .has_agi = is_running(modules, "res_agi"),
         .has_url = url != NULL,
-        .has_context = after_prefix(context, "[ Context '" WATCHER_CONTEXT "'") != NULL,
-        .watcher_enabled = after_prefix(globals, "TALLY_WATCHER=yes\n") != NULL};
+        .has_context =
+            doctor_after_prefix(context, "[ Context '" WATCHER_CONTEXT "'") != NULL,
+        .watcher_enabled = doctor_after_prefix(globals, "TALLY_WATCHER=yes\n") != NULL};
 
     if (p.has_url)
         doctor_copy_line(p.url, sizeof p.url, url);
-    list_missing(modules, watcher_modules, p.missing, sizeof p.missing);
     return p;
 }
 
-static void check_limits(struct doctor *d, const struct doctor_dialplan *p)
+static void check_limits(struct doctor *d, const struct doctor_dialplan *p,
+                         struct modules *modules)
 {
     if (!p->has_context)
         doctor_say(d, "asterisk", include_remedy,
@@ -235,50 +185,8 @@ static void check_limits(struct doctor *d, const struct doctor_dialplan *p)
     else if (!p->watcher_enabled)
         doctor_say(d, "asterisk", NULL,
                    "limit uses GOSUB, because TALLY_WATCHER is not yes");
-    else if (p->missing[0] != '\0')
-        doctor_say(d, "asterisk", "load them, and add them to modules.conf",
-                   "limit may fall back to GOSUB; the watcher needs these modules:%s",
-                   p->missing);
-    else
+    else if (modules_check_watcher(modules))
         doctor_say(d, "asterisk", NULL, "limit uses the watcher");
-}
-
-static void check_subroutines(struct doctor *d, const char *modules)
-{
-    char missing[128] = "", *context;
-
-    list_missing(modules, subroutine_modules, missing, sizeof missing);
-    context = missing[0] != '\0' ? show_context("tally-outbound") : NULL;
-    if (context != NULL && after_prefix(context, "[ Context '") != NULL)
-        doctor_say(d, "asterisk", "load them, and add them to modules.conf",
-                   "tally-request and tally-outbound need these modules:%s", missing);
-    free(context);
-}
-
-static void check_rule_modules(struct doctor *d, const char *modules, const char *globals)
-{
-    const struct outbound_rules set = outbound_rules_set(globals);
-    char missing[256] = "";
-
-    if (set.any)
-        list_missing(modules, rule_modules, missing, sizeof missing);
-    if (set.any &&
-        dialplan_exists(&(struct dialplan_console){.show = show_context}, "tally-trunk"))
-        list_missing(modules, freepbx_rule_modules, missing, sizeof missing);
-    if (set.metered || set.locks)
-        list_missing(modules, meter_modules, missing, sizeof missing);
-    if (missing[0] != '\0')
-        doctor_say(d, "rules", "load them, and add them to modules.conf",
-                   "the outbound rules need these modules:%s", missing);
-}
-
-static void check_hidden_hooks(struct doctor *d)
-{
-    char *configs = NULL;
-
-    if (run_console("config list", &configs) == 0)
-        doctor_hidden_hooks(d, configs, show_context);
-    free(configs);
 }
 
 static void check_rule_phones(struct doctor *d, const char *globals)
@@ -299,14 +207,65 @@ static void check_open_files(struct doctor *d)
     free(settings);
 }
 
-static void check_dialplan(struct doctor *d, const char *modules, const char *globals,
-                           const char *context)
+static char *show_endpoint(const char *name)
 {
-    const struct doctor_dialplan p = doctor_parse_console(modules, globals, context);
+    char command[128], *output;
 
-    if (!p.has_agi)
-        doctor_say(d, "asterisk", "load it, and add it to modules.conf",
-                   "AGI() is missing, because res_agi.so is not running");
+    snprintf(command, sizeof command, "pjsip show endpoint %s", name);
+    run_console(command, &output);
+    return output;
+}
+
+static void check_marked_endpoints(struct doctor *d, const char *configs)
+{
+    struct emergency_search search = {.doctor = d};
+    char *endpoints = NULL;
+
+    config_visit_all(configs, emergency_search_setting, &search);
+    if (search.in_pjsip && run_console("pjsip list endpoints", &endpoints) == 0)
+        emergency_check_endpoints(d, endpoints, show_endpoint);
+    free(endpoints);
+}
+
+static void check_overload(struct doctor *d, bool is_freepbx)
+{
+    char *settings = NULL;
+
+    if (run_console("pjsip show settings", &settings) == 0)
+        emergency_check_overload(d, settings, is_freepbx);
+    free(settings);
+}
+
+static void check_features(struct doctor *d, struct modules *modules, const char *globals)
+{
+    struct dialplan_console console = {.show = show_context};
+    char *output = NULL;
+    const char *configs = run_console("config list", &output) == 0 ? output : "";
+    const struct features used =
+        features_find(globals, configs, dialplan_exists(&console, "tally-trunk"));
+
+    modules_check_subroutines(modules, show_context);
+    modules_check_rules(modules, &used);
+    modules_warn_of_others(modules, &used);
+    if (doctor_trunks(d, globals, show_context))
+        doctor_hidden_hooks(d, configs, show_context);
+    else if (used.rules.any)
+        check_rule_phones(d, globals);
+    if (used.rules.any || used.minutes) {
+        emergency_check_globals(d, globals);
+        check_marked_endpoints(d, configs);
+        check_overload(d, used.freepbx);
+    }
+    free(output);
+}
+
+static void check_dialplan(struct doctor *d, const char *module_listing,
+                           const char *globals, const char *context)
+{
+    const struct doctor_dialplan p = doctor_parse_console(globals, context);
+    struct modules modules = {.doctor = d, .listing = module_listing};
+
+    modules_check_agi(&modules);
     if (!p.has_url) {
         doctor_say(d, "asterisk", include_remedy,
                    "the include file is not loaded: TALLY is not set%s",
@@ -314,7 +273,7 @@ static void check_dialplan(struct doctor *d, const char *modules, const char *gl
         return;
     }
     check_url(d, p.url);
-    check_limits(d, &p);
+    check_limits(d, &p, &modules);
     check_open_files(d);
     if (p.has_context && strstr(context, "MulticastRTP") == NULL)
         doctor_say(
@@ -322,12 +281,7 @@ static void check_dialplan(struct doctor *d, const char *modules, const char *gl
             "replace " INCLUDE_FILE
             " with the current version, keep your TALLY= line" THEN_RELOAD,
             "the include file is from an older release, and can crash Asterisk when no RTP port is free");
-    check_subroutines(d, modules);
-    check_rule_modules(d, modules, globals);
-    if (doctor_trunks(d, globals, show_context))
-        check_hidden_hooks(d);
-    else if (outbound_rules_set(globals).any)
-        check_rule_phones(d, globals);
+    check_features(d, &modules, globals);
 }
 
 /* Reports how the last limit call of each Asterisk, local or remote, held its slot. */

@@ -44,3 +44,13 @@ void doctor_copy_line(char *to, size_t size, const char *line)
         to[len] = (char)(line[len] >= ' ' && line[len] <= '~' ? line[len] : '?');
     to[len] = '\0';
 }
+
+const char *doctor_after_prefix(const char *text, const char *prefix)
+{
+    for (const char *at = text; at != NULL; at = strchr(at, '\n')) {
+        at += strspn(at, " \n");
+        if (strncmp(at, prefix, strlen(prefix)) == 0)
+            return at + strlen(prefix);
+    }
+    return NULL;
+}

@@ -4,6 +4,7 @@
 #include <stdlib.h>
 
 #include "common/text/name.h"
+#include "common/text/slice.h"
 
 enum { CONTEXTS_MAX = 64, CONTEXT_NAME_SIZE = sizeof "macro-" + NAME_MAX_BYTES };
 
@@ -77,8 +78,9 @@ static void search_context(struct search *s, const char *line)
 char *dialplan_read(struct dialplan_console *console, const char *context)
 {
     char *output = console->failed ? NULL : console->show(context);
-    const char *heading = output != NULL ? strstr(output, "[ Context '") : NULL;
-    char *lines = heading != NULL ? strdup(next_line(heading)) : NULL;
+    const char *heading = output != NULL ? strstr(output, DIALPLAN_HEADING) : NULL;
+    char *lines =
+        heading != NULL ? strdup(*context == '\0' ? heading : next_line(heading)) : NULL;
 
     console->failed = output == NULL;
     free(output);
@@ -107,4 +109,37 @@ bool dialplan_leads_to(struct dialplan_console *console, const char *from, const
         free(lines);
     }
     return s.found;
+}
+
+/* The prefix would not suffice, because administrators use it too, as in [tally-routes]. */
+bool dialplan_is_tallys(const char *context)
+{
+    static const char *const names[] = {"tally-answered",
+                                        "tally-blacklist",
+                                        "tally-hangup",
+                                        "tally-last-agent",
+                                        "tally-last-agent-member",
+                                        "tally-limit",
+                                        "tally-minutes",
+                                        "tally-night",
+                                        "tally-outbound",
+                                        "tally-phone",
+                                        "tally-request",
+                                        "tally-rules",
+                                        "tally-send",
+                                        "tally-send-short",
+                                        "tally-ticket",
+                                        "tally-trunk",
+                                        "tally-trunk-answered",
+                                        "tally-trunk-destination",
+                                        "tally-trunk-payer",
+                                        "tally-trunk-rules",
+                                        "tally-watch",
+                                        NULL};
+    const struct slice name = {context, strcspn(context, "'\n")};
+
+    for (const char *const *known = names; *known != NULL; known++)
+        if (slice_equals(name, *known))
+            return true;
+    return false;
 }

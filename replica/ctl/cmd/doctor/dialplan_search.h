@@ -10,6 +10,9 @@
  * while Asterisk lists its dialplan, which on FreePBX has tens of thousands of lines. */
 typedef char *doctor_show_context(const char *context);
 
+/* Precedes the name of each context in that output. */
+#define DIALPLAN_HEADING "[ Context '"
+
 struct dialplan_console {
     doctor_show_context *show;
     bool
@@ -17,12 +20,14 @@ struct dialplan_console {
 };
 
 /* Returns the lines of a context, or of EXTENSION@CONTEXT, which the caller frees, or NULL
- * if it does not exist. With "", it returns those of all contexts. */
+ * if it does not exist. With "", it returns those of all contexts, with their headings. */
 char *dialplan_read(struct dialplan_console *console, const char *context);
 bool dialplan_exists(struct dialplan_console *console, const char *context);
 /* Returns true if `from` names the context `to`, directly or through other contexts. */
 bool dialplan_leads_to(struct dialplan_console *console, const char *from,
                        const char *to);
+/* Returns true for the name of a context of the include files. A quote ends the name. */
+bool dialplan_is_tallys(const char *context);
 
 static inline const char *next_line(const char *line)
 {

@@ -37,6 +37,9 @@ void doctor_say_problems(struct doctor *d, const char *check, json_t *problems);
 int doctor_capture(const char *script, const char *arg, char **output);
 /* Copies one line of such output, with "?" for bytes that are not printable. */
 void doctor_copy_line(char *to, size_t size, const char *line);
+/* Returns the rest of the first line that begins with `prefix`, ignoring indentation, or
+ * NULL. */
+const char *doctor_after_prefix(const char *text, const char *prefix);
 
 /* replica/ctl/cmd/doctor/disk.c: the state directory and its disk. */
 void doctor_directory(struct doctor *d);
@@ -62,15 +65,12 @@ void doctor_etcd(struct doctor *d);
 /* replica/ctl/cmd/doctor/asterisk.c: the dialplan and modules of the local Asterisk. */
 void doctor_asterisk(struct doctor *d);
 struct doctor_dialplan {
-    bool has_agi, has_url, has_context, watcher_enabled;
+    bool has_url, has_context, watcher_enabled;
     char url[256]; /* the value of TALLY, with "?" for bytes that are not printable */
-    char missing
-        [256]; /* " NAME.so" for each of the watcher's modules that is not running */
 };
-/* Parses the output of the console commands "module show", "dialplan show globals" and
+/* Parses the output of the console commands "dialplan show globals" and
  * "dialplan show tally-watch". */
-struct doctor_dialplan doctor_parse_console(const char *modules, const char *globals,
-                                            const char *context);
+struct doctor_dialplan doctor_parse_console(const char *globals, const char *context);
 /* replica/ctl/cmd/doctor/number_list.c: reports under `check` if the notes `name` have numbers
  * that calls cannot match. Returns false if the node has no such notes. */
 bool doctor_number_list(struct doctor *d, const char *check, const char *name);

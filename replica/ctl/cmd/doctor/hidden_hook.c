@@ -7,6 +7,8 @@
 #include <strings.h>
 #include <unistd.h>
 
+#include "replica/ctl/cmd/doctor/config_files.h"
+
 /* The end of Tally's hook in extensions_tally_freepbx.conf. */
 #define LAST_STEP     "ExecIf($[0${MACRO_DEPTH} > 0]?MacroExit():Return())"
 /* The only step of extensions_tally_freepbx_override.conf in FreePBX's subroutine. */
@@ -163,24 +165,13 @@ static void check_file(struct doctor *d, const char *path, doctor_show_context *
     fclose(file);
 }
 
-/* Each row has the module that loaded a file, and the file's path, padded with spaces.
- * Source: Asterisk main/config.c, handle_cli_config_list(). */
 void doctor_hidden_hooks(struct doctor *d, const char *configs, doctor_show_context *show)
 {
-    for (const char *row = configs; *row != '\0'; row += *row == '\n') {
-        const char *start = after(row, "pbx_config ");
-        char path[PATH_MAX];
-        size_t len;
+    struct config_file file;
 
-        row += strcspn(row, "\n");
-        if (start == NULL)
-            continue;
-        start += strspn(start, " ");
-        for (len = (size_t)(row - start); len > 0 && start[len - 1] == ' ';)
-            len--;
-        snprintf(path, sizeof path, "%.*s", (int)len, start);
-        if (access(path, F_OK) == 0 ||
-            errno != ENOENT) /* #tryinclude lists missing files. */
-            check_file(d, path, show);
-    }
+    /* #tryinclude lists missing files. */
+    while (config_list_next(&configs, &file))
+        if (slice_equals(file.module, "pbx_config") &&
+            (access(file.path, F_OK) == 0 || errno != ENOENT))
+            check_file(d, file.path, show);
 }

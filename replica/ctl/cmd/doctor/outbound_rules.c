@@ -4,6 +4,7 @@
 #include <stdlib.h>
 
 #include "common/request/phone_lock.h"
+#include "replica/ctl/cmd/doctor/emergency.h"
 #include "replica/ctl/cmd/doctor/rules_dialplan.h"
 #include "replica/ctl/lib/client/locked_phones.h"
 
@@ -355,6 +356,10 @@ static void check_rules(struct inspection *in, struct outbound_rules set,
     if (in->is_freepbx && (set.metered || in->value[RULES_MONTHLY_CALLS].len > 0))
         freepbx_suggest_free_routes(in->doctor, &in->console,
                                     in->value[RULES_FREE_ROUTES]);
+    if (is_hooked && in->is_freepbx)
+        emergency_check_freepbx_routes(in->doctor, &in->console);
+    else if (is_hooked)
+        emergency_check_routes(in->doctor, in->dialplan);
 }
 
 static void warn_of_idle_locks(struct doctor *d)

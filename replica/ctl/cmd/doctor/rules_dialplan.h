@@ -28,6 +28,7 @@ struct rules_obstacle freepbx_check_hook(struct dialplan_console *console,
 struct rules_obstacle freepbx_check_answer(struct dialplan_console *console,
                                            bool for_locks);
 struct rules_route freepbx_find_route(struct dialplan_console *console, struct slice id);
+bool freepbx_has_emergency_route(struct dialplan_console *console);
 bool freepbx_has_extension(struct dialplan_console *console, struct slice extension);
 /* Warns about each Intra-Company route that the value of TALLY_FREE_ROUTES does not name. */
 void freepbx_suggest_free_routes(struct doctor *d, struct dialplan_console *console,
@@ -50,6 +51,8 @@ struct asterisk_routes asterisk_find_routes(const char *dialplan, struct slice n
 
 /* Begins each endpoint's line in `endpoints`, the output of "pjsip list endpoints". */
 #define ENDPOINT_LABEL " Endpoint: "
+/* Finds the next endpoint's name, and advances *endpoints. Returns false if there is none. */
+bool asterisk_next_endpoint(const char **endpoints, struct slice *id);
 /* Returns the endpoint with this name, or else one that differs in case. `at` is NULL if neither exists. */
 struct slice asterisk_find_endpoint(const char *endpoints, struct slice name);
 

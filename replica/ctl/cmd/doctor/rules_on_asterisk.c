@@ -123,17 +123,24 @@ struct asterisk_routes asterisk_find_routes(const char *dialplan, struct slice n
     return routes;
 }
 
+bool asterisk_next_endpoint(const char **endpoints, struct slice *id)
+{
+    const char *at = strstr(*endpoints, ENDPOINT_LABEL);
+
+    if (at == NULL)
+        return false;
+    *endpoints = next_line(at);
+    at += strlen(ENDPOINT_LABEL);
+    *id = slice_trim((struct slice){at, strcspn(at, "\n")});
+    id->len = slice_find(*id, " /"); /* A slash precedes the caller ID. */
+    return true;
+}
+
 struct slice asterisk_find_endpoint(const char *endpoints, struct slice name)
 {
-    struct slice found = {0};
+    struct slice found = {0}, id;
 
-    for (const char *at = endpoints; *at != '\0'; at = next_line(at)) {
-        struct slice id = after((struct slice){at, strcspn(at, "\n")}, ENDPOINT_LABEL);
-
-        if (id.at == NULL)
-            continue;
-        id = slice_trim(id);
-        id.len = slice_find(id, " /"); /* A slash precedes the caller ID. */
+    while (asterisk_next_endpoint(&endpoints, &id)) {
         if (id.len != name.len || strncasecmp(id.at, name.at, name.len) != 0)
             continue;
         found = id;

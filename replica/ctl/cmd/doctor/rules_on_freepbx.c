@@ -138,18 +138,40 @@ bool freepbx_has_extension(struct dialplan_console *console, struct slice extens
     return dialplan_exists(console, address);
 }
 
+/* Finds the next route that the lines of outbound-allroutes include, and advances *lines, which
+ * may be NULL. Returns false if there is none. */
+static bool next_route(const char **lines, struct slice *id)
+{
+    const char *found = *lines != NULL ? strstr(*lines, "'" ROUTE_PREFIX) : NULL;
+
+    if (found == NULL)
+        return false;
+    *lines = found + strlen("'" ROUTE_PREFIX);
+    *id = (struct slice){*lines, strspn(*lines, SLICE_DIGITS)};
+    return true;
+}
+
+bool freepbx_has_emergency_route(struct dialplan_console *console)
+{
+    char *includes = dialplan_read(console, "outbound-allroutes");
+    struct slice id;
+    bool found = false;
+
+    for (const char *at = includes; !found && next_route(&at, &id);)
+        found = freepbx_find_route(console, id).is_emergency;
+    free(includes);
+    return found;
+}
+
 void freepbx_suggest_free_routes(struct doctor *d, struct dialplan_console *console,
                                  struct slice free_routes)
 {
     char *includes = dialplan_read(console, "outbound-allroutes");
+    struct rules_query query = {0};
 
-    for (const char *at = includes;
-         at != NULL && (at = strstr(at, "'" ROUTE_PREFIX)) != NULL;) {
-        struct rules_query query = {0};
+    for (const char *at = includes; next_route(&at, &query.route);) {
         struct rules_plan plan = {0};
 
-        at += strlen("'" ROUTE_PREFIX);
-        query.route = (struct slice){at, strspn(at, SLICE_DIGITS)};
         (void)rules_setting_parse(RULES_FREE_ROUTES, free_routes, &query, &plan);
         if (!plan.is_free && freepbx_find_route(console, query.route).is_intra_company)
             doctor_warn(

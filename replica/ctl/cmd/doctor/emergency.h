@@ -1,0 +1,34 @@
+/* replica/ctl/cmd/doctor/emergency.h: Warns of setups that can refuse an emergency call, or that
+ * take other calls for one. */
+#ifndef REPLICA_CTL_CMD_DOCTOR_EMERGENCY_H
+#define REPLICA_CTL_CMD_DOCTOR_EMERGENCY_H
+#include "replica/ctl/cmd/doctor/config_files.h"
+#include "replica/ctl/cmd/doctor/dialplan_search.h"
+#include "replica/ctl/cmd/doctor/doctor.h"
+
+/* These warn if no route is an emergency route. `dialplan` is the output of "dialplan show". */
+void emergency_check_routes(struct doctor *d, const char *dialplan);
+void emergency_check_freepbx_routes(struct doctor *d, struct dialplan_console *console);
+
+/* `globals` is the output of "dialplan show globals". */
+void emergency_check_globals(struct doctor *d, const char *globals);
+
+/* The console needs a command for each endpoint, so the configuration files are searched first. */
+struct emergency_search {
+    struct doctor *doctor;
+    bool in_pjsip; /* A file sets TALLY_EMERGENCY for PJSIP, perhaps in a template. */
+};
+/* Sets in_pjsip, or warns of a line that sets the variable for another channel driver. Its owner
+ * is a struct emergency_search. */
+config_visitor emergency_search_setting;
+
+/* Returns the output of "pjsip show endpoint NAME", which the caller frees, or NULL. */
+typedef char *doctor_show_endpoint(const char *name);
+/* `endpoints` is the output of "pjsip list endpoints". */
+void emergency_check_endpoints(struct doctor *d, const char *endpoints,
+                               doctor_show_endpoint *show);
+
+/* `settings` is the output of "pjsip show settings". */
+void emergency_check_overload(struct doctor *d, const char *settings, bool is_freepbx);
+
+#endif

@@ -1,0 +1,20 @@
+/* replica/ctl/cmd/doctor/features.h: Finds the parts of the include files that an Asterisk uses,
+ * so that tallyctl doctor gives no advice about the others. */
+#ifndef REPLICA_CTL_CMD_DOCTOR_FEATURES_H
+#define REPLICA_CTL_CMD_DOCTOR_FEATURES_H
+#include "replica/ctl/cmd/doctor/config_files.h"
+#include "replica/ctl/cmd/doctor/outbound_rules.h"
+
+struct features {
+    struct outbound_rules rules;
+    bool freepbx;     /* The include file for FreePBX is loaded. */
+    bool subroutines; /* Calls run any of Tally's subroutines. */
+    bool minutes;     /* Calls get a meter or a guard. */
+};
+
+/* `globals` and `configs` are the output of "dialplan show globals" and "config list". */
+struct features features_find(const char *globals, const char *configs, bool freepbx);
+/* Adds what a line of the dialplan uses. Its owner is a struct features. */
+config_visitor features_add_step;
+
+#endif

@@ -1,0 +1,29 @@
+/* replica/ctl/cmd/doctor/modules.h: Names the modules of Asterisk that Tally's features need, and
+ * that are not running. tests/asterisk/test_doctor_modules.py checks the lists against the
+ * include files. */
+#ifndef REPLICA_CTL_CMD_DOCTOR_MODULES_H
+#define REPLICA_CTL_CMD_DOCTOR_MODULES_H
+#include "replica/ctl/cmd/doctor/features.h"
+
+/* Has " NAME.so" for each module, and space for all that doctor knows. */
+struct module_list {
+    char text[768];
+};
+
+struct modules {
+    struct doctor *doctor;
+    const char *listing;         /* the output of "module show" */
+    struct module_list reported; /* A warning does not repeat these. */
+};
+
+/* Each of these reports a failure if a module is missing. */
+void modules_check_agi(struct modules *m);
+/* Returns true if none is missing. */
+bool modules_check_watcher(struct modules *m);
+void modules_check_subroutines(struct modules *m, doctor_show_context *show);
+void modules_check_rules(struct modules *m, const struct features *used);
+
+/* Warns of every other module that the features need. Call it last. */
+void modules_warn_of_others(struct modules *m, const struct features *used);
+
+#endif

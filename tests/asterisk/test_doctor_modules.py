@@ -1,0 +1,118 @@
+"""On an Asterisk with autoload=no, one run of tallyctl doctor names every module that the features in use need."""
+
+import math
+import os
+import re
+
+import pytest
+
+from support.asterisk.doctor_office import DoctorTest
+from support.asterisk.metered_office import number_on, reported
+from support.asterisk.pbx import BASE_INCLUDE, CONFIGS, FREEPBX_INCLUDE, OVERRIDE_INCLUDE, read, write
+from support.asterisk.rules_office import PlainOffice
+from support.harness import ROOT
+
+# These connect SIP phones, and give the fixtures their call records. There is no application, codec or timer.
+SIP_MODULES = re.findall(r"(?:res_pj|res_sorcery|res_rtp_asterisk|chan_pjsip|pbx_|bridge_simple|cdr_)\w*\.so",
+                         read(CONFIGS, "freepbx", "modules.conf"))
+INCLUDES = BASE_INCLUDE, FREEPBX_INCLUDE, OVERRIDE_INCLUDE
+NO_RULES = r"Gosub\(tally-rules.*", "NoOp()"
+REQUESTS = "tally-(request|send.*|hangup|outbound|phone)"
+MINUTES = f"{REQUESTS}|tally-(minutes|answered)"
+
+
+def route(subroutine):
+    return f"[tally-routes]\nexten => s,1,Gosub({subroutine},s,1(name))\n"
+
+
+def names_used(contexts, includes):
+    """Returns the applications and functions in the contexts that match a pattern, in upper case."""
+    text = re.sub(r"(?<!\\);.*", "", "".join(read(ROOT, "deploy", "asterisk", name) for name in includes))
+    names = set()
+    for context, lines in re.findall(r"(?ms)^\[(.+?)\](.*?)(?=^\[|\Z)", text):
+        if re.fullmatch(contexts, context):
+            # Originate() names its application after `app`. Single letters are options, and labels are in lower case.
+            names.update(*re.findall(r"\b([A-Z]\w+)\(|,app,(\w+)", lines))
+    # MacroExit() runs only within Macro(), which is in the same module. The others are operators of expressions.
+    return {name.upper() for name in names - {"", "MacroExit", "CEIL", "FLOOR"}}
+
+
+class Modules(DoctorTest):
+    office_type = PlainOffice
+
+    def setUp(self):
+        self.restart(SIP_MODULES)
+        super().setUp()
+
+    def restart(self, modules):
+        self.office.pbx.kill()
+        write(self.office.pbx.folder,
+              modules="[modules]\nautoload = no\n" + "".join(f"load = {name}\n" for name in modules))
+        self.ami, self.log_start = self.office.start().ami, 0
+
+    def requested(self):
+        """Returns the modules that doctor asks for, in its order."""
+        return list(dict.fromkeys(re.findall(r"\w+\.so", self.findings("asterisk", "rules", "modules"))))
+
+    def load_requested(self):
+        for name in self.requested():
+            self.assertEqual(self.ami.action("ModuleLoad", LoadType="load", Module=name)["Response"], "Success", name)
+
+    def assertCovers(self, contexts, custom="", includes=(BASE_INCLUDE,), **settings):
+        """Asserts that the contexts use only what Asterisk has, once it has loaded what doctor asks for."""
+        self.use(custom, update=NO_RULES, includes=includes, **settings)
+        if not re.fullmatch(contexts, "tally-watch"):
+            self.ami.cli("dialplan set global TALLY_WATCHER no")
+        self.load_requested()
+        listing = self.ami.cli("core show applications") + "\n" + self.ami.cli("core show functions")
+        used = names_used(contexts, includes)
+        self.assertGreater(used, {"AGI", "DIAL", "TIMEOUT"})
+        self.assertEqual(used - set(re.findall(r"(?m)^ *(\w+)", listing.upper())), set(),
+                         "add their modules to replica/ctl/cmd/doctor/modules.c")
+
+    def test_doctor_knows_the_modules_of_requests_minutes_and_all_else_in_the_include_files(self):
+        self.assertCovers(REQUESTS, route("tally-request"))
+        self.assertCovers(MINUTES, route("tally-minutes"))
+        self.assertCovers(".*", includes=INCLUDES, TALLY_PREPAID=201)
+
+    def test_doctor_knows_the_modules_of_the_rules(self):
+        self.assertCovers(f"{REQUESTS}|tally-rules", TALLY_MONTHLY_CALLS=5)
+        self.assertCovers(f"{MINUTES}|tally-rules", TALLY_FRAUD_CAP="10,for=1h")
+
+    def test_doctor_knows_the_modules_of_the_watcher_and_of_freepbx_without_rules(self):
+        self.assertCovers("tally-watch")
+        self.assertCovers("tally-(send|trunk|trunk-destination|limit|blacklist|night|last-agent.*|ticket)",
+                          includes=INCLUDES)
+
+    def test_modules_for_minutes_are_a_warning_and_only_if_a_route_counts_minutes(self):
+        self.use(f";--\n{route('tally-minutes')}--;\n")
+        self.load_requested()
+        self.use(route("tally-minutes"))
+        self.assertRegex(self.findings("asterisk", "rules", "modules"),
+                         r"^warn .* func_config.so .*\nwarn .*: func_pjsip_endpoint.so$")
+        self.ami.action("ModuleLoad", LoadType="unload", Module="chan_pjsip.so")
+        self.assertNotIn("func_pjsip_endpoint.so", self.requested())
+
+    def restart_as_doctor_says(self, **settings):
+        """The rules count seconds in place of minutes."""
+        text = read(ROOT, "deploy", "asterisk", BASE_INCLUDE)
+        write(self.folder, seconds=text.replace("(${ARG1},of=", "(${ARG1},unit=second,of="))
+        settings["includes"] = [os.path.join(self.folder, "seconds.conf")]
+        self.use(**settings)
+        self.restart(SIP_MODULES + self.requested())
+        self.use(**settings)
+        self.assertEqual(self.requested(), [])
+
+    def test_a_prepaid_call_is_counted_and_cut_off_with_only_the_modules_that_doctor_asks_for(self):
+        self.restart_as_doctor_says(TALLY_PREPAID=201)
+        self.node_.ctl("add", "prepaid", "-3", "--of", "201", "--reason", "payment")
+        call = self.office.direct("201", number_on(0)).wait_ended()
+        self.office.wait_idle()
+        # A busy machine can delay the cut-off, but never advances it.
+        self.assertIn(reported(self.node_, "prepaid")["201"], range(3, math.ceil(call.duration) + 1))
+        self.assertNotRegex(self.office.pbx.flush_log(), "not registered|No application|No such application|translat")
+
+
+@pytest.mark.long
+class Modules16(Modules):
+    release = 16
