@@ -82,8 +82,8 @@ class Deadlines(GuardTest):
         ringing, talking = self.office["trunk1"].gets(number), self.office.forwarded("102", number_on(0))
         guard, = eventually(self.guards, 30, "the call has a guard")
         # The guard's first request would clear its timeout.
-        eventually(lambda: any(line.startswith(f"{guard}!") and "!Wait!5!" in line for line in self.office.channels()),
-                   30, "the guard waits")
+        eventually(lambda: any(line.startswith(f"{guard}!") and "!WaitDigit!5!" in line
+                               for line in self.office.channels()), 30, "the guard waits")
         self.office.ami.action("Setvar", Channel=guard, Variable="TIMEOUT(absolute)", Value=3)
         Manager(self.office.pbx.ami_port).send("Command", Command="core stop gracefully")
         eventually(lambda: self.office.ami.action("Ping")["Response"] == "Error", 30, "the shutdown begins")

@@ -20,6 +20,14 @@ RELEASED_FILES = [(WITH_MINUTES, BASE_INCLUDE), *((WITH_RULES, name) for name in
 # The released priorities whose purpose another application now serves, as in
 # (context, extension, number): (released application, today's application).
 REPLACEMENTS = {
+    ("tally-send", "answer", 3): ("Wait", "WaitDigit"),
+    ("tally-minutes", "send", 6): ("Wait", "WaitDigit"),
+    ("tally-minutes", "guard", 3): ("Wait", "WaitDigit"),
+    ("tally-minutes", "guard", 13): ("Wait", "WaitDigit"),
+    ("tally-minutes", "enforce", 3): ("Wait", "WaitDigit"),
+    ("tally-minutes", "enforce", 12): ("Wait", "WaitDigit"),
+    ("tally-minutes", "guard", 12): ("NoOp", "Goto"),
+    ("tally-minutes", "enforce", 11): ("NoOp", "Goto"),
 }
 
 Step = namedtuple("Step", "label application text")

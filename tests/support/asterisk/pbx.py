@@ -26,6 +26,8 @@ from support.limit_callers import in_use
 CONFIGS = os.path.join(ROOT, "tests", "asterisk")
 BASE_INCLUDE, FREEPBX_INCLUDE = "extensions_tally.conf", "extensions_tally_freepbx.conf"
 OVERRIDE_INCLUDE = "extensions_tally_freepbx_override.conf"
+# FreePBX installs asterisk.conf with this option, which makes Wait() send audio.
+FREEPBX_OPTIONS = "transmit_silence_during_record = yes\n"
 _rtp_sequence, _sentinels = itertools.count(), itertools.count()
 
 
@@ -146,7 +148,7 @@ class Pbx:
         for path in glob.glob(os.path.join(CONFIGS, "freepbx", "*.conf")):
             shutil.copy(path, self.folder)
         write(self.folder,
-              asterisk=read(CONFIGS, "conf", "asterisk.conf") + options,
+              asterisk=read(CONFIGS, "conf", "asterisk.conf") + FREEPBX_OPTIONS + options,
               modules=read(self.folder, "modules.conf") + ("load = app_macro.so\n" if release == 16 else ""),
               pjsip=read(self.folder, "pjsip.conf").replace("@SIP_PORT@", str(self.sip_port))
               .replace("@CALLEES_PORT@", str(self.callees.port)),
@@ -189,6 +191,18 @@ class Pbx:
         self.ami.cli(f"dialplan set global LOG_MARK {mark}")
         eventually(lambda: mark in self.log(), 30, "the log is written")
         return self.log()
+
+    def module(self, verb, name):
+        """Loads or unloads a module, and returns whether that succeeded."""
+        return self.ami.action("ModuleLoad", LoadType=verb, Module=f"{name}.so")["Response"] == "Success"
+
+    @contextlib.contextmanager
+    def without_module(self, name):
+        eventually(lambda: self.module("unload", name), 30, f"{name} is unloaded")
+        try:
+            yield
+        finally:
+            self.module("load", name)
 
     def expand(self, dialplan):
         call = r"Macro(\1,\2)" if self.release == 16 else r"Gosub(macro-\1,s,1(\2))"
