@@ -1,0 +1,107 @@
+"""A reload from or to the include files of 0.6.0 keeps the counts and cut-offs of the calls in progress."""
+
+import os
+import time
+
+import pytest
+
+from support.asterisk.include_files import released
+from support.asterisk.metered_office import number_on, reported
+from support.asterisk.pbx import BASE_INCLUDE, FREEPBX_INCLUDE, OVERRIDE_INCLUDE, read, write
+from support.asterisk.rules_office import PlainOffice, RulesTest
+from support.asterisk.softphones import OK, UNAVAILABLE
+from support.harness import ROOT, eventually
+from support.releases import WITH_RULES
+
+OLD, NEW = released(WITH_RULES, ""), os.path.join(ROOT, "deploy", "asterisk")
+PREPAID, CREDIT = [str(phone) for phone in range(101, 107)], 8
+
+
+class Reloads:
+    """Route 0 fails over from trunk1 to trunk2, and the rules count seconds."""
+
+    def load(self, directory):
+        text = "".join(read(directory, name) for name in self.includes)
+        write(self.folder, seconds=text.replace("(${ARG1},of=", "(${ARG1},unit=second,of="))
+        self.use(includes=[os.path.join(self.folder, "seconds.conf")], **self.options(directory),
+                 TALLY_PREPAID=",".join(PREPAID), TALLY_MONTHLY_CALLS=9, TALLY_MONTHLY_MINUTES=900,
+                 TALLY_FRAUD_CAP="9,for=1h", TALLY_WARNING_TONE=3)
+
+    def rings(self, phone):
+        self.office.ringing.add(number := number_on(0))
+        self.office[phone].call(number)
+        return self.office["trunk1"].gets(number)
+
+    def assertCallsSurvive(self, before, after):
+        office = self.office
+        self.load(before)
+        for phone in PREPAID:
+            self.node_.ctl("add", "prepaid", f"-{CREDIT}", "--of", phone, "--reason", "payment")
+        ringing, failing = [self.rings("101"), office.ringing_outward("102", number_on(0))], self.rings("103")
+        talking = [office.transferred_outward("104", number_on(0)), office.forwarded("105", number_on(0)),
+                   office.direct("106", number_on(0))]
+
+        self.load(after)
+        office.ringing.clear()
+        for call in ringing:
+            call.respond(OK)
+        failing.respond(UNAVAILABLE)
+        calls = dict(zip(PREPAID, [*ringing, office.answered(failing.number), *talking], strict=True))
+        for call in calls.values():
+            call.wait_ended()
+        self.assertBilled(outbound=dict.fromkeys(PREPAID, 1))
+        for quota in "prepaid", "minutes":
+            billed = reported(self.node_, quota)
+            for phone, call in calls.items():
+                # A busy machine can delay the cut-off, but never advances it.
+                self.assertTrue(CREDIT <= billed[phone] < call.duration + 2, (quota, phone, billed, call.duration))
+        self.assertEqual(self.warnings(), [])
+
+    def assertRetriedCountSurvives(self, before, after):
+        self.load(before)
+        call = self.office.direct("107", number_on(0))
+        self.node_.kill()
+        call.hang_up()
+        eventually(lambda: time.sleep(0.1) or "/count,minutes" in self.office.pbx.log()[self.log_start:], 30,
+                   "the count is sent")
+        self.load(after)
+        self.node_.start()
+        self.office.wait_idle()
+        sent, = {request for request in self.requests(self.log_start) if request.startswith("count,minutes")}
+        self.assertIn(f",by={reported(self.node_, 'minutes')['107']},", sent)
+
+    def test_upgrade_keeps_calls_that_ring_talk_or_fail_over(self):
+        self.assertCallsSurvive(OLD, NEW)
+
+    def test_downgrade_keeps_calls_that_ring_talk_or_fail_over(self):
+        self.assertCallsSurvive(NEW, OLD)
+
+    def test_upgrade_keeps_a_count_that_is_being_retried(self):
+        self.assertRetriedCountSurvives(OLD, NEW)
+
+    def test_downgrade_keeps_a_count_that_is_being_retried(self):
+        self.assertRetriedCountSurvives(NEW, OLD)
+
+
+class OnAsterisk(Reloads, RulesTest):
+    office_type, includes = PlainOffice, [BASE_INCLUDE]
+
+    def options(self, _):
+        return {"update": (r"(.*national.*\n.*)trunk1(.*\n)", r"\g<0>\1trunk2\2")}
+
+
+class OnFreepbx(Reloads, RulesTest):
+    includes = BASE_INCLUDE, FREEPBX_INCLUDE
+
+    def options(self, directory):
+        return {"override": os.path.join(directory, OVERRIDE_INCLUDE)}
+
+
+@pytest.mark.long
+class OnAsterisk16(OnAsterisk):
+    release = 16
+
+
+@pytest.mark.long
+class OnFreepbx16(OnFreepbx):
+    release = 16
