@@ -26,6 +26,8 @@ REPLACEMENTS = {
     ("tally-minutes", "guard", 13): ("Wait", "WaitDigit"),
     ("tally-minutes", "enforce", 3): ("Wait", "WaitDigit"),
     ("tally-minutes", "enforce", 12): ("Wait", "WaitDigit"),
+    ("tally-minutes", "first", 3): ("Return", "GotoIf"),
+    ("tally-minutes", "guard", 9): ("Goto", "GotoIf"),
     ("tally-minutes", "guard", 12): ("NoOp", "Goto"),
     ("tally-minutes", "enforce", 11): ("NoOp", "Goto"),
 }

@@ -106,13 +106,14 @@ class Party:
         self.phones, self.name, self.socket = phones, name, bound_socket()
         self.address = f"{HOST}:{self.socket.getsockname()[1]}"
         self.dialogs, self.received, self.respond = {}, [], lambda number: OK
+        self.media_port = None  # Where the party receives RTP. By default, all share a port that nobody reads.
 
     def call(self, number, caller_id=None, caller_name=""):
         with self.phones.changed:
             dialog = Dialog(self, f"call{next(_serials)}", number, f"<sip:{self.name}@{HOST}>;tag=caller",
                             f"<sip:{number}@{HOST}>")
             dialog.request("INVITE", f'P-Asserted-Identity: "{caller_name}" <sip:{caller_id or self.name}@{HOST}>\n',
-                           self.phones.sdp, dialog.id)
+                           self.phones.sdp(self), dialog.id)
         return dialog
 
     def find(self, number):
@@ -131,7 +132,7 @@ class Party:
     def reply(self, request, status, to=None, contact=None):
         copied = "".join(f"{name}: {header(request, name)}\n" for name in ("Via", "From", "Call-ID", "CSeq"))
         self.send(f"SIP/2.0 {status} -\n{copied}To: {to or header(request, 'To')}\n",
-                  self.phones.sdp if status == OK and request.startswith("INVITE") else "", contact)
+                  self.phones.sdp(self) if status == OK and request.startswith("INVITE") else "", contact)
 
     def receive(self):
         data, sender = self.socket.recvfrom(65536)
@@ -179,8 +180,6 @@ class Softphones:
     def __init__(self, pbx_port, names, audio=True):
         self.pbx_port, self.changed, self._audio, self._closing = pbx_port, threading.Condition(), audio, False
         self._parties, self._media = {name: Party(self, name) for name in names}, bound_socket()
-        self.sdp = (f"v=0\no=- 1 1 IN IP4 {HOST}\ns=-\nc=IN IP4 {HOST}\nt=0 0\n"
-                    f"m=audio {self._media.getsockname()[1]} RTP/AVP 0\n")
         self._failure, self._thread = "", threading.Thread(target=self._serve_or_fail, daemon=True)
         self._thread.start()
 
@@ -189,6 +188,10 @@ class Softphones:
 
     def __iter__(self):
         return iter(self._parties.values())
+
+    def sdp(self, party):
+        return (f"v=0\no=- 1 1 IN IP4 {HOST}\ns=-\nc=IN IP4 {HOST}\nt=0 0\n"
+                f"m=audio {party.media_port or self._media.getsockname()[1]} RTP/AVP 0\n")
 
     def endpoints(self, context_of):
         """Returns the sections for pjsip.conf, which must have a template [endpoint]."""
