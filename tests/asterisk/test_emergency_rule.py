@@ -207,6 +207,11 @@ class OnAsterisk(EmergencyTest):
         self.route(MARK, self.OWN_DIAL)
         self.assertTransfersAreRuled()
 
+    @pytest.mark.long
+    def test_transfers_after_a_queue_are_ruled(self):
+        self.route(FULL_MARK, "Queue(agents,rT)", "exten => agent,1,Goto(carrier,0${TALLY_EMERGENCY_NUMBER},1)\n")
+        self.assertTransfersAreRuled(of_the_caller=False)
+
     def test_emergency_number_cannot_add_a_destination(self):
         self.route(FULL_MARK, self.SHARED_DIAL)
         outcome = self.outcome(lambda n: self.office[LOCKED].call(f"1120%26PJSIP%2F{n}"), number_on(0))
