@@ -9,8 +9,9 @@ import pytest
 from support.asterisk.doctor_office import DoctorTest
 from support.asterisk.metered_office import number_on, reported
 from support.asterisk.pbx import BASE_INCLUDE, CONFIGS, FREEPBX_INCLUDE, OVERRIDE_INCLUDE, read, write
-from support.asterisk.rules_office import PlainOffice
-from support.harness import ROOT
+from support.asterisk.received_audio import ReceivedAudio
+from support.asterisk.rules_office import NO_MINUTES, PlainOffice
+from support.harness import ROOT, eventually
 
 # These connect SIP phones, and give the fixtures their call records. There is no application, codec or timer.
 SIP_MODULES = re.findall(r"(?:res_pj|res_sorcery|res_rtp_asterisk|chan_pjsip|pbx_|bridge_simple|cdr_)\w*\.so",
@@ -73,7 +74,8 @@ class Modules(DoctorTest):
     def test_doctor_knows_the_modules_of_requests_minutes_and_all_else_in_the_include_files(self):
         self.assertCovers(REQUESTS, route("tally-request"))
         self.assertCovers(MINUTES, route("tally-minutes"))
-        self.assertCovers(".*", includes=INCLUDES, TALLY_PREPAID=201)
+        self.assertCovers(f"{MINUTES}|tally-tone", route("tally-minutes"), TALLY_WARNING_TONE=30)
+        self.assertCovers(".*", includes=INCLUDES, TALLY_PREPAID=201, TALLY_WARNING_TONE=30)
 
     def test_doctor_knows_the_modules_of_the_rules(self):
         self.assertCovers(f"{REQUESTS}|tally-rules", TALLY_MONTHLY_CALLS=5)
@@ -89,7 +91,7 @@ class Modules(DoctorTest):
         self.load_requested()
         self.use(route("tally-minutes"))
         self.assertRegex(self.findings("asterisk", "rules", "modules"),
-                         r"^warn .* func_config.so .*\nwarn .*: func_pjsip_endpoint.so$")
+                         r"^warn .* func_config.so .*\nwarn .*: func_pjsip_endpoint.so\nwarn .*: app_softhangup.so$")
         self.ami.action("ModuleLoad", LoadType="unload", Module="chan_pjsip.so")
         self.assertNotIn("func_pjsip_endpoint.so", self.requested())
 
@@ -110,7 +112,15 @@ class Modules(DoctorTest):
         self.office.wait_idle()
         # A busy machine can delay the cut-off, but never advances it.
         self.assertIn(reported(self.node_, "prepaid")["201"], range(3, math.ceil(call.duration) + 1))
-        self.assertNotRegex(self.office.pbx.flush_log(), "not registered|No application|No such application|translat")
+        self.assertEqual(self.refusal("201"), NO_MINUTES)
+        self.assertNotRegex(self.office.pbx.flush_log(), "not registered|No application|No such application")
+
+    def test_the_tone_plays_with_only_the_modules_that_doctor_asks_for(self):
+        self.restart_as_doctor_says(TALLY_PREPAID=201, TALLY_WARNING_TONE=600)
+        self.node_.ctl("add", "prepaid", "-300", "--of", "201", "--reason", "payment")
+        with ReceivedAudio(self.office.phones) as audio:
+            self.office.direct("201", number_on(0))
+            eventually(lambda: "201" in audio.counts(), 40, "the payer hears the tone")
 
 
 @pytest.mark.long

@@ -13,6 +13,7 @@
 #include "replica/ctl/cmd/doctor/modules.h"
 #include "replica/ctl/cmd/doctor/open_files.h"
 #include "replica/ctl/cmd/doctor/outbound_rules.h"
+#include "replica/ctl/cmd/doctor/tone.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 
@@ -124,6 +125,7 @@ static void check_configuration(char *text)
     emergency_check_globals(&d, text);
     assert(json_array_size(d.lines) == 0 || strchr(text, '=') != NULL);
     emergency_check_endpoints(&d, text, show_endpoint);
+    tone_check(&d, text, &(struct dialplan_console){.show = show_context});
     emergency_check_overload(&d, text, false);
     emergency_check_routes(&d, text);
     emergency_check_freepbx_routes(&d, &(struct dialplan_console){.show = show_context});

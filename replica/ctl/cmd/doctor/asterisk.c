@@ -15,6 +15,7 @@
 #include "replica/ctl/cmd/doctor/modules.h"
 #include "replica/ctl/cmd/doctor/open_files.h"
 #include "replica/ctl/cmd/doctor/outbound_rules.h"
+#include "replica/ctl/cmd/doctor/tone.h"
 
 #define INCLUDE_FILE    "/etc/tally/extensions_tally.conf"
 #define WATCHER_CONTEXT "tally-watch"
@@ -251,6 +252,7 @@ static void check_features(struct doctor *d, struct modules *modules, const char
         doctor_hidden_hooks(d, configs, show_context);
     else if (used.rules.any)
         check_rule_phones(d, globals);
+    tone_check(d, globals, &console);
     if (used.rules.any || used.minutes) {
         emergency_check_globals(d, globals);
         check_marked_endpoints(d, configs);

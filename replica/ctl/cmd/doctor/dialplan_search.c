@@ -129,6 +129,7 @@ bool dialplan_is_tallys(const char *context)
                                         "tally-send",
                                         "tally-send-short",
                                         "tally-ticket",
+                                        "tally-tone",
                                         "tally-trunk",
                                         "tally-trunk-answered",
                                         "tally-trunk-destination",

@@ -1,5 +1,7 @@
 #include "replica/ctl/cmd/doctor/features.h"
 
+#include "replica/ctl/cmd/doctor/tone.h"
+
 void features_add_step(void *owner, const struct config_setting *setting)
 {
     static const char *const subroutines[] = {"tally-request,", "tally-outbound,",
@@ -16,7 +18,9 @@ void features_add_step(void *owner, const struct config_setting *setting)
 
 struct features features_find(const char *globals, const char *configs, bool freepbx)
 {
-    struct features used = {.rules = outbound_rules_set(globals), .freepbx = freepbx};
+    struct features used = {.rules = outbound_rules_set(globals),
+                            .freepbx = freepbx,
+                            .tone = tone_is_on(globals)};
 
     config_visit_all(configs, features_add_step, &used);
     used.minutes |= used.rules.metered || used.rules.locks;

@@ -10,6 +10,7 @@ struct features {
     bool freepbx;     /* The include file for FreePBX is loaded. */
     bool subroutines; /* Calls run any of Tally's subroutines. */
     bool minutes;     /* Calls get a meter or a guard. */
+    bool tone;        /* A tone precedes a cut-off. */
 };
 
 /* `globals` and `configs` are the output of "dialplan show globals" and "config list". */

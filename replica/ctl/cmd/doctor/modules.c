@@ -36,18 +36,35 @@ static const char *const minutes_modules[] = {"app_verbose", "func_config",
                                               "func_devstate", "func_hangupcause", NULL};
 /* Without PJSIP, minutes do not use this module, and it would not load. */
 static const char *const pjsip_minutes_modules[] = {"func_pjsip_endpoint", NULL};
+/* Without this module, a transferred call can outlast its cut-off. */
+static const char *const guard_modules[] = {"app_softhangup", NULL};
+static const char *const tone_modules[] = {"app_chanspy", "app_playback", "func_db",
+                                           NULL};
+/* Audio needs a timer, the format of the installed sounds, and the phones' codec. Doctor knows
+ * none of those, so it suggests these only if no module of their kind is running. */
+static const char *const default_format[] = {"format_gsm", "codec_gsm", NULL};
+static const char *const default_timer[] = {"res_timing_timerfd", NULL};
+static const char *const default_codecs[] = {"codec_alaw", "codec_ulaw", NULL};
 
 enum { FILE_NAME_SIZE = 64 };
 
-/* A row of the listing ends with the module's status and its support level. */
+/* Returns true if the file name of a running module has this prefix. A row of the listing ends
+ * with the module's status and its support level. */
+static bool is_any_running(const struct modules *m, const char *prefix)
+{
+    for (const char *row = m->listing; (row = doctor_after_prefix(row, prefix)) != NULL;
+         row = next_line(row))
+        if (memmem(row, strcspn(row, "\n"), "Not Running", 11) == NULL)
+            return true;
+    return false;
+}
+
 static bool is_running(const struct modules *m, const char *name)
 {
     char file[FILE_NAME_SIZE];
-    const char *row;
 
     snprintf(file, sizeof file, "%s.so ", name);
-    row = doctor_after_prefix(m->listing, file);
-    return row != NULL && memmem(row, strcspn(row, "\n"), "Not Running", 11) == NULL;
+    return is_any_running(m, file);
 }
 
 /* Adds each of `names` that is neither running nor on the list already. */
@@ -137,6 +154,20 @@ static void warn_of_missing(struct modules *m, const char *const *names,
                     added);
 }
 
+static void warn_of_audio(struct modules *m, const struct features *used)
+{
+    const bool lacks_format =
+        (used->tone || used->rules.any) && !is_any_running(m, "format_");
+
+    if (lacks_format)
+        warn_of_missing(m, default_format, "Asterisk's default sounds");
+    /* A refusal's sounds may be in the phones' codec, but the tone is always transcoded. */
+    if ((lacks_format || used->tone) && !is_any_running(m, "codec_"))
+        warn_of_missing(m, default_codecs, "sounds on G.711 phones");
+    if (used->tone && !is_any_running(m, "res_timing_"))
+        warn_of_missing(m, default_timer, "the warning tone's timer");
+}
+
 void modules_warn_of_others(struct modules *m, const struct features *used)
 {
     if (used->subroutines)
@@ -147,4 +178,9 @@ void modules_warn_of_others(struct modules *m, const struct features *used)
         warn_of_missing(m, minutes_modules, "minutes and cut-offs");
     if (used->minutes && is_running(m, "chan_pjsip"))
         warn_of_missing(m, pjsip_minutes_modules, "minutes by account code");
+    if (used->minutes)
+        warn_of_missing(m, guard_modules, "cut-offs after a transfer");
+    if (used->tone)
+        warn_of_missing(m, tone_modules, "the warning tone");
+    warn_of_audio(m, used);
 }

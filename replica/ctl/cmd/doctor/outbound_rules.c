@@ -4,6 +4,7 @@
 #include <stdlib.h>
 
 #include "common/request/phone_lock.h"
+#include "common/rules/warning_tone.h"
 #include "replica/ctl/cmd/doctor/emergency.h"
 #include "replica/ctl/cmd/doctor/rules_dialplan.h"
 #include "replica/ctl/lib/client/locked_phones.h"
@@ -12,8 +13,9 @@ enum { SHOWN_MAX = 120 };
 
 /* A variable TALLY_* with one of these in its name was probably meant to be a rule. Others
  * may belong to the watcher, or to the administrator's own dialplan. */
-static const char *const rule_words[] = {"BAR",   "CALL", "MINUTE", "MONTH", "PAID",
-                                         "FRAUD", "CAP",  "ROUTE",  "BILL",  NULL};
+static const char *const rule_words[] = {"BAR",  "CALL",  "MINUTE",  "MONTH",
+                                         "PAID", "FRAUD", "CAP",     "ROUTE",
+                                         "BILL", "_TONE", "WARNING", NULL};
 
 struct inspection {
     struct doctor *doctor;
@@ -88,7 +90,8 @@ static void warn_if_unknown(struct doctor *d, const char *line)
     for (const char *const *word = rule_words; *word != NULL; word++)
         for (const char *at = line; at < equals; at++)
             resembles_rule = resembles_rule || begins_with(at, *word);
-    if (!resembles_rule)
+    if (!resembles_rule ||
+        strncmp(line, WARNING_TONE_SETTING "=", sizeof WARNING_TONE_SETTING) == 0)
         return;
     doctor_copy_line(shown, sizeof shown, line);
     doctor_warn(d, RULES_CHECK,
