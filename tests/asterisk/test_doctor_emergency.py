@@ -18,7 +18,7 @@ OWN_MINUTES = "[own]\nexten => s,1,Gosub(tally-minutes,s,1(minutes,of=phone))\n"
 
 def overload_step(page):
     """Returns the lines for PJSIP from a page of the manual."""
-    return textwrap.dedent(re.search(r"(?m)^ +\[global\].*\n(?: +.+\n)+", read(ROOT, "deploy", "docs", page))[0])
+    return textwrap.dedent(re.search(r"(?m)^ +\[global\].*\n(?: +\w.+\n)+", read(ROOT, "deploy", "docs", page))[0])
 
 
 class Shared:
