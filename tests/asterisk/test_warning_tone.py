@@ -35,6 +35,9 @@ class ToneTest(MinutesTest):
         for call in calls:
             self.assertCutOff(call, CREDIT)
         self.assertEqual(self.audio.counts(), tones)
+        if tones:  # Tones in quick succession would count as one sound.
+            log = self.office.pbx.flush_log()[self.log_start:]
+            self.assertEqual(log.count("Launching ChanSpy"), sum(tones.values()))
 
 
 class Listeners(ToneTest):
