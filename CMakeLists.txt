@@ -1,5 +1,5 @@
 cmake_minimum_required(VERSION 3.20)
-project(tally VERSION 0.6.0 LANGUAGES C)
+project(tally VERSION 0.7.0 LANGUAGES C)
 
 # Build types and compilers are chosen by CMakePresets.json; a plain `cmake -B build` gives the
 # release build: optimised, with debug symbols, and with asserts on, because an assert that is

@@ -11,7 +11,8 @@ from support.fake_systemd import TALK, DialingCall
 from support.harness import BIN, call, eventually, free_port, run
 from support.http_api import api_settings, request, token, wait_serving
 from support.page import blocks_of
-from support.releases import WITH_LATE_FAIL, WITH_MINUTES, WITH_NOTE_LOCKS, WITH_REPORTS, SystemdMember, programs_of
+from support.releases import (WITH_LATE_FAIL, WITH_MINUTES, WITH_NOTE_LOCKS, WITH_REPORTS, WITH_RULES, SystemdMember,
+                              programs_of)
 
 pytestmark = [pytest.mark.cluster, pytest.mark.slow]
 
@@ -81,6 +82,9 @@ class Downgrade(Cluster):
         current, older = (settings_of(each, self.nodes[0]) for each in (BIN, programs))
         self.assertIn("drain-time", current)
         self.assertEqual([name for name in current - older if f"`{name}" not in steps], [])
+
+    def test_the_steps_for_0_6_0_keep_calls_and_data(self):
+        self.downgrade(WITH_RULES)
 
     def test_the_steps_for_0_5_0_keep_calls_credit_and_the_ids_of_payments(self):
         payment = "add prepaid -60 --of 201 --per none --id payment-1042 --reason paid".split()
