@@ -276,7 +276,6 @@ class Emergency(RulesTest):
 
     def test_transfer_to_an_emergency_number_survives_its_deadline_at_a_frozen_node(self):
         self.use(includes=self.in_seconds(), TALLY_MONTHLY_MINUTES=25)
-        self.addCleanup(os.killpg, self.node_.master.pid, signal.SIGCONT)
         self.assertOnlyOrdinaryCallsEnd(lambda: os.killpg(self.node_.master.pid, signal.SIGSTOP))
 
     def test_emergency_call_of_a_locked_prepaid_extension_ignores_a_frozen_node(self):

@@ -88,7 +88,11 @@ class PrepaidRoutes(RulesTest):
         callee.press("*2")
         eventually(lambda: "pbx-transfer" in self.office.pbx.log()[self.log_start:], 30, "the prompt is played")
         callee.press("55#")
-        for call in self.office.answered(NUMBER), caller, callee:
+        self.office.answered(NUMBER).hang_up()
+        # If the phone hung up during its consultation, Asterisk would complete or retry the transfer.
+        eventually(lambda: not any(line.startswith("Local/") for line in self.office.channels()), 30,
+                   "the consultation ends")
+        for call in caller, callee:
             call.hang_up()
         self.assertBilled(prepaid={"202": 1})
 
