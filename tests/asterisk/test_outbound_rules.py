@@ -11,7 +11,7 @@ from support.asterisk.pbx import BASE_INCLUDE, FREEPBX_INCLUDE, OVERRIDE_INCLUDE
 from support.asterisk.rules_office import ALL_RULES, LISTED, LOCKED, NO_CALLS, NO_MINUTES, PlainOffice, RulesTest
 from support.asterisk.softphones import BUSY, OK, UNAVAILABLE
 from support.harness import ROOT, eventually
-from support.releases import WITH_MINUTES, programs_of
+from support.releases import WITH_MINUTES, WITH_RULES, programs_of
 
 HOME, ABROAD, PREMIUM = "0305550100", "00442079460104", "09005550100"
 NEUTRAL, SILENT = "please-try-call-later", ""
@@ -276,6 +276,14 @@ class OnFreepbx(Shared, RulesTest):
             self.assertIn("a lock cannot end calls", self.doctor())
             self.assertEqual("do not share" in self.doctor("minutes"), includes[0] != BASE_INCLUDE)
         self.assertBilled(**dict.fromkeys(("minutes", "outbound"), {"101": 1, "102": 1, "103": 1}))
+
+    def test_each_mix_with_the_include_files_of_0_6_0_enforces_the_rules(self):
+        for phone, includes in zip(("101", "102", "103"), mixes(WITH_RULES)):
+            self.use(includes=includes, TALLY_PREPAID=201, TALLY_MONTHLY_MINUTES=5, TALLY_WARNING_TONE=30,
+                     TALLY_FRAUD_CAP="1,for=1h,route=3")
+            self.connects(phone, ABROAD)
+            self.assertEqual([self.outcome(phone, ABROAD), self.outcome("201", HOME)], [LOCKED, NO_MINUTES], includes)
+        self.assertBilled(minutes={"101": 1, "102": 1, "103": 1})
 
     def test_reload_from_the_last_release_keeps_connected_and_ringing_calls_and_their_counts(self):
         self.run_guide_command("add prepaid")

@@ -9,7 +9,7 @@ from support.shifted_clock import DAY, HOUR
 from support.timed_nodes import TimedTest
 
 # A count, the hours until a second one, that count, and whether it continues the total (C) or starts a new one (N)
-# in 0.4.0, 0.5.0, 0.6.0 and this version.
+# in 0.4.0, 0.5.0, 0.6.0 and this version. 0.4.0 ignores soft-max=.
 SECOND_COUNTS = [
     # Countdowns
     ("26d,soft-max=500", 10 * 24, "16d,soft-max=500", "CCCC"),
@@ -29,7 +29,7 @@ SECOND_COUNTS = [
     ("30d,soft-max=500", 23 * 24, "7d,soft-max=300", "CCNN"),
     ("30d,soft-max=500", 20 * 24, "10d,soft-max=300", "CCNN"),
     ("2h,soft-max=500", 1, "59m,soft-max=300", "CCNN"),
-    ("4d,soft-max=500", 1, "5d,soft-max=600", "CCNN"),
+    ("4d,soft-max=500", 0.5, "5d,soft-max=600", "CCNN"),
     # A hard maximum
     ("26d,max=500", 10 * 24, "16d,max=500", "CCCC"),
     ("26d,max=500", 10 * 24, "16d,max=300", "NNNN"),
@@ -48,7 +48,7 @@ class SecondCounts(TimedTest):
         node.start()
         for key, (first, hours, second, _) in enumerate(SECOND_COUNTS):
             request(node, f"count,out,of={key},for={first}")
-            self.clock.elapse(hours * HOUR)
+            self.clock.elapse(int(hours * HOUR))
             total = request(node, f"count,out,of={key},for={second}")["TALLY_TOTAL"]
             results.append((first, second, {"2": "C", "1": "N"}[total]))
         self.assertEqual(results, [(first, second, row[column]) for first, _, second, row in SECOND_COUNTS])
