@@ -1,6 +1,8 @@
 """The sources of the include files, and the script that joins them."""
 
+import random
 import re
+import runpy
 import shutil
 import subprocess
 import sys
@@ -83,3 +85,19 @@ class Script(unittest.TestCase):
             status, message = join(self.directory)
             self.assertEqual((status, message.count("\n"), self.output.exists()), (1, 1, False), text)
             self.assertIn(expected, message)
+
+    def test_random_sources_give_a_located_error_or_dialplan_without_source_syntax(self):
+        script, accepted = runpy.run_path(str(SHIPPED / "join.py")), 0
+        pieces = ("\n", "\r\n", "\n    ", "\n same => n,", "\n#define A ", "\n#include part.conf\n", "{{DIGITS}}",
+                  "{{A}}", "{{", "}", ";", "\\", "\t", "#", "& ", "NoOp(ä)")
+        for _ in range(500):
+            self.write("main.conf.in", source := "".join(random.choices(pieces, k=6)))
+            try:
+                text = script["include_files"](self.directory / "src")["main.conf"]
+                self.assertNotRegex(text, r"(?m)\{\{|^#(define|include)|^    ", source)
+                accepted += 1
+            except script["SourceError"] as error:
+                self.assertRegex(str(error), r"main\.conf\.in:\d+: ", source)
+            except FileNotFoundError:
+                self.assertIn("#include", source)
+        self.assertGreater(accepted, 20)
