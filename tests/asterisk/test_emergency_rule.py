@@ -104,6 +104,14 @@ class EmergencyTest(RulesTest):
         self.assertNoSyntaxErrors()
 
     def hang_up(self):
+        """Ends consultations first, because Asterisk can crash if all parties of a transfer hang up at once."""
+        def end_local_channels():
+            names = [line.partition("!")[0] for line in self.office.channels() if re.match(r"Local/[*\d]", line)]
+            for name in names:
+                self.ami.action("Hangup", Channel=name)
+            time.sleep(0.1)
+            return not names
+        eventually(end_local_channels, 30, "the Local channels end")
         self.ami.cli("channel request hangup all")
         self.office.wait_idle()
 
@@ -187,6 +195,24 @@ class OnAsterisk(EmergencyTest):
         self.route(FULL_MARK, "Dial(PJSIP/0${EXTEN}@sim8)")
         self.assertConnects()
 
+    def test_redirect_of_a_trunk_behind_a_local_channel_connects(self):
+        self.route(FULL_MARK, "Dial(Local/56${EXTEN}@from-internal)",
+                   "exten => _56X.,1,Gosub(tally-rules,s,1(0${EXTEN:2},national))\n"
+                   " same => n,Dial(PJSIP/offline&PJSIP/0${EXTEN:2}@sim8)\n")
+        self.assertConnects("direct", "blind transfer")
+
+    def test_forward_of_a_phone_that_the_route_rings_is_ruled(self):
+        self.office["102"].respond = lambda _: REDIRECT
+        for mark, desk, detour in ((MARK, "PJSIP/102", ""), (FULL_MARK, "PJSIP/102", "51"),
+                                   (FULL_MARK, f"PJSIP/102/sip:102@{self.office['102'].address}", ""),
+                                   (FULL_MARK, "Local/desk@away", "")):
+            self.route(f"{mark} same => n,MSet(__FORWARD_CONTEXT=away,__TARGET={detour}${{EXTEN:3}})\n",
+                       f"Dial(PJSIP/${{EXTEN}}@offline&{desk})",
+                       "[away]\nexten => 102,1,Goto(from-internal,${TARGET},1)\nexten => desk,1,Dial(PJSIP/102)\n")
+            self.assertEqual(self.outcome(lambda n: self.office[ORDINARY].call(f"112{n}"), number_on("0900")),
+                             "barred", desk)
+            self.hang_up()
+
     def test_route_that_changes_the_number_connects(self):
         self.route(FULL_MARK, "Goto(carrier,0${EXTEN},1)")
         self.assertConnects("direct", "speed dial", "forward", "feature code")
@@ -209,7 +235,7 @@ class OnAsterisk(EmergencyTest):
 
     @pytest.mark.long
     def test_transfers_after_a_queue_are_ruled(self):
-        self.route(FULL_MARK, "Queue(agents,rT)", "exten => agent,1,Goto(carrier,0${TALLY_EMERGENCY_NUMBER},1)\n")
+        self.route(FULL_MARK, "Queue(agents,rT)", "exten => agent,1,Goto(carrier,${TALLY_EMERGENCY_NUMBER},1)\n")
         self.assertTransfersAreRuled(of_the_caller=False)
 
     def test_emergency_number_cannot_add_a_destination(self):
