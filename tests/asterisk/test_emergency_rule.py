@@ -23,7 +23,7 @@ FULL_MARK = example("recipes.md", "TALLY_EMERGENCY").partition(" same => n,Dial"
 
 # Each of these leads to the number after its first two digits: 51 through a Local channel, 52 once the channel has
 # been transferred, 53 after a short call to 202, and 55 after an answer.
-# 54 only calls 202, and allows a transfer by feature code.
+# 54 only calls 202, and allows a transfer by feature code. In the context `direct`, *ENDPOINT*NUMBER dials 03NUMBER.
 DETOURS = """[from-internal-custom](+)
 exten => _51X.,1,Dial(Local/${EXTEN:2}@from-internal/n)
  same => n,Hangup()
@@ -38,6 +38,8 @@ exten => _54X.,1,Dial(PJSIP/9${EXTEN:2}@202,,T)
 exten => _55X.,1,Answer()
  same => n,Wait(0.5)
  same => n,Goto(from-internal,${EXTEN:2},1)
+[direct]
+exten => _*.,1,Dial(PJSIP/03${CUT(EXTEN,*,3)}@${CUT(EXTEN,*,2)})
 """
 
 
@@ -196,18 +198,19 @@ class OnAsterisk(EmergencyTest):
         self.assertConnects()
 
     def test_redirect_of_a_trunk_behind_a_local_channel_connects(self):
-        self.route(FULL_MARK, "Dial(Local/56${EXTEN}@from-internal)",
-                   "exten => _56X.,1,Gosub(tally-rules,s,1(0${EXTEN:2},national))\n"
-                   " same => n,Dial(PJSIP/offline&PJSIP/0${EXTEN:2}@sim8)\n")
+        self.route(FULL_MARK, "Dial(Local/560${EXTEN}@from-internal)",
+                   "exten => _56X.,1,Gosub(tally-rules,s,1(${EXTEN:2},national))\n"
+                   " same => n,Dial(PJSIP/offline&PJSIP/03${EXTEN:2}@sim8)\n")
         self.assertConnects("direct", "blind transfer")
 
     def test_forward_of_a_phone_that_the_route_rings_is_ruled(self):
         self.office["102"].respond = lambda _: REDIRECT
         for mark, desk, detour in ((MARK, "PJSIP/102", ""), (FULL_MARK, "PJSIP/102", "51"),
-                                   (FULL_MARK, f"PJSIP/102/sip:102@{self.office['102'].address}", ""),
+                                   (FULL_MARK, "Local/102@away", ""),
+                                   (MARK, f"PJSIP/102/sip:102@{self.office['102'].address}", ""),
                                    (FULL_MARK, "Local/desk@away", "")):
             self.route(f"{mark} same => n,MSet(__FORWARD_CONTEXT=away,__TARGET={detour}${{EXTEN:3}})\n",
-                       f"Dial(PJSIP/${{EXTEN}}@offline&{desk})",
+                       f"Dial(PJSIP/112@offline&{desk})",
                        "[away]\nexten => 102,1,Goto(from-internal,${TARGET},1)\nexten => desk,1,Dial(PJSIP/102)\n")
             self.assertEqual(self.outcome(lambda n: self.office[ORDINARY].call(f"112{n}"), number_on("0900")),
                              "barred", desk)
@@ -276,6 +279,12 @@ class OnFreepbx(EmergencyTest):
     def test_redirect_of_the_trunk_connects(self):
         self.trunk("PJSIP/NUMBER@sim8", FORWARD_CONTEXT="from-internal")
         self.assertConnects()
+
+    def test_redirect_behind_a_custom_trunk_passes_from_a_trunk_but_not_from_a_phone(self):
+        self.trunk("Local/*sim8*NUMBER@direct", FORWARD_CONTEXT="from-internal")
+        self.assertConnects("direct")
+        self.trunk("Local/*102*NUMBER@direct", FORWARD_CONTEXT="from-internal")
+        self.assertEqual(self.outcome(self.office[LOCKED].call, emergency_number()), "locked")
 
     def test_custom_trunk_connects_with_a_released_base_file(self):
         for release in WITH_MINUTES, WITH_RULES:
