@@ -75,6 +75,8 @@ def lacking() -> str:
 class Browser:
     """One browser window. The caller must close() it."""
 
+    name, program = "chrome-headless-shell", "chromium-headless-shell"
+
     def __init__(self) -> None:
         self.port = free_port()
         self.folder = tempfile.TemporaryDirectory(prefix="tally-browser-", ignore_cleanup_errors=True)
@@ -110,8 +112,8 @@ class Browser:
                 "--disable-sync", "--no-first-run",  # The next option blocks every host but 127.0.0.1.
                 "--host-resolver-rules=MAP * ~NOTFOUND, EXCLUDE 127.0.0.1", "--lang=en-US",
                 f"--user-data-dir={self.folder.name}/profile"]
-        capabilities = {"browserName": "chrome-headless-shell",
-                        "goog:chromeOptions": {"args": args, "binary": shutil.which(PROGRAMS[0])},
+        capabilities = {"browserName": self.name,
+                        "goog:chromeOptions": {"args": args, "binary": shutil.which(self.program)},
                         "goog:loggingPrefs": {"browser": "ALL"}}
         response = self.send_command("POST", "/session", {"capabilities": {"alwaysMatch": capabilities}})
         return response["sessionId"]

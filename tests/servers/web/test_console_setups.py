@@ -8,7 +8,7 @@ import ssl
 from pathlib import Path
 
 from support.apache import Apache
-from support.browser import DESKTOP
+from support.browser import DESKTOP, Browser
 from support.console import ENTER, TAB, ConsoleTest
 from support.documents import text_of
 from support.harness import BIN, TALLYD, call, eventually, free_port, run
@@ -19,6 +19,12 @@ from support.page import blocks_of
 
 def blocks(heading):
     return [block.text for block in blocks_of("deploy/docs/console.md") if block.place[0] == heading]
+
+
+class FullBrowser(Browser):
+    """Unlike the headless shell, it shows a warning for an unknown certificate."""
+
+    name, program = "chrome", "chromium"
 
 
 class Setups(ConsoleTest):
@@ -83,7 +89,8 @@ class Setups(ConsoleTest):
         self.port, self.secret = int(port), re.search(r"tally_\w+", printed.stderr)[0]
         self.wait_accepted(ssl.create_default_context(cafile=Path(self.server.conf).with_name("api.pem")))
         # The user compares the fingerprint, and continues past the browser's warning.
-        self.window.devtools("Security.setIgnoreCertificateErrors", ignore=False)
+        self.window = FullBrowser()
+        self.addCleanup(self.window.close)
         self.window.open(url)
         self.wait_text("#error-code", "ERR_CERT_AUTHORITY_INVALID")
         self.click("#details-button")
