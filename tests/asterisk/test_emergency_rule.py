@@ -1,7 +1,6 @@
 """The outbound rules let an emergency call pass, but no other call that inherits its mark."""
 
 import re
-import time
 
 import pytest
 
@@ -67,7 +66,6 @@ class EmergencyTest(RulesTest):
         action(number)
 
         def result():
-            time.sleep(0.05)
             refusal = re.search(r"TALLY_DIALING=none,TALLY_CAUSE=([\w-]+)", self.office.pbx.log()[start:])
             return OK if self.at_carrier(number) else refusal and refusal[1]
         return eventually(result, 40, f"{number} has a result")
@@ -83,7 +81,7 @@ class EmergencyTest(RulesTest):
     def consult(self, call, number):
         start = len(self.office.pbx.flush_log())
         call.press("*2")
-        eventually(lambda: time.sleep(0.05) or "pbx-transfer" in self.office.pbx.log()[start:], 30, "the prompt plays")
+        eventually(lambda: "pbx-transfer" in self.office.pbx.log()[start:], 30, "the prompt plays")
         call.press(f"{number}#")
 
     def refer(self, call, number):
@@ -111,7 +109,6 @@ class EmergencyTest(RulesTest):
             names = [line.partition("!")[0] for line in self.office.channels() if re.match(r"Local/[*\d]", line)]
             for name in names:
                 self.ami.action("Hangup", Channel=name)
-            time.sleep(0.1)
             return not names
         eventually(end_local_channels, 30, "the Local channels end")
         self.ami.cli("channel request hangup all")

@@ -1,7 +1,6 @@
 """A reload from or to the include files of 0.6.0 keeps the counts and cut-offs of the calls in progress."""
 
 import os
-import time
 
 import pytest
 
@@ -62,7 +61,7 @@ class Reloads:
         call = self.office.direct("107", number_on(0))
         self.node_.kill()
         call.hang_up()
-        eventually(lambda: time.sleep(0.1) or "/count,minutes" in self.office.pbx.log()[self.log_start:], 30,
+        eventually(lambda: "/count,minutes" in self.office.pbx.log()[self.log_start:], 30,
                    "the count is sent")
         self.load(after)
         self.node_.start()
