@@ -220,6 +220,7 @@
     X(quota_join_next_line, "two fixed periods of one call share a total")               \
     X(quota_ignore_recent, "a fixed period joins a longer one once it has ended")        \
     X(quota_ignore_soft_max, "a meter with a lower cap is taken for a countdown")        \
+    X(quota_join_shift, "a meter for part of a day or week joins its total")             \
     X(quota_split_lowered_cap, "lowering the cap of a countdown starts a new total")     \
     X(quota_ignore_max, "a period with a lower max is taken for a countdown")            \
     X(quota_forget_period, "the last record of an ended period is dropped")              \

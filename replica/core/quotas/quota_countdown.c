@@ -15,7 +15,8 @@
  *   is no change. A soft maximum, such as a meter's, counts only if both durations are round,
  *   and not if the new one is *odd*: then the cap of a countdown was lowered.
  * Odd: shorter, in whole hours or days, but neither a divisor of the longer duration nor a
- *   common period such as a week. 16d is odd beside 26d.
+ *   common period such as a week. 16d is odd beside 26d. Nothing is odd beside a day or a
+ *   week, because any part of those can be a shift or a working week.
  * Ends at about the same time: within two hours, which allows for daylight saving time and
  *   for a value computed earlier in the call. Within 25 hours if both are whole days. Within
  *   their common unit, plus a second, if both are round and at most 6h.
@@ -68,6 +69,8 @@ static bool is_odd(uint64_t old_ms, uint64_t new_ms)
 {
     static const uint64_t common_days[] = {1, 2, 3, 7, 14, 30, 90};
 
+    if (old_ms == QUOTA_DAY_MS || old_ms == 7 * QUOTA_DAY_MS)
+        return MUTANT(quota_join_shift);
     for (size_t i = 0; i < sizeof common_days / sizeof *common_days; i++)
         if (new_ms == common_days[i] * QUOTA_DAY_MS)
             return false;

@@ -53,6 +53,7 @@ enum sim_quota {
     METERED_LONG,
     METERED_SHORT,
     LOWERED, /* a countdown in days, whose soft maximum is lowered later */
+    WEEKLY,  /* a weekly meter, which gets a second one for five days later */
     /* two periods of one key; the first is counted before and after the second */
     OUTER,
     INNER,
@@ -104,7 +105,8 @@ static uint64_t duration_ms(const struct sim_quotas *q, enum sim_quota quota)
                                               [INNER] = LONG_MS,
                                               [METERED_LONG] = ROUND_LONG_MS,
                                               [METERED_SHORT] = ROUND_SHORT_MS,
-                                              [LOWERED] = 26 * QUOTA_DAY_MS};
+                                              [LOWERED] = 26 * QUOTA_DAY_MS,
+                                              [WEEKLY] = 7 * QUOTA_DAY_MS};
 
     if (quota != COUNTDOWN)
         return fixed_ms[quota];
@@ -115,13 +117,13 @@ static uint64_t duration_ms(const struct sim_quotas *q, enum sim_quota quota)
 static struct msg_request make_request(const struct sim_quotas *q, enum verb verb,
                                        enum sim_quota quota)
 {
-    static const char keys[QUOTAS + 1] = "abbdefgPPQQMMLRRhijklmnopqrstuvwxyzA";
+    static const char keys[QUOTAS + 1] = "abbdefgPPQQMMLWRRhijklmnopqrstuvwxyzA";
     const int64_t maxima[QUOTAS] = {
-        [SMALL] = q->max,   [TIMED] = q->max,    [RACED] = 2,
-        [BATCHED] = 10,     [ADDED_LONG] = 9,    [ADDED_SHORT] = 5,
-        [METERED_LONG] = 9, [METERED_SHORT] = 5, [LOWERED] = 9};
-    const bool is_soft =
-        quota == METERED_LONG || quota == METERED_SHORT || quota == LOWERED;
+        [SMALL] = q->max, [TIMED] = q->max,  [RACED] = 2,        [BATCHED] = 10,
+        [ADDED_LONG] = 9, [ADDED_SHORT] = 5, [METERED_LONG] = 9, [METERED_SHORT] = 5,
+        [LOWERED] = 9,    [WEEKLY] = 9};
+    const bool is_soft = quota == METERED_LONG || quota == METERED_SHORT ||
+                         quota == LOWERED || quota == WEEKLY;
 
     return (struct msg_request){.verb = (uint8_t)verb,
                                 .name = "faxes",
@@ -413,8 +415,8 @@ static void start_draining(struct sim_quotas *q)
 static void start_periods(struct sim_quotas *q)
 {
     static const enum sim_quota quotas[] = {PAIRED_LONG,  PAIRED_SHORT, ADDED_LONG,
-                                            METERED_LONG, LOWERED,      OUTER,
-                                            INNER,        OUTER};
+                                            METERED_LONG, LOWERED,      WEEKLY,
+                                            OUTER,        INNER,        OUTER};
     const unsigned node = draw_node(q);
 
     for (size_t i = 0; i < sizeof quotas / sizeof *quotas; i++)
@@ -437,22 +439,22 @@ static void check_latest(const struct sim_quotas *q, enum sim_quota quota,
 }
 
 /* No history lasts for days, so this checks the choice that each node would make then. */
-static void check_lowered_cap(const struct sim_quotas *q)
+static void check_lower_cap(const struct sim_quotas *q, enum sim_quota quota)
 {
-    const uint64_t later_ms = 10 * QUOTA_DAY_MS;
-    struct msg_request request = make_request(q, VERB_COUNT, LOWERED);
+    const uint64_t later_ms = 2 * QUOTA_DAY_MS;
+    struct msg_request request = make_request(q, VERB_COUNT, quota);
     const uint64_t period = QUOTA_DURATION + request.for_ms;
 
     request.for_ms -= later_ms;
     request.max--;
     for (unsigned i = 0; i < q->cluster->plan.nodes; i++) {
         uint64_t wall_ms;
-        const struct quota *records = records_at(q, i, LOWERED, &wall_ms);
+        const struct quota *records = records_at(q, i, quota, &wall_ms);
 
-        if (bounds_of(q, LOWERED).lower > 0 &&
+        if (bounds_of(q, quota).lower > 0 &&
             quota_resolve_duration(records, &request, wall_ms + later_ms).period !=
-                period)
-            broken("node %u starts a new total for a countdown with a lower cap", i);
+                (quota == LOWERED ? period : period - later_ms))
+            broken("node %u confuses a countdown with a second meter", i);
     }
 }
 
@@ -476,7 +478,8 @@ static void check_drained(const struct sim_quotas *q)
     if (!c->plan.has[CLUSTER_clock]) {
         check_total(q, TIMED, (struct bounds){0, 0});
         check_latest(q, PAIRED_SHORT, QUOTA_DURATION + SHORT_MS);
-        check_lowered_cap(q);
+        check_lower_cap(q, LOWERED);
+        check_lower_cap(q, WEEKLY);
     }
     check_latest(q, OUTER, QUOTA_ENDLESS);
     if (sim_quotas_lost_a_disk(c))
