@@ -352,6 +352,7 @@
 
 #define STAYS_MUTANTS(X)                                                         \
     X(phone_share_limit, "users' notes leave no capacity for a phone's lock")    \
+    X(phone_take_capacity, "a phone's notes reduce the capacity for others")     \
     X(phone_reserve_most, "a phone's lock is refused while it fits in the log")  \
     X(stay_write_blindly, "a check-out's note is written without a condition")   \
     X(stay_keep_undone_key, "the key of an undone check-out ends no stay")       \

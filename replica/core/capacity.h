@@ -18,6 +18,11 @@ struct capacity capacity_of(const struct core *core, enum capacity_kind kind);
 /* Returns "notes" or "quotas". */
 const char *capacity_kind_name(enum capacity_kind kind);
 
+/* The phones' notes (phone_notes.h) are not part of the capacity: each of their names has its
+ * own limit. Returns how many of `keys` notes are not theirs, given the counts by name. */
+struct key_counts;
+size_t capacity_without_phones(size_t keys, const struct key_counts *by_name);
+
 /* Keys of notes that have no value: tombstones, expired notes, locks and receipts. They do
  * not count towards the capacity, but take memory until they are collected, which an absent
  * member prevents. At `max`, writes that need a new key are refused. */

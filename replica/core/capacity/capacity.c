@@ -3,6 +3,8 @@
 #include <string.h>
 
 #include "common/base/minmax.h"
+#include "common/rules/phone_notes.h"
+#include "replica/block/mutant.h"
 #include "replica/core/entries/key_counts_by_name.h"
 #include "replica/core/entries/replicated_entries.h"
 #include "replica/core/internal.h"
@@ -13,18 +15,40 @@ static const struct ordered_map *notes(const struct core *core)
     return core_component_state(core, COMPONENT_NOTES);
 }
 
+static bool is_phone_note(const char *name)
+{
+    return phone_note_named(name, strlen(name)) != PHONE_NOTES;
+}
+
+size_t capacity_without_phones(size_t keys, const struct key_counts *by_name)
+{
+    for (size_t i = 0; i < PHONE_NOTES && !MUTANT(phone_take_capacity); i++) {
+        const char *name = phone_note_names[i];
+
+        /* With its NUL, the name stands for its notes with of=. */
+        keys -= min_u64(keys, key_counts_of(by_name, name, (uint8_t)(strlen(name) + 1)));
+    }
+    return keys;
+}
+
+static size_t note_count(const struct core *core)
+{
+    return capacity_without_phones(ordered_map_occupied(notes(core)),
+                                   ordered_map_key_counts(notes(core)));
+}
+
 const char *core_find_full_name(const struct core *core, uint8_t component, size_t *count)
 {
     const bool is_notes = component == COMPONENT_NOTES;
-    const size_t keys =
-        is_notes ? ordered_map_occupied(notes(core)) : quotas_key_count(core);
+    const size_t keys = is_notes ? note_count(core) : quotas_key_count(core);
     const char *name;
 
     *count = 0;
     /* No name can have reached its limit on keys, so skip the scan of all names. */
     if (!entries_is_full(core, keys, keys))
         return NULL;
-    name = is_notes ? key_counts_largest(ordered_map_key_counts(notes(core)), count)
+    name = is_notes ? key_counts_largest(ordered_map_key_counts(notes(core)),
+                                         is_phone_note, count)
                     : quotas_largest_name(core, count);
     return entries_is_full(core, keys, *count) ? name : NULL;
 }
@@ -32,8 +56,8 @@ const char *core_find_full_name(const struct core *core, uint8_t component, size
 struct capacity capacity_of(const struct core *core, enum capacity_kind kind)
 {
     const bool is_notes = kind == CAPACITY_NOTES;
-    struct capacity capacity = {.keys = is_notes ? ordered_map_occupied(notes(core))
-                                                 : quotas_key_count(core),
+    struct capacity capacity = {.keys =
+                                    is_notes ? note_count(core) : quotas_key_count(core),
                                 .max = 2 * (uint64_t)core_names_max(core)};
     size_t name_keys;
     const char *name = core_find_full_name(

@@ -105,13 +105,14 @@ bool key_prefixes_include(const struct key_prefixes *prefixes, const char *prefi
     return prefixes->count[prefix_class(prefix, len)] > 0;
 }
 
-const char *key_counts_largest(const struct key_counts *c, size_t *count)
+const char *key_counts_largest(const struct key_counts *c, bool (*skip)(const char *name),
+                               size_t *count)
 {
     const struct key_count *entry, *next, *largest = NULL;
 
     for (entry = c->names; entry != NULL; entry = next) {
         next = entry->hh.next;
-        if (largest == NULL || entry->count > largest->count)
+        if ((largest == NULL || entry->count > largest->count) && !skip(entry->name))
             largest = entry;
     }
     *count = largest != NULL ? largest->count : 0;

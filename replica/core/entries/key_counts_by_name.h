@@ -17,8 +17,9 @@ struct key_counts {
 void key_counts_change(struct key_counts *c, const char *key, uint8_t key_len, int delta);
 size_t key_counts_of(const struct key_counts *c, const char *key, uint8_t key_len);
 /* Returns the name with the most keys and sets *count, or returns "" and 0 if there are
- * no names. The result is valid until the next change. */
-const char *key_counts_largest(const struct key_counts *c, size_t *count);
+ * no names for which skip() is false. The result is valid until the next change. */
+const char *key_counts_largest(const struct key_counts *c, bool (*skip)(const char *name),
+                               size_t *count);
 /* Returns a summary of the name's prefix keys, those that end in "*", or NULL if it has
  * never had one. The result is valid until the next change. */
 const struct key_prefixes *key_counts_prefixes(const struct key_counts *c,

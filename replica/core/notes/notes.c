@@ -88,32 +88,31 @@ static void read_note(const struct core *core, const struct msg_request *request
 
 /* ---- capacity ---- */
 
-/* Returns true for a phone's lock, allowance or stay. Other notes must not crowd these out while
- * calls are still counted. Terms decide nothing, so they have no priority. */
-static bool has_priority(const struct note_key *key)
+static enum phone_note phone_note_of(const struct note_key *key)
 {
-    const enum phone_note note =
-        phone_note_named(key->bytes, strnlen(key->bytes, key->len));
-
-    return note != PHONE_NOTES && note != PHONE_NOTE_TERMS;
+    return phone_note_named(key->bytes, strnlen(key->bytes, key->len));
 }
 
 /* Returns true if the key's name may not get another value, counting the pending block.
- * A name with priority is limited as if there were no others. */
+ * The name of a phone's note is limited as if there were no others. */
 static bool is_full(const struct core *core, const struct note_key *key)
 {
     const struct note_index *index = note_index_of(core);
-    const size_t keys = ordered_map_occupied(notes(core)) + index->filled_count,
-                 name_keys = key_counts_of(ordered_map_key_counts(notes(core)),
-                                           key->bytes, key->len) +
-                             key_counts_of(&index->filled, key->bytes, key->len);
-    const size_t all = keys - min_u64(keys, index->emptied_count),
-                 own = name_keys -
-                       min_u64(name_keys,
-                               key_counts_of(&index->emptied, key->bytes, key->len));
+    const struct key_counts *stored = ordered_map_key_counts(notes(core));
+    const size_t stored_count = ordered_map_occupied(notes(core));
+    size_t all, own = key_counts_of(stored, key->bytes, key->len) +
+                      key_counts_of(&index->filled, key->bytes, key->len);
 
-    return entries_is_full(
-        core, has_priority(key) && !MUTANT(phone_share_limit) ? own : all, own);
+    own -= min_u64(own, key_counts_of(&index->emptied, key->bytes, key->len));
+    /* This upper bound spares most writes the lookups below. */
+    if (!entries_is_full(core, stored_count + index->filled_count, own))
+        return false;
+    if (phone_note_of(key) != PHONE_NOTES && !MUTANT(phone_share_limit))
+        return entries_is_full(core, own, own);
+    all = capacity_without_phones(stored_count, stored) +
+          capacity_without_phones(index->filled_count, &index->filled);
+    all -= min_u64(all, capacity_without_phones(index->emptied_count, &index->emptied));
+    return entries_is_full(core, all, own);
 }
 
 /* Returns true if the key, which has no value, may get one. */
@@ -337,6 +336,15 @@ static enum core_verdict refuse_for(const struct attempt *a, enum refusal cause,
 }
 
 /* ---- requests ---- */
+
+/* Returns true for a phone's lock, allowance or stay, which must be stored for as long as calls
+ * are counted. Terms decide nothing, so they have no priority. */
+static bool has_priority(const struct note_key *key)
+{
+    const enum phone_note note = phone_note_of(key);
+
+    return note != PHONE_NOTES && note != PHONE_NOTE_TERMS;
+}
 
 /* Returns the number of ops for which the log must have space. Other writes assume the worst case,
  * and so leave the end of a full log to quotas and to notes with priority. */

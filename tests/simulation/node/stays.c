@@ -6,6 +6,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "replica/core/capacity.h"
 #include "replica/phones/check_out.h"
 #include "tests/simulation/broken.h"
 #include "tests/simulation/kind.h"
@@ -336,15 +337,19 @@ static bool try_user_note(struct room *r, unsigned number)
     return try_write(r, phone_store_keyed(&store, write));
 }
 
-/* The room can still be locked once users' notes have reached their limit, and then the log's end. */
+/* Users' notes get their whole capacity. The room can still be locked once they have reached it,
+ * and then the log's end. */
 static void lock_full_node(struct room *r)
 {
     const struct phone_store store = store_of(r);
     struct phone_write lock = {.value = "on"};
+    unsigned stored = 0;
 
     phone_store_remember(&store, PHONE_NOTE_LOCK, &lock);
-    for (unsigned number = 0; try_user_note(r, number);)
-        number++;
+    while (try_user_note(r, stored))
+        stored++;
+    if (stored != capacity_of(node_core(r->node), CAPACITY_NOTES).max)
+        broken("the node takes only %u notes of users", stored);
     submit(r, lock.request);
     simdisk_rates(r->disk)->full = true;
     while (try_user_note(r, 0))
