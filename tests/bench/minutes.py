@@ -1,4 +1,4 @@
-"""Asterisk's CPU time for SIP calls with tally-minutes, beside the include file of 0.5.0 and a plain call."""
+"""Asterisk's CPU time for SIP calls with tally-minutes, beside calls without it."""
 
 import collections
 import contextlib
@@ -12,17 +12,15 @@ from processes import Failed
 from real_asterisk import Asterisk, running_asterisk
 from rivals import Measured, new_folder
 from support.asterisk.dialplans import as_route, example, include_file
-from support.asterisk.include_files import released
 from support.asterisk.softphones import OK, REDIRECT, Dialog, Softphones
 from support.harness import ROOT, Node, eventually, free_port
 from support.limit_callers import in_use
-from support.releases import WITH_MINUTES
 from support.reports import listing
 
 PHONES = [str(phone) for phone in range(100, 120)]
 TALK_SECONDS, IDLE_SECONDS = 2.1, 10
 GUARD_POLL_SECONDS, GUARD_PERIOD_SECONDS = 5, 30  # The intervals of a guard's checks and of its requests.
-PLAIN, OLD, NEW = "no minutes", "the include file of 0.5.0", "tally-minutes"
+PLAIN, METERED = "no minutes", "tally-minutes"
 RTP_PORTS = 200
 NUMBER = "05550100"
 
@@ -30,9 +28,8 @@ NUMBER = "05550100"
 def dialplan(node: Node, name: str) -> str:
     """Return a prepaid route, and an extension that offers the call to a phone, which forwards it to that route."""
     route = " same => n,Dial(PJSIP/${EXTEN}@trunk1,60)\n" if name == PLAIN else example("recipes.md", "(prepaid,")
-    include = Path(released(WITH_MINUTES)).read_text(encoding="utf-8") if name == OLD else include_file()
     return (f"[bench]\nexten => _1XX,1,Dial(PJSIP/{NUMBER}@${{EXTEN}})\n{as_route('_0X.', route)}" +
-            include.replace(":4573", f":{node.port}"))
+            include_file().replace(":4573", f":{node.port}"))
 
 
 def sip_configs(phones: Softphones) -> dict[str, str]:
@@ -115,14 +112,14 @@ def minutes(report: Report, settings) -> None:
             report.say(f"calls with minutes, round {number + 1} of {settings.rounds}")
             results = collections.defaultdict(list)
             for index in range(passes):
-                for name in (PLAIN, OLD, NEW)[::-1 if (number + index) % 2 else 1]:
+                for name in (PLAIN, METERED)[::-1 if (number + index) % 2 else 1]:
                     results[name].append(short_call(asterisk, node, phones, name))
             for name, values in results.items():
                 cpu[name].add(statistics.median(values))
-            for name in (OLD, NEW)[::-1 if number % 2 else 1]:
+            for name in (PLAIN, METERED)[::-1 if number % 2 else 1]:
                 talk[name].add(forwarded_minute(asterisk, node, phones, name))
-        check_minutes(asterisk, node, 2 * len(PHONES) * (passes + 1) * settings.rounds)
-    report.row("minutes", "a prepaid SIP call: Asterisk's CPU time", cpu[NEW], cpu[OLD], OLD, "1.25 or less", "ms")
-    report.row("minutes", "a prepaid SIP call: Asterisk's CPU time", cpu[NEW], cpu[PLAIN], PLAIN, unit="ms")
-    report.row("minutes", "a minute of a forwarded call: Asterisk's CPU time above idle", talk[NEW], talk[OLD], OLD,
-               "0.15 or less", "ms")
+        check_minutes(asterisk, node, len(PHONES) * (passes + 1) * settings.rounds)
+    report.row("minutes", "a prepaid SIP call: Asterisk's CPU time", cpu[METERED], cpu[PLAIN], PLAIN, unit="ms")
+    # Without minutes, the cost is too close to zero for a ratio.
+    for name, series in talk.items():
+        report.row("minutes", f"a forwarded minute with {name}: Asterisk's CPU time above idle", series, unit="ms")

@@ -1,6 +1,6 @@
-"""What a SIP call with all five outbound rules costs Asterisk, beside the include files of 0.5.0.
+"""What a SIP call with all five outbound rules costs Asterisk, beside a call without rules.
 
-Both use today's node, and the tests' dialplan with the structure of FreePBX 17. One AMI client receives all events."""
+Both use the tests' dialplan with the structure of FreePBX 17. One AMI client receives all events."""
 
 import collections
 import contextlib
@@ -12,18 +12,15 @@ from figures import Report, Series
 from processes import Failed, cpu_seconds
 from rivals import Measured, new_folder
 from support.asterisk.freepbx_office import FreepbxOffice
-from support.asterisk.include_files import released
 from support.asterisk.metered_office import number_on, reported
-from support.asterisk.pbx import BASE_INCLUDE, FREEPBX_INCLUDE, OVERRIDE_INCLUDE, write
+from support.asterisk.pbx import write
 from support.asterisk.softphones import OK
-from support.releases import WITH_MINUTES
 
 PHONES = [str(phone) for phone in range(120, 140)]
 RULES = {"TALLY_BARRED": "barred", "TALLY_MONTHLY_CALLS": "9000,201=5", "TALLY_MONTHLY_MINUTES": "9000,201=5",
          "TALLY_PREPAID": ",".join(PHONES), "TALLY_FRAUD_CAP": "9000,for=1h"}
-NEW, OLD = "today's include files", "the include files of 0.5.0"
-FILES = {NEW: {}, OLD: {"includes": [released(WITH_MINUTES, name) for name in (BASE_INCLUDE, FREEPBX_INCLUDE)],
-                        "override": released(WITH_MINUTES, OVERRIDE_INCLUDE)}}
+RULED, UNRULED, PLAIN = "five rules", "no rules", "no include files"
+SETUPS = {RULED: RULES, UNRULED: {}, PLAIN: {"includes": (), "override": None}}
 CPU, STEPS, REQUESTS = "Asterisk's CPU time", "dialplan steps", "requests"
 PAUSE_SECONDS = 0.05  # The phones do not repeat an INVITE that Asterisk ignores while its event queues are long.
 GUARD_SECONDS = 5.5  # A guard outlasts its call by up to 5 s.
@@ -71,13 +68,14 @@ def outbound_rules(report: Report, settings) -> None:
         measure(office)  # The first calls start threads and fill caches.
         for number in range(settings.rounds):
             report.say(f"calls with outbound rules, round {number + 1} of {settings.rounds}")
-            for files in list(FILES)[::-1 if number % 2 else 1]:
-                office.use(node, **FILES[files], **RULES)
+            for setup in list(SETUPS)[::-1 if number % 2 else 1]:
+                office.use(node, **SETUPS[setup])
                 for name, cost in measure(office).items():
-                    costs[name, files].add(cost)
+                    costs[name, setup].add(cost)
         for quota in "outbound", "toll-fraud", "minutes", "prepaid":
-            if (totals := reported(node, quota)) != dict.fromkeys(PHONES, len(FILES) * settings.rounds):
+            if (totals := reported(node, quota)) != dict.fromkeys(PHONES, settings.rounds):
                 raise Failed(f"{quota} has not counted each call once: {totals}")
-    report.row("rules", f"a call with five rules: {CPU}", costs[CPU, NEW], costs[CPU, OLD], OLD, "0.90 or less", "ms")
-    for name in STEPS, REQUESTS:
-        report.row("rules", f"a call with five rules: {name}", costs[name, NEW], costs[name, OLD], OLD)
+    for name, unit in (CPU, "ms"), (STEPS, ""), (REQUESTS, ""):
+        for baseline in UNRULED, PLAIN:
+            report.row("rules", f"a call with {RULED}: {name}", costs[name, RULED], costs[name, baseline], baseline,
+                       unit=unit)

@@ -13,9 +13,9 @@
 #   --only PARTS     with commas between them:
 #                      asterisk   a request's CPU time in a real Asterisk, and its latency, beside DB(), CURL(), func_odbc and
 #                                 a mock server; needs root and the chroot of tests/asterisk/rig.sh (ASTERISK_DIR)
-#                      rules      the cost of a SIP call with all outbound rules, beside the include files of 0.5.0; needs the same
-#                      minutes    Asterisk's CPU time for a prepaid SIP call and for a minute of a forwarded call, beside the
-#                                 include file of 0.5.0; needs the same
+#                      rules      the cost of a SIP call with all outbound rules, beside a call without rules; needs the same
+#                      minutes    Asterisk's CPU time for a prepaid SIP call and for a minute of a forwarded call, beside a
+#                                 call without minutes; needs the same
 #                      load       throughput with the generator on its own CPU, with callers that take 1 ms to respond,
 #                                 and with a real Asterisk
 #                      calls      `hits` without its wait, 1 to 512 at a time: latency, calls/s, CPU; a sync is
