@@ -7,13 +7,14 @@ import pytest
 from support.asterisk.dialplans import example
 from support.asterisk.include_files import released
 from support.asterisk.metered_office import number_on, reported
-from support.asterisk.pbx import FREEPBX_INCLUDE
+from support.asterisk.pbx import FREEPBX_INCLUDE, read, write
 from support.asterisk.rules_office import PlainOffice, RulesTest
 from support.asterisk.softphones import OK, REDIRECT, RINGING, UNAVAILABLE
 from support.harness import eventually
 from support.releases import WITH_MINUTES, WITH_RULES
 
 LOCKED, NO_CREDIT, ORDINARY = "101", "103", "104"
+MARKED_ENDPOINTS = {"105": "TALLY_EMERGENCY", "106": "_TALLY_EMERGENCY", "107": "__TALLY_EMERGENCY"}
 RULES = {"TALLY_BARRED": "barred", "TALLY_MONTHLY_CALLS": 99, "TALLY_MONTHLY_MINUTES": 99, "TALLY_PREPAID": NO_CREDIT,
          "TALLY_FRAUD_CAP": "99,for=1h"}
 MARK = " same => n,Set(__TALLY_EMERGENCY=1)\n"
@@ -48,6 +49,14 @@ def emergency_number():
 
 class EmergencyTest(RulesTest):
     """Numbers that begin with 112 take the emergency route, and those with 0900 are barred."""
+
+    @classmethod
+    def setUpClass(cls):
+        super().setUpClass()
+        folder = cls.office.pbx.folder
+        marks = "".join(f"[{phone}](+type=endpoint)\nset_var = {name}=1\n" for phone, name in MARKED_ENDPOINTS.items())
+        write(folder, pjsip=read(folder, "pjsip.conf") + marks,
+              modules=read(folder, "modules.conf") + "load = func_sorcery.so\n")
 
     def setUp(self):
         super().setUp()
@@ -134,8 +143,20 @@ class EmergencyTest(RulesTest):
         self.hang_up()
         self.assertNoSyntaxErrors()
 
+    def assertOnlyRoutesExempt(self):
+        """Neither a marked endpoint nor a global mark exempts a call, or keeps an emergency route from doing so."""
+        self.node_.ctl("remember", "barred=yes", "--of", "0112*")
+        self.addCleanup(self.ami.cli, 'dialplan set global TALLY_EMERGENCY ""')
+        for phone in *MARKED_ENDPOINTS, ORDINARY:
+            if phone == ORDINARY:
+                self.ami.cli("dialplan set global TALLY_EMERGENCY 1")
+            self.assertEqual(self.outcome(self.office[phone].call, number_on("0900")), "barred", phone)
+            self.assertEqual(self.outcome(self.office[phone].call, emergency_number()), OK, phone)
+        self.hang_up()
+        self.assertNoSyntaxErrors()
+
     def assertNoSyntaxErrors(self):
-        self.assertEqual(re.findall(r"(?:WARNING|ERROR).* (?:func_(?!.*'appname')|ast_expr|pbx_[fv]).*",
+        self.assertEqual(re.findall(r"(?:WARNING|ERROR).* (?:func_|ast_expr|pbx_[fv]).*",
                                     self.office.pbx.log()[self.log_start:]), [])
 
     def assertTransfersAreRuled(self, of_the_caller=True):
@@ -252,6 +273,26 @@ class OnAsterisk(EmergencyTest):
             self.route(MARK, step)
             self.assertConnects("direct")
 
+    def test_only_a_routes_mark_exempts(self):
+        self.route(FULL_MARK, "Goto(carrier,0${EXTEN},1)")
+        self.assertOnlyRoutesExempt()
+
+    def test_released_mark_alone_connects_beside_a_global_or_an_endpoints_mark(self):
+        self.route(MARK, self.SHARED_DIAL, f"exten => 10111,1,NoOp()\n{MARK} same => n,Goto(carrier,0900111,1)\n")
+        self.addCleanup(self.ami.cli, 'dialplan set global TALLY_EMERGENCY ""')
+        self.ami.cli("dialplan set global TALLY_EMERGENCY 1")
+        self.connects("107", "10111")
+        self.assertConnects("direct")
+
+    def test_failover_of_a_call_after_an_answered_emergency_call_is_billed(self):
+        self.route(MARK, "Dial(PJSIP/${EXTEN}@trunk2,,g)\n same => n,Gosub(tally-rules,s,1(0301,national))\n"
+                   " same => n,Dial(PJSIP/offline,,U(tally-answered))\n same => n,Goto(carrier,0301,1)")
+        call, _ = self.talks(ORDINARY, emergency_number())
+        self.at_carrier(call.number).hang_up()
+        self.office.wait_bridged("0301")
+        call.hang_up()
+        self.assertBilled(minutes={ORDINARY: 1}, outbound={ORDINARY: 1})
+
     def test_transfers_after_a_shared_dial_are_ruled(self):
         self.route(FULL_MARK, self.SHARED_DIAL)
         self.assertTransfersAreRuled()
@@ -291,6 +332,10 @@ class OnFreepbx(EmergencyTest):
     def test_custom_trunk_connects(self):
         self.trunk("Local/NUMBER@from-internal")
         self.assertConnects()
+
+    def test_only_a_routes_mark_exempts(self):
+        self.trunk("Local/NUMBER@from-internal")
+        self.assertOnlyRoutesExempt()
 
     def test_custom_trunk_that_answers_before_it_dials_connects(self):
         self.trunk("Local/55NUMBER@from-internal/n", OUTPREFIX_4="55")

@@ -220,6 +220,14 @@ class TrunksWithoutMacros(PbxTest):
             self.assertEqual(len(call.events("Newexten", Extension="T", Priority="1")), 1)
             call.hang_up()
 
+    def test_request_with_an_old_base_file_does_not_extend_the_calls_own_timeout(self):
+        self.freeze_node()
+        self.use("[macro-dialout-trunk-predial-hook]\nexten => s,1,Set(TIMEOUT(absolute)=900)\n"
+                 " same => n,Gosub(tally-trunk,s,1)\n same => n,Set(LEFT=${TIMEOUT(absolute)})\n same => n,LEAVE()",
+                 includes=(OLD_BASE, FREEPBX_INCLUDE), TALLY_TIMEOUT="1", **MAXIMA)
+        left = float(self.ami.get(self.call("0301").talks_to("trunk1").channel, "LEFT"))
+        self.assertTrue(600 < left < 899.1, left)
+
     def test_hook_also_limits_without_the_watcher(self):
         self.use(**MAXIMA)
         self.ami.cli("dialplan set global TALLY_WATCHER no")

@@ -70,7 +70,7 @@ FREEPBX_PATHS = {
 }
 
 # 681 answers before it dials. 682 tries a trunk, and then rings a phone.
-# 683 finds the payer before it rings a phone, and 684N is a forward that names its payer.
+# 683 finds the payer before it rings a phone, and 684N is a forward that names its payer. 687N is a speed dial.
 PLAIN_DIALPLAN = """exten => _3XXX,1,Set(__PICKUPMARK=${EXTEN:1})
  same => n,Dial(PJSIP/${EXTEN:1},,t)
 exten => _5XXX,1,Pickup(${EXTEN:1}@PICKUPMARK)
@@ -86,6 +86,7 @@ exten => 683,1,Gosub(tally-phone,s,1)
  same => n,Dial(PJSIP/102)
 exten => _684X.,1,Set(_TALLY_PAYER=103)
  same => n,Goto(from-internal,${EXTEN:3},1)
+exten => _687X.,1,RetryDial(beep,1,1,Local/${EXTEN:3}@from-internal)
 exten => 690,1,Answer(1)
  same => n,Queue(agents,r)
 exten => agent,1,Goto(${DB(AGENT/690)},1)
@@ -100,9 +101,8 @@ class Shared:
         lock(self.node_, "109")
 
     def assertNoDialplanWarning(self):
-        """Asterisk has no appname for a channel that is between two steps, which is harmless."""
         self.assertNotRegex(self.office.pbx.flush_log()[self.log_start:],
-                            r"(WARNING|ERROR)\S* (func_(?!.*'appname')|ast_expr|pbx_var|pbx_func|channel\.c: name)")
+                            r"(WARNING|ERROR)\S* (func_|ast_expr|pbx_var|pbx_func|channel\.c: name)")
 
     def test_payers_and_locks(self):
         self.rules()
@@ -161,16 +161,45 @@ class OnFreepbx(Shared, PathsTest):
 class OnAsterisk(Shared, PathsTest):
     office_type, dialplan = PlainOffice, PLAIN_DIALPLAN
     own_paths = {f"{GROUP}, 102 calls 681": "102",
+                 "102 calls 687N": "102",
                  f"{GROUP}, {TALKS}, 101 consults 681": "101",
                  f"{TALKS}, 101 leaves_ringing 683, 102 redirects N": "102",
                  f"{TALKS}, 101 hands_over 684N": "103",
                  f"{GROUP}, 102 calls 3101, 101 answers, 101 transfers 681": "no-phone"}
+
+    @classmethod
+    def setUpClass(cls):
+        super().setUpClass()
+        folder = cls.office.pbx.folder
+        write(folder, pjsip=read(folder, "pjsip.conf") + "[lobby](endpoint)\ncontext = from-internal\naors = 102\n")
 
     def test_phone_that_rings_after_a_failed_trunk_pays_for_its_redirect(self):
         self.rules()
         self.office["trunk2"].respond = lambda _: UNAVAILABLE
         self.play("101 calls 682, 102 redirects N")
         self.assertBilled(outbound={"101": 1, "102": 1})
+
+    def test_phone_whose_contact_has_a_number_pays_for_its_redirect(self):
+        self.dialplan += ("exten => 685,1,Gosub(tally-phone,s,1)\n same => n,Dial(${PJSIP_DIAL_CONTACTS(lobby)})\n"
+                          "exten => 686,1,Gosub(tally-rules,s,1(0301,national))\n"
+                          f" same => n,Dial(PJSIP/lobby/sip:0301@{self.office['102'].address},,U(tally-answered))\n")
+        self.rules()
+        self.assertPayers({"101 calls 685, 102 redirects N": "lobby", "101 calls 686, 102 redirects N": "101"})
+        self.assertNoDialplanWarning()
+
+    def test_search_does_not_warn_of_another_calls_consultation(self):
+        """Incomplete() leaves that channel between two steps, and BLKVM_CHANNEL makes it an early candidate."""
+        self.dialplan += ("exten => 685,1,Set(__BLKVM_CHANNEL=consultation)\n same => n,Goto(3102,1)\n[idle]\n"
+                          "exten => 8000,1,MSet(ATTENDEDTRANSFER=x,CHANNEL(max_forwards)=19,TIMEOUT(digit)=3600)\n"
+                          " same => n,Incomplete()\nexten => 80000,1,Hangup()\n")
+        self.rules()
+        self.ami.action("Originate", Channel="Local/8000@idle/n", ChannelId="idle", OtherChannelId="consultation",
+                        Application="WaitDigit", Data=3600)
+        eventually(lambda: not self.ami.get("consultation", "CHANNEL(appname)"), 30, "Incomplete() returns")
+        self.assertEqual(self.ami.get("consultation", "ATTENDEDTRANSFER"), "x")
+        self.log_start = len(self.office.pbx.flush_log())
+        self.assertPayers({f"{GROUP}, 101 calls 685, 102 redirects 680": "102"})
+        self.assertNoDialplanWarning()
 
 
 class WithoutRules(PathsTest):
@@ -185,7 +214,8 @@ class WithoutRules(PathsTest):
         write(folder, pjsip=read(folder, "pjsip.conf") + "[101](+type=endpoint)\naccountcode = sales\n")
 
     def assertAllBill(self, key, option, paths, step="NoOp()"):
-        inbound = "exten => _4XXX,1,Set(CHANNEL(accountcode)=inbound)\n same => n,Goto(3${EXTEN:1},1)\n"
+        inbound = ("exten => _4XXX,1,Set(CHANNEL(accountcode)=inbound)\n same => n,Goto(3${EXTEN:1},1)\n"
+                   "exten => 685,1,Set(CHANNEL(peeraccount)=agent)\n same => n,Goto(4101,1)\n")
         self.use(inbound + PLAIN_DIALPLAN + DIALPLAN,
                  update=(r"Gosub\(tally-rules.*", f"{step}\n same => n,Gosub(tally-minutes,s,1(minutes,{option}))"))
         for actions in paths:
@@ -204,6 +234,7 @@ class WithoutRules(PathsTest):
     def test_account_code_of_the_other_party_does_not_apply(self):
         self.assertAllBill("sales", "of=agi_accountcode", [
             "sim7 calls 4101, 101 redirects N", "sim7 calls 4101, 101 answers, 101 transfers N",
+            "sim7 calls 685, 101 answers, 101 transfers N",
             "sim7 calls 4102, 101 picks_up 102, 101 transfers N", f"{TALKS}, 101 hands_over N"])
 
 
