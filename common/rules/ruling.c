@@ -235,6 +235,9 @@ void ruling_on_response(struct ruling *r, const struct msg_response *response)
     assert(r->step != RULING_DONE);
     refusal_unpack(r->request.verb, &unpacked);
     r->has_failed |= unpacked.status == STATUS_UNAVAILABLE;
+    r->note_timed_out =
+        unpacked.refusal == REFUSAL_TIMED_OUT &&
+        phone_note_named(r->request.name, r->request.name_len) != PHONE_NOTES;
     if (r->step == RULING_READ_MAX_MINUTES)
         r->plan.minutes =
             phone_setting_apply(phone_setting_of(&unpacked), r->plan.minutes);
@@ -245,4 +248,13 @@ void ruling_on_response(struct ruling *r, const struct msg_response *response)
     else if ((r->cause = cause_of(r, &unpacked)) != CAUSE_NONE)
         report_refusal(r, &unpacked);
     advance(r);
+}
+
+bool ruling_skip_response(struct ruling *r)
+{
+    if (!r->note_timed_out)
+        return false;
+    r->note_timed_out = false;
+    advance(r);
+    return true;
 }

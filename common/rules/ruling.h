@@ -48,6 +48,7 @@ struct ruling {
     char key[OF_MAX_BYTES]; /* of a request for a note */
     /* A request has failed. The phone's notes are then skipped, so that they add no timeouts. */
     bool has_failed;
+    bool note_timed_out;      /* see ruling_skip_response() */
     enum refusal_cause cause; /* the result; CAUSE_NONE allows the call */
     bool has_locked;          /* this call has locked the payer */
 };
@@ -57,6 +58,9 @@ const struct msg_request *ruling_next(struct ruling *r);
 
 /* Takes the response to that request. A refusal is passed to refused_call_report(). */
 void ruling_on_response(struct ruling *r, const struct msg_response *response);
+/* Call this after ruling_next(). If it returns true, send the request without awaiting its
+ * response: the call has already spent that rule's timeout on reading one of the phone's notes. */
+bool ruling_skip_response(struct ruling *r);
 
 /* Returns true if the charge would count anything. */
 bool ruling_needs_charge(const struct rules_plan *plan);

@@ -5,6 +5,7 @@
 
 #include "common/request/key.h"
 #include "common/request/phone_lock.h"
+#include "common/request/refusal.h"
 #include "common/request/warning.h"
 #include "common/rules/phone_terms.h"
 #include "common/rules/ruling.h"
@@ -187,6 +188,7 @@ static const struct msg_request *next_terms_request(struct rules_request *r,
 static void on_terms(struct rules_request *r, const struct msg_response *response)
 {
     r->ruling.has_failed = !status_has_number(response->status);
+    r->ruling.note_timed_out = response->refusal == REFUSAL_TIMED_OUT;
     r->terms_step = r->ruling.has_failed ? TERMS_DONE : TERMS_READ;
     r->terms = phone_terms_parse(response->text);
 }
@@ -259,7 +261,8 @@ static struct internal_action next(struct call *call, void *state, int64_t unix_
         return (struct internal_action){.request = request,
                                         .is_detached = request->verb == VERB_REMEMBER};
     if ((request = ruling_next(&r->ruling)) != NULL)
-        return (struct internal_action){.request = request};
+        return (struct internal_action){.request = request,
+                                        .is_detached = ruling_skip_response(&r->ruling)};
     if (r->ruling.has_locked && !r->has_warned) {
         r->has_warned = true;
         snprintf(r->text, sizeof r->text,

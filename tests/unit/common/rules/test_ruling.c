@@ -4,6 +4,7 @@
 #include <stdio.h>
 
 #include "common/request/phone_lock.h"
+#include "common/request/refusal.h"
 #include "common/request/verb.h"
 #include "common/rules/ruling.h"
 
@@ -46,6 +47,7 @@ static void begin(enum ruling_step step)
     refused_call_set_handler(record);
 }
 
+/* `response` is NULL for a request that the call must not wait for. */
 static void respond(const char *expected, const struct msg_response *response)
 {
     const struct msg_request *request = ruling_next(&r);
@@ -56,7 +58,9 @@ static void respond(const char *expected, const struct msg_response *response)
              phone_lock_is_request(request) ? "lock" : request->name, request->of.len,
              request->of.bytes);
     cr_assert_str_eq(line, expected);
-    ruling_on_response(&r, response);
+    cr_assert_eq(ruling_skip_response(&r), response == NULL, "%s", expected);
+    if (response != NULL)
+        ruling_on_response(&r, response);
 }
 
 static void expect_end(enum refusal_cause cause)
@@ -124,6 +128,25 @@ Test(ruling, a_call_passes_every_rule_whose_request_fails)
     respond("count toll-fraud 201", &failed);
     respond("count outbound 201", &failed);
     expect_end(CAUSE_NONE);
+}
+
+Test(ruling, a_note_that_times_out_takes_the_place_of_the_next_rules_timeout)
+{
+    static const struct msg_response timed_out = {.status = STATUS_UNAVAILABLE,
+                                                  .refusal = REFUSAL_TIMED_OUT};
+
+    begin(RULING_CHARGE);
+    r.plan.calls.has_max = false;
+    respond("recall TALLY_max.outbound 201", &timed_out);
+    respond("count toll-fraud 201", NULL);
+    respond("count outbound 201", &timed_out);
+    expect_end(CAUSE_NONE);
+    begin(RULING_CHARGE);
+    respond("recall TALLY_max.outbound 201", &failed);
+    respond("get outbound 201", &timed_out);
+    respond("count toll-fraud 201", &timed_out);
+    respond("count outbound 201", &denied);
+    expect_end(CAUSE_NO_CALLS);
 }
 
 Test(ruling, a_call_that_one_cap_refuses_does_not_count_toward_the_other)
