@@ -299,18 +299,39 @@ static void apply_cap(struct phone_facts *facts, enum term term,
     b->max = cap.max;
 }
 
-/* Where a global is set, the terms outrank the maximums of counts and refusals. */
+/* Returns true if only the site's own dialplan can have given the quota its maximum: the globals
+ * have never been set, or had stopped counting the phone by then. */
+static bool is_capped_by_dialplan(const struct phone_facts *facts, enum term term)
+{
+    /* The time of the terms is rounded down to the second. */
+    const uint64_t since_ms = facts->terms.at_ms + 1000;
+    const char *quota = term_specs[term].quota;
+    const struct phone_balance *monthly = phone_facts_find(facts, quota, "per=month");
+
+    if (facts->terms.value[term] != TERM_NO)
+        return facts->terms.value[term] == TERM_UNSET;
+    if (term != TERM_PREPAID)
+        return monthly != NULL && monthly->max_ms >= since_ms;
+    /* A payment also changes the credit, so only a refusal shows that calls need it. */
+    for (size_t i = 0; i < facts->refusals; i++)
+        if (facts->refusal[i].cause == CAUSE_NO_CREDIT &&
+            strcmp(facts->refusal[i].name, quota) == 0)
+            return facts->refusal[i].time_ms >= since_ms;
+    return false;
+}
+
+/* Unless the dialplan caps a quota, the terms outrank the maximums of counts and refusals. */
 static void apply_terms(const struct phone_scope *scope, struct phone_facts *facts)
 {
     const struct phone_terms *terms = &facts->terms;
 
     for (enum allowance a = 0; a < ALLOWANCES; a++)
-        if (terms->value[a] != TERM_UNSET &&
+        if (!is_capped_by_dialplan(facts, (enum term)a) &&
             scope->may_read(scope->arg, allowance_specs[a].quota))
             apply_cap(facts, (enum term)a,
                       phone_setting_apply(facts->allowance[a],
                                           phone_terms_allowance(terms, a)));
-    if (terms->value[TERM_PREPAID] != TERM_UNSET &&
+    if (!is_capped_by_dialplan(facts, TERM_PREPAID) &&
         scope->may_read(scope->arg, PREPAID_QUOTA))
         apply_cap(
             facts, TERM_PREPAID,

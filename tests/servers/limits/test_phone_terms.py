@@ -3,7 +3,7 @@
 import pytest
 
 from support.harness import ServerTest, avoid_midnight, call, eventually
-from support.phones import describe, dial_out, lock
+from support.phones import describe, dial_out, lock, refuse_time
 
 
 @pytest.mark.sanitized
@@ -70,6 +70,19 @@ class Terms(ServerTest):
         self.assert_verdict("ok", "9 minutes left", "prepaid")
         self.dial("allowed", BARRED="barred")
         self.assert_verdict("ok", "9 minutes left", "prepaid")
+
+    def test_a_phone_that_the_rules_do_not_count_keeps_the_dialplans_own_caps(self):
+        def is_capped():
+            self.dial("allowed", MONTHLY_MINUTES="201=10", MONTHLY_CALLS="201=10", PREPAID="201")
+            call(self.server, "count", ("outbound", "of=204", "per=month", "max=100000"))
+            return "calls left" in describe(self.server, "204")["summary"]
+
+        eventually(is_capped, 20, "a count is later than the terms")
+        refuse_time(self.server, "204", "prepaid", "max=0")
+        self.assert_verdict("no-credit", "No credit", "prepaid")
+        self.pay(30)
+        call(self.server, "count", ("minutes", "of=204", "per=month", "soft-max=1"))
+        self.assert_verdict("no-minutes", "No minutes left", "prepaid")
 
     def test_a_lock_that_is_not_in_force_says_so(self):
         def is_reported():
