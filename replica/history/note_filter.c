@@ -3,6 +3,7 @@
 #include <fnmatch.h>
 #include <string.h>
 
+#include "common/rules/phone_notes.h"
 #include "replica/block/component.h"
 
 void note_op_split(const struct op *op, struct msg_text *name, struct msg_text *key)
@@ -61,8 +62,16 @@ static bool matches_name(const char *pattern, struct msg_text name)
     return fnmatch(pattern, text, 0) == 0;
 }
 
+bool note_filter_hides(const char *pattern, struct msg_text name)
+{
+    return phone_note_named(name.bytes, name.len) != PHONE_NOTES &&
+           (pattern == NULL || strncmp(pattern, "TALLY_", strlen("TALLY_")) != 0);
+}
+
 bool note_filter_matches_name(const struct note_filter *filter, struct msg_text name)
 {
+    if (filter->hides_reserved && note_filter_hides(filter->name, name))
+        return false;
     return filter->name == NULL || matches_name(filter->name, name);
 }
 

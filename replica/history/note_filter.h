@@ -9,7 +9,12 @@ struct note_filter {
     const char *name; /* NULL matches any name */
     /* The stored keys that --of may refer to. If there are none, any key matches. */
     struct key_spellings keys;
+    bool hides_reserved; /* see note_filter_hides() */
 };
+
+/* Returns true for one of the phones' reserved notes, unless `pattern` begins with TALLY_.
+ * `pattern` is NULL in a listing of all notes. */
+bool note_filter_hides(const char *pattern, struct msg_text name);
 
 /* Returns true if the key of the entry with this id is one of `keys`, or if there are none. */
 bool note_filter_matches_key(const struct key_spellings *keys, struct msg_text key,

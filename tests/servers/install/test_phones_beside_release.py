@@ -33,7 +33,7 @@ class BesideRelease(Cluster):
         eventually(lambda: describe(new, "201")["summary"] == "460 minutes left", 60, "both calls have arrived")
         for command in "check-out 201", "lock 201", "phone 201 --minutes 20":
             new.ctl(*command.split())
-        notes = new.ctl("notes").stdout
+        notes = new.ctl("notes", "TALLY_*").stdout
         eventually(lambda: old.read("notes").stdout == notes, 60, "the release has the notes")
         self.assertEqual([dial_out(node, "201", RULES, 5) for node in members], ["locked", "allowed"])
         old.ctl("count", "toll-fraud", "--of", "202", "--for", "3650d")

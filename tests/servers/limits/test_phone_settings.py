@@ -173,7 +173,12 @@ class Settings(FrontDesk):
             self.http(method, "notes/TALLY_lock/201", code=400)
         self.http("POST", "keys", {"name": "TALLY_lock", "keys": ["201"]}, code=400)
         self.assertNotIn("TALLY_", self.server.ctl("notes", "--format", "csv").stdout)
-        self.assertIn("TALLY_lock", self.server.ctl("notes").stdout)
+        self.dial("202")
+        for command in "notes", "notes *", "log --notes", "log --notes * --limit 2", "export --kind note":
+            lines = self.server.ctl("--json", *command.split()).stdout.splitlines()
+            self.assertEqual([json.loads(line)["name"] for line in lines], ["A", "z"], command)
+        for command in "notes TALLY_*", "notes TALLY_lock", "log --notes TALLY_* --of 201", "log --all":
+            self.assertIn("TALLY_lock", self.server.ctl(*command.split()).stdout)
         self.server.ctl("forget", "TALLY_lock", "--of", "201")
         self.dial("201")
 

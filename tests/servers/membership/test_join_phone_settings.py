@@ -10,7 +10,7 @@ from support.timed_nodes import TimedTest
 
 def settings(node):
     """Returns the first word of each stored lock and allowance, by note and phone."""
-    notes = map(json.loads, node.read("--json", "notes").stdout.splitlines())
+    notes = map(json.loads, node.read("--json", "notes", "TALLY_*").stdout.splitlines())
     return {(note["name"], note["of"]): note["value"].split()[0] for note in notes
             if note["name"].startswith(("TALLY_lock", "TALLY_max")) and not note["value"].startswith("off")}
 

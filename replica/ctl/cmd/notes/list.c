@@ -9,6 +9,7 @@
 #include "common/rules/phone_notes.h"
 #include "replica/ctl/cmd/notes/import.h"
 #include "replica/ctl/lib/client/paged_entry_listing.h"
+#include "replica/history/note_filter.h"
 
 static void print_line(const json_t *note)
 {
@@ -39,16 +40,22 @@ static const struct table_layout layout = {
     .print_plain = print_line,
 };
 
+struct listing {
+    struct table *table;
+    const char *pattern; /* NULL for all notes */
+};
+
 static bool print_note(void *arg, const json_t *note)
 {
-    struct table *table = arg;
+    const struct listing *listing = arg;
+    struct table *table = listing->table;
     const char *hex = json_get_text(note, "value_hex", NULL);
     char bytes[TEXT_MAX_BYTES + 1] = "";
     const char *name = json_get_text(note, "name", "");
     const bool is_export = table->format == TABLE_CSV || table->format == TABLE_EXCEL;
 
-    /* An import would refuse these names. */
-    if (is_export && phone_note_named(name, strlen(name)) != PHONE_NOTES)
+    /* An import would refuse the reserved names, so no pattern exports them. */
+    if (note_filter_hides(is_export ? NULL : listing->pattern, phone_text(name)))
         return true;
     /* An export has the stored bytes, so that importing it restores them. */
     if (hex != NULL && is_export &&
@@ -70,7 +77,7 @@ static enum ctl_exit list_notes(struct ctl *ctl, const char *name)
     enum ctl_exit code;
 
     table_begin(&table, &layout, ctl->format);
-    code = listing_match(ctl, "notes", name, print_note, &table);
+    code = listing_match(ctl, "notes", name, print_note, &(struct listing){&table, name});
     table_end(&table);
     if (code != CTL_OK || table.rows > 0 || name == NULL)
         return code;

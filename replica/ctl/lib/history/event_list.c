@@ -139,6 +139,7 @@ static enum ctl_exit parse_options(struct listing *l)
     q->options.checks_whole_range = l->list->kinds == 0 && q->options.filter.has_since;
     if (l->list->kinds != 0)
         q->kinds = l->list->kinds;
+    q->names.hides_reserved = q->kinds == 1U << EVENT_NOTE;
     if (l->list->kinds == 1U << EVENT_COUNTER)
         q->options.subject = "counts";
     return CTL_OK;
