@@ -2,24 +2,30 @@
 #include <criterion/criterion.h>
 #include <string.h>
 
+#include "common/request/refusal.h"
 #include "common/rules/phone_notes.h"
 #include "server/call/call.h"
 
 static struct call *call;
 static struct call_todo todo;
 
-/* Runs @check with 500 monthly minutes, up to the response to its read of the terms. */
-static void read_terms(enum status status, const char *stored)
+/* Runs @check up to its read of the terms. `settings` is Asterisk's response with the globals. */
+static void begin_check(const char *settings)
 {
     static const struct call_limits limits = {.greeting_bytes = 4096, .node_name = "n"};
     static const char greeting[] =
-        "agi_network: yes\nagi_network_script: @check\nagi_arg_1: phone=Lobby\n\n",
-                      settings[] = "200 result=1 (||500|||||)\n";
+        "agi_network: yes\nagi_network_script: @check\nagi_arg_1: phone=Lobby\n\n";
 
     call = call_new(NULL, &limits);
     call_received(call, greeting, strlen(greeting), 7, &todo);
     call_received(call, settings, strlen(settings), 7, &todo);
     cr_assert(todo.what == CALL_REQUEST && !todo.is_detached);
+}
+
+/* Runs @check with 500 monthly minutes, up to the response to its read of the terms. */
+static void read_terms(enum status status, const char *stored)
+{
+    begin_check("200 result=1 (||500|||||)\n");
     call_answered(call,
                   &(struct msg_response){.status = status, .text = phone_text(stored)}, 7,
                   &todo);
@@ -59,4 +65,15 @@ Test(terms_requests, after_a_failed_read_nothing_is_written_and_the_globals_appl
     read_terms(STATUS_UNAVAILABLE, "");
     cr_assert_eq(todo.what, CALL_SEND);
     cr_expect_not_null(memmem(todo.bytes, todo.len, "max=500", strlen("max=500")));
+}
+
+Test(terms_requests, after_a_timeout_the_call_does_not_wait_again_for_the_first_rule)
+{
+    static const struct msg_response timed_out = {.status = STATUS_UNAVAILABLE,
+                                                  .refusal = REFUSAL_TIMED_OUT};
+
+    begin_check("200 result=1 (||||9,for=1h|||)\n");
+    call_answered(call, &timed_out, 7, &todo);
+    cr_assert(todo.what == CALL_REQUEST && todo.is_detached);
+    cr_expect_str_eq(todo.request->name, "toll-fraud");
 }
