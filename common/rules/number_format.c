@@ -95,3 +95,17 @@ bool number_prefixes_apply(struct slice dialed, struct slice sent, unsigned coun
     return sent.at[0] == '0' || !ends_with(dialed, digits) ||
            !is_dialing_prefix((struct slice){dialed.at, dialed.len - digits.len});
 }
+
+bool number_entry_spares_local(struct slice entry, struct slice dialed, struct slice sent,
+                               unsigned country)
+{
+    char prefix[PHONE_SPELLING_SIZE], start[PHONE_SPELLING_SIZE], number[PHONE_SIZE];
+
+    if (dialed.len == 0 || !ends_with(sent, dialed) ||
+        !ends_with(entry, (struct slice){"*", 1}) ||
+        parse_domestic(sent, country, number) == NULL)
+        return false;
+    return phone_parse_prefix(entry.at, entry.len - 1, country, prefix) &&
+           prefix[0] != '+' && phone_prefix_international(prefix, country, start) &&
+           strlen(start) + dialed.len < strlen(number);
+}

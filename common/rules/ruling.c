@@ -15,6 +15,15 @@ static bool prefixes_apply(const struct ruling_facts *facts)
                                  facts->country);
 }
 
+static bool spares_local(const struct ruling_facts *facts,
+                         const struct msg_response *response)
+{
+    return number_entry_spares_local(
+        (struct slice){(const char *)response->page.bytes, response->page.len},
+        (struct slice){facts->dialed.bytes, facts->dialed.len},
+        (struct slice){facts->sent.bytes, facts->sent.len}, facts->country);
+}
+
 static bool is_rewritten(const struct ruling_facts *facts)
 {
     return facts->sent.len > 0 &&
@@ -189,8 +198,11 @@ static enum refusal_cause cause_of(const struct ruling *r,
     case RULING_READ_MANUAL_LOCK:
         return phone_setting_of(response).state == SETTING_ON ? CAUSE_LOCKED : CAUSE_NONE;
     case RULING_FIND_DIALED:
-    case RULING_FIND_SENT:
         return succeeded && response->text.len > 0 ? CAUSE_BARRED : CAUSE_NONE;
+    case RULING_FIND_SENT:
+        return succeeded && response->text.len > 0 && !spares_local(&r->facts, response)
+                   ? CAUSE_BARRED
+                   : CAUSE_NONE;
     case RULING_READ_CALLS:
         return succeeded && response->total >= r->plan.calls.max ? CAUSE_NO_CALLS
                                                                  : CAUSE_NONE;

@@ -42,3 +42,30 @@ Test(number_format, prefixes_do_not_apply_to_what_may_be_a_carriers_code)
     cr_expect_not(applies(81, "0033", "55501234"));
     cr_expect_not(applies(0, "1212", "9760100"));
 }
+
+static bool spares(unsigned country, const char *entry, const char *dialed,
+                   const char *sent)
+{
+    return number_entry_spares_local((struct slice){entry, strlen(entry)},
+                                     (struct slice){dialed, strlen(dialed)},
+                                     (struct slice){sent, strlen(sent)}, country);
+}
+
+Test(number_format, a_prefix_for_long_distance_spares_a_completed_local_number)
+{
+    cr_expect(spares(1, "1*", "9760100", "12129760100"));
+    cr_expect(spares(1, "1*", "9760100", "2129760100"));
+    cr_expect(spares(44, "01*", "960001", "01632960001"));
+    cr_expect(spares(49, "0*", "7654321", "+49307654321"));
+}
+
+Test(number_format, an_entry_that_names_the_destination_spares_nothing)
+{
+    cr_expect_not(spares(1, "1212*", "9760100", "12129760100"));
+    cr_expect_not(spares(1, "212976*", "9760100", "12129760100"));
+    cr_expect_not(spares(1, "+1*", "9760100", "12129760100"));
+    cr_expect_not(spares(1, "12129760100", "9760100", "12129760100"));
+    cr_expect_not(spares(1, "1*", "", "12129760100"));
+    cr_expect_not(spares(1, "1*", "77", "12129760100"));
+    cr_expect_not(spares(49, "0*", "9001234567", "+499001234567"));
+}
