@@ -4,7 +4,9 @@ import os
 import re
 
 from support.asterisk.doctor_office import DoctorTest
+from support.asterisk.one_asterisk import run_doctor
 from support.asterisk.pbx import BASE_INCLUDE, FREEPBX_INCLUDE
+from support.cluster import Member
 from support.harness import ROOT
 
 FREEPBX_0_5_0 = os.path.join(ROOT, "tests", "released", "asterisk-d5495a8", FREEPBX_INCLUDE)
@@ -31,3 +33,11 @@ class StoredSettings(DoctorTest):
         for command in "unlock 101", "unlock 102", "phone 201 --minutes default", "phone 202 --calls default":
             self.node_.ctl(*command.split())
         self.assertEqual(self.ignored(), {})
+
+    def test_a_node_that_is_still_joining_causes_no_error_beside_the_findings(self):
+        node, absent = (Member(os.path.join(self.folder, name), name) for name in ("new", "absent"))
+        self.nodes.append(node)
+        self.office.use(node.knows(absent).start())
+        done = run_doctor(node, self.folder, self.office.pbx.chroot, self.office.pbx.ami_port)
+        self.assertRegex(done.stdout, "(?s)must first catch up.*reaches this node")
+        self.assertEqual(done.stderr, "")
