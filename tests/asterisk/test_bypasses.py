@@ -68,7 +68,7 @@ class OnFreepbx(Shared, BypassTest):
 
     def test_a_prefix_bars_seven_digits_that_the_trunk_completes(self):
         self.move_to_north_america()
-        self.bar("+1212976*", "1010*")
+        self.bar("+1212976*", "1010*", "1*")
         self.use_routes(route(2, "_NXXXXXX"), PREPEND_1=1212, **BARRED)
         self.assertEqual(self.refusal("101", "9760100"), LISTED)
         self.connects("101", "9770100")
@@ -117,6 +117,24 @@ class OnFreepbx(Shared, BypassTest):
             route(15, "_X.", "01013${EXTEN}"), **BARRED)
         self.assertNamed(r"barred numbers can go out on the route (\d+)", 11, 12, 13, 14, 15)
 
+    def test_a_route_for_9_and_the_national_0_must_remove_only_the_9(self):
+        self.bar("0900*")
+        self.use_routes(route(2, "_80.", "${EXTEN:1}"), route(3, "_70.", trunks=[2]), route(4, "_50XXXX"),
+                        dial_rule(2, "7[0-9]+", "${DIAL_NUMBER:1}"), route(11, "_90."),
+                        route(12, "_60Z.", "${EXTEN:2}"), **BARRED)
+        self.assertNamed(r"on the route (\d+).* not in national or international format", 11, 12)
+
+    def test_an_emergency_route_is_named_if_an_earlier_route_takes_its_numbers(self):
+        def emergency(route_id, patterns):
+            return route(route_id, patterns, kind="EMERGENCY")
+        self.use_routes(
+            route(2, "115 _1XXX _1X _1XX."), emergency(3, "_11X"), emergency(4, "911/201"), route(5, "_9X./201"),
+            emergency(6, "911/202 999/202"), emergency(7, "911"), route(8, "_0X.", times=",08:00-17:00,*,*,*"),
+            emergency(11, "0112"), route(9, "_X."), emergency(10, "110"), emergency(12, "_14[04] 133"),
+            TALLY_PREPAID=201)
+        self.assertEqual(re.findall(r"(?m)^warn .* route (\d+) takes .* route (\d+)", self.findings("emergency")),
+                         [("8", "11"), ("9", "12")])
+
     def test_the_manuals_patterns_cap_the_caribbean_if_their_route_comes_first(self):
         patterns = re.findall(r"\S+XXXXXX\.(?=\s)", GUIDE)
         regex = re.compile("|".join(patterns).replace("X", "."))
@@ -163,9 +181,11 @@ class OnFreepbx(Shared, BypassTest):
             self.addCleanup(self.ami.cli, f"database deltree DEVICE/{device}")
         self.use_routes(route(2, "_0X.", trunks=[1, 2, 5]), route(3, "_8XX", trunks=[4], kind="INTRACOMPANY"),
                         OUT_1="PJSIP", OUT_1_SUFFIX="@trunk1", OUT_2="SIP/old", OUT_3="DAHDI/g0", OUT_4="IAX2/branch",
-                        OUT_5="AMP:Local/$OUTNUM$@from-internal/n", TALLY_FRAUD_CAP="2,for=1h")
-        self.assertNamed(r"custom extensions.* trunk (.*)\. Write",
-                         "1 directly: 301 302", "2 directly: 303 304", "3 directly: 305")
+                        OUT_5="AMP:Local/$OUTNUM$@from-internal/n", OUT_6="AMP:PJSIP/01013$OUTNUM$@trunk1",
+                        TALLY_FRAUD_CAP="2,for=1h")
+        # The trunks 1 and 6 share a peer, so either may be named, but not both.
+        self.assertNamed(r"custom extensions.* trunk (?:[16] )?(.*)\. Write",
+                         "directly: 301 302", "2 directly: 303 304", "3 directly: 305")
 
 
 class OnAsterisk(Shared, BypassTest):

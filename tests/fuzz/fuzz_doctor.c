@@ -95,10 +95,13 @@ static void check_routes(const char *text, bool is_freepbx, unsigned country)
 
         dial_pattern_sample(pattern, pattern->len, sample);
         assert(dial_pattern_matches(pattern, sample));
+        assert(!dial_pattern_covers(&table.patterns[0].pattern, pattern) ||
+               dial_pattern_matches(&table.patterns[0].pattern, sample));
     }
     bypasses_check_barred(&d, &table, "barred");
     bypasses_check_fraud_cap(&d, &table, "barred");
     bypasses_check_trunks(&d, &table, text);
+    emergency_check_route_order(&d, &table);
     assert(!d.ill);
     route_table_free(&table);
     json_decref(d.lines);

@@ -210,8 +210,11 @@ static bool hides_every_number(const struct path *path, struct call *call)
 /* Returns true if phones may simply be dialing a number without its area code. */
 static bool may_be_local(const struct path *path, const struct call *call)
 {
+    /* A pattern such as _90. has the digit for an outside line, and then the national 0. */
+    if (path->p->pattern.is_open && (path->country == 1 || call->typed[1] == '0'))
+        return false;
     return path->p->edit.prepend.len == 0 && strlen(call->passed) <= LOCAL_DIGITS_MAX &&
-           call->typed[0] != '0' && !(path->country == 1 && path->p->pattern.is_open);
+           call->typed[0] != '0';
 }
 
 static bool warn_of_local_numbers(struct path *path)
@@ -223,7 +226,7 @@ static bool warn_of_local_numbers(struct path *path)
     if (path->local_numbers == LOCAL_BARRED)
         doctor_warn(
             path->doctor, RULES_CHECK,
-            "barred numbers can go out on the route %s, because its pattern %s passes on numbers without an area code: prepend the area code %s",
+            "barred numbers can go out on the route %s, because its pattern %s passes on numbers without an area code: remove any digit for an outside line, and prepend the area code to local numbers %s",
             path->route, path->pattern,
             path->table->is_freepbx
                 ? "in the route's Dial Patterns, and let the trunk remove it if the carrier needs that"

@@ -54,16 +54,16 @@ static bool dials_trunk(struct slice dial_string, const struct freepbx_trunk *tr
     return false;
 }
 
-/* Each device has a row "/DEVICE/ID/dial : DIAL STRING". */
+/* Each device has a row "/DEVICE/ID/dial : DIAL STRING". `named` has the devices of earlier
+ * warnings, because several trunks can share a peer. */
 static void warn_of_devices(struct doctor *d, const struct freepbx_trunk *trunk,
-                            const char *devices)
+                            const char *devices, json_t *named)
 {
     enum { NAME_SIZE = 32, SHOWN_MAX = 10 };
     char name[NAME_SIZE], names[(SHOWN_MAX + 1) * (NAME_SIZE + 1)] = "";
     unsigned count = 0;
 
-    for (const char *at = devices;
-         count <= SHOWN_MAX && (at = doctor_after_prefix(at, "/DEVICE/")) != NULL;
+    for (const char *at = devices; (at = doctor_after_prefix(at, "/DEVICE/")) != NULL;
          at = next_line(at)) {
         const struct slice row = {at, strcspn(at, "\r\n")};
         const size_t len = strlen(names);
@@ -71,8 +71,12 @@ static void warn_of_devices(struct doctor *d, const struct freepbx_trunk *trunk,
         if (!dials_trunk(dialplan_after(row, ": "), trunk))
             continue;
         doctor_copy_slice(name, sizeof name, (struct slice){at, slice_find(row, "/")});
-        snprintf(names + len, sizeof names - len, " %s",
-                 ++count <= SHOWN_MAX ? name : "and others");
+        if (json_object_get(named, name) != NULL)
+            continue;
+        json_object_set_new(named, name, json_true());
+        if (count <= SHOWN_MAX)
+            snprintf(names + len, sizeof names - len, " %s",
+                     ++count <= SHOWN_MAX ? name : "and others");
     }
     if (count > 0)
         doctor_warn(
@@ -85,6 +89,8 @@ static void warn_of_devices(struct doctor *d, const struct freepbx_trunk *trunk,
 void bypasses_check_trunks(struct doctor *d, const struct route_table *table,
                            const char *devices)
 {
+    json_t *named = json_object();
+
     for (const char *at = table->globals; (at = doctor_after_prefix(at, "OUT_")) != NULL;
          at = next_line(at)) {
         struct freepbx_trunk trunk;
@@ -101,6 +107,7 @@ void bypasses_check_trunks(struct doctor *d, const struct route_table *table,
             warn_of_optimization(d, table->settings, trunk.id, use);
         /* An extension on the trunk to a branch office is an internal number. */
         if (use.outside || !use.any)
-            warn_of_devices(d, &trunk, devices);
+            warn_of_devices(d, &trunk, devices, named);
     }
+    json_decref(named);
 }

@@ -94,6 +94,15 @@ bool dial_pattern_matches(const struct dial_pattern *pattern, const char *number
     return pattern->is_open || number[pattern->len] == '\0';
 }
 
+bool dial_pattern_covers(const struct dial_pattern *wide,
+                         const struct dial_pattern *narrow)
+{
+    for (size_t i = 0; i < wide->len; i++)
+        if (i == narrow->len || (narrow->keys[i] & ~wide->keys[i]) != 0)
+            return false;
+    return wide->is_open || (wide->len == narrow->len && !narrow->is_open);
+}
+
 void dial_pattern_sample(const struct dial_pattern *pattern, size_t len,
                          char number[DIAL_NUMBER_SIZE])
 {

@@ -22,6 +22,9 @@ bool dial_pattern_parse(struct slice name, struct dial_pattern *pattern);
 bool dial_pattern_parse_regex(struct slice regex, struct dial_pattern *pattern);
 
 bool dial_pattern_matches(const struct dial_pattern *pattern, const char *number);
+/* Returns true if `wide` matches every number that `narrow` matches. */
+bool dial_pattern_covers(const struct dial_pattern *wide,
+                         const struct dial_pattern *narrow);
 /* Writes the first `len` keys of a matching number, with 5 wherever the pattern allows it. */
 void dial_pattern_sample(const struct dial_pattern *pattern, size_t len,
                          char number[DIAL_NUMBER_SIZE]);

@@ -73,6 +73,50 @@ void emergency_check_freepbx_routes(struct doctor *d, struct dialplan_console *c
             ": under Connectivity > Outbound Routes, give emergency numbers a route of their own, with the Route Type Emergency");
 }
 
+/* Returns the pattern of an ordinary route that takes all numbers of the emergency pattern `p`,
+ * at least for some callers or at some times, or NULL. */
+static const struct route_pattern *find_shadowing(const struct route_table *table,
+                                                  const struct route_pattern *p)
+{
+    /* Two conditions cannot be compared: each site may have its own routes of both kinds. */
+    bool skips_conditional = p->is_conditional;
+
+    for (const struct route_pattern *other = table->patterns; other < p; other++) {
+        if ((other->is_conditional && skips_conditional) ||
+            !dial_pattern_covers(&other->pattern, &p->pattern))
+            continue;
+        if (other->is_ruled)
+            return other;
+        if (!other->is_conditional)
+            break;
+        skips_conditional = true;
+    }
+    return NULL;
+}
+
+void emergency_check_route_order(struct doctor *d, const struct route_table *table)
+{
+    enum { SHOWN_SIZE = 80 };
+    const char *warned = NULL;
+
+    for (size_t i = 0; i < table->count; i++) {
+        const struct route_pattern *p = &table->patterns[i], *other;
+        char pattern[SHOWN_SIZE];
+
+        if (!p->is_emergency || p->context == warned ||
+            (other = find_shadowing(table, p)) == NULL)
+            continue;
+        warned = p->context;
+        doctor_copy_slice(pattern, sizeof pattern, p->name);
+        doctor_warn(
+            d, CHECK,
+            "the rules can refuse or cut off calls to %s, because the route %.*s takes them before the Emergency route %.*s: "
+            "under Connectivity > Outbound Routes, keep only emergency numbers on the Emergency route, and move it to the top",
+            pattern, (int)other->route.len, other->route.at, (int)p->route.len,
+            p->route.at);
+    }
+}
+
 /* ---- marks on other calls ---- */
 
 void emergency_check_globals(struct doctor *d, const char *globals)

@@ -5,10 +5,13 @@
 #include "replica/ctl/cmd/doctor/config_files.h"
 #include "replica/ctl/cmd/doctor/dialplan_search.h"
 #include "replica/ctl/cmd/doctor/doctor.h"
+#include "replica/ctl/cmd/doctor/route_table.h"
 
 /* These warn if no route is an emergency route. `dialplan` is the output of "dialplan show". */
 void emergency_check_routes(struct doctor *d, const char *dialplan);
 void emergency_check_freepbx_routes(struct doctor *d, struct dialplan_console *console);
+/* Warns of each Emergency route of FreePBX whose numbers an earlier, ordinary route takes. */
+void emergency_check_route_order(struct doctor *d, const struct route_table *table);
 
 /* `globals` is the output of "dialplan show globals". */
 void emergency_check_globals(struct doctor *d, const char *globals);

@@ -355,7 +355,7 @@ static void check_newer_settings(struct inspection *in)
     stored_settings_check(in->doctor, in->value, obstacle);
 }
 
-static void check_bypasses(struct inspection *in)
+static void check_route_table(struct inspection *in)
 {
     struct route_table table = {.console = &in->console,
                                 .globals = in->globals,
@@ -369,8 +369,10 @@ static void check_bypasses(struct inspection *in)
     bypasses_check_barred(in->doctor, &table, plan.barred);
     if (plan.fraud_cap.has_max)
         bypasses_check_fraud_cap(in->doctor, &table, plan.barred);
-    if (in->is_freepbx)
+    if (in->is_freepbx) {
         bypasses_check_trunks(in->doctor, &table, in->devices);
+        emergency_check_route_order(in->doctor, &table);
+    }
     route_table_free(&table);
 }
 
@@ -408,7 +410,7 @@ static void check_rules(struct inspection *in, struct outbound_rules set,
         freepbx_suggest_free_routes(in->doctor, &in->console,
                                     in->value[RULES_FREE_ROUTES]);
     if (is_hooked)
-        check_bypasses(in);
+        check_route_table(in);
     if (is_hooked && in->is_freepbx)
         emergency_check_freepbx_routes(in->doctor, &in->console);
     else if (is_hooked)
