@@ -127,7 +127,7 @@ void emergency_check_globals(struct doctor *d, const char *globals)
         doctor_warn(
             d, CHECK,
             MARK
-            " is a global variable, which turns the rules and cut-offs off for every phone: "
+            " is a global variable, which turns cut-offs off for every phone: "
             "set it only in emergency routes. Asterisk keeps a deleted global until it "
             "restarts, so give it an empty value, and reload the dialplan");
 }
@@ -194,7 +194,7 @@ void emergency_check_endpoints(struct doctor *d, const char *endpoints,
         doctor_warn(
             d, CHECK,
             MARK
-            " turns the rules and cut-offs off for these endpoints:%s. Remove it from their set_var, "
+            " turns cut-offs off, and can bypass the rules, for these endpoints:%s. Remove it from their set_var, "
             "reload PJSIP, and set it only in emergency routes",
             names);
 }
