@@ -3,13 +3,28 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "common/rules/quota_names.h"
 #include "replica/output/json_get.h"
 #include "server/history/report_response.h"
 #include "server/history/rights.h"
 
-static bool may_see(const void *rights, const char *quota)
+struct client {
+    const struct conf_tokens *rights;
+    const char *billed; /* the stay's quota */
+};
+
+/* A client that may see the history of the billed quota needs only read for the sums of the
+ * minutes. It can then check out a prepaid room without overlooking minutes to bill. */
+static bool may_see(const void *arg, const char *quota)
 {
-    return history_rights_allow(rights, quota, strlen(quota));
+    const struct client *client = arg;
+    const struct conf_tokens *rights = client->rights;
+    const size_t len = strlen(quota);
+
+    return history_rights_allow(rights, quota, len) ||
+           (strcmp(quota, MINUTES_QUOTA) == 0 &&
+            conf_token_allows(rights, rights->token, CONF_RIGHT_READ, quota, len) &&
+            history_rights_allow(rights, client->billed, strlen(client->billed)));
 }
 
 /* Returns NULL if out of memory. */
@@ -23,13 +38,16 @@ static json_t *stays_json(const struct history_context *c,
         return NULL;
     history_rights_load(rights, c->node);
     stays = json_array();
-    for (size_t i = 0; stays != NULL && i < result->count; i++)
+    for (size_t i = 0; stays != NULL && i < result->count; i++) {
+        const struct client client = {rights, result->stay[i].end.quota.name};
+
         if (json_array_append_new(
                 stays, stay_json(&result->stay[i],
-                                 (struct stay_viewer){may_see, rights})) != 0) {
+                                 (struct stay_viewer){may_see, &client})) != 0) {
             json_decref(stays);
             stays = NULL;
         }
+    }
     free(rights);
     return stays;
 }

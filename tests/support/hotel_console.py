@@ -16,10 +16,11 @@ PREPAID = CAPPED | {"PREPAID": "302"}
 
 
 def desk_tokens():
-    """Returns the manual's token for a front desk, and one that may change only prepaid credit."""
+    """Returns the manual's token for a front desk, and two that may change only prepaid credit."""
     rights = re.search(r"(?s)A front desk.*?\n\n(.*?\n)\n", text_of("deploy/docs/console-setup.md"))[1]
     return (token("desk") + textwrap.dedent(rights) +
-            token("kiosk", read="prepaid minutes", history="prepaid", correct="prepaid", write="prepaid"))
+            token("kiosk", read="prepaid minutes", history="prepaid", correct="prepaid", write="prepaid") +
+            token("till", read="prepaid", history="prepaid", correct="prepaid", write="prepaid"))
 
 
 class HotelConsoleTest(SupervisorTest):

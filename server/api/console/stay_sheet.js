@@ -89,6 +89,8 @@ export function staySheet({stay, parts}, phone) {
     const captions = (/** @type {string} */ name) => CAPTIONS[name] || [`Calls in ${name}`, `Corrections of ${name}`];
     const warnings = new Set([
         stay.refusal && sentence(stay.refusal),
+        stay.to_bill && !mayHistory(MINUTES_QUOTA) &&
+            `The calls to bill are not listed, because your token lacks the right history on ${MINUTES_QUOTA}.`,
         stay.incomplete && "The log no longer has the start of this stay, so its first calls may be missing.",
         ...parts.map(part => gapsText(part, "statement"))]);
     const remarks = [!stay.incomplete && BEGINNINGS[stay.began],
@@ -101,7 +103,7 @@ export function staySheet({stay, parts}, phone) {
         element("p", {className: "banner"}, [...warnings].filter(Boolean).join(" ")),
         element("dl", {}, ...sumsOf({stay, parts}, phone).map(([label, amount]) =>
             element("div", {}, element("dt", {}, label), element("dd", {}, amount)))),
-        stay.refusal || parts.some(part => callsOf(part).length > 0) ? ""
+        stay.refusal || stay.to_bill || parts.some(part => callsOf(part).length > 0) ? ""
             : element("p", {}, "The log has no calls in this stay."),
         ...parts.filter(part => !repeatsCredit(part, parts))
             .map(({name, rows}) => callsTable(captions(name)[0], name, rows, times)),

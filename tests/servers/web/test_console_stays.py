@@ -16,6 +16,11 @@ class Stays(HotelConsoleTest):
     def wait_numbers(self, *numbers):
         self.wait("#statement tbody bdi:has(small)", lambda texts: [text.split()[0] for text in texts] == list(numbers))
 
+    def switch_user(self, name):
+        self.go(f"token=secret-of-{name}")
+        self.wait_text("#identity", f"{name} at")
+        self.go("phone?of=302")
+
     def test_each_guest_gets_only_their_own_calls_during_and_after_their_stay(self):
         def talk(minutes):
             self.dial("minutes", "of=302", "per=month", f"by={minutes}", f"call-details=60/030555010{minutes}/1.7")
@@ -113,28 +118,33 @@ class Stays(HotelConsoleTest):
         self.assertEqual(self.totals(), {"minutes": 9, "outbound": 1})
 
     def test_the_dialog_names_a_new_call_the_totals_that_stay_and_a_missing_right(self):
-        self.talk(3)
+        self.talk(3, CAPPED | {"PREPAID": "301"})
         self.visit("phone?of=302", secret="secret-of-kiosk")
         self.click("#phone-top-up")  # The node suggests minutes, which this token may not correct.
         self.window.press("30" + ENTER)
         self.wait_closed()
+        self.switch_user("till")
         self.click("#phone-check-out")
-        self.wait("#confirm .banner", lambda texts: "history" in texts[0] and "minutes" in texts[0])
+        self.wait("#confirm .banner", lambda texts: "read" in texts[0] and "minutes" in texts[0])
         self.wait("#confirm-submit:disabled", bool)
-        self.click("#confirm .cancel")
+        statement = self.ask(200, "GET", "/v1/statements/tickets?of=302&stay=this", secret="secret-of-ben").json
+        self.assertIsNone(statement["stay"]["to_bill"])
 
-        self.server.ctl("check-out", "302")
+        self.switch_user("kiosk")  # It may read minutes, like the front desk in the manual of version 0.6.0.
+        self.check_out("Credit now 30 minutes", "To bill 3 minutes")
+        self.wait_rows("#statement dl div", "Credit at check-out 30 minutes", "To bill 3 minutes")
+        self.wait_text("#statement .banner", "The calls to bill are not listed")
         self.pay(20)
         self.talk(5, PREPAID)
         self.click("#phone-check-out")
-        self.wait_text("#confirm", "The next guest starts with the usage of 5 minutes")
+        self.wait_text("#confirm", "The next guest starts with the usage of 8 minutes")
         GuardedCall(self.server, "minutes,of=302,per=month", "max=500").allowed()
         self.click("#confirm-submit")
         self.wait_text("#confirm-submit", "Check out anyway")
         self.wait_text("#confirm .banner", "1 call in progress")
         self.check_both_layouts("check-out-warnings")
         self.confirm("a credit of 15 minutes")
-        self.assertEqual(self.totals(), {"minutes": 5})
+        self.assertEqual(self.totals(), {"minutes": 8})
 
     def test_an_interrupted_check_out_is_shown_and_finished(self):
         self.talk(7)
