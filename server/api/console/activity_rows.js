@@ -5,7 +5,8 @@ import {$, confirmAction, describe, element, formatTime, historyLink, onClick, p
         setText} from "./dom.js";
 import {balanceText, readKey} from "./quota_totals.js";
 import {canRestore, confirmRestore} from "./restore.js";
-import {isInEffect, isReset, isReversal, isUndoneInLog, notifyAlreadyUndone, undoCorrections} from "./undo.js";
+import {isCheckOut, isInEffect, isReset, isReversal, isUndoneInLog, notifyAlreadyUndone,
+        undoCorrections} from "./undo.js";
 
 /**
  * @typedef {{changes: number, deletions: number, last_ms: number, before: string}} Run
@@ -39,9 +40,9 @@ async function previewUndo(event) {
  * @param {LogEvent} event
  */
 async function checkOutWarning({kind, of, text = ""}) {
-    const isCheckOut = kind === "quota" && of && text.endsWith(": check-out");
+    const applies = kind === "quota" && of && isCheckOut(text);
 
-    return isCheckOut && (await request("GET", "phone", {phone: of})).stay.n > 0 && element(
+    return applies && (await request("GET", "phone", {phone: of})).stay.n > 0 && element(
         "p", {className: "banner"},
         "This changes only the total. To reopen the guest's stay, click Undo check-out on the phone's page instead.");
 }

@@ -2,8 +2,8 @@
 import {HISTORY_TIMEOUT_MS, may, newIdempotencyKey, problemType, request} from "./api.js";
 import {$, confirmAction, element, formatTime, notifyWritten, offerUndo, plural, setText, urlOptions,
         viewUrl} from "./dom.js";
-import {PREPAID_QUOTA, inUnits} from "./quota_totals.js";
-import {fetchStay, staySheet} from "./stay_sheet.js";
+import {PREPAID_QUOTA} from "./quota_totals.js";
+import {amountFormat, fetchStay, staySheet} from "./stay_sheet.js";
 
 /**
  * @typedef {import("./phone.js").Phone} Phone
@@ -13,24 +13,27 @@ import {fetchStay, staySheet} from "./stay_sheet.js";
  * @typedef {{phone: Phone, statements: import("./stay_sheet.js").StayStatements, calls: number}} Preview
  */
 
-/** @param {Total} total */
-function totalText({name, amount}) {
+/** @param {Total} total @param {Preview} preview */
+function totalText({name, period, amount}, {phone, statements}) {
     if (amount === null)
         return `the total in ${name}`;
-    if (name === PREPAID_QUOTA)
-        return `a ${amount < 0 ? "credit" : "debt"} of ${inUnits(Math.abs(amount), name)}`;
-    return amount < 0 ? `an unused top-up of ${inUnits(-amount, name)}` : `the usage of ${inUnits(amount, name)}`;
+    const size = amountFormat(statements.parts, phone)(Math.abs(amount), name);
+
+    if (period === "none" && (name === PREPAID_QUOTA || amount < 0))
+        return `a ${amount < 0 ? "credit" : "debt"} of ${size}`;
+    return amount < 0 ? `an unused top-up of ${size}` : `the usage of ${size}`;
 }
 
-/** @param {Total[]} totals */
-const totalsText = totals => new Intl.ListFormat("en").format(totals.map(totalText));
+/** @param {Total[]} totals @param {Preview} preview */
+const totalsText = (totals, preview) => new Intl.ListFormat("en").format(totals.map(each => totalText(each, preview)));
 
-/** @param {Phone} phone */
-function consequence({stay, allowances, manual_lock: manualLock, lock}) {
+/** @param {Preview} preview */
+function consequence(preview) {
+    const {stay, allowances, manual_lock: manualLock, lock} = preview.phone;
     const cleared = stay.totals.filter(total => total.resets);
     const hasDuration = cleared.some(total => total.period.startsWith("for="));
 
-    return [cleared.length > 0 && `This clears ${totalsText(cleared)}.`, "The next stay begins now.",
+    return [cleared.length > 0 && `This clears ${totalsText(cleared, preview)}.`, "The next stay begins now.",
             stay.since_ms && stay.totals.length === 0 &&
                 `The check-out of ${formatTime(stay.since_ms)} can then no longer be undone.`,
             hasDuration && "Undoing this would start a new period.",
@@ -39,13 +42,13 @@ function consequence({stay, allowances, manual_lock: manualLock, lock}) {
 }
 
 /** @param {Preview} preview */
-function warningsOf({phone, calls}) {
-    const kept = phone.stay.totals.filter(total => !total.resets);
+function warningsOf(preview) {
+    const {phone, calls} = preview, kept = phone.stay.totals.filter(total => !total.resets);
     const cause = kept.some(total => may("write", total.name)) ? "this check-out cannot" : "your token may not";
 
     return [calls > 0 && `The phone has ${plural(calls, "call")} in progress. A call is counted when it ends, ` +
                 "so wait until then, or the next guest pays for it.",
-            kept.length > 0 && `The next guest starts with ${totalsText(kept)}, which ${cause} reset.`,
+            kept.length > 0 && `The next guest starts with ${totalsText(kept, preview)}, which ${cause} reset.`,
     ].filter(Boolean);
 }
 
@@ -63,7 +66,7 @@ async function fetchPreview(of) {
 function showPreview(details, preview) {
     details.replaceChildren(staySheet(preview.statements, preview.phone),
                             ...warningsOf(preview).map(text => element("p", {className: "banner"}, text)));
-    setText($("#confirm-text"), consequence(preview.phone));
+    setText($("#confirm-text"), consequence(preview));
     Object.assign($("#confirm-submit"), {textContent: preview.calls > 0 ? "Check out anyway" : "Check out",
                                          disabled: Boolean(preview.statements.stay.refusal)});
 }

@@ -11,8 +11,8 @@ export const LOCK_QUOTA = "toll-fraud";
 export const UNITS = {__proto__: null, [CALLS_QUOTA]: "call", [MINUTES_QUOTA]: "minute", [PREPAID_QUOTA]: "minute"};
 
 /** Returns an amount as in "5 minutes" or "5 in sms". @param {number} amount @param {string} name A quota. */
-export const inUnits = (amount, name) =>
-    name in UNITS ? plural(amount, UNITS[name]) : `${amount.toLocaleString()} in ${name}`;
+export const inUnits = (amount, name, unit = UNITS[name]) =>
+    unit ? plural(amount, unit) : `${amount.toLocaleString()} in ${name}`;
 
 export const AMOUNT_MAX = 2 ** 31 - 1; // of one correction
 

@@ -64,10 +64,10 @@ async function showSheet(phone, choice, signal) {
 
     signal.throwIfAborted();
     fields.period.hidden = true;
-    sheet.replaceChildren(choice.stay ? staySheet(statement, phone) : statementSheet(statement, choice, fields.period));
+    sheet.replaceChildren(choice.stay ? staySheet(statement, phone)
+        : statementSheet(statement, choice, phone, fields.period));
     $("#statement-print").disabled = $("#statement-download").disabled = false;
-    $("#statement-download").onclick =
-        () => choice.stay ? downloadStay(statement, choice.of) : downloadStatement(statement, choice);
+    $("#statement-download").onclick = () => (choice.stay ? downloadStay : downloadStatement)(statement, choice);
 }
 
 /**

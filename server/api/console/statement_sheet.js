@@ -3,7 +3,7 @@ import {HISTORY_TIMEOUT_MS, request} from "./api.js";
 import {NO_CREDIT, gapsText, isIncomplete, rowsOfOnePeriod} from "./billing.js";
 import {downloadForSpreadsheet, spreadsheetCell} from "./csv.js";
 import {element, plural} from "./dom.js";
-import {UNITS} from "./quota_totals.js";
+import {PREPAID_QUOTA, UNITS} from "./quota_totals.js";
 
 /**
  * @typedef {object} Choice A statement's subject, and its range: a month, some days, or a guest's stay.
@@ -14,12 +14,12 @@ import {UNITS} from "./quota_totals.js";
  * @property {string} [first] A day such as 2026-11-23.
  * @property {string} [last]
  * @property {string} [stay] "this", "last", or the id of a stay.
+ * @typedef {import("./phone.js").Phone} Phone
  * @typedef {Record<string, any>} Row StatementRow in openapi.json.
  * @typedef {Omit<import("./history_series.js").Report, "intervals">} Statement
  */
 
 const CSV_COLUMNS = ["type", "of", "period", "seconds", "number", "call_id", "amount", "corrections", "text"];
-export const CSV_HEADER = ["time", ...CSV_COLUMNS, "remark"].join("\t");
 
 /** @param {Choice} choice @param {AbortSignal} [signal] @returns {Promise<Statement>} */
 export function fetchStatement({of, name, month, first, last, stay}, signal) {
@@ -74,32 +74,46 @@ const changeCells = ({type, text = "", corrections}) => [
 /** @param {Row[]} rows */
 const totalOf = rows => ({calls: 0, amount: 0, ...NO_CREDIT, ...rows.find(row => row.type === "total")});
 
-/** Returns the quota's unit as the title of a column. @param {string} name @param {string} unknown */
-const unitTitle = (name, unknown) => name in UNITS ? `${UNITS[name][0].toUpperCase()}${UNITS[name].slice(1)}s` : unknown;
+/**
+ * Returns the quota's unit, or "" if it is unknown. The outbound rules count minutes, but a site's own route may
+ * count seconds under the same names, or keep credit in any unit.
+ * @param {string} name @param {Row[]} rows @param {Phone} phone
+ */
+export function unitOf(name, rows, {terms}) {
+    const call = rows.findLast(row => row.type === "call" && row.seconds > 1);
+    const rulesHaveCredit = terms && ["yes", "no"].includes(String(terms.prepaid));
+
+    if (call && UNITS[name] === "minute")
+        return call.amount === call.seconds ? "second" : "minute";
+    return name === PREPAID_QUOTA && !rulesHaveCredit ? "" : UNITS[name] || "";
+}
+
+/** Returns a unit as the title of a column. @param {string} unit @param {string} unknown */
+const unitTitle = (unit, unknown) => unit ? `${unit[0].toUpperCase()}${unit.slice(1)}s` : unknown;
 
 /**
  * Returns "" if there are no calls.
- * @param {string} caption @param {string} name @param {Row[]} rows @param {Intl.DateTimeFormat} times
+ * @param {string} caption @param {string} unit @param {Row[]} rows @param {Intl.DateTimeFormat} times
  */
-export function callsTable(caption, name, rows, times) {
+export function callsTable(caption, unit, rows, times) {
     const calls = rows.filter(row => row.type === "call"), total = totalOf(rows);
 
     return calls.length === 0 ? "" : table(
-        caption, ["Counted", "Call", "Length", unitTitle(name, "Used")],
+        caption, ["Counted", "Call", "Length", unitTitle(unit, "Used")],
         calls.map(call => [times.format(call.time_ms), callText(call), durationText(call.seconds), call.amount]),
         [plural(total.calls, "call"), "", total.amount]);
 }
 
 /**
  * Returns "" if there are no corrections.
- * @param {string} caption @param {string} name @param {Row[]} rows @param {Intl.DateTimeFormat} times
+ * @param {string} caption @param {string} unit @param {Row[]} rows @param {Intl.DateTimeFormat} times
  */
-export function correctionsTable(caption, name, rows, times) {
+export function correctionsTable(caption, unit, rows, times) {
     const changes = rows.filter(row => ["correction", "reset"].includes(row.type)), total = totalOf(rows);
-    const unit = unitTitle(name, "Credit");
+    const title = unitTitle(unit, "Credit");
 
     return changes.length === 0 ? "" : table(
-        caption, ["Time", "Reason", `${unit} added`, `${unit} removed`],
+        caption, ["Time", "Reason", `${title} added`, `${title} removed`],
         changes.map(change => [times.format(change.time_ms), ...changeCells(change)]),
         ["", total.credit_added, total.credit_removed]);
 }
@@ -115,32 +129,26 @@ export function sheetHeading(of, subject, statement, remark = "") {
         element("p", {className: "hint"}, remark));
 }
 
-/** @param {Statement} statement @param {Choice} choice @param {HTMLSelectElement} [periodMenu] */
-export function statementSheet(statement, {of, name, period}, periodMenu) {
+/** @param {Statement} statement @param {Choice} choice @param {Phone} phone @param {HTMLSelectElement} [periodMenu] */
+export function statementSheet(statement, {of, name, period}, phone, periodMenu) {
     const rows = rowsOfOnePeriod(statement.rows, period, periodMenu), times = timeFormat(statement.time_zone);
+    const unit = unitOf(name, rows, phone);
 
     return element(
         "div", {className: "sheet"}, sheetHeading(of, name, statement),
         element("p", {className: "banner"}, gapsText(statement, "statement")),
-        callsTable("Calls", name, rows, times) || element("p", {}, "The log has no calls in this range."),
-        correctionsTable("Payments and other corrections", name, rows, times));
+        callsTable("Calls", unit, rows, times) || element("p", {}, "The log has no calls in this range."),
+        correctionsTable("Payments and other corrections", unit, rows, times));
 }
-
-/** @param {Row} row @param {boolean} incomplete */
-export function csvLine(row, incomplete) {
-    /** @param {string | number} value */
-    const cell = (value = "") => typeof value === "number" ? value : spreadsheetCell(value);
-
-    return [row.time_ms ? new Date(row.time_ms).toISOString() : "", ...CSV_COLUMNS.map(member => cell(row[member])),
-            incomplete ? "incomplete" : ""].join("\t");
-}
-
-/** @param {string} subject @param {string} of */
-export const fileName = (subject, of) => `${subject}-${of.replace(/[^\w.-]/g, "_")}`;
 
 /** @param {Statement} statement @param {Choice} choice */
-export function downloadStatement(statement, {of, name, period}) {
-    const lines = rowsOfOnePeriod(statement.rows, period).map(row => csvLine(row, isIncomplete(statement)));
+export function downloadStatement(statement, {of, name, period}, incomplete = isIncomplete(statement)) {
+    /** @param {string | number} value */
+    const cell = (value = "") => typeof value === "number" ? value : spreadsheetCell(value);
+    const lines = rowsOfOnePeriod(statement.rows, period).map(row => [
+        row.time_ms ? new Date(row.time_ms).toISOString() : "", ...CSV_COLUMNS.map(member => cell(row[member])),
+        incomplete ? "incomplete" : ""].join("\t"));
 
-    downloadForSpreadsheet(fileName(name, of), [CSV_HEADER, ...lines]);
+    downloadForSpreadsheet(`${name}-${of.replace(/[^\w.-]/g, "_")}`,
+                           [["time", ...CSV_COLUMNS, "remark"].join("\t"), ...lines]);
 }

@@ -2,11 +2,11 @@
 // ends, and how many minutes are to be billed.
 import {mayHistory, sentence} from "./api.js";
 import {gapsText, isIncomplete, rowsOfOnePeriod} from "./billing.js";
-import {downloadForSpreadsheet, spreadsheetCell} from "./csv.js";
 import {element} from "./dom.js";
-import {MINUTES_QUOTA, PREPAID_QUOTA, UNITS, inUnits} from "./quota_totals.js";
-import {CSV_HEADER, callsTable, correctionsTable, csvLine, fetchStatement, fileName, sheetHeading,
-        timeFormat} from "./statement_sheet.js";
+import {MINUTES_QUOTA, PREPAID_QUOTA, inUnits} from "./quota_totals.js";
+import {callsTable, correctionsTable, downloadStatement, fetchStatement, sheetHeading, timeFormat,
+        unitOf} from "./statement_sheet.js";
+import {isCheckOut, isReversal} from "./undo.js";
 
 /**
  * @typedef {{id: string, from_ms: number | null, until_ms: number | null, by: string | null, quota: string,
@@ -42,7 +42,7 @@ export async function fetchStay(choice, signal, attempts = READ_ATTEMPTS) {
     for (const name of names) {
         const statement = await fetchStatement({...choice, name}, signal);
 
-        parts.push({...statement, name, rows: rowsOfOnePeriod(statement.rows, name === PREPAID_QUOTA ? "none" : "")});
+        parts.push({...statement, name, rows: rowsOfOnePeriod(statement.rows, name === MINUTES_QUOTA ? "" : "none")});
         if (mayHistory(statement.stay.quota))
             names.add(statement.stay.quota);
     }
@@ -64,23 +64,51 @@ function repeatsCredit(part, parts) {
     return part.name === MINUTES_QUOTA && parts.some(each => each.name === PREPAID_QUOTA && ids(each) === ids(part));
 }
 
+/** @param {Part[]} parts @param {string} name */
+const rowsIn = (parts, name) => parts.filter(part => part.name === name).flatMap(part => part.rows);
+
+/**
+ * Returns a function that puts an amount of a quota into words.
+ * @param {Part[]} parts @param {Phone} phone @returns {(amount: number, name: string) => string}
+ */
+export const amountFormat = (parts, phone) =>
+    (amount, name) => inUnits(amount, name, unitOf(name, rowsIn(parts, name), phone));
+
+/** A site's own quota is credit if it has no period. @param {StayStatements} statements @param {Phone} phone */
+function creditQuota({stay, parts}, phone) {
+    const rows = rowsIn(parts, stay.quota);
+    const totals = rows.length > 0 ? rows : phone.balances.filter(each => each.name === stay.quota);
+
+    return totals.some(each => each.period === "none") ? stay.quota : PREPAID_QUOTA;
+}
+
 /**
  * Returns pairs of a label and an amount. A closed stay has the balance that its check-out stored.
  * @param {StayStatements} statements @param {Phone} phone
  */
 function sumsOf({stay, parts}, phone) {
     const isOpen = stay.until_ms === null, when = isOpen ? "now" : "at check-out";
-    // A site's own quota is credit if it has no period.
-    const own = [...phone.balances, ...parts.flatMap(({name, rows}) => rows.map(({period}) => ({name, period})))];
-    const credit = own.some(each => each.name === stay.quota && each.period === "none") && !(stay.quota in UNITS)
-        ? stay.quota : PREPAID_QUOTA;
-    const totals = isOpen ? phone.stay.totals : Object.entries(stay.cleared).map(([name, amount]) => ({name, amount}));
+    const credit = creditQuota({stay, parts}, phone), format = amountFormat(parts, phone);
+    const totals = isOpen ? phone.stay.totals.filter(total => total.period === "none")
+        : Object.entries(stay.cleared).map(([name, amount]) => ({name, amount}));
 
-    return [...stay.prepaid ? [["Paid from credit", inUnits(stay.prepaid, credit)]] : [],
+    return [...stay.prepaid ? [["Paid from credit", format(stay.prepaid, credit)]] : [],
             ...totals.filter(({name, amount}) => amount && name === credit).map(({name, amount}) =>
-                [`${amount < 0 ? "Credit" : "Debt"} ${when}`, inUnits(Math.abs(amount), name)]),
+                [`${amount < 0 ? "Credit" : "Debt"} ${when}`, format(Math.abs(amount), name)]),
             ...stay.to_bill || (stay.to_bill === 0 && stay.quota === MINUTES_QUOTA)
-                ? [["To bill", inUnits(stay.to_bill, MINUTES_QUOTA)]] : []];
+                ? [[credit === MINUTES_QUOTA ? "Used" : "To bill", format(stay.to_bill, MINUTES_QUOTA)]] : []];
+}
+
+/**
+ * The console of version 0.6.0 checks out with a correction, which ends no stay once the node has stored one.
+ * Returns such corrections, unless they have been undone. A statement omits those of the node's own check-outs.
+ * @param {Part} part
+ */
+function ignoredCheckOuts({rows, stay}) {
+    const corrections = rows.filter(row => row.type === "correction" && row.time_ms !== stay.until_ms);
+
+    return corrections.filter((row, i) => isCheckOut(row.text || "") &&
+        !corrections.slice(i).some(later => isReversal(later.text || "") && later.corrections === -row.corrections));
 }
 
 /** @param {StayStatements} statements @param {Phone} phone */
@@ -92,6 +120,9 @@ export function staySheet({stay, parts}, phone) {
         stay.to_bill && !mayHistory(MINUTES_QUOTA) &&
             `The calls to bill are not listed, because your token lacks the right history on ${MINUTES_QUOTA}.`,
         stay.incomplete && "The log no longer has the start of this stay, so its first calls may be missing.",
+        ...parts.flatMap(ignoredCheckOuts).map(row =>
+            `The check-out of ${times.format(row.time_ms)} did not end this stay, so the calls before it may be ` +
+            "another guest's. Reload the console on the computer where it was made."),
         ...parts.map(part => gapsText(part, "statement"))]);
     const remarks = [!stay.incomplete && BEGINNINGS[stay.began],
                      stay.until_ms === null ? "Not checked out yet." : stay.by && `Checked out by ${stay.by}.`];
@@ -106,15 +137,16 @@ export function staySheet({stay, parts}, phone) {
         stay.refusal || stay.to_bill || parts.some(part => callsOf(part).length > 0) ? ""
             : element("p", {}, "The log has no calls in this stay."),
         ...parts.filter(part => !repeatsCredit(part, parts))
-            .map(({name, rows}) => callsTable(captions(name)[0], name, rows, times)),
-        ...parts.map(({name, rows}) => correctionsTable(captions(name)[1], name, rows, times)));
+            .map(({name, rows}) => callsTable(captions(name)[0], unitOf(name, rows, phone), rows, times)),
+        ...parts.map(({name, rows}) => correctionsTable(captions(name)[1], unitOf(name, rows, phone), rows, times)));
 }
 
-/** The file has the columns of a statement, and then the quota. @param {StayStatements} statements @param {string} of */
-export function downloadStay({stay, parts}, of) {
-    const lacksCalls = stay.incomplete || Boolean(stay.refusal);
-    const lines = parts.flatMap(part => part.rows.map(row =>
-        `${csvLine(row, lacksCalls || isIncomplete(part))}\t${spreadsheetCell(part.name)}`));
+/**
+ * The file has only the chosen quota. A call can count in several, so a sum of their rows would bill it twice.
+ * @param {StayStatements} statements @param {import("./statement_sheet.js").Choice} choice
+ */
+export function downloadStay({stay, parts}, choice) {
+    const part = parts.find(each => each.name === choice.name);
 
-    downloadForSpreadsheet(fileName("stay", of), [`${CSV_HEADER}\tquota`, ...lines]);
+    downloadStatement(part, choice, stay.incomplete || isIncomplete(part));
 }

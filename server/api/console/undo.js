@@ -20,6 +20,9 @@ export const isReversal = text => /: undo\b/.test(text);
 /** Returns true for a correction with which the console has set a total to 0. @param {string} text Its reason. */
 export const isReset = text => /: (reset|check-out|set to 0)$/.test(text);
 
+/** @param {string} text A correction's token and reason. */
+export const isCheckOut = text => text.endsWith(": check-out");
+
 /** A quota's correction ends with its period. Undoing it later would change the next one. @param {Correction} each */
 export const isInEffect = each => (each.ends_ms || Infinity) > nodeTimeMs();
 

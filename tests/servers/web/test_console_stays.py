@@ -40,14 +40,18 @@ class Stays(HotelConsoleTest):
         self.wait_text("li", "Checked out")
         self.assertEqual(self.texts("li button"), [])  # An undo needs the right correct on minutes.
         talk(3)
+        for amount, reason in (-2, "check-out"), (2, "undo"), (-3, "check-out"):  # A tab of 0.6.0 is still open.
+            self.clock.set(self.clock.now() + 60)
+            self.server.ctl("add", "minutes", str(amount), "--of", "302", "--per", "month", "--reason", f"a: {reason}")
         self.go("phone?of=302")
         self.wait_numbers("0305550103")
+        self.wait("#statement .banner", lambda texts: texts[0].count("did not end this stay") == 1)
         self.wait_text("#statement [name=range]", "Stay until")
         self.window.act("#statement [name=range] :nth-child(2)", "click")
         self.wait_numbers("0305550102")
         self.check_both_layouts("stay")
         rows = [line.split("\t") for line in self.download("#statement-download").decode("utf-16").splitlines()]
-        self.assertEqual([(row[5], row[-1]) for row in rows if row[1] == '"call"'], [('"\'0305550102"', '"minutes"')])
+        self.assertEqual([row[5] for row in rows if row[1] == '"call"'], ['"\'0305550102"'])
         self.window.devtools("Emulation.setEmulatedMedia", media="print")
         self.addCleanup(self.window.devtools, "Emulation.setEmulatedMedia", media="")
         self.wait_rows("h2, h3, button, nav, dl, th:last-child",
@@ -76,6 +80,8 @@ class Stays(HotelConsoleTest):
                        "Paid from credit 4 minutes", "Credit at check-out 26 minutes", "To bill 42 minutes")
         self.wait_text("#statement", HOSTILE)
         self.check_both_layouts("mixed-stay")
+        rows = [line.split("\t") for line in self.download("#statement-download").decode("utf-16").splitlines()]
+        self.assertEqual((rows[0][-1], [row[7] for row in rows if row[1] == '"call"']), ("remark", ["4"]))
         self.assertEqual(self.totals(), {})
 
     def test_a_lost_response_or_a_colleague_causes_no_second_check_out_and_the_latest_is_undone(self):
@@ -179,3 +185,19 @@ class Stays(HotelConsoleTest):
         self.click("#quotas-view li a")
         self.wait_text("#statement", "Not checked out yet")
         self.assertEqual(self.window.run("return document.querySelector('#statement form').quota.value"), "units")
+
+    def test_a_site_keeps_credit_in_seconds_or_under_the_name_minutes(self):
+        self.pay(600)
+        self.visit("phone?of=302&stay=this")
+        self.wait_rows("#statement dl div", "Credit now 600 in prepaid")
+        for period in "none", "day":
+            self.dial("prepaid", "of=302", f"per={period}", "by=125", "call-details=125//1.7")
+        self.check_out("Paid from credit 125 seconds", "Credit now 475 seconds")
+        self.go("phone?of=302&month=2027-03")
+        self.wait_text("#statement h3", "302, prepaid")
+        self.wait_rows("#statement th:last-child", "Seconds", "Seconds removed")
+
+        self.server.ctl("add", "minutes", "-30", "--of", "303", "--per", "none", "--reason", "paid")
+        self.dial("minutes", "of=303", "by=4")
+        self.go("phone?of=303&stay=this")
+        self.wait_rows("#statement dl div", "Credit now 26 minutes", "Used 4 minutes")
