@@ -51,7 +51,8 @@ function lockFields(isLocked, verb) {
 
 /** @param {Correction} correction @returns {Promise<Attempt | null>} */
 async function prepare(correction) {
-    const number = typedNumber(), reason = typedReason() || undefined;
+    const number = typedNumber(), isOfKey = correction.quota && correction.quota.of;
+    const reason = (isOfKey ? typedReason() : reasonField.value.trim()) || undefined;
     const force = forceField.checked || undefined;
 
     if (number === null)

@@ -77,11 +77,11 @@ const refusalRow = ({time_ms: timeMs, message, entry, number}) => element("li", 
 
 /**
  * Tops up the total that the node suggests, or else prepaid credit. It asks for the quota if the token may change
- * neither, or if the node knows nothing of the phone's rules.
+ * neither, or if the node suggests none.
  * @param {Phone} phone
  */
 async function topUp(phone) {
-    const {phone: of, balances, terms, top_up: target} = phone;
+    const {phone: of, balances, top_up: target} = phone;
     const addCredit = may("correct", PREPAID_QUOTA) && of !== NO_PHONE ? () => openCredit(phone) : undefined;
 
     if (target && may("correct", target.name)) {
@@ -89,7 +89,7 @@ async function topUp(phone) {
             of, balances.find(each => each.name === target.name && each.period === target.period) || target);
         return openTopUp(quota, undefined, isCredit(quota) ? undefined : addCredit);
     }
-    if (addCredit && (target || terms))
+    if (addCredit && target)
         return addCredit();
     /** @type {{quotas: {name: string, keyed: boolean}[]}} */
     const {quotas} = await request("GET", "usage");

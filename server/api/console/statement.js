@@ -3,7 +3,7 @@
 import {HISTORY_TIMEOUT_MS, mayHistory, request} from "./api.js";
 import {isMonth, monthBefore, monthOptions} from "./billing.js";
 import {$, element, refresh, setOptions, showError, urlOptions, viewUrl} from "./dom.js";
-import {MINUTES_QUOTA, PREPAID_QUOTA} from "./quota_totals.js";
+import {LOCK_QUOTA, MINUTES_QUOTA, PREPAID_QUOTA, UNITS} from "./quota_totals.js";
 import {downloadStatement, fetchStatement, statementSheet, timeFormat} from "./statement_sheet.js";
 import {downloadStay, fetchStay, staySheet} from "./stay_sheet.js";
 
@@ -16,6 +16,16 @@ let loading = new AbortController();
 
 /** Returns "" if the token may see none of the quotas by which a phone is billed. @param {Phone} phone */
 const defaultQuota = ({stay}) => [stay.quota, MINUTES_QUOTA, PREPAID_QUOTA].find(mayHistory) || "";
+
+/** A key that only a site's own quotas count would get an empty statement of minutes. @param {Phone} phone */
+function initialQuota(phone) {
+    const {balances, terms, stay} = phone, billed = defaultQuota(phone);
+    const isBilled = billed &&
+        (stay.since_ms || (terms && terms.minutes !== "unset") || balances.some(each => each.name === billed));
+    const own = balances.find(({name, amount}) => amount && !(name in UNITS) && name !== LOCK_QUOTA && mayHistory(name));
+
+    return own && !isBilled ? own.name : billed;
+}
 
 /**
  * Returns the quotas to choose from, the phone's own first. It may have used others in periods that have ended.
@@ -90,7 +100,7 @@ async function showStatement(phone, signal) {
     const names = await quotaNames(phone), given = urlOptions(), hasRange = given.stay || given.month || given.first;
     const choice = {period: phone.top_up ? phone.top_up.period : "",
                     stay: !hasRange && phone.stay.since_ms ? "this" : "", ...given, of: phone.phone,
-                    name: names.includes(given.name) ? given.name : defaultQuota(phone),
+                    name: names.includes(given.name) ? given.name : initialQuota(phone),
                     month: isMonth(given.month) ? given.month : monthBefore(0)};
 
     signal.throwIfAborted();

@@ -201,3 +201,19 @@ class Stays(HotelConsoleTest):
         self.dial("minutes", "of=303", "by=4")
         self.go("phone?of=303&stay=this")
         self.wait_rows("#statement dl div", "Credit now 26 minutes", "Used 4 minutes")
+
+    def test_other_quotas_and_counters_are_not_treated_like_those_of_a_guest(self):
+        self.talk(1, {"FRAUD_CAP": "10,for=1h"})
+        self.dial("units", "of=302", "per=month", "by=4")
+        self.dial("tickets")
+        self.visit("phone?of=302")
+        self.wait_text("#statement h3", "302, units")
+        self.click("#phone-top-up")
+        self.click("#new-key .cancel")
+        self.go("counters")
+        self.click('[aria-label="Set tickets"]')
+        self.wait("#correction", bool)
+        self.window.press("0" + TAB + "reset" + ENTER)
+        self.wait_closed()
+        events = self.ask(200, "GET", "/v1/events?name=tickets&changes=true", secret="secret-of-anna").json["events"]
+        self.assertEqual([each["text"] for each in events], ["anna: reset"])
