@@ -83,23 +83,43 @@ bool stay_access_resets(const struct phone_request *r, const struct stay_quota *
            phone_facts_find(&r->facts, billed->name, "none") == NULL;
 }
 
+/* Returns false unless the balance is in another period, and a correction can clear it. */
+static bool read_other(const struct phone_balance *b, const struct stay_quota *billed,
+                       struct stay_other *total)
+{
+    if (!is_other_period(b, billed) || !check_out_can_clear(b->amount))
+        return false;
+    *total = (struct stay_other){.per = stay_quota_of(b->name, b->period).per,
+                                 .amount = (int32_t)b->amount};
+    return total->per != PER_NONE ||
+           (strncmp(b->period, "for=", strlen("for=")) == 0 &&
+            value_number_parse(b->period + strlen("for="), value_period,
+                               &total->for_ms) == ERR_OK);
+}
+
 void stay_access_read_others(const struct phone_request *r,
                              const struct stay_quota *billed,
                              struct stay_other other[STAY_OTHERS])
 {
-    for (size_t i = 0, count = 0; i < r->facts.balances && count < STAY_OTHERS; i++) {
-        const struct phone_balance *b = &r->facts.balance[i];
-        struct stay_other total = {.per = stay_quota_of(b->name, b->period).per};
+    struct stay_other total;
 
-        if (!is_other_period(b, billed) || !check_out_can_clear(b->amount))
-            continue;
-        total.amount = (int32_t)b->amount;
-        if (total.per != PER_NONE ||
-            (strncmp(b->period, "for=", strlen("for=")) == 0 &&
-             value_number_parse(b->period + strlen("for="), value_period,
-                                &total.for_ms) == ERR_OK))
+    for (size_t i = 0, count = 0; i < r->facts.balances && count < STAY_OTHERS; i++)
+        if (read_other(&r->facts.balance[i], billed, &total))
             other[count++] = total;
-    }
+}
+
+/* Returns true if a check-out deletes or corrects this balance in another period. */
+static bool clears_other(const struct phone_request *r, const struct stay_quota *billed,
+                         const struct phone_balance *b)
+{
+    struct stay_other total;
+    size_t earlier = 0;
+
+    if (stay_access_resets(r, billed))
+        return is_other_period(b, billed);
+    for (const struct phone_balance *each = r->facts.balance; each < b; each++)
+        earlier += read_other(each, billed, &total);
+    return earlier < STAY_OTHERS && read_other(b, billed, &total);
 }
 
 /* Returns false if out of memory. */
@@ -131,8 +151,7 @@ json_t *stay_access_totals_json(const struct phone_request *r,
              b < r->facts.balance + r->facts.balances; b++)
             if (is_other_period(b, &quota))
                 ok &= add_total(r, totals, b->name, b->period, b->amount,
-                                may_check_out && strcmp(b->name, billed->name) == 0 &&
-                                    stay_access_resets(r, billed));
+                                may_check_out && clears_other(r, billed, b));
         if (may_check_out || token_may(r->view, CONF_RIGHT_READ, quota.name, NULL))
             ok &= add_total(r, totals, quota.name, stay_quota_period(&quota), amount,
                             token_may(r->view, CONF_RIGHT_WRITE, quota.name, NULL) &&

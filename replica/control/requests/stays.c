@@ -73,8 +73,7 @@ static const char *parse_end_of_stay(const struct phone_request *r, const json_t
     }
     request->key = stay_key_hash(key);
     request->resets = stay_access_resets(r, &request->quota);
-    if (request->resets)
-        stay_access_read_others(r, &request->quota, request->other);
+    stay_access_read_others(r, &request->quota, request->other);
     request->is_in_call = r->facts.calls > 0 && !json_get_true(json, "force");
     return parse_totals(r, json_object_get(json, "totals"), request);
 }

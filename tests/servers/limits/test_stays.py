@@ -101,7 +101,7 @@ class Stays(FrontDesk):
         for phone in "402", "404":
             call(self.server, "count", ("talk", f"of={phone}", "per=day", "by=3", "max=9"))
         for phone, cleared, kept in (("401", {"talk": -30}, []), ("402", {"talk": 7}, []), ("403", {}, []),
-                                     ("404", {"talk": -30}, ["talk"])):
+                                     ("404", {"talk": -30}, [])):
             done = self.check_out(phone, {"totals": self.totals(phone)}, user="talk")
             self.assertEqual((done["cleared"], done["kept"], list(self.totals(phone))), (cleared, kept, kept))
             self.assertEqual(self.http("GET", f"statements/talk?of={phone}&stay=this")["rows"], [])

@@ -192,7 +192,10 @@ class Stays(HotelConsoleTest):
         self.wait_rows("#statement dl div", "Credit now 600 in prepaid")
         for period in "none", "day":
             self.dial("prepaid", "of=302", f"per={period}", "by=125", "call-details=125//1.7")
-        self.check_out("Paid from credit 125 seconds", "Credit now 475 seconds")
+        self.click("#phone-check-out")
+        self.wait_rows("#confirm dl div", "Paid from credit 125 seconds", "Credit now 475 seconds")
+        self.confirm("This clears the usage of 125 seconds and a credit of 475 seconds")
+        self.assertEqual(self.totals(), {})
         self.go("phone?of=302&month=2027-03")
         self.wait_text("#statement h3", "302, prepaid")
         self.wait_rows("#statement th:last-child", "Seconds", "Seconds removed")
