@@ -141,6 +141,17 @@ export function staySheet({stay, parts}, phone) {
         ...parts.map(({name, rows}) => correctionsTable(captions(name)[1], unitOf(name, rows, phone), rows, times)));
 }
 
+/** Returns the rows with the check-out's own correction, which is logged after the stay. @param {Part} part */
+function rowsWithCheckOut({name, rows, stay}) {
+    const total = rows.find(row => row.type === "total"), corrections = -stay.cleared[name];
+
+    return !total || !corrections ? rows : [
+        ...rows.filter(row => row !== total),
+        {type: "correction", time_ms: stay.until_ms, of: total.of, period: total.period, corrections,
+         text: `${stay.by}: check-out`},
+        {...total, corrections: total.corrections + corrections}];
+}
+
 /**
  * The file has only the chosen quota. A call can count in several, so a sum of their rows would bill it twice.
  * @param {StayStatements} statements @param {import("./statement_sheet.js").Choice} choice
@@ -148,5 +159,5 @@ export function staySheet({stay, parts}, phone) {
 export function downloadStay({stay, parts}, choice) {
     const part = parts.find(each => each.name === choice.name);
 
-    downloadStatement(part, choice, stay.incomplete || isIncomplete(part));
+    downloadStatement({...part, rows: rowsWithCheckOut(part)}, choice, stay.incomplete || isIncomplete(part));
 }
