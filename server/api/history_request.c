@@ -5,6 +5,7 @@
 
 #include "common/text/decimal.h"
 #include "replica/dir/gap_files.h"
+#include "replica/output/json_get.h"
 #include "server/history/job.h"
 
 enum {
@@ -37,12 +38,16 @@ enum err history_request_open_queue(struct job_queue *queue, const struct conf *
 
 json_t *history_request_authorization(const json_t *call)
 {
-    const char *phone = json_object_get(call, "stay") != NULL ? "of" : "phone";
+    const char *request = json_get_text(call, "do", "");
+    json_t *phone = NULL;
 
+    if (strcmp(request, "stays") == 0)
+        phone = json_object_get(call, "phone");
+    else if (strcmp(request, "statement") == 0 && json_object_get(call, "stay") != NULL)
+        phone = json_object_get(call, "of");
     return json_pack("{s:s, s:O, s:O*, s:O*}", "do", "history", "token",
                      json_object_get(call, "token"), "name",
-                     json_object_get(call, "name"), "phone",
-                     json_object_get(call, phone));
+                     json_object_get(call, "name"), "phone", phone);
 }
 
 /* The history process does not get the token's secret. */

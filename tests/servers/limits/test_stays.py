@@ -57,6 +57,7 @@ class Stays(FrontDesk):
         for path in ("phone/stays", "phone/stays?phone=201&month=this", "statements/minutes?stay=this",
                      "statements/minutes?of=201&stay=soon", "statements/minutes?of=201&stay=this&month=this"):
             self.http("GET", path, code=400)
+        self.assertIn("no such option", self.http("GET", "events?phone=201", code=400, user="talk")["detail"])
         self.assertFalse(self.check_out("201", {"finish": True})["changed"])
         self.assertEqual(self.phone("201")["stay"]["n"], 0)
 
