@@ -34,6 +34,8 @@ def names_used(contexts, includes):
         if re.fullmatch(contexts, context):
             # Originate() names its application after `app`. Single letters are options, and labels are in lower case.
             names.update(*re.findall(r"\b([A-Z]\w+)\(|,app,(\w+)", lines))
+    # AST_SORCERY() is optional. It only finds an endpoint's TALLY_EMERGENCY, which doctor says to remove.
+    names.discard("AST_SORCERY")
     # MacroExit() runs only within Macro(), which is in the same module. The others are operators of expressions.
     return {name.upper() for name in names - {"", "MacroExit", "CEIL", "FLOOR"}}
 
