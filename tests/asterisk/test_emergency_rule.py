@@ -285,13 +285,19 @@ class OnAsterisk(EmergencyTest):
         self.assertConnects("direct")
 
     def test_failover_of_a_call_after_an_answered_emergency_call_is_billed(self):
-        self.route(MARK, "Dial(PJSIP/${EXTEN}@trunk2,,g)\n same => n,Gosub(tally-rules,s,1(0301,national))\n"
-                   " same => n,Dial(PJSIP/offline,,U(tally-answered))\n same => n,Goto(carrier,0301,1)")
+        self.route(MARK, "Dial(PJSIP/${EXTEN}@trunk2,,g)\n same => n,Gosub(tally-rules,s,1(030123,national))\n"
+                   " same => n,Dial(PJSIP/offline,,U(tally-answered))\n same => n,Goto(carrier,030123,1)")
         call, _ = self.talks(ORDINARY, emergency_number())
         self.at_carrier(call.number).hang_up()
-        self.office.wait_bridged("0301")
+        self.office.wait_bridged("030123")
         call.hang_up()
         self.assertBilled(minutes={ORDINARY: 1}, outbound={ORDINARY: 1})
+
+    def test_second_emergency_call_of_a_channel_connects_after_a_ruled_call(self):
+        self.route(MARK, "Dial(PJSIP/${EXTEN}@trunk2,,g)\n same => n,Gosub(tally-rules,s,1(030123,national))\n"
+                   f" same => n,Dial(PJSIP/offline)\n{MARK} same => n,Goto(carrier,0900112,1)")
+        call, _ = self.talks(ORDINARY, emergency_number())
+        self.assertEqual(self.outcome(lambda _: self.at_carrier(call.number).hang_up(), "0900112"), OK)
 
     def test_transfers_after_a_shared_dial_are_ruled(self):
         self.route(FULL_MARK, self.SHARED_DIAL)
