@@ -5,7 +5,7 @@
 #include "common/base/minmax.h"
 #include "common/text/phone.h"
 
-enum { COUNTRY_CODE_MAX = 3, EXIT_CODE_MAX = 4 }; /* digits */
+enum { COUNTRY_CODE_MAX = 3, EXIT_CODE_MAX = 4, SERVICE_CODE = 3 }; /* digits */
 
 bool number_is_international(struct slice digits, unsigned country)
 {
@@ -100,12 +100,15 @@ bool number_entry_spares_local(struct slice entry, struct slice dialed, struct s
                                unsigned country)
 {
     char prefix[PHONE_SPELLING_SIZE], start[PHONE_SPELLING_SIZE], number[PHONE_SIZE];
+    const char *national;
 
     if (dialed.len == 0 || !ends_with(sent, dialed) ||
         !ends_with(entry, (struct slice){"*", 1}) ||
-        parse_domestic(sent, country, number) == NULL)
+        (national = parse_domestic(sent, country, number)) == NULL)
         return false;
+    /* A prefix such as 1900* names a destination, however many digits the trunk has added. */
     return phone_parse_prefix(entry.at, entry.len - 1, country, prefix) &&
            prefix[0] != '+' && phone_prefix_international(prefix, country, start) &&
+           strlen(start) < (size_t)(national - number) + SERVICE_CODE &&
            strlen(start) + dialed.len < strlen(number);
 }

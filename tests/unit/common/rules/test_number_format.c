@@ -63,6 +63,8 @@ Test(number_format, an_entry_that_names_the_destination_spares_nothing)
 {
     cr_expect_not(spares(1, "1212*", "9760100", "12129760100"));
     cr_expect_not(spares(1, "212976*", "9760100", "12129760100"));
+    cr_expect_not(spares(1, "1900*", "411", "19005550411"));
+    cr_expect_not(spares(49, "0900*", "234567", "+499001234567"));
     cr_expect_not(spares(1, "+1*", "9760100", "12129760100"));
     cr_expect_not(spares(1, "12129760100", "9760100", "12129760100"));
     cr_expect_not(spares(1, "1*", "", "12129760100"));
