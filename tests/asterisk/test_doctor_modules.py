@@ -20,6 +20,8 @@ INCLUDES = BASE_INCLUDE, FREEPBX_INCLUDE, OVERRIDE_INCLUDE
 NO_RULES = r"Gosub\(tally-rules.*", "NoOp()"
 REQUESTS = "tally-(request|send.*|hangup|outbound|phone)"
 MINUTES = f"{REQUESTS}|tally-(minutes|answered)"
+MARKED_ENDPOINT = "[105](+type=endpoint)\nset_var = TALLY_EMERGENCY=1\n"
+DIALS_URI = "[gateway]\nexten => s,1,Dial(PJSIP/trunk1/sip:0301@127.0.0.1)\n"
 
 
 def route(subroutine):
@@ -34,8 +36,6 @@ def names_used(contexts, includes):
         if re.fullmatch(contexts, context):
             # Originate() names its application after `app`. Single letters are options, and labels are in lower case.
             names.update(*re.findall(r"\b([A-Z]\w+)\(|,app,(\w+)", lines))
-    # AST_SORCERY() is optional. It only finds an endpoint's TALLY_EMERGENCY, which doctor says to remove.
-    names.discard("AST_SORCERY")
     # MacroExit() runs only within Macro(), which is in the same module. The others are operators of expressions.
     return {name.upper() for name in names - {"", "MacroExit", "CEIL", "FLOOR"}}
 
@@ -77,10 +77,12 @@ class Modules(DoctorTest):
         self.assertCovers(REQUESTS, route("tally-request"))
         self.assertCovers(MINUTES, route("tally-minutes"))
         self.assertCovers(f"{MINUTES}|tally-tone", route("tally-minutes"), TALLY_WARNING_TONE=30)
+        self.extend_pjsip(MARKED_ENDPOINT)
         self.assertCovers(".*", includes=INCLUDES, TALLY_PREPAID=201, TALLY_WARNING_TONE=30)
 
     def test_doctor_knows_the_modules_of_the_rules(self):
-        self.assertCovers(f"{REQUESTS}|tally-rules", TALLY_MONTHLY_CALLS=5)
+        self.extend_pjsip(MARKED_ENDPOINT)
+        self.assertCovers(f"{REQUESTS}|tally-rules", DIALS_URI, TALLY_MONTHLY_CALLS=5)
         self.assertCovers(f"{MINUTES}|tally-rules", TALLY_FRAUD_CAP="10,for=1h")
 
     def test_doctor_knows_the_modules_of_the_watcher_and_of_freepbx_without_rules(self):
@@ -96,6 +98,23 @@ class Modules(DoctorTest):
                          r"^warn .* func_config.so .*\nwarn .*: func_pjsip_endpoint.so\nwarn .*: app_softhangup.so$")
         self.ami.action("ModuleLoad", LoadType="unload", Module="chan_pjsip.so")
         self.assertNotIn("func_pjsip_endpoint.so", self.requested())
+
+    def test_module_for_redirects_is_requested_only_if_a_call_with_a_payer_can_dial_a_uri(self):
+        contacts = "[desk]\nexten => s,1,Dial(${PJSIP_DIAL_CONTACTS(101)})\n"
+        for custom, calls, expected in ((route("tally-request") + contacts, "", False),
+                                        (route("tally-phone") + contacts, "", True), ("", 5, False)):
+            self.use(custom, update=NO_RULES, TALLY_MONTHLY_CALLS=calls)
+            self.assertEqual("func_pjsip_endpoint.so" in self.requested(), expected, custom)
+
+    def test_func_sorcery_is_requested_only_for_a_marked_endpoint_and_no_emergency_call_needs_it(self):
+        self.restart_as_doctor_says(TALLY_PREPAID="105,201", custom=(
+            "exten => 116117,1,Set(__TALLY_EMERGENCY=1)\n same => n,Goto(from-internal,030116117,1)\n"))
+        self.connects("201", "116117")
+        self.assertEqual(re.findall(r"(\w+) not registered", self.office.pbx.flush_log()), ["AST_SORCERY"])
+        self.extend_pjsip(MARKED_ENDPOINT)
+        self.assertRegex(self.findings("modules"), "^warn .*: func_sorcery.so$")
+        self.load_requested()
+        self.assertEqual(self.refusal("105"), NO_MINUTES)
 
     def restart_as_doctor_says(self, **settings):
         """The rules count seconds in place of minutes."""

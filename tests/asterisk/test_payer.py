@@ -102,7 +102,7 @@ class Shared:
 
     def assertNoDialplanWarning(self):
         self.assertNotRegex(self.office.pbx.flush_log()[self.log_start:],
-                            r"(WARNING|ERROR)\S* (func_|ast_expr|pbx_var|pbx_func|channel\.c: name)")
+                            r"(WARNING|ERROR)\S* (func_|\S*dialplan_func|ast_expr|pbx_var|pbx_func|channel\.c: name)")
 
     def test_payers_and_locks(self):
         self.rules()
@@ -171,7 +171,8 @@ class OnAsterisk(Shared, PathsTest):
     def setUpClass(cls):
         super().setUpClass()
         folder = cls.office.pbx.folder
-        write(folder, pjsip=read(folder, "pjsip.conf") + "[lobby](endpoint)\ncontext = from-internal\naors = 102\n")
+        write(folder, pjsip=read(folder, "pjsip.conf") + "[lobby](endpoint)\ncontext = from-internal\naors = 102\n"
+              "[gateway](endpoint)\ncontext = from-internal\naors =\n")
 
     def test_phone_that_rings_after_a_failed_trunk_pays_for_its_redirect(self):
         self.rules()
@@ -185,6 +186,17 @@ class OnAsterisk(Shared, PathsTest):
                           f" same => n,Dial(PJSIP/lobby/sip:0301@{self.office['102'].address},,U(tally-answered))\n")
         self.rules()
         self.assertPayers({"101 calls 685, 102 redirects N": "lobby", "101 calls 686, 102 redirects N": "101"})
+        self.assertNoDialplanWarning()
+        module = "func_pjsip_endpoint.so"
+        self.assertEqual(self.ami.action("ModuleLoad", LoadType="unload", Module=module)["Response"], "Success")
+        self.addCleanup(self.ami.action, "ModuleLoad", LoadType="load", Module=module)
+        self.assertPayers({"101 calls 685, 102 redirects N": "lobby"})
+
+    def test_redirect_of_a_trunk_without_aors_keeps_the_payer_and_logs_no_warning(self):
+        self.dialplan += ("exten => 686,1,Gosub(tally-rules,s,1(0301,national))\n"
+                          f" same => n,Dial(PJSIP/gateway/sip:0301@{self.office['102'].address},,U(tally-answered))\n")
+        self.rules()
+        self.assertPayers({"101 calls 686, 102 redirects N": "101"})
         self.assertNoDialplanWarning()
 
     def test_search_does_not_warn_of_another_calls_consultation(self):

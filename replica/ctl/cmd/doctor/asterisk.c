@@ -218,15 +218,18 @@ static char *show_endpoint(const char *name)
     return output;
 }
 
-static void check_marked_endpoints(struct doctor *d, const char *configs)
+/* Returns true if a PJSIP endpoint has the emergency mark. */
+static bool check_marked_endpoints(struct doctor *d, const char *configs)
 {
     struct emergency_search search = {.doctor = d};
     char *endpoints = NULL;
+    bool found = false;
 
     config_visit_all(configs, emergency_search_setting, &search);
     if (search.in_pjsip && run_console("pjsip list endpoints", &endpoints) == 0)
-        emergency_check_endpoints(d, endpoints, show_endpoint);
+        found = emergency_check_endpoints(d, endpoints, show_endpoint);
     free(endpoints);
+    return found;
 }
 
 static void check_overload(struct doctor *d, bool is_freepbx)
@@ -258,7 +261,8 @@ static void check_features(struct doctor *d, struct modules *modules, const char
     tone_check(d, globals, &console);
     if (used.rules.any || used.minutes) {
         emergency_check_globals(d, globals);
-        check_marked_endpoints(d, configs);
+        if (check_marked_endpoints(d, configs) && used.rules.any)
+            modules_warn_for_marked_endpoints(modules);
         check_overload(d, used.freepbx);
     }
     free(devices);

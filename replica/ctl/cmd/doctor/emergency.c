@@ -168,7 +168,7 @@ static bool has_mark(const char *options)
     return false;
 }
 
-void emergency_check_endpoints(struct doctor *d, const char *endpoints,
+bool emergency_check_endpoints(struct doctor *d, const char *endpoints,
                                doctor_show_endpoint *show)
 {
     enum { NAME_SIZE = 80, SHOWN_MAX = 5 };
@@ -197,6 +197,7 @@ void emergency_check_endpoints(struct doctor *d, const char *endpoints,
             " turns cut-offs off, and can bypass the rules, for these endpoints:%s. Remove it from their set_var, "
             "reload PJSIP, and set it only in emergency routes",
             names);
+    return count > 0;
 }
 
 /* ---- overload ---- */

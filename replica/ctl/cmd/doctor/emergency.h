@@ -27,8 +27,8 @@ config_visitor emergency_search_setting;
 
 /* Returns the output of "pjsip show endpoint NAME", which the caller frees, or NULL. */
 typedef char *doctor_show_endpoint(const char *name);
-/* `endpoints` is the output of "pjsip list endpoints". */
-void emergency_check_endpoints(struct doctor *d, const char *endpoints,
+/* `endpoints` is the output of "pjsip list endpoints". Returns true if one has the mark. */
+bool emergency_check_endpoints(struct doctor *d, const char *endpoints,
                                doctor_show_endpoint *show);
 
 /* `settings` is the output of "pjsip show settings". */

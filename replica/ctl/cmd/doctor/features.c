@@ -12,6 +12,10 @@ void features_add_step(void *owner, const struct config_setting *setting)
         !(slice_equals(setting->name, "exten") || slice_equals(setting->name, "same")))
         return;
     used->minutes |= strstr(setting->value, "tally-minutes,") != NULL;
+    used->payer |= strstr(setting->value, "tally-phone,") != NULL;
+    used->dials_uri |= strstr(setting->value, "/sip:") != NULL ||
+                       strstr(setting->value, "/sips:") != NULL ||
+                       strstr(setting->value, "PJSIP_DIAL_CONTACTS(") != NULL;
     for (const char *const *name = subroutines; *name != NULL; name++)
         used->subroutines |= strstr(setting->value, *name) != NULL;
 }
@@ -24,6 +28,7 @@ struct features features_find(const char *globals, const char *configs, bool fre
 
     config_visit_all(configs, features_add_step, &used);
     used.minutes |= used.rules.metered || used.rules.locks;
+    used.payer |= used.rules.any && !freepbx;
     used.subroutines |= used.minutes || used.rules.any || freepbx;
     return used;
 }

@@ -11,6 +11,8 @@ struct features {
     bool subroutines; /* Calls run any of Tally's subroutines. */
     bool minutes;     /* Calls get a meter or a guard. */
     bool tone;        /* A tone precedes a cut-off. */
+    bool payer;       /* A route runs tally-phone, itself or through tally-rules. */
+    bool dials_uri;   /* A step names a SIP URI, or an endpoint's contacts. */
 };
 
 /* `globals` and `configs` are the output of "dialplan show globals" and "config list". */

@@ -34,8 +34,10 @@ static const char *const request_modules[] = {
 static const char *const freepbx_modules[] = {"app_playback", "func_dialplan", NULL};
 static const char *const minutes_modules[] = {"app_verbose", "func_config",
                                               "func_devstate", "func_hangupcause", NULL};
-/* Without PJSIP, minutes do not use this module, and it would not load. */
-static const char *const pjsip_minutes_modules[] = {"func_pjsip_endpoint", NULL};
+/* Without PJSIP, no call uses this module, and it would not load. */
+static const char *const endpoint_modules[] = {"func_pjsip_endpoint", NULL};
+/* Without this module, the rules take an endpoint's emergency mark for that of a route. */
+static const char *const marked_endpoint_modules[] = {"func_sorcery", NULL};
 /* Without this module, a transferred call can outlast its cut-off. */
 static const char *const guard_modules[] = {"app_softhangup", NULL};
 static const char *const tone_modules[] = {"app_chanspy", "app_playback", "func_db",
@@ -177,10 +179,18 @@ void modules_warn_of_others(struct modules *m, const struct features *used)
     if (used->minutes)
         warn_of_missing(m, minutes_modules, "minutes and cut-offs");
     if (used->minutes && is_running(m, "chan_pjsip"))
-        warn_of_missing(m, pjsip_minutes_modules, "minutes by account code");
+        warn_of_missing(m, endpoint_modules, "minutes by account code");
+    if (used->payer && used->dials_uri && is_running(m, "chan_pjsip"))
+        warn_of_missing(m, endpoint_modules, "redirects of calls to a SIP URI");
     if (used->minutes)
         warn_of_missing(m, guard_modules, "cut-offs after a transfer");
     if (used->tone)
         warn_of_missing(m, tone_modules, "the warning tone");
     warn_of_audio(m, used);
+}
+
+void modules_warn_for_marked_endpoints(struct modules *m)
+{
+    warn_of_missing(m, marked_endpoint_modules,
+                    "the rules on endpoints that set TALLY_EMERGENCY");
 }

@@ -23,7 +23,9 @@ bool modules_check_watcher(struct modules *m);
 void modules_check_subroutines(struct modules *m, doctor_show_context *show);
 void modules_check_rules(struct modules *m, const struct features *used);
 
-/* Warns of every other module that the features need. Call it last. */
+/* Warns of every other module that the features need. Call it after those above. */
 void modules_warn_of_others(struct modules *m, const struct features *used);
+/* Warns of the module that the rules need if a PJSIP endpoint sets TALLY_EMERGENCY. */
+void modules_warn_for_marked_endpoints(struct modules *m);
 
 #endif
