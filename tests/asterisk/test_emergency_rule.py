@@ -87,12 +87,6 @@ class EmergencyTest(RulesTest):
             event["Channel"] for event in self.ami.find("Newchannel", start, Exten=number)
             if event["Channel"].startswith(f"PJSIP/{phone}-")}, f"{number} is connected").pop()
 
-    def consult(self, call, number):
-        start = len(self.office.pbx.flush_log())
-        call.press("*2")
-        eventually(lambda: "pbx-transfer" in self.office.pbx.log()[start:], 30, "the prompt plays")
-        call.press(f"{number}#")
-
     def refer(self, call, number):
         """Begins a blind transfer. Dialog.transfer() would wait for the end of a refusal's announcement."""
         call.request("REFER", f"Refer-To: <sip:{number}@127.0.0.1>\n")
@@ -104,7 +98,7 @@ class EmergencyTest(RulesTest):
                 "speed dial": lambda n: office[phone].call(f"51{n}"),
                 "forward": lambda n: office["201"].call(f"*{phone}*{n}"),
                 "blind transfer": lambda n: self.refer(self.talks(phone, f"54{n}")[0], n),
-                "feature code": lambda n: self.consult(self.talks(phone, f"54{n}")[0], n)}
+                "feature code": lambda n: office.consult(self.talks(phone, f"54{n}")[0], n)}
         for phone in LOCKED, NO_CREDIT:
             outcomes = {name: self.outcome(ways[name], emergency_number()) for name in names or ways}
             self.assertEqual(outcomes, dict.fromkeys(outcomes, OK), phone)
@@ -113,13 +107,7 @@ class EmergencyTest(RulesTest):
         self.assertNoSyntaxErrors()
 
     def hang_up(self):
-        """Ends consultations first, because Asterisk can crash if all parties of a transfer hang up at once."""
-        def end_local_channels():
-            names = [line.partition("!")[0] for line in self.office.channels() if re.match(r"Local/[*\d]", line)]
-            for name in names:
-                self.ami.action("Hangup", Channel=name)
-            return not names
-        eventually(end_local_channels, 30, "the Local channels end")
+        self.office.end_consultations()
         self.ami.cli("channel request hangup all")
         self.office.wait_idle()
 
@@ -193,8 +181,8 @@ class EmergencyTest(RulesTest):
                 "attended": office[LOCKED].call,
                 "attended, into running dialplan": into_running_dialplan,
                 "attended, while a phone rings that then forwards": while_ringing,
-                "feature code": lambda n: self.consult(call, n),
-                "feature code, to a speed dial": lambda n: self.consult(call, f"51{n}"),
+                "feature code": lambda n: office.consult(call, n),
+                "feature code, to a speed dial": lambda n: office.consult(call, f"51{n}"),
                 "parked": parked,
                 "by AMI": lambda n: redirect(office.wait_bridged(dispatcher.number), n),
                 "the caller, to a forward": lambda n: self.refer(dispatcher, f"*102*{n}")}

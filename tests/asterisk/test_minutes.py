@@ -45,11 +45,7 @@ class Counting(MinutesTest):
         self.use(meter("minutes,of=phone") + DIAL, " same => n,Dial(PJSIP/202,,T)\n")
         self.assertEqual((call := self.office["101"].call(number_on(1))).result(), OK)
         self.office.ami.wait(self.office.bridged_channels, "the bridge")
-        call.press("*2")
-        eventually(lambda: "pbx-transfer" in self.office.pbx.log()[self.log_start:], 30, "Asterisk asks for the number")
-        call.press((number := number_on(0)) + "#")
-        carrier = self.office.answered(number)
-        call.hang_up()
+        carrier = self.office.transfer_by_keys(call, number_on(0))
         for party in carrier, self.office["202"].received[-1]:
             party.hang_up()
         self.assertBilled(minutes={"101": 1})

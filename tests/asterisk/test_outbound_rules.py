@@ -151,9 +151,7 @@ class Shared:
         caller = self.office["101"].call(number)
         self.assertEqual(caller.result(), OK)
         self.office.wait_bridged("5000")
-        (party := self.office["202"].find("5000") if by_callee else caller).press("*2")
-        eventually(lambda: "pbx-transfer" in self.office.pbx.log()[self.log_start:], 30, "the prompt is played")
-        party.press("5001#")
+        self.office.consult(self.office["202"].find("5000") if by_callee else caller, "5001")
         eventually(lambda: "TALLY_CAUSE=locked" in self.office.pbx.log()[self.log_start:] or
                    self.office.carrier_calls(), 30, "a result")
         return self.office.carrier_calls()

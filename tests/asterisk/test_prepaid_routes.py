@@ -85,9 +85,7 @@ class PrepaidRoutes(RulesTest):
     def test_phone_that_transfers_to_a_speed_dial_by_feature_code_pays(self):
         self.sell_credit("101", "202")
         caller, callee = self.office.talks("101", "5900"), self.office["202"].find("5900")
-        callee.press("*2")
-        eventually(lambda: "pbx-transfer" in self.office.pbx.log()[self.log_start:], 30, "the prompt is played")
-        callee.press("55#")
+        self.office.consult(callee, "55")
         self.office.answered(NUMBER).hang_up()
         # If the phone hung up during its consultation, Asterisk would complete or retry the transfer.
         eventually(lambda: not any(line.startswith("Local/") for line in self.office.channels()), 30,

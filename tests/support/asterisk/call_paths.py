@@ -126,9 +126,7 @@ class Script:
         self.dialogs[phone].transfer(number, replaces=second)
 
     def consults(self, phone, number):
-        self.dialogs[phone].press("*2")
-        eventually(lambda: self._logged("pbx-transfer"), 30, "the prompt is played")
-        self.dialogs[phone].press(f"{number}#")
+        self.office.consult(self.dialogs[phone], number)
 
 
 class PathsTest(RulesTest):
@@ -143,9 +141,8 @@ class PathsTest(RulesTest):
         write(folder, modules=read(folder, "modules.conf") + "load = app_directed_pickup.so\n")
 
     def hang_up_path(self):
-        """Ends consultations first, because Asterisk can crash if all parties of a transfer hang up at once."""
         names = [line.partition("!")[0] for line in self.office.channels() if not LOAD_OR_EXTRA.match(line)]
-        for name in [name for name in names if name.startswith("Local/")] or names:
+        for name in names:
             self.ami.cli(f"channel request hangup {name}")
         return not names
 
@@ -155,6 +152,7 @@ class PathsTest(RulesTest):
         try:
             return script(actions)
         finally:
+            self.office.end_consultations()
             eventually(self.hang_up_path, 60, "the call ends")
             for key in script.keys:
                 self.ami.cli(f"database del {key}")

@@ -9,7 +9,7 @@ import re
 from support.asterisk.metered_office import CALL_PATHS, MeteredOffice
 from support.asterisk.pbx import BASE_INCLUDE, CONFIGS, FREEPBX_INCLUDE, OVERRIDE_INCLUDE, read, write
 from support.asterisk.softphones import BUSY, OK
-from support.harness import ROOT, eventually
+from support.harness import ROOT
 
 # 112 is the emergency number.
 EXTENSIONS = [str(number) for number in (*range(101, 110), *range(120, 140), 201, 202)]
@@ -156,15 +156,6 @@ class FreepbxOffice(MeteredOffice):
 
     def transferred_by_keys(self, phone, number):
         return self.transfer_by_keys(self._takes_outside_call(phone), number)
-
-    def transfer_by_keys(self, call, number):
-        start = len(self.pbx.flush_log())
-        call.press("*2")
-        eventually(lambda: "pbx-transfer" in self.pbx.log()[start:], 30, "Asterisk asks for the number")
-        call.press(f"{number}#")
-        dialog = self.answered(number)
-        call.hang_up()
-        return dialog
 
     def forwarded_after_a_transfer(self, phone, number):
         """201 transfers a colleague to the phone, which has Call Forward."""

@@ -2,12 +2,11 @@
 
 import json
 import re
-import time
 
 from support.asterisk.metered_office import CALL_PATHS, MeteredOffice, number_on, reported
 from support.asterisk.softphones import OK
 from support.cluster import Cluster
-from support.harness import alive, avoid_midnight, eventually
+from support.harness import alive, avoid_midnight
 
 DIAL = " same => n,Dial(PJSIP/${EXTEN}@trunk1,60,U(tally-answered))\n"
 EMERGENCY_ROUTE = " same => n,Set(__TALLY_EMERGENCY=1)\n same => n,Dial(PJSIP/${EXTEN}@trunk1)\n"
@@ -47,9 +46,7 @@ class MinutesTest(Cluster):
     def end_calls(self):
         self.office.reset_parties()
         if alive(self.office.pbx.pid):
-            eventually(lambda: time.sleep(0.1) or not self.office.ami.cli("channel request hangup all").strip(), 30,
-                       "all channels end")
-            self.office.clear_events()
+            self.office.end_calls()
 
     def node_logs(self):
         log = re.sub(r".*AGI [RT]x .*\n", "", self.office.pbx.log()[self.log_start:])

@@ -66,7 +66,7 @@ class MeteredOffice:
 
     def start(self):
         self.pbx.start()
-        self.ami = self.pbx.ami
+        self.ami, self._consultations = self.pbx.ami, []
         self.ami.action("Events", EventMask="call,cdr,user")
         return self
 
@@ -134,6 +134,50 @@ class MeteredOffice:
     def log_lines(self, pattern, start=0):
         return [line for line in self.pbx.flush_log()[start:].splitlines()
                 if pattern in line and " VERBOSE" not in line]
+
+    def consult(self, call, number):
+        """Begins an attended transfer by feature code, and returns the Local channel that calls the number."""
+        call.result()  # A key needs the tag of the response.
+        log_start, start = len(self.pbx.flush_log()), len(self.ami.events)
+        call.press("*2")
+        eventually(lambda: "pbx-transfer" in self.pbx.log()[log_start:], 30, "Asterisk asks for the number")
+        call.press(f"{number}#")
+        channel, *_ = self.ami.wait(lambda: [event["Channel"] for event in self.ami.find("Newchannel", start)
+                                             if re.fullmatch(f"Local/{re.escape(number)}@.*;1", event["Channel"])],
+                                    f"Asterisk calls {number}")
+        self._consultations.append(channel)
+        return channel
+
+    # Asterisk's bridge_basic.c can deadlock or crash if the transferrer hangs up just as another party of the transfer
+    # answers or hangs up. The next two methods keep those events apart.
+
+    def transfer_by_keys(self, call, number):
+        """Completes a transfer by feature code, and returns the carrier's dialog."""
+        start, channel = len(self.ami.events), self.consult(call, number)
+        dialog = self.answered(number)
+        self.ami.wait(lambda: self.ami.find("Newstate", start, Channel=channel, ChannelStateDesc="Up"),
+                      "the consultation is answered")
+        call.hang_up()
+        self.ami.wait(lambda: self.ami.find("AttendedTransfer", start), "the transfer is complete")
+        return dialog
+
+    def end_consultations(self):
+        """Asterisk lists a consultation's channel until it has finished with the transfer."""
+        def ended():
+            names = {line.partition("!")[0] for line in self.channels()}
+            self._consultations = [name for name in self._consultations if name in names]
+            for name in self._consultations:
+                self.ami.action("Hangup", Channel=name)
+            return not self._consultations
+        eventually(ended, 30, "the consultations end")
+
+    def end_calls(self):
+        """Prepares Asterisk for the next test."""
+        with self.pbx.killed_on_failure():
+            self.end_consultations()
+            eventually(lambda: time.sleep(0.1) or not self.ami.cli("channel request hangup all").strip(), 30,
+                       "all channels end")
+            self.clear_events()
 
     # Each of these makes `phone` cause a call to `number`, and returns the carrier's dialog.
 

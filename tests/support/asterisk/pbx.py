@@ -172,6 +172,15 @@ class Pbx:
             eventually(lambda: not alive(self.pid), 30, "Asterisk exits")
         self.pid = None
 
+    @contextlib.contextmanager
+    def killed_on_failure(self):
+        """If a cleanup fails, the next test gets a new Asterisk instead of failing on the same stuck channel."""
+        try:
+            yield
+        except Exception:
+            self.kill()
+            raise
+
     def close(self):
         atexit.unregister(self.close)
         self.kill()
@@ -377,9 +386,10 @@ class PbxTest(ServerTest):
 
     def hang_up_everything(self):
         if self.pbx.pid and alive(self.pbx.pid):
-            while channels := self.pbx.channels():
-                self.ami.cli("channel request hangup all")
-                self.ami.wait(lambda: not channels & self.pbx.channels(), f"{channels} end")
+            with self.pbx.killed_on_failure():
+                while channels := self.pbx.channels():
+                    self.ami.cli("channel request hangup all")
+                    self.ami.wait(lambda: not channels & self.pbx.channels(), f"{channels} end")
             self.ami.events.clear()
 
     def node_logs(self):

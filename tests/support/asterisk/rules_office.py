@@ -11,7 +11,7 @@ from support.asterisk.metered_office import INTERNAL, MeteredOffice, number_on, 
 from support.asterisk.one_asterisk import doctor_findings
 from support.asterisk.pbx import BASE_INCLUDE, FREEPBX_INCLUDE, read, write
 from support.asterisk.softphones import OK
-from support.harness import ROOT, ServerTest, alive, avoid_midnight, eventually
+from support.harness import ROOT, ServerTest, alive, avoid_midnight
 
 # The examples for FreePBX come last, so that ALL_RULES names routes by their IDs.
 GUIDE = read(ROOT, "deploy", "docs", "outbound-rules.md") + read(ROOT, "deploy", "docs", "freepbx.md")
@@ -60,12 +60,13 @@ class RulesTest(ServerTest):
 
     def end_calls(self):
         self.office.reset_parties()
-        eventually(lambda: not self.ami.cli("channel request hangup all").strip(), 30, "all channels end")
-        for party in self.office.phones:
-            party.received.clear()
+        try:
+            self.office.end_calls()
+        finally:
+            for party in self.office.phones:
+                party.received.clear()
         for family in "CF", "CFB":
             self.ami.cli(f"database deltree {family}")
-        self.office.clear_events()
 
     def node_logs(self):
         log = re.sub(r".*AGI [RT]x .*\n", "", self.office.pbx.log()[self.log_start:])
