@@ -187,9 +187,12 @@ json_t *stay_access_reader_json(const struct phone_request *r)
 {
     const struct stay_quota quota = stay_access_quota(r);
     const struct msg_text note = phone_store_note(&r->store, PHONE_NOTE_STAY);
+    const struct phone_balance *minutes =
+        phone_facts_find(&r->facts, MINUTES_QUOTA, "none");
 
-    return json_pack("{s:o, s:o, s:s, s:s}", "phone",
+    return json_pack("{s:o, s:o, s:s, s:s, s:b}", "phone",
                      phone_request_key_json(r->facts.key), "note",
                      json_of_bytes(note.bytes, note.len), "quota", quota.name, "period",
-                     stay_quota_period(&quota));
+                     stay_quota_period(&quota), "credit_in_minutes",
+                     minutes != NULL && minutes->is_prepaid);
 }

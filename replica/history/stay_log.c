@@ -111,6 +111,7 @@ bool stay_log_add(struct stay_log *log, const struct event *event)
                                .id = event->id,
                                .is_call = event->change == EVENT_COUNT ||
                                           event->change == EVENT_WITHDRAW,
+                               .has_max = event->max > 0,
                                .ends = how_it_ends(event)};
 
     if (event->kind == EVENT_NOTE &&

@@ -12,7 +12,7 @@ struct stay_event {
     uint64_t time_ms, period;
     int64_t amount;
     struct id id;
-    bool is_call;
+    bool is_call, has_max;
     /* How it ends a stay by the rule of version 0.6.0, which stored no notes. STAY_AT_LOG if it
      * does not, or has been undone. */
     enum stay_start ends;
@@ -28,6 +28,8 @@ struct stay_log {
     size_t notes, note_capacity;
     struct id *own_id; /* of the notes' corrections */
     size_t own_ids, own_id_capacity;
+    /* The reader of the log sets this from the node's current totals. */
+    bool has_credit_in_minutes;
 };
 
 /* Both return false if out of memory. Events that do not concern stays are ignored. */

@@ -1,10 +1,12 @@
 #include "replica/history/stays.h"
 
 #include <inttypes.h>
+#include <stdio.h>
 #include <string.h>
 
 #include "common/base/minmax.h"
 #include "common/rules/quota_names.h"
+#include "replica/output/out.h"
 
 /* The times strictly between these two. */
 struct interval {
@@ -103,15 +105,20 @@ static void find_start(const struct stay_log *log, struct stay *stay)
     }
 }
 
-/* ---- the chain ---- */
+/* ---- sums ---- */
+
+static struct interval interval_of(const struct stay *stay)
+{
+    return (struct interval){stay->from_ms,
+                             stay->until_ms + (stay->until_ms != STAY_OPEN)};
+}
 
 /* A call may count in several periods. If it has none in the quota's own, another one is used,
  * except for credit. */
 static int64_t sum_calls(const struct stay_log *log, const struct stay *stay,
                          struct stay_quota quota, bool is_credit)
 {
-    const struct interval in = {stay->from_ms,
-                                stay->until_ms + (stay->until_ms != STAY_OPEN)};
+    const struct interval in = interval_of(stay);
     const struct stay_event *last = find(log, LAST_CALL, quota.name, in);
     const uint64_t period = stay_log_period(&quota);
     uint64_t own = 0, other = 0;
@@ -127,6 +134,124 @@ static int64_t sum_calls(const struct stay_log *log, const struct stay *stay,
     return (int64_t)min_u64(own != 0 || is_credit ? own : other, TOTAL_MAX);
 }
 
+static void add_up(const struct stay_log *log, struct stay *stay)
+{
+    stay->minutes =
+        sum_calls(log, stay, stay_total_quota(&stay->end.quota, STAY_MINUTES), false);
+    stay->prepaid = sum_calls(log, stay, stay->credit, true);
+    stay->used = sum_calls(log, stay, stay->end.quota, false);
+}
+
+/* ---- credit ---- */
+
+/* Returns what the check-out has cleared in the quota's total without a period. */
+static int32_t closing_balance(const struct stay *stay, const char *name)
+{
+    for (enum stay_total total = 0; total < STAY_TOTALS; total++) {
+        const struct stay_quota quota = stay_total_quota(&stay->end.quota, total);
+
+        if (quota.per == PER_NONE && strcmp(quota.name, name) == 0)
+            return stay->end.amount[total];
+    }
+    return 0;
+}
+
+/* Minutes without a period may be credit, or usage to bill. Credit has no maximum, and is negative
+ * at some time of the stay. The final balance shows a payment that the log no longer has. */
+static bool are_minutes_credit(const struct stay_log *log, const struct stay *stay)
+{
+    const uint64_t no_period = stay_log_period(&(struct stay_quota){.per = PER_NONE});
+    bool is_credit = stay->until_ms == STAY_OPEN
+                         ? log->has_credit_in_minutes
+                         : closing_balance(stay, MINUTES_QUOTA) < 0;
+    uint64_t total = 0;
+
+    for (size_t i = 0; i < log->events; i++) {
+        const struct stay_event *e = &log->event[i];
+        const bool is_deletion = e->ends == STAY_AT_DELETION;
+
+        if (!is_within(e, MINUTES_QUOTA, interval_of(stay)) ||
+            (e->period != no_period && !is_deletion))
+            continue;
+        if (e->is_call && e->has_max)
+            return false;
+        is_credit |= e->is_call && (int64_t)total < 0;
+        total = is_deletion ? 0 : total + (uint64_t)e->amount;
+    }
+    return is_credit;
+}
+
+static struct stay_quota find_credit_quota(const struct stay_log *log,
+                                           const struct stay *stay)
+{
+    const struct stay_quota own = stay_total_quota(&stay->end.quota, STAY_CREDIT);
+
+    if (strcmp(stay->end.quota.name, MINUTES_QUOTA) == 0 && are_minutes_credit(log, stay))
+        return stay_quota_of(MINUTES_QUOTA, "none");
+    return own.per == PER_NONE ? own : stay_quota_of(PREPAID_QUOTA, "none");
+}
+
+/* ---- check-outs without a note, after one with a note ---- */
+
+static bool is_on_bill(const struct stay_event *e, const struct stay *stay)
+{
+    const struct interval in = interval_of(stay);
+
+    return is_within(e, MINUTES_QUOTA, in) || is_within(e, PREPAID_QUOTA, in) ||
+           is_within(e, stay->end.quota.name, in);
+}
+
+/* Version 0.6.0 checks out with a correction whose reason is "check-out", or with a deletion. A reset
+ * can send the same requests, so they end no stay once the phone has a note. The user has to
+ * decide, unless no call precedes them. */
+static void find_possible_check_out(const struct stay_log *log, struct stay *stay)
+{
+    uint64_t first_note_ms = stay->follows_note ? stay->from_ms : UINT64_MAX,
+             first_call_ms = UINT64_MAX;
+    struct stay rest = *stay;
+
+    for (size_t i = 0; i < log->notes; i++)
+        first_note_ms = min_u64(first_note_ms, log->note[i].at_ms);
+    for (size_t i = 0; i < log->events; i++) {
+        const struct stay_event *e = &log->event[i];
+
+        if (!is_on_bill(e, stay) || e->time_ms == stay->until_ms)
+            continue;
+        if (e->is_call)
+            first_call_ms = min_u64(first_call_ms, e->time_ms);
+        else if (e->ends == STAY_AT_CHECK_OUT || e->ends == STAY_AT_DELETION)
+            rest.from_ms = max_u64(rest.from_ms, e->time_ms);
+    }
+    if (rest.from_ms < max_u64(first_note_ms, first_call_ms))
+        return;
+    add_up(log, &rest);
+    stay->cleared_ms = rest.from_ms;
+    stay->to_bill_since_cleared = stay_minutes_to_bill(&rest);
+}
+
+const char *stay_warning(const struct stay *stay, bool with_minutes,
+                         char text[STAY_WARNING_SIZE])
+{
+    char time[CTL_TIME_SIZE];
+    int len;
+
+    if (stay->cleared_ms == 0)
+        return NULL;
+    ctl_format_clock(stay->cleared_ms, time);
+    len = snprintf(
+        text, STAY_WARNING_SIZE,
+        "A reset, or a check-out from an outdated console tab or script, did not end this stay on %.19s. "
+        "If a guest left then, the earlier calls do not belong on this bill.",
+        time);
+    if (with_minutes && stay_minutes_to_bill(stay) > 0)
+        snprintf(text + len, (size_t)(STAY_WARNING_SIZE - len),
+                 " Minutes to bill since then: %" PRId64 " of %" PRId64 ".",
+                 stay->to_bill_since_cleared, stay_minutes_to_bill(stay));
+    return text;
+}
+
+/* ---- the chain ---- */
+
 static struct stay complete(const struct stay_log *log, struct stay stay)
 {
     stay.follows_note = stay.from_ms != 0;
@@ -134,10 +259,9 @@ static struct stay complete(const struct stay_log *log, struct stay stay)
         find_start(log, &stay);
     if (stay.follows_note)
         stay.began = STAY_AT_CHECK_OUT;
-    stay.minutes =
-        sum_calls(log, &stay, stay_total_quota(&stay.end.quota, STAY_MINUTES), false);
-    stay.prepaid = sum_calls(log, &stay, stay_credit_quota(&stay), true);
-    stay.used = sum_calls(log, &stay, stay.end.quota, false);
+    stay.credit = find_credit_quota(log, &stay);
+    add_up(log, &stay);
+    find_possible_check_out(log, &stay);
     return stay;
 }
 
@@ -161,13 +285,6 @@ bool stay_previous(const struct stay_log *log, struct stay *stay)
     previous.from_ms = previous.end.from_ms;
     *stay = complete(log, previous);
     return true;
-}
-
-struct stay_quota stay_credit_quota(const struct stay *stay)
-{
-    const struct stay_quota own = stay_total_quota(&stay->end.quota, STAY_CREDIT);
-
-    return own.per == PER_NONE ? own : stay_quota_of(PREPAID_QUOTA, "none");
 }
 
 int64_t stay_minutes_to_bill(const struct stay *stay)
@@ -213,20 +330,29 @@ json_t *stay_json(const struct stay *stay, struct stay_viewer viewer)
     static const char refusal[] =
         "The stay has minutes to bill, which this token may not see. It needs read and history on " MINUTES_QUOTA
         " in tally.conf.";
-    const struct stay_quota credit = stay_credit_quota(stay);
     const bool is_open = stay->until_ms == STAY_OPEN,
-               sees_minutes = sees(viewer, MINUTES_QUOTA);
+               sees_minutes = sees(viewer, MINUTES_QUOTA),
+               sees_credit = sees(viewer, stay->credit.name),
+               sees_billed = sees(viewer, stay->end.quota.name);
+    char warning[STAY_WARNING_SIZE];
 
     return json_pack(
-        "{s:o, s:o, s:o, s:s?, s:s, s:s, s:o, s:o, s:o, s:o, s:o, s:b, s:s*}", "id",
-        is_open ? json_string("this") : json_sprintf("%" PRIu64, stay->until_ms),
+        "{s:o, s:o, s:o, s:s?, s:s, s:s, s:o, s:o, s:o, s:o, s:o, s:b, s:s, s:o, s:s*, s:s*}",
+        "id", is_open ? json_string("this") : json_sprintf("%" PRIu64, stay->until_ms),
         "from_ms", number_if(stay->from_ms != 0, (int64_t)stay->from_ms), "until_ms",
         number_if(!is_open, (int64_t)stay->until_ms), "by",
         stay->end.state != STAY_NONE ? stay->end.by : NULL, "quota", stay->end.quota.name,
         "began", starts[stay->began], "minutes", number_if(sees_minutes, stay->minutes),
-        "prepaid", number_if(sees(viewer, credit.name), stay->prepaid), "to_bill",
+        "prepaid", number_if(sees_credit, stay->prepaid), "to_bill",
         number_if(sees_minutes, stay_minutes_to_bill(stay)), "used",
-        number_if(sees(viewer, stay->end.quota.name), stay->used), "cleared",
+        number_if(sees_billed, stay->used), "cleared",
         stay_cleared_json(&stay->end, viewer), "incomplete", stay->is_incomplete,
+        "credit_quota", stay->credit.name, "closing_balance",
+        number_if(sees_credit && stay->end.state != STAY_NONE,
+                  closing_balance(stay, stay->credit.name)),
+        "warning",
+        sees_minutes || sees_credit || sees_billed
+            ? stay_warning(stay, sees_minutes, warning)
+            : NULL,
         "refusal", !sees_minutes && stay_minutes_to_bill(stay) > 0 ? refusal : NULL);
 }

@@ -19,7 +19,11 @@ struct stay {
     struct stay_note end; /* the check-out. If that has no note, only `quota` is set. */
     int64_t minutes, prepaid; /* what its calls have used, and taken from the credit */
     int64_t used;             /* what they have counted in end.quota */
-    bool is_incomplete;       /* set by the reader of the log */
+    struct stay_quota credit; /* from which its calls are prepaid */
+    /* The time of its last possible check-out by version 0.6.0, or 0, and the minutes to bill after it. */
+    uint64_t cleared_ms;
+    int64_t to_bill_since_cleared;
+    bool is_incomplete; /* set by the reader of the log */
 };
 
 /* Returns the open stay, given the stored note and the quota by which the guest is billed. */
@@ -28,9 +32,12 @@ struct stay stay_open(const struct stay_log *log, const struct stay_note *stored
 /* Replaces *stay with the one before it. Returns false if the log has none. */
 bool stay_previous(const struct stay_log *log, struct stay *stay);
 
-/* Returns the quota from which the guest's calls are prepaid. */
-struct stay_quota stay_credit_quota(const struct stay *stay);
 int64_t stay_minutes_to_bill(const struct stay *stay);
+
+enum { STAY_WARNING_SIZE = 400 };
+/* Returns NULL unless the stay may have the calls of several guests. The warning is in `text`. */
+const char *stay_warning(const struct stay *stay, bool with_minutes,
+                         char text[STAY_WARNING_SIZE]);
 
 /* ---- JSON: each function returns a new object, or NULL if out of memory ---- */
 

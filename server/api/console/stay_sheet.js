@@ -6,12 +6,12 @@ import {element} from "./dom.js";
 import {MINUTES_QUOTA, PREPAID_QUOTA, inUnits} from "./quota_totals.js";
 import {callsTable, correctionsTable, downloadStatement, fetchStatement, sheetHeading, timeFormat,
         unitOf} from "./statement_sheet.js";
-import {isCheckOut, isReversal} from "./undo.js";
 
 /**
  * @typedef {{id: string, from_ms: number | null, until_ms: number | null, by: string | null, quota: string,
  *            began: string, minutes: number | null, prepaid: number | null, to_bill: number | null,
- *            cleared: Record<string, number>, incomplete: boolean, refusal?: string}} Stay Stay in openapi.json.
+ *            cleared: Record<string, number>, incomplete: boolean, credit_quota: string,
+ *            closing_balance: number | null, warning?: string, refusal?: string}} Stay Stay in openapi.json.
  * @typedef {import("./statement_sheet.js").Statement & {name: string, stay: Stay}} Part The statement of one quota.
  * @typedef {{stay: Stay, parts: Part[]}} StayStatements
  * @typedef {import("./phone.js").Phone} Phone
@@ -74,41 +74,21 @@ const rowsIn = (parts, name) => parts.filter(part => part.name === name).flatMap
 export const amountFormat = (parts, phone) =>
     (amount, name) => inUnits(amount, name, unitOf(name, rowsIn(parts, name), phone));
 
-/** A site's own quota is credit if it has no period. @param {StayStatements} statements @param {Phone} phone */
-function creditQuota({stay, parts}, phone) {
-    const rows = rowsIn(parts, stay.quota);
-    const totals = rows.length > 0 ? rows : phone.balances.filter(each => each.name === stay.quota);
-
-    return totals.some(each => each.period === "none") ? stay.quota : PREPAID_QUOTA;
-}
-
 /**
  * Returns pairs of a label and an amount. A closed stay has the balance that its check-out stored.
  * @param {StayStatements} statements @param {Phone} phone
  */
 function sumsOf({stay, parts}, phone) {
     const isOpen = stay.until_ms === null, when = isOpen ? "now" : "at check-out";
-    const credit = creditQuota({stay, parts}, phone), format = amountFormat(parts, phone);
+    const credit = stay.credit_quota, format = amountFormat(parts, phone);
     const totals = isOpen ? phone.stay.totals.filter(total => total.period === "none")
-        : Object.entries(stay.cleared).map(([name, amount]) => ({name, amount}));
+        : [{name: credit, amount: stay.closing_balance}];
 
     return [...stay.prepaid ? [["Paid from credit", format(stay.prepaid, credit)]] : [],
             ...totals.filter(({name, amount}) => amount && name === credit).map(({name, amount}) =>
                 [`${amount < 0 ? "Credit" : "Debt"} ${when}`, format(Math.abs(amount), name)]),
-            ...stay.to_bill || (stay.to_bill === 0 && stay.quota === MINUTES_QUOTA)
-                ? [[credit === MINUTES_QUOTA ? "Used" : "To bill", format(stay.to_bill, MINUTES_QUOTA)]] : []];
-}
-
-/**
- * The console of version 0.6.0 checks out with a correction, which ends no stay once the node has stored one.
- * Returns such corrections, unless they have been undone. A statement omits those of the node's own check-outs.
- * @param {Part} part
- */
-function ignoredCheckOuts({rows, stay}) {
-    const corrections = rows.filter(row => row.type === "correction" && row.time_ms !== stay.until_ms);
-
-    return corrections.filter((row, i) => isCheckOut(row.text || "") &&
-        !corrections.slice(i).some(later => isReversal(later.text || "") && later.corrections === -row.corrections));
+            ...stay.to_bill || (stay.to_bill === 0 && stay.quota === MINUTES_QUOTA && credit !== MINUTES_QUOTA)
+                ? [["To bill", format(stay.to_bill, MINUTES_QUOTA)]] : []];
 }
 
 /** @param {StayStatements} statements @param {Phone} phone */
@@ -120,9 +100,7 @@ export function staySheet({stay, parts}, phone) {
         stay.to_bill && !mayHistory(MINUTES_QUOTA) &&
             `The calls to bill are not listed, because your token lacks the right history on ${MINUTES_QUOTA}.`,
         stay.incomplete && "The log no longer has the start of this stay, so its first calls may be missing.",
-        ...parts.flatMap(ignoredCheckOuts).map(row =>
-            `The check-out of ${times.format(row.time_ms)} did not end this stay, so the calls before it may be ` +
-            "another guest's. Reload the console on the computer where it was made."),
+        stay.warning,
         ...parts.map(part => gapsText(part, "statement"))]);
     const remarks = [!stay.incomplete && BEGINNINGS[stay.began],
                      stay.until_ms === null ? "Not checked out yet." : stay.by && `Checked out by ${stay.by}.`];

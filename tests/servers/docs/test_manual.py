@@ -343,6 +343,10 @@ class Json(Cluster):
         for command in ("lock 301", "phone 301", "phones", "check-out 301", "stays 301",
                         "statement --of 301 --stay last"):
             self.ask(command.split()[0], node, *command.split())
+        dial_out(node, "302", {"MONTHLY_MINUTES": "9"})
+        for command in "check-out 302", "check-out 302 --undo", "forget minutes --of 302":
+            node.ctl(*command.split())
+        self.ask("stays", node, "stays", "302")
         self.ask("count", node, "count", "entry-1", "--once", "4930123456", "--vote", "entries")
         self.ask("votes", node, "votes")
         self.ask("votes", node, "votes", "entries")

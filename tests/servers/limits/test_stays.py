@@ -127,6 +127,51 @@ class Stays(FrontDesk):
         self.server.ctl("check-out", "201", "--undo")
         self.assertEqual(self.stays("201", "minutes", "began"), [(23, "deletion"), *released[1:]])
 
+    def test_every_bill_warns_of_a_released_check_out_that_ended_no_stay(self):
+        def warning(phone, user="boss", name="minutes"):
+            return self.http("GET", f"statements/{name}?of={phone}&stay=this", user=user)["stay"].get("warning")
+
+        for phone, check_out in (("201", lambda: self.correct("201", "minutes", -7, "check-out")),
+                                 ("202", lambda: self.http("DELETE", "quotas/minutes/202")),
+                                 ("203", lambda: self.http("DELETE", "quotas/prepaid/203"))):
+            self.check_out(phone)
+            check_out()
+            self.dial(phone, 7)
+            undone = self.correct(phone, "minutes", -3, "check-out")
+            self.correct(phone, "minutes", 3, f"undo of {undone['id'][:8]}")
+            self.correct(phone, "minutes", -1, "reset")
+            self.http("DELETE", f"quotas/toll-fraud/{phone}")
+            self.check_out(phone)
+            self.server.ctl("check-out", phone, "--undo")
+            self.assertIsNone(warning(phone))
+            check_out()
+            self.dial(phone, 2)
+            self.assertRegex(warning(phone) or "", "did not end this stay.* 2 of 9")
+            self.assertNotIn("2 of 9", warning(phone, "prepaid", "prepaid"))
+            self.assertIsNone(warning(phone, "talk", "talk"))
+            for command in "check-out", "stays", "statement --format csv --stay last --of":
+                self.assertIn("2 of 9", self.server.ctl(*command.split(), phone).stderr, command)
+            self.assertIsNone(warning(phone))
+        self.assert_described()
+
+    def test_minutes_without_a_period_are_billed_unless_they_are_credit(self):
+        # A negative amount is a payment or a reset.
+        for phone, amounts, options, expected in (("left", (-30, 4), (), (4, 0, "minutes")),
+                                                  ("spent", (-4, 4), (), (4, 0, "minutes")),
+                                                  ("unused", (-4,), (), (0, 0, "minutes")),
+                                                  ("reset", (4, -4, 3), (), (0, 7, "prepaid")),
+                                                  ("capped", (-30, 4), ("soft-max=60",), (0, 4, "prepaid"))):
+            for amount in amounts:
+                if amount < 0:
+                    self.correct(phone, "minutes", amount, "paid", per="none")
+                else:
+                    call(self.server, "count", ("minutes", f"of={phone}", f"by={amount}", *options))
+            self.assertEqual(self.stays(phone, "prepaid", "to_bill"), [expected[:2]], phone)
+            self.assertEqual(self.stays(phone, "credit_quota"), [expected[2:]], phone)
+            self.assertIn(f" {expected[1]} to bill", self.server.ctl("check-out", phone).stdout)
+            self.assertEqual(self.stays(phone, "prepaid", "to_bill", "credit_quota")[1], expected, phone)
+        self.assertEqual(self.stays("left", "closing_balance"), [(None,), (-26,)])
+
     def test_a_released_check_out_in_one_quota_also_ends_the_stay_in_the_other(self):
         self.dial("301", 40)
         self.correct("301", "minutes", -40, "check-out")

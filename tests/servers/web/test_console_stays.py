@@ -29,7 +29,9 @@ class Stays(HotelConsoleTest):
         # This is how version 0.6.0 checked a guest out.
         self.server.ctl("add", "minutes", "-1", "--of", "302", "--per", "month", "--reason", "anna: check-out")
         talk(2)
-        self.visit("phone?of=302", secret="secret-of-desk")
+        self.visit("phone?of=302&after=start", secret="secret-of-desk")  # Its tab is reloaded.
+        self.wait_numbers("0305550101")
+        self.go("phone?of=302")
         self.wait_numbers("0305550102")
         self.check_out("To bill 2 minutes")
         self.wait_text("#statement", "Checked out by desk")
@@ -204,7 +206,7 @@ class Stays(HotelConsoleTest):
         self.server.ctl("add", "minutes", "-30", "--of", "303", "--per", "none", "--reason", "paid")
         self.dial("minutes", "of=303", "by=4")
         self.go("phone?of=303&stay=this")
-        self.wait_rows("#statement dl div", "Credit now 26 minutes", "Used 4 minutes")
+        self.wait_rows("#statement dl div", "Paid from credit 4 minutes", "Credit now 26 minutes")
 
     def test_other_quotas_and_counters_are_not_treated_like_those_of_a_guest(self):
         self.talk(1, {"FRAUD_CAP": "10,for=1h"})

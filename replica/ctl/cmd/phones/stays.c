@@ -19,8 +19,10 @@ static void print_closed_stay(struct ctl *ctl, const json_t *response)
     const json_t *name;
     size_t i;
 
-    if (phone_stays_read(ctl, ctl->cmdline->arg[0], choice, &result) == CTL_OK)
+    if (phone_stays_read(ctl, ctl->cmdline->arg[0], choice, &result) == CTL_OK) {
         phone_stay_print(&result.stay[0]);
+        phone_stay_warn(&result.stay[0]);
+    }
     stay_result_clear(&result);
     json_array_foreach(json_object_get(response, "kept"), i, name)
     {
@@ -175,6 +177,8 @@ static enum ctl_exit print_stays(const struct ctl *ctl, const struct stay_result
                 json_get_text(row, "id", ""));
             code = CTL_INCOMPLETE;
         }
+        if (!ctl->json)
+            phone_stay_warn(&result->stay[i]);
         table_add_new(&table, row);
     }
     table_end(&table);

@@ -150,6 +150,7 @@ static enum ctl_exit print_stay(struct ctl *ctl, struct report_options options)
         }
         code = ctl->cmdline->arg_count > 0 ? print_quota(ctl, &options)
                                            : print_sheet(ctl, options, &result.stay[0]);
+        phone_stay_warn(&result.stay[0]);
     }
     stay_result_clear(&result);
     return code;

@@ -72,3 +72,11 @@ void phone_stay_print(const struct stay *stay)
                    amount < 0 ? -amount : amount);
     }
 }
+
+void phone_stay_warn(const struct stay *stay)
+{
+    char text[STAY_WARNING_SIZE];
+
+    if (stay_warning(stay, true, text) != NULL)
+        ctl_complain("warning: %s", text);
+}
