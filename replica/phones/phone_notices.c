@@ -20,19 +20,21 @@ static bool explain_allowance(const struct phone_facts *facts, enum allowance al
 {
     const char *variable =
         rules_setting_specs[allowance_specs[allowance].setting].variable;
+    const char *unit = allowance == ALLOWANCE_MINUTES ? "minutes" : "calls";
 
     if (!phone_setting_is_allowance(&facts->allowance[allowance]) ||
         phone_terms_allowance(&facts->terms, allowance).counts)
         return false;
     if (facts->terms.at_ms == 0)
         snprintf(message, NOTICE_SIZE,
-                 NOT_KNOWN("allowance") "It applies if %s counts the phone.", variable);
+                 NOT_KNOWN("allowance of %s") "It applies if %s counts the phone.", unit,
+                 variable);
     else
         snprintf(
             message, NOTICE_SIZE,
-            "The allowance is not in force, because %s did not count the phone at its last call. "
-            "Give that global in Asterisk a default, such as unlimited.",
-            variable);
+            "The allowance of %s is not in force, because %s did not count the phone at its last call. "
+            "Set %s=unlimited in Asterisk's globals, keep any entries for phones after a comma, and reload the dialplan.",
+            unit, variable, variable);
     return true;
 }
 

@@ -113,7 +113,7 @@ class Settings(FrontDesk):
 
         self.dial("202", MONTHLY_MINUTES="201=10")
         done = self.server.ctl("phone", "202", "--minutes", "0")
-        self.assertRegex(done.stderr, "not in force.*TALLY_MONTHLY_MINUTES")
+        self.assertRegex(done.stderr, "allowance of minutes is not in force.*TALLY_MONTHLY_MINUTES=unlimited.*dialplan")
         self.dial("202", MONTHLY_MINUTES="201=10")
         self.assertEqual([(each["about"], each["in_force"]) for each in self.phone("202")["notices"]],
                          [("minutes", False)])

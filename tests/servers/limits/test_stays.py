@@ -76,6 +76,7 @@ class Stays(FrontDesk):
         self.assertEqual(self.check_out("201", code=409)["type"], "call_in_progress")
         self.assertIn("--force", self.server.ctl("check-out", "201", check=False).stderr)
         self.server.ctl("check-out", "201", "--force")
+        self.assertIn("a call is in progress", self.server.ctl("check-out", "201").stderr)
 
     def test_a_token_clears_only_its_quotas_and_overlooks_no_minutes_to_bill(self):
         self.correct("301", "prepaid", -2, "paid")

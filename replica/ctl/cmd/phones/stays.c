@@ -106,6 +106,10 @@ static enum ctl_exit end_stay(struct ctl *ctl, const json_t *phone)
     else if (code == CTL_UNREACHABLE && ctl->node.running && !only_finishes)
         ctl_complain(
             "run the same command again with --id %s: it checks out at most once", id);
+    if (code == CTL_OK && unfinished == NULL &&
+        json_array_size(json_object_get(phone, "calls")) > 0)
+        ctl_complain(
+            "warning: a call is in progress, and is not on this bill. If it is this guest's, wait until it ends, run check-out --undo, and check out again");
     return code;
 }
 
