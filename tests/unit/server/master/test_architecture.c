@@ -1,6 +1,9 @@
 /* tests/unit/server/master/test_architecture.c: Tests what a 32-bit build may run. */
 #include <criterion/criterion.h>
+#include <errno.h>
+#include <seccomp.h>
 #include <string.h>
+#include <sys/prctl.h>
 
 #include "server/master/architecture.h"
 
@@ -33,4 +36,18 @@ Test(architecture, a_witness_needs_64_bits_only_for_http)
         expect_only_64_bits();
         sites[i]->len = 0;
     }
+}
+
+Test(architecture, workers_run_on_32_bits_if_the_kernel_has_no_seccomp_filters)
+{
+    scmp_filter_ctx kernel = seccomp_init(SCMP_ACT_ALLOW);
+    struct conf_error error;
+
+    cr_assert_eq(seccomp_rule_add(kernel, SCMP_ACT_ERRNO(EINVAL), SCMP_SYS(prctl), 1,
+                                  SCMP_A0(SCMP_CMP_EQ, PR_SET_SECCOMP, 0)),
+                 0);
+    cr_assert_eq(seccomp_load(kernel), 0);
+    seccomp_release(kernel);
+    conf.workers = 1;
+    cr_expect_eq(architecture_check(&conf, 4, &error), ERR_OK);
 }
