@@ -87,6 +87,9 @@ class ContainerPage(ServerTest):
         self.assertEqual(json.loads(self.sh(f"{curl}v1/counters/hits"))["total"], 2)
 
     def check_backup(self):
+        # A backup without the mount must fail, because it would be deleted with the container.
+        self.assertIn("no backup was made",
+                      self.sh("podman exec tally tallyctl backup --keep 7 /var/backups/tally", check=False))
         self.follow("Back up the container")
         self.sh(self.sh("cat /etc/cron.d/tally").split(" root ")[1])
         self.assertRegex(self.sh("podman exec tally tallyctl doctor", check=False), "ok +backup +last made")
