@@ -33,7 +33,7 @@ quick_packages="libcriterion-dev libnanomsg-dev python3 python3-pytest python3-p
 # The libraries of the packages that are only unpacked.
 redis_libraries="libatomic1 libjemalloc2 liblzf1"
 php_libraries="libargon2-1 libedit2 libxml2 tzdata"
-if grep -qsx VERSION_CODENAME=bookworm /etc/os-release; then
+if [ "$(getconf GNU_LIBC_VERSION 2>/dev/null)" = "glibc 2.36" ]; then # Debian 12 and its derivatives
     php=php8.2-cli
     apache_libraries="libapr1 libaprutil1"
     sipp_libraries="libgsl27 libpcap0.8 libsctp1"

@@ -119,6 +119,16 @@ class FailedInstallation(Scratch):
             self.assertEqual((done.returncode, "network" in done.stderr), (1, cause == "network"))
 
 
+class DebianDerivatives(Scratch):
+    def test_package_names_follow_the_debian_release_whatever_the_system_calls_itself(self):
+        for glibc, php in ("2.36", "php8.2-cli"), ("2.41", "php8.4-cli"):
+            (self.folder / "getconf").write_text(f"#!/bin/sh\necho glibc {glibc}\n")
+            (self.folder / "getconf").chmod(0o755)
+            done = run("sh", os.path.join(ROOT, "deploy", "setup.sh"), "--tests", "--check", check=False,
+                       env={"PATH": f"{self.folder}:/usr/bin:/bin", "TALLY_BUILD": str(self.folder)})
+            self.assertIn(php, done.stderr)
+
+
 class OtherDistributions(Scratch):
     def setup(self, manager, missing, *options, rhel=""):
         """Runs setup.sh with a PATH that has only mocks of one package manager. `missing` is a shell pattern."""
