@@ -19,8 +19,6 @@ enum { ALLOWANCE_MAX = 999999999 }; /* as in the globals */
 
 /* A cleared setting is stored for this long, so that the log says who has cleared it. */
 enum { PHONE_SETTING_OFF_MS = 24 * 60 * 60 * 1000 };
-/* A cleared allowance outlasts the monthly total, which may still have it as its maximum. */
-#define ALLOWANCE_OFF_MS (UINT64_C(33) * 24 * 60 * 60 * 1000)
 
 struct phone_setting {
     enum { SETTING_OFF, SETTING_ON, SETTING_UNLIMITED, SETTING_MAX } state;

@@ -120,7 +120,7 @@ static struct phone_balance balance_of(const char *name, const struct listed_key
     b.is_prepaid = b.max == 0 && strcmp(b.period, "none") == 0 &&
                    (b.amount < 0 || strcmp(name, PREPAID_QUOTA) == 0);
     b.has_max = b.max > 0 || b.is_prepaid;
-    b.max_ms = b.counted_max_ms = b.has_max ? max_ms : 0;
+    b.max_ms = b.has_max ? max_ms : 0;
     return b;
 }
 
@@ -320,27 +320,13 @@ static bool is_capped_by_dialplan(const struct phone_facts *facts, enum term ter
     return false;
 }
 
-/* A PBX whose rules have all been removed no longer updates the terms. Returns true if a count has
- * given a maximum so long after the last change that its call cannot have begun before it. */
-static bool has_newer_max(const struct phone_facts *facts, enum allowance a)
-{
-    enum { LONGEST_CALL_MS = 24 * 60 * 60 * 1000 };
-    const struct phone_balance *monthly =
-        phone_facts_find(facts, allowance_specs[a].quota, "per=month");
-    const uint64_t changed_ms = max_u64(facts->terms.at_ms, facts->allowance[a].at_ms);
-
-    /* A call that began in an outage gives the global's maximum despite an allowance. */
-    return !phone_setting_is_allowance(&facts->allowance[a]) && monthly != NULL &&
-           monthly->counted_max_ms > changed_ms + LONGEST_CALL_MS;
-}
-
 /* Unless the dialplan caps a quota, the terms outrank the maximums of counts and refusals. */
 static void apply_terms(const struct phone_scope *scope, struct phone_facts *facts)
 {
     const struct phone_terms *terms = &facts->terms;
 
     for (enum allowance a = 0; a < ALLOWANCES; a++)
-        if (!is_capped_by_dialplan(facts, (enum term)a) && !has_newer_max(facts, a) &&
+        if (!is_capped_by_dialplan(facts, (enum term)a) &&
             scope->may_read(scope->arg, allowance_specs[a].quota))
             apply_cap(facts, (enum term)a,
                       phone_setting_apply(facts->allowance[a],

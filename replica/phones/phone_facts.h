@@ -30,7 +30,6 @@ struct phone_balance {
     bool has_max, is_prepaid;
     int64_t max;                /* from the latest call; 0 for prepaid credit */
     uint64_t max_ms;            /* the wall-clock time of that request */
-    uint64_t counted_max_ms;    /* like max_ms, but ignoring refusals */
     uint64_t ends_ms;           /* 0 if the total never resets */
     enum refusal_cause refused; /* the cause of its latest refusal, or CAUSE_NONE */
 };

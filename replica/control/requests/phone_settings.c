@@ -41,10 +41,7 @@ static json_t *write_setting(const struct phone_request *r, enum phone_note note
     phone_setting_format(&setting, write.value);
     phone_store_remember(&r->store, note, &write);
     if (setting.state == SETTING_OFF)
-        write.request.for_ms =
-            note == PHONE_NOTE_MAX_MINUTES || note == PHONE_NOTE_MAX_CALLS
-                ? ALLOWANCE_OFF_MS
-                : PHONE_SETTING_OFF_MS;
+        write.request.for_ms = PHONE_SETTING_OFF_MS;
     return phone_request_write(r, &write.request);
 }
 

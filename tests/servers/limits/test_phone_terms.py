@@ -1,12 +1,12 @@
 """A phone's verdict follows the outbound rules of its latest call."""
 
-import calendar
+import re
+from pathlib import Path
 
 import pytest
 
-from support.harness import ServerTest, avoid_midnight, call, eventually
+from support.harness import ROOT, ServerTest, avoid_midnight, call, eventually
 from support.phones import describe, dial_out, lock, refuse_time
-from support.shifted_clock import DAY, ShiftedClock
 
 
 @pytest.mark.sanitized
@@ -87,26 +87,13 @@ class Terms(ServerTest):
         call(self.server, "count", ("minutes", "of=204", "per=month", "soft-max=1"))
         self.assert_verdict("no-minutes", "No minutes left", "prepaid")
 
-    def test_a_cap_that_replaces_the_rules_is_shown_but_not_a_former_maximum(self):
-        def count_after(seconds, cap):
-            clock.set(clock.now() + seconds)
-            call(self.server, "count", ("minutes", "of=204", "per=month", f"soft-max={cap}"))
-
-        self.server.stop()
-        clock = ShiftedClock(self.server, calendar.timegm((2037, 1, 1, 18, 0, 0)))
-        self.server.start()
+    def test_a_cap_that_replaces_the_rules_is_shown_once_the_terms_are_forgotten(self):
         self.dial("allowed", 10, MONTHLY_MINUTES="10")
-        count_after(3600, 500)  # This call began before the global was lowered.
+        call(self.server, "count", ("minutes", "of=204", "per=month", "soft-max=100"))
         self.assert_verdict("no-minutes", "No minutes left", "minutes")
-        self.server.ctl("phone", "204", "--minutes", "200")
-        count_after(2 * DAY, 10)  # This call began in an outage.
-        self.assert_verdict("ok", "188 minutes left", "minutes")
-        count_after(0, 200)
-        self.server.ctl("phone", "204", "--minutes", "default")
-        clock.set(clock.now() + 20 * DAY)
-        self.assert_verdict("no-minutes", "No minutes left", "minutes")
-        count_after(0, 100)
-        self.assert_verdict("ok", "86 minutes left", "minutes")
+        page = Path(ROOT, "deploy", "docs", "phones.md").read_text(encoding="utf-8")
+        self.server.ctl(*re.search("`tallyctl (forget TALLY_terms .*?)`", page)[1].split())
+        self.assert_verdict("ok", "89 minutes left", "minutes")
 
     def test_a_lock_that_is_not_in_force_says_so(self):
         def is_reported():
