@@ -190,9 +190,9 @@ json_t *stay_access_reader_json(const struct phone_request *r)
     const struct phone_balance *minutes =
         phone_facts_find(&r->facts, MINUTES_QUOTA, "none");
 
-    return json_pack("{s:o, s:o, s:s, s:s, s:b}", "phone",
+    return json_pack("{s:o, s:o, s:s, s:s, s:I}", "phone",
                      phone_request_key_json(r->facts.key), "note",
                      json_of_bytes(note.bytes, note.len), "quota", quota.name, "period",
-                     stay_quota_period(&quota), "credit_in_minutes",
-                     minutes != NULL && minutes->is_prepaid);
+                     stay_quota_period(&quota), "minutes_balance",
+                     (json_int_t)(minutes != NULL ? minutes->amount : 0));
 }

@@ -28,8 +28,8 @@ struct stay_log {
     size_t notes, note_capacity;
     struct id *own_id; /* of the notes' corrections */
     size_t own_ids, own_id_capacity;
-    /* The reader of the log sets this from the node's current totals. */
-    bool has_credit_in_minutes;
+    /* The current total of minutes without a period. The reader of the log sets it. */
+    int64_t minutes_balance;
 };
 
 /* Both return false if out of memory. Events that do not concern stays are ignored. */

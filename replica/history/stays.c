@@ -134,16 +134,6 @@ static int64_t sum_calls(const struct stay_log *log, const struct stay *stay,
     return (int64_t)min_u64(own != 0 || is_credit ? own : other, TOTAL_MAX);
 }
 
-static void add_up(const struct stay_log *log, struct stay *stay)
-{
-    stay->minutes =
-        sum_calls(log, stay, stay_total_quota(&stay->end.quota, STAY_MINUTES), false);
-    stay->prepaid = sum_calls(log, stay, stay->credit, true);
-    stay->used = sum_calls(log, stay, stay->end.quota, false);
-}
-
-/* ---- credit ---- */
-
 /* Returns what the check-out has cleared in the quota's total without a period. */
 static int32_t closing_balance(const struct stay *stay, const char *name)
 {
@@ -156,39 +146,52 @@ static int32_t closing_balance(const struct stay *stay, const char *name)
     return 0;
 }
 
-/* Minutes without a period may be credit, or usage to bill. Credit has no maximum, and is negative
- * at some time of the stay. The final balance shows a payment that the log no longer has. */
-static bool are_minutes_credit(const struct stay_log *log, const struct stay *stay)
+/* A total of minutes without a period or a maximum is an account: its corrections are payments, and
+ * the guest owes its balance. Returns false if the stay has counted those minutes against a maximum. */
+static bool read_account(const struct stay_log *log, const struct stay *stay,
+                         int64_t *balance)
 {
     const uint64_t no_period = stay_log_period(&(struct stay_quota){.per = PER_NONE});
-    bool is_credit = stay->until_ms == STAY_OPEN
-                         ? log->has_credit_in_minutes
-                         : closing_balance(stay, MINUTES_QUOTA) < 0;
-    uint64_t total = 0;
+    const int64_t stored = stay->until_ms == STAY_OPEN
+                               ? log->minutes_balance
+                               : closing_balance(stay, MINUTES_QUOTA);
+    uint64_t logged = 0;
 
     for (size_t i = 0; i < log->events; i++) {
         const struct stay_event *e = &log->event[i];
-        const bool is_deletion = e->ends == STAY_AT_DELETION;
+        const bool is_deletion = e->ends == STAY_AT_DELETION,
+                   is_check_out = !e->is_call && e->time_ms == stay->until_ms;
 
-        if (!is_within(e, MINUTES_QUOTA, interval_of(stay)) ||
+        if (!is_within(e, MINUTES_QUOTA, interval_of(stay)) || is_check_out ||
             (e->period != no_period && !is_deletion))
             continue;
         if (e->is_call && e->has_max)
             return false;
-        is_credit |= e->is_call && (int64_t)total < 0;
-        total = is_deletion ? 0 : total + (uint64_t)e->amount;
+        logged = is_deletion ? 0 : logged + (uint64_t)e->amount;
     }
-    return is_credit;
+    /* A stored balance includes payments that the log no longer has. */
+    *balance = stored != 0 ? stored : (int64_t)logged;
+    return true;
 }
 
-static struct stay_quota find_credit_quota(const struct stay_log *log,
-                                           const struct stay *stay)
+static void add_up(const struct stay_log *log, struct stay *stay)
 {
-    const struct stay_quota own = stay_total_quota(&stay->end.quota, STAY_CREDIT);
+    const struct stay_quota own = stay_total_quota(&stay->end.quota, STAY_CREDIT),
+                            account = stay_quota_of(MINUTES_QUOTA, "none");
+    const int64_t charged = sum_calls(log, stay, account, true);
+    int64_t balance;
 
-    if (strcmp(stay->end.quota.name, MINUTES_QUOTA) == 0 && are_minutes_credit(log, stay))
-        return stay_quota_of(MINUTES_QUOTA, "none");
-    return own.per == PER_NONE ? own : stay_quota_of(PREPAID_QUOTA, "none");
+    stay->minutes =
+        sum_calls(log, stay, stay_total_quota(&stay->end.quota, STAY_MINUTES), false);
+    stay->used = sum_calls(log, stay, stay->end.quota, false);
+    if (strcmp(stay->end.quota.name, MINUTES_QUOTA) == 0 &&
+        read_account(log, stay, &balance) && balance < charged) {
+        stay->credit = account;
+        stay->prepaid = balance > 0 ? charged - balance : charged;
+    } else {
+        stay->credit = own.per == PER_NONE ? own : stay_quota_of(PREPAID_QUOTA, "none");
+        stay->prepaid = sum_calls(log, stay, stay->credit, true);
+    }
 }
 
 /* ---- check-outs without a note, after one with a note ---- */
@@ -238,11 +241,10 @@ const char *stay_warning(const struct stay *stay, bool with_minutes,
     if (stay->cleared_ms == 0)
         return NULL;
     ctl_format_clock(stay->cleared_ms, time);
-    len = snprintf(
-        text, STAY_WARNING_SIZE,
-        "A reset, or a check-out from an outdated console tab or script, did not end this stay on %.19s. "
-        "If a guest left then, the earlier calls do not belong on this bill.",
-        time);
+    len = snprintf(text, STAY_WARNING_SIZE,
+                   "A total was cleared on %.19s, which did not end this stay. "
+                   "If a guest left then, the earlier calls do not belong on this bill.",
+                   time);
     if (with_minutes && stay_minutes_to_bill(stay) > 0)
         snprintf(text + len, (size_t)(STAY_WARNING_SIZE - len),
                  " Minutes to bill since then: %" PRId64 " of %" PRId64 ".",
@@ -259,7 +261,6 @@ static struct stay complete(const struct stay_log *log, struct stay stay)
         find_start(log, &stay);
     if (stay.follows_note)
         stay.began = STAY_AT_CHECK_OUT;
-    stay.credit = find_credit_quota(log, &stay);
     add_up(log, &stay);
     find_possible_check_out(log, &stay);
     return stay;

@@ -121,7 +121,7 @@ enum err stay_query_run(const struct event_selection *selection,
     enum err err = read_log(selection, node, earliest_needed_ms(&note, choice),
                             &result->log, &completeness);
 
-    result->log.has_credit_in_minutes = json_get_true(stored, "credit_in_minutes");
+    result->log.minutes_balance = json_get_number(stored, "minutes_balance");
     /* The stored note outlasts its entry in the log. */
     if (err == ERR_OK && note.state != STAY_NONE &&
         !stay_log_add_note(&result->log, &note))

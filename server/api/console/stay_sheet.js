@@ -41,8 +41,9 @@ export async function fetchStay(choice, signal, attempts = READ_ATTEMPTS) {
 
     for (const name of names) {
         const statement = await fetchStatement({...choice, name}, signal);
+        const period = name === MINUTES_QUOTA && name !== statement.stay.credit_quota ? "" : "none";
 
-        parts.push({...statement, name, rows: rowsOfOnePeriod(statement.rows, name === MINUTES_QUOTA ? "" : "none")});
+        parts.push({...statement, name, rows: rowsOfOnePeriod(statement.rows, period)});
         if (mayHistory(statement.stay.quota))
             names.add(statement.stay.quota);
     }
@@ -83,9 +84,12 @@ function sumsOf({stay, parts}, phone) {
     const credit = stay.credit_quota, format = amountFormat(parts, phone);
     const totals = isOpen ? phone.stay.totals.filter(total => total.period === "none")
         : [{name: credit, amount: stay.closing_balance}];
+    // A debt in minutes is already the amount to bill.
+    const balances = totals.filter(({name, amount}) =>
+        name === credit && (amount < 0 || (amount > 0 && name !== MINUTES_QUOTA)));
 
     return [...stay.prepaid ? [["Paid from credit", format(stay.prepaid, credit)]] : [],
-            ...totals.filter(({name, amount}) => amount && name === credit).map(({name, amount}) =>
+            ...balances.map(({name, amount}) =>
                 [`${amount < 0 ? "Credit" : "Debt"} ${when}`, format(Math.abs(amount), name)]),
             ...stay.to_bill || (stay.to_bill === 0 && stay.quota === MINUTES_QUOTA && credit !== MINUTES_QUOTA)
                 ? [["To bill", format(stay.to_bill, MINUTES_QUOTA)]] : []];
@@ -94,7 +98,9 @@ function sumsOf({stay, parts}, phone) {
 /** @param {StayStatements} statements @param {Phone} phone */
 export function staySheet({stay, parts}, phone) {
     const times = timeFormat(parts[0].time_zone);
-    const captions = (/** @type {string} */ name) => CAPTIONS[name] || [`Calls in ${name}`, `Corrections of ${name}`];
+    const captions = (/** @type {string} */ name) => name === MINUTES_QUOTA && name === stay.credit_quota
+        ? [CAPTIONS[name][0], CAPTIONS[PREPAID_QUOTA][1]]
+        : CAPTIONS[name] || [`Calls in ${name}`, `Corrections of ${name}`];
     const warnings = new Set([
         stay.refusal && sentence(stay.refusal),
         stay.to_bill && !mayHistory(MINUTES_QUOTA) &&

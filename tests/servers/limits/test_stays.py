@@ -155,12 +155,14 @@ class Stays(FrontDesk):
             self.assertIsNone(warning(phone))
         self.assert_described()
 
-    def test_minutes_without_a_period_are_billed_unless_they_are_credit(self):
-        # A negative amount is a payment or a reset.
+    def test_minutes_without_a_period_or_a_maximum_bill_their_balance(self):
+        # A negative amount is a payment.
         for phone, amounts, options, expected in (("left", (-30, 4), (), (4, 0, "minutes")),
                                                   ("spent", (-4, 4), (), (4, 0, "minutes")),
                                                   ("unused", (-4,), (), (0, 0, "minutes")),
-                                                  ("reset", (4, -4, 3), (), (0, 7, "prepaid")),
+                                                  ("unpaid", (4, 3), (), (0, 7, "prepaid")),
+                                                  ("paid-early", (2, -5, 40), (), (5, 37, "minutes")),
+                                                  ("paid-late", (12, -5), (), (5, 7, "minutes")),
                                                   ("capped", (-30, 4), ("soft-max=60",), (0, 4, "prepaid"))):
             for amount in amounts:
                 if amount < 0:
