@@ -16,9 +16,10 @@ PREPAID = CAPPED | {"PREPAID": "302"}
 
 
 def desk_tokens():
-    """Returns the manual's token for a front desk, and two that may change only prepaid credit."""
+    """Returns the manual's two tokens for a front desk, and two that may change only prepaid credit."""
     rights = re.search(r"(?s)A front desk.*?\n\n(.*?\n)\n", text_of("deploy/docs/console-setup.md"))[1]
-    return (token("desk") + textwrap.dedent(rights) +
+    return (token("reception") + textwrap.dedent(rights) +
+            token("desk") + re.sub("correct = .*", "correct = prepaid", textwrap.dedent(rights)) +
             token("kiosk", read="prepaid minutes", history="prepaid", correct="prepaid", write="prepaid") +
             token("till", read="prepaid", history="prepaid", correct="prepaid", write="prepaid"))
 

@@ -138,8 +138,9 @@ function openCorrection(correction) {
  * @param {{of: string, text: string}} [unlisted] For a total that is not listed: the key as it was typed, which the
  *     node normalizes as it does a call's, and the text that replaces the current total.
  * @param {() => void} [switchToCredit]
+ * @param {string} [caveat] Begins the dialog's text.
  */
-export function openTopUp(quota, unlisted, switchToCredit) {
+export function openTopUp(quota, unlisted, switchToCredit, caveat = "") {
     const isAllowance = [MINUTES_QUOTA, CALLS_QUOTA].includes(quota.name);
     const expiry = quota.period.startsWith("for=") && quota.ends_ms
         ? ` The top-up expires with the oldest count, ${formatTime(quota.ends_ms)}. In a rolling window, the total ` +
@@ -157,7 +158,7 @@ export function openTopUp(quota, unlisted, switchToCredit) {
         name: quota.name, quota: {...quota, ...unlisted}, title: "Top up or take back", label: "Amount",
         initial: "", hasDirection: true,
         verb: () => directionField.value === "1" || amountOf(typedNumber()) > 0 ? "Take back" : "Top up",
-        consequence: number => `${before}${after(amountOf(number))}${expiry}` +
+        consequence: number => `${caveat}${before}${after(amountOf(number))}${expiry}` +
             (switchToCredit && isAllowance ? " This changes its monthly allowance, and is not prepaid credit." : ""),
         switchToCredit,
         doubt: unlisted && `Nothing was changed: the node knows of no call that counts ${quota.name} for a phone or ` +
@@ -172,8 +173,11 @@ export function openTopUp(quota, unlisted, switchToCredit) {
     });
 }
 
-/** Tops up a phone's prepaid credit, whether or not it is prepaid. @param {import("./phone.js").Phone} phone */
-export function openCredit({phone: of, balances}) {
+/**
+ * Tops up a phone's prepaid credit, whether or not it is prepaid.
+ * @param {import("./phone.js").Phone} phone @param {string} [caveat] As for openTopUp().
+ */
+export function openCredit({phone: of, balances}, caveat) {
     const {amount = 0, prepaid} = balances.find(each => each.name === PREPAID_QUOTA && each.period === "none") || {};
     const quota = {name: PREPAID_QUOTA, of, period: "none", amount, prepaid: true};
     const balance = may("read", PREPAID_QUOTA) ? `${of} has ${balanceText(amount, quota)}.`
@@ -181,7 +185,8 @@ export function openCredit({phone: of, balances}) {
 
     dialog.close();
     openTopUp(quota,
-              prepaid ? undefined : {of, text: `${balance} Its calls use credit only if TALLY_PREPAID names it.`});
+              prepaid ? undefined : {of, text: `${balance} Its calls use credit only if TALLY_PREPAID names it.`},
+              undefined, caveat);
 }
 
 /** Returns a counter's total and revision. @param {string} name */

@@ -90,7 +90,7 @@ async function topUp(phone) {
         return openTopUp(quota, undefined, isCredit(quota) ? undefined : addCredit);
     }
     if (addCredit && target)
-        return addCredit();
+        return openCredit(phone, `Your token may not top up ${target.name}, and credit does not raise that cap. `);
     /** @type {{quotas: {name: string, keyed: boolean}[]}} */
     const {quotas} = await request("GET", "usage");
     openNewKey(urlOptions().name || "", of, quotas.filter(quota => quota.keyed).map(quota => quota.name), addCredit);

@@ -204,9 +204,30 @@ class Stays(HotelConsoleTest):
         self.wait_rows("#statement th:last-child", "Seconds", "Seconds removed")
 
         self.server.ctl("add", "minutes", "-30", "--of", "303", "--per", "none", "--reason", "paid")
-        self.dial("minutes", "of=303", "by=4")
+        for period in "none", "month":
+            self.dial("minutes", "of=303", f"per={period}", "by=4")
         self.go("phone?of=303&stay=this")
         self.wait_rows("#statement dl div", "Paid from credit 4 minutes", "Credit now 26 minutes")
+        self.wait_rows("#statement caption", "Calls", "Payments and other corrections")
+        for period in "none", "month":
+            self.dial("minutes", "of=303", f"per={period}", "by=28")
+        self.check_out("Paid from credit 30 minutes", "To bill 2 minutes")
+
+    def test_the_manuals_front_desk_lets_an_exhausted_room_call_again(self):
+        self.talk(500)
+        self.visit("phone?of=302", secret="secret-of-reception")
+        self.click("#phone-top-up")
+        self.wait("#correction", bool)
+        self.window.press("30" + TAB + "goodwill" + ENTER)
+        self.wait_closed()
+        self.talk(2)
+        self.check_out("To bill 502 minutes")
+
+    def test_a_token_that_can_only_add_credit_learns_that_the_cap_remains(self):
+        self.talk(500)
+        self.visit("phone?of=302", secret="secret-of-kiosk")
+        self.click("#phone-top-up")
+        self.wait_text("#correction", "Your token may not top up minutes, and credit does not raise that cap.")
 
     def test_other_quotas_and_counters_are_not_treated_like_those_of_a_guest(self):
         self.talk(1, {"FRAUD_CAP": "10,for=1h"})
