@@ -25,7 +25,7 @@ struct stay_quota stay_access_named(const struct phone_request *r, const char *n
     const char *usual = is_monthly ? "per=month" : "none";
     const struct phone_balance *b = phone_facts_find(&r->facts, name, "none");
 
-    if (b == NULL || (is_monthly && !b->is_prepaid))
+    if (b == NULL || (is_monthly && b->amount == 0 && !b->is_prepaid))
         b = phone_facts_find(&r->facts, name, "per=month");
     if (b == NULL)
         b = phone_facts_find(&r->facts, name, NULL);

@@ -103,6 +103,19 @@ static void apply_reversal(struct stay_log *log, const struct stay_event *revers
     }
 }
 
+/* Version 0.6.0 checks out with one correction for each period. They all get the time of the last. */
+static void join_periods(struct stay_log *log, const struct stay_event *last)
+{
+    for (size_t i = log->events; i-- > 0;) {
+        struct stay_event *e = &log->event[i];
+
+        if (e->ends != last->ends || e->period == last->period ||
+            strcmp(e->name, last->name) != 0)
+            return;
+        e->time_ms = last->time_ms;
+    }
+}
+
 bool stay_log_add(struct stay_log *log, const struct event *event)
 {
     struct stay_event added = {.time_ms = event->counted_ms,
@@ -123,6 +136,8 @@ bool stay_log_add(struct stay_log *log, const struct event *event)
     if (event->change == EVENT_CORRECT &&
         memmem(event->text.bytes, event->text.len, ": undo", strlen(": undo")) != NULL)
         apply_reversal(log, &added, event->text);
+    if (added.ends == STAY_AT_CHECK_OUT || added.ends == STAY_AT_RESET)
+        join_periods(log, &added);
     if (!ARRAY_RESERVE(log->event, log->events, log->event_capacity))
         return false;
     log->event[log->events++] = added;

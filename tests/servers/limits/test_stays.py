@@ -175,6 +175,34 @@ class Stays(FrontDesk):
             self.assertEqual(self.stays(phone, "prepaid", "to_bill", "credit_quota")[1], expected, phone)
         self.assertEqual(self.stays("left", "closing_balance"), [(None,), (-26,)])
 
+    def count_in_two_periods(self, minutes):
+        for period in "none", "month":
+            call(self.server, "count", ("minutes", "of=301", f"per={period}", f"by={minutes}"))
+
+    def test_a_check_out_clears_minutes_without_a_period_beside_monthly_ones(self):
+        self.count_in_two_periods(20)
+        self.check_out("301")
+        self.assertEqual(self.totals("301"), {})
+        self.server.ctl("check-out", "301", "--undo")
+        self.assertEqual([each["amount"] for each in self.phone("301")["balances"]], [20, 20])
+        self.check_out("301")
+        self.correct("301", "minutes", -15, "paid", per="none")
+        self.count_in_two_periods(5)
+        self.check_out("301")
+        self.assertEqual(self.stays("301", "to_bill", "closing_balance")[1:], [(0, -10), (20, 0)])
+
+        self.correct("302", "minutes", 5, "wrong period", per="none")
+        self.dial("302", 10)
+        self.check_out("302")
+        self.assertEqual((self.stays("302", "to_bill"), self.totals("302")), ([(0,), (10,)], {}))
+
+    def test_a_released_check_out_of_two_periods_ends_one_stay(self):
+        for minutes in 9, 4:
+            self.count_in_two_periods(minutes)
+            for period in "none", "month":
+                self.correct("301", "minutes", -minutes, "check-out", per=period)
+        self.assertEqual(self.stays("301", "to_bill"), [(0,), (4,), (9,)])
+
     def test_a_released_check_out_in_one_quota_also_ends_the_stay_in_the_other(self):
         self.dial("301", 40)
         self.correct("301", "minutes", -40, "check-out")
