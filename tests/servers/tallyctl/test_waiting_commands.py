@@ -43,7 +43,8 @@ class AfterRestore(Cluster):
 
         node.stop()
         remove_state(node.state)
-        self.wait_output(locks, "waiting for it")
+        for output in locks, notes, when, counters:
+            self.wait_output(output, "; waiting for it")
         self.assertIn("payments, locks and unlocks are lost", node.ctl("restore", backup, "--skip", "0").stderr)
         lock(node.start(), "205")
         node.ctl("count", "tickets")
