@@ -15,6 +15,8 @@ PHONES = ("101", "102", "103", "104", "105", "106", "107", "108", "201", "202", 
 TRUNKS = ("trunk1", "trunk2", "sim7", "sim8")
 # All offices share these, because Asterisk skips a port that is in use. They are below those of free_port().
 RTP_PORTS = range(6001, 9000)
+# Any blind transfer can log this, even without Tally: two threads of res_pjsip_refer.c may cancel one subscription.
+REFER_RACE = "stasis.c: Internal error: subscription has invalid topic"
 
 # *PHONE*NUMBER rings a phone that forwards the call to NUMBER, and 9NUMBER rings 202.
 INTERNAL = """[from-pstn]
@@ -133,7 +135,7 @@ class MeteredOffice:
 
     def log_lines(self, pattern, start=0):
         return [line for line in self.pbx.flush_log()[start:].splitlines()
-                if pattern in line and " VERBOSE" not in line]
+                if pattern in line and " VERBOSE" not in line and REFER_RACE not in line]
 
     def consult(self, call, number):
         """Begins an attended transfer by feature code, and returns the Local channel that calls the number."""
