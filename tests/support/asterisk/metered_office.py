@@ -177,8 +177,7 @@ class MeteredOffice:
         """Prepares Asterisk for the next test."""
         with self.pbx.killed_on_failure():
             self.end_consultations()
-            eventually(lambda: time.sleep(0.1) or not self.ami.cli("channel request hangup all").strip(), 30,
-                       "all channels end")
+            eventually(lambda: not self.ami.cli("channel request hangup all").strip(), 30, "all channels end")
             self.clear_events()
 
     # Each of these makes `phone` cause a call to `number`, and returns the carrier's dialog.
