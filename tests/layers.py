@@ -4,6 +4,7 @@
   layers.py BUILD_DIRECTORY
 
 - A directory includes only its own headers and those of the layers below it.
+- The engine does not depend on the outbound rules, the core reads no clock, and a worker uses nothing of replica/.
 - The README.md of common/, replica/ and server/ lists their directories in layer order.
 - tests/unit mirrors the source directories.
 - No Python module imports a test module. Shared code belongs in tests/support.
@@ -39,8 +40,8 @@ COMMON = under("common", "base text conf request rules ipc")
 SCRIPT = under("common", "agi script import/decode import import/totals")
 CORE = under("replica", "block tables core")
 CORE_PLUGINS = under("replica/core", "final_numbers televotes entries notes limits quotas capacity names")
-NODE = under("replica", "disk log node link peers net membership etcd dir cluster output history history/reader health "
-                        "phones control control/requests")
+ENGINE_IO = under("replica", "disk log node link peers net membership etcd dir cluster")
+NODE = ENGINE_IO + under("replica", "output history history/reader health phones control control/requests")
 STATE = under("replica", "shm state")
 CTL = ("replica/ctl/lib", *under("replica/ctl/lib", "input client history backup"), "replica/ctl/cmd")
 COMMANDS = under("replica/ctl/cmd",
@@ -81,6 +82,18 @@ PRIVATE_HEADERS = {
     "replica/core/final_number_hooks.h": ("replica/core", *CORE_PLUGINS[:2]),
     "replica/core/televote_hooks.h": ("replica/core", "replica/core/names", *CORE_PLUGINS[:2]),
 }
+# Headers that are off limits although their layer is lower: the directories, the start of the path, and the reason.
+BOUNDARIES = (
+    (CORE + CORE_PLUGINS + ENGINE_IO, "common/rules/", "the engine must not depend on the outbound rules"),
+    (CORE + CORE_PLUGINS, "common/base/clock.h", "the core gets the time from its caller"),
+    (("server/worker",), "replica/", "a worker reaches the node's data only through requests"),
+)
+BOUNDARY_EXCEPTIONS = {
+    ("replica/core/capacity/capacity.c", "common/rules/phone_notes.h"),
+    ("replica/core/limits/call_lease_index.h", "common/rules/lease_msg.h"),
+    ("replica/core/limits/call_leases.h", "common/rules/lease_msg.h"),
+    ("replica/core/notes/notes.c", "common/rules/phone_notes.h"),
+}
 INCLUDE = re.compile(r'^#include "([^"]+)"', re.MULTILINE)
 
 Graph = dict[str, set[str]]
@@ -106,6 +119,9 @@ def forbidden_includes(name: str) -> Iterator[str]:
         yield f"{name}: LAYERS in tests/layers.py does not name its folder"
         return
     for header in headers(name):
+        for folders, prefix, reason in BOUNDARIES:
+            if folder in folders and header.startswith(prefix) and (name, header) not in BOUNDARY_EXCEPTIONS:
+                yield f"{name} includes {header}: {reason}"
         if header in PRIVATE_HEADERS:
             if folder not in PRIVATE_HEADERS[header]:
                 yield f"{name} includes {header}, which is only for {', '.join(PRIVATE_HEADERS[header])}"

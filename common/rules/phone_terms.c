@@ -1,11 +1,14 @@
 #include "common/rules/phone_terms.h"
 
+#include <assert.h>
 #include <inttypes.h>
 #include <stdio.h>
 
 #include "common/request/phone_lock.h"
 #include "common/rules/quota_names.h"
 #include "common/text/decimal.h"
+
+static_assert((int)TERM_PREPAID == (int)ALLOWANCES, "each allowance needs a term");
 
 const struct term_spec term_specs[TERMS] = {
     [TERM_MINUTES] = {"minutes", MINUTES_QUOTA, RULES_MONTHLY_MINUTES},

@@ -1,8 +1,11 @@
 #include "replica/phones/phone_notices.h"
 
+#include <assert.h>
 #include <stdio.h>
 
 #include "common/rules/quota_names.h"
+
+static_assert((int)NOTICE_CREDIT == (int)ALLOWANCES, "each allowance needs a topic");
 
 const char *const notice_topic_names[NOTICE_TOPICS] = {[NOTICE_MINUTES] = MINUTES_QUOTA,
                                                        [NOTICE_CALLS] = CALLS_QUOTA,

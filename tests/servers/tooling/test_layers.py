@@ -1,0 +1,18 @@
+"""tests/layers.py rejects the includes that cross a boundary."""
+
+import unittest
+from unittest import mock
+
+import layers
+
+
+class Boundaries(unittest.TestCase):
+    def test_a_header_of_a_lower_layer_can_be_forbidden(self):
+        for name, header, findings in (("replica/log/wal.c", "common/rules/stay_note.h", 1),
+                                       ("replica/core/core.c", "common/base/clock.h", 1),
+                                       ("server/worker/worker.c", "replica/log/wal.h", 1),
+                                       ("replica/core/notes/notes.c", "common/rules/stay_note.h", 1),
+                                       ("replica/core/notes/notes.c", "common/rules/phone_notes.h", 0),
+                                       ("replica/history/stays.c", "common/rules/stay_note.h", 0)):
+            with mock.patch.object(layers, "headers", return_value=[header]):
+                self.assertEqual(len(list(layers.forbidden_includes(name))), findings, (name, header))
