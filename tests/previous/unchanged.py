@@ -3,6 +3,7 @@
 A test is unchanged only if everything that it depends on is unchanged too: its markers, the rest of its class, every
 definition that it reaches by name in any module, conftest.py, pytest's settings, and the data files that it names.
 Comments and formatting do not count. A script that a test runs counts as a data file, so its imports are not followed.
+A page of the manual counts as changed only if one of its examples is no longer in the manual.
 """
 
 import ast
@@ -19,6 +20,8 @@ from typing import NamedTuple
 ON_IMPORT = ""
 # pytest uses these names although no code refers to them.
 IMPLICIT_NAME = re.compile(r"pytest\w+|collect_ignore\w*|set_?up\w*|tear_?down\w*|__test__", re.I)
+# An example is a fenced block, an indented line or an inline command.
+EXAMPLE = re.compile(r"^```(?s:.*?)^```$|^    .+$|`tallyctl [^`]+`", re.M)
 
 
 class Definition(NamedTuple):
@@ -106,6 +109,10 @@ def dependencies(path: Path, test: str, tests: Path) -> dict[tuple[str, str], li
     return found
 
 
+def examples_in(*pages: Path) -> set[str]:
+    return {example for page in pages for example in EXAMPLE.findall(page.read_text(encoding="utf-8"))}
+
+
 def changed_data(released: Path, today: Path) -> set[str]:
     """Returns the names by which a test could refer to a released file that has changed: its own or its directory's."""
     names = set()
@@ -117,8 +124,10 @@ def changed_data(released: Path, today: Path) -> set[str]:
                 continue
             if current.is_file() and current.read_bytes() == path.read_bytes():
                 continue
+            if path.suffix == ".md" and examples_in(path) <= examples_in(*current.parent.glob("*.md")):
+                continue
             names.add(path.name)
-            if path.suffix != ".py":
+            if path.suffix not in (".py", ".md"):
                 names.update(path.parent.relative_to(released).parts[1:])
     return names
 

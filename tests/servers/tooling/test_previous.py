@@ -5,6 +5,7 @@ import shutil
 import sys
 import tempfile
 from pathlib import Path
+from unittest import mock
 
 from previous.unchanged import unchanged_tests
 from support.harness import ROOT, ServerTest, run
@@ -206,6 +207,16 @@ class UnchangedTests(ServerTest):
                 (TESTS, "self.total = 0", "self.total = 1", {"node", "data"}),
                 (TESTS, "append(1)", "append(2)", {"first", "second"})):
             self.assertEqual(self.changed_by(file, old, new), expected, new)
+
+    def test_a_page_runs_only_its_own_tests_and_only_if_an_example_has_changed(self):
+        page = "Prose\n```\nfenced\n```\n    indented\nRun `tallyctl inline`.\n"
+        files = {TESTS: SUITE[TESTS].replace("Node().start()", "Node().start('docs/used.md')"),
+                 "docs/used.md": page, "docs/other.md": "    unrelated\n"}
+        with mock.patch.dict(SUITE, files):
+            for old in "fenced", "indented", "inline":
+                self.assertEqual(self.changed_by("docs/used.md", old, "new"), {"node"}, old)
+            self.assertEqual(self.changed_by("docs/used.md", "Prose", "Text\n    another example"), set())
+            self.assertEqual(self.changed_by("docs/other.md", "unrelated", "new"), set())
 
     def test_a_change_that_applies_to_all_tests_runs_them_all(self):
         for file, old, new in ((TESTS, "mark.cluster", "mark.long"), ("conftest.py", "yield", "return"),
