@@ -1,4 +1,4 @@
-"""The command of deploy/docs/upgrades.md turns the notes of the released recipe for hacked phones into locks."""
+"""The command of deploy/docs/upgrades-old.md turns the notes of the released recipe for hacked phones into locks."""
 
 import json
 
@@ -12,7 +12,7 @@ class RecipeLocks(ServerTest):
         phones = {"201": "new", "front-desk-on-the-second-floor": "reported", "5550101": "new"}
         for phone, value in (phones | {"no-phone": "new"}).items():
             node.ctl("remember", f"locked={value}", "--of", phone)
-        block, = (block.text for block in blocks_of("deploy/docs/upgrades.md") if "notes locked" in block.text)
+        block, = (block.text for block in blocks_of("deploy/docs/upgrades-old.md") if "notes locked" in block.text)
         run("sh", "-ec", block.replace("tallyctl", f"{TALLYCTL} -d {node.state}"))
         for command, member in ("locks", "phone"), ("quotas", "of"):
             listed = node.ctl("--json", command).stdout.splitlines()
