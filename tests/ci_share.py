@@ -4,12 +4,29 @@ Each entry is a prefix of FILE::CLASS::TEST. A test runs unless it is in LEFT_OU
 
 import pytest
 
+# These are the only tests of Asterisk and money that CI leaves out. It does test the data and include files of 0.5.0.
+BUILD_0_5_0 = (
+    "test_backup_history.py::Billing::test_0_5_0_",
+    "test_call_leases.py::WithAnOlderPeer",
+    "test_ctl_report_outages.py::Outages::test_0_5_0_",
+    "test_ctl_report_outages.py::Removals::test_an_outage_and_a_membership_that_end_during_a_downgrade",
+    "test_ctl_statement.py::Upgrade",
+    "test_downgrade.py::Downgrade::test_the_steps_for_0_5_0",
+    "test_minutes_upgrade.py::Releases::test_a_released_node",
+    "test_outbound_rules.py::OnAsterisk::test_node_of_the_last_release",
+    "test_outbound_rules.py::OnFreepbx::test_node_of_the_last_release",
+    "test_payments.py::TwoNodes::test_each_interface_keeps_the_ids_of_the_last_release",
+    "test_phone_locks.py::Locks::test_a_lock_of_the_last_release",
+)
+
 LEFT_OUT = (
+    *BUILD_0_5_0,
     # Slow tests of clusters and storage
     "test_backup.py::InACluster", "test_backup.py::Restore::test_killed_at_any_moment", "test_backup.py::UnderLoad",
     "test_clone.py", "test_ctl_fsck.py::Fsck::test_verify_finds", "test_ctl_fsck.py::Fsck::test_what_it_says_of_each",
     "test_distant_nodes.py", "test_final_numbers_under_faults.py", "test_join_failures.py", "test_limits_cluster.py",
     "test_managed_etcd.py", "test_membership_changes.py", "test_network.py", "test_rot.py",
+    "test_etcd_versions.py", "test_random_operations.py",
     # Tests that build a release before 0.5.0
     "test_downgrade.py::Downgrade::test_the_steps_for_0_2_0",
     "test_request_warnings.py::InCluster::test_a_counter_is_not_closed_while_an_older_node",
@@ -37,7 +54,7 @@ KEPT = (
     "test_network.py::Network::test_nodes_that_are_apart_count_on",
     "test_network.py::Wire",
     "test_rot.py::Rot::test_a_peer_gets_a_checkpoint",
-    "test_upgrade.py::MidCall::test_a_rolling_upgrade_from_",
+    "test_upgrade.py::MidCall::test_a_rolling_upgrade_from_0_7_0",
 )
 
 

@@ -2,7 +2,7 @@
 
 from typing import NamedTuple
 
-LAST_RELEASE = "3df1536"
+LAST_RELEASE = "0743e2b"
 
 FILES = [
     # tallyctl
@@ -29,8 +29,12 @@ FILES = [
     "test_ctl_report_outages.py", "test_ctl_statement.py", "test_http_api_phone_search.py", "test_http_api_phones.py",
     "test_http_api_undo.py", "test_payments.py", "test_phone_locks.py", "test_phone_refusals.py", "test_phone_terms.py",
     "test_prepaid_beside_caps.py", "test_upgrade_locks.py", "test_waiting_commands.py",
+    "test_phone_settings.py", "test_phones_at_capacity.py", "test_join_phone_settings.py",
+    # stays
+    "test_check_out_slips.py", "test_hotel.py", "test_stays.py",
     # the front desk
-    "test_console_front_desk.py", "test_console_phones.py", "test_console_undo.py",
+    "test_console_front_desk.py", "test_console_phones.py", "test_console_undo.py", "test_console_phone_settings.py",
+    "test_console_stays.py",
     # the guard's requests
     "test_call_leases.py", "test_meter_durations.py", "test_time_left.py",
 ]
@@ -84,6 +88,15 @@ LONG_TESTS = [
     "test_tally_agi.py::TallyAgi::test_agistatus_is_failure_if_no_node_can_be_reached",
     "test_tally_agi.py::TallyAgi::test_the_next_node_takes_the_call_if_the_first_one_is_down",
     "test_tallyctl.py::Tallyctl::test_the_log_of_a_node_under_load",
+    # These build 0.5.0.
+    "test_call_leases.py::WithAnOlderPeer",
+    "test_ctl_report_outages.py::Outages::test_a_long_freeze_is_a_gap",
+    "test_ctl_report_outages.py::Removals::test_an_outage_and_a_membership_that_end_during_a_downgrade",
+    "test_ctl_statement.py::Upgrade",
+    "test_outbound_rules.py::OnAsterisk::test_node_of_the_last_release",
+    "test_outbound_rules.py::OnFreepbx::test_node_of_the_last_release",
+    "test_payments.py::TwoNodes::test_each_interface_keeps_the_ids_of_the_last_release",
+    "test_phone_locks.py::Locks::test_a_lock_of_the_last_release",
 ]
 
 # Minutes, the guard, the outbound rules and their recipes
@@ -91,6 +104,8 @@ ASTERISK_TESTS = [
     "test_minutes.py", "test_minutes_ledger.py", "test_freepbx_rules.py", "test_outbound_recipes.py",
     "test_unwanted_calls.py", "test_minutes_guard.py", "test_minutes_totals.py", "test_outbound_rules.py",
     "test_phone_page.py", "test_prepaid_routes.py", "test_rules_with_limits.py", "test_shared_caps.py",
+    "test_bypasses.py", "test_emergency_rule.py", "test_guard_faults.py", "test_manual_locks.py", "test_payer.py",
+    "test_rules_in_routes.py", "test_warning_tone.py",
     "test_recipes.py::Recipes::test_full_trunk_or_customer_limit_blocks_dialling_until_a_call_ends",
     "test_recipes.py::Recipes::test_monthly_quota_of_the_quotas_page_blocks_only_the_phone_that_used_it_up",
     "test_recipes.py::Recipes::test_sim_card_is_used_until_its_minutes_run_out_and_partial_minutes_round_up",
@@ -107,7 +122,7 @@ OLD_INCLUDES_TESTS = [
     "test_minutes.py::Outages::test_no_bye_waits_for_a_frozen_node_and_retries_count_once",
 ]
 OLD_INCLUDES_LONG_TESTS = ["test_minutes_ledger.py", "test_freepbx_rules.py::Charging"]
-# The include files of 0.6.0 also have a guard, and rules for plain Asterisk.
+# Since 0.6.0, the include files also have a guard, and rules for plain Asterisk.
 GUARD_AND_RULES_TESTS = [
     "test_minutes_guard.py::Requests::test_a_top_up_extends_a_call_up_to_its_longest_duration",
     "test_outbound_rules.py::OnAsterisk::test_endpoint_is_named_in_settings_and_the_route_learns_the_cause",

@@ -20,7 +20,9 @@ state-d5495a8       as state-7d2c606, with a node that FreePBX's outbound rules 
                     killed on 3 February at 12:00 UTC, and a node whose history keep-size has cut short
 cluster-d5495a8     as cluster-ce8e617
 state-3df1536       as state-7d2c606 without its nightly backups, and with the nodes of test_released_phones.py
-cluster-3df1536     as cluster-ce8e617"""
+cluster-3df1536     as cluster-ce8e617
+state-0743e2b       as state-7d2c606 without its nightly backups, and with the node of test_released_stays.py
+cluster-0743e2b     as cluster-ce8e617, with manual locks, an allowance and a check-out"""
 
 import calendar
 import json
@@ -214,6 +216,10 @@ class ReleasedNotesAndQuotas(ServerTest):
         self.assert_archived_node_is_kept("3df1536", [("ended", "anna", 4), ("budget", None, 9),
                                                       ("attempts", "anna", 1), ("talk", "anna", 7)])
 
+    def test_a_node_of_0_7_0_keeps_the_same_data(self):
+        self.assert_archived_node_is_kept("0743e2b", [("ended", "anna", 4), ("budget", None, 9),
+                                                      ("attempts", "anna", 1), ("talk", "anna", 7)])
+
     def assert_archived_node_is_kept(self, release, more_quotas):
         node = self.released_node(release).start()
         self.assertEqual(in_use(node, "dialed"), 2)
@@ -236,6 +242,9 @@ class ReleasedNotesAndQuotas(ServerTest):
     def test_calendar_quotas_of_0_6_0_keep_their_periods(self):
         self.assert_calendar_periods_are_kept("3df1536")
 
+    def test_calendar_quotas_of_0_7_0_keep_their_periods(self):
+        self.assert_calendar_periods_are_kept("0743e2b")
+
     def assert_calendar_periods_are_kept(self, release):
         node = self.released_node(release, "calendar")
         StoppedClock(node, calendar.timegm((2026, 1, 14, 12, 5, 0)))
@@ -256,6 +265,9 @@ class ReleasedNotesAndQuotas(ServerTest):
     def test_irregular_phone_numbers_of_0_6_0_are_found_in_both_forms(self):
         self.assert_irregular_numbers_are_found("3df1536")
 
+    def test_irregular_phone_numbers_of_0_7_0_are_found_in_both_forms(self):
+        self.assert_irregular_numbers_are_found("0743e2b")
+
     def assert_irregular_numbers_are_found(self, release):
         node = self.released_node(release, "argentina", 54).start()
         for number in ("0111555550100", "+5491155550100", "0111555550101", "+5491155550101"):
@@ -273,6 +285,10 @@ class ReleasedNotesAndQuotas(ServerTest):
 
     def test_a_backup_of_0_6_0_is_restored(self):
         node = restore_backup(self.released_node("3df1536")).start()
+        self.assertEqual((notes_of(node), node.total("jan-tickets")), (self.BACKED_UP, 28))
+
+    def test_a_backup_of_0_7_0_is_restored(self):
+        node = restore_backup(self.released_node("0743e2b")).start()
         self.assertEqual((notes_of(node), node.total("jan-tickets")), (self.BACKED_UP, 28))
 
     def test_a_backup_of_0_3_0_is_restored(self):
@@ -471,6 +487,9 @@ class ReleasedJoinedCluster(JoinTest):
     def test_a_cluster_of_0_6_0_keeps_its_data_and_releases_its_locks(self):
         self.assert_locks_are_released("3df1536", ("attempts", "anna", 2), ("talk", "anna", 8))
 
+    def test_a_cluster_of_0_7_0_keeps_its_data_and_releases_its_locks(self):
+        self.assert_locks_are_released("0743e2b", ("attempts", "anna", 2), ("talk", "anna", 8), ("prepaid", "403", 0))
+
     def assert_locks_are_released(self, release, *more_quotas):
         self.assert_cluster_continues(release, *more_quotas)
         for node in self.nodes:
@@ -490,6 +509,9 @@ class ReleasedJoinedCluster(JoinTest):
 
     def test_a_proof_of_admission_of_0_6_0_is_accepted(self):
         self.assert_admission_is_accepted("3df1536")
+
+    def test_a_proof_of_admission_of_0_7_0_is_accepted(self):
+        self.assert_admission_is_accepted("0743e2b")
 
     def assert_admission_is_accepted(self, release):
         self.start_nodes(release, {"absent": "127.0.0.16", "newcomer": "127.0.0.17"}, "[etcd]\nendpoint = none")

@@ -74,7 +74,8 @@ class Billing(HistoryTest):
         self.assertEqual([done.stderr for done in results], [""] * len(commands))
         return [done.stdout for done in results]
 
-    def test_after_sixty_nightly_backups_a_lost_disk_costs_nothing_of_last_months_bill(self):
+    def run_sixty_days(self):
+        """Returns the last nightly backup, and December's minutes by phone and call ids."""
         node, ledger, calls = self.start(), Counter(), []
         for day in range(60):
             for phone in PHONES:
@@ -93,7 +94,11 @@ class Billing(HistoryTest):
             backup, warnings = self.nightly()
             self.assertEqual(warnings, "")
             self.clock.elapse(5 * HOUR)
-        before, totals = self.last_month(), node.ctl("quotas", "prepaid").stdout
+        return backup, ledger, calls
+
+    def test_after_sixty_nightly_backups_a_lost_disk_costs_nothing_of_last_months_bill(self):
+        backup, ledger, calls = self.run_sixty_days()
+        node, before = self.pbx, self.last_month()
         self.assertEqual({row["of"]: row["amount"] for row in map(json.loads, before[0].splitlines())}, ledger)
         self.assertEqual([call_id for call_id in calls if call_id not in "".join(before[1:])], [])
 
@@ -104,6 +109,9 @@ class Billing(HistoryTest):
         self.assertFalse(shared & inodes(old_segments(node.state)))
         self.assertEqual(self.last_month(), before)
 
+    def test_0_5_0_restores_the_totals_of_a_backup_with_history(self):
+        backup, _, _ = self.run_sixty_days()
+        node, totals = self.pbx, self.pbx.ctl("quotas", "prepaid").stdout
         node.programs = programs_of(WITH_MINUTES)
         self.lose_disk_and_restore(backup["backup"])
         self.assertEqual((node.ctl("quotas", "prepaid").stdout, node.total("tickets")), (totals, 6 + 5))

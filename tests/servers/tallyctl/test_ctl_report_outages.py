@@ -99,6 +99,13 @@ class Outages(OutageTest):
         report = request(port, "GET", f"/v1/reports/out?since={iso(NOVEMBER)}", secret="secret-of-all").json
         warning, = report["warnings"]
         self.assertEqual((warning["type"], warning["reason"]), ("node_down", "frozen"))
+
+    def test_0_5_0_reports_a_freeze_as_downtime(self):
+        node = self.timed_node("pbx")
+        node.use("out", "201", 1)
+        with node.frozen():
+            freeze = self.elapse(HOUR)
+        self.assert_gaps(node, ("frozen", *freeze))
         node.stop()
         node.programs = programs_of(WITH_MINUTES)
         self.assert_gaps(node.start(), ("not running", *freeze))

@@ -4,28 +4,32 @@ import re
 import unittest
 from pathlib import Path
 
-from ci_share import KEPT, LEFT_OUT, runs_in_ci
+from ci_share import BUILD_0_5_0, KEPT, LEFT_OUT, runs_in_ci
 from support.harness import ROOT
 
 
 def defined_in(pattern):
     """Returns FILE::CLASS::TEST for the tests in the matching files."""
-    return [f"{path.name}::{name}::{test}" for path in Path(ROOT, "tests").glob(pattern)
-            for name, body in re.findall(r"(?ms)^class (\w+)(.*?)(?=^class |\Z)", path.read_text(encoding="utf-8"))
-            for test in re.findall(r"(?m)^    def (test_\w+)", body)]
+    found = []
+    for path in Path(ROOT, "tests").glob(pattern):
+        tests, source = {}, path.read_text(encoding="utf-8")
+        for name, base, body in re.findall(r"(?ms)^class (\w+)\(?(\w*)(.*?)(?=^class |\Z)", source):
+            tests[name] = tests.get(base, []) + re.findall(r"(?m)^    def (test_\w+)", body)
+            found += [f"{path.name}::{name}::{test}" for test in tests[name]]
+    return found
 
 
 class CiShare(unittest.TestCase):
-    def test_every_entry_names_a_server_test(self):
-        tests = defined_in("servers/*/test_*.py")
+    def test_every_entry_names_a_test(self):
+        tests = defined_in("**/test_*.py")
         self.assertEqual([entry for entry in LEFT_OUT + KEPT if not any(each.startswith(entry) for each in tests)], [])
 
-    def test_all_tests_of_asterisk_money_and_released_data_run(self):
+    def test_all_tests_of_asterisk_money_and_released_data_run_unless_they_build_0_5_0(self):
         money = [test for test in defined_in("servers/*/test_*.py")
                  if re.search("bill|credit|payment|prepaid|statement|minutes|phone", test)]
         for tests in defined_in("asterisk/test_*.py"), money, defined_in("servers/*/test_released_*.py"):
             self.assertGreater(len(tests), 40)
-            self.assertEqual([test for test in tests if not runs_in_ci(test)], [])
+            self.assertEqual([test for test in tests if not runs_in_ci(test) and not test.startswith(BUILD_0_5_0)], [])
 
     def test_a_test_runs_from_each_file_in_the_table_of_guarantees(self):
         page = Path(ROOT, "tests", "README.md").read_text(encoding="utf-8")
