@@ -67,17 +67,43 @@ remove_builds() {
     done
 }
 
+# reject_build DIRECTORY MESSAGE: removes a build that has been copied but is not in use, and exits.
+reject_build() {
+    [ "$(readlink -f /opt/tally/current)" = "$(readlink -f "$1")" ] || rm -rf "$1"
+    remove_top_if_empty
+    die "$2"
+}
+
+# check_configurations TALLYD: prints the error in each running node's configuration, and fails if there is one.
+check_configurations() {
+    [ -d /run/systemd/system ] || return 0
+    systemctl list-units --plain --full --no-legend --state=active,reloading tally.service 'tally@*.service' | {
+        status=0
+        while read -r unit _; do
+            # Take the file from the unit's command line, because a drop-in may name another one.
+            conf=$(systemctl show --property ExecStart "$unit" | sed -rn 's/.* (-c ?|--conf[ =])([^;]*) ;.*/\2/p')
+            # An old systemd shows the command with its specifiers.
+            instance=${unit#tally@}
+            case $conf in *%i*) conf=${conf%%"%i"*}${instance%.service}${conf#*"%i"} ;; esac
+            if [ -e "$conf" ] && ! error=$("$1" -n -c "$conf" 2>&1); then
+                printf '%s: %s\n' "$unit" "$error" >&2
+                status=1
+            fi
+        done
+        exit "$status"
+    }
+}
+
 install_build() {
     [ -d "$here/opt/tally" ] || die "$here is not an unpacked archive of Tally"
     check_host
     home=/opt/tally/$(ls "$here/opt/tally")
     copy_build "$here$home" "$home"
     relabel /opt/tally
-    if ! output=$("$home/sbin/tallyd" --version 2>&1); then
-        [ "$(readlink -f /opt/tally/current)" = "$(readlink -f "$home")" ] || rm -rf "$home"
-        remove_top_if_empty
-        die "this build does not run on this machine ($(uname -m), Linux $(uname -r)), so nothing was changed: $output"
-    fi
+    output=$("$home/sbin/tallyd" --version 2>&1) || reject_build "$home" \
+        "this build does not run on this machine ($(uname -m), Linux $(uname -r)), so nothing was changed: $output"
+    check_configurations "$home/sbin/tallyd" || reject_build "$home" \
+        "$output rejects this configuration, so nothing was changed and the nodes keep running. Correct it, and try again"
     # Record the files before creating them, so that an interrupted installation can be repeated.
     touch "$manifest"
     sort -u -o "$manifest" "$manifest" "$here/manifest"

@@ -276,9 +276,15 @@ class OldSystemd(PortableTest):
         self.assertEqual(call(machine)[1], "FINAL")
         machine.sh("systemctl start tally@east")
         append(machine, "/etc/tally/east.conf", "no such setting\n")
+        self.assertRaisesRegex(AssertionError, r"east.service: /etc/tally/east.conf:\d+", install_archive, machine)
+        self.assertEqual(machine.sh("ls -d /opt/tally/[0-9]*"), home("new") + "\n")
+        self.assertEqual(call(machine, "127.0.0.1:4601")[1], "FINAL")
+        machine.sh("rm /etc/tally/east.conf")
         self.assertRaisesRegex(AssertionError, "a node did not start", install_archive, machine, "new")
         self.assertIn("tally@east.service was not restarted", install_archive(machine, "new"))
         append(machine, CONF, "no such setting\n")
+        self.assertRaisesRegex(AssertionError, "the nodes keep running", install_archive, machine, "new")
+        machine.sh("systemctl stop tally")
         self.assertRaisesRegex(AssertionError, "a node did not start", install_archive, machine, "new")
 
     def upgrade_under_239(self, install):
