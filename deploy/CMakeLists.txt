@@ -10,6 +10,7 @@ install(SCRIPT install_manual.cmake COMPONENT manual)
 install(FILES asterisk/extensions.conf asterisk/extensions-one-node.conf cluster.conf tally.nft monitoring/grafana.json monitoring/prometheus.yml
     monitoring/tally.rules.yml tally.conf
     DESTINATION ${CMAKE_INSTALL_DOCDIR}/examples)
+install(DIRECTORY examples DESTINATION ${CMAKE_INSTALL_DOCDIR} COMPONENT manual PATTERN __pycache__ EXCLUDE)
 
 # configure.sh chooses the port, and copies extensions_tally.conf to /etc/tally with the node's URL.
 file(GLOB include_files CONFIGURE_DEPENDS asterisk/extensions_tally*.conf)

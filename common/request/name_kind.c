@@ -1,6 +1,8 @@
 #include "common/request/name_kind.h"
 
 #include <assert.h>
+#include <stdbool.h>
+#include <string.h>
 
 #include "common/request/warning.h"
 
@@ -24,16 +26,22 @@ static const struct {
     {NAME_VOTE, "vote", "use the counters of its candidates, or tallyctl close"},
 };
 
+static const char reset_advice[] =
+    ". A call cannot reset a quota: see \"A PIN with three tries\" in applications.md";
+
 void name_kind_warn(const char *name, size_t len, const char *operation, unsigned wanted,
                     unsigned found)
 {
     for (size_t i = 0; i < sizeof kinds / sizeof *kinds && (found & wanted) == 0; i++) {
+        const bool is_reset =
+            (kinds[i].kind & NAME_ANY_QUOTA) != 0 && strcmp(operation, "forget") == 0;
+
         if ((found & kinds[i].kind) == 0)
             continue;
         warning_report_missing(
             WARNING_IGNORED, wanted, name, len,
-            "the name belongs to a %s, which this '%s' does not apply to: %s",
-            kinds[i].noun, operation, kinds[i].advice);
+            "the name belongs to a %s, which this '%s' does not apply to: %s%s",
+            kinds[i].noun, operation, kinds[i].advice, is_reset ? reset_advice : "");
         return;
     }
 }

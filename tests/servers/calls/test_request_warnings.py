@@ -1,8 +1,10 @@
 """Warnings about dialplans and custom scripts that test_request_matrix.py has no cell for, and closed counters."""
 
 import json
+import re
 
 from support.cluster import Cluster
+from support.documents import text_of
 from support.harness import ServerTest, avoid_midnight, call, eventually
 from support.releases import WITH_LATE_FAIL, programs_of
 
@@ -88,6 +90,14 @@ class Warnings(ServerTest):
         for words in (("get", "minutes"), ("set", "minutes", "0"), ("add", "minutes", "-1", "--reason", "refund")):
             self.assertIn("counted with per=day, but not with per=month" if "get" in words else "with --per day",
                           node.ctl(*words, "--of", "201", "--per", "month").stderr)
+
+    def test_a_call_that_tries_to_reset_a_quota_is_referred_to_the_example(self):
+        node = self.node(scripts="").start()
+        count(node, "tries", "of=account-1", "max=1", "for=15m")
+        call(node, "forget", ["tries", "of=account-1"])
+        self.assertEqual(count(node, "tries", "of=account-1", "max=1", "for=15m"), "DENIED")
+        title, page = re.search(r'cannot reset a quota: see "(.*)" in (\S+)', "\n".join(warnings(node))).groups()
+        self.assertIn(f"# {title}\n", text_of("deploy", "docs", page))
 
     def test_resetting_a_key_that_has_no_total_is_reported(self):
         avoid_midnight()
