@@ -8,12 +8,11 @@
 #include "common/conf/value.h"
 #include "common/request/key.h"
 #include "common/request/note_validation.h"
+#include "common/request/verb_name.h"
 #include "common/text/decimal.h"
 #include "common/text/name.h"
 
 /* ---- Option and verb tables ---- */
-
-#define EXPECTED_NAME "expected 1 to 64 letters, digits and ._-"
 
 const struct verb_option_spec verb_options[VERB_OPTIONS] = {
     [VERB_OPTION_BY] =
@@ -595,9 +594,7 @@ static const char *check_name(const struct verb_spec *verb, const struct voter_t
 
     if (verb->number == VERB_RECALL || verb->number == VERB_FORGET)
         return note_check_stored_name(at, name->len);
-    if (verb->check_name != NULL)
-        return verb->check_name(at, name->len);
-    return name_valid(at, name->len) ? NULL : EXPECTED_NAME;
+    return verb_name_check(verb, at, name->len);
 }
 
 static bool parse_name(const struct verb_spec *verb, enum verb_context context,

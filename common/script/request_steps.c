@@ -3,6 +3,7 @@
 #include <string.h>
 
 #include "common/request/note_validation.h"
+#include "common/request/verb_name.h"
 #include "common/script/rules.h"
 #include "common/script/variable.h"
 
@@ -176,7 +177,7 @@ static enum err store_name(struct compiler *c, const struct verb_spec *verb,
 
     if (err != ERR_OK || !word_fixed(word, &text, &len) || memchr(text, '%', len) != NULL)
         return err;
-    expected = verb->check_name(text, len);
+    expected = verb_name_check(verb, text, len);
     if (expected != NULL)
         return compiler_refuse(c, ERR_MALFORMED, "%.*s: %s", (int)len, text, expected);
     if (verb->calls_only)

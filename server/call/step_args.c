@@ -7,6 +7,7 @@
 #include "common/agi/variable_references.h"
 #include "common/request/note_validation.h"
 #include "common/request/option_warnings.h"
+#include "common/request/verb_name.h"
 #include "server/call/count_step.h"
 #include "server/call/interpolate.h"
 #include "server/call/last_error_text.h"
@@ -312,7 +313,7 @@ static bool finish_names(struct call *call, struct step_args *step_args, int64_t
         struct agi_text name = {step_args->name[i].at, step_args->name[i].len};
         const char *expected = interpolate_time(call, unix_s, step_args->name[i].at,
                                                 NAME_MAX_BYTES, &name.len)
-                                   ? step_args->verb->check_name(name.at, name.len)
+                                   ? verb_name_check(step_args->verb, name.at, name.len)
                                    : "the name is longer than 64 bytes";
 
         step_args->name[i].len = (uint8_t)name.len;
