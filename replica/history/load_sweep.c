@@ -123,17 +123,34 @@ static int compare_edges(const void *left, const void *right)
     return (a->max > b->max) - (a->max < b->max);
 }
 
+/* Moves the edges before before_ms to the front, and returns their number. */
+static size_t partition_edges(struct load_sweep *s, uint64_t before_ms)
+{
+    size_t count = 0;
+
+    for (size_t i = 0; i < s->count; i++) {
+        const struct slot_edge edge = s->edges[i];
+
+        if (edge.ms >= before_ms)
+            continue;
+        s->edges[i] = s->edges[count];
+        s->edges[count++] = edge;
+    }
+    return count;
+}
+
 bool load_sweep_advance(struct load_sweep *s, struct report *r, uint64_t before_ms)
 {
     const bool is_last = before_ms == UINT64_MAX;
-    size_t crossed = 0;
+    size_t crossed;
 
-    /* Waiting for the buffer to double keeps a backlog from being sorted again and again. */
+    /* Waiting for the buffer to double keeps a backlog from being scanned again and again. */
     if (s->count == 0 || (!is_last && s->count < 2 * s->left_over))
         return true;
-    qsort(s->edges, s->count, sizeof *s->edges, compare_edges);
-    for (; crossed < s->count && (is_last || s->edges[crossed].ms < before_ms); crossed++)
-        if (!cross_edge(s, r, &s->edges[crossed]))
+    crossed = is_last ? s->count : partition_edges(s, before_ms);
+    qsort(s->edges, crossed, sizeof *s->edges, compare_edges);
+    for (size_t i = 0; i < crossed; i++)
+        if (!cross_edge(s, r, &s->edges[i]))
             return false;
     s->left_over = s->count -= crossed;
     memmove(s->edges, s->edges + crossed, s->count * sizeof *s->edges);

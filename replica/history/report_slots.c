@@ -1,9 +1,12 @@
 /* replica/history/report_slots.c: Pairs the acquisitions and releases of a limit's slots.
  *
  * A peer's blocks can arrive arbitrarily late, so the log is not in time order. To avoid
- * holding all slots in memory, the events are read twice. The first pass finds out how far
- * back later events reach, and keeps the irregular slots: those that are not acquired and
- * then released by one run of a node. The second pass feeds the sweep. */
+ * holding all slots in memory, the first pass sweeps LAG_BATCHES behind the events. Its rows
+ * are right unless a slot reaches further back.
+ *
+ * Otherwise the events are read again. By then, the first pass has found out how far back
+ * later events reach, and has kept the irregular slots: those that are not acquired and then
+ * released by one run of a node. */
 #include "replica/history/report_internal.h"
 
 #include <assert.h>
@@ -13,7 +16,8 @@
 #include "common/base/minmax.h"
 #include "replica/history/load_sweep.h"
 
-enum { BATCH_EVENTS = 1024 };
+/* The lag is a number of events and not a time, which bounds the memory at any call rate. */
+enum { BATCH_EVENTS = 1024, LAG_BATCHES = 16 };
 
 struct slot {
     struct slot_key {
@@ -38,8 +42,9 @@ struct slot_tracker {
      * time in it or any later batch. */
     uint64_t *earliest_ms;
     size_t batches, capacity;
-    /* This pass has learned more about an irregular slot, so its rows are wrong. That takes
-     * a slot that its holder and another node both released. */
+    uint64_t swept_ms; /* how far the first pass may have swept */
+    /* The rows of this pass are wrong. In the first pass, a slot began before swept_ms. In a
+     * later one, the holder and another node both released an irregular slot. */
     bool revised;
     struct load_sweep sweep;
 };
@@ -132,6 +137,28 @@ static bool advance_sweep(struct report *r)
            load_sweep_advance(&t->sweep, r, t->earliest_ms[batch]);
 }
 
+/* Sweeps up to the earliest event of the last LAG_BATCHES, in the first pass. */
+static bool advance_lagging_sweep(struct report *r)
+{
+    struct slot_tracker *t = r->slots;
+    uint64_t earliest_ms = UINT64_MAX - 1;
+
+    if (t->revised || t->events % BATCH_EVENTS != 0 || t->batches < LAG_BATCHES)
+        return true;
+    for (size_t i = t->batches - LAG_BATCHES; i < t->batches; i++)
+        earliest_ms = min_u64(earliest_ms, t->earliest_ms[i]);
+    t->swept_ms = max_u64(t->swept_ms, earliest_ms);
+    return load_sweep_advance(&t->sweep, r, t->swept_ms);
+}
+
+/* Adds both edges in the first pass, unless the start is unknown or has been swept. */
+static bool add_whole_slot(struct slot_tracker *t, const struct slot *slot)
+{
+    t->revised |= slot->start_ms == 0 || slot->start_ms < t->swept_ms;
+    return t->revised ||
+           (add_start(t, slot, slot->start_ms) && add_end(t, slot, slot->start_ms));
+}
+
 bool report_slots_add(struct report *r, const struct report_key *key,
                       const struct event *event)
 {
@@ -140,8 +167,9 @@ bool report_slots_add(struct report *r, const struct report_key *key,
     bool ok;
 
     r->slots = t;
-    if (slot == NULL ||
-        !(r->rereading ? advance_sweep(r) : record_time(t, event->block->stamp_ms)))
+    if (slot == NULL || !(r->rereading ? advance_sweep(r)
+                                       : advance_lagging_sweep(r) &&
+                                             record_time(t, event->block->stamp_ms)))
         return false;
     t->events++;
     if (!update_slot(slot, event))
@@ -154,7 +182,7 @@ bool report_slots_add(struct report *r, const struct report_key *key,
         return !r->rereading || add_start(t, slot, slot->start_ms);
     if (!is_certain(slot))
         return true;
-    ok = !r->rereading || add_end(t, slot, slot->start_ms);
+    ok = r->rereading ? add_end(t, slot, slot->start_ms) : add_whole_slot(t, slot);
     HASH_DEL(t->slots, slot);
     free(slot);
     return ok;
@@ -185,11 +213,31 @@ static void remove_limit_rows(struct report *r)
     }
 }
 
+/* Adds the irregular slots. Returns false if out of memory. */
+static bool finish_first_pass(struct report *r, uint64_t first_ms)
+{
+    struct slot_tracker *t = r->slots;
+
+    /* After a clock was set back, the sweep can have passed the time of the log's end. */
+    t->revised |= min_u64(t->swept_ms, r->requested_until_ms) > r->until_ms;
+    for (struct slot *slot = t->slots; slot != NULL; slot = slot->hh.next) {
+        const bool precedes_range = slot->start_ms == 0 && slot->released_by_holder &&
+                                    max_u64(slot->end_ms, first_ms + 1) < r->since_ms;
+
+        slot->irregular = true;
+        if (!precedes_range && !add_whole_slot(t, slot))
+            return false;
+    }
+    return true;
+}
+
 enum err report_slots_finish(struct report *r, uint64_t first_ms)
 {
     struct slot_tracker *t = r->slots;
 
-    if (r->rereading && !t->revised)
+    if (!r->rereading && !finish_first_pass(r, first_ms))
+        return ERR_MEMORY;
+    if (!t->revised)
         return load_sweep_advance(&t->sweep, r, UINT64_MAX) ? ERR_OK : ERR_MEMORY;
     load_sweep_clear(&t->sweep);
     remove_limit_rows(r);

@@ -19,11 +19,11 @@ static bool add_event(void *arg, const struct event *event)
 
 static struct report report = {.by = CALENDAR_HOUR, .until_ms = UINT64_MAX};
 static struct decoder decoder = {.fn = add_event, .arg = &report};
-static uint8_t bytes[1 << 20];
+static uint8_t bytes[1 << 23];
 static struct writer ops;
 static uint64_t groups, blocks[3];
 static struct block sealed[8192];
-static size_t sealed_count, sealed_bytes;
+static size_t sealed_count, sealed_bytes, rereads;
 
 static void setup(void)
 {
@@ -136,6 +136,7 @@ static const struct report_row *finish(unsigned rows)
     enum err err;
 
     while ((err = report_finish(&report, TIME_MS(0), TIME_MS(EXPIRY_S))) == ERR_AGAIN) {
+        rereads++;
         decoder_clear(&decoder);
         for (size_t i = 0; i < sealed_count; i++)
             decode(&sealed[i]);
@@ -360,4 +361,51 @@ Test(report, a_backlog_of_thousands_of_calls_overlaps_the_calls_that_preceded_it
     row = finish(1);
     cr_assert(row->calls == 2 * (int64_t)CALLS && row->peak == 2 && !row->approximate);
     cr_assert_eq(row->full_ms, UINT64_C(1000) * CALLS);
+}
+
+enum { BUSY_S = 3000, BUSY_PEAK = 8, BUSY_CALLS = BUSY_S * BUSY_PEAK };
+
+/* Logs so many calls of one second that the first pass sweeps most of them. */
+static void log_busy_period(unsigned start_s)
+{
+    for (unsigned second = start_s; second < start_s + BUSY_S; second++) {
+        for (unsigned id = 1; id <= BUSY_PEAK; id++)
+            acquire((uint8_t)id, 30);
+        seal(A, second);
+        for (unsigned id = 1; id <= BUSY_PEAK; id++)
+            release_from((uint8_t)id, A, blocks[A]);
+        seal(A, second + 1);
+    }
+}
+
+Test(report, a_call_in_progress_needs_no_second_pass)
+{
+    const struct report_row *row;
+
+    log_busy_period(0);
+    acquire(99, 30);
+    seal(B, BUSY_S - 60);
+    row = finish(3);
+    cr_assert(row->calls == BUSY_CALLS + 1 && row->peak == BUSY_PEAK + 1);
+    cr_assert(row->approximate && rereads == 0);
+}
+
+Test(report, a_call_that_arrives_after_its_time_was_swept_counts_toward_the_peak)
+{
+    const struct report_row *row;
+
+    log_busy_period(0);
+    acquire(99, 30);
+    seal(B, 10);
+    release(99, B);
+    seal(B, 20);
+    row = finish(1);
+    cr_assert(row->calls == BUSY_CALLS + 1 && row->peak == BUSY_PEAK + 1);
+    cr_assert_eq(row->call_ms, UINT64_C(1000) * (BUSY_CALLS + 10));
+}
+
+Test(report, calls_that_are_dated_after_the_end_of_the_log_have_no_rows)
+{
+    log_busy_period(2 * EXPIRY_S);
+    finish(0);
 }
