@@ -52,7 +52,9 @@ typedef bool door_taken(void *arg, uint64_t guest, const uint8_t *message, size_
  * of each guest in turn. */
 void door_take(struct door *door, unsigned most, door_taken *taken, void *arg);
 
-/* Answer. What a guest does not get because it has gone, or is cut off, it asks for again. */
+/* Answer. What a guest does not get because it has gone, or is cut off, it asks for again.
+ * With SP_REP, a short response is queued while the connection has other open requests, so that they share a system call.
+ * It is sent with the last of them, or by the current or next door_take(). */
 void door_send(struct door *door, uint64_t guest, const void *message, size_t len);
 /* Returns the id of the connection to which `guest` belongs. It is never 0, and is unique among all open doors. */
 uint64_t door_connection(const struct door *door, uint64_t guest);

@@ -423,6 +423,34 @@ static void open_door_for_requests(void)
     open_door();
 }
 
+static bool respond_at_once(void *arg, uint64_t guest, const uint8_t *message, size_t len)
+{
+    (void)arg;
+    door_send(door, guest, message, len);
+    return true;
+}
+
+Test(doors, an_open_request_delays_no_response_beyond_a_turn_or_the_close)
+{
+    struct dial client;
+
+    open_door_for_requests();
+    client = visit();
+    say(&client, "stays open");
+    take_until(1);
+    say(&client, "read");
+    door_take(door, GUESTS, respond_at_once, NULL);
+    hears(&client, "read");
+    say(&client, "write");
+    take_until(2);
+    door_send(door, taken.from[1], "written", 7);
+    cr_assert_eq(hears_nothing(&client, AT_ONCE_MS), ERR_AGAIN);
+    door_close(door);
+    door = NULL;
+    hears(&client, "written");
+    dial_free(&client);
+}
+
 Test(doors, each_answer_reaches_its_request_whenever_it_comes)
 {
     struct frames asks;
@@ -439,6 +467,7 @@ Test(doors, each_answer_reaches_its_request_whenever_it_comes)
     take_until(3);
     door_send(door, taken.from[2], "third", 5);
     door_send(door, taken.from[0], "first", 5); /* and the second never */
+    turn(GUESTS);
     for (int i = 0; i < 2; i++) {
         while (!frames_ready(&asks))
             cr_assert_neq(frames_read(&asks, fd), ERR_IO);
