@@ -23,6 +23,7 @@ from imports import lists, replace
 from large_state import large_state
 from lifecycle import lifecycle
 from log_scaling import growth
+from log_sizes import metered_log, request_log
 from limits import limits
 from minutes import minutes
 from notes import notes
@@ -44,7 +45,7 @@ PARTS = {"calls": closed_loop, "arrivals": arrivals, "memory": memory, "counts":
          "recovery": recovery, "growth": growth, "past": past, "cluster": replication, "finals": finals,
          "phones": phone_list,
          "notes": notes, "limits": limits, "quotas": quotas, "pages": viewers, "http": http_counts,
-         "mixed": http_mixed, "rules": outbound_rules,
+         "mixed": http_mixed, "rules": outbound_rules, "log": request_log, "metered": metered_log,
          "consoles": consoles, "contention": contention, "replace": replace, "lists": lists, "sizes": sizes,
          "state": large_state, "lifecycle": lifecycle, "reports": reports, "history": history, "soak": soak,
          "year": year, "asterisk": dialplan_requests, "minutes": minutes, "load": realistic_load}
@@ -89,7 +90,8 @@ def options_of(words):
         if part not in PARTS:
             parser.error(f"no part {part}; there are {', '.join(PARTS)}")
     if not options.parts:
-        options.parts = [part for part in PARTS if part not in ("lists", "lifecycle", "sizes", "soak", "year")]
+        options.parts = [part for part in PARTS
+                         if part not in ("lists", "lifecycle", "metered", "sizes", "soak", "year")]
     if options.soak and "soak" not in options.parts:
         options.parts.append("soak")
     if "soak" in options.parts and not options.soak:

@@ -1,6 +1,7 @@
 """What a SIP call with all five outbound rules costs Asterisk, beside a call without rules.
 
-Both use the tests' dialplan with the structure of FreePBX 17. One AMI client receives all events."""
+Both are measured in a dialplan with the structure of FreePBX 17, and in a route that only dials.
+One AMI client receives all events."""
 
 import collections
 import contextlib
@@ -12,15 +13,17 @@ from figures import Report, Series
 from processes import Failed, cpu_seconds
 from rivals import Measured, new_folder
 from support.asterisk.freepbx_office import FreepbxOffice
-from support.asterisk.metered_office import number_on, reported
+from support.asterisk.metered_office import MeteredOffice, number_on, reported
 from support.asterisk.pbx import write
+from support.asterisk.rules_office import PlainOffice
 from support.asterisk.softphones import OK
 
 PHONES = [str(phone) for phone in range(120, 140)]
 RULES = {"TALLY_BARRED": "barred", "TALLY_MONTHLY_CALLS": "9000,201=5", "TALLY_MONTHLY_MINUTES": "9000,201=5",
          "TALLY_PREPAID": ",".join(PHONES), "TALLY_FRAUD_CAP": "9000,for=1h"}
 RULED, UNRULED, PLAIN = "five rules", "no rules", "no include files"
-SETUPS = {RULED: RULES, UNRULED: {}, PLAIN: {"includes": (), "override": None}}
+FREEPBX_SETUPS = {RULED: RULES, UNRULED: {}, PLAIN: {"includes": (), "override": None}}
+ROUTE_SETUPS = {RULED: RULES, PLAIN: {"includes": (), "update": (r".*tally-rules.*\n|,U\(tally-answered\)", "")}}
 CPU, STEPS, REQUESTS = "Asterisk's CPU time", "dialplan steps", "requests"
 PAUSE_SECONDS = 0.05  # The phones do not repeat an INVITE that Asterisk ignores while its event queues are long.
 GUARD_SECONDS = 5.5  # A guard outlasts its call by up to 5 s.
@@ -30,7 +33,11 @@ class SilentOffice(FreepbxOffice):
     audio = False
 
 
-def measure(office: FreepbxOffice) -> dict[str, float]:
+class SilentPlainOffice(PlainOffice):
+    audio = False
+
+
+def measure(office: MeteredOffice) -> dict[str, float]:
     """Let every phone make one call. Return the costs per call, with the CPU time in ms."""
     office.clear_events()
     used, calls = cpu_seconds([office.pbx.pid]), []
@@ -57,9 +64,14 @@ def outbound_rules(report: Report, settings) -> None:
         report.note(f"rows for the outbound rules are left out: {why}")
         return
     os.environ["ASTERISK_DIR"] = real_asterisk.CHROOT
+    compare(report, settings, "like FreePBX's", SilentOffice, FREEPBX_SETUPS)
+    compare(report, settings, "of one line", SilentPlainOffice, ROUTE_SETUPS)
+
+
+def compare(report: Report, settings, route: str, office_type: type[MeteredOffice], setups: dict[str, dict]) -> None:
     costs = collections.defaultdict(Series)
     with (contextlib.closing(Measured(new_folder("rules"), scripts="").start()) as node,
-          contextlib.closing(SilentOffice(17)) as office):
+          contextlib.closing(office_type(17)) as office):
         write(office.pbx.folder, cli="", logger="[logfiles]\nfull => warning,error,verbose(0)\n")
         office.start().ami.action("Events", EventMask="on")
         for phone in PHONES:
@@ -68,14 +80,14 @@ def outbound_rules(report: Report, settings) -> None:
         measure(office)  # The first calls start threads and fill caches.
         for number in range(settings.rounds):
             report.say(f"calls with outbound rules, round {number + 1} of {settings.rounds}")
-            for setup in list(SETUPS)[::-1 if number % 2 else 1]:
-                office.use(node, **SETUPS[setup])
+            for setup in list(setups)[::-1 if number % 2 else 1]:
+                office.use(node, **setups[setup])
                 for name, cost in measure(office).items():
                     costs[name, setup].add(cost)
         for quota in "outbound", "toll-fraud", "minutes", "prepaid":
             if (totals := reported(node, quota)) != dict.fromkeys(PHONES, settings.rounds):
                 raise Failed(f"{quota} has not counted each call once: {totals}")
     for name, unit in (CPU, "ms"), (STEPS, ""), (REQUESTS, ""):
-        for baseline in UNRULED, PLAIN:
-            report.row("rules", f"a call with {RULED}: {name}", costs[name, RULED], costs[name, baseline], baseline,
-                       unit=unit)
+        for baseline in list(setups)[1:]:
+            report.row("rules", f"a call with {RULED}, in a route {route}: {name}", costs[name, RULED],
+                       costs[name, baseline], baseline, unit=unit)

@@ -22,7 +22,7 @@ from support.harness import BIN, TALLYCTL, Node, avoid_midnight, die_with_parent
 KINDS = ("counter", "quota", "limit")
 KEYS = {"counter": 1, "quota": 100, "meter": 100, "limit": 1}
 # A month's CPU time against SQLite. A meter is a quota whose counts have the details of a call.
-MONTH_GOALS = {"counter": "0.6 or less", "quota": "0.6 or less", "meter": "1.2 or less", "limit": ""}
+MONTH_GOALS = {"counter": "0.6 or less", "quota": "0.6 or less", "meter": "1.2 or less", "limit": "1 or less"}
 DAY_S = 86400
 # So many events fill about four segments of 1 MiB.
 EVENTS_PER_DAY = {"counter": 24000, "quota": 10000, "limit": 18000}

@@ -23,6 +23,9 @@
 #                      arrivals   the highest rate at which calls may arrive that wait for a second
 #                      memory     of calls that wait
 #                      counts     durable counts over the IPC, 1 to 1,024 outstanding; log per count
+#                      log        log and synced blocks per count, quota and limit at 50,000 calls a day; log of a list
+#                      metered    log per SIP call with minutes or outbound rules; needs root and Asterisk's chroot, and
+#                                 runs only if it is named
 #                      counters   1 to 1,000,000 of them, and a checkpoint of them
 #                      recovery   over the log's length
 #                      growth     a start, verify and fsck: ten times the counters
@@ -56,7 +59,7 @@
 #                      soak       10 minutes of calls; likewise
 #   --soak MINUTES   the soak besides, for so long
 #   --baseline DIR   the bin directory of another build, for the parts `asterisk`, `load`, `calls`, `http`, `mixed`,
-#                    `contention`, `replace`, `reports` and `state`. `asterisk` also needs its source tree, in DIR/../..
+#                    `contention`, `log`, `replace`, `reports` and `state`. `asterisk` also needs its source tree, in DIR/../..
 #   --lines N        length of the list in the parts `replace`, `lists`, `state` and `lifecycle`; events in `reports`
 #                    and `history`
 #   --no-build       use what is in the build folder (TALLY_BUILD, build/ unless set) as it is
