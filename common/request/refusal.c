@@ -5,6 +5,7 @@
 #include <stdio.h>
 
 #include "common/conf/conf.h"
+#include "common/request/carry_msg.h"
 
 enum {
     CAUSE_SIZE = 192, /* a message without prefix and suffix, including its NUL */
@@ -232,7 +233,9 @@ static const char *format_cause(const struct msg_request *request,
                 "no space for %.*s: too many %s in total or with this name; check of=, "
                 "or raise counters in [log] of tally.conf, now %" PRId64,
                 request->name_len, request->name,
-                request->verb == VERB_COUNT ? "quotas" : "notes", value);
+                request->verb == VERB_COUNT || request->verb == VERB_CARRY ? "quotas"
+                                                                           : "notes",
+                value);
         break;
     case REFUSAL_ABOVE_MAX:
         explain(text,
@@ -314,7 +317,7 @@ static bool ignores_numbers(uint8_t verb)
 
 static bool ignores_text(uint8_t verb)
 {
-    return verb < VERBS && !ignores_numbers(verb);
+    return (verb < VERBS || verb == VERB_CARRY) && !ignores_numbers(verb);
 }
 
 void refusal_pack(uint8_t verb, struct msg_response *response,

@@ -2,6 +2,7 @@
 
 #include <stdlib.h>
 
+#include "common/request/carry_msg.h"
 #include "common/request/refusal.h"
 #include "common/rules/lease_msg.h"
 #include "replica/block/component.h"
@@ -171,7 +172,7 @@ static bool is_supported(const struct msg_request *request)
     /* A meter's maximum helps to select the total of a duration. */
     if (request->verb == VERB_GET)
         return !has_note_options && (request->max == 0 || request->for_ms > 0);
-    return component_by_verb(request->verb) != NULL;
+    return request->verb == VERB_CARRY || component_by_verb(request->verb) != NULL;
 }
 
 /* If `request` is a resend of a request that is still in flight, returns the original.

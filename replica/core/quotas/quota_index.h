@@ -7,9 +7,11 @@
 #define REPLICA_CORE_QUOTAS_QUOTA_INDEX_H
 #define HASH_NONFATAL_OOM 1
 #include <bsd/sys/tree.h>
+#include <string.h>
 #include <uthash.h>
 
 #include "common/base/calendar.h"
+#include "common/request/carry_msg.h"
 #include "replica/core/quotas/denials.h"
 #include "replica/core/quotas/quota_record.h"
 
@@ -74,10 +76,12 @@ struct quota_name {
     char name[];
 };
 
-/* A reset or a receipt stores a record too, but does not make the name a quota. */
+/* A reset or a receipt stores a record too, but does not make the name a quota. Nor does the
+ * cursor of a merge. */
 static inline bool quota_name_is_used(const struct quota_name *name)
 {
-    return name->periods != 0 || name->denials.total > 0;
+    return (name->periods != 0 || name->denials.total > 0) &&
+           strcmp(name->name, CARRY_CURSOR_QUOTA) != 0;
 }
 
 /* The records of one name and key. */

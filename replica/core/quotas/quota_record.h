@@ -23,6 +23,8 @@ enum {
     /* Makes `get` read the quota instead of the counter with the same name, for as long
      * as the counter's total equals the marker's amount. */
     QUOTA_SHADOW = 10,
+    /* An event of a merged log (history/carried_event.h). Its own block drops it again. */
+    QUOTA_PAST = 11,
     QUOTA_DURATION = 16, /* for=: plus the duration in milliseconds */
 };
 static inline bool quota_is_marker(uint64_t type)

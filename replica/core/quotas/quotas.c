@@ -9,6 +9,7 @@
 #include "common/request/warning.h"
 #include "replica/block/mutant.h"
 #include "replica/core/internal.h"
+#include "replica/core/quotas/quota_carry.h"
 #include "replica/core/quotas/quota_internal.h"
 #include "replica/core/request_key.h"
 
@@ -124,7 +125,7 @@ bool quotas_intercept(const struct core *core, const struct msg_request *request
         return false;
     if (request->verb == VERB_FORGET)
         return request->per == PER_ANY;
-    if (msg_names_quota(request))
+    if (msg_names_quota(request) || request->verb == VERB_CARRY)
         return true;
     if (request->per != PER_LATEST ||
         (name = quota_index_find_name(quotas_index(core), request->name,
@@ -432,6 +433,33 @@ static enum core_verdict reset(struct core *core, const struct msg_request *requ
     return core_await(core, request, completion_id, response);
 }
 
+static enum core_verdict carry(struct core *core, const struct quota_target *t,
+                               const struct msg_request *request, uint64_t completion_id,
+                               size_t space, struct msg_response *response)
+{
+    const enum quota_carry_state state = quota_carry_check(core, request);
+    const bool has_sum = quota_carry_has_sum(request);
+    enum core_verdict verdict = CORE_RESPONDED;
+
+    if (state == QUOTA_CARRY_DONE)
+        return core_respond_when_durable(core, request, completion_id, response);
+    if (state == QUOTA_CARRY_INVALID)
+        response->status = STATUS_ERROR;
+    else if (has_sum && is_new_key(core, t) && !may_add_key(core, t, request))
+        refusal_set(response, REFUSAL_KEY_LIMIT, (int64_t)core_names_max(core));
+    if (!status_has_number(response->status) || refuse_for_version(core, response) ||
+        entries_cannot_write(core, QUOTA_CARRY_OPS_MAX, space, response, &verdict))
+        return verdict;
+    if (has_sum) {
+        open_key(core, t, request);
+        /* A count in the same block would miss the sum, so it waits as after a reset. */
+        set_pending(core, t->key.bytes, t->key.prefix_len,
+                    (struct pending){.is_reset = true});
+    }
+    quota_carry_write(core, request, next_rank(core, t->index));
+    return core_await(core, request, completion_id, response);
+}
+
 /* Returns true if the pending block has a reset of the key, or may open a window that this
  * count would join. */
 static bool depends_on_pending(const struct core *core, const struct quota_target *t)
@@ -462,6 +490,8 @@ enum core_verdict quotas_submit(struct core *core, const struct msg_request *req
         response->status = STATUS_ERROR;
     if (!status_has_number(response->status))
         return CORE_RESPONDED;
+    if (request->verb == VERB_CARRY)
+        return carry(core, &t, request, completion_id, space, response);
     /* The index shows a record or a reset only once its block is written. */
     if (core_gathers(core, &id) || receipt.is_pending || depends_on_pending(core, &t))
         return CORE_SEAL_FIRST;
@@ -550,7 +580,7 @@ void quotas_settle(const struct core *core, const struct msg_request *request,
     struct quota_target t = quota_target_of(core, request);
     struct quota_record *record = quota_target_record(core, &t, request);
 
-    if (request->verb == VERB_FORGET)
+    if (request->verb == VERB_FORGET || request->verb == VERB_CARRY)
         return;
     if (record == NULL) {
         response->status = STATUS_UNKNOWN;

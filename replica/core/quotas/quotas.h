@@ -9,6 +9,7 @@
  * into its one sum for the key and period. */
 #ifndef REPLICA_CORE_QUOTAS_QUOTAS_H
 #define REPLICA_CORE_QUOTAS_QUOTAS_H
+#include "common/request/carry_msg.h"
 #include "replica/core/core.h"
 #include "replica/core/quotas/quota_index.h"
 
@@ -16,7 +17,7 @@
 static inline bool quotas_handle(const struct msg_request *request)
 {
     return request->verb == VERB_COUNT || request->verb == VERB_GET ||
-           request->verb == VERB_FORGET;
+           request->verb == VERB_FORGET || request->verb == VERB_CARRY;
 }
 
 /* ---- the quotas' part of struct component ---- */
