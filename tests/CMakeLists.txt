@@ -114,8 +114,8 @@ add_library(faulty MODULE faults/faulty.c)
 target_link_libraries(faulty PRIVATE ${CMAKE_DL_LIBS})
 set_target_properties(faulty PROPERTIES PREFIX "" LIBRARY_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR}/bin)
 
-# Preloaded libraries that change the number of CPUs and the wall clock.
-foreach(name fake_cpus fake_clock)
+# Preloaded libraries that change the number of CPUs and the wall clock, or kill tallyctl.
+foreach(name fake_cpus fake_clock kill_at_batch)
     add_library(${name} MODULE faults/${name}.c)
     target_link_libraries(${name} PRIVATE ${CMAKE_DL_LIBS})
     set_target_properties(${name} PROPERTIES PREFIX "" LIBRARY_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR}/bin)
@@ -155,7 +155,7 @@ endif()
 # Everything that the Python tests run.
 add_custom_target(server_test_programs)
 add_dependencies(server_test_programs tallyd tallyctl agicall tally-agi nng_client etcd_kv_client store_client
-    duplicate_number_log phone_keys resume faulty fake_cpus fake_clock ${bench_programs})
+    duplicate_number_log phone_keys resume faulty fake_cpus fake_clock kill_at_batch ${bench_programs})
 
 if(NOT TALLY_SANITIZE)
     tally_test(layers "layers;quick" 600 /usr/bin/python3 -B tests/layers.py ${CMAKE_BINARY_DIR})

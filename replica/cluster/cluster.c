@@ -596,6 +596,8 @@ uint64_t cluster_tick(struct cluster *c, uint64_t now_ms)
         report = read_warden_report(c, now_ms);
     report.final = core_number_status(node_core(c->node)) == STATUS_FINAL;
     report.address_missing = c->address_missing;
+    if (c->read_settings != NULL)
+        report.settings = c->read_settings();
     check_peer_connections(c, &report, now_ms);
     tick_drain(c, now_ms);
     due_ms = membership_tick(&c->membership, &report, now_ms);

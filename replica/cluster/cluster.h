@@ -29,6 +29,8 @@ struct cluster {
     struct non_members non_members;
     struct removed_nodes removed_nodes;
     struct cluster_settings configured; /* as written in tally.conf */
+    struct node_settings (*read_settings)(
+        void); /* optional; set it after cluster_open() */
     const struct warden_status_shm *warden_shm;
     struct warden_status warden_status;
     /* NULL until the log has been opened. Do not keep its core: installing a peer's

@@ -15,7 +15,8 @@
 static const char *const stage_files[CLUSTER_JOIN_MODES] = {
     [CLUSTER_JOIN_KEEP] = "entry.keep",
     [CLUSTER_JOIN_DROP] = "entry.drop",
-    [CLUSTER_JOIN_ADD] = "entry.add"};
+    [CLUSTER_JOIN_ADD] = "entry.add",
+    [CLUSTER_JOIN_MERGE] = "entry.merge"};
 
 enum { PATH_SIZE = CLUSTER_JOIN_MARKER_SIZE, ARCHIVES_MAX = 100 };
 
@@ -83,6 +84,25 @@ bool cluster_join_find_marker(char dir[CLUSTER_JOIN_ARCHIVE_SIZE],
     return false;
 }
 
+bool cluster_join_is_to_merge(const char *dir)
+{
+    char path[PATH_SIZE];
+
+    return access(join_path(dir, CLUSTER_JOIN_MARKER, path), F_OK) == 0 &&
+           access(join_path(dir, CLUSTER_JOIN_MERGE_MARKER, path), F_OK) == 0;
+}
+
+bool cluster_join_awaits_bills(void)
+{
+    char dir[CLUSTER_JOIN_ARCHIVE_SIZE], path[PATH_SIZE];
+
+    for (unsigned number = 0; cluster_join_next_archive(&number, dir);)
+        if (cluster_join_is_to_merge(dir) &&
+            access(join_path(dir, GAPS_RECORDED_MARKER, path), F_OK) != 0)
+            return true;
+    return false;
+}
+
 /* A mkdir() failure is ignored here: opening the log then fails and reports the cause. */
 void cluster_join_repair_log_dir(void)
 {
@@ -113,7 +133,7 @@ static enum err make_archive_dir(char dir[CLUSTER_JOIN_ARCHIVE_SIZE])
     return mkdir(dir, 0700) == 0 || errno == EEXIST ? ERR_OK : err_errno("create", dir);
 }
 
-static enum err archive_log(bool add_totals)
+static enum err archive_log(enum cluster_join_mode mode)
 {
     char dir[CLUSTER_JOIN_ARCHIVE_SIZE], path[PATH_SIZE];
     enum err err = make_archive_dir(dir);
@@ -124,7 +144,11 @@ static enum err archive_log(bool add_totals)
     /* The directory may be that of an earlier join, whose log was deleted. */
     if (err == ERR_OK)
         err = cluster_files_remove_tree(join_path(dir, GAPS_RECORDED_MARKER, path));
-    if (err == ERR_OK && add_totals)
+    join_path(dir, CLUSTER_JOIN_MERGE_MARKER, path);
+    if (err == ERR_OK)
+        err = mode == CLUSTER_JOIN_MERGE ? state_dir_put(path, "", 0)
+                                         : cluster_files_remove_tree(path);
+    if (err == ERR_OK && mode != CLUSTER_JOIN_DROP)
         err = state_dir_put(join_path(dir, CLUSTER_JOIN_MARKER, path), "", 0);
     if (err == ERR_OK && link(KEY_FILE, join_path(dir, KEY_FILE, path)) != 0 &&
         errno != EEXIST)
@@ -142,9 +166,9 @@ static enum err archive_log(bool add_totals)
 /* Replaces the log with an empty one, and removes the etcd directory and the marker of a
  * restored backup. Even a log without blocks must go, because its checkpoint may belong
  * to another cluster. */
-static enum err reset_log(bool has_blocks, bool add_totals)
+static enum err reset_log(bool has_blocks, enum cluster_join_mode mode)
 {
-    enum err err = has_blocks ? archive_log(add_totals) : delete_log();
+    enum err err = has_blocks ? archive_log(mode) : delete_log();
 
     if (err == ERR_OK && mkdir("log", 0700) != 0)
         err = err_errno("create", "log");
@@ -198,7 +222,7 @@ enum err cluster_join_finish(bool has_blocks)
         return ERR_MALFORMED;
     }
     if (mode != CLUSTER_JOIN_KEEP)
-        err = reset_log(has_blocks, mode == CLUSTER_JOIN_ADD);
+        err = reset_log(has_blocks, mode);
     /* Open invitations were meant for the previous cluster, and must not admit machines
      * to the new one. */
     if (err == ERR_OK && mode != CLUSTER_JOIN_KEEP)

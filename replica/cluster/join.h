@@ -10,15 +10,21 @@
 #include "replica/membership/roster.h"
 
 /* File with the new key that a cloned or removed node switches to when it joins. */
-#define CLUSTER_JOIN_NEXT_KEY "node.key.next"
+#define CLUSTER_JOIN_NEXT_KEY      "node.key.next"
 /* Marker file in an archive directory, present until the archived totals have been added
  * to the cluster's. Archive directories hold the node's log from before a join. They are
  * named "old", "old2" and so on, and `tallyctl -d` can read them. */
-#define CLUSTER_JOIN_MARKER   "to-add"
+#define CLUSTER_JOIN_MARKER        "to-add"
+/* Marker file beside it, if notes, quotas and bills are to come along too. A merged directory is
+ * renamed to CLUSTER_JOIN_MERGED_PREFIX and an id. */
+#define CLUSTER_JOIN_MERGE_MARKER  "to-merge"
+#define CLUSTER_JOIN_MERGED_PREFIX "merged-"
+/* The command that completes an unfinished merge. */
+#define CLUSTER_JOIN_MERGE_COMMAND "tallyctl cluster join --merge"
 /* Marker file, present from a join that keeps the log under a new key until a new epoch
  * has opened. etcd has not numbered the counts that only this node had, and FINAL numbers
  * must continue above them. */
-#define CLUSTER_JOIN_RENUMBER "renumber"
+#define CLUSTER_JOIN_RENUMBER      "renumber"
 enum {
     CLUSTER_JOIN_ARCHIVE_SIZE = 16,
     CLUSTER_JOIN_MARKER_SIZE = CLUSTER_JOIN_ARCHIVE_SIZE + 32
@@ -31,15 +37,20 @@ bool cluster_join_next_archive(unsigned *number, char dir[CLUSTER_JOIN_ARCHIVE_S
  * the path of the file that flags it as pending. */
 bool cluster_join_find_marker(char dir[CLUSTER_JOIN_ARCHIVE_SIZE],
                               char marker[CLUSTER_JOIN_MARKER_SIZE]);
+/* Returns true if the merge of this archive directory is unfinished. */
+bool cluster_join_is_to_merge(const char *dir);
+/* Returns true if an unfinished merge has yet to bring this node's earlier calls. */
+bool cluster_join_awaits_bills(void);
 
-/* What happens to the node's log when it joins. DROP and ADD both archive the log; ADD
- * also marks its totals for adding to the cluster's. */
+/* What happens to the node's log when it joins. All modes but KEEP archive the log. ADD
+ * also marks its totals for adding to the cluster's, and MERGE all its data. */
 enum cluster_join_mode {
     /* The log already belongs to this cluster. If the node takes a new key, it relays the
      * blocks signed by the old one, and replication delivers those that peers lack. */
     CLUSTER_JOIN_KEEP,
     CLUSTER_JOIN_DROP,
     CLUSTER_JOIN_ADD,
+    CLUSTER_JOIN_MERGE,
     CLUSTER_JOIN_MODES
 };
 

@@ -13,6 +13,7 @@ struct control_settings {
         max_counters; /* maximum number of counters; new names beyond it are refused */
     /* the node's country calling code, for phone_parse(); 0 if unknown */
     unsigned country;
+    bool takes_calls; /* false for a witness */
     /* Settings that have changed in tally.conf but need a restart of tallyd, such as
      * "state, archive"; "" if there are none. */
     char needs_restart[128];

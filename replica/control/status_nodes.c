@@ -30,6 +30,15 @@ static bool is_connected(const struct cluster *c, const struct public_key *key)
     return false;
 }
 
+static json_t *json_settings(const struct node_settings *settings)
+{
+    return json_pack("{s:o, s:[i, i], s:b}", "country",
+                     settings->country != 0 ? json_integer(settings->country)
+                                            : json_null(),
+                     "utc_offsets", settings->utc_offsets[0], settings->utc_offsets[1],
+                     "takes_calls", settings->takes_calls);
+}
+
 static json_t *json_node(const struct cluster *c, const struct roster_node *node,
                          uint64_t now_ms)
 {
@@ -37,11 +46,12 @@ static json_t *json_node(const struct cluster *c, const struct roster_node *node
     const struct roster_node *inviter = roster_find(roster, &node->inviter);
     const struct received_report *heard =
         membership_recent_report(&c->membership, &node->key, now_ms);
+    const bool has_settings = heard != NULL && heard->report.settings.known;
     char key[KEY_HEX_SIZE], fingerprint[KEY_FINGERPRINT_SIZE];
 
     key_format(&node->key, key, fingerprint);
     return json_pack(
-        "{s:o, s:s, s:s, s:b, s:b, s:o, s:b, s:s?, s:s?, s:b}", "name",
+        "{s:o, s:s, s:s, s:b, s:b, s:o, s:b, s:s?, s:s?, s:b, s:s?, s:o?}", "name",
         json_name(roster, node), "address", node->address, "key", key, "self",
         roster_same_key(&node->key, &c->key.public), "connected",
         is_connected(c, &node->key), "invited_by",
@@ -51,7 +61,9 @@ static json_t *json_node(const struct cluster *c, const struct roster_node *node
         heard != NULL
             ? status_name(heard->report.final ? STATUS_FINAL : STATUS_PROVISIONAL)
             : NULL,
-        "address_missing", heard != NULL && heard->report.address_missing);
+        "address_missing", heard != NULL && heard->report.address_missing, "version",
+        has_settings ? heard->report.settings.version : NULL, "settings",
+        has_settings ? json_settings(&heard->report.settings) : NULL);
 }
 
 static void add_closed_ports(const struct cluster *c, const struct roster_node *from,
@@ -101,11 +113,13 @@ json_t *control_status_nodes(const struct cluster *c, uint64_t now_ms)
 {
     const struct roster *roster;
     json_t *list, *closed;
+    bool to_add;
     char folder[CLUSTER_JOIN_ARCHIVE_SIZE], mark[CLUSTER_JOIN_MARKER_SIZE];
 
     if (c == NULL || !cluster_has_roster(c))
         return json_null();
     roster = &c->membership.roster;
+    to_add = cluster_join_find_marker(folder, mark);
     list = json_array();
     closed = json_array();
     for (const struct roster_node *to = roster->node; to < roster->node + roster->count;
@@ -117,14 +131,15 @@ json_t *control_status_nodes(const struct cluster *c, uint64_t now_ms)
             if (!roster->node[i].removed)
                 add_closed_ports(c, &roster->node[i], to, now_ms, closed);
     }
-    return json_pack(
-        "{s:o, s:o, s:b, s:b, s:s, s:o, s:b, s:b, s:b, s:b, s:o}", "list", list, "closed",
-        closed, "removed", membership_is_removed(&c->membership), "runs_etcd",
-        cluster_runs_etcd(c), "says", c->warden_status.reason, "unlisted",
-        json_unlisted(c), "to_add", cluster_join_find_marker(folder, mark), "to_renumber",
-        c->must_renumber, "unverified", cluster_distrusts_etcd(c), "unadmitted",
-        is_unadmitted(roster, &c->key.public), "landlock",
-        c->warden_status.report.state == ETCD_WORKS
-            ? json_boolean(c->warden_status.landlock)
-            : json_null());
+    return json_pack("{s:o, s:o, s:b, s:b, s:s, s:o, s:b, s:b, s:b, s:b, s:b, s:o}",
+                     "list", list, "closed", closed, "removed",
+                     membership_is_removed(&c->membership), "runs_etcd",
+                     cluster_runs_etcd(c), "says", c->warden_status.reason, "unlisted",
+                     json_unlisted(c), "to_add", to_add, "to_merge",
+                     to_add && cluster_join_is_to_merge(folder), "to_renumber",
+                     c->must_renumber, "unverified", cluster_distrusts_etcd(c),
+                     "unadmitted", is_unadmitted(roster, &c->key.public), "landlock",
+                     c->warden_status.report.state == ETCD_WORKS
+                         ? json_boolean(c->warden_status.landlock)
+                         : json_null());
 }

@@ -1,6 +1,7 @@
 #include "replica/dir/gap_list.h"
 
 #include <inttypes.h>
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -17,6 +18,17 @@ static const char *const cause_names[GAP_CAUSES] = {[GAP_DOWN] = "down",
 struct gap gap_of_all(enum gap_cause cause, uint64_t since_ms, uint64_t until_ms)
 {
     return (struct gap){cause, since_ms, until_ms, GAP_ANY, GAP_ANY};
+}
+
+struct gap gap_of_name(enum gap_cause cause, const char *kind, struct msg_text name,
+                       uint64_t ms)
+{
+    struct gap gap = gap_of_all(cause, ms, ms + 1);
+
+    snprintf(gap.kind, sizeof gap.kind, "%s", kind);
+    if (name_valid(name.bytes, name.len))
+        snprintf(gap.name, sizeof gap.name, "%.*s", name.len, name.bytes);
+    return gap;
 }
 
 size_t gap_list_find(const struct gap_list *list, enum gap_cause cause)
@@ -69,6 +81,31 @@ enum err gap_list_add(struct gap_list *list, const struct gap *gap)
     if (!ARRAY_RESERVE(list->gap, list->count, list->capacity))
         return ERR_MEMORY;
     list->gap[list->count++] = *gap;
+    return ERR_OK;
+}
+
+static struct gap *find_name(const struct gap_list *list, const struct gap *like)
+{
+    for (size_t i = 0; i < list->count; i++)
+        if (strcmp(list->gap[i].name, like->name) == 0 &&
+            strcmp(list->gap[i].kind, like->kind) == 0)
+            return &list->gap[i];
+    return NULL;
+}
+
+enum err gap_list_extend(struct gap_list *list, struct gap gap)
+{
+    enum { NAMES_MAX = 100 };
+    struct gap *found = find_name(list, &gap);
+
+    if (found == NULL && list->count >= NAMES_MAX) {
+        snprintf(gap.name, sizeof gap.name, GAP_ANY);
+        found = find_name(list, &gap);
+    }
+    if (found == NULL)
+        return gap_list_add(list, &gap);
+    found->since_ms = min_u64(found->since_ms, gap.since_ms);
+    found->until_ms = max_u64(found->until_ms, gap.until_ms);
     return ERR_OK;
 }
 

@@ -47,12 +47,19 @@ static inline bool gap_is_empty(const struct gap *gap)
 
 /* Returns a gap that affects all kinds and names. */
 struct gap gap_of_all(enum gap_cause cause, uint64_t since_ms, uint64_t until_ms);
+/* Returns the gap of one event. An invalid name becomes GAP_ANY. */
+struct gap gap_of_name(enum gap_cause cause, const char *kind, struct msg_text name,
+                       uint64_t ms);
 
 /* Adds a gap, unless it is empty or the list has it already. A full list forgets its oldest
  * downtime. If it has none, it widens its oldest gap to include the second, so that lost
  * usage is never forgotten.
  * Errors: ERR_MEMORY */
 enum err gap_list_add(struct gap_list *list, const struct gap *gap);
+/* Widens the list's gap of the same kind and name to include `gap`, or adds it. Beyond a hundred
+ * names, those of one kind share a gap.
+ * Errors: ERR_MEMORY */
+enum err gap_list_extend(struct gap_list *list, struct gap gap);
 void gap_list_remove(struct gap_list *list, size_t index);
 /* Returns the index of the first gap with this cause, or list->count if there is none. */
 size_t gap_list_find(const struct gap_list *list, enum gap_cause cause);

@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "common/base/advice.h"
+#include "replica/cluster/join.h"
 #include "replica/health/firewall_hints.h"
 #include "replica/membership/roster.h"
 #include "replica/output/json_get.h"
@@ -376,7 +377,12 @@ void verdict_nodes_check(const json_t *status, verdict_report_fn *report, void *
     for_each_node(&c, check_firewall);
     if (runs_etcd)
         check_etcd(&c);
-    if (json_get_true(nodes, "to_add"))
+    if (json_get_true(nodes, "to_merge"))
+        report(
+            arg, VERDICT_ATTENTION,
+            "this node's merge is unfinished: its earlier lists, locks and credit may not be in force",
+            "unless it is still running, complete it with:\n" CLUSTER_JOIN_MERGE_COMMAND);
+    else if (json_get_true(nodes, "to_add"))
         report(arg, VERDICT_ATTENTION,
                "this node's counts from before it joined have not been added yet",
                "rerun its tallyctl cluster join --add command, with a new join token "

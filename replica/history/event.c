@@ -89,7 +89,7 @@ json_t *event_json(const struct event *event)
     id_format(&event->id, id);
     return json_pack(
         "{s:I, s:o*, s:s, s:s, s:o, s:o*, s:o*, s:o*, s:o*, s:o*, s:o*, s:s}", "time_ms",
-        (json_int_t)event->block->stamp_ms, "node",
+        (json_int_t)event_time_ms(event), "node",
         stream != NULL ? json_of_bytes(stream->name, stream->name_len) : NULL, "kind",
         event_kind_names[event->kind], "op", change_names[event->change], "name",
         json_of_bytes(event->name.bytes, event->name.len), "of",

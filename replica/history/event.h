@@ -57,6 +57,7 @@ struct event {
     /* The time to which `amount` belongs. For a withdrawal, that is the time of the count,
      * or 0 if the log lacks the count. */
     uint64_t counted_ms;
+    bool is_carried; /* It comes from a merged log, where it happened at counted_ms. */
     struct position acquired; /* the block that acquired a slot */
 
     /* Of a counter: */
@@ -73,6 +74,12 @@ struct event {
     uint64_t index;        /* among the block's selected events */
     bool is_last;          /* no later event of the block is selected */
 };
+
+/* Returns when the event happened. */
+static inline uint64_t event_time_ms(const struct event *event)
+{
+    return event->is_carried ? event->counted_ms : event->block->stamp_ms;
+}
 
 /* Receives an event. Returns false to stop reading. */
 typedef bool event_fn(void *arg, const struct event *event);

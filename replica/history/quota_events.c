@@ -14,6 +14,7 @@
 #include "common/request/correction.h"
 #include "replica/core/core.h"
 #include "replica/core/quotas/quota_record.h"
+#include "replica/history/carried_event.h"
 
 /* uthash lets a bucket grow to ten entries before it expands a table, and following them costs
  * more than all other decoding. */
@@ -196,6 +197,9 @@ static void decode_put(struct decoder *d, struct logged_quota *quota, const stru
         quota->reset_rank = max_u64(quota->reset_rank, (uint64_t)op->before);
         event->change = EVENT_RESET;
         decoder_deliver(d, event);
+    } else if (value.type == QUOTA_PAST) {
+        if (carried_event_read(op, event))
+            decoder_emit(d, event);
     } else if (!quota_is_marker(value.type) && value.since_s != 0) {
         event->text = reason;
         emit_count(d, op, &value, event);

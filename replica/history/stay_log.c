@@ -50,7 +50,7 @@ static bool add_note_event(struct stay_log *log, const struct event *event)
     if (note.state == STAY_NONE) {
         if (log->notes == 0 || log->note[log->notes - 1].state == STAY_NONE)
             return true;
-        note.at_ms = event->block->stamp_ms;
+        note.at_ms = event_time_ms(event);
         note.from_ms = stay_note_open_ms(&log->note[log->notes - 1]);
     }
     return stay_log_add_note(log, &note);

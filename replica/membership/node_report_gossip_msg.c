@@ -48,11 +48,40 @@ struct unreachable_ports node_report_unreachable(const struct node_report *repor
                                          : (struct unreachable_ports){.timed_out = 0};
 }
 
+static void write_settings(struct writer *w, const struct node_settings *settings)
+{
+    const size_t len = strlen(settings->version);
+
+    write_u8(w, settings->takes_calls);
+    write_u16(w, settings->country);
+    write_u16(w, (uint16_t)settings->utc_offsets[0]);
+    write_u16(w, (uint16_t)settings->utc_offsets[1]);
+    write_u8(w, (uint8_t)len);
+    write_bytes(w, settings->version, len);
+}
+
+/* A later release's longer version is cut. */
+static void read_settings(struct reader *r, struct node_settings *settings)
+{
+    settings->known = true;
+    settings->takes_calls = read_bool(r);
+    settings->country = read_u16(r);
+    settings->utc_offsets[0] = (int16_t)read_u16(r);
+    settings->utc_offsets[1] = (int16_t)read_u16(r);
+    for (size_t i = 0, len = read_u8(r); i < len; i++) {
+        const uint8_t byte = read_u8(r);
+
+        if (i < NODE_VERSION_MAX)
+            settings->version[i] = (char)(byte > ' ' && byte <= '~' ? byte : '?');
+    }
+}
+
 void node_report_write(const struct node_report *report, const struct roster *roster,
                        struct writer *w)
 {
-    const uint8_t flags = (uint8_t)(report->address_missing | report->leads << 1 |
-                                    report->small_database << 2);
+    const uint8_t flags =
+        (uint8_t)(report->address_missing | report->leads << 1 |
+                  report->small_database << 2 | report->settings.known << 3);
     uint8_t bytes[NODE_REPORT_MAX];
     struct writer body = writer_of(bytes, sizeof bytes);
 
@@ -70,6 +99,8 @@ void node_report_write(const struct node_report *report, const struct roster *ro
     }
     if (flags != 0)
         write_u8(&body, flags);
+    if (report->settings.known)
+        write_settings(&body, &report->settings);
     write_u16(w, (uint16_t)body.len);
     write_bytes(w, bytes, body.len);
     if (roster != NULL)
@@ -106,5 +137,7 @@ enum err node_report_read(const uint8_t *bytes, size_t len, struct node_report *
     report->address_missing = (flags & 1) != 0;
     report->leads = (flags & 2) != 0;
     report->small_database = (flags & 4) != 0;
+    if ((flags & 8) != 0)
+        read_settings(&r, &report->settings);
     return r.bad ? ERR_MALFORMED : roster_read(all.at, all.left, roster, NULL);
 }

@@ -5,7 +5,8 @@
  *   report      u8 state, u8 final, u64 era, u16 version, u16 min_version, u8 voters, u8
  *               count; then `count` times: key_prefix [8], u8 timed_out, u8 refused;
  *               then u8 flags, only if any is set: 1 address_missing, 2 leads,
- *               4 small_database */
+ *               4 small_database, 8 settings follow
+ *   settings    u8 takes_calls, u16 country, two i16 utc_offsets, u8 length, Tally's version */
 #ifndef REPLICA_MEMBERSHIP_NODE_REPORT_GOSSIP_MSG_H
 #define REPLICA_MEMBERSHIP_NODE_REPORT_GOSSIP_MSG_H
 #include "replica/membership/roster.h"
@@ -32,8 +33,10 @@ enum etcd_state { MEMBER_STATES(MEMBER_STATE) ETCD_STATES };
 
 enum {
     NODE_REPORT_PREFIX_BYTES = 8,
+    NODE_VERSION_MAX = 15,
     /* Maximum encoded size of a report, in bytes. */
-    NODE_REPORT_MAX = 2 + 17 + ROSTER_LIVE_MAX * (NODE_REPORT_PREFIX_BYTES + 2),
+    NODE_REPORT_MAX =
+        2 + 17 + 8 + NODE_VERSION_MAX + ROSTER_LIVE_MAX * (NODE_REPORT_PREFIX_BYTES + 2),
     NODES_MESSAGE_MAX = NODE_REPORT_MAX + ROSTER_TEXT_MAX,
 };
 
@@ -43,6 +46,16 @@ struct unreachable_ports {
     uint8_t key_prefix[NODE_REPORT_PREFIX_BYTES]; /* first bytes of that node's key */
     uint8_t timed_out;                            /* ports that did not respond */
     uint8_t refused; /* ports that refused: no listener, or a firewall reject */
+};
+
+/* What operators compare between nodes. */
+struct node_settings {
+    bool known; /* Versions up to 0.7.0 report none. */
+    bool takes_calls;
+    uint16_t country; /* 0 if it is not set */
+    /* In minutes, in January and July. Today's offset would not tell London from UTC in winter. */
+    int16_t utc_offsets[2];
+    char version[NODE_VERSION_MAX + 1]; /* of Tally; printable ASCII */
 };
 
 struct node_report {
@@ -64,6 +77,7 @@ struct node_report {
     /* The node's member has no database, or one that loads within seconds, and it has not
      * been slow lately. */
     bool small_database;
+    struct node_settings settings;
     uint8_t unreachable_count;
     struct unreachable_ports unreachable[ROSTER_LIVE_MAX];
 };

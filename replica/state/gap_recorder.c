@@ -7,6 +7,7 @@
 
 #include "common/base/log.h"
 #include "common/base/minmax.h"
+#include "replica/cluster/join.h"
 #include "replica/core/peer_rules.h"
 #include "replica/dir/gap_files.h"
 #include "replica/dir/state_dir.h"
@@ -128,7 +129,8 @@ static enum err record_join(const char *dir, const struct core *core, uint64_t w
     enum err err;
 
     snprintf(marker, sizeof marker, "%s/" GAPS_RECORDED_MARKER, dir);
-    if (access(marker, F_OK) == 0)
+    /* A merge reports what it leaves behind, with the request "add-gaps". */
+    if (access(marker, F_OK) == 0 || cluster_join_is_to_merge(dir))
         return ERR_OK;
     err = load(&gaps);
     if (err == ERR_OK)

@@ -146,6 +146,8 @@ static bool warn_of_shortfall(struct history_context *c,
 {
     static const char *const types[] = {[SHORTFALL_DOWN] = "node_down",
                                         [SHORTFALL_JOIN] = "lost_in_join",
+                                        [SHORTFALL_MERGING] = "unmerged",
+                                        [SHORTFALL_UNMERGED] = "unmerged",
                                         [SHORTFALL_RESTORE] = "lost_in_restore",
                                         [SHORTFALL_PEER_DISCONNECTED] =
                                             "peer_disconnected",

@@ -380,8 +380,10 @@ static enum err prepare(struct master *m)
         log_error("cannot start: out of memory");
         return ERR_MEMORY;
     }
-    control_settings_publish(&(struct control_settings){.max_counters = conf->counters,
-                                                        .country = conf->country});
+    control_settings_publish(
+        &(struct control_settings){.max_counters = conf->counters,
+                                   .country = conf->country,
+                                   .takes_calls = conf->workers > 0});
     err = open_signals(m);
     if (err == ERR_OK)
         err = open_listeners(m);

@@ -249,7 +249,8 @@ void reload_tell_state(struct master *m)
 static void tell_status(const struct master *m, const char *waiting)
 {
     struct control_settings settings = {.max_counters = m->conf->counters,
-                                        .country = m->conf->country};
+                                        .country = m->conf->country,
+                                        .takes_calls = m->conf->workers > 0};
 
     snprintf(settings.needs_restart, sizeof settings.needs_restart, "%s", waiting);
     control_settings_publish(&settings);

@@ -192,6 +192,10 @@ static void fuzz_report(const uint8_t *data, size_t size)
            a.voters == b.voters && a.unreachable_count == b.unreachable_count &&
            memcmp(a.unreachable, b.unreachable,
                   a.unreachable_count * sizeof *a.unreachable) == 0);
+    expect(a.settings.known == b.settings.known &&
+           a.settings.country == b.settings.country &&
+           a.settings.utc_offsets[1] == b.settings.utc_offsets[1] &&
+           strcmp(a.settings.version, b.settings.version) == 0);
     expect_same_roster(&roster, &roster_again);
 }
 

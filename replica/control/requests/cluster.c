@@ -453,7 +453,8 @@ static json_t *do_enter(const struct control_view *view, const json_t *json)
 {
     static const char *const modes[CLUSTER_JOIN_MODES] = {[CLUSTER_JOIN_KEEP] = "keep",
                                                           [CLUSTER_JOIN_DROP] = "drop",
-                                                          [CLUSTER_JOIN_ADD] = "add"};
+                                                          [CLUSTER_JOIN_ADD] = "add",
+                                                          [CLUSTER_JOIN_MERGE] = "merge"};
     const char *nodes = string_member(json, "nodes");
     struct cluster *c = view->about.cluster;
     enum cluster_join_mode mode = CLUSTER_JOIN_KEEP;
@@ -473,7 +474,7 @@ static json_t *do_enter(const struct control_view *view, const json_t *json)
         !roster_is_live(&roster, &self) || !cluster_keys_valid(&roster))
         return control_error(
             "expected a member list, this node's key in it, and what to do with its "
-            "log: keep, drop or add");
+            "log: keep, drop, add or merge");
     /* The node has already joined. The request may be a retry, so just merge the
      * roster. */
     if (roster_same_key(&self, &c->key.public) &&

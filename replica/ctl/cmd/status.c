@@ -14,6 +14,7 @@
 #include "replica/ctl/lib/ctl.h"
 #include "replica/ctl/lib/disk_space.h"
 #include "replica/ctl/lib/processes.h"
+#include "replica/health/differing_settings.h"
 #include "replica/health/verdict.h"
 
 /* ---- statistics reported by the node ---- */
@@ -292,6 +293,18 @@ static void print_dropped(const json_t *status)
             dropped);
 }
 
+static void print_difference(void *arg, const struct setting_difference *difference)
+{
+    (void)arg;
+    if (!difference->is_omission) {
+        printf("differences  %s\n", difference->what);
+        return;
+    }
+    printf("%swarning%s      %s\n             ", ctl_color(CTL_WARN),
+           ctl_color(CTL_PLAIN), difference->what);
+    ctl_print_wrapped(difference->advice, 13, 13);
+}
+
 static void print_settings(const json_t *status)
 {
     const char *waiting =
@@ -299,6 +312,7 @@ static void print_settings(const json_t *status)
 
     if (waiting != NULL)
         printf("settings     changed in tally.conf, pending a restart: %s\n", waiting);
+    differing_settings_find(status, print_difference, NULL);
 }
 
 static void print_locks(const json_t *status)

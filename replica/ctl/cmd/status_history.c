@@ -1,6 +1,8 @@
 #include "replica/ctl/cmd/status_history.h"
 
+#include <glob.h>
 #include <stdio.h>
+#include <string.h>
 #include <unistd.h>
 
 #include "common/base/clock.h"
@@ -23,6 +25,17 @@ static json_t *history_from_files(void)
                      start_ms != 0 ? json_integer((json_int_t)start_ms) : json_null());
 }
 
+static void add_merged_logs(json_t *dirs)
+{
+    glob_t found;
+
+    if (glob(CLUSTER_JOIN_MERGED_PREFIX "*/log", 0, NULL, &found) != 0)
+        return;
+    for (char **path = found.gl_pathv; *path != NULL; path++)
+        json_array_append_new(dirs, json_stringn(*path, strcspn(*path, "/")));
+    globfree(&found);
+}
+
 void status_history_add(json_t *status)
 {
     char dir[CLUSTER_JOIN_ARCHIVE_SIZE];
@@ -30,6 +43,7 @@ void status_history_add(json_t *status)
 
     for (unsigned number = 0; cluster_join_next_archive(&number, dir);)
         json_array_append_new(dirs, json_string(dir));
+    add_merged_logs(dirs);
     json_object_set_new(status, "old_logs", dirs);
     if (!json_get_true(status, "running"))
         json_object_set_new(status, "history", history_from_files());

@@ -83,6 +83,7 @@ struct ctl_option_row {
     X(ADDRESS, "address", 0, "HOST", NULL)                      \
     X(LAN, "lan", 0, NULL, NULL)                                \
     X(ADD, "add", 0, NULL, NULL)                                \
+    X(MERGE, "merge", 0, NULL, NULL)                            \
     X(DROP, "drop", 0, NULL, NULL)                              \
     X(FORCE, "force", 0, NULL, NULL)                            \
     X(NO_INSTALL, "no-install", 0, NULL, NULL)                  \

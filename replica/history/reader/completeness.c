@@ -7,6 +7,7 @@
 
 #include "common/base/array.h"
 #include "common/base/minmax.h"
+#include "replica/cluster/join.h"
 #include "replica/dir/gap_files.h"
 #include "replica/history/event.h"
 #include "replica/output/json_get.h"
@@ -34,7 +35,8 @@ static struct shortfall *add(struct check *c, enum shortfall_cause cause,
         return NULL;
     }
     added = &result->shortfall[result->count++];
-    *added = (struct shortfall){cause, since_ms, until_ms, "", OUTAGE_NONE};
+    *added =
+        (struct shortfall){.cause = cause, .since_ms = since_ms, .until_ms = until_ms};
     snprintf(added->peer, sizeof added->peer, "%s", peer);
     return added;
 }
@@ -46,6 +48,10 @@ static bool is_selected(const struct completeness_query *query, const struct gap
     const struct msg_text name = {gap->name, (uint8_t)strlen(gap->name)};
     const unsigned kind = event_kind_bit(gap->kind);
 
+    /* The unknown counters of a former log do not make a quota's report incomplete. */
+    if (gap->cause == GAP_JOIN && strcmp(gap->name, GAP_ANY) == 0 && kind != 0 &&
+        query->found_kinds != 0 && (query->found_kinds & kind) == 0)
+        return false;
     return (kind == 0 || query->kinds == 0 || (query->kinds & kind) != 0) &&
            (strcmp(gap->name, GAP_ANY) == 0 ||
             note_filter_matches_name(&query->names, name));
@@ -92,6 +98,50 @@ static void add_recorded(struct check *c)
         if (is_selected(c->query, &gaps.gap[i]))
             add_gap(c, &gaps.gap[i]);
     gap_list_clear(&gaps);
+}
+
+/* ---- calls that a join has not brought ---- */
+
+/* The node that has joined knows more about its own gap. */
+static bool is_reported(const struct completeness *result, const struct unmerged_gap *gap)
+{
+    const enum shortfall_cause own =
+        gap->cause == UNMERGED_MERGING ? SHORTFALL_MERGING : SHORTFALL_JOIN;
+
+    for (size_t i = 0; i < result->count; i++) {
+        const struct shortfall *s = &result->shortfall[i];
+
+        if (s->cause == own && s->since_ms <= gap->since_ms &&
+            s->until_ms >= gap->until_ms)
+            return true;
+    }
+    return false;
+}
+
+static void add_unmerged(struct check *c, const struct unmerged_note *note)
+{
+    const struct unmerged_gap *gap = &note->gap;
+    const struct gap names =
+        gap_of_name(GAP_JOIN, event_kind_names[EVENT_QUOTA], phone_text(gap->quota), 0);
+    struct shortfall *added;
+
+    if (gap->cause == UNMERGED_NONE || !is_selected(c->query, &names) ||
+        (gap->cause == UNMERGED_LEFT && c->query->names.keys.count > 0) ||
+        is_reported(c->result, gap))
+        return;
+    added = add(c, SHORTFALL_UNMERGED, gap->since_ms, gap->until_ms, gap->node);
+    if (added != NULL)
+        added->note = *note;
+}
+
+static void add_joins(struct check *c)
+{
+    const struct unmerged_notes *notes = &c->query->log->unmerged;
+
+    if (cluster_join_awaits_bills())
+        add(c, SHORTFALL_MERGING, 0, c->query->node->now_ms + 1, "");
+    for (size_t i = 0; i < notes->count; i++)
+        add_unmerged(c, &notes->note[i]);
 }
 
 /* ---- peers ---- */
@@ -174,8 +224,11 @@ enum err completeness_check(const struct completeness_query *query,
     struct check c = {query, result, ERR_OK};
 
     result->log = *query->log;
+    result->log.unmerged =
+        (struct unmerged_notes){0}; /* The result outlives the reader. */
     add_present_outage(&c);
     add_recorded(&c);
+    add_joins(&c);
     if (query->node->peers != NULL)
         add_running(&c);
     else
@@ -256,6 +309,23 @@ static void describe_downtime(const struct shortfall *down,
              what[down->reason], since, until);
 }
 
+static void describe_unmerged(const struct unmerged_note *note, const char *peer,
+                              const char *interval, char message[SHORTFALL_MESSAGE_SIZE])
+{
+    static const char *const why[UNMERGED_CAUSES] = {
+        [UNMERGED_MERGING] =
+            "its merge is unfinished. To complete it, run there: " CLUSTER_JOIN_MERGE_COMMAND
+            ". If that machine is lost",
+        [UNMERGED_LOST] = "its log lacked those calls when it was merged. To accept that",
+        [UNMERGED_LEFT] =
+            "those calls stayed in its old/ when it joined. Once you have billed them"};
+
+    snprintf(message, SHORTFALL_MESSAGE_SIZE,
+             "the usage of %s %s is missing: %s, run: tallyctl forget " UNMERGED_NOTE
+             " --of %s",
+             peer, interval, why[note->gap.cause], note->key);
+}
+
 void shortfall_describe(const struct shortfall *shortfall, bool name_peer,
                         char message[SHORTFALL_MESSAGE_SIZE])
 {
@@ -279,8 +349,16 @@ void shortfall_describe(const struct shortfall *shortfall, bool name_peer,
     case SHORTFALL_JOIN:
         snprintf(message, size,
                  "this node's own usage %s is missing: joining the cluster moved its log "
-                 "to old/ in the state directory",
+                 "to old/ in the state directory, or to merged-*/ after a merge",
                  interval);
+        break;
+    case SHORTFALL_MERGING:
+        snprintf(message, size,
+                 "this node's usage from before it joined is missing: its merge is "
+                 "unfinished. To complete it, run: " CLUSTER_JOIN_MERGE_COMMAND);
+        break;
+    case SHORTFALL_UNMERGED:
+        describe_unmerged(&shortfall->note, peer, interval, message);
         break;
     case SHORTFALL_RESTORE:
         snprintf(message, size,

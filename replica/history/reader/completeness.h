@@ -25,6 +25,7 @@ struct completeness_query {
     uint64_t since_ms, until_ms; /* until_ms is UINT64_MAX if the range has no end */
     unsigned kinds;              /* a bit for each event_kind; 0 selects all */
     struct note_filter names;
+    unsigned found_kinds; /* the kinds that the one selected name has; 0 if unknown */
     const struct history_node *node;
     const struct history_extent *log; /* what the reader has found */
     /* Of a stopped node: the end of its log if it has peers; otherwise, or if unknown, 0. */
@@ -34,6 +35,8 @@ struct completeness_query {
 enum shortfall_cause {
     SHORTFALL_DOWN, /* the only cause for which usage is not known to be missing */
     SHORTFALL_JOIN,
+    SHORTFALL_MERGING,  /* this node's own merge is unfinished */
+    SHORTFALL_UNMERGED, /* see unmerged.h */
     SHORTFALL_RESTORE,
     SHORTFALL_PEER_DISCONNECTED,
     SHORTFALL_PEER_AHEAD,
@@ -48,6 +51,7 @@ struct shortfall {
     uint64_t since_ms, until_ms; /* 0 and UINT64_MAX if it has no known start or end */
     char peer[NODE_NAME_MAX + 1];
     enum outage_reason reason; /* of SHORTFALL_DOWN */
+    struct unmerged_note note; /* of SHORTFALL_UNMERGED */
 };
 
 /* Zero-initialize it. */
@@ -69,7 +73,7 @@ bool completeness_lacks_usage(const struct completeness *result);
 bool completeness_next_covered(const struct completeness *result, uint64_t end_ms,
                                uint64_t *since_ms, uint64_t *until_ms);
 
-enum { SHORTFALL_MESSAGE_SIZE = 320 };
+enum { SHORTFALL_MESSAGE_SIZE = 448 };
 /* Explains a shortfall in one sentence. Some clients may not see the names of peers. */
 void shortfall_describe(const struct shortfall *shortfall, bool name_peer,
                         char message[SHORTFALL_MESSAGE_SIZE]);

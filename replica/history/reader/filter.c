@@ -13,7 +13,7 @@ static bool contains(struct msg_text text, const char *part)
 
 bool history_filter_matches(const struct history_filter *f, const struct event *event)
 {
-    const uint64_t ms = event->block->stamp_ms;
+    const uint64_t ms = event_time_ms(event);
     char node[NODE_NAME_MAX + 1];
 
     return (!f->has_since || ms >= f->since_ms) && (!f->has_until || ms < f->until_ms) &&

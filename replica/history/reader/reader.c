@@ -72,6 +72,7 @@ void history_close(struct history *h)
     reader_close_files(h);
     coverage_clear(&h->coverage);
     streams_clear(&h->table.streams);
+    free(h->extent.unmerged.note);
     free(h);
 }
 

@@ -8,6 +8,7 @@
 #include "replica/history/final_number_lookup.h"
 #include "replica/history/reader/filter.h"
 #include "replica/history/reader/host.h"
+#include "replica/history/unmerged.h"
 
 struct history;
 
@@ -107,8 +108,9 @@ struct history_extent {
     uint64_t log_start_ms; /* when the oldest segment that was looked at was begun */
     bool skipped;          /* reading did not begin with the oldest available segment */
     uint64_t start_ms;     /* when the segment with which it began was begun, if known */
-    bool has_older;        /* max_segments has excluded segments of the span */
-    bool has_newer;        /* until_ms has excluded segments */
+    struct unmerged_notes unmerged; /* valid until history_close() */
+    bool has_older;                 /* max_segments has excluded segments of the span */
+    bool has_newer;                 /* until_ms has excluded segments */
     bool
         finals_pending; /* the last read held back counts that lack their FINAL numbers */
 };

@@ -2,6 +2,7 @@
 #include "replica/history/reader/reader_internal.h"
 
 #include "common/base/minmax.h"
+#include "replica/history/carried_event.h"
 #include "replica/log/read_with_archive.h"
 
 void reader_close_files(struct history *h)
@@ -65,10 +66,26 @@ uint64_t reader_written_ms(const struct history_seek_segment *segment)
     return segment->bound_ms != UINT64_MAX ? segment->bound_ms : segment->newest_ms;
 }
 
+/* Joins write about the time before their blocks. Returns false if out of memory. */
+static bool note_joins(struct history_extent *extent, const struct op *ops, size_t count)
+{
+    struct event carried;
+
+    for (const struct op *op = ops; op < ops + count; op++) {
+        if (op->component == COMPONENT_LIMITS && carried_event_read(op, &carried))
+            extent->first_ms = min_u64(extent->first_ms, carried.counted_ms);
+        if (op->component == COMPONENT_NOTES && !unmerged_apply(&extent->unmerged, op))
+            return false;
+    }
+    return true;
+}
+
 enum err reader_decode(struct history *h, const struct wal_frame *frame,
                        struct block *block, struct op ops[BLOCK_OPS_MAX], size_t *count)
 {
     const enum err err = block_decode_ops(frame->bytes, frame->len, block, ops, count);
 
+    if (err == ERR_OK && !note_joins(&h->extent, ops, *count))
+        return ERR_MEMORY;
     return err == ERR_OK && !stream_table_add(&h->table, block) ? ERR_MEMORY : err;
 }

@@ -6,9 +6,11 @@
 
 #include <assert.h>
 #include <stdio.h>
+#include <unistd.h>
 
 #include "common/base/clock.h"
 #include "common/base/minmax.h"
+#include "common/conf/conf.h"
 #include "replica/history/reader/archived_segments.h"
 #include "replica/output/out.h"
 
@@ -126,7 +128,8 @@ static void choose_end(struct history *h, const struct history_seek_index *index
 {
     const size_t end = history_seek_until(index, h->span.until_ms, clock_wall_ms());
 
-    if (end > start && end < index->count) {
+    /* In a cluster, any later segment can have the calls of a merged log. */
+    if (end > start && end < index->count && access(CONF_NODES_FILE, F_OK) != 0) {
         h->until_lsn = index->segments[end].mark.lsn;
         h->extent.has_newer = true;
     }

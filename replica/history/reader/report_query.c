@@ -1,6 +1,7 @@
 #include "replica/history/reader/report_query.h"
 
 #include <assert.h>
+#include <string.h>
 
 #include "common/base/minmax.h"
 
@@ -152,6 +153,18 @@ static enum err read_rows(struct report_query *q, struct history_range range,
     return err;
 }
 
+static unsigned found_kinds(const struct report_query *q)
+{
+    const char *name = q->events.names.name;
+    unsigned kinds = 0;
+
+    if (name == NULL || !name_valid(name, strlen(name)))
+        return 0;
+    for (const struct report_row *row = q->report.rows; row != NULL; row = row->hh.next)
+        kinds |= 1U << row->key.kind;
+    return kinds;
+}
+
 static enum err check_completeness(const struct report_query *q,
                                    const struct history_node *node,
                                    struct report_result *result)
@@ -163,6 +176,7 @@ static enum err check_completeness(const struct report_query *q,
         .until_ms = filter->has_until ? filter->until_ms : UINT64_MAX,
         .kinds = selected_kinds(q->options),
         .names = q->events.names,
+        .found_kinds = found_kinds(q),
         .node = node,
         .log = log,
         .cluster_log_end_ms = result->has_peers ? log->last_ms : 0};

@@ -405,7 +405,9 @@ class Json(Cluster):
         self.nodes += [first.start(), second.start()]
         said = first.ctl("--json", "cluster", "invite", "--no-install").stdout
         self.take("cluster invite", said)
-        self.ask("cluster join", second, "cluster", "join", "--no-install", json.loads(said)["invitations"][0])
+        second.ctl("remember", "night=on")
+        self.ask("cluster join", second, "cluster", "join", "--no-install", "--merge",
+                 json.loads(said)["invitations"][0])
         self.ask("cluster", first, "cluster")
         self.ask(title, first, "status")
         self.ask("cluster adopt", first, "cluster", "adopt", "--no-install")

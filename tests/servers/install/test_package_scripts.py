@@ -58,7 +58,7 @@ class Purge(JoinTest):
         nodes = first, second = self.machine(1), self.machine(2)
         for node in nodes:
             node.hear()
-        second.join(first.invite()[0], "--add")
+        second.join(first.invite()[0], "--merge")
         first.ctl("remember", "night=on")
         first.ctl("count", "song", "--once", "100", "--vote", "final")
         backup, restored = (os.path.join(self.folder, name) for name in ("backup", "restored"))
@@ -68,11 +68,13 @@ class Purge(JoinTest):
             node.ctl("checkpoint")
         for node in nodes:
             node.stop()
-        self.assertLessEqual({"old", "etcd", "admissions", "member-levels"}, set(os.listdir(second.state)))
+        merged, = (name for name in os.listdir(second.state) if name.startswith("merged-"))
+        shutil.copytree(second.file(merged), second.file("old"))
+        self.assertLessEqual({"etcd", "admissions", "member-levels"}, set(os.listdir(second.state)))
         # These exist only if a join or a write was interrupted.
         shutil.copytree(second.file("old"), second.file("old2"))
         for name in ("entry.keep", "entry.drop", "entry.add", "entry.add.new", "node.key.next", "old2/to-add",
-                     "renumber", "log.going/0000000000000001.log"):
+                     "entry.merge", "old2/to-merge", "renumber", "log.going/0000000000000001.log"):
             write(second.file(name))
         for state in (first.state, second.state, restored):
             self.assertEqual(self.purge(state), [])

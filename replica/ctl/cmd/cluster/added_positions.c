@@ -15,8 +15,6 @@
 #include "replica/dir/key.h"
 #include "replica/log/read_with_archive.h"
 
-#define LOCK_KEY "lock"
-
 enum {
     BATCH_SIZE = 256,
     LOCK_RETRY_MS = 200,
@@ -103,7 +101,8 @@ enum ctl_exit added_positions_lock(struct ctl *ctl, bool *locked)
         other = other_member(status, holder);
         if (other != NULL)
             snprintf(name, sizeof name, "%s", other);
-        item = note_request(VERB_REMEMBER, LOCK_KEY, json_get_text(status, "key", ""));
+        item = note_request(VERB_REMEMBER, ADDED_POSITIONS_LOCK_KEY,
+                            json_get_text(status, "key", ""));
         item.request.compares = true;
         item.request.old = text_of(other != NULL ? "" : holder);
         code = ctl_batch_submit(&item, 1);
@@ -124,14 +123,14 @@ enum ctl_exit added_positions_lock(struct ctl *ctl, bool *locked)
         copy_value(&item, holder, sizeof holder);
     }
     ctl_complain("%s has not finished adding its counts. Complete its tallyctl cluster "
-                 "join --add, then run this command again",
+                 "join, then run this command again",
                  name);
     return CTL_FAILED;
 }
 
 enum ctl_exit added_positions_unlock(void)
 {
-    struct ctl_batch_item item = note_request(VERB_FORGET, LOCK_KEY, "");
+    struct ctl_batch_item item = note_request(VERB_FORGET, ADDED_POSITIONS_LOCK_KEY, "");
     const enum ctl_exit code = ctl_batch_submit(&item, 1);
 
     return code == CTL_OK ? check_response(&item) : code;

@@ -10,7 +10,8 @@
 #include "replica/block/streams.h"
 #include "replica/ctl/lib/ctl.h"
 
-#define ADDED_POSITIONS_NOTE "tally.joined"
+#define ADDED_POSITIONS_NOTE     "tally.joined"
+#define ADDED_POSITIONS_LOCK_KEY "lock"
 
 /* Takes the lock for the local node, waiting while another member holds it. The lock survives a crash, and its holder may take it again. Sets
  * *locked to false, and succeeds, if the cluster cannot store notes at present. */

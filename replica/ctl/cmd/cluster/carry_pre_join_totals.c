@@ -1,17 +1,16 @@
 /* replica/ctl/cmd/cluster/carry_pre_join_totals.c: Sums the totals that a node counted before it
  * joined a cluster, and adds them to the cluster's totals for `tallyctl cluster join
- * --add`. */
-#include <fcntl.h>
+ * --add` and `--merge`. */
 #include <inttypes.h>
 #include <stdio.h>
 #include <string.h>
-#include <unistd.h>
 
 #include "common/base/small_file.h"
 #include "replica/cluster/cluster_state_files.h"
 #include "replica/cluster/join.h"
 #include "replica/ctl/cmd/cluster/added_positions.h"
 #include "replica/ctl/cmd/cluster/cluster.h"
+#include "replica/ctl/cmd/cluster/merge.h"
 #include "replica/ctl/lib/client/batch.h"
 #include "replica/ctl/lib/client/total_correction.h"
 #include "replica/dir/state_dir.h"
@@ -80,9 +79,9 @@ struct carry {
     /* If the cluster has part of the archived log already: the amounts of the rest, by
      * counter. Otherwise NULL, and the whole totals are added. */
     json_t *amounts;
-    /* id of the cluster in which the node counted before it joined the new one */
-    char old_cluster[ID_HEX + 1];
-    const char *new_cluster; /* id of the cluster that the node has joined */
+    const json_t *status; /* of the node, which has joined */
+    struct former_log log;
+    struct merge merge;
     /* Path of the CLUSTER_JOIN_MARKER file, which records the name of the last counter
      * added. */
     char marker[CLUSTER_JOIN_MARKER_SIZE];
@@ -124,7 +123,7 @@ static enum ctl_exit add_total(struct carry *carry, const char *name, int64_t to
             correction_request(name, (int32_t)part, "counted before the node joined");
         char text[80];
         const int len =
-            snprintf(text, sizeof text, "join\n%s\n%" PRId64, carry->old_cluster, total);
+            snprintf(text, sizeof text, "join\n%s\n%" PRId64, carry->log.cluster, total);
 
         correction_skip_final_wait(&request);
         request.id = id_of_text(name, request.name_len, text, (size_t)len);
@@ -187,40 +186,63 @@ static enum ctl_exit read_held_positions(json_t *positions)
     return CTL_OK;
 }
 
-/* Adds the part of an archived log that the cluster does not have yet. An interrupted
- * run keeps the lock, so that the positions are unchanged when it resumes. */
-static enum ctl_exit add_new_part(const char *dir, struct ctl_node *old,
-                                  char after[NAME_MAX_BYTES + 1], struct carry *carry)
+/* Finds how much of the archived log the cluster has, and what to do with the rest. */
+static enum ctl_exit prepare(struct carry *carry, json_t *positions, bool locked)
 {
-    const struct streams *streams = core_streams(old->look.core);
-    json_t *positions = json_object();
-    bool locked = false, started = false;
-    enum ctl_exit code = added_positions_lock(carry->ctl, &locked);
+    const struct streams *streams = core_streams(carry->log.ctl.node.look.core);
+    enum ctl_exit code = CTL_OK;
 
     /* Only a node that has had peers is likely to share its history with another. */
-    if (code == CTL_OK && !locked && streams->provisional) {
+    if (!locked && streams->provisional) {
         ctl_complain("cannot record which counts were added while a node is down or has "
                      "format = 4. Fix that, then run this command again");
-        code = CTL_FAILED;
+        return CTL_FAILED;
     }
-    if (code == CTL_OK && strcmp(carry->old_cluster, carry->new_cluster) == 0)
+    if (strcmp(carry->log.cluster, json_get_text(carry->status, "cluster", "none")) == 0)
         code = read_held_positions(positions);
     if (code == CTL_OK && locked)
         code = added_positions_read(streams, positions);
-    carry->amounts = json_object_size(positions) > 0 ? json_object() : NULL;
-    if (code == CTL_OK && carry->amounts != NULL)
-        code = added_positions_sum_rest(dir, streams, positions, carry->amounts);
-    if (code == CTL_OK) {
-        started = true;
-        code = for_each_page(old, after, add_page, carry);
-    }
-    if (code == CTL_OK && locked)
-        code = added_positions_write(streams, positions);
-    else if (code == CTL_OK)
-        ctl_complain(
-            "warning: cannot record which counts were added while a node is down "
-            "or has format = 4. If an earlier image or backup of this machine "
-            "joins with --add, they are counted twice");
+    if (code == CTL_OK)
+        code = merge_choose_plan(&carry->merge, positions, locked);
+    if (code != CTL_OK || json_object_size(positions) == 0 ||
+        carry->merge.plan == MERGE_PLAN_DROP)
+        return code;
+    carry->amounts = json_object();
+    return added_positions_sum_rest(carry->log.dir, streams, positions, carry->amounts);
+}
+
+static enum ctl_exit add_counters(struct carry *carry, char after[NAME_MAX_BYTES + 1],
+                                  const json_t *positions, bool locked)
+{
+    struct ctl_node *old = &carry->log.ctl.node;
+    const enum ctl_exit code = for_each_page(old, after, add_page, carry);
+
+    if (code != CTL_OK)
+        return code;
+    if (locked)
+        return added_positions_write(core_streams(old->look.core), positions);
+    ctl_complain("warning: cannot record which counts were added while a node is down "
+                 "or has format = 4. If an earlier image or backup of this machine "
+                 "joins with --add, they are counted twice");
+    return CTL_OK;
+}
+
+/* Adds the part of an archived log that the cluster does not have yet. An interrupted
+ * run keeps the lock, so that the positions are unchanged when it resumes. */
+static enum ctl_exit add_new_part(struct carry *carry, char after[NAME_MAX_BYTES + 1])
+{
+    json_t *positions = json_object();
+    bool locked = false, started;
+    enum ctl_exit code = added_positions_lock(carry->ctl, &locked);
+
+    carry->amounts = NULL;
+    if (code == CTL_OK)
+        code = prepare(carry, positions, locked);
+    started = code == CTL_OK;
+    if (code == CTL_OK)
+        code = merge_begin(&carry->merge, positions);
+    if (code == CTL_OK && carry->merge.plan != MERGE_PLAN_DROP)
+        code = add_counters(carry, after, positions, locked);
     if (locked && (code == CTL_OK || (!started && after[0] == '\0')) &&
         added_positions_unlock() != CTL_OK)
         code = CTL_FAILED;
@@ -229,29 +251,32 @@ static enum ctl_exit add_new_part(const char *dir, struct ctl_node *old,
     return code;
 }
 
-/* Adds the totals of one archive directory. Opening the archive changes the working
- * directory. The first request loads the archive into memory, after which this function
- * changes back to the running node's directory. */
 static enum ctl_exit add_archive(const char *dir, struct carry *carry)
 {
-    const int cwd = open(".", O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+    struct merge *merge = &carry->merge;
     enum ctl_exit code = CTL_FAILED;
-    struct ctl_node old = {.running = false};
-    json_t *status = NULL;
     char after[NAME_MAX_BYTES + 1] = "";
     size_t len;
-    const bool loaded =
-        small_file_read(carry->marker, after, NAME_MAX_BYTES, &len) == ERR_OK &&
-        ctl_node_open(&old, dir, "") == ERR_OK &&
-        ctl_node_request(&old, ctl_plain_request("status"), &status) == ERR_OK;
 
-    snprintf(carry->old_cluster, sizeof carry->old_cluster, "%s",
-             json_get_text(status, "cluster", ""));
-    if (fchdir(cwd) == 0 && loaded)
-        code = add_new_part(dir, &old, after, carry);
-    json_decref(status);
-    ctl_node_close(&old);
-    close(cwd);
+    memset(merge, 0, sizeof *merge);
+    merge->ctl = carry->ctl;
+    merge->writer.log = &carry->log;
+    merge->writer.status = carry->status;
+    if (former_log_open(&carry->log, carry->ctl, dir) &&
+        small_file_read(carry->marker, after, NAME_MAX_BYTES, &len) == ERR_OK)
+        code = add_new_part(carry, after);
+    if (code == CTL_OK)
+        code = merge_finish(merge);
+    if (code != CTL_OK && !merge->awaits_decision && cluster_join_is_to_merge(dir))
+        ctl_complain(
+            "the merge is unfinished, so some of this machine's lists, locks and "
+            "credit may not be in force. Nothing is lost. To resume, run: " CLUSTER_JOIN_MERGE_COMMAND);
+    carry->added->was_merged |= merge->plan == MERGE_PLAN_DONE;
+    if (code == CTL_OK && merge->plan == MERGE_PLAN_MERGE) {
+        carry->added->has_merged = true;
+        carry->added->merged = merge->counts;
+    }
+    former_log_close(&carry->log);
     return code;
 }
 
@@ -264,16 +289,8 @@ enum ctl_exit ctl_cluster_add_totals(struct ctl *ctl, const json_t *status,
 
     carry.ctl = ctl;
     carry.added = added;
-    carry.new_cluster = json_get_text(status, "cluster", "none");
-    while (code == CTL_OK && cluster_join_find_marker(dir, carry.marker)) {
+    carry.status = status;
+    while (code == CTL_OK && cluster_join_find_marker(dir, carry.marker))
         code = add_archive(dir, &carry);
-        if (code == CTL_OK && unlink(carry.marker) != 0) {
-            err_errno("remove", carry.marker);
-            code = CTL_FAILED;
-        }
-        /* The marker file that requests adding the old totals was deleted, and must not
-         * reappear after a power failure. */
-        sync();
-    }
     return code;
 }

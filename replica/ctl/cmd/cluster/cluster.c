@@ -103,19 +103,21 @@ static enum ctl_exit adopt(struct ctl *ctl, const json_t *status)
 
 /* ---- subcommand dispatch ---- */
 
-#define TAKES(option) (UINT64_C(1) << CTL_OPT_##option)
+#define TAKES(option) [CTL_OPT_##option] = true
 
 static const struct subcommand {
     const char *name;
     enum ctl_exit (*run)(struct ctl *ctl, const json_t *status);
-    uint64_t options;
+    bool takes[CTL_OPTIONS];
 } subcommands[] = {
-    {"list", list_nodes, TAKES(FORMAT)},
-    {"invite", ctl_cluster_invite, TAKES(ADDRESS) | TAKES(NO_INSTALL)},
-    {"join", ctl_cluster_join,
-     TAKES(ADDRESS) | TAKES(ADD) | TAKES(DROP) | TAKES(NO_INSTALL)},
-    {"remove", ctl_cluster_remove, TAKES(FORCE)},
-    {"adopt", adopt, TAKES(ADDRESS) | TAKES(NO_INSTALL)},
+    {"list", list_nodes, {TAKES(FORMAT)}},
+    {"invite", ctl_cluster_invite, {TAKES(ADDRESS), TAKES(NO_INSTALL)}},
+    {"join",
+     ctl_cluster_join,
+     {TAKES(ADDRESS), TAKES(MERGE), TAKES(ADD), TAKES(DROP), TAKES(FORCE),
+      TAKES(NO_INSTALL)}},
+    {"remove", ctl_cluster_remove, {TAKES(FORCE)}},
+    {"adopt", adopt, {TAKES(ADDRESS), TAKES(NO_INSTALL)}},
 };
 
 static const struct subcommand *find_subcommand(const char *name)
@@ -149,7 +151,7 @@ static enum ctl_exit cluster_run(struct ctl *ctl)
         return CTL_USAGE;
     for (enum ctl_option o = 0; o < CTL_OPTIONS; o++)
         if (ctl->cmdline->option[o] != NULL && !ctl_command_accepts(NULL, o) &&
-            (subcommand->options & UINT64_C(1) << o) == 0)
+            !subcommand->takes[o])
             return ctl_usage_error("cluster %s does not take --%s", subcommand->name,
                                    ctl_option_rows[o].name);
     if (!ctl->node.running) {
@@ -179,9 +181,10 @@ const struct ctl_command ctl_cluster_command = {
         "Example: on the first machine; then run one printed command on each new one\n"
         "  tallyctl cluster invite 2\n",
     .option = {{CTL_OPT_ADDRESS, "invite, join, adopt: this node's address for peers"},
-               {CTL_OPT_ADD, "join: add this node's totals to the cluster's"},
-               {CTL_OPT_DROP, "join: discard this node's counts"},
-               {CTL_OPT_FORCE, "remove: do not wait, even if counts are lost"},
+               {CTL_OPT_MERGE, "join: bring this node's counters, lists and bills"},
+               {CTL_OPT_ADD, "join: bring only its counters"},
+               {CTL_OPT_DROP, "join: bring nothing"},
+               {CTL_OPT_FORCE, "remove: do not wait; join: unite phones of one name"},
                {CTL_OPT_NO_INSTALL, "do not install etcd if it is missing"},
                {CTL_OPT_FORMAT, "list: " CTL_FORMAT_HELP}},
     .run = cluster_run,

@@ -24,16 +24,17 @@ enum {
     PERSISTENT_MS = 2000,
     /* Time that etcd_bootstrap_port_blocked() needs to detect all blocked ports. */
     PORT_CHECK_MS = 8000,
+    REPORTS_MS = 3000, /* timeout for connected nodes to report their settings */
 };
 
 struct join {
     struct ctl *ctl;
     const json_t *status; /* the node's status before the join */
     struct invitation_token token;
-    bool add, drop;
-    bool has_blocks;    /* the node's log holds blocks */
-    bool has_roster;    /* the node already has a roster (a cluster's member list) */
-    bool knows_inviter; /* the node's roster includes the inviting node */
+    bool add, drop, merge; /* `merge` implies `add` */
+    bool has_blocks;       /* the node's log holds blocks */
+    bool has_roster;       /* the node already has a roster (a cluster's member list) */
+    bool knows_inviter;    /* the node's roster includes the inviting node */
     /* Whether the node asks to join under a new key pair, and whether it asks to join
      * without its existing log of counts. */
     bool new_key, without_counts;
@@ -113,29 +114,15 @@ static const char *inspect_roster(struct join *j)
 /* A node that is catching up cannot list its quotas. */
 static void warn_of_losses(const struct join *j)
 {
-    if (j->has_blocks && !json_get_true(j->status, "catching_up"))
+    if (j->has_blocks && !j->merge && !json_get_true(j->status, "catching_up"))
         ctl_cluster_warn_of_losses(j->ctl);
 }
 
-static enum ctl_exit require_add_or_drop(struct join *j)
+static enum ctl_exit require_option(const struct join *j)
 {
-    struct ctl_cluster_totals totals = {0};
-    char counted[96] = "on its own";
-
-    /* A node that is catching up has incomplete totals. */
-    if (!json_get_true(j->status, "catching_up")) {
-        if (ctl_cluster_sum_totals(j->ctl, &totals) != CTL_OK)
-            return CTL_FAILED;
-        snprintf(counted, sizeof counted,
-                 "%" PRId64 " on its own, in %" PRIu64 " counter%s", totals.sum,
-                 totals.counters, totals.counters == 1 ? "" : "s");
-    }
-    ctl_complain(
-        "this node has already counted %s. Use --add to add that to the cluster's totals, "
-        "or --drop to discard it. Both move its log, including notes, quotas and voters, to "
-        "old/ in its state directory",
-        counted);
-    warn_of_losses(j);
+    if (!ctl_cluster_has_own_data(j->ctl))
+        return CTL_OK;
+    ctl_cluster_explain_options(j->ctl, j->status);
     return CTL_FAILED;
 }
 
@@ -167,7 +154,7 @@ static enum ctl_exit check_local_node(struct join *j)
         return CTL_FAILED;
     }
     if (other == NULL)
-        return j->has_blocks ? require_add_or_drop(j) : CTL_OK;
+        return j->has_blocks ? require_option(j) : CTL_OK;
     ctl_complain(
         "this node is in a cluster with %s: run tallyctl cluster remove %s there "
         "first. If that cluster is gone, or this machine is a clone, use --drop",
@@ -295,8 +282,8 @@ static enum ctl_exit negotiate_admission(struct join *j)
         if (code != CTL_OK || j->response.verdict == ADMISSION_GRANTED)
             return code;
         if (j->response.verdict == ADMISSION_FOREIGN && !j->without_counts) {
-            if (!j->add && !j->drop)
-                return require_add_or_drop(j);
+            if (!j->add && !j->drop && require_option(j) != CTL_OK)
+                return CTL_FAILED;
             j->new_key = j->has_roster;
         } else if (needs_new_key(j) && (!j->has_blocks || j->drop)) {
             j->new_key = true;
@@ -323,6 +310,26 @@ static bool can_reach_inviter(const struct join *j)
 
     return inviter == NULL || strcmp(inviter->address, j->inviter_address) == 0 ||
            ctl_cluster_check_inviter(inviter);
+}
+
+/* A new node stores no credit until it has reached every member. Without this check, a merge would
+ * stall after the machine's own data has been set aside. */
+static bool can_reach_all_members(const struct join *j)
+{
+    const struct roster *roster = &j->response.roster;
+    struct public_key self = {{0}};
+
+    (void)line_fields_parse_key(j->key, &self);
+    for (size_t i = 0; i < roster->count; i++) {
+        const struct roster_node *node = &roster->node[i];
+
+        if (!node->removed && !roster_same_key(&node->key, &self) &&
+            !ctl_cluster_check_inviter(node)) {
+            ctl_complain("a merge needs every node of the cluster. Nothing has changed");
+            return false;
+        }
+    }
+    return true;
 }
 
 /* ---- switching the local node over ---- */
@@ -365,9 +372,10 @@ static enum ctl_exit send_roster_to_node(struct join *j)
     code = ctl_request(j->ctl,
                        json_pack("{s:s, s:s%, s:s, s:s}", "do", "enter", "nodes", text,
                                  w.len, "key", j->key, "log",
-                                 keep_log  ? "keep"
-                                 : j->drop ? "drop"
-                                           : "add"),
+                                 keep_log   ? "keep"
+                                 : j->drop  ? "drop"
+                                 : j->merge ? "merge"
+                                            : "add"),
                        &response);
     if (code == CTL_OK)
         json_decref(response);
@@ -498,7 +506,59 @@ static json_t *wait_until_healthy(struct join *j, json_t **status)
     }
 }
 
+static bool all_have_reported(const json_t *status)
+{
+    const json_t *node;
+    size_t i;
+
+    json_array_foreach(node_list(status), i, node)
+    {
+        if (json_get_true(node, "connected") &&
+            json_get_text(node, "numbers", NULL) == NULL)
+            return false;
+    }
+    return true;
+}
+
+static void compare_nodes(struct join *j, json_t **status, bool has_merged)
+{
+    const uint64_t deadline_ms = clock_mono_ms() + REPORTS_MS;
+
+    while (!all_have_reported(*status) && clock_mono_ms() < deadline_ms)
+        poll_status(j, status);
+    fflush(stdout);
+    ctl_cluster_warn_of_settings(*status);
+    if (has_merged)
+        ctl_cluster_warn_of_older_nodes(*status);
+}
+
 /* ---- output ---- */
+
+static void print_merged(const struct merge_counts *merged)
+{
+    printf("Merged %" PRIu64 " note%s, %" PRIu64 " total%s of quotas and %" PRIu64
+           " line%s of bills.\n",
+           merged->notes, ctl_plural(merged->notes), merged->totals,
+           ctl_plural(merged->totals), merged->entries, ctl_plural(merged->entries));
+}
+
+static json_t *merged_json(const struct merge_counts *merged)
+{
+    return json_pack("{s:I, s:I, s:I, s:I}", "notes", (json_int_t)merged->notes, "totals",
+                     (json_int_t)merged->totals, "entries", (json_int_t)merged->entries,
+                     "differences", (json_int_t)merged->differences);
+}
+
+/* The credit in such a log may have been carried over by hand. */
+static void warn_of_unmerged_logs(void)
+{
+    char dir[CLUSTER_JOIN_ARCHIVE_SIZE];
+
+    for (unsigned number = 0; cluster_join_next_archive(&number, dir);)
+        ctl_complain("warning: %s/ in the state directory was not merged, and cannot be "
+                     "merged later",
+                     dir);
+}
 
 static void print_joined(const struct join *j, const json_t *status,
                          const struct ctl_cluster_totals *added)
@@ -523,6 +583,10 @@ static void print_joined(const struct join *j, const json_t *status,
     if (added->counters > 0)
         printf("Its own counts (%" PRId64 " in %" PRIu64 " counter%s) were added.\n",
                added->sum, added->counters, added->counters == 1 ? "" : "s");
+    if (added->has_merged)
+        print_merged(&added->merged);
+    if (added->was_merged)
+        puts("The cluster has already merged its data.");
     fflush(stdout);
 }
 
@@ -555,41 +619,66 @@ static enum ctl_exit finish_join(struct join *j, json_t **status)
     problems = wait_until_healthy(j, status);
     if (j->ctl->json)
         ctl_print_json_new(json_pack(
-            "{s:O, s:O, s:b, s:I, s:O}", "node", json_object_get(*status, "node"),
+            "{s:O, s:O, s:b, s:I, s:O, s:o*}", "node", json_object_get(*status, "node"),
             "numbers", json_object_get(*status, "numbers"), "new_key", j->new_key,
-            "added", (json_int_t)added.sum, "problems", problems));
+            "added", (json_int_t)added.sum, "problems", problems, "merged",
+            added.has_merged ? merged_json(&added.merged) : NULL));
     else
         print_outcome(*status, problems);
     ctl_cluster_print_history_after_join(j->ctl);
+    compare_nodes(j, status, added.has_merged || added.was_merged);
+    if (j->merge)
+        warn_of_unmerged_logs();
     code = json_array_size(problems) == 0 ? CTL_OK : CTL_FAILED;
     json_decref(problems);
     return code;
 }
 
+static enum ctl_exit enter_cluster(struct join *j)
+{
+    enum ctl_exit code = read_token(j);
+
+    if (code == CTL_OK)
+        code = check_local_node(j);
+    if (code == CTL_OK)
+        code = negotiate_admission(j);
+    if (code != CTL_OK)
+        return code;
+    if (!can_reach_inviter(j) ||
+        (j->merge && j->without_counts && j->has_blocks && !can_reach_all_members(j)))
+        return CTL_FAILED;
+    warn_about_nat(j);
+    ctl_cluster_install_etcd(j->ctl);
+    return send_roster_to_node(j);
+}
+
+/* A member needs no token to complete its merge, and the one that it used may have expired. */
+static bool resumes_merge(const struct join *j)
+{
+    return j->ctl->cmdline->arg_count == 1 && !is_removed(j->status) &&
+           json_get_true(json_object_get(j->status, "nodes"), "to_merge");
+}
+
 enum ctl_exit ctl_cluster_join(struct ctl *ctl, const json_t *status)
 {
     static struct join j;
+    const char *const *option = ctl->cmdline->option;
     json_t *latest = NULL;
-    enum ctl_exit code;
+    enum ctl_exit code = CTL_OK;
 
     j.ctl = ctl;
     j.status = status;
-    j.add = ctl->cmdline->option[CTL_OPT_ADD] != NULL;
-    j.drop = ctl->cmdline->option[CTL_OPT_DROP] != NULL;
-    if (j.add && j.drop)
-        return ctl_usage_error("--add and --drop are mutually exclusive");
-    code = read_token(&j);
-    if (code == CTL_OK)
-        code = check_local_node(&j);
-    if (code == CTL_OK)
-        code = negotiate_admission(&j);
-    if (code != CTL_OK)
-        return code;
-    if (!can_reach_inviter(&j))
-        return CTL_FAILED;
-    warn_about_nat(&j);
-    ctl_cluster_install_etcd(ctl);
-    code = send_roster_to_node(&j);
+    j.merge = option[CTL_OPT_MERGE] != NULL;
+    j.add = j.merge || option[CTL_OPT_ADD] != NULL;
+    j.drop = option[CTL_OPT_DROP] != NULL;
+    if (j.merge + (option[CTL_OPT_ADD] != NULL) + j.drop > 1)
+        return ctl_usage_error("--merge, --add and --drop are mutually exclusive");
+    if (option[CTL_OPT_FORCE] != NULL && !j.merge)
+        return ctl_usage_error("cluster join does not take --force without --merge");
+    if (resumes_merge(&j))
+        snprintf(j.key, sizeof j.key, "%s", json_get_text(status, "key", ""));
+    else
+        code = enter_cluster(&j);
     if (code == CTL_OK)
         code = finish_join(&j, &latest);
     json_decref(latest);

@@ -1,5 +1,5 @@
 /* replica/ctl/cmd/cluster/join_warnings.c: Warns of the prepaid credit, and of the phones'
- * locks, allowances and stays, that a join sets aside. */
+ * locks, allowances and stays, that a join sets aside, and of nodes that differ. */
 #include <inttypes.h>
 #include <stdio.h>
 #include <string.h>
@@ -8,6 +8,7 @@
 #include "replica/ctl/lib/client/locked_phones.h"
 #include "replica/ctl/lib/client/paged_entry_listing.h"
 #include "replica/ctl/lib/client/phone_settings.h"
+#include "replica/health/differing_settings.h"
 
 enum { ACCOUNTS_SHOWN = 20 };
 
@@ -22,7 +23,7 @@ static bool print_credit(void *arg, const json_t *item)
         return true;
     if (++*accounts == 1)
         ctl_complain(
-            "warning: the join sets this node's prepaid credit aside, even with --add:");
+            "warning: without --merge, the join sets this node's prepaid credit aside:");
     if (*accounts <= ACCOUNTS_SHOWN)
         ctl_complain("  %s of %s: %" PRIu64, json_get_text(item, "name", ""),
                      json_get_text(item, "of", ""), -(uint64_t)total);
@@ -46,8 +47,9 @@ static void warn_of_locks(struct ctl *ctl)
     json_t *locks = locked_phones_fetch(&ctl->node);
 
     for (size_t i = 0; i < json_array_size(locks); i++)
-        ctl_complain("warning: the join drops this node's lock of phone %s",
-                     json_get_text(json_array_get(locks, i), "phone", "?"));
+        ctl_complain(
+            "warning: without --merge, the join drops this node's lock of phone %s",
+            json_get_text(json_array_get(locks, i), "phone", "?"));
     if (json_array_size(locks) > 0)
         ctl_complain(
             "after the join, lock each phone again: tallyctl count toll-fraud --of PHONE --for 3650d --max 1");
@@ -84,7 +86,7 @@ static void warn_of_settings(const json_t *settings)
             continue;
         if (printed++ == 0)
             ctl_complain(
-                "warning: the join drops this node's manual locks and allowances. "
+                "warning: without --merge, the join drops this node's manual locks and allowances. "
                 "To set them again, run after the join:");
         if (has_kind(setting, "lock"))
             fputs("    tallyctl lock --force", stderr);
@@ -108,7 +110,7 @@ static void warn_of_stays(const json_t *settings)
             continue;
         if (printed++ == 0)
             ctl_complain(
-                "warning: the join sets these open stays aside, so their check-outs "
+                "warning: without --merge, the join sets these open stays aside, so their check-outs "
                 "will lack the calls so far:");
         ctl_format_time(json_get_unsigned(setting, "since_ms"), since);
         ctl_complain("  phone %s, since %s", json_get_text(setting, "phone", ""), since);
@@ -127,4 +129,35 @@ void ctl_cluster_warn_of_losses(struct ctl *ctl)
     warn_of_settings(settings);
     warn_of_stays(settings);
     json_decref(settings);
+}
+
+static void warn_of_difference(void *arg, const struct setting_difference *difference)
+{
+    (void)arg;
+    ctl_complain("warning: %s. %s", difference->what, difference->advice);
+}
+
+void ctl_cluster_warn_of_settings(const json_t *status)
+{
+    differing_settings_find(status, warn_of_difference, NULL);
+}
+
+/* A node has reported if its numbers are known. Versions up to 0.7.0 do not name themselves. */
+void ctl_cluster_warn_of_older_nodes(const json_t *status)
+{
+    const json_t *node;
+    size_t i;
+
+    json_array_foreach(json_object_get(json_object_get(status, "nodes"), "list"), i, node)
+    {
+        if (json_get_text(node, "version", NULL) == NULL)
+            ctl_complain(
+                "warning: %s %s an older version, whose bills and check-outs lack "
+                "the merged calls without saying so. Bill at another node until "
+                "it is upgraded",
+                json_get_text(node, "name", "?"),
+                json_get_text(node, "numbers", NULL) != NULL
+                    ? "runs"
+                    : "is out of contact, and may run");
+    }
 }

@@ -13,6 +13,7 @@
 #include <unistd.h>
 
 #include "common/base/advice.h"
+#include "replica/health/differing_settings.h"
 
 static void print_line(const json_t *line)
 {
@@ -150,6 +151,19 @@ static void check_reload(struct doctor *d)
         doctor_say_problems(d, "reload", verdict_of_reload(d->status));
 }
 
+static void report_difference(void *d, const struct setting_difference *difference)
+{
+    if (difference->is_omission)
+        doctor_warn(d, "nodes", "%s. %s", difference->what, difference->advice);
+    else
+        doctor_say(d, "nodes", NULL, "%s", difference->what);
+}
+
+static void compare_nodes(struct doctor *d)
+{
+    differing_settings_find(d->status, report_difference, d);
+}
+
 static void examine(struct doctor *d)
 {
     static void (*const checks[])(struct doctor * d) = {
@@ -157,7 +171,7 @@ static void examine(struct doctor *d)
         doctor_sync,        doctor_clock,        doctor_descriptors, doctor_ports,
         doctor_protections, check_counter_limit, check_keys,         doctor_etcd,
         doctor_asterisk,    doctor_sounds,       doctor_listeners,   check_reload,
-        doctor_backup,      doctor_history};
+        doctor_backup,      doctor_history,      compare_nodes};
 
     if (d->state == DOCTOR_STATE_EXISTS)
         processes_look(&d->processes);

@@ -84,7 +84,7 @@ bool sums_add(struct sums *sums, const struct event *event)
 
     memset(&key, 0, sizeof key); /* The hash table compares padding bytes too. */
     if (groups_by(sums, SUMS_HOUR) || groups_by(sums, SUMS_DAY))
-        key.begin_ms = period_start(sums, event->block->stamp_ms);
+        key.begin_ms = period_start(sums, event_time_ms(event));
     if (groups_by(sums, SUMS_COUNTER))
         memcpy(key.counter, event->name.bytes, event->name.len);
     if (groups_by(sums, SUMS_NODE)) {

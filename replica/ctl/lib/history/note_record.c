@@ -26,7 +26,7 @@ void note_record_print(const struct event *event)
     char when[CTL_TIME_SIZE], node[NODE_NAME_MAX + 1], key[KEY_ESCAPED_SIZE];
     int columns;
 
-    ctl_format_clock(event->block->stamp_ms, when);
+    ctl_format_clock(event_time_ms(event), when);
     key_escape(event->of.bytes, event->of.len, key);
     printf("%s %-8s %-8s %-16.*s ", when, event_node_name(event, node), verb_of(event),
            event->name.len, event->name.bytes);

@@ -1,0 +1,83 @@
+/* replica/control/requests/merge.c: The requests of `tallyctl cluster join --merge`.
+ *
+ *   {"do": "shared-phone", "phone": PHONE}
+ *       "shared": the outbound rules know that phone from another node. This node's own calls
+ *       since its join do not count.
+ *   {"do": "add-gaps", "gaps": TEXT}
+ *       Adds lines to the file `gaps`, which only the state process may write. */
+#include <fcntl.h>
+#include <string.h>
+
+#include "common/rules/phone_terms.h"
+#include "replica/control/phone_request.h"
+#include "replica/control/request_handler.h"
+#include "replica/core/entry_authors.h"
+#include "replica/dir/gap_files.h"
+#include "replica/dir/state_dir.h"
+#include "replica/output/json_get.h"
+#include "replica/phones/phone_store.h"
+
+static bool is_known_elsewhere(const struct phone_store *store)
+{
+    for (enum phone_note note = 0; note < PHONE_NOTES; note++) {
+        char key[OF_MAX_BYTES];
+        const struct msg_request recall =
+            phone_note_recall(note, store->phone, store->country, key);
+
+        if (core_is_written_elsewhere(store->core, &recall))
+            return true;
+    }
+    for (enum term term = 0; term < TERMS; term++) {
+        struct msg_request get =
+            phone_store_keyed(store, (struct msg_request){.verb = VERB_GET});
+
+        get.name_len = (uint8_t)strlen(term_specs[term].quota);
+        memcpy(get.name, term_specs[term].quota, get.name_len);
+        if (core_is_written_elsewhere(store->core, &get))
+            return true;
+    }
+    return false;
+}
+
+static json_t *do_shared_phone(const struct control_view *view, const json_t *json)
+{
+    char key[OF_MAX_BYTES];
+    const struct phone_store store = {
+        .core = view->core,
+        .phone = phone_request_parse_key(json_get_text(json, "phone", ""), key),
+        .country = phone_request_scope(view).country};
+    json_t *unavailable = control_begin_read(view);
+
+    if (unavailable != NULL)
+        return unavailable;
+    return json_pack("{s:b}", "shared",
+                     store.phone.len > 0 && is_known_elsewhere(&store));
+}
+
+static json_t *do_add_gaps(const struct control_view *view, const json_t *json)
+{
+    const char *text = json_get_text(json, "gaps", NULL);
+    struct gap_list gaps = {0};
+    enum err err;
+
+    if (view->about.cluster == NULL || text == NULL)
+        return control_error("expected a running node, and a string as \"gaps\"");
+    err = gap_file_load(GAPS_FILE, &gaps);
+    if (err == ERR_OK || err == ERR_MALFORMED)
+        err = gap_list_parse(&gaps, text, strlen(text));
+    if (err == ERR_OK)
+        err = gap_file_save(AT_FDCWD, GAPS_FILE, &gaps, (uid_t)-1, (gid_t)-1);
+    if (err == ERR_OK)
+        err = state_dir_sync(".", "the state directory");
+    gap_list_clear(&gaps);
+    if (err == ERR_OK)
+        return json_object();
+    return json_pack("{s:s+}", "error",
+                     "cannot update the file " GAPS_FILE " in the state directory: ",
+                     err == ERR_FULL ? "the disk is full" : err_name(err));
+}
+
+const struct control_request control_shared_phone_request = {
+    .name = "shared-phone", .handler = do_shared_phone, .members = {"phone"}};
+const struct control_request control_add_gaps_request = {
+    .name = "add-gaps", .handler = do_add_gaps, .members = {"gaps"}};

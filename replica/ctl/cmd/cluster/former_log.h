@@ -1,0 +1,51 @@
+/* replica/ctl/cmd/cluster/former_log.h: Reads the state and the history that a join has set aside
+ * (replica/cluster/join.h). The working directory must be the node's state directory. Every
+ * function prints its own errors. */
+#ifndef REPLICA_CTL_CMD_CLUSTER_FORMER_LOG_H
+#define REPLICA_CTL_CMD_CLUSTER_FORMER_LOG_H
+#include "replica/cluster/join.h"
+#include "replica/ctl/lib/ctl.h"
+#include "replica/dir/gap_list.h"
+#include "replica/history/event.h"
+
+enum { FORMER_LOG_ID_SIZE = 12 + 1 };
+
+struct former_log {
+    const char *dir;
+    int dir_fd, state_fd;        /* that directory, and the running node's */
+    struct ctl ctl;              /* serves requests from the files in `dir` */
+    char cluster[ID_HEX + 1];    /* the id of the cluster that wrote the log */
+    char id[FORMER_LOG_ID_SIZE]; /* Only an exact copy of the log has the same. */
+};
+
+/* Loads the state, and locks the directory against other commands. Call former_log_close() in
+ * any case. */
+bool former_log_open(struct former_log *log, const struct ctl *ctl, const char *dir);
+void former_log_close(struct former_log *log);
+
+bool former_log_has_marker(const struct former_log *log, const char *name);
+/* Creates or deletes an empty file in the directory, durably. */
+bool former_log_set_marker(const struct former_log *log, const char *name, bool exists);
+
+/* Delivers all events, always in the same order. An archive is not read, because it can change
+ * between two runs. During `fn`, the working directory is log->dir. Returns false after an error,
+ * or if `fn` has. */
+bool former_log_read(struct former_log *log, event_fn *fn, void *arg);
+
+/* When each name has events, as gap_list_extend() collects that. */
+struct former_history {
+    struct gap_list billed;     /* the events that a merge carries */
+    struct gap_list billed_new; /* those of them that lie beyond the positions */
+    struct gap_list other;
+    uint64_t billed_events;
+    bool has_new_notes;        /* beyond the positions, and other than terms */
+    uint64_t missing_until_ms; /* The log is complete from this time on. */
+};
+
+/* `positions` are as in added_positions.h, or NULL. After an error, this returns false and takes
+ * all time so far for incomplete. Call former_history_clear() in any case. */
+bool former_log_survey(struct former_log *log, const json_t *positions,
+                       struct former_history *history);
+void former_history_clear(struct former_history *history);
+
+#endif

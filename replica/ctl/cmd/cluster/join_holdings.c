@@ -1,0 +1,201 @@
+/* replica/ctl/cmd/cluster/join_holdings.c: Says what a machine holds before it joins, and what
+ * each option of `tallyctl cluster join` does with that. */
+#include <inttypes.h>
+#include <stdarg.h>
+#include <stdio.h>
+#include <string.h>
+
+#include "common/rules/phone_notes.h"
+#include "replica/ctl/cmd/cluster/added_positions.h"
+#include "replica/ctl/cmd/cluster/cluster.h"
+#include "replica/ctl/lib/client/paged_entry_listing.h"
+#include "replica/ctl/lib/history/history.h"
+#include "replica/history/reader/event_query.h"
+#include "replica/history/unmerged.h"
+
+enum { LINE_MAX_BYTES = 600 };
+
+/* ---- the log ---- */
+
+static void ignore_problem(void *arg, enum history_problem problem, const char *message)
+{
+    (void)arg, (void)problem, (void)message;
+}
+
+static bool stop_unless_terms(void *first_ms, const struct event *event)
+{
+    if (event->kind == EVENT_NOTE &&
+        phone_note_named(event->name.bytes, event->name.len) == PHONE_NOTE_TERMS)
+        return true;
+    *(uint64_t *)first_ms = event_time_ms(event);
+    return false;
+}
+
+/* Returns false only if the log is whole and has nothing but terms. Sets *first_ms if it finds
+ * another event. */
+static bool find_own_data(struct ctl *ctl, uint64_t *first_ms)
+{
+    struct event_query q = {.options = {.host = history_host_of(ctl),
+                                        .filter.has_since = true,
+                                        .use_archive = true,
+                                        .subject = "counts"},
+                            .fn = stop_unless_terms,
+                            .arg = first_ms};
+    struct history_range range;
+    bool found;
+
+    q.options.host.report = ignore_problem;
+    found = history_get_range(ctl, &range) != CTL_OK || event_query_open(&q) != ERR_OK ||
+            event_query_read(&q, &range) != ERR_OK || q.stopped ||
+            history_extent(q.history)->incomplete;
+    event_query_close(&q);
+    return found;
+}
+
+bool ctl_cluster_has_own_data(struct ctl *ctl)
+{
+    uint64_t first_ms;
+
+    return find_own_data(ctl, &first_ms);
+}
+
+/* ---- the state ---- */
+
+/* One line of the summary. */
+struct line {
+    char text[LINE_MAX_BYTES + 1];
+    size_t omitted;
+};
+
+__attribute__((format(printf, 2, 3))) static void add_item(struct line *line,
+                                                           const char *format, ...)
+{
+    const size_t len = strlen(line->text);
+    char item[LINE_MAX_BYTES];
+    va_list args;
+
+    va_start(args, format);
+    vsnprintf(item, sizeof item, format, args);
+    va_end(args);
+    if (line->omitted > 0 ||
+        (size_t)snprintf(line->text + len, sizeof line->text - len, "%s%s",
+                         len > 0 ? ", " : "", item) >= sizeof line->text - len) {
+        line->text[len] = '\0';
+        line->omitted++;
+    }
+}
+
+static void print_line(const char *label, const struct line *line)
+{
+    if (line->omitted > 0)
+        ctl_complain("  %-9s %s and %zu more", label, line->text, line->omitted);
+    else if (*line->text != '\0')
+        ctl_complain("  %-9s %s", label, line->text);
+}
+
+struct holdings {
+    struct line phones, lists, switches, quotas;
+    json_t *sizes; /* the number of notes by name */
+};
+
+static bool add_phone(void *line, const json_t *phone)
+{
+    add_item(line, "%s", json_get_text(phone, "phone", ""));
+    return true;
+}
+
+static bool add_quota(void *line, const json_t *quota)
+{
+    if (json_object_get(quota, "period") != NULL)
+        add_item(line, "%s", json_get_text(quota, "name", ""));
+    return true;
+}
+
+/* A long list spans several pages. */
+static bool add_size(void *sizes, const json_t *list)
+{
+    const char *name = json_get_text(list, "name", "");
+
+    return json_object_set_new(sizes, name,
+                               json_integer(json_get_number(sizes, name) +
+                                            json_get_number(list, "notes"))) == 0;
+}
+
+/* Takes the first note of each name. One without a key, a switch, precedes all others. */
+static bool add_notes(void *arg, const json_t *first)
+{
+    struct holdings *h = arg;
+    const char *name = json_get_text(first, "name", "");
+    const bool is_switch = json_object_get(first, "of") == NULL;
+    const json_int_t entries = json_get_number(h->sizes, name) - is_switch;
+
+    if (phone_note_named(name, strlen(name)) != PHONE_NOTES ||
+        strcmp(name, ADDED_POSITIONS_NOTE) == 0 || strcmp(name, UNMERGED_NOTE) == 0)
+        return true;
+    if (is_switch)
+        add_item(&h->switches, "%s=%s", name, json_get_text(first, "value", ""));
+    if (entries > 0)
+        add_item(&h->lists, "%s (%" JSON_INTEGER_FORMAT " %s)", name, entries,
+                 entries == 1 ? "entry" : "entries");
+    return true;
+}
+
+static void print_counters(struct ctl *ctl)
+{
+    struct ctl_cluster_totals totals = {0};
+
+    if (ctl_cluster_sum_totals(ctl, &totals) == CTL_OK && totals.counters > 0)
+        ctl_complain("  counters  it has already counted %" PRId64
+                     " on its own, in %" PRIu64 " counter%s",
+                     totals.sum, totals.counters, ctl_plural(totals.counters));
+}
+
+static void print_holdings(struct ctl *ctl)
+{
+    struct holdings h = {.sizes = json_object()};
+    char since[CTL_TIME_SIZE];
+    uint64_t first_ms = 0;
+
+    (void)listing_each_of(ctl, ctl_cluster_phones_request(), add_phone, &h.phones);
+    (void)listing_each(ctl, "lists", NULL, add_size, h.sizes);
+    (void)listing_each_of(ctl, json_pack("{s:s, s:b}", "do", "notes", "distinct", 1),
+                          add_notes, &h);
+    (void)listing_each_of(ctl, json_pack("{s:s, s:b}", "do", "limits", "distinct", 1),
+                          add_quota, &h.quotas);
+    json_decref(h.sizes);
+    print_line("phones", &h.phones);
+    print_line("lists", &h.lists);
+    print_line("switches", &h.switches);
+    print_line("quotas", &h.quotas);
+    print_counters(ctl);
+    if (find_own_data(ctl, &first_ms) && first_ms != 0) {
+        ctl_format_clock(first_ms, since);
+        ctl_complain("  history   since %.10s", since);
+    }
+}
+
+void ctl_cluster_explain_options(struct ctl *ctl, const json_t *status)
+{
+    /* A node that is catching up has incomplete data, and cannot list it. */
+    const bool can_list = !json_get_true(status, "catching_up");
+
+    ctl_complain("this machine has data of its own, so the join needs an option");
+    if (can_list)
+        print_holdings(ctl);
+    fputs(
+        "Use --merge to bring its counters, lists, switches, quotas, credit, locks,\n"
+        "  allowances, stays and bills. That cannot be undone: lists of one name are\n"
+        "  united, lists and switches apply at every site, and reports of earlier months\n"
+        "  gain this machine's calls. Phones of one name would become one phone, so first\n"
+        "  compare tallyctl phones on both sides.\n"
+        "Use --add to bring only its counters, or --drop to bring nothing. Its lists, locks\n"
+        "  and credit then stop applying, and its calls are on no bill of the cluster. They\n"
+        "  stay in old/ in its state directory, and cannot be merged later.\n",
+        stderr);
+    if (json_is_object(json_object_get(status, "archive")))
+        ctl_complain(
+            "warning: no option brings the calls in this node's archive, so print "
+            "their bills first");
+    if (can_list)
+        ctl_cluster_warn_of_losses(ctl);
+}

@@ -1,0 +1,328 @@
+#include "replica/ctl/cmd/cluster/merge.h"
+
+#include <inttypes.h>
+#include <stdio.h>
+#include <string.h>
+
+#include "common/base/clock.h"
+#include "common/request/phone_lock.h"
+#include "replica/core/quota_export.h"
+#include "replica/ctl/cmd/cluster/added_positions.h"
+#include "replica/ctl/cmd/cluster/merge_gaps.h"
+#include "replica/ctl/cmd/cluster/merge_notes.h"
+#include "replica/ctl/lib/client/paged_entry_listing.h"
+#include "replica/dir/state_dir.h"
+#include "replica/history/carried_event.h"
+
+/* ---- the claim ---- */
+
+/* A claim's value is the id of the log, then also "events=N", and finally CLAIM_DONE. */
+#define CLAIM_KEY_PREFIX "merge-"
+#define CLAIM_DONE       "done"
+enum { CLAIM_KEY_SIZE = sizeof CLAIM_KEY_PREFIX + ID_HEX };
+
+static const char *claim_key(const char *cluster, char key[CLAIM_KEY_SIZE])
+{
+    snprintf(key, CLAIM_KEY_SIZE, CLAIM_KEY_PREFIX "%s", cluster);
+    return key;
+}
+
+static void write_claim(struct merge *m, const char *value)
+{
+    char key[CLAIM_KEY_SIZE];
+
+    snprintf(m->claim, sizeof m->claim, "%s", value);
+    merge_writer_remember(&m->writer, ADDED_POSITIONS_NOTE,
+                          claim_key(m->writer.log->cluster, key), value);
+}
+
+/* Without its cursor, which an operator can reset, a merge cannot be resumed. */
+static bool has_begun(const struct merge *m)
+{
+    return slice_equals(phone_note_field(phone_text(m->claim), ""), m->writer.log->id) &&
+           m->writer.cursor > 0;
+}
+
+/* ---- the plan ---- */
+
+/* The former log may itself have merged a history that the cluster has. */
+static bool check_inherited_claim(void *arg, const json_t *note)
+{
+    struct merge *m = arg;
+    const char *key = json_get_text(note, "of", "");
+    char own[CLAIM_KEY_SIZE], value[PHONE_NOTE_SIZE];
+
+    if (strlen(key) != CLAIM_KEY_SIZE - 1 ||
+        strncmp(key, CLAIM_KEY_PREFIX, strlen(CLAIM_KEY_PREFIX)) != 0)
+        return true;
+    merge_writer_recall(&m->writer, ADDED_POSITIONS_NOTE, key, value);
+    if (*value != '\0' ||
+        strcmp(key, claim_key(json_get_text(m->writer.status, "cluster", ""), own)) == 0)
+        m->plan = MERGE_PLAN_OVERLAP;
+    return true;
+}
+
+static bool check_phone(void *arg, const json_t *item)
+{
+    struct merge *m = arg;
+    const char *phone = json_get_text(item, "phone", "");
+    json_t *response;
+
+    if (strcmp(phone, PHONE_NONE) == 0)
+        return true;
+    m->writer.failed |=
+        ctl_request(m->ctl, json_pack("{s:s, s:s}", "do", "shared-phone", "phone", phone),
+                    &response) != CTL_OK;
+    if (json_get_true(response, "shared")) {
+        ctl_complain("both sides have a phone %s", phone);
+        m->awaits_decision = m->ctl->cmdline->option[CTL_OPT_FORCE] == NULL;
+    }
+    json_decref(response);
+    return !m->writer.failed;
+}
+
+/* A merge cannot be undone, and only the operator knows whether two phones 201 are one. */
+static enum ctl_exit check_new_merge(struct merge *m)
+{
+    struct ctl *former = &m->writer.log->ctl;
+    enum ctl_exit code =
+        listing_each(former, "notes", ADDED_POSITIONS_NOTE, check_inherited_claim, m);
+
+    if (code == CTL_OK && m->plan == MERGE_PLAN_MERGE)
+        code = listing_each_of(former, ctl_cluster_phones_request(), check_phone, m);
+    if (code != CTL_OK || !m->awaits_decision)
+        return code;
+    ctl_complain(
+        "this node has joined, but nothing is merged yet, so its lists, locks and "
+        "credit are not in force");
+    fputs("If each name is the same phone at both sites, unite their totals and bills:\n"
+          "    " CLUSTER_JOIN_MERGE_COMMAND " --force\n"
+          "Otherwise bring only the counters, and rename the phones of one site:\n"
+          "    tallyctl cluster join --add\n",
+          stderr);
+    return CTL_FAILED;
+}
+
+static enum merge_plan plan_of(const struct merge *m, const json_t *positions)
+{
+    const char *const *option = m->ctl->cmdline->option;
+
+    if (has_begun(m))
+        return MERGE_PLAN_MERGE;
+    if (*m->claim != '\0')
+        return MERGE_PLAN_OVERLAP;
+    if (option[CTL_OPT_ADD] != NULL || option[CTL_OPT_DROP] != NULL)
+        return option[CTL_OPT_ADD] != NULL ? MERGE_PLAN_ADD : MERGE_PLAN_DROP;
+    return json_object_size(positions) > 0 ? MERGE_PLAN_OVERLAP : MERGE_PLAN_MERGE;
+}
+
+enum ctl_exit merge_choose_plan(struct merge *m, const json_t *positions, bool locked)
+{
+    struct merge_writer *w = &m->writer;
+    char key[CLAIM_KEY_SIZE];
+
+    m->plan = MERGE_PLAN_ADD;
+    if (!former_log_has_marker(w->log, CLUSTER_JOIN_MERGE_MARKER))
+        return CTL_OK;
+    merge_writer_recall(w, ADDED_POSITIONS_NOTE, claim_key(w->log->cluster, key),
+                        m->claim);
+    merge_writer_read_cursor(w);
+    m->plan = plan_of(m, positions);
+    if (!locked && m->plan != MERGE_PLAN_ADD && m->plan != MERGE_PLAN_DROP) {
+        ctl_complain("cannot merge while a node is down or has format = 4");
+        return CTL_FAILED;
+    }
+    if (!w->failed && m->plan == MERGE_PLAN_MERGE && !has_begun(m) &&
+        check_new_merge(m) != CTL_OK)
+        return CTL_FAILED;
+    return w->failed ? CTL_FAILED : CTL_OK;
+}
+
+/* ---- totals ---- */
+
+static void count_record(void *count, const struct exported_quota *quota)
+{
+    (void)quota;
+    ++*(uint64_t *)count;
+}
+
+static void carry_record(void *arg, const struct exported_quota *quota)
+{
+    struct merge *m = arg;
+    struct msg_request *request;
+
+    m->counts.totals += !quota->has_expired && quota->receipt_id == NULL;
+    if (!merge_writer_next_is_due(&m->writer) || quota->has_expired)
+        return;
+    request = merge_writer_carry(&m->writer, phone_text(quota->name),
+                                 phone_text(quota->of), quota->record);
+    if (quota->receipt_id != NULL) {
+        request->id = *quota->receipt_id;
+    } else {
+        request->for_ms = quota->ends_ms;
+        merge_writer_match_spellings(&m->writer, request);
+    }
+}
+
+static void merge_totals(struct merge *m)
+{
+    const struct core *core = m->writer.log->ctl.node.look.core;
+    uint64_t count = 0;
+
+    core_export_quotas(core, count_record, &count);
+    merge_writer_begin_stage(&m->writer, "totals and payment ids", count);
+    core_export_quotas(core, carry_record, m);
+    merge_writer_commit(&m->writer);
+}
+
+/* ---- bills ---- */
+
+static bool carry_event(void *arg, const struct event *event)
+{
+    struct merge_writer *w = arg;
+    char record[TEXT_MAX_BYTES];
+
+    if (carried_event_applies(event) && merge_writer_next_is_due(w))
+        merge_writer_carry(w, event->name, event->of,
+                           (struct msg_text){record, carried_event_write(event, record)});
+    return !w->failed;
+}
+
+/* Returns the number of events that the first run has found. */
+static uint64_t fix_event_count(struct merge *m, uint64_t found)
+{
+    char value[PHONE_NOTE_SIZE];
+
+    if (phone_note_field(phone_text(m->claim), "events=").len == 0) {
+        snprintf(value, sizeof value, "%s events=%" PRIu64, m->writer.log->id, found);
+        write_claim(m, value);
+    }
+    return phone_note_number(phone_text(m->claim), "events=");
+}
+
+static void merge_bills(struct merge *m)
+{
+    struct merge_writer *w = &m->writer;
+    struct former_history history;
+    uint64_t last;
+
+    w->failed |= !former_log_survey(w->log, NULL, &history);
+    m->counts.entries = fix_event_count(m, history.billed_events);
+    last = w->item + m->counts.entries;
+    if (!w->failed && w->cursor < last && history.billed_events != m->counts.entries) {
+        /* The cursor no longer tells which events have arrived, and none may arrive twice. */
+        ctl_complain(
+            "warning: %s/log has changed since the merge began, so its remaining "
+            "calls cannot be merged",
+            w->log->dir);
+        history.missing_until_ms = clock_wall_ms();
+        m->counts.entries = w->cursor - w->item;
+    } else if (!w->failed && w->cursor < last) {
+        merge_writer_begin_stage(w, "bills", m->counts.entries);
+        if (!former_log_read(w->log, carry_event, w) || w->item != last)
+            w->failed = true;
+    }
+    w->item = last;
+    if (merge_writer_next_is_due(w))
+        merge_gaps_end(w, &history);
+    merge_writer_commit(w);
+    merge_gaps_record_locally(w, m->ctl, &history, NULL);
+    former_history_clear(&history);
+}
+
+/* ---- a log that is not merged ---- */
+
+static void call_off_merge(struct merge *m, const struct former_history *history)
+{
+    struct merge_writer *w = &m->writer;
+    const bool is_done = strcmp(m->claim, CLAIM_DONE) == 0;
+
+    /* A run can be killed between its first write and its claim, or just before its end. */
+    if (*m->claim == '\0')
+        merge_gaps_cancel(w);
+    if (w->cursor > 0)
+        merge_writer_delete_cursor(w);
+    if (is_done && history->billed_new.count == 0 && !history->has_new_notes) {
+        m->plan = MERGE_PLAN_DONE;
+        merge_gaps_record_locally(w, m->ctl, history, NULL);
+        return;
+    }
+    merge_gaps_record_locally(w, m->ctl, history,
+                              is_done ? &history->billed_new : &history->billed);
+    if (m->plan == MERGE_PLAN_OVERLAP)
+        ctl_complain(
+            "warning: the cluster already has part of this node's log, so only its "
+            "counters are added. Any notes, credit and calls that the cluster "
+            "lacks stay in %s/ in the state directory",
+            w->log->dir);
+    else
+        ctl_cluster_warn_of_losses(&w->log->ctl);
+    if (m->plan != MERGE_PLAN_DROP && !w->failed)
+        w->failed = !former_log_set_marker(w->log, CLUSTER_JOIN_MERGE_MARKER, false);
+}
+
+/* Neither a damaged segment nor a refused note keeps the counters from being added. */
+static void leave_behind(struct merge *m, const json_t *positions)
+{
+    struct merge_writer *w = &m->writer;
+    struct former_history history;
+
+    (void)former_log_survey(w->log, positions, &history);
+    if (m->plan != MERGE_PLAN_DROP)
+        merge_gaps_declare_left(w, &history, json_object_size(positions) == 0);
+    if (w->failed)
+        ctl_complain("warning: reports at other nodes will not say that this node's "
+                     "earlier calls are missing");
+    w->failed = false;
+    if (former_log_has_marker(w->log, CLUSTER_JOIN_MERGE_MARKER))
+        call_off_merge(m, &history);
+    former_history_clear(&history);
+}
+
+/* ---- the sequence ---- */
+
+enum ctl_exit merge_begin(struct merge *m, const json_t *positions)
+{
+    struct merge_writer *w = &m->writer;
+
+    if (m->plan != MERGE_PLAN_MERGE) {
+        leave_behind(m, positions);
+        return w->failed ? CTL_FAILED : CTL_OK;
+    }
+    if (merge_writer_next_is_due(w))
+        merge_gaps_begin(w);
+    merge_writer_commit(w);
+    if (*m->claim == '\0')
+        write_claim(m, w->log->id);
+    merge_notes(w, MERGE_SHORT_LISTS, &m->counts);
+    merge_totals(m);
+    return w->failed ? CTL_FAILED : CTL_OK;
+}
+
+/* Under its old name, the steps that follow --add would credit and bill the log a second time. */
+static bool rename_as_merged(const struct former_log *log)
+{
+    char name[sizeof CLUSTER_JOIN_MERGED_PREFIX + FORMER_LOG_ID_SIZE];
+
+    snprintf(name, sizeof name, CLUSTER_JOIN_MERGED_PREFIX "%s", log->id);
+    return (rename(log->dir, name) == 0 ? state_dir_sync(".", "the state directory")
+                                        : err_errno("create", name)) == ERR_OK;
+}
+
+enum ctl_exit merge_finish(struct merge *m)
+{
+    struct merge_writer *w = &m->writer;
+
+    if (m->plan == MERGE_PLAN_MERGE) {
+        merge_bills(m);
+        merge_notes(w, MERGE_LONG_LISTS, &m->counts);
+        write_claim(m, CLAIM_DONE);
+        merge_writer_delete_cursor(w);
+    }
+    if (!w->failed && (m->plan == MERGE_PLAN_MERGE || m->plan == MERGE_PLAN_DONE))
+        w->failed = !rename_as_merged(w->log);
+    return !w->failed && former_log_set_marker(w->log, CLUSTER_JOIN_MARKER, false) &&
+                   former_log_set_marker(w->log, CLUSTER_JOIN_MERGE_MARKER, false)
+               ? CTL_OK
+               : CTL_FAILED;
+}

@@ -1,0 +1,190 @@
+#include "replica/ctl/cmd/cluster/merge_notes.h"
+
+#include <string.h>
+
+#include "common/base/clock.h"
+#include "common/request/key.h"
+#include "common/rules/phone_setting.h"
+#include "replica/block/component.h"
+#include "replica/ctl/cmd/cluster/added_positions.h"
+#include "replica/history/note_filter.h"
+
+enum { SHORT_LIST_MAX = 5000 };
+
+struct walk {
+    struct merge_writer *writer;
+    struct merge_counts *counts;
+    const struct core *core;
+    enum merge_notes_part part;
+    uint64_t items;
+    struct listed_key
+        page[MERGE_BATCH_MAX]; /* the notes whose recalls are in the batch */
+};
+
+static bool is_same(struct msg_text a, struct msg_text b)
+{
+    return a.len == b.len && memcmp(a.bytes, b.bytes, a.len) == 0;
+}
+
+/* ---- one page ---- */
+
+/* Settings also record when and by whom they were made, and terms decide nothing. */
+static bool is_equivalent(enum phone_note note, struct msg_text a, struct msg_text b)
+{
+    struct phone_setting first, second;
+
+    if (!phone_note_is_setting(note))
+        return note == PHONE_NOTE_TERMS || note == PHONE_NOTE_FRAUD_UNLOCK ||
+               is_same(a, b);
+    first = phone_setting_parse(a);
+    second = phone_setting_parse(b);
+    return first.state == second.state && first.max == second.max;
+}
+
+/* Returns true if this node's value is to be written. */
+static bool compare(struct walk *walk, const struct msg_request *r,
+                    struct msg_text clusters, struct msg_text own)
+{
+    const enum phone_note note = phone_note_named(r->name, r->name_len);
+    char key[KEY_ESCAPED_SIZE];
+
+    if (clusters.len == 0 && r->of.len == 0)
+        ctl_complain("warning: %.*s is now \"%.*s\" at every site", r->name_len, r->name,
+                     own.len, own.bytes);
+    if (clusters.len == 0 || is_equivalent(note, clusters, own))
+        return clusters.len == 0;
+    walk->counts->differences++;
+    key_escape(r->of.bytes, r->of.len, key);
+    if (note == PHONE_NOTE_LOCK) {
+        ctl_complain("warning: phone %s stays locked, although one side had unlocked it",
+                     key);
+        return phone_setting_parse(own).state == SETTING_ON;
+    }
+    ctl_complain("warning: %.*s%s%s stays \"%.*s\"; this node had \"%.*s\"", r->name_len,
+                 r->name, *key != '\0' ? " of " : "", key, clusters.len, clusters.bytes,
+                 own.len, own.bytes);
+    return false;
+}
+
+/* Sends the recalls, and reuses them as the writes. The cursor then moves past the page, so that
+ * a later run revives no note that has been deleted meanwhile. */
+static void finish_page(struct walk *walk)
+{
+    struct merge_writer *w = walk->writer;
+    const size_t count = w->count;
+    uint64_t now_ms;
+
+    if (!merge_writer_flush(w))
+        return;
+    now_ms = clock_wall_ms();
+    for (size_t i = 0; i < count; i++) {
+        const struct listed_key *note = &walk->page[i];
+        struct msg_request request = w->batch[i].request;
+
+        if ((note->ends_ms != 0 && note->ends_ms <= now_ms) ||
+            !compare(walk, &request, w->batch[i].response.text, note->value))
+            continue;
+        request.verb = VERB_REMEMBER;
+        request.text = note->value;
+        request.for_ms = note->ends_ms != 0 ? note->ends_ms - now_ms : 0;
+        key_mark_id(&request);
+        w->batch[w->count++].request = request;
+    }
+    merge_writer_commit(w);
+}
+
+static void queue_note(struct walk *walk, const struct listed_key *note)
+{
+    struct merge_writer *w = walk->writer;
+    struct msg_text name, of;
+    bool is_wanted;
+
+    note_op_split(&(struct op){.key = note->key, .key_len = note->key_len}, &name, &of);
+    is_wanted = !note->hidden && !(is_same(name, phone_text(ADDED_POSITIONS_NOTE)) &&
+                                   is_same(of, phone_text(ADDED_POSITIONS_LOCK_KEY)));
+    walk->counts->notes += is_wanted;
+    if (!merge_writer_next_is_due(w) || !is_wanted)
+        return;
+    walk->page[w->count] = *note;
+    merge_writer_match_spellings(
+        w, merge_writer_queue(w, VERB_RECALL, name, of, phone_text("")));
+    if (w->count == MERGE_BATCH_MAX)
+        finish_page(walk);
+}
+
+/* ---- the order of notes ---- */
+
+/* A list's keys begin with its name and a zero byte. A note without a key is a list by itself. */
+static size_t list_prefix_len(const struct listed_key *note)
+{
+    return strnlen(note->key, note->key_len) + 1;
+}
+
+/* Advances to the next note, and returns true if it belongs to the same list. */
+static bool next_in_list(const struct core *core, struct listed_key *note)
+{
+    const char *prefix = note->key;
+    const size_t len = list_prefix_len(note);
+
+    return len <= note->key_len &&
+           notes_component.next(core, note->key, note->key_len, note) &&
+           note->key_len >= len && memcmp(note->key, prefix, len) == 0;
+}
+
+static bool next_list(const struct core *core, struct listed_key *first)
+{
+    const size_t len = list_prefix_len(first);
+    char end[UINT8_MAX];
+
+    if (len > first->key_len)
+        return notes_component.next(core, first->key, first->key_len, first);
+    memset(end, 0xff, sizeof end);
+    memcpy(end, first->key, len);
+    return notes_component.next(core, end, sizeof end, first);
+}
+
+static enum merge_notes_part part_of(const struct core *core, struct listed_key first)
+{
+    if (phone_note_named(first.key, list_prefix_len(&first) - 1) != PHONE_NOTES)
+        return MERGE_SHORT_LISTS;
+    for (size_t i = 0; i < SHORT_LIST_MAX; i++)
+        if (!next_in_list(core, &first))
+            return MERGE_SHORT_LISTS;
+    return MERGE_LONG_LISTS;
+}
+
+/* Deleted and expired notes are visited too, so that the clock changes no number. */
+static void for_each_note(struct walk *walk,
+                          void (*visit)(struct walk *, const struct listed_key *))
+{
+    for (struct listed_key first = {.key = ""};
+         !walk->writer->failed && next_list(walk->core, &first);) {
+        struct listed_key note = first;
+
+        if (part_of(walk->core, first) != walk->part)
+            continue;
+        do
+            visit(walk, &note);
+        while (!walk->writer->failed && next_in_list(walk->core, &note));
+    }
+}
+
+static void count_note(struct walk *walk, const struct listed_key *note)
+{
+    (void)note;
+    walk->items++;
+}
+
+void merge_notes(struct merge_writer *w, enum merge_notes_part part,
+                 struct merge_counts *counts)
+{
+    struct walk walk = {
+        .writer = w, .counts = counts, .core = w->log->ctl.node.look.core, .part = part};
+
+    merge_writer_flush(w);
+    for_each_note(&walk, count_note);
+    merge_writer_begin_stage(w, part == MERGE_LONG_LISTS ? "long lists" : "notes",
+                             walk.items);
+    for_each_note(&walk, queue_note);
+    finish_page(&walk);
+}

@@ -1,0 +1,76 @@
+"""Two PBXs that have each run Tally, and that become a cluster with `tallyctl cluster join --merge`."""
+
+import json
+from pathlib import Path
+
+from support.harness import call
+from support.phones import dial_out
+from support.timed_nodes import TimedNode, TimedTest
+
+RULES = {"MONTHLY_MINUTES": "100", "BARRED": "barred", "PREPAID": "205,405"}
+PAYMENT = "add prepaid -500 --of 405 --per none --id payment-1 --reason paid".split()
+BARRED_NUMBER = "09005550100"
+
+
+def dial(node: TimedNode, phone: str, minutes: int = 1, number: str = "0305550100") -> str:
+    return dial_out(node, phone, RULES, minutes, number)
+
+
+def rows(node: TimedNode, command: str) -> list[dict]:
+    return [json.loads(line) for line in node.ctl("--json", *command.split(), check=False).stdout.splitlines()]
+
+
+def bill(node: TimedNode, *options: str) -> tuple[int, int]:
+    """Returns the minutes of a report, and its exit code."""
+    done = node.ctl("--json", "report", "minutes", "--by", "month", *options, check=False)
+    return sum(json.loads(line)["amount"] for line in done.stdout.splitlines()), done.returncode
+
+
+def credit(node: TimedNode) -> int:
+    return -int(call(node, "get", ("prepaid", "of=405")).variables["TALLY_TOTAL"])
+
+
+def import_list(node: TimedNode, name: str, entries: int, value: str = "spam") -> None:
+    path = Path(node.folder, "list.csv")
+    path.write_text("key,value\n" + "".join(f"+4930{5000000 + i},{value}\n" for i in range(entries)), encoding="ascii")
+    node.ctl("notes", name, "--import", str(path), "--yes")
+
+
+def reconfigure(node: TimedNode, old: str, new: str) -> None:
+    """Replaces a passage of tally.conf, and restarts the node."""
+    node.stop()
+    conf = Path(node.conf)
+    conf.write_text(conf.read_text(encoding="utf-8").replace(old, new), encoding="utf-8")
+    node.start()
+
+
+class MergeTest(TimedTest):
+    def site(self, name: str, more: str = "") -> TimedNode:
+        return self.timed_node(name, more, "country = 49")
+
+    def stock(self, office: TimedNode, branch: TimedNode) -> None:
+        """Each site gets 60 minutes. The branch also bars a prefix, locks 403, and leaves 405 a credit of 480."""
+        dial(office, "201", 60)
+        branch.ctl(*PAYMENT)
+        branch.ctl("remember", "barred=yes", "--of", "0900*")
+        branch.ctl("lock", "403", "--force")
+        dial(branch, "401", 40)
+        dial(branch, "405", 20)
+
+    def sites(self, more: str = "") -> tuple[TimedNode, TimedNode]:
+        office, branch = self.site("office", more), self.site("branch", more)
+        self.stock(office, branch)
+        return office, branch
+
+    def join(self, node: TimedNode, member: TimedNode | None, *options: str, code: int = 0) -> str:
+        """Returns the output. Without a member, the command gets no token."""
+        done = node.ctl(
+            "cluster", "join", *(member.invite() if member else ()), "--no-install", *options, check=False)
+        self.assertEqual(done.returncode, code, done.stdout + done.stderr)
+        return " ".join((done.stdout + done.stderr).split())
+
+    def assertEnforced(self, node: TimedNode) -> None:
+        """Asserts that the node applies what stock() has given the branch, and knows its payment."""
+        node.ctl(*PAYMENT)
+        self.assertEqual((dial(node, "201", number=BARRED_NUMBER), dial(node, "403"), credit(node)),
+                         ("barred", "locked", 480))
