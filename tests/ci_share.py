@@ -27,6 +27,7 @@ LEFT_OUT = (
     "test_distant_nodes.py", "test_final_numbers_under_faults.py", "test_join_failures.py", "test_limits_cluster.py",
     "test_managed_etcd.py", "test_membership_changes.py", "test_network.py", "test_rot.py",
     "test_etcd_versions.py", "test_random_operations.py",
+    "test_merge.py::Obstacles::test_a_full_disk", "test_merge_kills.py",
     # Tests that build a release before 0.5.0
     "test_downgrade.py::Downgrade::test_the_steps_for_0_2_0",
     "test_request_warnings.py::InCluster::test_a_counter_is_not_closed_while_an_older_node",

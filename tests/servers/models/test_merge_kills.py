@@ -1,0 +1,133 @@
+"""Merges two random sites during calls. The command is killed before each of its batches, and nodes at random."""
+
+import collections
+import contextlib
+import itertools
+import os
+import random
+import re
+import subprocess
+import time
+
+import pytest
+
+from support.harness import BIN, TALLYCTL, CallerThreads, call, eventually, seconds
+from support.merging_sites import MergeTest, import_list, rows
+from support.reports import sums
+from support.shifted_clock import DAY, HOUR
+from support.timed_nodes import NOVEMBER, wait_in_sync
+
+pytestmark = pytest.mark.slow
+
+FLOORS = {"office": "20", "branch": "40"}
+Usage = collections.namedtuple("Usage", "time quota phone amount")
+
+
+class Calls(CallerThreads):
+    """Repeats each call under its id until a node has counted it."""
+
+    def __init__(self, nodes, clock):
+        super().__init__(nodes, 0.05)
+        self.clock, self.ledger, self.ids = clock, [], itertools.count()
+
+    def place_call(self, node):
+        serial = next(self.ids)
+        usage = Usage(self.clock.now(), "minutes", f"{FLOORS[node.name]}{serial % 7}", 1 + serial % 5)
+
+        def is_counted():
+            with contextlib.suppress(OSError):
+                heard = call(node, "count", ("minutes", "per=month", f"of={usage.phone}", f"by={usage.amount}",
+                                             f"id=call-{serial}"))
+                return heard.variables.get("TALLY_STATUS") in ("FINAL", "PROVISIONAL")
+            return False
+        eventually(is_counted, 90, "the call is counted")
+        self.ledger.append(usage)
+
+
+class Kills(MergeTest):
+    def live(self, node):
+        """Gives a site one random day."""
+        for _ in range(random.randint(100, 200) if node.name == "branch" else 20):
+            phone, amount = f"{FLOORS[node.name]}{random.randrange(7)}", random.randint(1, 30)
+            quota, = random.choices(["minutes", "prepaid", None], [30, 8, 1])
+            if quota is None:
+                self.payments.append(f"add prepaid -{amount} --of {phone} --per none --reason paid "
+                                     f"--id payment-{len(self.payments)}".split())
+                node.ctl(*self.payments[-1])
+                self.credit[phone] += amount
+                continue
+            call(node, "count", (quota, f"of={phone}", f"by={amount}", *["per=month"] * (quota == "minutes")))
+            self.ledger.append(Usage(self.clock.now(), quota, phone, amount))
+            self.credit[phone] -= amount * (quota == "prepaid")
+        node.ctl("count", "tickets")
+
+    def check_bill(self, node, quota, since, until, phone=None):
+        """Returns the exit code."""
+        code, found, _ = node.report(quota, since, until, *(("--of", phone) if phone else ()))
+        expected = sums((each.phone, each.amount) for each in self.ledger
+                        if each.quota == quota and since <= each.time < until and phone in (None, each.phone))
+        if code == 0:
+            self.assertEqual(sums((row["of"], row["amount"]) for row in found if row["amount"]), expected)
+        return code
+
+    def attempt(self, branch, words, fatal_batch, victim):
+        """Returns true if the command has finished the merge."""
+        env = dict(branch.env, KILL_AT_BATCH=str(fatal_batch))
+        env["LD_PRELOAD"] += " " + os.path.abspath(os.path.join(BIN, "kill_at_batch.so"))
+        with subprocess.Popen([TALLYCTL, "-c", branch.conf, "cluster", "join", "--no-install", "--merge", *words],
+                              env=env, stdin=subprocess.DEVNULL) as command:
+            if victim:
+                time.sleep(random.uniform(0.1, 0.2))
+                victim.kill()
+                command.kill()
+                victim.start()
+                eventually(lambda: all(node.status()["peers"]["connected"] for node in self.nodes), 60)
+            command.wait(seconds(90))
+        return not branch.status()["nodes"]["to_merge"]
+
+    def test_each_bill_equals_the_ledger_or_exits_with_4(self):
+        nodes = office, branch = self.site("office"), self.site("branch")
+        self.ledger, self.payments, self.credit = [], [], collections.Counter()
+        for days in 15, 5, 5, 5, 5:
+            self.clock.elapse(days * DAY)
+            for node in nodes:
+                self.live(node)
+        lists = {"barred": random.randint(1, 900), "blacklist": random.randint(5001, 5100)}
+        for name, entries in lists.items():
+            import_list(branch, name, entries)
+        self.clock.elapse(2 * HOUR)
+        before = self.clock.now() - HOUR
+
+        words, fatal_batch, victim, progress, codes = office.invite(), 1, None, [], set()
+        with Calls(nodes, self.clock) as calls:
+            while not self.attempt(branch, words, fatal_batch, victim):
+                self.assertLess(fatal_batch, 40, "the merge makes no progress")
+                stored = [re.sub(r"until=\d+", "", str(row))
+                          for view in ("quotas tally.merging", "notes tally.unmerged", "notes tally.joined")
+                          for row in rows(branch, view) if row["of"] != "lock"]
+                has_advanced, progress, words = stored != progress, stored, ()
+                # A run omits the batches of finished steps, so the next step begins with a lower number.
+                fatal_batch += -2 if has_advanced else 1
+                victim = random.choice([office, branch, None, None, None, None]) if has_advanced else None
+                for node in nodes if has_advanced else ():
+                    eventually(lambda n=node: rows(n, "notes tally.unmerged") or len(rows(n, "notes tally.joined")) > 1)
+                    codes.add(self.check_bill(node, "minutes", NOVEMBER, before))
+                    self.check_bill(node, random.choice(["minutes", "prepaid"]), NOVEMBER + random.randrange(36) * DAY,
+                                    before, random.choice([None, "201", "401"]))
+        self.assertEqual(codes, {0, 4})
+
+        self.ledger += calls.ledger
+        for payment in self.payments:
+            office.ctl(*payment)
+        wait_in_sync(*nodes)
+        for node in nodes:
+            for quota in "minutes", "prepaid":
+                self.assertEqual(self.check_bill(node, quota, NOVEMBER, self.clock.now() + DAY), 0)
+            self.assertEqual({row["of"]: row["total"] for row in rows(node, "quotas minutes")},
+                             sums((each.phone, each.amount) for each in self.ledger
+                                  if each.quota == "minutes" and each.time >= NOVEMBER + 30 * DAY))
+            self.assertEqual(collections.Counter({row["of"]: -row["total"] for row in rows(node, "quotas prepaid")}),
+                             self.credit)
+            self.assertEqual({name: len(rows(node, f"notes {name}")) for name in lists}, lists)
+            self.assertEqual((node.total("tickets"), rows(node, "quotas tally.merging")), (10, []))
+            node.ctl("verify")
