@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "common/base/minmax.h"
+#include "common/request/join_notes.h"
 #include "common/request/key.h"
 #include "common/rules/phone_notes.h"
 #include "replica/control/token_access.h"
@@ -235,7 +236,8 @@ static bool next_readable(const struct control_view *view,
 
     while (component->next(view->core, cursor->bytes, cursor->len, item)) {
         if (view->about.for_group && component == &notes_component &&
-            phone_note_named(item->key, name_len(item)) != PHONE_NOTES) {
+            (phone_note_named(item->key, name_len(item)) != PHONE_NOTES ||
+             join_note_is_internal(item->key, name_len(item)))) {
             memcpy(cursor->bytes, item->key, item->key_len);
             skip_name(cursor, name_len(item));
             continue;

@@ -4,10 +4,9 @@
  * A note is logged after the time that it describes, so every report of that time reads it. */
 #ifndef REPLICA_HISTORY_UNMERGED_H
 #define REPLICA_HISTORY_UNMERGED_H
+#include "common/request/join_notes.h"
 #include "common/rules/phone_notes.h"
 #include "replica/block/block.h"
-
-#define UNMERGED_NOTE "tally.unmerged"
 
 enum unmerged_cause {
     UNMERGED_NONE,    /* The note was forgotten, or is invalid. */

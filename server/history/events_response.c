@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "common/base/minmax.h"
+#include "common/request/join_notes.h"
 #include "replica/control/request_handler.h"
 #include "replica/history/reader/event_tail.h"
 #include "server/history/note_runs.h"
@@ -68,6 +69,9 @@ static bool is_selected(void *arg, const struct event *event)
     const struct history_query *query = page->query;
     const bool is_in_page = is_before(event, query->before);
 
+    if (event->kind == EVENT_NOTE &&
+        join_note_is_internal(event->name.bytes, event->name.len))
+        return false;
     if (phone_change_applies(event))
         return is_in_page && selects_phone_change(page, *event);
     return !(query->changes && is_routine(event)) &&

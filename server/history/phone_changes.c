@@ -2,6 +2,7 @@
 
 #include <string.h>
 
+#include "common/request/join_notes.h"
 #include "common/request/phone_lock.h"
 #include "common/rules/phone_setting.h"
 #include "common/rules/stay_note.h"
@@ -37,7 +38,8 @@ bool phone_change_is_shown(const struct conf_tokens *rights, const struct event 
     const enum phone_note note = note_of(event);
     const char *quota = quota_of(note);
 
-    if (note == PHONE_NOTE_TERMS || event->change != EVENT_REMEMBER)
+    if (note == PHONE_NOTE_TERMS || event->change != EVENT_REMEMBER ||
+        join_note_is_copy(&event->id))
         return false;
     if (note == PHONE_NOTE_STAY) {
         const struct stay_note stay = stay_note_parse(event->text);

@@ -7,10 +7,10 @@
  * serves as a lock. Every function prints its own errors. */
 #ifndef REPLICA_CTL_CMD_CLUSTER_ADDED_POSITIONS_H
 #define REPLICA_CTL_CMD_CLUSTER_ADDED_POSITIONS_H
+#include "common/request/join_notes.h"
 #include "replica/block/streams.h"
 #include "replica/ctl/lib/ctl.h"
 
-#define ADDED_POSITIONS_NOTE     "tally.joined"
 #define ADDED_POSITIONS_LOCK_KEY "lock"
 
 /* Takes the lock for the local node, waiting while another member holds it. The lock survives a crash, and its holder may take it again. Sets

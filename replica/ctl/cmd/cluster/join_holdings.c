@@ -5,13 +5,12 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "common/request/join_notes.h"
 #include "common/rules/phone_notes.h"
-#include "replica/ctl/cmd/cluster/added_positions.h"
 #include "replica/ctl/cmd/cluster/cluster.h"
 #include "replica/ctl/lib/client/paged_entry_listing.h"
 #include "replica/ctl/lib/history/history.h"
 #include "replica/history/reader/event_query.h"
-#include "replica/history/unmerged.h"
 
 enum { LINE_MAX_BYTES = 600 };
 
@@ -130,7 +129,7 @@ static bool add_notes(void *arg, const json_t *first)
     const json_int_t entries = json_get_number(h->sizes, name) - is_switch;
 
     if (phone_note_named(name, strlen(name)) != PHONE_NOTES ||
-        strcmp(name, ADDED_POSITIONS_NOTE) == 0 || strcmp(name, UNMERGED_NOTE) == 0)
+        join_note_is_internal(name, strlen(name)))
         return true;
     if (is_switch)
         add_item(&h->switches, "%s=%s", name, json_get_text(first, "value", ""));

@@ -87,6 +87,7 @@ static void finish_page(struct walk *walk)
         request.verb = VERB_REMEMBER;
         request.text = note->value;
         request.for_ms = note->ends_ms != 0 ? note->ends_ms - now_ms : 0;
+        join_note_mark_copy(&request.id);
         key_mark_id(&request);
         w->batch[w->count++].request = request;
     }

@@ -1,0 +1,18 @@
+/* common/request/join_notes.h: The notes that `tallyctl cluster join` writes
+ * (replica/FORMAT.md). No I/O. */
+#ifndef COMMON_REQUEST_JOIN_NOTES_H
+#define COMMON_REQUEST_JOIN_NOTES_H
+#include "common/request/msg.h"
+
+#define ADDED_POSITIONS_NOTE "tally.joined"   /* what the cluster has of former logs */
+#define UNMERGED_NOTE        "tally.unmerged" /* what it lacks of them */
+
+/* Returns true for these two names. The APIs do not list them, or a supervisor could take them for
+ * the site's own lists and delete them. */
+bool join_note_is_internal(const char *name, size_t len);
+
+/* Marks the random id of a note that a merge copies, as opposed to one that somebody changes. */
+void join_note_mark_copy(struct id *id);
+bool join_note_is_copy(const struct id *id);
+
+#endif
