@@ -70,7 +70,8 @@ static json_t *peers_json(const struct control_view *view)
     json_array_foreach(json_object_get(response, "peers"), i, peer)
     {
         json_array_append_new(peers,
-                              json_pack("{s:O, s:O}", "connected",
+                              json_pack("{s:O, s:O, s:O}", "removed",
+                                        json_object_get(peer, "removed"), "connected",
                                         json_object_get(peer, "connected"), "synced_ms",
                                         json_object_get(peer, "synced_ms")));
     }

@@ -1,6 +1,7 @@
 /* replica/control/requests/peers.c: The "peers" request: this node's view of the other nodes. */
 #include "common/base/clock.h"
 #include "common/base/minmax.h"
+#include "replica/cluster/cluster.h"
 #include "replica/control/request_handler.h"
 
 /* The monotonic clock stands still while a machine is suspended, so it measures only the lag of
@@ -17,13 +18,21 @@ static json_t *synced_json(const struct peer_figures *f, uint64_t now_ms)
         max_u64(age_ms, wall_ms - min_u64(wall_ms, f->synced_wall_ms)));
 }
 
+/* A removed node remains a peer for some seconds, so that it learns of its removal. */
+static bool is_removed(const struct cluster *c, const struct network_peer *peer)
+{
+    return c != NULL && cluster_has_roster(c) &&
+           !roster_is_live(&c->membership.roster, &peer->key);
+}
+
 /* `uses_etcd` is true if this node is configured to get FINAL numbers from etcd. */
-static json_t *json_peer(const struct network_peer *peer, uint64_t now_ms, bool uses_etcd)
+static json_t *json_peer(const struct network_peer *peer, uint64_t now_ms, bool uses_etcd,
+                         bool removed)
 {
     const struct peer_figures *f = &peer->figures;
 
     return json_pack(
-        "{s:s, s:s, s:b, s:b, s:o, s:b, s:b, s:b, s:s, s:o, s:o, s:o, s:o, s:o, s:o, s:o, s:o, s:o, s:o, s:o, s:b, s:o, s:o, s:o, s:o, s:o}",
+        "{s:s, s:s, s:b, s:b, s:o, s:b, s:b, s:b, s:s, s:o, s:o, s:o, s:o, s:o, s:o, s:o, s:o, s:o, s:o, s:o, s:b, s:o, s:o, s:o, s:o, s:o, s:b}",
         "name", f->name, "address", peer->address, "reached", peer->reached, "connected",
         f->connected, "behind", f->known ? control_json_u64(f->lacks) : json_null(),
         "too_far", f->too_far, "differs", f->differs, "rivals", f->rivals, "rival_from",
@@ -41,7 +50,7 @@ static json_t *json_peer(const struct network_peer *peer, uint64_t now_ms, bool 
         control_json_u64(f->log_bytes), "clock_skew_ms",
         f->skew_known ? json_integer(f->skew_ms) : json_null(), "ack_ms",
         f->ack_known ? control_json_u64(f->ack_ms) : json_null(), "synced_ms",
-        synced_json(f, now_ms));
+        synced_json(f, now_ms), "removed", removed);
 }
 
 static json_t *do_peers(const struct control_view *view, const json_t *json)
@@ -60,8 +69,9 @@ static json_t *do_peers(const struct control_view *view, const json_t *json)
         struct network_peer peer;
 
         network_peer(network, i, &peer);
-        if (json_array_append_new(list,
-                                  json_peer(&peer, view->about.now_ms, uses_etcd)) != 0) {
+        if (json_array_append_new(
+                list, json_peer(&peer, view->about.now_ms, uses_etcd,
+                                is_removed(view->about.cluster, &peer))) != 0) {
             json_decref(list);
             return NULL;
         }

@@ -155,6 +155,9 @@ static void add_peer(struct check *c, const json_t *peer)
     const uint64_t lag_ms = (uint64_t)json_integer_value(lag),
                    now_ms = c->query->node->now_ms;
 
+    /* The file `gaps` has whatever a removal has lost. */
+    if (!connected && json_get_true(peer, "removed"))
+        return;
     if (connected && json_is_integer(lag) && lag_ms <= GAP_PEER_LAG_MAX_MS)
         return;
     add(c, connected ? SHORTFALL_PEER_AHEAD : SHORTFALL_PEER_DISCONNECTED,

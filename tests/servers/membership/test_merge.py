@@ -61,6 +61,11 @@ class Contents(MergeTest):
         report = request(port, "GET", "/v1/reports/minutes?by=month", secret="secret-of-all").json
         self.assertEqual(sum(row["amount"] for row in report["rows"]), 134)
         self.assertLess(report["covered"][0]["since_ms"] / 1000, self.clock.now() - 29 * DAY)
+        events, lists = (request(port, "GET", path, secret="secret-of-all").json
+                         for path in ("/v1/events", "/v1/lists"))
+        self.assertEqual([each["phone_change"]["action"] for each in events["events"] if "phone_change" in each],
+                         ["check-out"])
+        self.assertNotIn('"tally.', json.dumps([events["events"], lists["lists"]]))
         dial(office, "401", 7)
         office.ctl("check-out", "401")
         self.assertEqual([(stay["to_bill"], stay["incomplete"]) for stay in rows(office, "stays 401")],
@@ -197,6 +202,7 @@ class OnlyOnce(MergeTest):
 
         office.ctl("cluster", "remove", "branch")
         branch.stop()
+        self.assertUnchanged(office)  # A removed node remains a peer for some seconds, but owes no calls.
         shutil.rmtree(branch.state)
         os.rename(image, branch.state)
         self.assertIn("already merged", self.join(branch.start(), office, "--merge"))
