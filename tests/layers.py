@@ -40,7 +40,7 @@ COMMON = under("common", "base text conf request rules ipc")
 SCRIPT = under("common", "agi script import/decode import import/totals")
 CORE = under("replica", "block tables core")
 CORE_PLUGINS = under("replica/core", "final_numbers televotes entries notes limits quotas capacity names")
-ENGINE_IO = under("replica", "disk log node link peers net membership etcd dir cluster")
+ENGINE_IO = under("replica", "disk log node link peers net membership etcd dir backfill cluster")
 NODE = ENGINE_IO + under("replica", "output history history/reader health phones control control/requests")
 STATE = under("replica", "shm state")
 CTL = ("replica/ctl/lib", *under("replica/ctl/lib", "input client history backup"), "replica/ctl/cmd")
@@ -75,6 +75,7 @@ LAYERS = {
 PRIVATE_HEADERS = {
     "replica/core/parts.h": ("replica/core",),
     "replica/log/wal_internal.h": ("replica/log",),
+    "replica/backfill/internal.h": ("replica/backfill",),
     "replica/node/internal.h": ("replica/node",),
     "replica/state/internal.h": ("replica/state",),
     "server/worker/internal.h": ("server/worker",),

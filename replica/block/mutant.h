@@ -368,12 +368,36 @@
     X(stay_begin_at_undone, "a stay begins at a check-out that was undone")      \
     X(stay_end_by_clock, "a stay ends before its start if the clock goes back")
 
+#define FETCH_MUTANTS(X)                                                               \
+    X(fetch_date_by_backlog, "a third node's late block dates a skip")                 \
+    X(fetch_overlap_skips, "a new skip claims the blocks of an earlier one")           \
+    X(fetch_forget_ended, "a skip omits the streams that have no later block")         \
+    X(fetch_plan_from_tail, "a skip is worked out from the end of the log alone")      \
+    X(fetch_hide_own_skip,                                                             \
+      "a sender does not date the blocks that it has skipped itself")                  \
+    X(fetch_hide_expired, "a sender does not date the blocks that it has deleted")     \
+    X(fetch_estimate_start,                                                            \
+      "a sender dates deleted blocks by the first that it still has")                  \
+    X(fetch_send_behind, "a node that is behind takes what it lacks for deleted")      \
+    X(fetch_drop_gaps, "the sender's gaps do not travel with its blocks")              \
+    X(fetch_from_erasing, "a node with erase-history sends history to any node")       \
+    X(fetch_trust_blocks, "fetched blocks are not verified")                           \
+    X(fetch_take_repeat, "a repeated piece is taken for the next one")                 \
+    X(fetch_query_once,                                                                \
+      "a peer that had nothing is not queried after another has helped")               \
+    X(fetch_never_announce, "a node does not announce the history that it has gained") \
+    X(fetch_keep_damaged, "a damaged file is not fetched again")                       \
+    X(fetch_ignore_own_size, "fetched files may take all of keep-size")                \
+    X(fetch_never_erase, "erase-history leaves fetched files")                         \
+    X(fetch_erase_by_wall, "fetched files are erased by the wall clock")
+
 #define MUTANTS(X)     \
     NODE_MUTANTS(X)    \
     CLUSTER_MUTANTS(X) \
     NOTES_MUTANTS(X)   \
     LIMITS_MUTANTS(X)  \
-    QUOTAS_MUTANTS(X) LEASES_MUTANTS(X) JOINS_MUTANTS(X) QUIET_MUTANTS(X) STAYS_MUTANTS(X)
+    QUOTAS_MUTANTS(X)  \
+    LEASES_MUTANTS(X) JOINS_MUTANTS(X) QUIET_MUTANTS(X) STAYS_MUTANTS(X) FETCH_MUTANTS(X)
 
 #define MUTANT_NAME(name, text) MUTANT_##name,
 enum mutant { MUTANT_none, MUTANTS(MUTANT_NAME) MUTANT_COUNT };

@@ -229,12 +229,13 @@ struct control_about {
     const char *node_name;
     struct public_key key;
     bool key_known;
-    uint64_t started_ms;               /* wall clock */
-    uint64_t now_ms;                   /* as in peer_figures */
-    const struct network *network;     /* NULL: none */
-    struct control_etcd_source etcd;   /* read NULL: none */
-    struct cluster *cluster;           /* NULL: none */
-    const char *peer_listen;           /* "": none */
+    uint64_t started_ms;                    /* wall clock */
+    uint64_t now_ms;                        /* as in peer_figures */
+    const struct network *network;          /* NULL: none */
+    struct control_etcd_source etcd;        /* read NULL: none */
+    struct cluster *cluster;                /* NULL: none */
+    const struct backfill_status *backfill; /* NULL: none */
+    const char *peer_listen;                /* "": none */
     bool programs_failed;              /* the socket of [programs] could not be opened */
     const char *lost_zone;             /* TZ, if it names no time zone; or NULL */
     struct control_calls_source calls; /* read NULL: not known */

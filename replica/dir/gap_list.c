@@ -8,6 +8,7 @@
 #include "common/base/array.h"
 #include "common/base/minmax.h"
 #include "common/text/decimal.h"
+#include "replica/log/skips.h"
 #include "replica/membership/split_line_fields.h"
 
 static const char *const cause_names[GAP_CAUSES] = {[GAP_DOWN] = "down",
@@ -69,13 +70,18 @@ static bool is_same(const struct gap *a, const struct gap *b)
            strcmp(a->name, b->name) == 0;
 }
 
-enum err gap_list_add(struct gap_list *list, const struct gap *gap)
+bool gap_list_has(const struct gap_list *list, const struct gap *gap)
 {
-    if (gap_is_empty(gap))
-        return ERR_OK;
     for (size_t i = 0; i < list->count; i++)
         if (is_same(&list->gap[i], gap))
-            return ERR_OK;
+            return true;
+    return false;
+}
+
+enum err gap_list_add(struct gap_list *list, const struct gap *gap)
+{
+    if (gap_is_empty(gap) || gap_list_has(list, gap))
+        return ERR_OK;
     if (list->count == GAP_LIST_MAX)
         free_one_entry(list);
     if (!ARRAY_RESERVE(list->gap, list->count, list->capacity))
@@ -179,6 +185,28 @@ enum err gap_list_parse(struct gap_list *list, const char *text, size_t len)
         else if (gap_list_add(list, &gap) != ERR_OK)
             return ERR_MEMORY;
         start = (size_t)(end - text);
+    }
+    return err;
+}
+
+static bool has_same_gaps(const struct chunk *a, const struct chunk *b)
+{
+    return a->gaps_len == b->gaps_len && memcmp(a->gaps, b->gaps, a->gaps_len) == 0;
+}
+
+/* A line that this version cannot read may concern any usage in the skip. */
+enum err gap_list_add_fetched(struct gap_list *list, const struct skip *skip)
+{
+    const struct gap unknown = gap_of_all(GAP_RESTORE, 0, skip->adopted_ms);
+    enum err err = ERR_OK;
+
+    for (size_t i = 0; i < skip->chunks && err == ERR_OK; i++) {
+        const struct chunk *chunk = &skip->chunk[i];
+
+        if (chunk->gaps_len > 0 && (i == 0 || !has_same_gaps(chunk, chunk - 1)))
+            err = gap_list_parse(list, chunk->gaps, chunk->gaps_len);
+        if (err == ERR_MALFORMED)
+            err = gap_list_add(list, &unknown);
     }
     return err;
 }

@@ -10,6 +10,8 @@
 #include "common/base/err.h"
 #include "common/request/msg.h"
 
+struct skip;
+
 enum gap_cause {
     GAP_DOWN,      /* Calls may have passed unrecorded; see gap_rules.h. */
     GAP_JOIN,      /* A join set the log aside. */
@@ -60,6 +62,7 @@ enum err gap_list_add(struct gap_list *list, const struct gap *gap);
  * names, those of one kind share a gap.
  * Errors: ERR_MEMORY */
 enum err gap_list_extend(struct gap_list *list, struct gap gap);
+bool gap_list_has(const struct gap_list *list, const struct gap *gap);
 void gap_list_remove(struct gap_list *list, size_t index);
 /* Returns the index of the first gap with this cause, or list->count if there is none. */
 size_t gap_list_find(const struct gap_list *list, enum gap_cause cause);
@@ -69,6 +72,8 @@ void gap_list_clear(struct gap_list *list);
  * Errors: ERR_MALFORMED  a line is invalid; all other lines were added
  *         ERR_MEMORY */
 enum err gap_list_parse(struct gap_list *list, const char *text, size_t len);
+/* Adds the gaps that came with the chunks of a skip. Errors: ERR_MEMORY */
+enum err gap_list_add_fetched(struct gap_list *list, const struct skip *skip);
 /* Writes at most GAP_LIST_TEXT_MAX bytes. */
 void gap_list_format(const struct gap_list *list, struct writer *w);
 

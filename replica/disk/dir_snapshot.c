@@ -91,7 +91,8 @@ static enum err snapshot_open(struct disk *disk, const char *name,
     struct dir_snapshot *s = snapshot_of(disk);
     size_t i = disk_listing_find(&s->listing, name);
 
-    if (i < s->listing.count && s->files[i].inner == NULL && is_retained(name))
+    if (i < s->listing.count && s->files[i].inner == NULL &&
+        (is_retained(name) || has_suffix(name, ".fetched")))
         (void)pin(s, i);
     if (i == s->listing.count || s->files[i].inner == NULL)
         return s->inner->ops->open(s->inner, name, file);

@@ -6,7 +6,7 @@
  * one. The snapshot therefore opens all files up front. They stay readable, and keep
  * their disk space, until it is closed.
  *
- * Retained segments (.old files) can number thousands, and most readers need few. Each is held
+ * Retained segments (.old) and fetched files can number thousands, and most readers need few. Each is held
  * from its first use, and may be gone before that. */
 #ifndef REPLICA_DISK_DIR_SNAPSHOT_H
 #define REPLICA_DISK_DIR_SNAPSHOT_H

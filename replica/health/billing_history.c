@@ -19,6 +19,7 @@ static uint64_t bytes_per_day(const json_t *history, const json_t *log, uint64_t
     const uint64_t start_ms = json_get_unsigned(history, "start_ms");
     const uint64_t span_ms = start_ms != 0 && now_ms > start_ms ? now_ms - start_ms : 0;
     const uint64_t bytes = json_get_unsigned(history, "bytes") +
+                           json_get_unsigned(json_object_get(history, "fetch"), "bytes") +
                            json_get_unsigned(log, "end") -
                            json_get_unsigned(log, "first");
 

@@ -6,6 +6,7 @@
 
 struct covered_stream {
     struct block_head last;
+    uint64_t last_skipped; /* the last of its blocks that belongs to a skip, or 0 */
     UT_hash_handle hh;
 };
 
@@ -17,17 +18,42 @@ static struct covered_stream *find_stream(const struct coverage *c, const struct
     return stream;
 }
 
+static bool lacks(const struct coverage *c, const struct covered_stream *stream,
+                  uint64_t number)
+{
+    return stream->last.position.number < number && stream->last.stamp_ms < c->until_ms;
+}
+
 /* Records a gap up to end_ms unless the scan has seen the stream's block `number`. A stream
  * that it has not seen at all may be complete in the part of the log that it skipped. */
 static void expect_block(struct coverage *c, const struct covered_stream *stream,
                          uint64_t number, uint64_t end_ms)
 {
-    const bool missing = stream != NULL ? stream->last.position.number < number &&
-                                              stream->last.stamp_ms < c->until_ms
+    const bool missing = stream != NULL ? lacks(c, stream, number)
                                         : number > 0 && (c->from_start || c->adopted);
 
     if (missing)
         c->gap_end_ms = max_u64(c->gap_end_ms, end_ms);
+}
+
+/* `stream` is NULL if the scan has not seen it yet. Returns false if out of memory. */
+static bool advance(struct coverage *c, struct covered_stream *stream,
+                    struct block_head head)
+{
+    if (stream != NULL) {
+        if (head.position.number > stream->last.position.number)
+            stream->last = head;
+        return true;
+    }
+    stream = calloc(1, sizeof *stream);
+    if (stream == NULL)
+        return false;
+    stream->last = head;
+    HASH_ADD(hh, c->streams, last.position.stream, sizeof(struct id), stream);
+    if (stream->hh.tbl != NULL)
+        return true;
+    free(stream);
+    return false;
 }
 
 bool coverage_add(struct coverage *c, const uint8_t *record, size_t len)
@@ -48,20 +74,46 @@ bool coverage_add(struct coverage *c, const uint8_t *record, size_t len)
     stream = find_stream(c, &head.position.stream);
     expect_block(c, stream, head.position.number - 1,
                  c->adopted ? c->resumed_ms : head.stamp_ms);
-    if (stream != NULL) {
-        if (head.position.number > stream->last.position.number)
-            stream->last = head;
-        return true;
+    return advance(c, stream, head);
+}
+
+void coverage_begin_skip(struct coverage *c, const struct skip *skip)
+{
+    const uint64_t until_ms = skip_missing_until_ms(skip);
+
+    for (size_t i = 0; i < skip->missing.count; i++) {
+        const struct block_range *missing = &skip->missing.range[i];
+        const struct covered_stream *stream = find_stream(c, &missing->stream);
+
+        expect_block(c, stream, missing->after, skip->adopted_ms);
+        if (missing->after < missing->last &&
+            (stream == NULL || lacks(c, stream, missing->last)))
+            c->gap_end_ms = max_u64(c->gap_end_ms, until_ms);
     }
-    stream = calloc(1, sizeof *stream);
-    if (stream == NULL)
-        return false;
-    stream->last = head;
-    HASH_ADD(hh, c->streams, last.position.stream, sizeof(struct id), stream);
-    if (stream->hh.tbl != NULL)
-        return true;
-    free(stream);
-    return false;
+}
+
+bool coverage_end_skip(struct coverage *c, const struct skip *skip)
+{
+    c->has_skip = true;
+    for (size_t i = 0; i < skip->blocks.count; i++) {
+        const struct block_range *range = &skip->blocks.range[i];
+
+        if (!advance(c, find_stream(c, &range->stream),
+                     (struct block_head){.position = {range->stream, range->last}}))
+            return false;
+        find_stream(c, &range->stream)->last_skipped = range->last;
+    }
+    return true;
+}
+
+bool coverage_is_duplicate(const struct coverage *c, const struct block *block,
+                           bool is_fetched)
+{
+    const struct covered_stream *stream =
+        is_fetched || c->has_skip ? find_stream(c, &block->stream) : NULL;
+
+    return stream != NULL && block->number <= (is_fetched ? stream->last.position.number
+                                                          : stream->last_skipped);
 }
 
 void coverage_check_ends(struct coverage *c, const struct streams *checkpoint,

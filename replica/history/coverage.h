@@ -3,7 +3,7 @@
  * none of its segments is missing. No I/O. */
 #ifndef REPLICA_HISTORY_COVERAGE_H
 #define REPLICA_HISTORY_COVERAGE_H
-#include "replica/block/streams.h"
+#include "replica/log/skips.h"
 
 /* Must be zero-initialized. Times are in milliseconds since 1970. */
 struct coverage {
@@ -14,13 +14,22 @@ struct coverage {
     uint64_t gap_end_ms;
 
     struct covered_stream *streams;
-    bool adopted;        /* the scan has passed the adoption of a checkpoint */
+    bool has_skip;       /* the scan has passed a skip */
+    bool adopted;        /* the scan has passed another adoption of a checkpoint */
     uint64_t resumed_ms; /* when the first block after that was written; 0 if none was */
     uint64_t newest_ms;  /* the latest timestamp of any block */
 };
 
 /* Adds a record of the log, in log order. Returns false if out of memory. */
 bool coverage_add(struct coverage *c, const uint8_t *record, size_t len);
+/* For the record of a skip whose fetched blocks are read, these two replace coverage_add(). The second
+ * follows those blocks, and returns false if out of memory. */
+void coverage_begin_skip(struct coverage *c, const struct skip *skip);
+bool coverage_end_skip(struct coverage *c, const struct skip *skip);
+/* A skip can list blocks that the log has too, if part of the log was unreadable when the skip was
+ * recorded. Returns true for the second copy of such a block. */
+bool coverage_is_duplicate(const struct coverage *c, const struct block *block,
+                           bool is_fetched);
 /* Checks the ends of the streams against a checkpoint that the scan has passed. */
 void coverage_check_ends(struct coverage *c, const struct streams *checkpoint,
                          uint64_t now_ms);

@@ -6,11 +6,11 @@
 
 #include "common/base/array.h"
 #include "replica/block/block.h"
+#include "replica/log/history_start.h"
 
 struct index_builder {
     struct history_seek_index *index;
-    const struct streams *streams;
-    const struct public_key *own;
+    struct own_blocks own;
 };
 
 static struct history_seek_segment *add_segment(struct history_seek_index *index,
@@ -30,15 +30,6 @@ static bool has_key(const struct stream *stream, const struct public_key *key)
     return key != NULL && memcmp(stream->key.byte, key->byte, sizeof key->byte) == 0;
 }
 
-/* A log that has never had a peer was all written locally, even if a restore changed the key. */
-static bool is_own(const struct index_builder *builder, const struct id *id)
-{
-    const struct stream *stream = streams_find(builder->streams, id);
-
-    return stream != NULL &&
-           (!builder->streams->provisional || has_key(stream, builder->own));
-}
-
 static enum err index_frame(void *arg, const struct wal_mark *mark,
                             const struct wal_frame *frame)
 {
@@ -56,7 +47,7 @@ static enum err index_frame(void *arg, const struct wal_mark *mark,
         return ERR_OK;
     if (head.stamp_ms > segment->newest_ms)
         segment->newest_ms = head.stamp_ms;
-    if (!is_own(builder, &head.position.stream))
+    if (!own_blocks_include(builder->own, &head.position.stream))
         return ERR_OK;
     segment->bound_ms = head.stamp_ms;
     segment->is_dated = true;
@@ -66,7 +57,7 @@ static enum err index_frame(void *arg, const struct wal_mark *mark,
 enum err history_seek_build(struct history_seek_index *index, struct disk *disk,
                             const struct streams *streams, const struct public_key *own)
 {
-    struct index_builder builder = {.index = index, .streams = streams, .own = own};
+    struct index_builder builder = {.index = index, .own = {streams, own}};
     struct wal_end end;
     enum err err;
 

@@ -54,6 +54,7 @@ enum link_type {
     LINK_ANSWER = 11,     /* the same */
     LINK_MEMBERSHIP = 12, /* membership/membership_msg.h */
     LINK_RELEASED = 13,   /* peers/peers.h */
+    LINK_HISTORY = 14,    /* backfill/message.h */
 };
 
 enum link_verdict {

@@ -14,6 +14,7 @@
 #include "replica/disk/dir_snapshot.h"
 #include "replica/disk/segment_archive.h"
 #include "replica/disk/timeout.h"
+#include "replica/log/chunk.h"
 #include "replica/log/retention.h"
 #include "replica/log/wal_internal.h"
 
@@ -37,6 +38,7 @@ struct segment_start {
 struct merged_disk {
     struct disk disk; /* must be first */
     struct disk *log;
+    bool is_pinned; /* `log` is a snapshot */
     char *log_path;
     unsigned timeout_s; /* timeout for each archive operation */
     struct segment_dir *dirs;
@@ -55,7 +57,8 @@ struct merged_disk {
     struct segment_start oldest;
     size_t oldest_dir;
     bool retained_listed, archive_listed;
-    int error; /* an errno value that has ended the search, or 0 */
+    int error;         /* an errno value that has ended the search, or 0 */
+    int archive_error; /* from listing its directories */
     bool no_memory;
     char damaged[PATH_MAX + DISK_NAME_MAX + 2];
 };
@@ -101,14 +104,56 @@ static const struct segment_dir *locate_segment(const struct merged_disk *m,
     return dir;
 }
 
+static struct disk *open_dir(const struct merged_disk *m, struct segment_dir *f)
+{
+    if (!f->tried && disk_timeout_open(f->path, m->timeout_s, &f->disk) != 0)
+        f->disk = NULL;
+    f->tried = true;
+    return f->disk;
+}
+
+/* A chunk's name says which chain it continues, so a copy from any log will do. */
+static enum err open_chunk(const struct merged_disk *m, const char *name,
+                           struct disk_file **file)
+{
+    enum err err = m->log->ops->open(m->log, name, file);
+
+    for (size_t i = 0; err == ERR_NOT_FOUND && i < m->count; i++) {
+        struct disk *dir = m->dirs[i].is_log_dir ? NULL : open_dir(m, &m->dirs[i]);
+
+        if (dir != NULL)
+            err = dir->ops->open(dir, name, file);
+    }
+    return err;
+}
+
 static enum err merged_open(struct disk *disk, const char *name, struct disk_file **file)
 {
     const struct merged_disk *m = merged_of(disk);
     char stored_name[DISK_NAME_MAX + 1];
     const struct segment_dir *dir = locate_segment(m, name, stored_name);
     struct disk *inner = dir != NULL ? dir->disk : m->log;
+    struct chunk_name parts;
 
+    if (chunk_name_parse(name, &parts))
+        return open_chunk(m, name, file);
     return inner->ops->open(inner, stored_name, file);
+}
+
+struct list_filter {
+    uint64_t first;
+    void (*each)(void *arg, const char *name);
+    void *arg;
+};
+
+/* A retained segment that has not been added, as before a damaged one, is not part of the log. */
+static void list_if_added(void *arg, const char *name)
+{
+    const struct list_filter *filter = arg;
+    uint64_t number, seconds;
+
+    if (!retention_name_parse(name, &number, &seconds) || number >= filter->first)
+        filter->each(filter->arg, name);
 }
 
 static enum err merged_list(struct disk *disk, void (*each)(void *arg, const char *name),
@@ -121,7 +166,8 @@ static enum err merged_list(struct disk *disk, void (*each)(void *arg, const cha
         wal_segment_name(number, name);
         each(arg, name);
     }
-    return m->log->ops->list(m->log, each, arg);
+    return m->log->ops->list(m->log, list_if_added,
+                             &(struct list_filter){m->first, each, arg});
 }
 
 static const struct disk_ops merged_ops = {
@@ -189,14 +235,6 @@ static int find_archive_dirs(struct merged_disk *m, const char *archive)
     if (disk->ops->list(disk, add_other_subdir, &l) != ERR_OK)
         error = disk_timeout_expired(disk) ? ETIMEDOUT : EIO;
     return m->no_memory ? ENOMEM : error;
-}
-
-static struct disk *open_dir(const struct merged_disk *m, struct segment_dir *f)
-{
-    if (!f->tried && disk_timeout_open(f->path, m->timeout_s, &f->disk) != 0)
-        f->disk = NULL;
-    f->tried = true;
-    return f->disk;
 }
 
 /* ---- finding a segment's predecessor ---- */
@@ -415,6 +453,16 @@ static void add_predecessors(struct merged_disk *m, size_t *count)
         --*count;
 }
 
+void with_archive_attach(struct disk *disk, const char *archive, unsigned seconds)
+{
+    struct merged_disk *m = merged_of(disk);
+
+    m->timeout_s = seconds;
+    if (!m->archive_listed)
+        m->archive_error = find_archive_dirs(m, archive);
+    m->archive_listed = true;
+}
+
 int with_archive_extend(struct disk *disk, const char *archive, unsigned seconds,
                         size_t count)
 {
@@ -428,9 +476,9 @@ int with_archive_extend(struct disk *disk, const char *archive, unsigned seconds
         m->error = find_retained(m);
     }
     add_predecessors(m, &count);
-    if (m->error == 0 && count > 0 && archive != NULL && !m->archive_listed) {
-        m->archive_listed = true;
-        m->error = find_archive_dirs(m, archive);
+    if (m->error == 0 && count > 0 && archive != NULL) {
+        with_archive_attach(disk, archive, seconds);
+        m->error = m->archive_error;
         add_predecessors(m, &count);
     }
     return m->error == 0 && any_dir_timed_out(m) ? ETIMEDOUT : m->error;
@@ -463,7 +511,7 @@ const char *with_archive_find(const struct disk *disk, const char *name,
     return dir != NULL ? dir->path : NULL;
 }
 
-enum err with_archive_open(const char *log, struct disk **disk)
+static enum err open_merged(const char *log, bool pinned, struct disk **disk)
 {
     struct merged_disk *m = calloc(1, sizeof *m);
     enum err err = m != NULL ? ERR_OK : ERR_MEMORY;
@@ -471,7 +519,8 @@ enum err with_archive_open(const char *log, struct disk **disk)
     if (err == ERR_OK && (m->log_path = strdup(log)) == NULL)
         err = ERR_MEMORY;
     if (err == ERR_OK)
-        err = disk_snapshot_open(log, &m->log);
+        err = pinned ? disk_snapshot_open(log, &m->log)
+                     : disk_posix_open_read_only(log, &m->log);
     if (err != ERR_OK) {
         if (m != NULL)
             free(m->log_path);
@@ -479,8 +528,19 @@ enum err with_archive_open(const char *log, struct disk **disk)
         return err;
     }
     m->disk.ops = &merged_ops;
+    m->is_pinned = pinned;
     *disk = &m->disk;
     return ERR_OK;
+}
+
+enum err with_archive_open(const char *log, struct disk **disk)
+{
+    return open_merged(log, true, disk);
+}
+
+enum err with_archive_open_unpinned(const char *log, struct disk **disk)
+{
+    return open_merged(log, false, disk);
 }
 
 void with_archive_close(struct disk *disk)
@@ -490,7 +550,10 @@ void with_archive_close(struct disk *disk)
     for (size_t i = 0; i < m->count; i++)
         if (!m->dirs[i].is_log_dir && m->dirs[i].disk != NULL)
             disk_timeout_close(m->dirs[i].disk);
-    disk_snapshot_close(m->log);
+    if (m->is_pinned)
+        disk_snapshot_close(m->log);
+    else
+        disk_posix_close(m->log);
     free(m->dir_of);
     free(m->retained);
     free(m->dirs);

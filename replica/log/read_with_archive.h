@@ -17,6 +17,8 @@
  * without any old segments yet.
  * Errors: as disk_snapshot_open() */
 enum err with_archive_open(const char *log, struct disk **disk);
+/* The same, but it holds no file open, so a segment may be gone by the time that it is read. */
+enum err with_archive_open_unpinned(const char *log, struct disk **disk);
 void with_archive_close(struct disk *disk);
 
 /* Adds the retained segments, and those in the archive at path `archive` unless that is
@@ -27,6 +29,9 @@ int with_archive_add(struct disk *disk, const char *archive, unsigned seconds);
  * yet. The archive is not accessed if enough segments are retained. */
 int with_archive_extend(struct disk *disk, const char *archive, unsigned seconds,
                         size_t count);
+/* Makes the archive's fetched files (chunk.h) available, as with_archive_add() does, but adds no
+ * segment. */
+void with_archive_attach(struct disk *disk, const char *archive, unsigned seconds);
 /* Returns how many segments have been added. */
 size_t with_archive_count(const struct disk *disk);
 /* Returns the path of the damaged segment at which with_archive_add() stopped, or NULL if

@@ -29,6 +29,7 @@ struct retention {
     struct disk_ops ops;
     struct disk *inner;
     struct retention_limits limits;
+    struct retention_hooks hooks;
     struct retained *list; /* retained segments, oldest first */
     size_t count, capacity;
     uint64_t bytes; /* total size of the retained segments */
@@ -131,6 +132,30 @@ static void unlist_oldest(struct retention *r)
         r->unmeasured--;
 }
 
+static bool save_start_after(const struct retention *r, const struct retained *segment)
+{
+    return r->hooks.save_start == NULL ||
+           r->hooks.save_start(r->hooks.arg, segment->number + 1,
+                               (segment->seconds + 1) * 1000);
+}
+
+/* Takes the oldest segment out of the directory. The archive may need several calls. */
+static enum err remove_segment(struct retention *r, const struct retained *segment,
+                               const char *name, bool archive)
+{
+    const bool saved = !r->limits.archive && save_start_after(r, segment);
+    const enum err err = r->inner->ops->remove(r->inner, name, archive);
+
+    if (err == ERR_OK && !saved)
+        (void)save_start_after(r, segment);
+    return err;
+}
+
+static bool evict_fetched(const struct retention *r)
+{
+    return r->hooks.evict_fetched != NULL && r->hooks.evict_fetched(r->hooks.arg);
+}
+
 /* Deletes the oldest retained segment, or moves it to the archive. If the file cannot be
  * removed, it is dropped from the list anyway and ignored until the next start.
  * Errors: ERR_IO; with `archive`, also ERR_AGAIN and ERR_REFUSED, and the segment stays */
@@ -141,7 +166,7 @@ static enum err remove_oldest(struct retention *r, bool archive)
 
     assert(r->count > 0);
     format_name(&r->list[0], name);
-    err = r->inner->ops->remove(r->inner, name, archive);
+    err = remove_segment(r, &r->list[0], name, archive);
     if ((err == ERR_AGAIN || err == ERR_REFUSED) && !MUTANT(forget_unarchived))
         return err;
     unlist_oldest(r);
@@ -172,6 +197,9 @@ static enum err reclaim_space(struct retention *r, uint64_t bytes)
 {
     enum err err = ERR_OK;
 
+    while (r->hooks.evict_fetched != NULL && r->inner->ops->room(r->inner) < bytes &&
+           evict_fetched(r))
+        ;
     while (err == ERR_OK && may_delete(r) && !MUTANT(keep_old) &&
            r->inner->ops->room(r->inner) < bytes)
         err = cut_oldest(r, RETENTION_FREE_SPACE);
@@ -215,9 +243,10 @@ static enum err retention_remove(struct disk *disk, const char *name, bool archi
     /* The archive takes one file at a time, and archive_retained() goes first. */
     if (archive && r->limits.archive && r->count > 0)
         return r->refused_ms != 0 ? ERR_REFUSED : ERR_AGAIN;
-    if (!archive || r->limits.archive || r->limits.max_bytes == 0 ||
-        !wal_segment_number(name, &segment.number))
+    if (!archive || !wal_segment_number(name, &segment.number))
         return r->inner->ops->remove(r->inner, name, archive);
+    if (r->limits.archive || r->limits.max_bytes == 0)
+        return remove_segment(r, &segment, name, archive);
     segment.size = used_bytes(r, name, true);
     format_name(&segment, to);
     err = r->inner->ops->rename(r->inner, name, to);
@@ -245,7 +274,11 @@ static enum err retention_made(struct disk *disk)
     enum err err = r->inner->ops->made(r->inner);
     uint64_t wanted = r->make.size + r->make.spare, before = r->bytes;
 
-    if (err != ERR_FULL || !may_delete(r) || r->closing || MUTANT(keep_old))
+    if (err != ERR_FULL || r->closing || MUTANT(keep_old))
+        return err;
+    if (evict_fetched(r))
+        wanted = 0;
+    else if (!may_delete(r))
         return err;
     assert(r->make.size > 0); /* retention_make() saved the request for this retry. */
     err = ERR_OK;
@@ -347,6 +380,11 @@ struct disk *retention_disk(struct retention *r)
     return &r->disk;
 }
 
+void retention_set_hooks(struct retention *r, struct retention_hooks hooks)
+{
+    r->hooks = hooks;
+}
+
 void retention_set_limits(struct retention *r, const struct retention_limits *limits)
 {
     assert(limits->archive == r->limits.archive);
@@ -417,7 +455,7 @@ static enum err delete_one_if_due(struct retention *r)
     if (expiry_due(r))
         return remove_oldest(r, false);
     if (r->inner->ops->room(r->inner) < r->limits.min_free_bytes && !MUTANT(keep_old))
-        return cut_oldest(r, RETENTION_FREE_SPACE);
+        return evict_fetched(r) ? ERR_OK : cut_oldest(r, RETENTION_FREE_SPACE);
     r->checked_ms = r->now_ms;
     return ERR_OK;
 }

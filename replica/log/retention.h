@@ -44,6 +44,16 @@ struct retention_cut {
     uint64_t max_bytes;   /* the size limit at the time */
 };
 
+/* Connects the segments with the other files of the history. Each function is optional. */
+struct retention_hooks {
+    void *arg;
+    /* Stores where the history begins (log/history_start.h). It is called before a segment is deleted,
+     * and again afterwards if it has returned false, because the disk may have been full. */
+    bool (*save_start)(void *arg, uint64_t segment, uint64_t released_ms);
+    /* Deletes the oldest fetched file, or returns false. Those go before any segment. */
+    bool (*evict_fetched)(void *arg);
+};
+
 struct retention;
 
 /* Wraps `disk`, which must outlive *retention. wall_ms is the Unix time in milliseconds.
@@ -51,6 +61,7 @@ struct retention;
 enum err retention_open(struct disk *disk, const struct retention_limits *limits,
                         uint64_t wall_ms, struct retention **retention);
 struct disk *retention_disk(struct retention *r);
+void retention_set_hooks(struct retention *r, struct retention_hooks hooks);
 void retention_set_limits(struct retention *r, const struct retention_limits *limits);
 /* Sets the time up to which the wall clock is known to be right (log/clock_guard.h). Until
  * the first call, the wall clock is always right. */

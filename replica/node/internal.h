@@ -32,9 +32,10 @@ struct node {
     uint64_t segment_ended_ms; /* see struct node_clock */
     /* The cached start of the history, and the state of the log when it was read. */
     struct history_cache {
-        uint64_t start_ms;
+        struct history_start start;
         uint64_t oldest_retained, first_lsn, end_lsn;
     } history;
+    uint64_t adoptions; /* see struct node_history */
     /* When the last checkpoint was made. If that was before this run: when the run began, with wall_ms 0. */
     struct node_time made;
     /* The last commit, and where the log ended then. */

@@ -128,6 +128,7 @@ static enum err take_over(struct node *node, struct node_time now)
 
     assert(node_is_flushed(node));
     node->core = adoption_take_over(&node->adoption, node->core);
+    node->adoptions++;
     search_forked(&node->search);
     err = checkpoint_made(node, now);
     node->compaction.no_fallback =

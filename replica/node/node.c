@@ -78,6 +78,7 @@ enum err node_open(const struct node_config *config, struct node_time now,
                        .recovered_blocks = found.blocks,
                        .made.mono_ms = now.mono_ms};
     assert(node_is_flushed(n));
+    retention_set_hooks(n->retention, config->hooks);
     start_clock(n, now);
     core_digest(n->core, &digest); /* Of all counters, before anybody waits for it. */
     core_stats(n->core, &figures);
@@ -169,11 +170,16 @@ struct node_history node_history(struct node *node)
 
     if (cache->oldest_retained != oldest ||
         (oldest == 0 && cache->first_lsn != first_lsn) ||
-        (cache->start_ms == 0 && cache->end_lsn != end_lsn))
-        *cache = (struct history_cache){history_start_ms(node->config.disk), oldest,
+        (cache->start.ms == 0 && cache->end_lsn != end_lsn))
+        *cache = (struct history_cache){history_start_find(node->config.disk), oldest,
                                         first_lsn, end_lsn};
-    return (struct node_history){cache->start_ms, retention_bytes(node->retention),
-                                 node->config.segment_bytes, node->config.keep};
+    return (struct node_history){.start = cache->start,
+                                 .retained_bytes = retention_bytes(node->retention),
+                                 .segment_bytes = node->config.segment_bytes,
+                                 .keep = node->config.keep,
+                                 .is_measured = !retention_has_work(node->retention),
+                                 .is_adopting = adoption_in_progress(&node->adoption),
+                                 .adoptions = node->adoptions};
 }
 
 struct retention_cut node_take_history_cut(struct node *node)

@@ -13,6 +13,7 @@
 #include "replica/core/peer_rules.h"
 #include "replica/disk/disk.h"
 #include "replica/log/clock_guard.h"
+#include "replica/log/history_start.h"
 #include "replica/log/retention.h"
 #include "replica/log/wal.h"
 #include "replica/node/checkpoint.h"
@@ -46,8 +47,9 @@ struct node_config {
     uint64_t checkpoint_bytes;    /* of log between two checkpoints */
     uint64_t checkpoint_ms;       /* between two checkpoints if anything changed */
     struct retention_limits keep; /* old log, for people; all zero: none is kept */
-    uint64_t clock_hold_ms;       /* CLOCK_GUARD_HOLD_MS; 0 trusts the wall clock */
-    struct node_clock clock;      /* from node_clock() of the previous run */
+    struct retention_hooks hooks;
+    uint64_t clock_hold_ms;  /* CLOCK_GUARD_HOLD_MS; 0 trusts the wall clock */
+    struct node_clock clock; /* from node_clock() of the previous run */
     size_t slice; /* items of a checkpoint encoded or decoded at a time; 0: NODE_SLICE */
     size_t piece_bytes; /* as in struct checkpoint_spec */
     bool
@@ -183,9 +185,12 @@ struct node_clock node_clock(const struct node *node);
 
 /* The history in the log directory. That in an archive is not included. */
 struct node_history {
-    uint64_t start_ms; /* see log/history_start.h */
+    struct history_start start;
     uint64_t retained_bytes, segment_bytes;
     struct retention_limits keep;
+    bool is_measured;   /* Until then, retained_bytes may be too high. */
+    bool is_adopting;   /* a peer's checkpoint */
+    uint64_t adoptions; /* completed in this run */
 };
 /* Reads from the disk, but only if the oldest segment has changed. */
 struct node_history node_history(struct node *node);

@@ -14,6 +14,7 @@
 #include "replica/peers/block_agreement_tracker.h"
 #include "replica/peers/catchup.h"
 #include "replica/peers/feeds.h"
+#include "replica/peers/history_link.h"
 #include "replica/peers/peers.h"
 #include "replica/peers/resync.h"
 #include "replica/peers/stability_barrier.h"
@@ -69,6 +70,7 @@ struct peer {
     uint64_t looks;   /* at any progress */
     struct sending sending;
     struct refused refused;
+    uint64_t history_offer; /* in its last HAVE of this session, or 0 (history_link.h) */
     /* What it held and we lacked when it offered a checkpoint: the least so far, and since when. */
     uint64_t lacked, lacked_ms;
     uint64_t told_ms; /* when it was last told that it has a rival */
@@ -131,9 +133,11 @@ struct peers {
     uint64_t begun_ms;                /* the first turn */
     /* Time of the last RELEASED message, and core_unlogged_releases() at that time. */
     uint64_t released_ms, releases;
-    uint64_t restored_ms; /* see peers_set_restored() */
-    bool behind;          /* a backlog is overdue (resync.h) */
-    bool copies_lack;     /* that was logged */
+    uint64_t restored_ms;   /* see peers_set_restored() */
+    bool behind;            /* a backlog is overdue (resync.h) */
+    bool copies_lack;       /* that was logged */
+    uint64_t history_offer; /* this node's, or 0 */
+    struct history_handler history_handler;
     uint8_t payload[LINK_PAYLOAD_MAX], sealed[LINK_MESSAGE_MAX];
 };
 

@@ -243,6 +243,11 @@ static enum err act(struct peers *p, struct peer *peer,
         err = core_receive_released(node_core(p->config.node), &peer->config.key,
                                     reader_of(message->payload, message->len));
         break;
+    case LINK_HISTORY:
+        if (p->history_handler.receive != NULL)
+            p->history_handler.receive(p->history_handler.arg, &peer->config.key,
+                                       message);
+        return ERR_OK;
     case LINK_RIVALS:
         p->copied_ms = now_ms;
         return ERR_OK;
@@ -290,6 +295,7 @@ static void connected(struct peers *p, struct peer *peer, bool was_up, uint64_t 
     peer->without = false;
     peer->skew = (struct clock_skew){0};
     peer->heard_have = false;
+    peer->history_offer = 0;
     peer->roster_sent = peer->roster_received = peer->roster_applied = false;
     peer->wants_have_now = true;
     copies_update(p);

@@ -101,11 +101,14 @@ static void view_of(struct node *node, const struct network *network,
 
 void gauges_publish(struct gauges *gauges, struct node *node,
                     const struct network *network,
-                    const struct final_numbers *final_numbers)
+                    const struct final_numbers *final_numbers,
+                    const struct backfill_status *backfill)
 {
     struct gauges_view view, previous;
 
     view_of(node, network, final_numbers, &view);
+    if (backfill != NULL)
+        view.backfill = *backfill;
     if (SHMEM_READ(gauges->view, &previous, sizeof previous))
         view.totals = previous.totals;
     SHMEM_PUBLISH(gauges->view, &view, sizeof view);

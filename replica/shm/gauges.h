@@ -8,6 +8,7 @@
 
 #include "common/base/times.h"
 #include "common/conf/conf.h"
+#include "replica/backfill/status.h"
 #include "replica/cluster/final_numbers_etcd_io.h"
 #include "replica/core/capacity.h"
 #include "replica/core/name_kinds.h"
@@ -68,6 +69,7 @@ struct gauges_view {
         disk_free; /* bytes of the state directory's file system, and for this node; 0, 0: not known */
     struct last_backup backup;
     struct node_history history;
+    struct backfill_status backfill;
     enum retention_cause history_cut;
     uint64_t checkpoint;    /* number of the last; 0: none */
     uint64_t checkpoint_ms; /* wall clock of its making; 0: before the process began */
@@ -94,10 +96,11 @@ struct gauges *gauges_map(void);
 
 /* ---- the state process, in the state directory ---- */
 
-/* network, finals: NULL if there is none. */
+/* network, finals, backfill: NULL if there is none. */
 void gauges_publish(struct gauges *gauges, struct node *node,
                     const struct network *network,
-                    const struct final_numbers *final_numbers);
+                    const struct final_numbers *final_numbers,
+                    const struct backfill_status *backfill);
 /* Publish the totals of the counters that `metrics` lists; call gauges_publish() first. Logs a warning when more are listed
  * than fit.
  * Returns true if more counters match than are exported. */

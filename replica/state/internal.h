@@ -16,6 +16,7 @@
 #include "replica/net/network.h"
 #include "replica/node/node.h"
 #include "replica/state/api_clients.h"
+#include "replica/state/backfill_thread.h"
 #include "replica/state/gap_recorder.h"
 #include "replica/state/serve_workers.h"
 #include "replica/state/state.h"
@@ -82,6 +83,9 @@ struct state {
     uint64_t clock_save_ms;                  /* when the clock file is written next */
     struct gap_recorder gaps;
     struct history_warning history_warning;
+    struct backfill_thread *backfill; /* NULL until the node needs it */
+    struct backfill_status backfill_status;
+    uint64_t backfill_retry_ms;
     bool stopping;
     uint64_t end_ms; /* see is_over(); 0: workers are still heard */
     bool restored;   /* STATE_RESTORED is there */
@@ -134,6 +138,12 @@ void state_save_slots(struct state *s, uint64_t now_ms);
  * and the master does not know yet whether any worker has survived. Once it knows that
  * none has, this releases those slots. */
 bool state_awaits_old_workers(const struct state *s);
+
+/* ---- history.c ---- */
+
+struct retention_hooks state_retention_hooks(struct state *s);
+/* Exchanges news with the backfill's thread. Call it after node_maintain(). */
+void state_run_backfill(struct state *s, uint64_t now_ms);
 
 /* ---- history_warning.c ---- */
 

@@ -187,6 +187,7 @@ void state_settle(struct state *s)
     if (err != ERR_OK)
         state_fail(err);
     state_report_history_cut(s, now.mono_ms);
+    state_run_backfill(s, now.mono_ms);
     if (now.mono_ms >= s->clock_save_ms) {
         clock_file_save(s->node);
         s->clock_save_ms = now.mono_ms + CLOCK_FILE_INTERVAL_MS;

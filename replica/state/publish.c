@@ -61,7 +61,8 @@ static void show(struct state *s, uint64_t now_ms, uint64_t *due_ms)
         return;
     }
     if (is_to_show(&s->shown_ms, GAUGES_MS, now_ms, due_ms))
-        gauges_publish(s->gauges, s->node, s->network, s->final_numbers);
+        gauges_publish(s->gauges, s->node, s->network, s->final_numbers,
+                       &s->backfill_status);
     if (is_to_show(&s->totals_ms, SHM_STATUS_INTERVAL_MS, now_ms, due_ms))
         s->about.metrics_left_out =
             gauges_publish_totals(s->gauges, s->node, with_current_names(&s->metrics));

@@ -138,6 +138,7 @@ static void configure(struct state *s, struct node_config *config)
         .checkpoint_bytes = conf->checkpoint_bytes,
         .checkpoint_ms = conf->checkpoint_ms,
         .keep = state_limits_of(s, conf->keep_ms, conf->keep_bytes, conf->erase_history),
+        .hooks = state_retention_hooks(s),
         .clock_hold_ms = CLOCK_GUARD_HOLD_MS,
         .clock = clock_file_load(),
         .reply = on_response,
@@ -213,6 +214,7 @@ static enum err open_node(struct state *s)
                                       .started_ms = start.wall_ms,
                                       .network = s->network,
                                       .cluster = &s->cluster,
+                                      .backfill = &s->backfill_status,
                                       .peer_listen = s->in_force.listen,
                                       .lost_zone = tz_name_is_valid(tz) ? NULL : tz,
                                       .close = {close_vote, s},
@@ -248,6 +250,8 @@ static int exit_code(enum err err)
 
 static void close_node(struct state *s)
 {
+    if (s->backfill != NULL)
+        backfill_thread_stop(s->backfill);
     clock_file_save(s->node);
     node_close(s->node);
     if (s->archive != NULL)

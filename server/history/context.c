@@ -96,7 +96,8 @@ struct history_node history_context_node(const struct history_context *c)
     return (struct history_node){.range = history_range_of(c->node),
                                  .now_ms = json_get_unsigned(c->node, "time_ms"),
                                  .peers = json_object_get(c->node, "peers"),
-                                 .catching_up = json_get_true(c->node, "catching_up")};
+                                 .catching_up = json_get_true(c->node, "catching_up"),
+                                 .fetching = json_get_true(c->node, "fetching")};
 }
 
 static void ignore_problem(void *arg, enum history_problem problem, const char *message)
@@ -153,6 +154,7 @@ static bool warn_of_shortfall(struct history_context *c,
                                             "peer_disconnected",
                                         [SHORTFALL_PEER_AHEAD] = "catching_up",
                                         [SHORTFALL_CATCHING_UP] = "catching_up",
+                                        [SHORTFALL_FETCHING] = "catching_up",
                                         [SHORTFALL_STOPPED] = "peer_disconnected",
                                         [SHORTFALL_UNREADABLE] = "log_damaged"};
     char message[SHORTFALL_MESSAGE_SIZE];

@@ -207,13 +207,24 @@ static void put_retained(FILE *to, const struct retained_keys *retained)
 
 static void put_history(FILE *to, const struct gauges_view *v)
 {
+    const uint64_t start_ms = history_start_with(v->history.start, v->backfill.skipped);
+
     put_metric(to, "history_bytes", "gauge",
                "Size of the old segments that count towards keep-size.",
                v->history.retained_bytes);
-    if (v->history.start_ms != 0)
+    if (start_ms != 0)
         put_metric(to, "history_start_timestamp_seconds", "gauge",
-                   "Unix time of the oldest write in the state directory's history.",
-                   v->history.start_ms / 1000);
+                   "Unix time from which the state directory's history is complete.",
+                   start_ms / 1000);
+    put_metric(to, "history_missing_blocks", "gauge",
+               "Blocks of history that the node has skipped and not fetched.",
+               v->backfill.missing_blocks);
+    put_metric(to, "history_fetching", "gauge",
+               "1 while the node is fetching history from a peer.",
+               v->backfill.state == BACKFILL_FETCHING);
+    put_metric(to, "history_fetched_bytes", "gauge",
+               "Size of the fetched files, which count towards keep-size.",
+               v->backfill.bytes);
     put_family(to, "history_cut_short", "gauge",
                "1 while history is shorter than keep-time, by cause.");
     for (enum retention_cause cause = RETENTION_KEEP_SIZE; cause <= RETENTION_FREE_SPACE;

@@ -7,6 +7,7 @@
 #include "common/base/minmax.h"
 #include "common/request/refusal.h"
 #include "common/rules/quota_names.h"
+#include "replica/backfill/status.h"
 #include "replica/control/request_handler.h"
 #include "replica/control/settings_shm.h"
 #include "replica/control/stay_access.h"
@@ -101,15 +102,16 @@ static json_t *authorize(const struct control_view *view, const json_t *json)
                 name != NULL ? name : "any name", view->token->name));
     (void)control_settings_read(&settings);
     key_format(&view->about.key, key, fingerprint);
-    return json_pack("{s:o, s:o, s:{s:o, s:o}, s:s, s:i, s:o, s:b, s:o}", "rights",
-                     control_token_request.handler(view, NULL), "time_ms",
-                     control_json_u64(now_ms), "log", "first",
-                     control_json_u64(view->figures.first), "end",
-                     control_json_u64(view->figures.end.lsn), "key", key, "country",
-                     (int)settings.country, "oldest_slot_ms",
-                     control_json_u64(oldest_slot_ms(view, json, now_ms)), "catching_up",
-                     core_is_behind(view->core) || !core_is_open(view->core), "peers",
-                     peers_json(view));
+    return json_pack(
+        "{s:o, s:o, s:{s:o, s:o}, s:s, s:i, s:o, s:b, s:b, s:o}", "rights",
+        control_token_request.handler(view, NULL), "time_ms", control_json_u64(now_ms),
+        "log", "first", control_json_u64(view->figures.first), "end",
+        control_json_u64(view->figures.end.lsn), "key", key, "country",
+        (int)settings.country, "oldest_slot_ms",
+        control_json_u64(oldest_slot_ms(view, json, now_ms)), "catching_up",
+        core_is_behind(view->core) || !core_is_open(view->core), "fetching",
+        view->about.backfill != NULL && backfill_is_arriving(view->about.backfill->state),
+        "peers", peers_json(view));
 }
 
 static bool may_see(const struct control_view *view, const char *name, json_t **refusal)

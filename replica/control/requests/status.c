@@ -23,6 +23,7 @@
 #include "replica/dir/key.h"
 #include "replica/disk/archiver.h"
 #include "replica/health/health_report.h"
+#include "replica/health/history_fetch.h"
 #include "replica/health/notices.h"
 #include "replica/health/status_listeners.h"
 #include "replica/output/json_get.h"
@@ -177,18 +178,21 @@ static json_t *status_archive(void)
                      error != 0 ? json_string(strerror(error)) : json_null());
 }
 
-static json_t *status_history(struct node *node)
+static json_t *status_history(struct node *node, const struct backfill_status *backfill)
 {
     const struct node_history h = node_history(node);
+    const uint64_t start_ms =
+        backfill != NULL ? history_start_with(h.start, backfill->skipped) : h.start.ms;
 
-    return json_pack("{s:o, s:o, s:o, s:o, s:s?, s:o, s:b}", "start_ms",
-                     h.start_ms != 0 ? control_json_u64(h.start_ms) : json_null(),
-                     "bytes", control_json_u64(h.retained_bytes), "keep_ms",
+    return json_pack("{s:o, s:o, s:o, s:o, s:s?, s:o, s:b, s:o*}", "start_ms",
+                     start_ms != 0 ? control_json_u64(start_ms) : json_null(), "bytes",
+                     control_json_u64(h.retained_bytes), "keep_ms",
                      control_json_u64(h.keep.max_age_ms), "keep_bytes",
                      control_json_u64(h.keep.max_bytes), "cut_short",
                      history_cut_name(history_cut_read(&h.keep, clock_wall_ms())),
                      "segment_bytes", control_json_u64(h.segment_bytes), "billed",
-                     core_has_billed_quota(node_core(node)));
+                     core_has_billed_quota(node_core(node)), "fetch",
+                     backfill != NULL ? history_fetch_json(backfill) : NULL);
 }
 
 static json_t *json_capacity(const struct core *core)
@@ -252,7 +256,8 @@ static int status_cluster(json_t *status, const struct control_view *view)
         json_object_update(status, more) | status_clock(status, &view->figures.clock) |
         json_object_set_new(status, "erase_history",
                             json_boolean(view->figures.erases_history)) |
-        json_object_set_new(status, "history", status_history(view->node)) |
+        json_object_set_new(status, "history",
+                            status_history(view->node, view->about.backfill)) |
         json_object_set_new(status, "left_out",
                             json_pack("{s:b, s:b}", "metrics",
                                       view->about.metrics_left_out, "web",
@@ -428,8 +433,8 @@ static bool redact_names(const struct control_view *view, json_t *status)
 
 static json_t *json_notices(const json_t *status, uint64_t now_ms)
 {
-    return json_pack("[o*, o*, o*]", notice_of_history(status),
-                     notice_of_last_month(status, now_ms),
+    return json_pack("[o*, o*, o*, o*]", history_fetch_notice(status),
+                     notice_of_history(status), notice_of_last_month(status, now_ms),
                      notice_of_backup(last_backup_read(), now_ms));
 }
 

@@ -136,10 +136,15 @@ static uint64_t history_reserve(const struct backup *b, size_t existing)
 static void add_history(struct backup *b)
 {
     json_t *backups = b->keep > 0 ? rotation_paths(&b->rotation) : NULL;
+    struct public_key key;
     const struct backup_history_source source = {
-        "log", backups, history_reserve(b, json_array_size(backups))};
+        .log = "log",
+        .backups = backups,
+        .reserve_bytes = history_reserve(b, json_array_size(backups)),
+        .key = ctl_status_key(b->status, &key) ? &key : NULL,
+        .omits_history = !wants_history(b)};
 
-    b->history = backup_history_copy(wants_history(b) ? &source : NULL, &b->place);
+    b->history = backup_history_copy(&source, &b->place);
     json_decref(backups);
 }
 

@@ -8,6 +8,7 @@
 #include "common/base/clock.h"
 #include "replica/cluster/join.h"
 #include "replica/ctl/lib/ctl.h"
+#include "replica/health/history_fetch.h"
 #include "replica/health/notices.h"
 #include "replica/log/history_start.h"
 #include "replica/log/read_with_archive.h"
@@ -85,7 +86,8 @@ static void print_reach(const json_t *status, const json_t *history)
 {
     const json_t *archive = json_object_get(status, "archive");
     const uint64_t released = json_get_unsigned(json_object_get(status, "log"), "first"),
-                   bytes = json_get_unsigned(history, "bytes");
+                   fetched = json_get_unsigned(history_fetch_of(status), "bytes"),
+                   bytes = json_get_unsigned(history, "bytes") + fetched;
     const uint64_t archived_ms =
         released > 0 ? start_with_archive_ms(archive, released) : 0;
     char used[CTL_SIZE_SIZE], max[CTL_SIZE_SIZE];
@@ -98,15 +100,17 @@ static void print_reach(const json_t *status, const json_t *history)
     else if (released > 0 && !json_is_null(archive))
         fputs(" in the state directory; an archive may reach further", stdout);
     else if (bytes > 0)
-        printf("; old segments use %s of %s", used, max);
+        printf("; old segments%s use %s of %s", fetched > 0 ? " and fetched files" : "",
+               used, max);
     putchar('\n');
 }
 
 /* Prints a notice, which may be NULL, and frees it. */
-static void print_notice(json_t *notice)
+static void print_notice(const char *label, json_t *notice)
 {
     if (notice != NULL) {
-        printf("%swarning%s      ", ctl_color(CTL_WARN), ctl_color(CTL_PLAIN));
+        printf("%s%s%s%*s", ctl_color(CTL_WARN), label, ctl_color(CTL_PLAIN),
+               13 - (int)strlen(label), "");
         printf("%s\n             ", json_get_text(notice, "what", ""));
         ctl_print_wrapped(json_get_text(notice, "do", ""), 13, 13);
     }
@@ -121,8 +125,9 @@ void status_history_print(const json_t *status)
     /* A node that still runs an older version does not report its history. */
     if (history != NULL)
         print_reach(status, history);
-    print_notice(notice_of_history(status));
-    print_notice(notice_of_last_month(status, clock_wall_ms()));
+    print_notice("fetch", history_fetch_notice(status));
+    print_notice("warning", notice_of_history(status));
+    print_notice("warning", notice_of_last_month(status, clock_wall_ms()));
     json_array_foreach(json_object_get(status, "old_logs"), i, dir)
     {
         printf("before join  %s/ in the state directory has this node's earlier data, "

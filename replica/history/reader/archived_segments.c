@@ -20,6 +20,15 @@ bool history_archive_extend(const struct history_host *host, struct disk *disk,
     return with_archive_count(disk) > before;
 }
 
+void history_archive_attach(const struct history_host *host, struct disk *disk)
+{
+    char dir[PATH_MAX];
+
+    host->find_archive(host->arg, dir);
+    if (dir[0] != '\0')
+        with_archive_attach(disk, dir, ARCHIVE_TIMEOUT_S);
+}
+
 enum history_archive_status history_archive_add(const struct history_host *host,
                                                 struct disk *disk, bool quiet)
 {

@@ -25,5 +25,7 @@ enum history_archive_status history_archive_add(const struct history_host *host,
  * NULL, it does not open the archive. Returns false if it has added none. */
 bool history_archive_extend(const struct history_host *host, struct disk *disk,
                             size_t count);
+/* Makes the fetched files in the archive available, and reports no problem. */
+void history_archive_attach(const struct history_host *host, struct disk *disk);
 
 #endif

@@ -84,6 +84,19 @@ static void add_present_outage(struct check *c)
     add_gap(c, &gap);
 }
 
+/* The node's own gaps may have come back from a peer. */
+static void add_fetched(struct check *c, const struct gap_list *own)
+{
+    const struct gap_list *gaps = c->query->log->fetched_gaps;
+    const size_t first = c->result->count;
+
+    for (size_t i = 0; gaps != NULL && i < gaps->count; i++)
+        if (is_selected(c->query, &gaps->gap[i]) && !gap_list_has(own, &gaps->gap[i]))
+            add_gap(c, &gaps->gap[i]);
+    for (size_t i = first; i < c->result->count; i++)
+        c->result->shortfall[i].is_fetched = true;
+}
+
 static void add_recorded(struct check *c)
 {
     struct gap_list gaps = {0};
@@ -97,6 +110,7 @@ static void add_recorded(struct check *c)
     for (size_t i = 0; i < gaps.count; i++)
         if (is_selected(c->query, &gaps.gap[i]))
             add_gap(c, &gaps.gap[i]);
+    add_fetched(c, &gaps);
     gap_list_clear(&gaps);
 }
 
@@ -177,6 +191,8 @@ static void add_running(struct check *c)
     }
     if (c->query->node->catching_up)
         add(c, SHORTFALL_CATCHING_UP, 0, UINT64_MAX, "");
+    if (c->query->node->fetching && c->query->log->missing_until_ms != 0)
+        add(c, SHORTFALL_FETCHING, 0, c->query->log->missing_until_ms + 1, "");
 }
 
 /* Without an end, the range of a stopped node ends with its log. */
@@ -210,7 +226,8 @@ static void merge_joins(struct completeness *result)
     for (size_t i = 0; i < result->count; i++) {
         const struct shortfall next = result->shortfall[i];
 
-        if (next.cause == SHORTFALL_JOIN && join != NULL) {
+        if (next.cause == SHORTFALL_JOIN && join != NULL &&
+            join->is_fetched == next.is_fetched) {
             join->until_ms = max_u64(join->until_ms, next.until_ms);
             continue;
         }
@@ -229,6 +246,7 @@ enum err completeness_check(const struct completeness_query *query,
     result->log = *query->log;
     result->log.unmerged =
         (struct unmerged_notes){0}; /* The result outlives the reader. */
+    result->log.fetched_gaps = NULL;
     add_present_outage(&c);
     add_recorded(&c);
     add_joins(&c);
@@ -345,6 +363,16 @@ void shortfall_describe(const struct shortfall *shortfall, bool name_peer,
         snprintf(interval, sizeof interval, "from %s to %s", since, until);
         snprintf(unsent, sizeof unsent, "took after %s", since);
     }
+    if (shortfall->is_fetched) {
+        snprintf(
+            message, size,
+            "usage %s is missing from the history that this node has fetched: another node %s",
+            interval,
+            shortfall->cause == SHORTFALL_JOIN
+                ? "set its log aside when it joined the cluster"
+                : "was restored from a backup");
+        return;
+    }
     switch (shortfall->cause) {
     case SHORTFALL_DOWN:
         describe_downtime(shortfall, message);
@@ -381,6 +409,10 @@ void shortfall_describe(const struct shortfall *shortfall, bool name_peer,
     case SHORTFALL_CATCHING_UP:
         snprintf(message, size,
                  "the node is still catching up with its peers: try again later");
+        break;
+    case SHORTFALL_FETCHING:
+        snprintf(message, size,
+                 "older history is still arriving from the other nodes: try again later");
         break;
     case SHORTFALL_STOPPED:
         snprintf(message, size,

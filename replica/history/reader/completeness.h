@@ -18,6 +18,7 @@ struct history_node {
     /* The list in its response to "peers", or NULL if it is stopped. */
     json_t *peers;
     bool catching_up;
+    bool fetching; /* history that it has skipped */
 };
 
 /* Times are in milliseconds since 1970. */
@@ -41,6 +42,7 @@ enum shortfall_cause {
     SHORTFALL_PEER_DISCONNECTED,
     SHORTFALL_PEER_AHEAD,
     SHORTFALL_CATCHING_UP,
+    SHORTFALL_FETCHING,   /* explains a gap in the log */
     SHORTFALL_STOPPED,    /* the peers of a stopped node may have counted on */
     SHORTFALL_UNREADABLE, /* the gaps file is damaged */
 };
@@ -50,6 +52,7 @@ struct shortfall {
     enum shortfall_cause cause;
     uint64_t since_ms, until_ms; /* 0 and UINT64_MAX if it has no known start or end */
     char peer[NODE_NAME_MAX + 1];
+    bool is_fetched; /* the join or restore is that of a node whose history was fetched */
     enum outage_reason reason; /* of SHORTFALL_DOWN */
     struct unmerged_note note; /* of SHORTFALL_UNMERGED */
 };

@@ -57,6 +57,7 @@ enum err history_open(const struct history_options *options, struct history **hi
     h->span = history_default_span(h);
     h->coverage.until_ms = h->span.until_ms;
     h->extent.first_ms = UINT64_MAX;
+    h->extent.fetched_gaps = &h->fetched_gaps;
     err = options->without_checkpoint ? ERR_OK : load_checkpoint(h);
     if (err == ERR_OK)
         *history = h;
@@ -71,6 +72,7 @@ void history_close(struct history *h)
         return;
     reader_close_files(h);
     coverage_clear(&h->coverage);
+    gap_list_clear(&h->fetched_gaps);
     streams_clear(&h->table.streams);
     free(h->extent.unmerged.note);
     free(h);
@@ -102,6 +104,8 @@ struct scan {
     struct wal_mark read;        /* Earlier blocks may still be buffered in `lookup`. */
     struct number_lookup lookup; /* blocks that wait for FINAL numbers */
     const struct stream *stream; /* of the last block, and most likely of the next */
+    uint64_t first_ms;           /* the earliest date of the blocks read */
+    uint64_t skip_lsn;           /* the position of the last skip's blocks, or 0 */
     bool stopped;                /* by the callback */
 };
 
@@ -124,7 +128,10 @@ static void deliver(struct scan *s, struct history_block *block)
 {
     struct history *h = s->history;
 
-    assert(!s->stopped && block->after.lsn > h->at.lsn);
+    assert(!s->stopped && block->after.lsn >= h->at.lsn);
+    h->fetched_at = (struct position){
+        block->block->stream,
+        block->before.lsn == block->after.lsn ? block->block->number : 0};
     block->stream = find_stream(s, block->block);
     record_date(&h->extent, block->block->stamp_ms, s->now_ms);
     s->stopped = !s->fn(s->arg, block);
@@ -153,8 +160,13 @@ static const struct number_lookup_block *next_buffered(const struct scan *s, boo
         return NULL;
     if (number_lookup_ready(&s->lookup) != NULL)
         return buffered;
-    return at_end && !(s->range.wait_for_finals && is_recent(&buffered->block)) ? buffered
-                                                                                : NULL;
+    if (!at_end)
+        return NULL;
+    /* The next read could not continue before, or among, fetched blocks. */
+    return s->range.wait_for_finals && buffered->after.lsn > s->skip_lsn &&
+                   is_recent(&buffered->block)
+               ? NULL
+               : buffered;
 }
 
 static void deliver_buffered(struct scan *s, bool at_end)
@@ -207,6 +219,17 @@ static struct wal_mark mark_after(const struct wal_frame *frame)
                              .check = frame->check};
 }
 
+static enum err accept_block(struct scan *s, struct history_block *block, bool is_fetched)
+{
+    if (coverage_is_duplicate(&s->history->coverage, block->block, is_fetched))
+        return ERR_OK;
+    s->first_ms = min_u64(s->first_ms, block->block->stamp_ms);
+    if (must_buffer(s, block))
+        return buffer(s, block);
+    deliver(s, block);
+    return ERR_OK;
+}
+
 static enum err read_block(struct scan *s, const struct wal_frame *frame)
 {
     struct block decoded;
@@ -223,20 +246,46 @@ static enum err read_block(struct scan *s, const struct wal_frame *frame)
                            frame->lsn, err_name(err));
     if (err != ERR_OK)
         return err;
-    if (must_buffer(s, &block))
-        return buffer(s, &block);
-    deliver(s, &block);
-    return ERR_OK;
+    return accept_block(s, &block, false);
+}
+
+static enum err read_fetched_block(void *arg, const struct wal_frame *frame)
+{
+    struct scan *s = arg;
+    struct block decoded;
+    struct history_block block = {
+        .block = &decoded, .ops = s->history->ops, .before = s->read, .after = s->read};
+    enum err err =
+        reader_decode(s->history, frame, &decoded, s->history->ops, &block.op_count);
+
+    if (err == ERR_OK)
+        err = accept_block(s, &block, true);
+    return s->stopped ? ERR_AGAIN : err;
+}
+
+/* Fetched blocks have the position before the record, where the log has one. So a reader that resumes
+ * there passes the record, and declares the gap. */
+static enum err read_skip(struct scan *s, const struct skip *skip,
+                          const struct wal_frame *frame)
+{
+    if (s->read.lsn == 0)
+        s->read = mark_after(frame);
+    s->skip_lsn = s->read.lsn;
+    return reader_read_skip(s->history, skip, s->first_ms, read_fetched_block, s);
 }
 
 static enum err read_frame(void *arg, const struct wal_frame *frame)
 {
     struct scan *s = arg;
+    const struct skip *skip =
+        is_block(frame) ? NULL : reader_find_skip(s->history, frame);
     enum err err = ERR_OK;
 
-    if (!coverage_add(&s->history->coverage, frame->bytes, frame->len))
-        return ERR_MEMORY;
-    if (is_block(frame))
+    if (skip != NULL)
+        err = read_skip(s, skip, frame);
+    else if (!coverage_add(&s->history->coverage, frame->bytes, frame->len))
+        err = ERR_MEMORY;
+    else if (is_block(frame))
         err = read_block(s, frame);
     if (err != ERR_OK)
         return err;
@@ -328,8 +377,12 @@ static enum err scan_to_limit(struct scan *s)
 enum err history_read(struct history *h, const struct history_range *range,
                       history_block_fn *fn, void *arg)
 {
-    struct scan s = {
-        .history = h, .fn = fn, .arg = arg, .range = *range, .now_ms = clock_wall_ms()};
+    struct scan s = {.history = h,
+                     .fn = fn,
+                     .arg = arg,
+                     .range = *range,
+                     .now_ms = clock_wall_ms(),
+                     .first_ms = UINT64_MAX};
     enum err err;
 
     h->extent.finals_pending = false;
@@ -349,7 +402,7 @@ enum err history_read(struct history *h, const struct history_range *range,
 
 /* ---- replaying earlier blocks ---- */
 
-static enum err replay_frame(void *arg, const struct wal_frame *frame)
+static enum err replay_block(void *arg, const struct wal_frame *frame)
 {
     struct scan *s = arg;
     struct block decoded;
@@ -357,13 +410,26 @@ static enum err replay_frame(void *arg, const struct wal_frame *frame)
     struct history_block block = {
         .block = &decoded, .ops = ops, .after = mark_after(frame)};
 
-    if (frame->lsn >= s->range.limit)
-        return ERR_AGAIN;
     if (!is_block(frame) ||
         reader_decode(s->history, frame, &decoded, ops, &block.op_count) != ERR_OK)
         return ERR_OK;
+    if (decoded.number == s->history->fetched_at.number &&
+        id_equal(&decoded.stream, &s->history->fetched_at.stream))
+        return ERR_AGAIN;
     block.stream = find_stream(s, &decoded);
     return s->fn(s->arg, &block) ? ERR_OK : ERR_AGAIN;
+}
+
+/* If the current block was fetched, the record of its skip follows the limit. */
+static enum err replay_frame(void *arg, const struct wal_frame *frame)
+{
+    struct scan *s = arg;
+    const struct skip *skip = reader_find_skip(s->history, frame);
+
+    for (size_t i = skip != NULL ? skip->chunks : 0; i-- > 0;)
+        if (skip_read_chunk(skip, i, s->history->disk, replay_block, s) == ERR_AGAIN)
+            return ERR_AGAIN;
+    return frame->lsn < s->range.limit ? replay_block(s, frame) : ERR_AGAIN;
 }
 
 void history_read_earlier(struct history *h, uint64_t before_lsn, history_block_fn *fn,

@@ -18,6 +18,9 @@ struct history_options {
     struct history_filter filter;
     /* Also read retained and archived segments, and report what is missing. */
     bool use_archive;
+    /* Also read the history that the node has fetched (log/skips.h). All blocks of a skip have the
+     * same position, so a reader that stops among them cannot continue. */
+    bool use_fetched;
     /* Look up the FINAL numbers of counts, which later blocks record. A block is delayed until
      * they are known or the log ends. */
     bool finals;
@@ -111,6 +114,8 @@ struct history_extent {
     struct unmerged_notes unmerged; /* valid until history_close() */
     bool has_older;                 /* max_segments has excluded segments of the span */
     bool has_newer;                 /* until_ms has excluded segments */
+    /* The gaps of the peers from which history was fetched. Valid until history_close(). */
+    const struct gap_list *fetched_gaps;
     bool
         finals_pending; /* the last read held back counts that lack their FINAL numbers */
 };

@@ -3,6 +3,7 @@
 
 #include "common/base/minmax.h"
 #include "replica/history/carried_event.h"
+#include "replica/log/history_start.h"
 #include "replica/log/read_with_archive.h"
 
 void reader_close_files(struct history *h)
@@ -10,6 +11,8 @@ void reader_close_files(struct history *h)
     if (h->disk != NULL)
         with_archive_close(h->disk);
     h->disk = NULL;
+    skips_clear(&h->skips);
+    h->has_skips = false;
 }
 
 enum err reader_open_files(struct history *h)
@@ -64,6 +67,15 @@ size_t reader_last_safe_start(const struct history *h,
 uint64_t reader_written_ms(const struct history_seek_segment *segment)
 {
     return segment->bound_ms != UINT64_MAX ? segment->bound_ms : segment->newest_ms;
+}
+
+uint64_t reader_start_ms(const struct history *h, const struct history_seek_index *index)
+{
+    const struct history_seek_segment *oldest = &index->segments[0];
+    const struct history_start start = history_start_find(h->disk);
+
+    return start.is_stored && start.lsn == oldest->mark.lsn ? start.ms
+                                                            : reader_written_ms(oldest);
 }
 
 /* Joins write about the time before their blocks. Returns false if out of memory. */

@@ -2,9 +2,11 @@
  *   reader.c           reading blocks
  *   reader_position.c  setting and checking the position
  *   reader_start.c     finding the segments of a span, and reporting gaps
+ *   reader_skips.c     fetched history
  *   reader_files.c     the open files and their index */
 #ifndef REPLICA_HISTORY_READER_READER_INTERNAL_H
 #define REPLICA_HISTORY_READER_READER_INTERNAL_H
+#include "replica/dir/gap_list.h"
 #include "replica/history/coverage.h"
 #include "replica/history/reader/reader.h"
 #include "replica/history/reader/stream_table.h"
@@ -17,6 +19,12 @@ struct history {
 
     struct disk *disk; /* a snapshot of the log's files, or NULL */
     bool reuses_files; /* the next read keeps that snapshot */
+
+    struct skips skips; /* of that snapshot, once has_skips is set */
+    bool has_skips;
+    struct gap_list fetched_gaps;
+    struct position
+        fetched_at; /* of the block that is being delivered, if that was fetched */
 
     struct history_span span; /* applies while there is no position */
     struct wal_mark at;
@@ -51,9 +59,24 @@ size_t reader_last_safe_start(const struct history *h,
 /* Returns the latest time at which the log before this segment can have been written. On a
  * node that writes no blocks of its own, this is an estimate from its peers' timestamps. */
 uint64_t reader_written_ms(const struct history_seek_segment *segment);
+/* Returns the latest date of the blocks before the oldest segment of an index that is not empty: the
+ * stored one (log/history_start.h), or else reader_written_ms(). */
+uint64_t reader_start_ms(const struct history *h, const struct history_seek_index *index);
 /* Like block_decode_ops(), but also adds the block's stream to the table. */
 enum err reader_decode(struct history *h, const struct wal_frame *frame,
                        struct block *block, struct op ops[BLOCK_OPS_MAX], size_t *count);
+
+/* ---- reader_skips.c ---- */
+
+/* Returns NULL unless the frame is the record of a skip, and fetched blocks are wanted. */
+const struct skip *reader_find_skip(struct history *h, const struct wal_frame *frame);
+/* Passes the fetched blocks that the span needs to `fn`, oldest first, and accounts for the missing
+ * ones. read_since_ms is the earliest date that this scan has met.
+ * Errors: ERR_MEMORY, and ERR_AGAIN from `fn` */
+enum err reader_read_skip(struct history *h, const struct skip *skip,
+                          uint64_t read_since_ms, wal_frame_fn *fn, void *arg);
+/* Returns true if the log has a skip from this position on. */
+bool reader_has_skip_from(const struct history *h, uint64_t lsn);
 
 /* ---- reader_start.c ---- */
 

@@ -137,7 +137,7 @@ static void report_released(const struct history *h)
     struct history_seek_index index = {0};
 
     if (reader_index(h, &index) == ERR_OK && index.count > 0)
-        ctl_format_clock(reader_written_ms(&index.segments[0]) + 1, when);
+        ctl_format_clock(reader_start_ms(h, &index) + 1, when);
     history_seek_clear(&index);
     history_host_error(
         &h->options.host,

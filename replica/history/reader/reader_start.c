@@ -43,7 +43,7 @@ static void report_start(struct history *h, const struct history_seek_index *ind
     const struct history_filter *filter = &h->options.filter;
     const uint64_t lsn =
         index->count > 0 ? index->segments[0].mark.lsn : reader_first_lsn(h);
-    const uint64_t ms = index->count > 0 ? reader_written_ms(&index->segments[0]) : 0;
+    const uint64_t ms = index->count > 0 ? reader_start_ms(h, index) : 0;
 
     if (h->start_checked || history_seek_covers(index, filter->since_ms))
         return;
@@ -129,7 +129,8 @@ static void choose_end(struct history *h, const struct history_seek_index *index
     const size_t end = history_seek_until(index, h->span.until_ms, clock_wall_ms());
 
     /* In a cluster, any later segment can have the calls of a merged log. */
-    if (end > start && end < index->count && access(CONF_NODES_FILE, F_OK) != 0) {
+    if (end > start && end < index->count && access(CONF_NODES_FILE, F_OK) != 0 &&
+        !reader_has_skip_from(h, index->segments[end].mark.lsn)) {
         h->until_lsn = index->segments[end].mark.lsn;
         h->extent.has_newer = true;
     }

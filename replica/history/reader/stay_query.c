@@ -91,6 +91,7 @@ static enum err read_log(const struct event_selection *selection,
 
     q.options.filter = (struct history_filter){.has_since = true, .since_ms = since_ms};
     q.options.host.report = ignore_gap;
+    q.options.use_fetched = true;
     err = event_query_open(&q);
     if (err == ERR_OK)
         err = event_query_read(&q, &node->range);

@@ -1,9 +1,12 @@
 /* replica/ctl/cmd/cluster/history_reach.c: Says from when the local node can report. A node
- * that catches up from a peer's checkpoint gets the totals, but not the calls behind them. */
+ * that catches up from a peer's checkpoint gets the totals at once, and the calls behind
+ * them later. */
+#include <poll.h>
 #include <stdio.h>
 
 #include "replica/ctl/cmd/cluster/cluster.h"
 #include "replica/ctl/lib/history/history.h"
+#include "replica/health/history_fetch.h"
 
 /* Bounds the search for gaps. Of an even longer log, only the start is checked as well. */
 enum { SEGMENTS_SCANNED = 64 };
@@ -33,6 +36,7 @@ static enum reach find_reach(struct ctl *ctl, char since[CTL_TIME_SIZE])
     struct history_options options = {.host = history_host_of(ctl),
                                       .filter.has_since = true,
                                       .use_archive = true,
+                                      .use_fetched = true,
                                       .checks_whole_range = true,
                                       .subject = "counts"};
     enum reach reach = REACH_UNKNOWN;
@@ -55,20 +59,50 @@ static enum reach find_reach(struct ctl *ctl, char since[CTL_TIME_SIZE])
     return reach;
 }
 
+/* Returns the node's status once it knows what it lacks, or after a second; NULL after an error. */
+static json_t *await_check(struct ctl *ctl)
+{
+    enum { POLLS = 20, POLL_MS = 50 };
+    json_t *status;
+
+    for (int i = 0; ctl_request(ctl, ctl_plain_request("status"), &status) == CTL_OK;
+         i++) {
+        if (i == POLLS || history_fetch_state(status) != BACKFILL_CHECKING)
+            return status;
+        json_decref(status);
+        poll(NULL, 0, POLL_MS);
+    }
+    return NULL;
+}
+
 void ctl_cluster_print_history_after_join(struct ctl *ctl)
 {
+    json_t *status = await_check(ctl), *notice = history_fetch_notice(status);
+    FILE *out = ctl->json ? stderr : stdout;
     char since[CTL_TIME_SIZE];
-    const enum reach reach = find_reach(ctl, since);
+    const enum reach reach = history_fetch_state(status) == BACKFILL_FETCHING
+                                 ? REACH_PARTIAL
+                                 : find_reach(ctl, since);
 
-    if (reach == REACH_PARTIAL)
+    if (reach == REACH_PARTIAL && backfill_is_arriving(history_fetch_state(status))) {
+        fputs(
+            "This node has all totals. Older history is still arriving: tallyctl status shows its progress.\n",
+            out);
+    } else if (reach == REACH_PARTIAL) {
         fprintf(
-            ctl->json ? stderr : stdout,
+            out,
             "This node has all totals, but history only since %s.\n"
             "Run reports, statements and check-outs that reach further back on an older "
             "node, and keep backing up that node.\n",
             since);
-    else if (reach == REACH_COMPLETE && !ctl->json)
+        if (notice != NULL)
+            fprintf(out, "Cause: %s.\nRemedy: %s\n", json_get_text(notice, "what", ""),
+                    json_get_text(notice, "do", ""));
+    } else if (reach == REACH_COMPLETE && !ctl->json) {
         fputs(HAS_ALL_HISTORY, stdout);
+    }
+    json_decref(notice);
+    json_decref(status);
 }
 
 void ctl_cluster_print_history_after_removal(struct ctl *ctl)

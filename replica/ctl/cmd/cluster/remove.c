@@ -12,6 +12,7 @@
 #include "common/base/clock.h"
 #include "common/base/minmax.h"
 #include "replica/ctl/cmd/cluster/cluster.h"
+#include "replica/ctl/cmd/cluster/history_wait.h"
 
 enum {
     POLL_MS = 50,
@@ -179,8 +180,12 @@ static bool confirm(void)
 static enum ctl_exit hand_over(struct removal *r)
 {
     const bool force = r->ctl->cmdline->option[CTL_OPT_FORCE] != NULL;
-    enum ctl_exit code = force ? poll_handover(r) : wait_for_handover(r, STALL_MS);
+    /* History comes first, because the departing nodes refuse counts during the handover. */
+    enum ctl_exit code =
+        force ? CTL_OK : history_wait_for(r->ctl, r->names, is_interactive());
 
+    if (code == CTL_OK)
+        code = force ? poll_handover(r) : wait_for_handover(r, STALL_MS);
     if (code != CTL_OK || (!any(r, is_incomplete) && !any(r, is_unreachable)))
         return code;
     print_losses(r);

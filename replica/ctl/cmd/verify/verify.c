@@ -4,9 +4,11 @@
 #include <inttypes.h>
 #include <stdio.h>
 #include <string.h>
+#include <unistd.h>
 
 #include "common/base/clock.h"
 #include "replica/ctl/cmd/verify/duplicates.h"
+#include "replica/ctl/cmd/verify/fetched.h"
 #include "replica/ctl/lib/backup/backup_member_list.h"
 #include "replica/ctl/lib/history/history.h"
 #include "replica/ctl/lib/history/progress.h"
@@ -19,6 +21,7 @@ struct verify_result {
     enum err err; /* ERR_OK, or ERR_CORRUPT if verification failed */
     struct verify_report log;
     struct duplicates duplicates; /* valid only if the log passed verification */
+    struct fetched_verdict fetched;
     enum history_archive_status past;
     bool outside_log; /* the corrupt file is the list of nodes or the manifest */
     /* The archive directory that holds the corrupt file; "" if the file is in the log
@@ -85,6 +88,8 @@ static void print_json(const struct verify_result *v)
                   r->end.torn, "finals", (json_int_t)v->duplicates.checked, "taken_back",
                   (json_int_t)v->duplicates.taken_back, "doubled", json_of_duplicate(v));
 
+    json_object_set_new(json, "fetched_blocks",
+                        json_integer((json_int_t)v->fetched.blocks));
     if (!passed(v) && json != NULL) {
         format_reason(v, reason);
         json_object_set_new(json, "reason", json_string(reason));
@@ -137,10 +142,18 @@ static void print_report(const struct verify_result *v, double seconds)
     printf("read: counts %" PRIu64 ", blocks %" PRIu64 ", streams %" PRIu64
            ", checkpoints %" PRIu64 ", in %.1f s\n",
            r->counts, r->blocks, r->streams, r->checkpoints, seconds);
+    if (v->fetched.blocks > 0)
+        printf("fetched history: blocks %" PRIu64 "\n", v->fetched.blocks);
     if (r->forks > 0)
         printf("forks: %" PRIu64 " blocks are kept as proof that another process signed "
                "with the same key\n",
                r->forks);
+    if (v->fetched.file[0] != '\0') {
+        puts(
+            "all totals are correct. Delete the file and restart the node, which then fetches\n"
+            "that history again if a peer has it");
+        return;
+    }
     if (v->err != ERR_OK) {
         puts(v->dir[0] != '\0'
                  ? "recovery does not need this file: all totals are correct, and only "
@@ -193,6 +206,23 @@ static void locate_archive_damage(struct verify_result *v, const struct disk *ar
     snprintf(v->log.file, sizeof v->log.file, "%s", file);
 }
 
+static void check_fetched(struct ctl *ctl, struct disk *disk, struct verify_result *v)
+{
+    const struct history_host host = history_host_of(ctl);
+    char path[sizeof "log/" + DISK_NAME_MAX];
+
+    v->err = fetched_verify(disk, &host, &v->fetched);
+    if (v->err != ERR_CORRUPT)
+        return;
+    snprintf(path, sizeof path, "log/%s", v->fetched.file);
+    if (access(path, F_OK) != 0)
+        host.find_archive(host.arg, v->dir);
+    v->log.offset = 0;
+    snprintf(v->log.file, sizeof v->log.file, "%s", v->fetched.file);
+    snprintf(v->log.reason, sizeof v->log.reason,
+             "this file of fetched history is damaged");
+}
+
 /* Makes one verification pass over everything that is currently durable. v->err is
  * ERR_NOT_FOUND if a running node deleted a file before it could be read. */
 static enum ctl_exit verify_once(struct ctl *ctl, bool quiet, struct verify_result *v)
@@ -213,6 +243,8 @@ static enum ctl_exit verify_once(struct ctl *ctl, bool quiet, struct verify_resu
         v->err =
             verify_log(disk, &crypto_real, known ? &own : NULL, range.limit, &v->log);
     locate_archive_damage(v, progress_past(disk));
+    if (code == CTL_OK && v->err == ERR_OK)
+        check_fetched(ctl, disk, v);
     progress_close(disk);
     if (code == CTL_OK && range.limit > 0 && v->err == ERR_OK)
         v->err = check_duplicates(ctl, range.limit, &v->duplicates);

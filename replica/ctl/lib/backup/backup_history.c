@@ -3,13 +3,16 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <sys/stat.h>
 #include <sys/statvfs.h>
 #include <unistd.h>
 
 #include "replica/ctl/lib/backup/copy.h"
 #include "replica/ctl/lib/interrupt.h"
+#include "replica/dir/state_dir.h"
 #include "replica/disk/listing.h"
+#include "replica/history/reader/stream_table.h"
 #include "replica/log/history_start.h"
 #include "replica/log/old_segment.h"
 #include "replica/log/retention.h"
@@ -25,29 +28,41 @@ struct transfer {
     /* The oldest segment that the destination has. */
     char oldest[DISK_NAME_MAX + 1];
     uint64_t oldest_number;
+    const struct skip *skip; /* whose last chunk is being added; NULL for segments */
     struct backup_history result;
 };
 
-/* ---- one segment ---- */
+/* ---- one file ---- */
 
-/* Keeps the new file if it was made without an error and is the oldest segment's predecessor. */
+static enum err accept_segment(struct transfer *t, const char *name)
+{
+    const enum err err =
+        old_segment_verify(t->disk, name, t->oldest_number - 1, t->oldest);
+
+    if (err != ERR_OK)
+        return err;
+    snprintf(t->oldest, sizeof t->oldest, "%s", name);
+    t->oldest_number--;
+    return ERR_OK;
+}
+
+/* Keeps the new file if it was made without an error, and is the one that the history needs next. */
 static enum err keep_if_valid(struct transfer *t, const char *name, uint64_t bytes,
                               enum err err)
 {
     if (err == ERR_OK)
-        err = old_segment_verify(t->disk, name, t->oldest_number - 1, t->oldest);
-    if (err != ERR_OK) {
+        err = t->skip != NULL
+                  ? skip_read_chunk(t->skip, t->skip->chunks - 1, t->disk, NULL, NULL)
+                  : accept_segment(t, name);
+    if (err == ERR_OK)
+        t->result.bytes += bytes;
+    else
         (void)unlinkat(t->to, name, 0);
-        return err;
-    }
-    snprintf(t->oldest, sizeof t->oldest, "%s", name);
-    t->oldest_number--;
-    t->result.bytes += bytes;
-    return ERR_OK;
+    return err;
 }
 
 /* Links the copy in the latest backup that has one. Older backups share the same file. */
-static bool link_segment(struct transfer *t, const char *name)
+static bool link_file(struct transfer *t, const char *name)
 {
     for (size_t i = 0; i < json_array_size(t->source->backups); i++) {
         char path[SEGMENT_PATH_SIZE];
@@ -60,7 +75,8 @@ static bool link_segment(struct transfer *t, const char *name)
             linkat(AT_FDCWD, path, t->to, name, 0) != 0)
             continue;
         err = keep_if_valid(t, name, (uint64_t)st.st_size, ERR_OK);
-        if (err != ERR_OK)
+        /* A chunk that was fetched again can differ from the one of the same name. */
+        if (err != ERR_OK && t->skip == NULL)
             ctl_complain("warning: %s is damaged, so the new backup gets its own copy",
                          path);
         return err == ERR_OK;
@@ -77,8 +93,8 @@ static bool has_space(const struct transfer *t, uint64_t bytes)
            (uint64_t)fs.f_bavail * fs.f_frsize >= bytes + t->source->reserve_bytes;
 }
 
-/* Returns ERR_NOT_FOUND if the node has just deleted or archived the segment. */
-static enum err copy_segment(struct transfer *t, const char *name)
+/* Returns ERR_NOT_FOUND if the node has just deleted or archived the file. */
+static enum err copy_file(struct transfer *t, const char *name)
 {
     struct copy_file file = {.base = UINT64_MAX};
     char path[SEGMENT_PATH_SIZE];
@@ -101,7 +117,7 @@ static enum err copy_segment(struct transfer *t, const char *name)
     return keep_if_valid(t, name, file.size, err);
 }
 
-/* ---- all segments ---- */
+/* ---- segments ---- */
 
 static void warn(struct transfer *t, const char *name, enum err err)
 {
@@ -134,40 +150,137 @@ static void note_oldest(void *arg, const char *name)
     }
 }
 
-static enum err list_source(const char *path, struct disk_listing *listing)
+static void add_segments(struct transfer *t, const struct disk_listing *listing)
 {
-    struct disk *disk;
-    enum err err = disk_posix_open_read_only(path, &disk);
-
-    if (err != ERR_OK)
-        return err;
-    err = disk_listing_read(disk, listing);
-    disk_posix_close(disk);
-    return err;
-}
-
-static void add_segments(struct transfer *t)
-{
-    struct disk_listing listing = {0};
     const char *name = "";
-    enum err err = t->disk->ops->list(t->disk, note_oldest, t);
+    enum err err = ERR_OK;
 
-    if (err == ERR_OK)
-        err = list_source(t->source->log, &listing);
-    for (size_t i = listing.count; err == ERR_OK && !interrupt_seen() && i-- > 0;) {
+    for (size_t i = listing->count; err == ERR_OK && !interrupt_seen() && i-- > 0;) {
         uint64_t number, seconds;
 
-        name = listing.names[i];
+        name = listing->names[i];
         if (!retention_name_parse(name, &number, &seconds) || number >= t->oldest_number)
             continue;
         if (number + 1 < t->oldest_number)
             err = ERR_RANGE;
-        else if (!link_segment(t, name))
-            err = copy_segment(t, name);
+        else if (!link_file(t, name))
+            err = copy_file(t, name);
     }
     if (err != ERR_OK && err != ERR_NOT_FOUND && !interrupt_seen())
         warn(t, name, err);
+}
+
+/* ---- the start of the history ---- */
+
+static void put_file(struct transfer *t, const char *name, const uint8_t *bytes,
+                     size_t len)
+{
+    const enum err err =
+        bytes != NULL ? state_dir_replace(t->to, name, bytes, len, (uid_t)-1, (gid_t)-1)
+                      : ERR_MEMORY;
+
+    if (err != ERR_OK)
+        warn(t, name, err);
+}
+
+static void put_encoded(struct transfer *t, const char *name, struct writer w)
+{
+    put_file(t, name, w.full ? NULL : w.start, w.len);
+    free(w.start);
+}
+
+static void ignore_problem(void *arg, enum history_problem problem, const char *message)
+{
+    (void)arg, (void)problem, (void)message;
+}
+
+static void date_start(struct transfer *t, uint64_t released_ms)
+{
+    struct stream_table table = {0};
+
+    (void)stream_table_load(&table, t->disk,
+                            &(struct history_host){.report = ignore_problem});
+    put_encoded(
+        t, HISTORY_START_FILE,
+        history_start_encode(t->disk, t->oldest_number, released_ms,
+                             (struct own_blocks){&table.streams, t->source->key}));
+    streams_clear(&table.streams);
+}
+
+/* The destination's history begins later than the source's if segments were left out. */
+static void add_start(struct transfer *t, struct disk *from,
+                      const struct disk_listing *listing)
+{
+    uint64_t number, seconds;
+    struct record record;
+
+    for (size_t i = 0; i < listing->count; i++) {
+        if (retention_name_parse(listing->names[i], &number, &seconds) &&
+            number + 1 == t->oldest_number) {
+            date_start(t, (seconds + 1) * 1000);
+            return;
+        }
+    }
+    if (record_load(from, HISTORY_START_FILE, RECORD_START, 0, &record) == ERR_OK)
+        put_file(t, HISTORY_START_FILE, record.buffer,
+                 RECORD_HEADER + record.payload.left);
+    free(record.buffer);
+}
+
+/* ---- fetched files ---- */
+
+static void add_chunks(struct transfer *t, struct disk *from, struct skip *skip)
+{
+    char name[DISK_NAME_MAX + 1] = "";
+    enum err err = ERR_OK;
+
+    t->skip = skip;
+    while (err == ERR_OK && !interrupt_seen()) {
+        chunk_name_format(skip_chunk_name(skip, skip->chunks), name);
+        err = skip_load_next(skip, from);
+        if (err == ERR_OK && !link_file(t, name))
+            err = copy_file(t, name);
+    }
+    if (err != ERR_NOT_FOUND && !interrupt_seen())
+        warn(t, name, err);
+}
+
+static void add_skips(struct transfer *t, struct disk *from)
+{
+    const uint64_t first_lsn = history_start_find(t->disk).lsn;
+    struct skips skips = {0};
+    const enum err err = skips_load(&skips, from);
+
+    if (skips.count > 0)
+        put_encoded(t, SKIPS_FILE, skips_encode(&skips));
+    if (err != ERR_OK && err != ERR_NOT_FOUND && !t->source->omits_history)
+        warn(t, SKIPS_FILE, err);
+    for (size_t i = skips.count;
+         !t->source->omits_history && i-- > 0 && skips.skip[i].lsn >= first_lsn;)
+        add_chunks(t, from, &skips.skip[i]);
+    skips_clear(&skips);
+}
+
+/* ---- all files ---- */
+
+static enum err add_files(struct transfer *t)
+{
+    struct disk_listing listing;
+    struct disk *from;
+    enum err err = t->disk->ops->list(t->disk, note_oldest, t);
+
+    if (err == ERR_OK)
+        err = disk_posix_open_read_only(t->source->log, &from);
+    if (err != ERR_OK)
+        return err;
+    err = disk_listing_read(from, &listing);
+    if (!t->source->omits_history)
+        add_segments(t, &listing);
+    add_start(t, from, &listing);
+    add_skips(t, from);
     disk_listing_free(&listing);
+    disk_posix_close(from);
+    return err;
 }
 
 struct backup_history backup_history_copy(const struct backup_history_source *source,
@@ -175,12 +288,14 @@ struct backup_history backup_history_copy(const struct backup_history_source *so
 {
     struct transfer t = {.source = source, .to = to->log, .oldest_number = UINT64_MAX};
     char path[SEGMENT_PATH_SIZE];
+    enum err err;
 
     snprintf(path, sizeof path, "%s/log", to->path);
     if (disk_posix_open_read_only(path, &t.disk) != ERR_OK)
-        return (struct backup_history){.truncated = source != NULL};
-    if (source != NULL)
-        add_segments(&t);
+        return (struct backup_history){.truncated = !source->omits_history};
+    err = add_files(&t);
+    if (err != ERR_OK && !source->omits_history)
+        warn(&t, "", err);
     t.result.start_ms = history_start_ms(t.disk);
     disk_posix_close(t.disk);
     return t.result;

@@ -1,27 +1,30 @@
-/* replica/ctl/lib/backup/backup_history.h: Carries the retained segments (log/retention.h) into a
- * backup and out of it. The totals do not depend on them, so a problem is only a warning. */
+/* replica/ctl/lib/backup/backup_history.h: Carries the retained segments (log/retention.h) and the
+ * fetched files (log/skips.h) into a backup and out of it. The totals do not depend on them, so a problem is only a warning. */
 #ifndef REPLICA_CTL_LIB_BACKUP_BACKUP_HISTORY_H
 #define REPLICA_CTL_LIB_BACKUP_BACKUP_HISTORY_H
 #include <jansson.h>
 #include <stdint.h>
 
+#include "replica/block/crypto.h"
 #include "replica/ctl/lib/place.h"
 
 struct backup_history_source {
     const char *log; /* the directory with the segments */
     /* An array with the paths of backups whose segments may be hard-linked, or NULL. */
     const json_t *backups;
-    uint64_t reserve_bytes; /* must remain free at the destination */
+    uint64_t reserve_bytes;       /* must remain free at the destination */
+    const struct public_key *key; /* of the node that wrote the log, or NULL */
+    bool omits_history; /* Only record where the destination's history begins. */
 };
 
 struct backup_history {
     uint64_t start_ms; /* of the destination's history; 0 if it is unknown */
-    uint64_t bytes;    /* of the retained segments that it has got */
+    uint64_t bytes;    /* of the retained segments and fetched files that it has got */
     bool truncated;    /* older segments were left out, with a warning */
 };
 
 /* Adds the segments that precede the log in `to`, newest first, until one is damaged or does not
- * fit. If `source` is NULL, it adds none. Call it before place_settle(). */
+ * fit. Then adds the fetched files likewise. Call it before place_settle(). */
 struct backup_history backup_history_copy(const struct backup_history_source *source,
                                           const struct place *to);
 /* Returns a new object (see deploy/man/tallyctl-json.5), or NULL if out of memory. */

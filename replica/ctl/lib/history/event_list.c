@@ -135,6 +135,9 @@ static enum ctl_exit parse_options(struct listing *l)
         return ctl_usage_error(
             "--follow and %s are mutually exclusive",
             l->ctl->cmdline->option[CTL_OPT_MONTH] != NULL ? "--month" : "--until");
+    /* Fetched blocks have no position of their own, and --limit counts back from the log's end. */
+    q->options.use_fetched = !l->follows && l->limit == UINT64_MAX &&
+                             l->ctl->cmdline->option[CTL_OPT_FROM] == NULL;
     q->options.finals = l->list->finals;
     q->options.checks_whole_range = l->list->kinds == 0 && q->options.filter.has_since;
     if (l->list->kinds != 0)

@@ -8,6 +8,7 @@
 
 #include "common/base/clock.h"
 #include "replica/dir/key.h"
+#include "replica/health/history_fetch.h"
 
 /* ---- the host ---- */
 
@@ -88,6 +89,7 @@ enum ctl_exit history_get_node(struct ctl *ctl, struct history_node *node)
         node->range = history_range_of(status);
         node->peers = json_incref(json_object_get(peers, "peers"));
         node->catching_up = json_get_true(status, "catching_up");
+        node->fetching = backfill_is_arriving(history_fetch_state(status));
     }
     json_decref(peers);
     json_decref(status);

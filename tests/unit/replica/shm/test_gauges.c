@@ -18,7 +18,7 @@ Test(gauges, nothing_is_seen_before_something_was_shown_and_after_it_was_cleared
     cr_expect_not(gauges_look(gauges, &view, &times));
     cluster_count(c, 0, "hits");
     cluster_count(c, 0, "votes");
-    gauges_publish(gauges, cluster_node(c, 0), NULL, NULL);
+    gauges_publish(gauges, cluster_node(c, 0), NULL, NULL, NULL);
     cr_assert(gauges_look(gauges, &view, &times));
     cr_expect_eq(view.counters, 2);
     cr_expect_eq(view.counts, 2);
@@ -41,7 +41,7 @@ Test(gauges, what_a_child_showed_is_seen_by_its_parent)
 
         cluster_count(c, 0, "hits");
         times_add(&gauges_times(gauges)->commits, 600);
-        gauges_publish(gauges, cluster_node(c, 0), NULL, NULL);
+        gauges_publish(gauges, cluster_node(c, 0), NULL, NULL, NULL);
         _exit(0);
     }
     cr_assert_eq(waitpid(pid, NULL, 0), pid);
@@ -61,9 +61,9 @@ Test(gauges, totals_of_the_listed_counters_stay_until_they_are_shown_again)
 
     cluster_count(c, 0, "v-1");
     cluster_count(c, 0, "other");
-    gauges_publish(gauges, cluster_node(c, 0), NULL, NULL);
+    gauges_publish(gauges, cluster_node(c, 0), NULL, NULL, NULL);
     gauges_publish_totals(gauges, cluster_node(c, 0), &listed);
-    gauges_publish(gauges, cluster_node(c, 0), NULL, NULL);
+    gauges_publish(gauges, cluster_node(c, 0), NULL, NULL, NULL);
     cr_assert(gauges_look(gauges, &view, &times));
     cr_assert_eq(view.totals.count, 2);
     cr_expect_str_eq(view.totals.counter[0].name, "hits");

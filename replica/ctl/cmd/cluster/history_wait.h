@@ -1,0 +1,11 @@
+/* replica/ctl/cmd/cluster/history_wait.h: Lets `tallyctl cluster remove` wait for the history that
+ * this node is still fetching from the departing nodes. */
+#ifndef REPLICA_CTL_CMD_CLUSTER_HISTORY_WAIT_H
+#define REPLICA_CTL_CMD_CLUSTER_HISTORY_WAIT_H
+#include "replica/ctl/lib/ctl.h"
+
+/* Returns when none of the nodes in the array `names` can send more, or when the fetch has stalled.
+ * Without a terminal, it also returns after five minutes. It fails only if a request does. */
+enum ctl_exit history_wait_for(struct ctl *ctl, const json_t *names, bool has_terminal);
+
+#endif

@@ -1,0 +1,91 @@
+/* replica/state/history.c: Connects the node to what maintains its history: the stored start, and the
+ * thread that fetches what the node has skipped. */
+#include "replica/state/internal.h"
+
+#include "common/base/log.h"
+#include "replica/state/history_files.h"
+
+enum { THREAD_RETRY_MS = 60 * 1000 };
+
+/* ---- retention ---- */
+
+static bool save_start(void *arg, uint64_t segment, uint64_t released_ms)
+{
+    const struct state *s = arg;
+
+    return history_files_save_start(
+        s->disk, segment, released_ms,
+        (struct own_blocks){core_streams(node_core(s->node)), &s->about.key});
+}
+
+static bool evict_fetched(void *arg)
+{
+    const struct state *s = arg;
+
+    return s->backfill != NULL && history_files_evict_fetched(s->disk);
+}
+
+struct retention_hooks state_retention_hooks(struct state *s)
+{
+    return (struct retention_hooks){s, save_start, evict_fetched};
+}
+
+/* ---- the backfill ---- */
+
+/* A removed node remains a peer for a moment, but gets no history. */
+static void list_members(const struct state *s, struct backfill_view *view)
+{
+    const size_t count = s->network != NULL
+                             ? history_link_peers(network_peers(s->network), view->peer)
+                             : 0;
+
+    for (size_t i = 0; i < count; i++)
+        if (!cluster_has_roster(&s->cluster) ||
+            roster_is_live(&s->cluster.membership.roster, &view->peer[i].config.key))
+            view->peer[view->peers++] = view->peer[i];
+}
+
+static void make_view(const struct state *s, struct backfill_view *view)
+{
+    const struct node_history history = node_history(s->node);
+    const uint64_t confirmed_ms = node_clock(s->node).guard.confirmed_ms;
+
+    *view = (struct backfill_view){
+        .keep = history.keep,
+        .retained_bytes = history.is_measured ? history.retained_bytes : UINT64_MAX,
+        .first_lsn = history.start.lsn,
+        /* Each change of the view wakes the thread. */
+        .confirmed_ms = history.keep.erase ? confirmed_ms - confirmed_ms % 1000 : 0,
+        .adoptions = history.adoptions,
+        .is_settled = core_is_open(node_core(s->node)) && !history.is_adopting,
+        .has_recorded_gaps = !s->gaps.join_unchecked && s->gaps.backup_ms == UINT64_MAX};
+    list_members(s, view);
+}
+
+/* A node that has never had a peer has skipped nothing, and needs no thread. */
+static bool has_had_peers(const struct state *s)
+{
+    return s->network != NULL || core_streams(node_core(s->node))->provisional;
+}
+
+void state_run_backfill(struct state *s, uint64_t now_ms)
+{
+    struct backfill_view view;
+
+    if (s->backfill == NULL && has_had_peers(s) && now_ms >= s->backfill_retry_ms) {
+        s->backfill = backfill_thread_start(
+            &s->about.key, s->archive != NULL ? s->conf->archive_dir : NULL, &s->made);
+        if (s->backfill == NULL) {
+            log_warn(
+                "history: cannot start the thread that fetches and sends it; retrying in a minute");
+            s->backfill_status.state = BACKFILL_FAILED;
+            s->backfill_retry_ms = now_ms + THREAD_RETRY_MS;
+        }
+    }
+    if (s->backfill == NULL)
+        return;
+    make_view(s, &view);
+    backfill_thread_exchange(s->backfill, &view, s->node,
+                             s->network != NULL ? network_peers(s->network) : NULL,
+                             &s->backfill_status);
+}
