@@ -1,11 +1,11 @@
 # The simulator. Its copy of what it tests is compiled with mutants (replica/block/mutant.h),
 # which are all off unless one is asked for.
-set(tested block/*.c tables/*.c core/*.c disk/listing.c log/clock_guard.c log/history_start.c log/holes.c log/retention.c log/wal*.c node/*.c
+set(tested block/*.c tables/*.c core/*.c disk/listing.c log/*.c node/*.c dir/gap_list.c backfill/*.c
     link/*.c peers/*.c membership/*.c etcd_warden/plan*.c etcd_warden/member_status.c phones/check_out.c phones/phone_store.c
     state/request_completion.c state/request_scope.c state/pending_worker_requests.c state/write_queue.c)
 list(TRANSFORM tested PREPEND ${CMAKE_SOURCE_DIR}/replica/)
 file(GLOB_RECURSE tested CONFIGURE_DEPENDS ${tested})
-list(FILTER tested EXCLUDE REGEX "/(node/look|membership/tls_certificate)\\.c$")
+list(FILTER tested EXCLUDE REGEX "/(log/read_with_archive|node/look|membership/tls_certificate)\\.c$")
 if((TALLY_SANITIZE AND NOT TALLY_FUZZ) OR CMAKE_BUILD_TYPE STREQUAL Debug)
     # These programs are for testing, so they share the simulator's copy, and its files are compiled once.
     target_sources(tally_replica PRIVATE active_mutant.c)
@@ -29,12 +29,12 @@ endforeach()
 add_executable(store_client etcd/store_client.c)
 target_link_libraries(store_client PRIVATE sim_store tests_lib)
 
-file(GLOB sources CONFIGURE_DEPENDS node/*.c cluster/*.c models/*.c joins/*.c)
+file(GLOB sources CONFIGURE_DEPENDS node/*.c cluster/*.c models/*.c joins/*.c fetch/*.c)
 add_executable(sim main.c pool.c ${sources}
     history.c idmap.c format.c simdisk.c fastcrypto.c mutants.c trace.c ${CMAKE_SOURCE_DIR}/server/worker/asks.c
     ${CMAKE_SOURCE_DIR}/server/watcher/watcher.c ${CMAKE_SOURCE_DIR}/common/agi/agi.c
     ${CMAKE_SOURCE_DIR}/tests/lib/encode_core_snapshot.c ${CMAKE_SOURCE_DIR}/tests/lib/released_worker_codecs.c
-    ${CMAKE_SOURCE_DIR}/tests/lib/unfinished_file.c)
+    ${CMAKE_SOURCE_DIR}/tests/lib/memory_disk.c ${CMAKE_SOURCE_DIR}/tests/lib/unfinished_file.c)
 target_link_libraries(sim PRIVATE sim_store tally_replica_mutants tally_common PkgConfig::SODIUM)
 target_link_options(sim PRIVATE LINKER:--wrap=wal_room,--wrap=wal_has_room,--wrap=node_short) # cluster/exhausted_log.c
 

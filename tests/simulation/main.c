@@ -34,6 +34,7 @@ static const char usage[] =
     "  --joins         machines that invite, join and remove each other, and begin etcd anew\n"
     "  --quiet         60 days of one quiet node with erase-history, downtime and wrong clocks\n"
     "  --stays         a year of one hotel room, with concurrent and interrupted check-outs\n"
+    "  --fetch         40 days of four nodes that fetch the history that they have skipped\n"
     "Options:\n"
     "  --step N        take every Nth seed of the range. The clusters of 1, 4, 7 and so on have an\n"
     "                  etcd if they have several nodes: --seeds 1..30000 --step 3\n"
@@ -455,6 +456,7 @@ static void parse(struct options *o, int argc, char **argv)
                                           {"joins", no_argument, NULL, 'J'},
                                           {"quiet", no_argument, NULL, 'q'},
                                           {"stays", no_argument, NULL, 'Y'},
+                                          {"fetch", no_argument, NULL, 'F'},
                                           {"month", no_argument, NULL, 'a'},
                                           {"hours", required_argument, NULL, 'h'},
                                           {"minutes", required_argument, NULL, 'n'},
@@ -504,6 +506,9 @@ static void parse(struct options *o, int argc, char **argv)
             break;
         case 'J':
             o->sim.kind = &kind_joins;
+            break;
+        case 'F':
+            o->sim.kind = &kind_fetch;
             break;
         case 'Y':
             o->sim.kind = &kind_stays;

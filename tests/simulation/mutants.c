@@ -14,10 +14,15 @@ static const char *const of_leases[] = {LEASES_MUTANTS(MUTANT_TEXT)};
 static const char *const of_joins[] = {JOINS_MUTANTS(MUTANT_TEXT)};
 static const char *const of_quiet[] = {QUIET_MUTANTS(MUTANT_TEXT)};
 static const char *const of_stays[] = {STAYS_MUTANTS(MUTANT_TEXT)};
+static const char *const of_fetch[] = {FETCH_MUTANTS(MUTANT_TEXT)};
 
 /* Few seeds notice these mutants. The search begins with one that did; if the code has changed since, it continues with
  * similar seeds (see SEED_PERIOD). `sim --mutants` prints the seeds to write here. */
 static const uint64_t noticed_by[MUTANT_COUNT] = {
+    [MUTANT_fetch_plan_from_tail] = 13,
+    [MUTANT_fetch_estimate_start] = 21,
+    [MUTANT_fetch_never_announce] = 42,
+    [MUTANT_fetch_keep_damaged] = 78,
     [MUTANT_skip_header] = 6,
     [MUTANT_leave_next] = 12,
     [MUTANT_skip_failed_piece] = 9,
@@ -165,6 +170,8 @@ const struct mutant_names mutants_of_quiet = {of_quiet,
                                               sizeof of_quiet / sizeof *of_quiet};
 const struct mutant_names mutants_of_stays = {of_stays,
                                               sizeof of_stays / sizeof *of_stays};
+const struct mutant_names mutants_of_fetch = {of_fetch,
+                                              sizeof of_fetch / sizeof *of_fetch};
 
 /* MUTANT_none for NULL, and for what the disk breaks. */
 static enum mutant find(const char *name)
