@@ -54,7 +54,7 @@ int main(int argc, char **argv)
             commit(core);
     }
     recent = heap_bytes() - empty;
-    for (const uint64_t end_ms = now_ms + CORE_QUOTA_IDS_MS + 10000;
+    for (const uint64_t end_ms = now_ms + CORE_QUOTA_IDS_MS + 70000;
          now_ms<end_ms; now_ms += core_gather_due(core)> now_ms ? 1000 : 0)
         commit(core);
     request.verb = VERB_GET;

@@ -15,6 +15,9 @@ enum {
     /* Most records of each queue that one run handles. Requests wait meanwhile. */
     BATCH_MAX = 1024,
     SUMS_MAX = 128, /* most sums that one run rewrites */
+    /* Request ids expire in so many steps per lifetime, so that many counts share the block
+     * and the sync of their compaction. An id lasts up to one step longer. */
+    EXPIRY_STEPS = 10,
 };
 
 /* ---- ops ---- */
@@ -244,9 +247,12 @@ static void write_sum(struct core *core, const struct sum *sum)
  * a retry, which only the unmerged record reveals as a duplicate. */
 static bool id_has_expired(const struct run *run, const struct quota_record *record)
 {
+    const uint64_t ids_ms = core_quota_ids_ms(run->core), now_ms = run->index->awake_ms;
+    const uint64_t step_ms = max_u64(ids_ms / EXPIRY_STEPS, 1);
+
     if (record->value.since_s == 0 || run->index->queued[QUOTA_RECENT] > CORE_REQUESTS)
         return true;
-    return record->indexed_ms + core_quota_ids_ms(run->core) <= run->index->awake_ms &&
+    return record->indexed_ms + ids_ms <= now_ms - now_ms % step_ms &&
            (!may_merge(run->core, record) || core_all_in_sync(run->core) ||
             core_all_agree_on(run->core, &record->at));
 }

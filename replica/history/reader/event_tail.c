@@ -10,7 +10,11 @@
 #include "common/base/minmax.h"
 #include "replica/core/core.h"
 
-enum { SEGMENTS_GROWTH = 4 };
+enum {
+    SEGMENTS_GROWTH = 4,
+    /* Request ids expire in steps, and so outlast CORE_QUOTA_IDS_MS by a part of it. */
+    QUOTA_MARGIN_MS = 2 * CORE_QUOTA_IDS_MS,
+};
 
 /* A copy of an event, with what describes its block. */
 struct kept_event {
@@ -140,7 +144,7 @@ static bool is_complete(const struct event_tail *tail)
         return true;
     return tail->count == tail->wanted &&
            (!q->has_quota_events || !history_has_several_nodes(q->history) ||
-            start_ms(tail) >= extent->start_ms + CORE_QUOTA_IDS_MS);
+            start_ms(tail) >= extent->start_ms + QUOTA_MARGIN_MS);
 }
 
 /* Older segments are replayed only for a doubtful event that is in the tail. */

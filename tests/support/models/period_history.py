@@ -51,7 +51,7 @@ class History:
     def compact(self):
         """Lets the request ids expire, after which the node drops or merges their records. It counts at most two
         seconds of uptime each time that it wakes up."""
-        for offset in range(2, ID_LIFETIME + MINUTE, 2):
+        for offset in range(2, ID_LIFETIME + MINUTE + 10, 2):
             self.clock.set_uptime_offset(offset)
             self.program.ask({"do": "count", "counter": "wake", "id": str(uuid.uuid4())})
             self.ledger.append((self.clock.now, "wake", None, None))

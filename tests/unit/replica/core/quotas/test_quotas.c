@@ -17,7 +17,7 @@
 
 #define HOUR_MS UINT64_C(3600000)
 #define DAY_MS  (24 * HOUR_MS)
-enum { RESPONSES = 8 };
+enum { RESPONSES = 8, IDS_MAX_MS = CORE_QUOTA_IDS_MS + 60000 };
 
 static struct core *core;
 static struct history blocks;
@@ -159,7 +159,7 @@ static void compact_and_reload(void)
     struct ordered_map_cursor at = {.key = "", .key_len = 0};
     struct quota_index *index = quotas_index(core);
 
-    pass(CORE_QUOTA_IDS_MS + 5000);
+    pass(IDS_MAX_MS + 5000);
     cr_assert(quota_index_clear(index, SIZE_MAX));
     *index = (struct quota_index){.quotas = NULL};
     while (ordered_map_next(map_of(core), at.key, at.key_len, &at))
@@ -392,7 +392,7 @@ Test(quotas, a_countdown_beside_a_longer_period_keeps_one_total_on_the_next_day)
 Test(quotas, merging_old_counts_does_not_change_the_period_of_a_new_key_s_correction)
 {
     run(count_of("a", 1, 0, DAY_MS));
-    pass(60000);
+    pass(120000);
     run(count_of("b", 1, 0, HOUR_MS));
     pass(CORE_QUOTA_IDS_MS - 30000);
     run(with_per(count_of("c", -3, 0, 0), PER_ANY));
@@ -438,7 +438,7 @@ Test(quotas, fixed_periods_that_end_together_keep_their_own_totals)
         EXPECT_RESPONSE(run(count_of("a", 1, 0, shorter)), STATUS_FINAL, 1);
         if (longer == DAY_MS) {
             now_ms += shorter;
-            pass(CORE_QUOTA_IDS_MS + 5000);
+            pass(IDS_MAX_MS + 5000);
         }
         now_ms = start_ms + (longer >= 2 * shorter ? longer - shorter : shorter);
         EXPECT_RESPONSE(run(count_of("a", 1, 0, shorter)), STATUS_FINAL, 1);
@@ -470,9 +470,36 @@ Test(quotas, the_id_of_an_only_count_expires_before_its_period)
     struct msg_request request = count_of("a", 1, 9, 30 * DAY_MS);
 
     run(request);
-    pass(CORE_QUOTA_IDS_MS + 5000);
+    pass(IDS_MAX_MS + 5000);
     request.amount = 2;
     EXPECT_RESPONSE(run(request), STATUS_FINAL, 3);
+}
+
+Test(quotas, an_id_lasts_ten_to_eleven_minutes_whenever_it_was_counted)
+{
+    for (unsigned second = 0; second < 60; second++) {
+        const struct msg_request request = count_of("a", 1, 0, 30 * DAY_MS);
+
+        run(request);
+        pass(CORE_QUOTA_IDS_MS - 1000);
+        cr_assert(run(request).repeat);
+        pass(62000); /* The next round begins one second later in its minute. */
+        cr_assert_not(run(request).repeat);
+    }
+}
+
+Test(quotas, the_counts_of_a_minute_are_compacted_in_one_block)
+{
+    size_t before;
+
+    for (unsigned second = 0; second < 180; second++) {
+        run(count_of("a", 1, 0, DAY_MS));
+        pass(1000);
+    }
+    before = blocks.count;
+    pass(IDS_MAX_MS);
+    cr_expect(blocks.count - before == 3 || blocks.count - before == 4);
+    cr_expect_eq(total("a", DAY_MS), 180);
 }
 
 Test(quotas, a_retried_reset_spares_later_counts_until_its_id_expires)
@@ -485,7 +512,7 @@ Test(quotas, a_retried_reset_spares_later_counts_until_its_id_expires)
     run(count_of("a", 2, 0, 0));
     cr_expect_eq(run(reset).status, STATUS_FINAL);
     cr_expect_eq(total("a", 0), 2);
-    pass(CORE_QUOTA_IDS_MS + 5000);
+    pass(IDS_MAX_MS + 5000);
     run(reset);
     cr_expect_eq(total("a", 0), 0);
 }
@@ -534,7 +561,7 @@ Test(quotas, a_calendar_period_ends_when_the_calendar_says)
     cr_expect_eq(run(with_per(count_of("a", 1, 1, 0), PER_DAY)).status, STATUS_DENIED);
     pass(1000);
     cr_expect_eq(total("a", 0), 0);
-    pass(CORE_QUOTA_IDS_MS + 5000);
+    pass(IDS_MAX_MS + 5000);
     cr_expect_eq(ordered_map_count(map_of(core)), 0);
 }
 
@@ -552,7 +579,7 @@ Test(quotas, past_dates_take_no_space_and_stay_readable_until_there_are_too_many
         run(with_per(count_of(days[day], 5, 0, 0), PER_ANY));
         cr_expect_eq(quotas_key_count(core), 1);
         now_ms += 7 * DAY_MS;
-        pass(CORE_QUOTA_IDS_MS + 5000);
+        pass(IDS_MAX_MS + 5000);
         cr_expect_eq(quotas_key_count(core), 0);
         cr_expect_eq(core_take_evicted_quota(core) != NULL, day >= 3);
         cr_expect_null(core_take_evicted_quota(core));
@@ -613,7 +640,7 @@ Test(quotas, a_correction_finds_the_period_unless_there_are_several)
     run(reset_of("a"));
     cr_expect(total("a", HOUR_MS) == 0 && total("a", DAY_MS) == 0);
     cr_expect_eq(quotas_key_count(core), 1);
-    pass(CORE_QUOTA_IDS_MS + 5000);
+    pass(IDS_MAX_MS + 5000);
     cr_expect_eq(ordered_map_count(map_of(core)), 1, "only the key 'new' is left");
 }
 
@@ -668,7 +695,7 @@ Test(quotas, a_hot_key_takes_the_space_of_one_key_and_shrinks_to_one_record)
         submit(0, count_of("hot", 1, 0, 0));
     EXPECT_RESPONSE(run(count_of("other", 1, 0, 0)), STATUS_FINAL, 1);
     cr_expect_eq(quotas_key_count(core), 2);
-    pass(CORE_QUOTA_IDS_MS + 30000);
+    pass(IDS_MAX_MS + 30000);
     cr_expect_eq(total("hot", 0), COUNTS);
     cr_expect_eq(ordered_map_count(map_of(core)), 2);
     ordered_map_encode(map_of(core), &w);
@@ -844,7 +871,7 @@ Test(quotas, the_oldest_receipts_give_way_if_there_are_too_many)
     run(next);
     /* Making that many corrections would take several seconds. */
     quotas_index(core)->queued[QUOTA_RECEIPTS] += CORE_REQUESTS - 1;
-    pass(CORE_QUOTA_IDS_MS + 5000);
+    pass(IDS_MAX_MS + 5000);
     cr_expect(run(next).repeat);
     cr_expect_not(run(oldest).repeat);
 }
@@ -985,7 +1012,7 @@ Test(quotas, a_retry_at_another_node_is_FINAL_and_counts_merge_into_one_record_p
         EXPECT_RESPONSE(run_at((size_t)i % 2, count_of("a", 2, 0, 0)), STATUS_FINAL,
                         2 * i);
     EXPECT_RESPONSE(run_at(1, request), STATUS_FINAL, 2);
-    cluster_run(c, CORE_QUOTA_IDS_MS + 5000);
+    cluster_run(c, IDS_MAX_MS + 5000);
     cr_expect_eq(ordered_map_count(map_of(core_at(0))), 2);
     cr_expect_eq(total_at(core_at(1), "a", 0), 40);
     cr_expect(cluster_equal(c));
@@ -1001,7 +1028,7 @@ Test(quotas, a_reset_cancels_counts_that_an_isolated_node_merges_meanwhile)
     run_at(1, count_of("a", 1, 0, 0));
     cr_assert_eq(run_at(0, reset_of("a")).status, STATUS_PROVISIONAL);
     run_at(0, count_of("a", 5, 0, 0));
-    cluster_run(c, CORE_QUOTA_IDS_MS + 5000);
+    cluster_run(c, IDS_MAX_MS + 5000);
     cluster_cut(c, 0, 1, false);
     cluster_cut(c, 1, 0, false);
     cluster_run(c, 20000);
@@ -1031,7 +1058,7 @@ Test(quotas, a_reset_spares_the_later_counts_of_an_isolated_node)
     run_at(0, reset_of("a"));
     cluster_run(c, 1000);
     run_at(1, count_of("a", 5, 0, 0));
-    cluster_run(c, CORE_QUOTA_IDS_MS + 5000);
+    cluster_run(c, IDS_MAX_MS + 5000);
     cluster_cut(c, 0, 1, false);
     cluster_cut(c, 1, 0, false);
     cluster_run(c, 20000);
