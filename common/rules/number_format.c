@@ -96,6 +96,16 @@ bool number_prefixes_apply(struct slice dialed, struct slice sent, unsigned coun
            !is_dialing_prefix((struct slice){dialed.at, dialed.len - digits.len});
 }
 
+/* Returns true for a service number that nobody dials with the national 0. These are short, such
+ * as 116117, except for Australia's 1300 and 1800 numbers. */
+static bool is_service_number(const char *national, unsigned country)
+{
+    enum { SHORT_NUMBER_MAX = 6, AUSTRALIA = 61 };
+
+    return strlen(national) <= SHORT_NUMBER_MAX ||
+           (country == AUSTRALIA && *national == '1');
+}
+
 bool number_entry_spares_local(struct slice entry, struct slice dialed, struct slice sent,
                                unsigned country)
 {
@@ -110,5 +120,6 @@ bool number_entry_spares_local(struct slice entry, struct slice dialed, struct s
     return phone_parse_prefix(entry.at, entry.len - 1, country, prefix) &&
            prefix[0] != '+' && phone_prefix_international(prefix, country, start) &&
            strlen(start) < (size_t)(national - number) + SERVICE_CODE &&
-           strlen(start) + dialed.len < strlen(number);
+           (strlen(start) + dialed.len < strlen(number) ||
+            (slice_equals(dialed, national) && is_service_number(national, country)));
 }

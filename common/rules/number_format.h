@@ -12,8 +12,9 @@ bool number_is_complete(struct slice digits, unsigned country);
  * `dialed`. Only `dialed` may be empty. */
 bool number_prefixes_apply(struct slice dialed, struct slice sent, unsigned country);
 /* Returns true if `entry`, which matches `sent`, does so only because the trunk has completed a
- * local number, and does not name its area code. Prefixes such as 0* and 1* bar long-distance
- * calls. One in international format names a destination, so it is never such an entry. */
+ * local or service number, and does not name its area code. Prefixes such as 0* and 1* bar
+ * long-distance calls. One in international format names a destination, so it is never such an
+ * entry. */
 bool number_entry_spares_local(struct slice entry, struct slice dialed, struct slice sent,
                                unsigned country);
 

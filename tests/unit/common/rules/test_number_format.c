@@ -59,6 +59,18 @@ Test(number_format, a_prefix_for_long_distance_spares_a_completed_local_number)
     cr_expect(spares(49, "0*", "7654321", "+49307654321"));
 }
 
+Test(number_format, a_prefix_for_long_distance_spares_a_service_number)
+{
+    cr_expect(spares(49, "01*", "116117", "+49116117"));
+    cr_expect(spares(49, "0*", "116117", "0049116117"));
+    cr_expect(spares(61, "0*", "131234", "+61131234"));
+    cr_expect(spares(61, "0*", "1300975707", "+611300975707"));
+    cr_expect_not(spares(49, "0116*", "116117", "+49116117"));
+    cr_expect_not(spares(49, "01*", "1715550100", "+491715550100"));
+    cr_expect_not(spares(49, "030*", "123456", "+4930123456"));
+    cr_expect_not(spares(61, "0*", "355501000", "+61355501000"));
+}
+
 Test(number_format, an_entry_that_names_the_destination_spares_nothing)
 {
     cr_expect_not(spares(1, "1212*", "9760100", "12129760100"));
