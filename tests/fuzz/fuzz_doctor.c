@@ -36,43 +36,44 @@ static void check_table(char *text, sa_family_t family)
 }
 
 static const char *dialplan;
+static struct dialplan_console console;
 
-static char *show_context(const char *context)
+/* Lists the input from the line that names the context. Any other command gets all of it. */
+static int run_command(const char *command, char **output)
 {
-    const char *found = strstr(dialplan, context);
+    const char *address =
+        begins_with(command, "dialplan show ") ? command + strlen("dialplan show ") : "";
+    const char *at = strchr(address, '@'),
+               *found = strstr(dialplan, at != NULL ? at + 1 : address);
 
-    /* The name becomes part of a console command. */
-    assert(context[strcspn(context, " \"\r\n")] == '\0');
-    assert(context[0] != '@');
+    assert(strpbrk(address, " \"\r") == NULL && strchr(command, '\n') == NULL);
+    assert(address[0] != '@');
     while (found != NULL && found > dialplan && found[-1] != '\n')
         found--;
-    return strdup(found != NULL ? found : "");
+    *output = strdup(found != NULL ? found : "");
+    return 0;
 }
 
-static void check_rules(const char *globals, const struct doctor_trunks *trunks)
+static void check_rules(const char *globals)
 {
     struct doctor d = {.lines = json_array()};
 
-    doctor_outbound_rules(&d, globals, globals, show_context, trunks);
+    doctor_trunks(&d, globals, &console);
     doctor_rule_phones(&d, globals, globals);
-    assert(json_array_size(d.lines) == 0 || strcasestr(globals, "TALLY_") != NULL);
+    assert(json_array_size(d.lines) == 0 || strcasestr(globals, "TALLY") != NULL);
     doctor_open_files(&d, globals);
     json_decref(d.lines);
 }
 
 static void check_console(const char *text)
 {
-    const struct doctor_dialplan p = doctor_parse_console(text, text);
-    struct doctor_trunks trunks;
+    char line[256];
 
-    dialplan = text;
-    trunks = doctor_read_trunks(show_context);
-    check_rules(text, &trunks);
+    check_rules(text);
     assert(doctor_parse_setting(text + strspn(text, " ")) == DOCTOR_SETTING_NONE ||
            strchr(text, '=') != NULL);
-    assert(trunks.has_subroutine || !(trunks.is_hooked || trunks.follows_channels));
-    assert(p.has_url ? strstr(text, "TALLY=") != NULL : p.url[0] == '\0');
-    for (const char *at = p.url; *at != '\0'; at++)
+    doctor_copy_line(line, sizeof line, text);
+    for (const char *at = line; *at != '\0'; at++)
         assert(*at >= ' ' && *at <= '~');
 }
 
@@ -81,14 +82,13 @@ static void check_routes(const char *text, bool is_freepbx, unsigned country)
     static const struct slice settings[RULES_SETTINGS] = {[RULES_PREPAID] = {"201", 3}};
     static struct conf conf;
     struct doctor d = {.conf = &conf, .lines = json_array()};
-    struct route_table table = {.console =
-                                    &(struct dialplan_console){.show = show_context},
+    struct route_table table = {.console = &console,
                                 .globals = text,
                                 .settings = settings,
                                 .is_freepbx = is_freepbx};
 
     conf.country = country;
-    route_table_read(&table, text);
+    route_table_read(&table);
     for (size_t i = 0; i < table.count; i++) {
         const struct dial_pattern *pattern = &table.patterns[i].pattern;
         char sample[DIAL_NUMBER_SIZE];
@@ -103,7 +103,7 @@ static void check_routes(const char *text, bool is_freepbx, unsigned country)
     bypasses_check_trunks(&d, &table, text);
     emergency_check_route_order(&d, &table);
     assert(!d.ill);
-    route_table_free(&table);
+    free(table.patterns);
     json_decref(d.lines);
 }
 
@@ -117,7 +117,7 @@ static void check_modules(const char *listing)
     assert(!d.ill);
     modules_check_agi(&m);
     (void)modules_check_watcher(&m);
-    modules_check_subroutines(&m, show_context);
+    modules_check_subroutines(&m, &console);
     modules_check_rules(&m, &used);
     assert(strlen(m.reported.text) < sizeof m.reported.text - 1);
     json_decref(d.lines);
@@ -134,17 +134,12 @@ static void check_setting(void *owner, const struct config_setting *setting)
     emergency_search_setting(owner, setting);
 }
 
-static char *show_endpoint(const char *name)
-{
-    assert(name[strcspn(name, " \n")] == '\0');
-    return strdup(dialplan);
-}
-
 /* The paths in the input are parsed, but never opened. */
 static void check_configuration(char *text)
 {
     struct doctor d = {.lines = json_array()};
     FILE *file = fmemopen(text, strlen(text) + 1, "r");
+    json_t *entries = json_object();
     struct config_file listed;
 
     if (file == NULL)
@@ -152,15 +147,17 @@ static void check_configuration(char *text)
     for (const char *rows = text; config_list_next(&rows, &listed);)
         assert(strchr(listed.path, '\n') == NULL);
     config_visit_file(file, "pjsip.conf", check_setting,
-                      &(struct emergency_search){.doctor = &d});
+                      &(struct emergency_search){.doctor = &d, .entries = entries});
     fclose(file);
     emergency_check_globals(&d, text);
     assert(json_array_size(d.lines) == 0 || strchr(text, '=') != NULL);
-    emergency_check_endpoints(&d, text, show_endpoint);
-    tone_check(&d, text, &(struct dialplan_console){.show = show_context});
+    emergency_check_endpoints(&d, &console);
+    tone_check(&d, text, &console);
     emergency_check_overload(&d, text, false);
-    emergency_check_routes(&d, text);
-    emergency_check_freepbx_routes(&d, &(struct dialplan_console){.show = show_context});
+    emergency_check_routes(&d, dialplan_read_all(&console));
+    emergency_check_reach(&d, &console, entries);
+    json_decref(entries);
+    emergency_check_freepbx_routes(&d, &console);
     assert(!d.ill);
     json_decref(d.lines);
 }
@@ -187,6 +184,8 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 
     if (text == NULL)
         abort();
+    dialplan = text;
+    console = (struct dialplan_console){.run = run_command, .cache = json_object()};
     check_table(text, AF_INET);
     check_table(text, AF_INET6);
     check_console(text);
@@ -196,6 +195,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     check_configuration(text);
     check_dialplan_file(text, HIDDEN_TRUNK_HOOK, FREEPBX_TRUNK_HOOK);
     check_dialplan_file(text, HIDDEN_ANSWER_HOOK, "sub-send-obroute-email");
+    json_decref(console.cache);
     free(text);
     return 0;
 }

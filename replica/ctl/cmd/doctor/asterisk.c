@@ -2,8 +2,6 @@
  * through its console (asterisk -rx). It places no call, and never connects to the URL,
  * which may belong to another server. */
 #include <netdb.h>
-#include <stdio.h>
-#include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
 
@@ -11,11 +9,11 @@
 #include "common/base/tcp_listener.h"
 #include "common/conf/value.h"
 #include "replica/ctl/cmd/doctor/emergency.h"
-#include "replica/ctl/cmd/doctor/freepbx.h"
 #include "replica/ctl/cmd/doctor/hidden_hook.h"
 #include "replica/ctl/cmd/doctor/modules.h"
 #include "replica/ctl/cmd/doctor/open_files.h"
 #include "replica/ctl/cmd/doctor/outbound_rules.h"
+#include "replica/ctl/cmd/doctor/rules_dialplan.h"
 #include "replica/ctl/cmd/doctor/tone.h"
 
 #define INCLUDE_FILE    "/etc/tally/extensions_tally.conf"
@@ -36,15 +34,6 @@ static int run_console(const char *command, char **output)
         "asterisk -nrx \"$0\" </dev/null 2>&1";
 
     return doctor_capture(script, command, output);
-}
-
-static char *show_context(const char *context)
-{
-    char command[128], *output;
-
-    snprintf(command, sizeof command, "dialplan show %s", context);
-    run_console(command, &output);
-    return output;
 }
 
 /* ---- the URL ---- */
@@ -164,134 +153,88 @@ static const char include_remedy[] =
     "add the line \"#tryinclude " INCLUDE_FILE "\" to the end of extensions.conf (with "
     "FreePBX, extensions_custom.conf)" THEN_RELOAD;
 
-struct doctor_dialplan doctor_parse_console(const char *globals, const char *context)
-{
-    const char *url = doctor_after_prefix(globals, "TALLY=");
-    struct doctor_dialplan p = {
-        .has_url = url != NULL,
-        .has_context =
-            doctor_after_prefix(context, "[ Context '" WATCHER_CONTEXT "'") != NULL,
-        .watcher_enabled = doctor_after_prefix(globals, "TALLY_WATCHER=yes\n") != NULL};
-
-    if (p.has_url)
-        doctor_copy_line(p.url, sizeof p.url, url);
-    return p;
-}
-
-static void check_limits(struct doctor *d, const struct doctor_dialplan *p,
+static void check_limits(struct doctor *d, const char *globals, bool has_context,
                          struct modules *modules)
 {
-    if (!p->has_context)
+    if (!has_context)
         doctor_say(d, "asterisk", include_remedy,
                    "limit uses GOSUB, because there is no context [" WATCHER_CONTEXT "]");
-    else if (!p->watcher_enabled)
+    else if (doctor_after_prefix(globals, "TALLY_WATCHER=yes\n") == NULL)
         doctor_say(d, "asterisk", NULL,
                    "limit uses GOSUB, because TALLY_WATCHER is not yes");
     else if (modules_check_watcher(modules))
         doctor_say(d, "asterisk", NULL, "limit uses the watcher");
 }
 
-static void check_rule_phones(struct doctor *d, const char *globals)
+static void check_emergency(struct doctor *d, struct dialplan_console *console,
+                            struct modules *modules, const struct features *used)
 {
-    char *endpoints = NULL;
+    struct emergency_search search = {.doctor = d, .entries = json_object()};
 
-    if (run_console("pjsip list endpoints", &endpoints) == 0)
-        doctor_rule_phones(d, globals, endpoints);
-    free(endpoints);
+    config_visit_all(console_output(console, "config list"), emergency_search_setting,
+                     &search);
+    if (used->rules.any && !freepbx_is_present(console))
+        emergency_check_reach(d, console, search.entries);
+    if (search.in_pjsip && emergency_check_endpoints(d, console) && used->rules.any)
+        modules_warn_for_marked_endpoints(modules);
+    emergency_check_overload(d, console_output(console, "pjsip show settings"),
+                             used->freepbx);
+    json_decref(search.entries);
 }
 
-static void check_open_files(struct doctor *d)
+static void check_features(struct doctor *d, struct dialplan_console *console,
+                           struct modules *modules, const char *globals)
 {
-    char *settings = NULL;
-
-    if (run_console("core show settings", &settings) == 0)
-        doctor_open_files(d, settings);
-    free(settings);
-}
-
-static char *show_endpoint(const char *name)
-{
-    char command[128], *output;
-
-    snprintf(command, sizeof command, "pjsip show endpoint %s", name);
-    run_console(command, &output);
-    return output;
-}
-
-/* Returns true if a PJSIP endpoint has the emergency mark. */
-static bool check_marked_endpoints(struct doctor *d, const char *configs)
-{
-    struct emergency_search search = {.doctor = d};
-    char *endpoints = NULL;
-    bool found = false;
-
-    config_visit_all(configs, emergency_search_setting, &search);
-    if (search.in_pjsip && run_console("pjsip list endpoints", &endpoints) == 0)
-        found = emergency_check_endpoints(d, endpoints, show_endpoint);
-    free(endpoints);
-    return found;
-}
-
-static void check_overload(struct doctor *d, bool is_freepbx)
-{
-    char *settings = NULL;
-
-    if (run_console("pjsip show settings", &settings) == 0)
-        emergency_check_overload(d, settings, is_freepbx);
-    free(settings);
-}
-
-static void check_features(struct doctor *d, struct modules *modules, const char *globals)
-{
-    struct dialplan_console console = {.show = show_context};
-    char *output = NULL, *devices = NULL;
-    const char *configs = run_console("config list", &output) == 0 ? output : "";
+    const char *configs = console_output(console, "config list");
     const struct features used =
-        features_find(globals, configs, dialplan_exists(&console, "tally-trunk"));
+        features_find(globals, configs, dialplan_exists(console, "tally-trunk"));
 
-    modules_check_subroutines(modules, show_context);
+    modules_check_subroutines(modules, console);
     modules_check_rules(modules, &used);
     modules_warn_of_others(modules, &used);
-    if (used.freepbx && used.rules.any)
-        run_console("database showkey dial", &devices);
-    if (doctor_trunks(d, globals, devices != NULL ? devices : "", show_context))
-        doctor_hidden_hooks(d, configs, show_context);
+    if (doctor_trunks(d, globals, console))
+        doctor_hidden_hooks(d, configs, console);
     else if (used.rules.any)
-        check_rule_phones(d, globals);
-    tone_check(d, globals, &console);
+        doctor_rule_phones(d, globals, console_output(console, "pjsip list endpoints"));
+    tone_check(d, globals, console);
     if (used.rules.any || used.minutes) {
         emergency_check_globals(d, globals);
-        if (check_marked_endpoints(d, configs) && used.rules.any)
-            modules_warn_for_marked_endpoints(modules);
-        check_overload(d, used.freepbx);
+        check_emergency(d, console, modules, &used);
     }
-    free(devices);
-    free(output);
 }
 
-static void check_dialplan(struct doctor *d, const char *module_listing,
-                           const char *globals, const char *context)
+/* Returns false if the console does not respond. */
+static bool check_dialplan(struct doctor *d, struct dialplan_console *console)
 {
-    const struct doctor_dialplan p = doctor_parse_console(globals, context);
-    struct modules modules = {.doctor = d, .listing = module_listing};
+    const char *globals = console_output(console, "dialplan show globals");
+    const char *url = doctor_after_prefix(globals, "TALLY=");
+    const bool has_context = dialplan_exists(console, WATCHER_CONTEXT);
+    struct modules modules = {.doctor = d,
+                              .listing = console_output(console, "module show")};
+    char printable[256];
 
+    if (console->failed)
+        return false;
     modules_check_agi(&modules);
-    if (!p.has_url) {
+    if (url == NULL) {
         doctor_say(d, "asterisk", include_remedy,
                    "the include file is not loaded: TALLY is not set%s",
-                   p.has_context ? "" : ", and limit uses GOSUB");
-        return;
+                   has_context ? "" : ", and limit uses GOSUB");
+        return true;
     }
-    check_url(d, p.url);
-    check_limits(d, &p, &modules);
-    check_open_files(d);
-    if (p.has_context && strstr(context, "MulticastRTP") == NULL)
+    doctor_copy_line(printable, sizeof printable, url);
+    check_url(d, printable);
+    check_limits(d, globals, has_context, &modules);
+    doctor_open_files(d, console_output(console, "core show settings"));
+    if (has_context &&
+        strstr(dialplan_read(console, WATCHER_CONTEXT).rest, "MulticastRTP") == NULL)
         doctor_say(
             d, "asterisk",
             "replace " INCLUDE_FILE
             " with the current version, keep your TALLY= line" THEN_RELOAD,
             "the include file is from an older release, and can crash Asterisk when no RTP port is free");
-    check_features(d, &modules, globals);
+    check_features(d, console, &modules, globals);
+    return true;
 }
 
 /* Reports how the last limit call of each Asterisk, local or remote, held its slot. */
@@ -318,21 +261,19 @@ static void check_last_limits(struct doctor *d)
 
 void doctor_asterisk(struct doctor *d)
 {
-    char *modules = NULL, *globals = NULL, *context = NULL;
+    struct dialplan_console console = {.run = run_console};
     int code;
 
     check_last_limits(d);
     (void)doctor_number_list(d, "blacklist", "blacklist");
     if (d->conf == NULL || d->conf->workers == 0)
         return;
-    code = run_console("module show", &modules);
+    console.cache = json_object();
+    code = check_dialplan(d, &console) ? 0 : console.code;
+    json_decref(console.cache);
     if (code == 0)
-        code = run_console("dialplan show globals", &globals);
-    if (code == 0)
-        code = run_console("dialplan show " WATCHER_CONTEXT, &context);
-    if (code == 0)
-        check_dialplan(d, modules, globals, context);
-    else if (code == EXIT_TIMED_OUT || code == EXIT_KILLED)
+        return;
+    if (code == EXIT_TIMED_OUT || code == EXIT_KILLED)
         doctor_say(d, "asterisk", "check Asterisk's log",
                    "its console has not responded within 10 s");
     else if (code != EXIT_NOT_FOUND)
@@ -341,7 +282,4 @@ void doctor_asterisk(struct doctor *d)
             "not checked: it is not running, or this user may not use asterisk -r");
     else if (advice_in_container())
         doctor_say(d, "asterisk", NULL, "not checked: it runs outside this container");
-    free(modules);
-    free(globals);
-    free(context);
 }

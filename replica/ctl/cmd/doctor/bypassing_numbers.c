@@ -87,9 +87,9 @@ static void check_paths(struct path *path, bool (*check)(struct path *))
     for (size_t i = 0; i < table->count; i++) {
         const struct route_pattern *p = path->p = &table->patterns[i];
 
-        doctor_copy_slice(path->pattern, sizeof path->pattern, p->name);
+        doctor_copy_slice(path->pattern, sizeof path->pattern, p->steps.name);
         doctor_copy_slice(path->route, sizeof path->route,
-                          p->route.len > 0 ? p->route : p->name);
+                          p->route.len > 0 ? p->route : p->steps.name);
         for (size_t t = 0; p->is_ruled && t < (table->is_freepbx ? p->trunks : 1) &&
                            json_object_get(warned, path->route) == NULL;
              t++) {
@@ -265,7 +265,7 @@ static bool check_format(struct path *path)
         return warn_of_format(path, &call);
     /* A branch office has its own numbering, and a route for one number is a speed dial. */
     if (p->is_intra_company || route_table_plan(path->table, p).is_free ||
-        p->name.at[0] != '_')
+        p->steps.name.at[0] != '_')
         return false;
     if (keeps_outside_line_digit(path, &call))
         return warn_of_format(path, &call);
@@ -315,7 +315,7 @@ static bool is_shielded_from_jamaica(const struct path *path)
     for (size_t i = 0; i < path->table->count; i++) {
         from.p = &path->table->patterns[i];
         /* A context with several extensions may be the one in which phones dial. */
-        if (from.p != path->p && from.p->context == path->p->context)
+        if (from.p != path->p && from.p->steps.context.at == path->p->steps.context.at)
             return false;
         if (!route_pattern_jumps_to(from.p, path->p))
             continue;

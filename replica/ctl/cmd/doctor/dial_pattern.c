@@ -117,6 +117,27 @@ void dial_pattern_sample(const struct dial_pattern *pattern, size_t len,
     number[len] = '\0';
 }
 
+bool dial_pattern_number(struct slice name, unsigned index, char number[DIAL_NUMBER_SIZE])
+{
+    enum { NUMBERS_MAX = 20 };
+    struct dial_pattern pattern;
+    unsigned total = 1;
+
+    if (!dial_pattern_parse(name, &pattern) || (pattern.is_open && pattern.len < 3))
+        return false;
+    for (size_t i = 0; i < pattern.len && total <= NUMBERS_MAX; i++) {
+        unsigned keys = pattern.keys[i];
+        const unsigned count = (unsigned)__builtin_popcount(keys);
+
+        for (unsigned skip = index / total % count; skip > 0; skip--)
+            keys &= keys - 1;
+        number[i] = DIAL_KEYS[__builtin_ctz(keys)];
+        total *= count;
+    }
+    number[pattern.len] = '\0';
+    return index < total && total <= NUMBERS_MAX;
+}
+
 bool dial_edit_parse(struct slice text, const char *variable, struct dial_edit *edit)
 {
     const struct slice prepend = {text.at, slice_span(text, DIAL_KEYS "wW")};

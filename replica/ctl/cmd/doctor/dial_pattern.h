@@ -28,6 +28,10 @@ bool dial_pattern_covers(const struct dial_pattern *wide,
 /* Writes the first `len` keys of a matching number, with 5 wherever the pattern allows it. */
 void dial_pattern_sample(const struct dial_pattern *pattern, size_t len,
                          char number[DIAL_NUMBER_SIZE]);
+/* Writes one of the shortest numbers of the extension `name`. Returns false after the last index,
+ * and for a pattern such as _1XX, which stands for a range rather than for a few numbers. */
+bool dial_pattern_number(struct slice name, unsigned index,
+                         char number[DIAL_NUMBER_SIZE]);
 
 /* A change of a number, which a dialplan writes as in 1212${EXTEN:1}. */
 struct dial_edit {

@@ -1,202 +1,166 @@
 #include "replica/ctl/cmd/doctor/dialplan_search.h"
 
+#include <stdarg.h>
 #include <stdio.h>
 #include <stdlib.h>
 
 #include "common/text/name.h"
-#include "common/text/slice.h"
+#include "replica/output/json_get.h"
 
-enum { CONTEXTS_MAX = 64, CONTEXT_NAME_SIZE = sizeof "macro-" + NAME_MAX_BYTES };
+#define SHOW "dialplan show "
+enum { COMMAND_SIZE = 256 };
 
-/* A breadth-first search for the contexts that one context leads to. */
-struct search {
-    const char *goal;
-    bool found;
-    char context[CONTEXTS_MAX][CONTEXT_NAME_SIZE];
-    size_t count;
-};
-
-/* Queues the context `prefix` + name[0..len), unless it has been queued before. */
-static void add_context(struct search *s, const char *prefix, const char *name,
-                        size_t len)
+const char *dialplan_copy(char to[DIALPLAN_NAME_SIZE], struct slice name)
 {
-    char context[CONTEXT_NAME_SIZE];
-
-    if (!name_valid(name, len))
-        return;
-    snprintf(context, sizeof context, "%s%.*s", prefix, (int)len, name);
-    s->found = s->found || strcmp(context, s->goal) == 0;
-    for (size_t i = 0; i < s->count; i++)
-        if (strcmp(s->context[i], context) == 0)
-            return;
-    if (s->count < CONTEXTS_MAX)
-        memcpy(s->context[s->count++], context, strlen(context) + 1);
+    snprintf(to, DIALPLAN_NAME_SIZE, "%.*s", (int)name.len, name.len > 0 ? name.at : "");
+    return to;
 }
 
-/* Adds the contexts that an application names, as in Gosub(x,s,1), GotoIf(1?x,s,1), Macro(x)
- * or MacroIf(1?x). */
-static void add_targets(struct search *s, const char *application)
+const char *console_output(struct dialplan_console *console, const char *command)
 {
-    const bool is_macro =
-        memmem(application, strcspn(application, "\n"), "Macro", strlen("Macro")) != NULL;
+    if (json_object_get(console->cache, command) == NULL && !console->failed) {
+        char *output;
 
-    for (const char *at = application;
-         *(at += strcspn(at, "(?:\n")) != '\0' && *at != '\n';) {
-        const size_t len = strcspn(++at, ",()?: \n");
-
-        if (is_macro)
-            add_context(s, "macro-", at, len);
-        if (at[len] == ',')
-            add_context(s, "", at, len);
+        console->code = console->run(command, &output);
+        console->failed = output == NULL;
+        json_object_set_new_nocheck(console->cache, command, json_string_nocheck(output));
+        free(output);
     }
+    return json_get_text(console->cache, command, "");
 }
 
-static void add_included(struct search *s, const char *line)
+struct listing dialplan_read(struct dialplan_console *console, const char *format, ...)
 {
-    const char *quote = line + strcspn(line, "'\n");
+    char command[COMMAND_SIZE] = SHOW, *address = command + strlen(SHOW);
+    struct listing l = {.rest = ""};
+    va_list arguments;
 
-    if (begins_with(line + strspn(line, " "), "Include =>") && *quote == '\'')
-        add_context(s, "", quote + 1, strcspn(quote + 1, "',\n"));
+    va_start(arguments, format);
+    vsnprintf(address, sizeof command - strlen(SHOW), format, arguments);
+    va_end(arguments);
+    /* The address must be one word, or Asterisk would list something else. */
+    if (strchr("@", *address) == NULL && strpbrk(address, " \"\r\n") == NULL)
+        l.rest = console_output(console, command);
+    listing_next(&l, LISTING_CONTEXT);
+    return (struct listing){.rest = l.line};
 }
 
-/* A line of a context begins with its priority, as in "2. Return()", unless it has a label or
- * starts an extension. Such a plain line cannot be reached after a return, unless the
- * dialplan jumps by number. An empty line ends the context.
- * Source: Asterisk main/pbx.c, show_dialplan_helper(). */
-static void search_context(struct search *s, const char *line)
+/* It also caches each context, which then needs no command of its own. */
+struct listing dialplan_read_all(struct dialplan_console *console)
 {
-    bool returned = false, jumps = false;
+    const struct listing all = {.rest = console_output(console, SHOW)};
+    char command[COMMAND_SIZE] = SHOW;
 
-    for (; *line != '\0' && *line != '\n'; line = next_line(line)) {
-        const char *dot = memmem(line, strcspn(line, "\n"), ". ", 2),
-                   *application = dot != NULL ? dot + 2 : "";
+    for (struct listing l = all; listing_next(&l, LISTING_CONTEXT);) {
+        struct listing next = l;
 
-        add_included(s, line);
-        if (returned && !jumps && line + strspn(line, " 0123456789") == dot)
-            continue;
-        add_targets(s, application);
-        jumps = jumps || begins_with(application, "Goto");
-        returned =
-            begins_with(application, "Return(") || begins_with(application, "MacroExit(");
+        listing_next(&next, LISTING_CONTEXT);
+        dialplan_copy(command + strlen(SHOW), l.context);
+        if (json_object_get(console->cache, command) == NULL)
+            json_object_set_new_nocheck(
+                console->cache, command,
+                json_stringn_nocheck(l.line, (size_t)(next.line - l.line)));
     }
-}
-
-char *dialplan_read(struct dialplan_console *console, const char *context)
-{
-    char *output = console->failed ? NULL : console->show(context);
-    const char *heading = output != NULL ? strstr(output, DIALPLAN_HEADING) : NULL;
-    char *lines =
-        heading != NULL ? strdup(*context == '\0' ? heading : next_line(heading)) : NULL;
-
-    console->failed = output == NULL;
-    free(output);
-    return lines;
+    return all;
 }
 
 bool dialplan_exists(struct dialplan_console *console, const char *context)
 {
-    char *lines = dialplan_read(console, context);
-    const bool exists = lines != NULL;
-
-    free(lines);
-    return exists;
+    return *dialplan_read(console, "%s", context).rest != '\0';
 }
 
+static void enqueue(json_t *queue, const char *prefix, struct slice name)
+{
+    char context[sizeof "macro-" + NAME_MAX_BYTES];
+
+    snprintf(context, sizeof context, "%s%.*s", prefix, (int)name.len, name.at);
+    if (name_valid(name.at, name.len))
+        json_object_set_new(queue, context, json_true());
+}
+
+/* Adds the contexts that steps name, as in Gosub(x,s,1), GotoIf(1?x,s,1) or Macro(x). After a
+ * return, a step without a label cannot be reached, unless the dialplan jumps by number. */
+static void enqueue_targets(json_t *queue, struct listing step)
+{
+    bool returned = false, jumps = false;
+
+    for (const char *extension = NULL; listing_next(&step, LISTING_STEP);
+         extension = step.name.at) {
+        const struct slice text = step.arguments;
+
+        if (returned && !jumps && step.label.len == 0 && step.name.at == extension)
+            continue;
+        for (size_t i = 0; i < text.len;
+             i += slice_find(slice_from(text, i), "(?:") + 1) {
+            const struct slice name = {text.at + i, strcspn(text.at + i, ",()?: \n")};
+
+            if (slice_starts_with(step.application, "Macro") ||
+                listing_runs(&step, "Macro").at != NULL)
+                enqueue(queue, "macro-", name);
+            if (name.at[name.len] == ',')
+                enqueue(queue, "", name);
+        }
+        jumps = jumps || slice_starts_with(step.application, "Goto");
+        returned = slice_equals(step.application, "Return") ||
+                   slice_equals(step.application, "MacroExit");
+    }
+}
+
+/* A breadth-first search. Jansson iterates in the order of insertion, and so visits new keys. */
 bool dialplan_leads_to(struct dialplan_console *console, const char *from, const char *to)
 {
-    struct search s = {.goal = to};
+    enum { CONTEXTS_MAX = 64 };
+    json_t *queue = json_object(), *unused;
+    unsigned visited = 0;
+    const char *name;
+    bool found = false;
 
-    add_context(&s, "", from, strlen(from));
-    for (size_t i = 0; i < s.count && !s.found; i++) {
-        char *lines = dialplan_read(console, s.context[i]);
-
-        if (lines != NULL)
-            search_context(&s, lines);
-        free(lines);
+    enqueue(queue, "", (struct slice){from, strlen(from)});
+    json_object_foreach(queue, name, unused)
+    {
+        if ((found = json_object_get(queue, to) != NULL) || visited++ == CONTEXTS_MAX)
+            break;
+        enqueue_targets(queue, dialplan_read(console, "%s", name));
+        for (struct listing l = dialplan_read(console, "%s", name);
+             listing_next(&l, LISTING_INCLUDE);)
+            enqueue(queue, "", l.name);
     }
-    return s.found;
+    json_decref(queue);
+    return found;
 }
 
-bool dialplan_any_included(struct dialplan_console *console, const char *context,
-                           bool (*test)(const char *lines))
+static void add_includes(struct dialplan_console *console, json_t *found,
+                         const char *context, bool is_timed)
 {
-    struct search s = {.goal = ""};
+    char name[DIALPLAN_NAME_SIZE];
 
-    add_context(&s, "", context, strlen(context));
-    for (size_t i = 0; i < s.count && !s.found; i++) {
-        char *lines = dialplan_read(console, s.context[i]);
+    if (json_object_get(found, context) != NULL ||
+        json_object_set_new_nocheck(found, context, json_boolean(is_timed)) != 0)
+        return;
+    for (struct listing l = dialplan_read(console, "%s", context);
+         listing_next(&l, LISTING_INCLUDE);)
+        add_includes(console, found, dialplan_copy(name, l.name), l.is_conditional);
+}
 
-        if (lines == NULL)
-            continue;
-        for (const char *line = lines; *line != '\0'; line = next_line(line))
-            add_included(&s, line);
-        s.found = test(lines);
-        free(lines);
-    }
-    return s.found;
+json_t *dialplan_includes(struct dialplan_console *console, const char *context)
+{
+    json_t *found = json_object();
+
+    add_includes(console, found, context, false);
+    return found;
 }
 
 /* The prefix would not suffice, because administrators use it too, as in [tally-routes]. */
 bool dialplan_is_tallys(const char *context)
 {
-    static const char *const names[] = {"tally-answered",
-                                        "tally-blacklist",
-                                        "tally-hangup",
-                                        "tally-last-agent",
-                                        "tally-last-agent-member",
-                                        "tally-limit",
-                                        "tally-minutes",
-                                        "tally-night",
-                                        "tally-outbound",
-                                        "tally-phone",
-                                        "tally-request",
-                                        "tally-rules",
-                                        "tally-send",
-                                        "tally-send-short",
-                                        "tally-ticket",
-                                        "tally-tone",
-                                        "tally-trunk",
-                                        "tally-trunk-answered",
-                                        "tally-trunk-destination",
-                                        "tally-trunk-payer",
-                                        "tally-trunk-rules",
-                                        "tally-watch",
-                                        NULL};
-    const struct slice name = {context, strcspn(context, "'\n")};
+    static const char names[] =
+        " tally-answered tally-blacklist tally-hangup tally-last-agent tally-limit"
+        " tally-last-agent-member tally-minutes tally-night tally-outbound tally-phone"
+        " tally-request tally-rules tally-send tally-send-short tally-ticket tally-tone"
+        " tally-trunk tally-trunk-answered tally-trunk-destination tally-trunk-payer"
+        " tally-trunk-rules tally-watch ";
+    char word[DIALPLAN_NAME_SIZE + 2];
 
-    for (const char *const *known = names; *known != NULL; known++)
-        if (slice_equals(name, *known))
-            return true;
-    return false;
-}
-
-struct slice dialplan_after(struct slice text, const char *word)
-{
-    const char *found =
-        text.len > 0 ? memmem(text.at, text.len, word, strlen(word)) : NULL;
-
-    return found != NULL ? slice_from(text, (size_t)(found - text.at) + strlen(word))
-                         : (struct slice){0};
-}
-
-struct slice dialplan_argument(struct slice list, unsigned index)
-{
-    size_t start = 0, depth = 0;
-
-    for (size_t i = 0; i < list.len; i++) {
-        const char c = list.at[i];
-
-        if (depth == 0 && (c == ',' || c == ')')) {
-            if (index-- == 0)
-                return slice_trim((struct slice){list.at + start, i - start});
-            if (c == ')')
-                break;
-            start = i + 1;
-        } else if (c == '(') {
-            depth++;
-        } else if (c == ')') {
-            depth--;
-        }
-    }
-    return (struct slice){"", 0};
+    snprintf(word, sizeof word, " %s ", context);
+    return strcasestr(names, word) != NULL;
 }

@@ -2,52 +2,38 @@
  * console, and follows its jumps from one context to another. */
 #ifndef REPLICA_CTL_CMD_DOCTOR_DIALPLAN_SEARCH_H
 #define REPLICA_CTL_CMD_DOCTOR_DIALPLAN_SEARCH_H
-#include <stdbool.h>
-#include <string.h>
+#include <jansson.h>
 
-#include "common/text/slice.h"
-
-/* Returns the output of the console command "dialplan show CONTEXT", which the caller frees,
- * or NULL if the console fails. Contexts are read one by one, because no call can advance
- * while Asterisk lists its dialplan, which on FreePBX has tens of thousands of lines. */
-typedef char *doctor_show_context(const char *context);
-
-/* Precedes the name of each context in that output. */
-#define DIALPLAN_HEADING "[ Context '"
+#include "replica/ctl/cmd/doctor/listing.h"
 
 struct dialplan_console {
-    doctor_show_context *show;
-    bool
-        failed; /* No further command is sent, and every context appears to be missing. */
+    /* Returns a command's exit code. *output, which the caller frees, is NULL unless that is 0. */
+    int (*run)(const char *command, char **output);
+    int code;      /* of the last command */
+    bool failed;   /* No further command is sent, and contexts appear to be missing. */
+    json_t *cache; /* an object, initially empty, with each output by its command */
 };
+/* Returns a command's output, or "" after a failure. The console owns it, and never repeats it. */
+const char *console_output(struct dialplan_console *console, const char *command);
 
-/* Returns the lines of a context, or of EXTENSION@CONTEXT, which the caller frees, or NULL
- * if it does not exist. With "", it returns those of all contexts, with their headings. */
-char *dialplan_read(struct dialplan_console *console, const char *context);
+enum { DIALPLAN_NAME_SIZE = 80 }; /* Asterisk's AST_MAX_CONTEXT */
+/* Copies a name, and returns the copy. */
+const char *dialplan_copy(char to[DIALPLAN_NAME_SIZE], struct slice name);
+
+/* Lists a context, or the matches of NUMBER@CONTEXT. The console owns the text, which is empty if
+ * there is nothing to list. */
+struct listing dialplan_read(struct dialplan_console *console, const char *format, ...)
+    __attribute__((format(printf, 2, 3)));
+/* No call can advance meanwhile, so avoid this on FreePBX, whose dialplan is huge. */
+struct listing dialplan_read_all(struct dialplan_console *console);
 bool dialplan_exists(struct dialplan_console *console, const char *context);
 /* Returns true if `from` names the context `to`, directly or through other contexts. */
 bool dialplan_leads_to(struct dialplan_console *console, const char *from,
                        const char *to);
-/* Returns true if the lines of the context pass the test, or those of one that it includes. */
-bool dialplan_any_included(struct dialplan_console *console, const char *context,
-                           bool (*test)(const char *lines));
-/* Returns true for the name of a context of the include files. A quote ends the name. */
+/* Returns a new object whose keys are the context and all that it includes, in the order in which
+ * Asterisk searches them. A value is true if the include that names the context has a time. */
+json_t *dialplan_includes(struct dialplan_console *console, const char *context);
+/* Returns true for the name of a context of the include files. */
 bool dialplan_is_tallys(const char *context);
-
-/* Returns what follows `word` in the text. `at` is NULL if the text lacks the word. */
-struct slice dialplan_after(struct slice text, const char *word);
-/* Returns one argument of a list that ends at an unmatched parenthesis, or an empty text. */
-struct slice dialplan_argument(struct slice list, unsigned index);
-
-static inline const char *next_line(const char *line)
-{
-    line += strcspn(line, "\n");
-    return line + (*line == '\n');
-}
-
-static inline bool begins_with(const char *text, const char *prefix)
-{
-    return strncasecmp(text, prefix, strlen(prefix)) == 0;
-}
 
 #endif

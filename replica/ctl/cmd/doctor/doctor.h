@@ -66,13 +66,6 @@ bool doctor_find_unit(pid_t pid, char unit[DOCTOR_UNIT_SIZE]);
 void doctor_etcd(struct doctor *d);
 /* replica/ctl/cmd/doctor/asterisk.c: the dialplan and modules of the local Asterisk. */
 void doctor_asterisk(struct doctor *d);
-struct doctor_dialplan {
-    bool has_url, has_context, watcher_enabled;
-    char url[256]; /* the value of TALLY, with "?" for bytes that are not printable */
-};
-/* Parses the output of the console commands "dialplan show globals" and
- * "dialplan show tally-watch". */
-struct doctor_dialplan doctor_parse_console(const char *globals, const char *context);
 /* replica/ctl/cmd/doctor/number_list.c: reports under `check` if the notes `name` have numbers
  * that calls cannot match. Returns false if the node has no such notes. */
 bool doctor_number_list(struct doctor *d, const char *check, const char *name);

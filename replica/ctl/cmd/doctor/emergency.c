@@ -1,60 +1,40 @@
 #include "replica/ctl/cmd/doctor/emergency.h"
 
-#include <stdlib.h>
-
 #include "replica/ctl/cmd/doctor/rules_dialplan.h"
 
-#define CHECK   "emergency"
-#define MARK    "TALLY_EMERGENCY"
 #define TRIGGER "taskprocessor_overload_trigger"
 #define NO_ROUTE \
     "no route is marked as an emergency route, so the rules can refuse or cut off emergency calls"
 
 /* ---- routes ---- */
 
-/* Returns true if the text begins with "VARIABLE=VALUE", and the value is not empty. Leading
- * underscores only make a variable inherited. */
-static bool assigns(const char *text, const char *variable)
+/* Returns true if a step outside Tally's contexts sets the variable. */
+static bool dialplan_sets(struct listing step, const char *variable)
 {
-    const size_t len = strlen(variable);
+    char context[DIALPLAN_NAME_SIZE];
 
-    text += strspn(text, " _");
-    if (strncmp(text, variable, len) != 0 || text[len] != '=')
-        return false;
-    text += len + 1;
-    return strchr(",)\r\n", text[strspn(text, " \t")]) == NULL;
-}
-
-/* Returns true if a step outside Tally's contexts sets the variable, by Set() or MSet(). */
-static bool dialplan_sets(const char *lines, const char *variable)
-{
-    bool is_tallys = false;
-
-    for (const char *line = lines; *line != '\0'; line = next_line(line)) {
-        bool follows_set = false;
-
-        if (begins_with(line, DIALPLAN_HEADING))
-            is_tallys = dialplan_is_tallys(line + strlen(DIALPLAN_HEADING));
-        for (const char *at = line; !is_tallys && *at != '\0' && *at != '\n'; at++) {
-            follows_set = follows_set || begins_with(at, "Set(");
-            if (follows_set && (*at == '(' || *at == ',') && assigns(at + 1, variable))
-                return true;
-        }
-    }
+    while (listing_next(&step, LISTING_STEP))
+        if (listing_sets(&step, variable) &&
+            !dialplan_is_tallys(dialplan_copy(context, step.context)))
+            return true;
     return false;
 }
 
-void emergency_check_routes(struct doctor *d, const char *dialplan)
+void emergency_check_routes(struct doctor *d, struct listing dialplan)
 {
-    if (!dialplan_sets(dialplan, MARK))
-        doctor_warn(d, CHECK,
-                    NO_ROUTE ": give emergency numbers a route that sets __" MARK
-                             ", as in recipes.md");
-}
-
-static bool sets_either_mark(const char *lines)
-{
-    return dialplan_sets(lines, "EMERGENCYROUTE") || dialplan_sets(lines, MARK);
+    if (dialplan_sets(dialplan, EMERGENCY_MARK))
+        return;
+    if (asterisk_hides_steps(dialplan))
+        doctor_warn(
+            d, EMERGENCY_CHECK,
+            "cannot tell whether a route is marked as an emergency route, because " HIDDEN_STEPS
+            ": put one that sets __" EMERGENCY_MARK
+            " into extensions.conf, as in recipes.md");
+    else
+        doctor_warn(d, EMERGENCY_CHECK,
+                    NO_ROUTE
+                    ": give emergency numbers a route that sets __" EMERGENCY_MARK
+                    ", as in recipes.md");
 }
 
 void emergency_check_freepbx_routes(struct doctor *d, struct dialplan_console *console)
@@ -62,13 +42,23 @@ void emergency_check_freepbx_routes(struct doctor *d, struct dialplan_console *c
     /* An administrator may have written the route by hand, in one of these. */
     static const char *const contexts[] = {
         "outbound-allroutes", "outbound-allroutes-custom", "from-internal-custom", NULL};
-    bool found = freepbx_has_emergency_route(console);
+    bool found = false;
 
-    for (const char *const *context = contexts; *context != NULL && !found; context++)
-        found = dialplan_any_included(console, *context, sets_either_mark);
+    for (const char *const *context = contexts; *context != NULL && !found; context++) {
+        json_t *included = dialplan_includes(console, *context), *unused;
+        const char *name;
+
+        json_object_foreach(included, name, unused)
+        {
+            found |=
+                dialplan_sets(dialplan_read(console, "%s", name), "EMERGENCYROUTE") ||
+                dialplan_sets(dialplan_read(console, "%s", name), EMERGENCY_MARK);
+        }
+        json_decref(included);
+    }
     if (!found && !console->failed)
         doctor_warn(
-            d, CHECK,
+            d, EMERGENCY_CHECK,
             NO_ROUTE
             ": under Connectivity > Outbound Routes, give emergency numbers a route of their own, with the Route Type Emergency");
 }
@@ -103,13 +93,13 @@ void emergency_check_route_order(struct doctor *d, const struct route_table *tab
         const struct route_pattern *p = &table->patterns[i], *other;
         char pattern[SHOWN_SIZE];
 
-        if (!p->is_emergency || p->context == warned ||
+        if (!p->is_emergency || p->steps.context.at == warned ||
             (other = find_shadowing(table, p)) == NULL)
             continue;
-        warned = p->context;
-        doctor_copy_slice(pattern, sizeof pattern, p->name);
+        warned = p->steps.context.at;
+        doctor_copy_slice(pattern, sizeof pattern, p->steps.name);
         doctor_warn(
-            d, CHECK,
+            d, EMERGENCY_CHECK,
             "the rules can refuse or cut off calls to %s, because the route %.*s takes them before the Emergency route %.*s: "
             "under Connectivity > Outbound Routes, keep only emergency numbers on the Emergency route, and move it to the top",
             pattern, (int)other->route.len, other->route.at, (int)p->route.len,
@@ -121,12 +111,12 @@ void emergency_check_route_order(struct doctor *d, const struct route_table *tab
 
 void emergency_check_globals(struct doctor *d, const char *globals)
 {
-    const char *value = doctor_after_prefix(globals, MARK "=");
+    const char *value = doctor_after_prefix(globals, EMERGENCY_MARK "=");
 
     if (value != NULL && strchr("\r\n", *value) == NULL)
         doctor_warn(
-            d, CHECK,
-            MARK
+            d, EMERGENCY_CHECK,
+            EMERGENCY_MARK
             " is a global variable, which turns cut-offs off for every phone: "
             "set it only in emergency routes. Asterisk keeps a deleted global until it "
             "restarts, so give it an empty value, and reload the dialplan");
@@ -135,9 +125,16 @@ void emergency_check_globals(struct doctor *d, const char *globals)
 void emergency_search_setting(void *owner, const struct config_setting *setting)
 {
     struct emergency_search *search = owner;
-    char path[PATH_MAX];
+    char path[PATH_MAX], context[DIALPLAN_NAME_SIZE];
 
-    if (!assigns(setting->value, MARK))
+    if (slice_equals(setting->name, "context") ||
+        slice_equals(setting->name, "endpoint/context"))
+        json_object_set_new(
+            search->entries,
+            dialplan_copy(context, slice_trim((struct slice){setting->value,
+                                                             strlen(setting->value)})),
+            json_true());
+    if (!dialplan_assigns(setting->value, EMERGENCY_MARK))
         return;
     /* The second name is that of pjsip_wizard.conf. */
     search->in_pjsip |= slice_equals(setting->name, "set_var") ||
@@ -146,8 +143,8 @@ void emergency_search_setting(void *owner, const struct config_setting *setting)
         return;
     doctor_copy_line(path, sizeof path, setting->path);
     doctor_warn(
-        search->doctor, CHECK,
-        MARK
+        search->doctor, EMERGENCY_CHECK,
+        EMERGENCY_MARK
         " is set on an endpoint at %s:%u, which turns the rules and cut-offs off for its calls: "
         "set it only in emergency routes",
         path, setting->line);
@@ -159,41 +156,37 @@ static bool has_mark(const char *options)
 {
     for (const char *at = options; *at != '\0'; at = next_line(at)) {
         at += strspn(at, " _");
-        if (strncmp(at, MARK " ", strlen(MARK " ")) != 0)
+        if (strncmp(at, EMERGENCY_MARK " ", strlen(EMERGENCY_MARK " ")) != 0)
             continue;
-        at += strlen(MARK);
+        at += strlen(EMERGENCY_MARK);
         if (strchr("\r\n", at[strspn(at, " :")]) == NULL)
             return true;
     }
     return false;
 }
 
-bool emergency_check_endpoints(struct doctor *d, const char *endpoints,
-                               doctor_show_endpoint *show)
+bool emergency_check_endpoints(struct doctor *d, struct dialplan_console *console)
 {
     enum { NAME_SIZE = 80, SHOWN_MAX = 5 };
     char name[NAME_SIZE], names[(SHOWN_MAX + 1) * (NAME_SIZE + 1)] = "";
+    const char *endpoints = console_output(console, "pjsip list endpoints");
     unsigned count = 0;
     struct slice id;
 
     while (count <= SHOWN_MAX && asterisk_next_endpoint(&endpoints, &id)) {
         const size_t len = strlen(names);
-        char *options, shown[NAME_SIZE];
+        char command[2 * NAME_SIZE];
 
-        snprintf(name, sizeof name, "%.*s", (int)id.len, id.at);
-        options = show(name);
-        if (options == NULL)
-            break;
-        doctor_copy_line(shown, sizeof shown, name);
-        if (has_mark(options))
+        snprintf(command, sizeof command, "pjsip show endpoint %.*s", (int)id.len, id.at);
+        doctor_copy_slice(name, sizeof name, id);
+        if (has_mark(console_output(console, command)))
             snprintf(names + len, sizeof names - len, " %s",
-                     ++count <= SHOWN_MAX ? shown : "and others");
-        free(options);
+                     ++count <= SHOWN_MAX ? name : "and others");
     }
     if (count > 0)
         doctor_warn(
-            d, CHECK,
-            MARK
+            d, EMERGENCY_CHECK,
+            EMERGENCY_MARK
             " turns cut-offs off, and can bypass the rules, for these endpoints:%s. Remove it from their set_var, "
             "reload PJSIP, and set it only in emergency routes",
             names);

@@ -3,15 +3,21 @@
 #ifndef REPLICA_CTL_CMD_DOCTOR_EMERGENCY_H
 #define REPLICA_CTL_CMD_DOCTOR_EMERGENCY_H
 #include "replica/ctl/cmd/doctor/config_files.h"
-#include "replica/ctl/cmd/doctor/dialplan_search.h"
 #include "replica/ctl/cmd/doctor/doctor.h"
 #include "replica/ctl/cmd/doctor/route_table.h"
 
-/* These warn if no route is an emergency route. `dialplan` is the output of "dialplan show". */
-void emergency_check_routes(struct doctor *d, const char *dialplan);
+#define EMERGENCY_CHECK "emergency"
+#define EMERGENCY_MARK  "TALLY_EMERGENCY"
+
+/* These warn if no route is an emergency route. */
+void emergency_check_routes(struct doctor *d, struct listing dialplan);
 void emergency_check_freepbx_routes(struct doctor *d, struct dialplan_console *console);
 /* Warns of each Emergency route of FreePBX whose numbers an earlier, ordinary route takes. */
 void emergency_check_route_order(struct doctor *d, const struct route_table *table);
+/* Without FreePBX: warns of each context in which an emergency number misses its route. The keys
+ * of `entries` are the contexts in which calls begin. */
+void emergency_check_reach(struct doctor *d, struct dialplan_console *console,
+                           const json_t *entries);
 
 /* `globals` is the output of "dialplan show globals". */
 void emergency_check_globals(struct doctor *d, const char *globals);
@@ -19,17 +25,15 @@ void emergency_check_globals(struct doctor *d, const char *globals);
 /* The console needs a command for each endpoint, so the configuration files are searched first. */
 struct emergency_search {
     struct doctor *doctor;
-    bool in_pjsip; /* A file sets TALLY_EMERGENCY for PJSIP, perhaps in a template. */
+    bool in_pjsip;   /* A file sets TALLY_EMERGENCY for PJSIP, perhaps in a template. */
+    json_t *entries; /* Its keys are the values of each setting `context`. */
 };
-/* Sets in_pjsip, or warns of a line that sets the variable for another channel driver. Its owner
+/* Sets those two, or warns of a line that sets the variable for another channel driver. Its owner
  * is a struct emergency_search. */
 config_visitor emergency_search_setting;
 
-/* Returns the output of "pjsip show endpoint NAME", which the caller frees, or NULL. */
-typedef char *doctor_show_endpoint(const char *name);
-/* `endpoints` is the output of "pjsip list endpoints". Returns true if one has the mark. */
-bool emergency_check_endpoints(struct doctor *d, const char *endpoints,
-                               doctor_show_endpoint *show);
+/* Returns true if a PJSIP endpoint has the mark. */
+bool emergency_check_endpoints(struct doctor *d, struct dialplan_console *console);
 
 /* `settings` is the output of "pjsip show settings". */
 void emergency_check_overload(struct doctor *d, const char *settings, bool is_freepbx);

@@ -1,33 +1,11 @@
 #include "replica/ctl/cmd/doctor/freepbx.h"
 
-#include <stdio.h>
-#include <stdlib.h>
 #include <string.h>
 
 #include "common/text/decimal.h"
 #include "common/text/name.h"
 #include "replica/ctl/cmd/doctor/hidden_hook.h"
 #include "replica/ctl/cmd/doctor/outbound_rules.h"
-
-/* ---- the dialplan ---- */
-
-struct doctor_trunks doctor_read_trunks(doctor_show_context *show)
-{
-    struct dialplan_console console = {.show = show};
-    struct doctor_trunks t = {0};
-
-    t.has_subroutine = dialplan_exists(&console, "tally-trunk");
-    if (t.has_subroutine) {
-        t.is_hooked = dialplan_leads_to(&console, FREEPBX_TRUNK_HOOK, "tally-trunk");
-        t.follows_channels =
-            dialplan_leads_to(&console, "tally-trunk", "tally-outbound") &&
-            dialplan_exists(&console, "tally-outbound");
-    }
-    t.console_failed = console.failed;
-    return t;
-}
-
-/* ---- the settings ---- */
 
 /* Parses "MAX", or with `named` "NAME=MAX". Options may follow a comma. Like tally-trunk, it
  * ignores quotes and spaces. */
@@ -120,33 +98,38 @@ static bool check_settings(struct doctor *d, const char *globals)
     return has_limit;
 }
 
-bool doctor_trunks(struct doctor *d, const char *globals, const char *devices,
-                   doctor_show_context *show)
+bool doctor_trunks(struct doctor *d, const char *globals,
+                   struct dialplan_console *console)
 {
     const bool has_limit = check_settings(d, globals);
-    const struct doctor_trunks t = doctor_read_trunks(show);
+    const bool is_loaded = dialplan_exists(console, "tally-trunk");
+    const bool is_hooked =
+        is_loaded && dialplan_leads_to(console, FREEPBX_TRUNK_HOOK, "tally-trunk");
+    const bool follows_channels =
+        dialplan_leads_to(console, "tally-trunk", "tally-outbound") &&
+        dialplan_exists(console, "tally-outbound");
 
-    if (t.console_failed) {
+    if (console->failed) {
         doctor_say(d, "trunks", "check Asterisk's log",
                    "not checked: Asterisk's console has stopped responding");
         return false;
     }
-    if (t.has_subroutine && !t.follows_channels)
+    if (is_loaded && !follows_channels)
         doctor_say(
             d, "trunks",
             "replace extensions_tally.conf and " FREEPBX_FILE
             " with the current versions, keep "
             "your TALLY= line, and reload the dialplan",
             "an include file is from an older release: a transfer can release the slot of a busy trunk");
-    doctor_outbound_rules(d, globals, devices, show, &t);
+    doctor_outbound_rules(d, globals, console);
     if (!has_limit)
-        return t.has_subroutine;
-    if (!t.has_subroutine)
+        return is_loaded;
+    if (!is_loaded)
         doctor_say(
             d, "trunks",
             "include it at the end of extensions_custom.conf, and reload the dialplan",
             "no trunk is limited, because " FREEPBX_FILE " is not loaded");
-    else if (!t.is_hooked)
+    else if (!is_hooked)
         doctor_say(
             d, "trunks",
             "add \"same => n,Gosub(tally-trunk,s,1)\" before the hook returns, and reload the dialplan",
@@ -154,5 +137,5 @@ bool doctor_trunks(struct doctor *d, const char *globals, const char *devices,
             "] never calls tally-trunk");
     else
         doctor_say(d, "trunks", NULL, "the trunk hook calls tally-trunk");
-    return t.has_subroutine;
+    return is_loaded;
 }

@@ -7,18 +7,10 @@
 
 #define FREEPBX_FILE "extensions_tally_freepbx.conf"
 
-/* `globals` and `devices` are the output of "dialplan show globals" and "database showkey dial".
+/* `globals` is the output of "dialplan show globals".
  * Returns true if the include file for FreePBX is loaded, and the console still responds. */
-bool doctor_trunks(struct doctor *d, const char *globals, const char *devices,
-                   doctor_show_context *show);
-
-struct doctor_trunks {
-    bool console_failed;   /* the other members are then unreliable */
-    bool has_subroutine;   /* the context tally-trunk exists */
-    bool is_hooked;        /* FreePBX's trunk hook leads to that context */
-    bool follows_channels; /* that context leads to tally-outbound, which exists */
-};
-struct doctor_trunks doctor_read_trunks(doctor_show_context *show);
+bool doctor_trunks(struct doctor *d, const char *globals,
+                   struct dialplan_console *console);
 
 enum doctor_setting {
     DOCTOR_SETTING_NONE, /* another variable, an empty value, or a maximum of 0 */

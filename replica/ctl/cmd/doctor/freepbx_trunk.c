@@ -2,7 +2,6 @@
 
 #include <stdio.h>
 
-#include "replica/ctl/cmd/doctor/dialplan_search.h"
 #include "replica/ctl/cmd/doctor/doctor.h"
 
 #define CUSTOM "AMP:"
@@ -84,16 +83,15 @@ bool freepbx_trunk_is_dialed(const struct freepbx_trunk *trunk, struct slice des
 
 /* A rule is ExecIf($[${REGEX("^PATTERN$" ${DIAL_NUMBER})} = 1]?ACTION), where the action returns,
  * or sets a variable to the new number. The first match applies. */
-bool freepbx_trunk_rewrite(const char *dial_rules, const char *number,
+bool freepbx_trunk_rewrite(struct listing dial_rules, const char *number,
                            char sent[DIAL_NUMBER_SIZE])
 {
     struct dial_edit edit = {.prepend.at = ""};
     bool has_rule = false;
 
-    for (const char *at = dial_rules; *at != '\0'; at = next_line(at)) {
-        const struct slice line = {at, strcspn(at, "\n")},
-                           regex = dialplan_after(line, "REGEX(\"^"),
-                           value = dialplan_after(dialplan_after(line, "?Set("), "=");
+    while (listing_next(&dial_rules, LISTING_STEP)) {
+        const struct slice regex = dialplan_after(dial_rules.arguments, "REGEX(\"^"),
+                           value = dialplan_after(listing_runs(&dial_rules, "Set"), "=");
         struct dial_pattern pattern;
 
         if (regex.at == NULL)

@@ -3,6 +3,7 @@
 #ifndef REPLICA_CTL_CMD_DOCTOR_FREEPBX_TRUNK_H
 #define REPLICA_CTL_CMD_DOCTOR_FREEPBX_TRUNK_H
 #include "replica/ctl/cmd/doctor/dial_pattern.h"
+#include "replica/ctl/cmd/doctor/listing.h"
 
 /* The slices point into the globals. */
 struct freepbx_trunk {
@@ -18,8 +19,8 @@ struct freepbx_trunk {
 struct freepbx_trunk freepbx_trunk_read(const char *globals, unsigned id);
 /* Returns true if one destination of Dial(), such as PJSIP/5550100@carrier, uses the trunk. */
 bool freepbx_trunk_is_dialed(const struct freepbx_trunk *trunk, struct slice destination);
-/* Applies the lines of the context sub-flp-ID. Returns false if they have an unknown form. */
-bool freepbx_trunk_rewrite(const char *dial_rules, const char *number,
+/* Applies the steps of the context sub-flp-ID. Returns false if they have an unknown form. */
+bool freepbx_trunk_rewrite(struct listing dial_rules, const char *number,
                            char sent[DIAL_NUMBER_SIZE]);
 
 #endif

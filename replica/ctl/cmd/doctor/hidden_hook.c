@@ -2,7 +2,6 @@
 
 #include <errno.h>
 #include <limits.h>
-#include <stdlib.h>
 #include <string.h>
 #include <strings.h>
 #include <unistd.h>
@@ -46,14 +45,14 @@ static bool is_unknown_first_step(const char *step)
 static const struct hook {
     const char *context;
     bool (*is_hidden)(const char *step);
-    const char *loaded[2]; /* Tally's steps, as "dialplan show" lists them */
+    const char *loaded[2]; /* Tally's steps at the first priorities */
     const char *check, *subject, *cause, *remedy;
 } hooks[HIDDEN_HOOKS] = {
     [HIDDEN_TRUNK_HOOK] =
         {
             .context = FREEPBX_TRUNK_HOOK,
             .is_hidden = is_own_step,
-            .loaded = {" 1. Gosub(tally-trunk,s,1)", " 2. " LAST_STEP},
+            .loaded = {"Gosub(tally-trunk,s,1)", LAST_STEP},
             .check = "trunks",
             .subject = "your",
             .cause = "Tally's hook was loaded first",
@@ -65,7 +64,7 @@ static const struct hook {
         {
             .context = "sub-send-obroute-email",
             .is_hidden = is_unknown_first_step,
-            .loaded = {" 1. " OVERRIDE_STEP, ""},
+            .loaded = {OVERRIDE_STEP},
             .check = "rules",
             .subject = "the first step of",
             .cause = "extensions_tally_freepbx_override.conf replaces it",
@@ -77,71 +76,49 @@ static const struct hook {
 
 struct parser {
     const struct hook *hook;
-    bool in_comment; /* between ";--" and "--;" */
-    bool in_hook;    /* in the hook's context */
-    bool in_s;       /* in its extension s */
+    bool in_s;     /* in the extension s of the hook's context */
+    unsigned line; /* of the first step that Tally would hide, or 0 */
 };
 
-/* Advances *p by one line. Returns true if the line is a step that Tally would hide.
- * Source: Asterisk main/config.c, config_text_file_load(); pbx/pbx_config.c. */
-static bool read_line(struct parser *p, const char *line)
+/* Source: Asterisk pbx/pbx_config.c. */
+static void read_setting(void *owner, const struct config_setting *setting)
 {
-    const char *comment = strstr(line, ";--"), *step;
-    const bool was_in_comment = p->in_comment;
+    struct parser *p = owner;
+    const bool is_exten = slice_equals(setting->name, "exten");
+    const char *step = is_exten ? after(setting->value, "s,") : setting->value;
 
-    /* A row of dashes, as in ";-----", is an ordinary comment. */
-    if (comment != NULL && comment == strchr(line, ';') && comment[3] != '-')
-        p->in_comment = true;
-    if (strstr(line, "--;") != NULL)
-        p->in_comment = false;
-    if (was_in_comment)
-        return false;
-    if (after(line, "[") != NULL) {
-        const char *rest = after(after(line, "["), p->hook->context);
-
-        p->in_hook = rest != NULL && *rest == ']';
-        p->in_s = false;
-    }
-    step = strchr(line, '=');
-    if (!p->in_hook || step == NULL)
-        return false;
-    step += strspn(step, "=>");
-    if (after(line, "exten") != NULL) {
-        step = after(step, "s,");
-        p->in_s = step != NULL;
-    } else if (after(line, "same") == NULL) {
-        return false;
-    }
-    return step != NULL && p->in_s && p->hook->is_hidden(step);
+    if (!is_exten && !slice_equals(setting->name, "same"))
+        return;
+    p->in_s = (is_exten ? step != NULL : p->in_s) &&
+              strcasecmp(setting->section, p->hook->context) == 0;
+    if (p->in_s && p->line == 0 && p->hook->is_hidden(step))
+        p->line = setting->line;
 }
 
 unsigned hidden_hook_find_line(FILE *file, enum hidden_hook hook)
 {
     struct parser parser = {.hook = &hooks[hook]};
-    char *line = NULL;
-    size_t size = 0;
-    unsigned number = 0;
-    bool found = false;
 
-    while (!found && getline(&line, &size, file) >= 0) {
-        number++;
-        found = read_line(&parser, line);
-    }
-    free(line);
-    return found ? number : 0;
+    config_visit_file(file, "", read_setting, &parser);
+    return parser.line;
 }
 
-static bool is_tallys_loaded(const struct hook *hook, doctor_show_context *show)
+static bool is_tallys_loaded(const struct hook *hook, struct dialplan_console *console)
 {
-    char *lines = show(hook->context);
-    const bool loaded = lines != NULL && strstr(lines, hook->loaded[0]) != NULL &&
-                        strstr(lines, hook->loaded[1]) != NULL;
+    struct listing step = dialplan_read(console, "%s", hook->context);
+    unsigned found = 0;
 
-    free(lines);
-    return loaded;
+    while (found < 2 && hook->loaded[found] != NULL) {
+        if (!listing_next(&step, LISTING_STEP))
+            return false;
+        found += step.priority == found + 1 &&
+                 begins_with(step.application.at, hook->loaded[found]);
+    }
+    return true;
 }
 
-static void check_file(struct doctor *d, const char *path, doctor_show_context *show)
+static void check_file(struct doctor *d, const char *path,
+                       struct dialplan_console *console)
 {
     FILE *file = fopen(path, "re");
     char printable[PATH_MAX];
@@ -157,7 +134,7 @@ static void check_file(struct doctor *d, const char *path, doctor_show_context *
         const unsigned line =
             fseek(file, 0, SEEK_SET) == 0 ? hidden_hook_find_line(file, id) : 0;
 
-        if (line > 0 && is_tallys_loaded(hook, show))
+        if (line > 0 && is_tallys_loaded(hook, console))
             doctor_say(d, hook->check, hook->remedy,
                        "%s [%s] at %s:%u never runs, because %s", hook->subject,
                        hook->context, printable, line, hook->cause);
@@ -165,7 +142,8 @@ static void check_file(struct doctor *d, const char *path, doctor_show_context *
     fclose(file);
 }
 
-void doctor_hidden_hooks(struct doctor *d, const char *configs, doctor_show_context *show)
+void doctor_hidden_hooks(struct doctor *d, const char *configs,
+                         struct dialplan_console *console)
 {
     struct config_file file;
 
@@ -173,5 +151,5 @@ void doctor_hidden_hooks(struct doctor *d, const char *configs, doctor_show_cont
     while (config_list_next(&configs, &file))
         if (slice_equals(file.module, "pbx_config") &&
             (access(file.path, F_OK) == 0 || errno != ENOENT))
-            check_file(d, file.path, show);
+            check_file(d, file.path, console);
 }

@@ -22,6 +22,6 @@ unsigned hidden_hook_find_line(FILE *file, enum hidden_hook hook);
 /* Reports each such line that Tally's definition replaces. `configs` is the output of
  * "config list". */
 void doctor_hidden_hooks(struct doctor *d, const char *configs,
-                         doctor_show_context *show);
+                         struct dialplan_console *console);
 
 #endif

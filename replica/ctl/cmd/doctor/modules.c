@@ -117,13 +117,12 @@ bool modules_check_watcher(struct modules *m)
     return missing.text[0] == '\0';
 }
 
-void modules_check_subroutines(struct modules *m, doctor_show_context *show)
+void modules_check_subroutines(struct modules *m, struct dialplan_console *console)
 {
     struct module_list missing = {""};
 
     require(m, subroutine_modules, &missing);
-    if (missing.text[0] != '\0' &&
-        dialplan_exists(&(struct dialplan_console){.show = show}, "tally-outbound"))
+    if (missing.text[0] != '\0' && dialplan_exists(console, "tally-outbound"))
         doctor_say(m->doctor, "asterisk", LOAD_THEM,
                    "tally-request and tally-outbound need these modules:%s",
                    missing.text);

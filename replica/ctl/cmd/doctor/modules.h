@@ -20,7 +20,7 @@ struct modules {
 void modules_check_agi(struct modules *m);
 /* Returns true if none is missing. */
 bool modules_check_watcher(struct modules *m);
-void modules_check_subroutines(struct modules *m, doctor_show_context *show);
+void modules_check_subroutines(struct modules *m, struct dialplan_console *console);
 void modules_check_rules(struct modules *m, const struct features *used);
 
 /* Warns of every other module that the features need. Call it after those above. */

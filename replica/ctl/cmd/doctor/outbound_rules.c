@@ -21,11 +21,11 @@ static const char *const rule_words[] = {"BAR",  "CALL",  "MINUTE",  "MONTH",
 
 struct inspection {
     struct doctor *doctor;
-    struct dialplan_console console;
-    const char *globals, *devices;
+    struct dialplan_console *console;
+    const char *globals;
     struct slice value[RULES_SETTINGS];
     bool is_freepbx;
-    char *dialplan;             /* all of it; read only without FreePBX */
+    struct listing dialplan;    /* all of it; read only without FreePBX */
     const char *endpoints;      /* the list of PJSIP endpoints */
     enum rules_setting setting; /* the one whose names are being checked */
     bool has_wrong_name;
@@ -110,10 +110,10 @@ static void check_route(struct inspection *in, struct slice name, const char *sh
     struct rules_route route = {0};
 
     if (in->is_freepbx)
-        route = freepbx_find_route(&in->console, name);
-    else if (in->dialplan != NULL)
+        route = freepbx_find_route(in->console, name);
+    else
         route.exists = asterisk_find_routes(in->dialplan, name).may_have_name;
-    if (in->console.failed)
+    if (in->console->failed)
         return;
     in->has_wrong_name |= !route.exists;
     if (!route.exists && in->is_freepbx)
@@ -122,6 +122,11 @@ static void check_route(struct inspection *in, struct slice name, const char *sh
             "use the ID at the end of the route's URL under Connectivity > Outbound Routes",
             "%s names the route %s, but FreePBX has no route with this ID", variable,
             shown);
+    else if (!route.exists && asterisk_hides_steps(in->dialplan))
+        doctor_warn(
+            in->doctor, RULES_CHECK,
+            "cannot tell whether the route %s of %s exists, because " HIDDEN_STEPS, shown,
+            variable);
     else if (!route.exists)
         doctor_say(
             in->doctor, RULES_CHECK,
@@ -159,8 +164,8 @@ static void check_name(void *owner, struct slice name)
         check_route(in, name, shown);
     else if (in->setting != RULES_PREPAID && slice_equals(name, PHONE_NONE))
         check_no_phone(in, name.at + name.len);
-    else if (in->is_freepbx && !freepbx_has_extension(&in->console, name) &&
-             !in->console.failed)
+    else if (in->is_freepbx && !freepbx_has_extension(in->console, name) &&
+             !in->console->failed)
         doctor_warn(in->doctor, RULES_CHECK,
                     "%s names the extension %s, which this PBX does not have",
                     rules_setting_specs[in->setting].variable, shown);
@@ -263,7 +268,7 @@ static const struct rules_obstacle no_rule = {
 static bool is_clear(struct inspection *in, struct rules_obstacle obstacle,
                      const char *effect)
 {
-    if (obstacle.cause != NULL && !in->console.failed)
+    if (obstacle.cause != NULL && !in->console->failed)
         doctor_say(in->doctor, RULES_CHECK, obstacle.remedy, "%s, because %s", effect,
                    obstacle.cause);
     return obstacle.cause == NULL;
@@ -287,8 +292,8 @@ static struct rules_obstacle check_own_routes(struct inspection *in)
 {
     struct asterisk_routes routes;
 
-    in->dialplan = dialplan_read(&in->console, "");
-    if (in->dialplan == NULL || !dialplan_exists(&in->console, "tally-rules"))
+    in->dialplan = dialplan_read_all(in->console);
+    if (!dialplan_exists(in->console, "tally-rules"))
         return outdated_include;
     routes = asterisk_find_routes(in->dialplan, (struct slice){0});
     if (routes.has_emergency)
@@ -307,7 +312,12 @@ static struct rules_obstacle check_own_routes(struct inspection *in)
         warn_of_order(
             in, routes.late_limit,
             "tests a limit after tally-rules, so a call that finds the trunk full can count toward a phone's caps");
-    if (!routes.any)
+    if (!routes.any && asterisk_hides_steps(in->dialplan))
+        doctor_warn(
+            in->doctor, RULES_CHECK,
+            "cannot tell whether the routes call tally-rules, because " HIDDEN_STEPS
+            ": bar a harmless number, and dial it");
+    else if (!routes.any)
         return (struct rules_obstacle){
             "no extension calls tally-rules",
             "add \"same => n,Gosub(tally-rules,s,1(${EXTEN},ROUTE))\" before the Dial() of each outbound route"};
@@ -316,11 +326,11 @@ static struct rules_obstacle check_own_routes(struct inspection *in)
 
 static struct rules_obstacle check_answer(struct inspection *in, bool for_locks)
 {
-    if (!dialplan_exists(&in->console,
+    if (!dialplan_exists(in->console,
                          for_locks ? "guard@tally-minutes" : "tally-minutes"))
         return outdated_include;
     if (in->is_freepbx)
-        return freepbx_check_answer(&in->console, for_locks);
+        return freepbx_check_answer(in->console, for_locks);
     if (asterisk_find_routes(in->dialplan, (struct slice){0}).lacks_answer)
         return (struct rules_obstacle){
             "a route calls tally-rules, but its Dial() lacks U(tally-answered)",
@@ -333,7 +343,7 @@ static void check_locks_end_calls(struct inspection *in)
 {
     const struct rules_obstacle obstacle = check_answer(in, true);
 
-    if (obstacle.cause != NULL && !in->console.failed)
+    if (obstacle.cause != NULL && !in->console->failed)
         doctor_warn(in->doctor, RULES_CHECK,
                     "a lock cannot end calls in progress, because %s: %s", obstacle.cause,
                     obstacle.remedy);
@@ -344,8 +354,8 @@ static void check_newer_settings(struct inspection *in)
 {
     struct rules_obstacle obstacle = {0};
 
-    if (in->is_freepbx && !dialplan_exists(&in->console, "apply@tally-trunk-rules") &&
-        !in->console.failed) {
+    if (in->is_freepbx && !dialplan_exists(in->console, "apply@tally-trunk-rules") &&
+        !in->console->failed) {
         obstacle = (struct rules_obstacle){FREEPBX_FILE " is from an older release",
                                            "replace it"};
         doctor_warn(in->doctor, RULES_CHECK,
@@ -357,7 +367,7 @@ static void check_newer_settings(struct inspection *in)
 
 static void check_route_table(struct inspection *in)
 {
-    struct route_table table = {.console = &in->console,
+    struct route_table table = {.console = in->console,
                                 .globals = in->globals,
                                 .settings = in->value,
                                 .is_freepbx = in->is_freepbx};
@@ -365,23 +375,22 @@ static void check_route_table(struct inspection *in)
 
     for (enum rules_setting s = 0; s < RULES_SETTINGS; s++)
         (void)rules_setting_parse(s, in->value[s], &(struct rules_query){0}, &plan);
-    route_table_read(&table, in->dialplan);
+    route_table_read(&table);
     bypasses_check_barred(in->doctor, &table, plan.barred);
     if (plan.fraud_cap.has_max)
         bypasses_check_fraud_cap(in->doctor, &table, plan.barred);
     if (in->is_freepbx) {
-        bypasses_check_trunks(in->doctor, &table, in->devices);
+        bypasses_check_trunks(in->doctor, &table,
+                              console_output(in->console, "database showkey dial"));
         emergency_check_route_order(in->doctor, &table);
     }
-    route_table_free(&table);
+    free(table.patterns);
 }
 
-static void check_rules(struct inspection *in, struct outbound_rules set,
-                        const struct doctor_trunks *trunks)
+static void check_rules(struct inspection *in, struct outbound_rules set)
 {
     const bool is_hooked = is_clear(
-        in,
-        in->is_freepbx ? freepbx_check_hook(&in->console, trunks) : check_own_routes(in),
+        in, in->is_freepbx ? freepbx_check_hook(in->console) : check_own_routes(in),
         "no outbound rule applies");
     const bool has_meters =
         is_hooked && set.metered &&
@@ -389,8 +398,8 @@ static void check_rules(struct inspection *in, struct outbound_rules set,
                  "no minutes are counted, and prepaid calls are free");
     char shown[RULES_VALUE_MAX + 1];
 
-    if (has_meters && !dialplan_exists(&in->console, "guard@tally-minutes") &&
-        !in->console.failed)
+    if (has_meters && !dialplan_exists(in->console, "guard@tally-minutes") &&
+        !in->console->failed)
         doctor_warn(
             in->doctor, "minutes",
             "concurrent calls do not share a cap, and a top-up extends no call, because %s: %s",
@@ -407,12 +416,12 @@ static void check_rules(struct inspection *in, struct outbound_rules set,
                        rules_setting_specs[s].title, shown);
         }
     if (in->is_freepbx && (set.metered || in->value[RULES_MONTHLY_CALLS].len > 0))
-        freepbx_suggest_free_routes(in->doctor, &in->console,
+        freepbx_suggest_free_routes(in->doctor, in->console,
                                     in->value[RULES_FREE_ROUTES]);
     if (is_hooked)
         check_route_table(in);
     if (is_hooked && in->is_freepbx)
-        emergency_check_freepbx_routes(in->doctor, &in->console);
+        emergency_check_freepbx_routes(in->doctor, in->console);
     else if (is_hooked)
         emergency_check_routes(in->doctor, in->dialplan);
 }
@@ -431,16 +440,15 @@ static void warn_of_idle_locks(struct doctor *d)
     json_decref(locks);
 }
 
-void doctor_outbound_rules(struct doctor *d, const char *globals, const char *devices,
-                           doctor_show_context *show, const struct doctor_trunks *trunks)
+void doctor_outbound_rules(struct doctor *d, const char *globals,
+                           struct dialplan_console *console)
 {
-    struct inspection in = {
-        .doctor = d, .console = {.show = show}, .globals = globals, .devices = devices};
+    struct inspection in = {.doctor = d, .console = console, .globals = globals};
     const struct outbound_rules set = outbound_rules_set(globals);
 
     for (const char *line = globals; *line != '\0'; line = next_line(line))
         if (setting_of(line += strspn(line, " ")) == RULES_SETTINGS &&
-            (trunks->has_subroutine || set.any))
+            (dialplan_exists(console, "tally-trunk") || set.any))
             warn_if_unknown(d, line);
     if (!set.locks)
         warn_of_idle_locks(d);
@@ -449,10 +457,9 @@ void doctor_outbound_rules(struct doctor *d, const char *globals, const char *de
         return;
     }
     read_settings(globals, in.value);
-    in.is_freepbx = freepbx_is_present(&in.console, trunks);
-    check_rules(&in, set, trunks);
-    free(in.dialplan);
-    if (in.console.failed)
+    in.is_freepbx = freepbx_is_present(console);
+    check_rules(&in, set);
+    if (in.console->failed)
         doctor_say(d, RULES_CHECK, "check Asterisk's log",
                    "not checked: Asterisk's console has stopped responding");
 }

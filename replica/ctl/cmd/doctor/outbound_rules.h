@@ -12,10 +12,10 @@ struct outbound_rules {
 /* `globals` is the output of "dialplan show globals". */
 struct outbound_rules outbound_rules_set(const char *globals);
 
-/* `globals` and `devices` are the output of "dialplan show globals" and "database showkey dial".
+/* `globals` is the output of "dialplan show globals".
  * Without any rule, this sends no console command. */
-void doctor_outbound_rules(struct doctor *d, const char *globals, const char *devices,
-                           doctor_show_context *show, const struct doctor_trunks *trunks);
+void doctor_outbound_rules(struct doctor *d, const char *globals,
+                           struct dialplan_console *console);
 /* Without FreePBX: warns about each phone in the settings that is missing from `endpoints`, the
  * output of "pjsip list endpoints". It does nothing if Asterisk has no PJSIP endpoint. */
 void doctor_rule_phones(struct doctor *d, const char *globals, const char *endpoints);

@@ -3,150 +3,94 @@
 #include "replica/ctl/cmd/doctor/route_table.h"
 
 #include <stdio.h>
-#include <stdlib.h>
 
 #include "common/base/array.h"
 #include "common/text/decimal.h"
 #include "replica/ctl/cmd/doctor/rules_dialplan.h"
 
-/* Returns the lines of a context, which the table owns, or "" if it is missing. */
-static const char *read_context(struct route_table *table, const char *name)
-{
-    const char *kept;
-
-    if (json_object_get(table->contexts, name) == NULL) {
-        char *lines = dialplan_read(table->console, name);
-
-        json_object_set_new(table->contexts, name,
-                            json_string_nocheck(lines != NULL ? lines : ""));
-        free(lines);
-    }
-    kept = json_string_value(json_object_get(table->contexts, name));
-    return kept != NULL ? kept : "";
-}
-
-/* ---- one extension ---- */
-
-static bool has(struct slice text, const char *word)
-{
-    return dialplan_after(text, word).at != NULL;
-}
-
 /* Returns false for the stub that FreePBX adds beside a pattern with a caller ID. */
-static bool read_freepbx_steps(struct slice steps, struct route_pattern *p)
+static bool read_freepbx_steps(struct route_pattern *p)
 {
-    const struct slice id = dialplan_after(steps, "ROUTEID=");
-    /* FreePBX 16 uses Macro(). */
-    const char *call =
-        has(steps, "(dialout-trunk,") ? "(dialout-trunk," : "(macro-dialout-trunk,s,1(";
+    bool has_id = false;
 
-    if (id.at != NULL)
-        p->route = (struct slice){id.at, slice_span(id, SLICE_DIGITS)};
-    p->is_emergency = has(steps, "EMERGENCYROUTE=YES");
-    p->is_intra_company = has(steps, "INTRACOMPANYROUTE=YES");
-    while ((steps = dialplan_after(steps, call)).at != NULL &&
-           p->trunks < ROUTE_TRUNKS_MAX) {
-        const struct slice trunk = dialplan_argument(steps, 0);
+    for (struct listing step = p->steps; listing_next_step(&step);) {
+        const struct slice id = dialplan_after(step.arguments, "ROUTEID="),
+                           macro = listing_runs(&step, "Macro"), /* FreePBX 16 */
+            call = macro.at != NULL ? dialplan_after(macro, "dialout-trunk,")
+                                    : dialplan_after(listing_runs(&step, "Gosub"),
+                                                     "macro-dialout-trunk,s,1("),
+                           trunk = dialplan_argument(call, 0);
         uint64_t number;
 
-        if (!decimal_parse(trunk.at, trunk.len, INT32_MAX, &number))
+        if (id.at != NULL && !has_id)
+            p->route = (struct slice){id.at, slice_span(id, SLICE_DIGITS)};
+        has_id |= id.at != NULL;
+        p->is_emergency |= listing_sets(&step, "EMERGENCYROUTE");
+        p->is_intra_company |= listing_sets(&step, "INTRACOMPANYROUTE");
+        if (p->trunks == ROUTE_TRUNKS_MAX ||
+            !decimal_parse(trunk.at, trunk.len, INT32_MAX, &number))
             continue;
         p->trunk[p->trunks++] = (unsigned)number;
         /* An extension without an ID is not a route that FreePBX has generated. */
         p->is_ruled = p->route.len > 0 && !p->is_emergency &&
-                      dial_edit_parse(dialplan_argument(steps, 1), "${EXTEN", &p->edit);
+                      dial_edit_parse(dialplan_argument(call, 1), "${EXTEN", &p->edit);
     }
-    return id.at != NULL || p->trunks > 0;
+    return has_id || p->trunks > 0;
 }
 
-/* Returns true if a step before `end` tests the dialed number, and so may divert some numbers. */
-static bool tests_number(const char *steps, const char *end)
+static void read_own_steps(struct route_pattern *p)
 {
-    for (const char *at = steps; at < end; at = next_line(at)) {
-        const struct slice line = {at, strcspn(at, "?\n")};
+    struct slice call = {0};
+    bool tests_number = false; /* A condition may then divert some numbers. */
 
-        if (has(dialplan_after(line, "If("), "${EXTEN"))
-            return true;
+    for (struct listing step = p->steps; call.at == NULL && listing_next_step(&step);) {
+        const struct slice name = step.application,
+                           condition = {step.arguments.at,
+                                        slice_find(step.arguments, "?")};
+
+        tests_number |= name.len >= 2 &&
+                        slice_equals(slice_from(name, name.len - 2), "If") &&
+                        dialplan_has(condition, "${EXTEN");
+        call = dialplan_after(step.arguments, RULES_CALL);
     }
-    return false;
+    if (!slice_has_any(dialplan_argument(call, 1), "$"))
+        p->route = dialplan_argument(call, 1);
+    p->is_ruled =
+        !tests_number && dial_edit_parse(dialplan_argument(call, 0), "${EXTEN", &p->edit);
 }
 
-static void read_own_steps(struct slice steps, struct route_pattern *p)
-{
-    const struct slice call = dialplan_after(steps, "tally-rules,s,1("),
-                       route = dialplan_argument(call, 1);
-
-    p->steps = steps;
-    if (!slice_has_any(route, "$"))
-        p->route = route;
-    p->is_ruled = call.at != NULL && !tests_number(steps.at, call.at) &&
-                  dial_edit_parse(dialplan_argument(call, 0), "${EXTEN", &p->edit);
-}
-
-/* `steps` follows the quote that opens the extension's name. `p` has what its context implies. */
-static void add_extension(struct route_table *table, struct slice steps,
-                          struct route_pattern p)
-{
-    p.name = (struct slice){steps.at, slice_find(steps, "'\n")};
-    p.is_conditional |= slice_starts_with(slice_from(steps, p.name.len), "' (CID match");
-    if (!dial_pattern_parse(p.name, &p.pattern))
-        return;
-    if (!table->is_freepbx)
-        read_own_steps(steps, &p);
-    else if (!read_freepbx_steps(steps, &p))
-        return;
-    if (ARRAY_RESERVE(table->patterns, table->count, table->capacity))
-        table->patterns[table->count++] = p;
-}
-
-/* ---- contexts ---- */
-
-static bool begins_extension(const char *line)
-{
-    return line[strspn(line, " ")] == '\'';
-}
-
-static void add_extensions(struct route_table *table, const char *lines,
+static void add_extensions(struct route_table *table, struct listing l,
                            struct slice route, bool is_conditional)
 {
-    struct route_pattern p = {
-        .context = lines, .route = route, .is_conditional = is_conditional};
+    while (listing_next(&l, LISTING_EXTENSION)) {
+        struct route_pattern p = {.steps = l,
+                                  .route = route,
+                                  .is_conditional = is_conditional || l.is_conditional};
 
-    for (const char *at = lines, *end; *at != '\0'; at = end) {
-        end = next_line(at);
-        if (begins_with(at, DIALPLAN_HEADING))
-            p.context = at;
-        if (!begins_extension(at))
-            continue;
-        while (*end == ' ' && !begins_extension(end))
-            end = next_line(end);
-        at += strspn(at, " ") + 1;
-        add_extension(table, (struct slice){at, (size_t)(end - at)}, p);
+        if (!table->is_freepbx)
+            read_own_steps(&p);
+        if (dial_pattern_parse(l.name, &p.pattern) &&
+            (!table->is_freepbx || read_freepbx_steps(&p)) &&
+            ARRAY_RESERVE(table->patterns, table->count, table->capacity))
+            table->patterns[table->count++] = p;
     }
 }
 
-void route_table_read(struct route_table *table, const char *dialplan)
+void route_table_read(struct route_table *table)
 {
-    const char *lines;
+    struct listing l = table->is_freepbx
+                           ? dialplan_read(table->console, "outbound-allroutes")
+                           : dialplan_read_all(table->console);
+    char name[DIALPLAN_NAME_SIZE] = "";
     struct slice id;
 
-    table->contexts = json_object();
-    lines = table->is_freepbx ? read_context(table, "outbound-allroutes") : dialplan;
-    add_extensions(table, lines, (struct slice){"", 0}, false);
-    while (table->is_freepbx && freepbx_next_route(&lines, &id)) {
-        char name[32];
-
-        snprintf(name, sizeof name, "outrt-%.*s", (int)id.len, id.at);
-        /* A route with a Time Group is included once for each time, which follows its name. */
-        if (json_object_get(table->contexts, name) == NULL)
-            add_extensions(table, read_context(table, name), id, id.at[id.len] != '\'');
-    }
-}
-
-void route_table_free(struct route_table *table)
-{
-    free(table->patterns);
-    json_decref(table->contexts);
+    add_extensions(table, l, (struct slice){"", 0}, false);
+    /* A route with a Time Group is included once for each time. */
+    while (table->is_freepbx && freepbx_next_route(&l, &id))
+        if (!slice_equals(l.name, name))
+            add_extensions(
+                table, dialplan_read(table->console, "%s", dialplan_copy(name, l.name)),
+                id, l.is_conditional);
 }
 
 /* ---- a call's path ---- */
@@ -178,7 +122,7 @@ bool route_table_selects(const struct route_table *table, const struct route_pat
         if (other->is_conditional || !dial_pattern_matches(&other->pattern, number))
             continue;
         /* Where the order is unknown, a narrower pattern is assumed to come first. */
-        if (table->is_freepbx || other->context == p->context
+        if (table->is_freepbx || other->steps.context.at == p->steps.context.at
                 ? other < p
                 : !dial_pattern_matches(&other->pattern, ordinary))
             return false;
@@ -189,28 +133,23 @@ bool route_table_selects(const struct route_table *table, const struct route_pat
 bool route_pattern_jumps_to(const struct route_pattern *from,
                             const struct route_pattern *to)
 {
-    const char *name;
-    char target[128];
+    char name[DIALPLAN_NAME_SIZE];
 
-    if (from->steps.len == 0 || !begins_with(to->context, DIALPLAN_HEADING))
-        return false;
-    name = to->context + strlen(DIALPLAN_HEADING);
-    for (const char *before = "(?:"; *before != '\0'; before++) {
-        snprintf(target, sizeof target, "%c%.*s,", *before, (int)strcspn(name, "'"),
-                 name);
-        if (has(from->steps, target))
-            return true;
-    }
+    dialplan_copy(name, to->steps.context);
+    for (struct listing step = from->steps; listing_next_step(&step);)
+        for (size_t i = 0; i < step.arguments.len;
+             i += slice_find(slice_from(step.arguments, i), "(?:") + 1)
+            if (strncmp(step.arguments.at + i, name, strlen(name)) == 0 &&
+                step.arguments.at[i + strlen(name)] == ',')
+                return true;
     return false;
 }
 
 bool route_table_send(struct route_table *table, const struct freepbx_trunk *trunk,
                       const char *number, char sent[DIAL_NUMBER_SIZE])
 {
-    char name[32];
-
-    snprintf(name, sizeof name, "sub-flp-%u", trunk->id);
     snprintf(sent, DIAL_NUMBER_SIZE, "%s", number);
     return !trunk->has_dial_rules ||
-           freepbx_trunk_rewrite(read_context(table, name), number, sent);
+           freepbx_trunk_rewrite(dialplan_read(table->console, "sub-flp-%u", trunk->id),
+                                 number, sent);
 }

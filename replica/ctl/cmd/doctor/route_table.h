@@ -2,8 +2,6 @@
  * number that each passes to the rules, and on FreePBX with their trunks. */
 #ifndef REPLICA_CTL_CMD_DOCTOR_ROUTE_TABLE_H
 #define REPLICA_CTL_CMD_DOCTOR_ROUTE_TABLE_H
-#include <jansson.h>
-
 #include "common/rules/settings.h"
 #include "replica/ctl/cmd/doctor/dialplan_search.h"
 #include "replica/ctl/cmd/doctor/freepbx_trunk.h"
@@ -12,11 +10,9 @@ enum { ROUTE_TRUNKS_MAX = 16 };
 
 /* An extension of the dialplan. */
 struct route_pattern {
-    const char *context; /* identifies the context; without FreePBX, it is its heading */
-    struct slice name;   /* such as _1NXXNXXXXXX */
     struct dial_pattern pattern;
-    struct slice steps; /* empty on FreePBX */
-    struct slice route; /* its ID or name; empty if a variable holds it */
+    struct listing steps; /* at the extension, with its context and name */
+    struct slice route;   /* its ID or name; empty if a variable holds it */
     /* It passes the number to the rules, after `edit`. False if its steps are not understood. */
     bool is_ruled;
     struct dial_edit edit;
@@ -36,12 +32,10 @@ struct route_table {
     /* In the order in which Asterisk tries them; without FreePBX, only within each context. */
     struct route_pattern *patterns;
     size_t count, capacity;
-    json_t *contexts; /* the lines of each context that has been read, by its name */
 };
 
-/* Without FreePBX, `dialplan` is the output of "dialplan show", and is borrowed. */
-void route_table_read(struct route_table *table, const char *dialplan);
-void route_table_free(struct route_table *table);
+/* The caller frees `patterns`. */
+void route_table_read(struct route_table *table);
 
 /* Returns what the fraud cap and the free routes mean for the pattern's route. */
 struct rules_plan route_table_plan(const struct route_table *table,

@@ -6,6 +6,7 @@
 #include "replica/ctl/cmd/doctor/freepbx.h"
 
 #define RULES_CHECK "rules"
+#define RULES_CALL  "tally-rules,s,1("
 
 /* Why a part of the rules has no effect. Both strings are static, and NULL if it works. */
 struct rules_obstacle {
@@ -18,26 +19,22 @@ struct rules_route {
 
 /* ---- rules_on_freepbx.c ---- */
 
-bool freepbx_is_present(struct dialplan_console *console,
-                        const struct doctor_trunks *trunks);
+bool freepbx_is_present(struct dialplan_console *console);
 /* Returns what keeps calls from reaching the rules. */
-struct rules_obstacle freepbx_check_hook(struct dialplan_console *console,
-                                         const struct doctor_trunks *trunks);
+struct rules_obstacle freepbx_check_hook(struct dialplan_console *console);
 /* Returns what keeps an answered trunk from running tally-answered. With `for_locks`, it must run
  * for calls without minutes too. */
 struct rules_obstacle freepbx_check_answer(struct dialplan_console *console,
                                            bool for_locks);
-/* Finds the next route that the lines of outbound-allroutes include, and advances *lines, which
- * may be NULL. Returns false if there is none. */
-bool freepbx_next_route(const char **lines, struct slice *id);
+/* Advances to the next route that outbound-allroutes includes. Returns false if there is none. */
+bool freepbx_next_route(struct listing *includes, struct slice *id);
 struct rules_route freepbx_find_route(struct dialplan_console *console, struct slice id);
-bool freepbx_has_emergency_route(struct dialplan_console *console);
 bool freepbx_has_extension(struct dialplan_console *console, struct slice extension);
 /* Warns about each Intra-Company route that the value of TALLY_FREE_ROUTES does not name. */
 void freepbx_suggest_free_routes(struct doctor *d, struct dialplan_console *console,
                                  struct slice free_routes);
 
-/* ---- rules_on_asterisk.c: `dialplan` is the output of "dialplan show" ---- */
+/* ---- rules_on_asterisk.c: `dialplan` lists all contexts ---- */
 
 struct asterisk_routes {
     bool any;           /* an extension calls tally-rules */
@@ -50,7 +47,10 @@ struct asterisk_routes {
     struct slice skips_rules; /* It may reach a trunk without passing tally-rules. */
     struct slice late_limit;  /* It tests a trunk limit between tally-rules and Dial(). */
 };
-struct asterisk_routes asterisk_find_routes(const char *dialplan, struct slice name);
+struct asterisk_routes asterisk_find_routes(struct listing dialplan, struct slice name);
+/* Returns true if a switch supplies steps, as from a realtime table. */
+bool asterisk_hides_steps(struct listing dialplan);
+#define HIDDEN_STEPS "Asterisk does not list the steps behind a switch"
 
 /* Begins each endpoint's line in `endpoints`, the output of "pjsip list endpoints". */
 #define ENDPOINT_LABEL " Endpoint: "

@@ -1,14 +1,11 @@
 /* replica/ctl/cmd/doctor/rules_on_asterisk.c: Finds the extensions that call tally-rules in a
- * dialplan that the administrator wrote. What depends on a variable is assumed to be right.
- * Source of the listing's format: Asterisk main/pbx.c, show_dialplan_helper(). */
+ * dialplan that the administrator wrote. What depends on a variable is assumed to be right. */
 #include "replica/ctl/cmd/doctor/rules_dialplan.h"
 
-#define RULES_CALL "tally-rules,s,1("
 #define LIMIT_CALL "tally-outbound,s,1("
 
 struct extension {
     bool calls_rules, dials, may_run_answer, has_unmetered_dial, is_emergency;
-    struct slice name;
     bool has_limit;
     bool jumps_early; /* A Goto precedes the first tally-rules. */
     bool is_checked;  /* Every path to the current priority passes tally-rules. */
@@ -22,19 +19,18 @@ static bool may_be(struct slice text, struct slice name)
                                         strncasecmp(text.at, name.at, name.len) == 0);
 }
 
-static void read_priority(struct slice line, struct extension *e)
+static void read_priority(const struct listing *step, struct extension *e)
 {
     enum { DIAL_OPTIONS = 2 };
-    const struct slice dial = dialplan_after(line, ". Dial("),
-                       options = dialplan_argument(dial, DIAL_OPTIONS);
 
-    e->is_emergency |= dialplan_after(line, "Set(__TALLY_EMERGENCY=1").at != NULL &&
-                       dialplan_after(line, "ExecIf(").at == NULL;
-    if (e->calls_rules && dial.at != NULL) {
-        const struct slice target = dialplan_argument(dial, 0);
+    e->is_emergency |= (slice_equals(step->application, "Set") ||
+                        slice_equals(step->application, "MSet")) &&
+                       slice_starts_with(step->arguments, "__TALLY_EMERGENCY=1");
+    if (e->calls_rules && slice_equals(step->application, "Dial")) {
+        const struct slice target = dialplan_argument(step->arguments, 0),
+                           options = dialplan_argument(step->arguments, DIAL_OPTIONS);
         const bool may_run_answer =
-            slice_has_any(options, "$") ||
-            dialplan_after(options, "U(tally-answered").at != NULL;
+            slice_has_any(options, "$") || dialplan_has(options, "U(tally-answered");
 
         e->dials = true;
         e->may_run_answer |= may_run_answer;
@@ -45,53 +41,65 @@ static void read_priority(struct slice line, struct extension *e)
 }
 
 /* Checks the position of tally-rules. Any label is assumed to be the target of an early jump. */
-static void check_order(struct slice line, struct extension *e)
+static void check_order(const struct listing *step, struct extension *e)
 {
-    e->has_limit |= dialplan_after(line, LIMIT_CALL).at != NULL;
-    e->jumps_early |= !e->calls_rules && dialplan_after(line, "Goto").at != NULL;
-    if (e->jumps_early && slice_starts_with(slice_trim(line), "["))
+    e->has_limit |= dialplan_has(step->arguments, LIMIT_CALL);
+    e->jumps_early |= !e->calls_rules && (slice_starts_with(step->application, "Goto") ||
+                                          listing_runs(step, "Goto").at != NULL);
+    if (e->jumps_early && step->label.len > 0)
         e->is_checked = false;
-    if (dialplan_after(line, RULES_CALL).at != NULL) {
+    if (dialplan_has(step->arguments, RULES_CALL)) {
         e->is_checked = e->awaits_dial = true;
-    } else if (dialplan_after(line, "Dial(").at != NULL) {
+    } else if (listing_runs(step, "Dial").at != NULL ||
+               listing_runs(step, "RetryDial").at != NULL) {
         e->skips_rules |=
-            !e->is_checked && dialplan_after(line, "U(tally-answered").at != NULL;
+            !e->is_checked && dialplan_has(step->arguments, "U(tally-answered");
         e->awaits_dial = false;
-    } else if (dialplan_after(line, "${TALLY_STATUS}").at != NULL) {
+    } else if (dialplan_has(step->arguments, "${TALLY_STATUS}")) {
         e->has_late_limit |= e->has_limit && e->awaits_dial;
     }
 }
 
-struct asterisk_routes asterisk_find_routes(const char *dialplan, struct slice name)
+struct asterisk_routes asterisk_find_routes(struct listing dialplan, struct slice name)
 {
     struct asterisk_routes routes = {0};
-    struct extension e = {0};
 
-    for (const char *at = dialplan; *at != '\0';) {
-        const struct slice line = {at, strcspn(at, "\n")},
-                           call = dialplan_after(line, RULES_CALL);
+    while (listing_next(&dialplan, LISTING_EXTENSION)) {
+        struct extension e = {0};
 
-        if (call.at != NULL) {
-            routes.any = e.calls_rules = true;
-            routes.may_have_name |= may_be(dialplan_argument(call, 1), name);
+        for (struct listing step = dialplan; listing_next_step(&step);) {
+            const struct slice call = dialplan_after(step.arguments, RULES_CALL);
+
+            if (call.at != NULL) {
+                routes.any = e.calls_rules = true;
+                routes.may_have_name |= may_be(dialplan_argument(call, 1), name);
+            }
+            read_priority(&step, &e);
+            check_order(&step, &e);
         }
-        read_priority(line, &e);
-        check_order(line, &e);
-        at = next_line(at);
-        /* An extension begins with its quoted name. */
-        if (*at == '\0' || at[strspn(at, " ")] == '\'') {
-            routes.lacks_answer |= e.dials && !e.may_run_answer;
-            routes.has_unmetered_trunk |= e.may_run_answer && e.has_unmetered_dial;
-            routes.has_emergency |= e.calls_rules && e.is_emergency;
-            if (e.calls_rules && e.skips_rules)
-                routes.skips_rules = e.name;
-            if (e.has_late_limit)
-                routes.late_limit = e.name;
-            e = (struct extension){.name.at = at + strspn(at, " '")};
-            e.name.len = strcspn(e.name.at, "'\n");
-        }
+        routes.lacks_answer |= e.dials && !e.may_run_answer;
+        routes.has_unmetered_trunk |= e.may_run_answer && e.has_unmetered_dial;
+        routes.has_emergency |= e.calls_rules && e.is_emergency;
+        if (e.calls_rules && e.skips_rules)
+            routes.skips_rules = dialplan.name;
+        if (e.has_late_limit)
+            routes.late_limit = dialplan.name;
     }
     return routes;
+}
+
+/* Most machines have the Lua and DUNDi switches of Asterisk's sample files, without using them. */
+bool asterisk_hides_steps(struct listing dialplan)
+{
+    while (listing_next(&dialplan, LISTING_SWITCH))
+        if (slice_equals(dialplan.name, "Realtime") ||
+            (slice_equals(dialplan.name, "Lua") &&
+             !slice_equals(dialplan.context, "demo") &&
+             !slice_equals(dialplan.context, "default") &&
+             !slice_equals(dialplan.context, "local") &&
+             !slice_equals(dialplan.context, "public")))
+            return true;
+    return false;
 }
 
 bool asterisk_next_endpoint(const char **endpoints, struct slice *id)

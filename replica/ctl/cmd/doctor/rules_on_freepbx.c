@@ -1,8 +1,5 @@
 /* replica/ctl/cmd/doctor/rules_on_freepbx.c: Follows an outbound call through the dialplan that
  * FreePBX generates. */
-#include <stdio.h>
-#include <stdlib.h>
-
 #include "replica/ctl/cmd/doctor/hidden_hook.h"
 #include "replica/ctl/cmd/doctor/rules_dialplan.h"
 
@@ -13,34 +10,29 @@
 static bool context_has(struct dialplan_console *console, const char *context,
                         const char *text)
 {
-    char *lines = dialplan_read(console, context);
-    const bool found = lines != NULL && strstr(lines, text) != NULL;
-
-    free(lines);
-    return found;
+    return strstr(dialplan_read(console, "%s", context).rest, text) != NULL;
 }
 
-bool freepbx_is_present(struct dialplan_console *console,
-                        const struct doctor_trunks *trunks)
+bool freepbx_is_present(struct dialplan_console *console)
 {
-    return trunks->has_subroutine || dialplan_exists(console, TRUNK_CONTEXT);
+    return dialplan_exists(console, "tally-trunk") ||
+           dialplan_exists(console, TRUNK_CONTEXT);
 }
 
 /* ---- trunks ---- */
 
 /* Returns true if a Dial() with these arguments runs tally-answered. It obeys its last U(),
  * and tally-trunk puts one into DIAL_TRUNK_OPTIONS. */
-static bool is_metered(struct dialplan_console *console, const char *arguments)
+static bool is_metered(struct dialplan_console *console, struct slice arguments)
 {
-    const char *options = strstr(arguments, "${DIAL_TRUNK_OPTIONS}"), *last = NULL;
-    char subroutine[NAME_MAX_BYTES + 1];
+    const struct slice options = dialplan_after(arguments, "${DIAL_TRUNK_OPTIONS}");
+    char subroutine[DIALPLAN_NAME_SIZE] = "";
 
-    for (const char *at = options != NULL ? options : arguments;
-         (at = strstr(at, "U(")) != NULL;)
-        last = at += strlen("U(");
-    if (last == NULL)
-        return options != NULL;
-    snprintf(subroutine, sizeof subroutine, "%.*s", (int)strcspn(last, "^,)"), last);
+    for (struct slice rest = options.at != NULL ? options : arguments;
+         (rest = dialplan_after(rest, "U(")).at != NULL;)
+        dialplan_copy(subroutine, (struct slice){rest.at, slice_find(rest, "^,)")});
+    if (*subroutine == '\0')
+        return options.at != NULL;
     return dialplan_leads_to(console, subroutine, "tally-answered");
 }
 
@@ -50,18 +42,14 @@ static bool are_trunks_metered(struct dialplan_console *console)
     static const char *const contexts[] = {TRUNK_CONTEXT, "trunk-dial-with-exten", NULL};
     bool has_dial = false, metered = true;
 
-    for (const char *const *context = contexts; *context != NULL; context++) {
-        char *lines = dialplan_read(console, *context), *rest = lines;
-
-        for (const char *line; metered && (line = strsep(&rest, "\n")) != NULL;) {
-            const char *dial = strstr(line, ". Dial(");
-
-            /* Only the Dial() for ordinary trunks has b(); the other is for Custom Trunks. */
-            has_dial = has_dial || (dial != NULL && strstr(dial, "b(") != NULL);
-            metered = dial == NULL || is_metered(console, dial);
-        }
-        free(lines);
-    }
+    for (const char *const *context = contexts; *context != NULL; context++)
+        for (struct listing step = dialplan_read(console, "%s", *context);
+             metered && listing_next(&step, LISTING_STEP);)
+            if (slice_equals(step.application, "Dial")) {
+                /* Only the Dial() for ordinary trunks has b(); the other is for Custom Trunks. */
+                has_dial = has_dial || dialplan_has(step.arguments, "b(");
+                metered = is_metered(console, step.arguments);
+            }
     return has_dial && metered;
 }
 
@@ -74,7 +62,8 @@ struct rules_obstacle freepbx_check_answer(struct dialplan_console *console,
     if (!is_reached && !has_override)
         return (struct rules_obstacle){
             OVERRIDE_FILE " is not loaded",
-            "include it at the end of extensions_override_freepbx.conf, and reload the dialplan"};
+            "include it at the end of extensions_override_freepbx.conf, and reload the dialplan. "
+            "Config Edit cannot save that file, so use the shell command in freepbx.md"};
     if (!is_reached)
         return (struct rules_obstacle){
             "FreePBX's Dial() does not reach " OVERRIDE_FILE,
@@ -90,14 +79,13 @@ struct rules_obstacle freepbx_check_answer(struct dialplan_console *console,
     return (struct rules_obstacle){0};
 }
 
-struct rules_obstacle freepbx_check_hook(struct dialplan_console *console,
-                                         const struct doctor_trunks *trunks)
+struct rules_obstacle freepbx_check_hook(struct dialplan_console *console)
 {
     if (!dialplan_exists(console, "tally-trunk-rules"))
         return (struct rules_obstacle){
             FREEPBX_FILE " is not loaded, or is from an older release",
             "include the current version at the end of extensions_custom.conf, and reload the dialplan"};
-    if (!trunks->is_hooked)
+    if (!dialplan_leads_to(console, FREEPBX_TRUNK_HOOK, "tally-trunk"))
         return (struct rules_obstacle){
             "[" FREEPBX_TRUNK_HOOK "] never calls tally-trunk",
             "add \"same => n,Gosub(tally-trunk,s,1)\" before the hook returns, and reload the dialplan"};
@@ -112,62 +100,41 @@ struct rules_obstacle freepbx_check_hook(struct dialplan_console *console,
 
 struct rules_route freepbx_find_route(struct dialplan_console *console, struct slice id)
 {
-    char context[sizeof ROUTE_PREFIX + NAME_MAX_BYTES], *lines;
-    struct rules_route route = {0};
+    const char *text =
+        dialplan_read(console, ROUTE_PREFIX "%.*s", (int)id.len, id.at).rest;
 
-    if (!name_valid(id.at, id.len))
-        return route;
-    snprintf(context, sizeof context, ROUTE_PREFIX "%.*s", (int)id.len, id.at);
-    lines = dialplan_read(console, context);
-    if (lines != NULL)
-        route = (struct rules_route){
-            .exists = true,
-            .is_emergency = strstr(lines, "EMERGENCYROUTE=YES") != NULL,
-            .is_intra_company = strstr(lines, "INTRACOMPANYROUTE=YES") != NULL};
-    free(lines);
-    return route;
+    return (struct rules_route){
+        .exists = *text != '\0',
+        .is_emergency = strstr(text, "EMERGENCYROUTE=YES") != NULL,
+        .is_intra_company = strstr(text, "INTRACOMPANYROUTE=YES") != NULL};
 }
 
 bool freepbx_has_extension(struct dialplan_console *console, struct slice extension)
 {
-    char address[NAME_MAX_BYTES + sizeof "@ext-local"];
+    struct listing l =
+        dialplan_read(console, "%.*s@ext-local", (int)extension.len, extension.at);
 
-    if (!name_valid(extension.at, extension.len))
-        return false;
-    snprintf(address, sizeof address, "%.*s@ext-local", (int)extension.len, extension.at);
-    return dialplan_exists(console, address);
+    return listing_next(&l, LISTING_CONTEXT) && slice_equals(l.context, "ext-local");
 }
 
-bool freepbx_next_route(const char **lines, struct slice *id)
+bool freepbx_next_route(struct listing *includes, struct slice *id)
 {
-    const char *found = *lines != NULL ? strstr(*lines, "'" ROUTE_PREFIX) : NULL;
-
-    if (found == NULL)
-        return false;
-    *lines = found + strlen("'" ROUTE_PREFIX);
-    *id = (struct slice){*lines, strspn(*lines, SLICE_DIGITS)};
-    return true;
-}
-
-bool freepbx_has_emergency_route(struct dialplan_console *console)
-{
-    char *includes = dialplan_read(console, "outbound-allroutes");
-    struct slice id;
-    bool found = false;
-
-    for (const char *at = includes; !found && freepbx_next_route(&at, &id);)
-        found = freepbx_find_route(console, id).is_emergency;
-    free(includes);
-    return found;
+    while (listing_next(includes, LISTING_INCLUDE))
+        if (slice_starts_with(includes->name, ROUTE_PREFIX)) {
+            *id = slice_from(includes->name, strlen(ROUTE_PREFIX));
+            id->len = slice_span(*id, SLICE_DIGITS);
+            return true;
+        }
+    return false;
 }
 
 void freepbx_suggest_free_routes(struct doctor *d, struct dialplan_console *console,
                                  struct slice free_routes)
 {
-    char *includes = dialplan_read(console, "outbound-allroutes");
+    struct listing includes = dialplan_read(console, "outbound-allroutes");
     struct rules_query query = {0};
 
-    for (const char *at = includes; freepbx_next_route(&at, &query.route);) {
+    while (freepbx_next_route(&includes, &query.route)) {
         struct rules_plan plan = {0};
 
         (void)rules_setting_parse(RULES_FREE_ROUTES, free_routes, &query, &plan);
@@ -175,7 +142,6 @@ void freepbx_suggest_free_routes(struct doctor *d, struct dialplan_console *cons
             doctor_warn(
                 d, RULES_CHECK,
                 "calls on the Intra-Company route %.*s are charged: if it reaches no carrier, add it to TALLY_FREE_ROUTES",
-                (int)query.route.len, at);
+                (int)query.route.len, query.route.at);
     }
-    free(includes);
 }
