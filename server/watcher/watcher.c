@@ -46,6 +46,7 @@ enum stage {
     RESET_RETRIES,
     MARK_WATCHER,
     EXTEND_LIFE,
+    SEND_FRAME, /* ChanSpy() can leave a channel only when audio passes through it */
     LOOK_UP,
     RESTORE_TAG,
     MARK_STRAY,
@@ -254,7 +255,7 @@ static int format_command(struct watcher *w)
     case SAVE_STATUS:
         return FORMAT("GET VARIABLE ORIGINATE_STATUS\n");
     case ORIGINATE:
-        /* The channel answers by itself, and the watcher gives it no audio to send. Dial()
+        /* The channel answers by itself, and the watcher streams no audio through it. Dial()
          * has nothing to dial, but its option B runs the context without a PBX, so the
          * channel does not count toward maxcalls. */
         return FORMAT("EXEC Originate \"" WATCHER_CHANNEL ",app,Dial,"
@@ -276,6 +277,8 @@ static int format_command(struct watcher *w)
         return FORMAT("SET VARIABLE TALLY_RETRIES 0\n");
     case EXTEND_LIFE:
         return FORMAT("SET AUTOHANGUP %d\n", AUTOHANGUP_S);
+    case SEND_FRAME:
+        return FORMAT("EXEC Wait 0.03\n");
     case LOOK_UP:
         return format_lookup(w);
     case RESTORE_TAG:
@@ -482,6 +485,9 @@ static enum stage stage_after_command(struct watcher *w, const struct agi_respon
         return EXTEND_LIFE;
     case EXTEND_LIFE:
         w->rounds = 0;
+        /* A call may be waiting for the arrival. */
+        return w->arrived ? SEND_FRAME : begin_list(w);
+    case SEND_FRAME:
         return begin_list(w);
     case LOOK_UP:
         return on_lookup(w, r);

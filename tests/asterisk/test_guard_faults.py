@@ -1,4 +1,4 @@
-"""A guard ends its call whatever the dialplan does at a timeout, gets past silent nodes, and sends no audio."""
+"""A guard ends its call whatever the dialplan does at a timeout, and gets past silent nodes."""
 
 import os
 import re
@@ -10,7 +10,6 @@ from support.asterisk.include_files import released
 from support.asterisk.metered_calls import DIAL, SECONDS, MinutesTest, meter
 from support.asterisk.metered_office import number_on, reported
 from support.asterisk.one_asterisk import install_tally_agi
-from support.asterisk.pbx import read
 from support.asterisk.softphones import OK
 from support.harness import BIN, eventually
 from support.releases import WITH_MINUTES
@@ -89,24 +88,6 @@ class ExtraChannels(MinutesTest):
         call.respond(OK)
         self.assertCutOff(call, 8)
         self.assertEqual(len(re.findall(r"AGI\(.*@left", pbx.flush_log()[self.log_start:])), 1)
-
-    def test_neither_a_guard_nor_a_retried_count_generates_silence(self):
-        def generators():
-            return re.findall(r"Started silence generator on '(\w+)/", read(self.office.pbx.root, "log", "debug"))
-
-        self.use(meter(SECONDS + ",max=900") + DIAL, " same => n,Answer()\n same => n,Wait(600)\n")
-        self.office.ami.cli("logger add channel debug debug")
-        self.office.ami.cli("core set debug 1")
-        self.addCleanup(self.office.ami.cli, "core set debug 0")
-        # On Asterisk 16, only the first extra channel is not a Local channel.
-        calls = [self.office.direct(phone, number_on(0)) for phone in ("101", "102")]
-        self.node_.kill()
-        calls[0].hang_up()
-        eventually(lambda: len(re.findall(r"AGI\(.*/count,", self.office.pbx.log()[self.log_start:])) > 1, 30,
-                   "the count is retried")
-        self.office["103"].call(number_on(1))
-        eventually(lambda: "PJSIP" in generators(), 30, "Wait() generates silence for a phone")
-        self.assertEqual(generators(), ["PJSIP"])
 
 
 @pytest.mark.long

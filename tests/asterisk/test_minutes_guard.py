@@ -169,7 +169,7 @@ class MaxCalls(GuardTest):
 
 @pytest.mark.slow
 class Logging(GuardTest):
-    def test_a_talking_call_logs_at_most_one_line_a_second(self):
+    def test_a_talking_call_logs_at_most_two_lines_a_second(self):
         period = 30  # A guard repeats itself after this many seconds.
         self.use(meter("minutes,of=phone,max=500,per=month") + DIAL)
         self.office.ami.cli("agi set debug off")
@@ -179,7 +179,10 @@ class Logging(GuardTest):
         time.sleep(period)
         lines = [line for line in self.office.pbx.flush_log()[start:].splitlines() if "LOG_MARK" not in line]
         self.assertIn("guard@tally-minutes", "".join(lines))
-        self.assertLessEqual(len(lines), period, "\n".join(lines))
+        self.assertLessEqual(len(lines), 2 * period, "\n".join(lines))
+        # A value that grew with each request would overflow Asterisk's expressions in a long call.
+        trunk = self.office.wait_bridged(call.number)
+        self.assertRegex(self.office.ami.get(trunk, "TALLY_ALLOWED"), r"^[1-9]\d*$")
 
 
 @pytest.mark.long

@@ -1,4 +1,4 @@
-"""A reload from or to the include files of 0.6.0 keeps the counts and cut-offs of the calls in progress."""
+"""A reload from or to released include files keeps the counts and cut-offs of the calls in progress."""
 
 import os
 
@@ -10,9 +10,9 @@ from support.asterisk.pbx import BASE_INCLUDE, FREEPBX_INCLUDE, OVERRIDE_INCLUDE
 from support.asterisk.rules_office import PlainOffice, RulesTest
 from support.asterisk.softphones import OK, UNAVAILABLE
 from support.harness import ROOT, eventually
-from support.releases import WITH_RULES
+from support.releases import WITH_RULES, WITH_STAYS
 
-OLD, NEW = released(WITH_RULES, ""), os.path.join(ROOT, "deploy", "asterisk")
+OLDER, OLD, NEW = released(WITH_RULES, ""), released(WITH_STAYS, ""), os.path.join(ROOT, "deploy", "asterisk")
 PREPAID, CREDIT = [str(phone) for phone in range(101, 107)], 8
 
 
@@ -80,6 +80,14 @@ class Reloads:
 
     def test_downgrade_keeps_a_count_that_is_being_retried(self):
         self.assertRetriedCountSurvives(NEW, OLD)
+
+    @pytest.mark.long
+    def test_upgrade_that_skips_a_release_keeps_calls_that_ring_talk_or_fail_over(self):
+        self.assertCallsSurvive(OLDER, NEW)
+
+    @pytest.mark.long
+    def test_upgrade_that_skips_a_release_keeps_a_count_that_is_being_retried(self):
+        self.assertRetriedCountSurvives(OLDER, NEW)
 
 
 class OnAsterisk(Reloads, RulesTest):
