@@ -27,7 +27,7 @@ LEFT_OUT = (
     "test_distant_nodes.py", "test_final_numbers_under_faults.py", "test_join_failures.py", "test_limits_cluster.py",
     "test_managed_etcd.py", "test_membership_changes.py", "test_network.py", "test_rot.py",
     "test_etcd_versions.py", "test_random_operations.py",
-    "test_merge.py::Obstacles::test_a_full_disk", "test_merge_kills.py",
+    "test_merge.py::Obstacles::test_a_full_disk", "test_merge_history.py",
     # Tests that build a release before 0.5.0
     "test_downgrade.py::Downgrade::test_the_steps_for_0_2_0",
     "test_request_warnings.py::InCluster::test_a_counter_is_not_closed_while_an_older_node",
@@ -49,6 +49,7 @@ KEPT = (
     "test_join_failures.py::QuorumLoss::test_after_a_total_power_failure",
     "test_limits_cluster.py::Nodes::test_a_dead_node_makes_grants_provisional",
     "test_limits_cluster.py::Nodes::test_concurrent_callers_on_all_nodes",
+    "test_merge_history.py::History::test_a_former_member",
     "test_managed_etcd.py::Voters::test_three_nodes_that_become_two",
     "test_membership_changes.py::Adding",
     "test_membership_changes.py::Removal::test_a_removed_node_delivers_its_counts",

@@ -52,25 +52,51 @@ static bool is_note(const struct op *op)
            name_valid(op->key + sizeof UNMERGED_NOTE, op->key_len - sizeof UNMERGED_NOTE);
 }
 
+/* Returns NULL if out of memory. */
+static struct unmerged_note *find_or_add(struct unmerged_notes *notes,
+                                         const struct op *op)
+{
+    struct unmerged_note added = {.rank = 0};
+
+    memcpy(added.key, op->key + sizeof UNMERGED_NOTE, op->key_len - sizeof UNMERGED_NOTE);
+    for (size_t i = 0; i < notes->count; i++)
+        if (strcmp(notes->note[i].key, added.key) == 0)
+            return &notes->note[i];
+    if (!ARRAY_RESERVE(notes->note, notes->count, notes->capacity))
+        return NULL;
+    notes->note[notes->count] = added;
+    return &notes->note[notes->count++];
+}
+
 bool unmerged_apply(struct unmerged_notes *notes, const struct op *op)
 {
-    struct unmerged_note written;
-    size_t i = 0;
+    struct unmerged_note *note;
+    struct unmerged_gap gap;
 
     if (!is_note(op))
         return true;
-    written.rank = (uint64_t)op->before;
-    written.gap = unmerged_parse((struct msg_text){op->text, op->text_len});
-    snprintf(written.key, sizeof written.key, "%.*s",
-             (int)(op->key_len - sizeof UNMERGED_NOTE), op->key + sizeof UNMERGED_NOTE);
-    while (i < notes->count && strcmp(notes->note[i].key, written.key) != 0)
-        i++;
-    if (i == notes->count) {
-        if (!ARRAY_RESERVE(notes->note, notes->count, notes->capacity))
-            return false;
-        notes->note[notes->count++] = written;
-    } else if (written.rank > notes->note[i].rank) {
-        notes->note[i] = written;
+    note = find_or_add(notes, op);
+    if (note == NULL)
+        return false;
+    gap = unmerged_parse((struct msg_text){op->text, op->text_len});
+    if (gap.cause == UNMERGED_LEFT)
+        note->left = gap;
+    if ((uint64_t)op->before >= note->rank) {
+        note->rank = (uint64_t)op->before;
+        note->gap = gap;
     }
     return true;
+}
+
+bool unmerged_has_declared(const struct unmerged_notes *notes, const char *quota,
+                           uint64_t since_ms, uint64_t until_ms)
+{
+    for (size_t i = 0; i < notes->count; i++) {
+        const struct unmerged_gap *left = &notes->note[i].left;
+
+        if (strcmp(left->quota, quota) == 0 && left->since_ms <= since_ms &&
+            left->until_ms >= until_ms)
+            return true;
+    }
+    return false;
 }

@@ -36,6 +36,8 @@ struct unmerged_notes {
         char key[NAME_MAX_BYTES + 1];
         uint64_t rank;
         struct unmerged_gap gap;
+        struct unmerged_gap
+            left; /* its value with UNMERGED_LEFT, even if that is forgotten */
     } * note;
     size_t count, capacity;
 };
@@ -43,5 +45,8 @@ struct unmerged_notes {
 /* Applies the op if it writes one of these notes. Ops may come in any order, and repeatedly.
  * Returns false if out of memory. */
 bool unmerged_apply(struct unmerged_notes *notes, const struct op *op);
+/* Returns true if a note with UNMERGED_LEFT has ever included this usage. */
+bool unmerged_has_declared(const struct unmerged_notes *notes, const char *quota,
+                           uint64_t since_ms, uint64_t until_ms);
 
 #endif

@@ -1,9 +1,11 @@
 """Two PBXs that have each run Tally, and that become a cluster with `tallyctl cluster join --merge`."""
 
 import json
+import re
+import subprocess
 from pathlib import Path
 
-from support.harness import call
+from support.harness import BIN, TALLYCTL, call
 from support.phones import dial_out
 from support.timed_nodes import TimedNode, TimedTest
 
@@ -42,6 +44,28 @@ def reconfigure(node: TimedNode, old: str, new: str) -> None:
     conf = Path(node.conf)
     conf.write_text(conf.read_text(encoding="utf-8").replace(old, new), encoding="utf-8")
     node.start()
+
+
+def start_doomed_merge(node: TimedNode, fatal_batch: float, *invitation: str) -> subprocess.Popen:
+    """Starts a command that is killed before it sends that batch of requests."""
+    env = dict(node.env, KILL_AT_BATCH=str(int(fatal_batch)),
+               LD_PRELOAD=f"{node.env['LD_PRELOAD']} {BIN}/kill_at_batch.so")
+    return subprocess.Popen([TALLYCTL, "-c", node.conf, "cluster", "join", "--no-install", "--merge", *invitation],
+                            env=env, stdin=subprocess.DEVNULL)
+
+
+def progress_of(node: TimedNode) -> list[str]:
+    """Returns what a merge has recorded about itself, without the parts that every run rewrites."""
+    return [re.sub(r"until=\d+", "", str(row))
+            for view in ("quotas tally.merging", "notes tally.unmerged", "notes tally.joined")
+            for row in rows(node, view) if row["of"] != "lock"]
+
+
+def next_fatal_batch(last: float, has_advanced: bool) -> float:
+    """A run omits the batches of finished steps, so the next step begins with a lower number.
+    Each number is used twice, because a run needs one batch less if the previous one has released the lock."""
+    assert last < 40, "the merge makes no progress"
+    return last - 2 if has_advanced else last + 0.5
 
 
 class MergeTest(TimedTest):

@@ -84,6 +84,14 @@ static void add_present_outage(struct check *c)
     add_gap(c, &gap);
 }
 
+/* For such a gap, the note decides at all other nodes, whoever has sent their history. */
+static bool has_note(const struct check *c, const struct gap *gap)
+{
+    return gap->cause == GAP_JOIN && event_kind_bit(gap->kind) == 1U << EVENT_QUOTA &&
+           unmerged_has_declared(&c->query->log->unmerged, gap->name, gap->since_ms,
+                                 gap->until_ms);
+}
+
 /* The node's own gaps may have come back from a peer. */
 static void add_fetched(struct check *c, const struct gap_list *own)
 {
@@ -91,7 +99,8 @@ static void add_fetched(struct check *c, const struct gap_list *own)
     const size_t first = c->result->count;
 
     for (size_t i = 0; gaps != NULL && i < gaps->count; i++)
-        if (is_selected(c->query, &gaps->gap[i]) && !gap_list_has(own, &gaps->gap[i]))
+        if (is_selected(c->query, &gaps->gap[i]) && !gap_list_has(own, &gaps->gap[i]) &&
+            !has_note(c, &gaps->gap[i]))
             add_gap(c, &gaps->gap[i]);
     for (size_t i = first; i < c->result->count; i++)
         c->result->shortfall[i].is_fetched = true;

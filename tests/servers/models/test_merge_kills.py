@@ -3,21 +3,18 @@
 import collections
 import contextlib
 import itertools
-import os
 import random
-import re
-import subprocess
 import time
 
 import pytest
 
-from support.harness import BIN, TALLYCTL, CallerThreads, call, eventually, seconds
-from support.merging_sites import MergeTest, import_list, rows
+from support.harness import CallerThreads, call, eventually, seconds
+from support.merging_sites import MergeTest, import_list, next_fatal_batch, progress_of, rows, start_doomed_merge
 from support.reports import sums
 from support.shifted_clock import DAY, HOUR
 from support.timed_nodes import NOVEMBER, wait_in_sync
 
-pytestmark = pytest.mark.slow
+pytestmark = [pytest.mark.slow, pytest.mark.long]
 
 FLOORS = {"office": "20", "branch": "40"}
 Usage = collections.namedtuple("Usage", "time quota phone amount")
@@ -72,10 +69,7 @@ class Kills(MergeTest):
 
     def attempt(self, branch, words, fatal_batch, victim):
         """Returns true if the command has finished the merge."""
-        env = dict(branch.env, KILL_AT_BATCH=str(fatal_batch))
-        env["LD_PRELOAD"] += " " + os.path.abspath(os.path.join(BIN, "kill_at_batch.so"))
-        with subprocess.Popen([TALLYCTL, "-c", branch.conf, "cluster", "join", "--no-install", "--merge", *words],
-                              env=env, stdin=subprocess.DEVNULL) as command:
+        with start_doomed_merge(branch, fatal_batch, *words) as command:
             if victim:
                 time.sleep(random.uniform(0.1, 0.2))
                 victim.kill()
@@ -101,13 +95,9 @@ class Kills(MergeTest):
         words, fatal_batch, victim, progress, codes = office.invite(), 1, None, [], set()
         with Calls(nodes, self.clock) as calls:
             while not self.attempt(branch, words, fatal_batch, victim):
-                self.assertLess(fatal_batch, 40, "the merge makes no progress")
-                stored = [re.sub(r"until=\d+", "", str(row))
-                          for view in ("quotas tally.merging", "notes tally.unmerged", "notes tally.joined")
-                          for row in rows(branch, view) if row["of"] != "lock"]
+                stored = progress_of(branch)
                 has_advanced, progress, words = stored != progress, stored, ()
-                # A run omits the batches of finished steps, so the next step begins with a lower number.
-                fatal_batch += -2 if has_advanced else 1
+                fatal_batch = next_fatal_batch(fatal_batch, has_advanced)
                 victim = random.choice([office, branch, None, None, None, None]) if has_advanced else None
                 for node in nodes if has_advanced else ():
                     eventually(lambda n=node: rows(n, "notes tally.unmerged") or len(rows(n, "notes tally.joined")) > 1)

@@ -97,12 +97,32 @@ static void print_damage(void *arg, enum history_problem problem, const char *me
         ctl_complain("in the log from before the join: %s", message);
 }
 
+/* Returns false if out of memory. */
+static bool copy_extent(const struct history_extent *extent,
+                        struct former_history *history)
+{
+    const struct gap_list *gaps = extent->fetched_gaps;
+
+    if (extent->missing_until_ms != 0)
+        history->missing_until_ms = extent->missing_until_ms + 1;
+    else if (!extent->incomplete)
+        history->missing_until_ms = 0;
+    for (size_t i = 0; gaps != NULL && i < gaps->count; i++)
+        if (gap_list_add(&history->lost, &gaps->gap[i]) != ERR_OK) {
+            ctl_complain("out of memory");
+            return false;
+        }
+    return true;
+}
+
+/* `history` may be NULL. */
 static bool read_events(struct former_log *log, event_fn *fn, void *arg,
-                        uint64_t *missing_until_ms)
+                        struct former_history *history)
 {
     struct event_query q = {.options = {.host = history_host_of(&log->ctl),
                                         .filter.has_since = true,
                                         .use_archive = true,
+                                        .use_fetched = true,
                                         .subject = "counts"},
                             .unfiltered = true,
                             .fn = fn,
@@ -112,20 +132,15 @@ static bool read_events(struct former_log *log, event_fn *fn, void *arg,
     q.options.host.report = print_damage;
     ok = fchdir(log->dir_fd) == 0 && event_query_open(&q) == ERR_OK &&
          event_query_read(&q, &(struct history_range){.limit = UINT64_MAX}) == ERR_OK &&
-         !q.stopped;
-    if (ok && history_extent(q.history)->missing_until_ms != 0)
-        *missing_until_ms = history_extent(q.history)->missing_until_ms + 1;
-    else if (!ok || history_extent(q.history)->incomplete)
-        *missing_until_ms = clock_wall_ms();
+         !q.stopped &&
+         (history == NULL || copy_extent(history_extent(q.history), history));
     event_query_close(&q);
     return fchdir(log->state_fd) == 0 && ok;
 }
 
 bool former_log_read(struct former_log *log, event_fn *fn, void *arg)
 {
-    uint64_t missing_until_ms;
-
-    return read_events(log, fn, arg, &missing_until_ms);
+    return read_events(log, fn, arg, NULL);
 }
 
 /* ---- the survey ---- */
@@ -169,9 +184,8 @@ static bool survey_event(void *arg, const struct event *event)
 bool former_log_survey(struct former_log *log, const json_t *positions,
                        struct former_history *history)
 {
-    *history = (struct former_history){0};
-    return read_events(log, survey_event, &(struct survey){positions, history},
-                       &history->missing_until_ms);
+    *history = (struct former_history){.missing_until_ms = clock_wall_ms()};
+    return read_events(log, survey_event, &(struct survey){positions, history}, history);
 }
 
 void former_history_clear(struct former_history *history)
@@ -179,4 +193,5 @@ void former_history_clear(struct former_history *history)
     gap_list_clear(&history->billed);
     gap_list_clear(&history->billed_new);
     gap_list_clear(&history->other);
+    gap_list_clear(&history->lost);
 }

@@ -37,12 +37,13 @@ static bool find_own_data(struct ctl *ctl, uint64_t *first_ms)
     struct event_query q = {.options = {.host = history_host_of(ctl),
                                         .filter.has_since = true,
                                         .use_archive = true,
+                                        .use_fetched = true,
                                         .subject = "counts"},
-                            .fn = stop_unless_terms,
-                            .arg = first_ms};
+                            .fn = stop_unless_terms};
     struct history_range range;
     bool found;
 
+    q.arg = first_ms;
     q.options.host.report = ignore_problem;
     found = history_get_range(ctl, &range) != CTL_OK || event_query_open(&q) != ERR_OK ||
             event_query_read(&q, &range) != ERR_OK || q.stopped ||

@@ -206,7 +206,13 @@ static void merge_bills(struct merge *m)
     struct former_history history;
     uint64_t last;
 
-    w->failed |= !former_log_survey(w->log, NULL, &history);
+    if (!former_log_survey(w->log, NULL, &history)) {
+        ctl_complain(
+            "if a segment in %s/log is damaged, replace its .old file from a backup, "
+            "or move that file away to merge only the later calls",
+            w->log->dir);
+        w->failed = true;
+    }
     m->counts.entries = fix_event_count(m, history.billed_events);
     last = w->item + m->counts.entries;
     if (!w->failed && w->cursor < last && history.billed_events != m->counts.entries) {

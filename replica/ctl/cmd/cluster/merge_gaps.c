@@ -63,16 +63,14 @@ void merge_gaps_cancel(struct merge_writer *w)
 }
 
 /* The file has what the machine lost in earlier restores and joins. */
-void merge_gaps_end(struct merge_writer *w, const struct former_history *history)
+void merge_gaps_end(struct merge_writer *w, struct former_history *history)
 {
-    struct gap_list earlier = {0};
     char until[CTL_TIME_SIZE];
 
-    if (gap_file_load(GAPS_FILE, &earlier) != ERR_OK)
+    if (gap_file_load(GAPS_FILE, &history->lost) != ERR_OK)
         ctl_complain("warning: cannot read all of the file " GAPS_FILE
                      " in the state directory");
-    declare_quotas(w, UNMERGED_LOST, &earlier);
-    gap_list_clear(&earlier);
+    declare_quotas(w, UNMERGED_LOST, &history->lost);
     declare(w, 0, UNMERGED_LOST, gap_of_all(GAP_JOIN, 0, history->missing_until_ms));
     ctl_format_clock(history->missing_until_ms, until);
     if (history->missing_until_ms != 0 && !w->failed)

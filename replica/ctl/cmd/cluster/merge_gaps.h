@@ -11,7 +11,7 @@ void merge_gaps_begin(struct merge_writer *w);
 /* Deletes that gap, if it exists. */
 void merge_gaps_cancel(struct merge_writer *w);
 /* Replaces that gap with those that the merged log had itself. */
-void merge_gaps_end(struct merge_writer *w, const struct former_history *history);
+void merge_gaps_end(struct merge_writer *w, struct former_history *history);
 
 /* Declares the quotas of history->billed_new. If `whole_log` stays behind, so does the usage that
  * it has deleted. */

@@ -23,7 +23,7 @@ struct walk {
 
 static bool is_same(struct msg_text a, struct msg_text b)
 {
-    return a.len == b.len && memcmp(a.bytes, b.bytes, a.len) == 0;
+    return a.len == b.len && (b.len == 0 || memcmp(a.bytes, b.bytes, b.len) == 0);
 }
 
 /* ---- one page ---- */
