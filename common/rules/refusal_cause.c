@@ -1,7 +1,6 @@
 #include "common/rules/refusal_cause.h"
 
 #include <assert.h>
-#include <string.h>
 
 static const char *const names[CAUSE_COUNT] = {
     [CAUSE_NONE] = "",
@@ -19,12 +18,4 @@ const char *refusal_cause_name(enum refusal_cause cause)
 {
     assert(cause < CAUSE_COUNT);
     return names[cause];
-}
-
-enum refusal_cause refusal_cause_parse(const char *name)
-{
-    for (enum refusal_cause cause = CAUSE_NONE; cause < CAUSE_COUNT; cause++)
-        if (strcmp(name, names[cause]) == 0)
-            return cause;
-    return CAUSE_NONE;
 }

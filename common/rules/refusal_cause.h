@@ -19,7 +19,4 @@ enum refusal_cause {
 
 /* Returns the cause's name, such as "no-credit", or "" for CAUSE_NONE. */
 const char *refusal_cause_name(enum refusal_cause cause);
-
-/* Returns the cause with this name, or CAUSE_NONE if there is none. */
-enum refusal_cause refusal_cause_parse(const char *name);
 #endif
