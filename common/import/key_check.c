@@ -162,6 +162,43 @@ static bool is_withheld(const struct notes_file *file, struct slice key,
                .at = key.at, .len = key.len, .country = file->options->country});
 }
 
+/* Finds the extensions that an export has turned into text: 201|Smith and 201.0. */
+static enum finding_kind kind_of_extension(struct slice key)
+{
+    const size_t digits = slice_span(key, SLICE_DIGITS "*#");
+    const struct slice rest = slice_trim(slice_from(key, digits));
+    struct slice tail;
+
+    if (digits == 0 || rest.len == 0)
+        return FINDING_NONE;
+    tail = slice_from(rest, 1);
+    if (slice_span(rest, ".,") == 1 && tail.len > 0 && slice_span(tail, "0") == tail.len)
+        return FINDING_DECIMAL;
+    /* Before a digit, a colon or a comma may be part of a time or an amount. */
+    return slice_span(rest, "|;") > 0 ||
+                   (slice_span(rest, ":=,") > 0 && slice_span(tail, SLICE_DIGITS) == 0)
+               ? FINDING_SEPARATOR
+               : FINDING_NONE;
+}
+
+/* The node normalizes whatever looks like a phone number, even with keys=as-is. That is expected
+ * of a key with a +. */
+static void check_normalized(const struct notes_file_row *row, struct slice stored,
+                             struct findings *findings)
+{
+    struct finding *finding = &findings->kind[FINDING_NORMALIZED];
+
+    if (row->of.at[0] == '+' ||
+        (stored.len == row->of.len && memcmp(stored.at, row->of.at, stored.len) == 0))
+        return;
+    if (finding->count == 0)
+        snprintf(
+            finding->advice, sizeof finding->advice,
+            "calls find it, but listings and exports show its normalized form, such as %.*s",
+            (int)stored.len, stored.at);
+    findings_add(findings, FINDING_NORMALIZED, row->line, row->of);
+}
+
 static void check_other_column(const struct notes_file_row *row, size_t column,
                                enum finding_kind kind, struct findings *findings)
 {
@@ -193,6 +230,11 @@ void key_check_add(struct key_check *check, const struct notes_file *file,
     if (kind != FINDING_RANGE || shape == KEY_SHAPE_TEXT ||
         plan->notes[note].value_len == 0)
         findings_add(findings, kind, row->line, row->of);
+    if (kind == FINDING_TEXT || kind == FINDING_RANGE)
+        findings_add(findings, kind_of_extension(row->of), row->line, row->of);
+    if (shape != KEY_SHAPE_PREFIX && plan->notes[note].value_len == 0 &&
+        import_keys_are(file->options, "as-is"))
+        check_normalized(row, plan_key(plan, &plan->notes[note]), findings);
     check_other_column(row, file->columns.other_phones, FINDING_NUMBER_IS_VALUE,
                        findings);
     check_other_column(row, file->columns.other_codes, FINDING_CODE_IS_VALUE, findings);
@@ -242,7 +284,8 @@ static bool is_about_spelling(enum finding_kind kind)
     return kind == FINDING_TEXT || kind == FINDING_SPELLING ||
            kind == FINDING_SHORT_CODE || kind == FINDING_FRAGMENT ||
            kind == FINDING_INCOMPLETE || kind == FINDING_TWO_FIELDS ||
-           kind == FINDING_WITHHELD;
+           kind == FINDING_WITHHELD || kind == FINDING_SEPARATOR ||
+           kind == FINDING_DECIMAL;
 }
 
 static void ask(const struct key_check *check, const struct notes_file *file,
@@ -362,6 +405,8 @@ bool key_check_finish(struct key_check *check, const struct notes_file *file,
          has_phones || is_dialable ? WARN : NORMAL},
         {FINDING_SHORT_CODE, NORMAL, has_prefix_codes(check, file) ? DOUBT : NORMAL},
         {FINDING_TEXT, has_phones ? WARN : for_text, for_text},
+        {FINDING_SEPARATOR, WARN, WARN},
+        {FINDING_DECIMAL, WARN, WARN},
         {FINDING_WITHHELD, WARN, WARN},
         {FINDING_INCOMPLETE, WARN, columns->phone_title ? REFUSE : WARN},
         {FINDING_NATIONAL, is_mixed ? WARN : NORMAL, is_mixed ? WARN : NORMAL},
@@ -392,6 +437,9 @@ bool key_check_finish(struct key_check *check, const struct notes_file *file,
             return false;
         }
     }
+    /* In a list of prefixes, 49900.0 is not meant as an extension. */
+    if (found[FINDING_SHORT_CODE].count > 0)
+        found[FINDING_DECIMAL].count = 0;
     /* Area codes can look exactly like extensions, so this states a fact and makes no guess. */
     if (is_mostly_short && count_short_numbers(findings) == 0 && !is_update && !as_is &&
         !options->prefixes)

@@ -51,6 +51,30 @@ class NotesImport(Cluster):
         self.assertEqual(node.ctl("recall", "list", "--of", "+49305550101").stdout, "b\n")
         self.assertEqual(self.notes(node, "other"), {"1000": "1"})
 
+    def test_extensions_that_match_no_call_are_stored_with_a_warning(self):
+        node = self.node(scripts="").start()
+        for data, key, warning in ((b"201|Smith, John\n202|Doe, Jane\n203|Reception\n", "201|Smith", b"next field"),
+                                   (b"201 | Smith, John\n202 | Doe, Jane\n", "201 | Smith", b"next field"),
+                                   (b"201,John\n202,Jane\n203;Reception\n", "203;Reception", b"next field"),
+                                   (b"201=John\n202=Jane\n", "201=John", b"next field"),
+                                   (b"Room,Name\n201.0,John\n202.0,Jane\n", "201.0", b"whole number"),
+                                   (b"Room;Name\n201,00;John\n202,00;Jane\n", "201,00", b"whole number"),
+                                   (b"201,John\n202,Jane\n12345.0,Bar\n", "12345.0", b"whole number")):
+            with self.subTest(key=key):
+                self.assertEqual(self.load(node, data, "--keys", "as-is").stderr, b"")
+                done = self.load(node, data, "--yes")
+                self.assertEqual((done.returncode, done.stderr.count(warning)), (0, 1), done.stderr)
+                self.assertIn(key, self.notes(node))
+        self.assertEqual(self.load(node, b"2.01,a\n08:00,b\n10.0.0.1,c\nsales|de,d\n").stderr, b"")
+
+    def test_keys_as_is_warns_of_new_keys_that_the_node_normalizes(self):
+        node = self.node(scripts="", node="country = 1").start()
+        accounts = b"account,value\n5102003000,a\n4711,b\n+1 212 555 0100,c\n"
+        done = self.load(node, accounts, "--keys", "as-is", "--yes")
+        self.assertRegex(done.stderr, b"accepted 1 line .*phone number .line 2: 5102003000.*15102003000")
+        self.assertEqual((done.returncode, set(self.notes(node))), (0, {"15102003000", "4711", "12125550100"}))
+        self.assertEqual(self.load(node, accounts, "--keys", "as-is", "--yes").stderr, b"")
+
     def test_a_first_import_of_short_numbers_gets_a_remark_unless_it_gets_a_warning(self):
         node = self.node(scripts="").start()
         remark, codes = b"match only whole", b"".join(b"%d,Town\n" % code for code in range(2041, 2061))
