@@ -14,9 +14,9 @@
 #define CUT_MARK     ".."
 
 enum {
-    /* A long number leaves the id this much: the mark, and Asterisk's time and sequence number. */
-    ID_RESERVED_BYTES = 24,
     CUT_MARK_BYTES = sizeof CUT_MARK - 1,
+    /* A long number leaves the id this much: the mark, and Asterisk's time and sequence number. */
+    ID_RESERVED_BYTES = CUT_MARK_BYTES + CALL_ID_KEPT_BYTES,
 };
 
 /* Removes and returns the text before the first `separator`, or all if there is none. */
@@ -119,4 +119,11 @@ bool call_details_parse(const char *tag, size_t len, struct call_details *detail
     details->number =
         take_prefix(&rest, NUMBER_LABEL) ? take_until(&rest, ' ') : (struct slice){"", 0};
     return rest.len == 0;
+}
+
+struct slice call_details_id_end(const struct call_details *details)
+{
+    const struct slice id = details->call_id;
+
+    return slice_from(id, id.len - min_u64(id.len, CALL_ID_KEPT_BYTES));
 }

@@ -28,4 +28,8 @@ uint8_t call_details_to_tag(const char *option, size_t len, char tag[TAG_MAX_BYT
 /* Returns false if the tag is any other text. */
 bool call_details_parse(const char *tag, size_t len, struct call_details *details);
 
+enum { CALL_ID_KEPT_BYTES = 22 };
+/* Returns the end of a call's id that every tag keeps, however much it has cut. */
+struct slice call_details_id_end(const struct call_details *details);
+
 #endif

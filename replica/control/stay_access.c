@@ -5,6 +5,7 @@
 #include "common/conf/value.h"
 #include "common/rules/quota_names.h"
 #include "replica/control/token_access.h"
+#include "replica/history/stay_bill.h"
 #include "replica/output/json_text.h"
 #include "replica/phones/check_out.h"
 #include "replica/phones/phone_verdict.h"
@@ -122,18 +123,27 @@ static bool clears_other(const struct phone_request *r, const struct stay_quota 
     return earlier < STAY_OTHERS && read_other(b, billed, &total);
 }
 
+static bool has_max(const struct phone_request *r, const char *name, const char *period)
+{
+    const struct phone_balance *b = phone_facts_find(&r->facts, name, period);
+
+    return b != NULL && b->max > 0;
+}
+
 /* Returns false if out of memory. */
 static bool add_total(const struct phone_request *r, json_t *totals, const char *name,
                       const char *period, int64_t amount, bool resets)
 {
+    const bool may_read = token_may(r->view, CONF_RIGHT_READ, name, NULL);
+    const enum stay_kind kind =
+        stay_kind_of(name, period, has_max(r, name, period), amount);
+
     return amount == 0 ||
-           json_array_append_new(totals,
-                                 json_pack("{s:s, s:s, s:o, s:b}", "name", name, "period",
-                                           period, "amount",
-                                           token_may(r->view, CONF_RIGHT_READ, name, NULL)
-                                               ? json_integer(amount)
-                                               : json_null(),
-                                           "resets", resets)) == 0;
+           json_array_append_new(
+               totals,
+               json_pack("{s:s, s:s, s:o, s:s?, s:b}", "name", name, "period", period,
+                         "amount", may_read ? json_integer(amount) : json_null(), "kind",
+                         may_read ? stay_kind_names[kind] : NULL, "resets", resets)) == 0;
 }
 
 json_t *stay_access_totals_json(const struct phone_request *r,
@@ -190,9 +200,9 @@ json_t *stay_access_reader_json(const struct phone_request *r)
     const struct phone_balance *minutes =
         phone_facts_find(&r->facts, MINUTES_QUOTA, "none");
 
-    return json_pack("{s:o, s:o, s:s, s:s, s:I}", "phone",
-                     phone_request_key_json(r->facts.key), "note",
-                     json_of_bytes(note.bytes, note.len), "quota", quota.name, "period",
-                     stay_quota_period(&quota), "minutes_balance",
-                     (json_int_t)(minutes != NULL ? minutes->amount : 0));
+    return json_pack(
+        "{s:o, s:o, s:s, s:s, s:b, s:I}", "phone", phone_request_key_json(r->facts.key),
+        "note", json_of_bytes(note.bytes, note.len), "quota", quota.name, "period",
+        stay_quota_period(&quota), "has_max", has_max(r, quota.name, "none"),
+        "minutes_balance", (json_int_t)(minutes != NULL ? minutes->amount : 0));
 }

@@ -22,7 +22,7 @@ bool stay_access_allows(const struct control_view *view, const char *quota, bool
                         json_t **refusal);
 
 /* These return a new value, or NULL if out of memory: the phone's nonzero totals as an array of
- * {"name", "period", "amount", "resets"}, and the member "stay" of the response to "phone". */
+ * {"name", "period", "amount", "kind", "resets"}, and the member "stay" of the response to "phone". */
 json_t *stay_access_totals_json(const struct phone_request *r,
                                 const struct stay_quota *billed);
 json_t *stay_access_json(const struct phone_request *r);

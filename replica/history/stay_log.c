@@ -116,6 +116,35 @@ static void join_periods(struct stay_log *log, const struct stay_event *last)
     }
 }
 
+/* A withdrawal has no tag, so it gets the call of its count, which closely precedes it. */
+static struct stay_call *find_withdrawn_call(const struct stay_log *log,
+                                             const struct stay_event *withdrawal)
+{
+    for (size_t i = log->events; i-- > 0;) {
+        const struct stay_event *e = &log->event[i];
+
+        if (e->is_call && id_equal(&e->id, &withdrawal->id) &&
+            strcmp(e->name, withdrawal->name) == 0)
+            return e->call;
+    }
+    return NULL;
+}
+
+/* Links the event that is about to be appended to its call. Returns false if out of memory. */
+static bool link_to_call(struct stay_log *log, const struct event *event,
+                         struct stay_event *added)
+{
+    if (event->change == EVENT_WITHDRAW)
+        added->call = find_withdrawn_call(log, added);
+    if (added->call == NULL)
+        added->call = stay_calls_add(&log->calls, event);
+    if (added->call == NULL)
+        return false;
+    added->earlier_event = added->call->last_event;
+    added->call->last_event = log->events + 1;
+    return true;
+}
+
 bool stay_log_add(struct stay_log *log, const struct event *event)
 {
     struct stay_event added = {.time_ms = event->counted_ms,
@@ -130,6 +159,10 @@ bool stay_log_add(struct stay_log *log, const struct event *event)
     if (event->kind == EVENT_NOTE &&
         phone_note_named(event->name.bytes, event->name.len) == PHONE_NOTE_STAY)
         return add_note_event(log, event);
+    /* The outbound rules store changed terms when a call begins. */
+    if (event->kind == EVENT_NOTE &&
+        phone_note_named(event->name.bytes, event->name.len) == PHONE_NOTE_TERMS)
+        stay_calls_separate(&log->calls);
     if (event->kind != EVENT_QUOTA || stay_log_is_own_correction(log, event))
         return true;
     snprintf(added.name, sizeof added.name, "%.*s", event->name.len, event->name.bytes);
@@ -138,7 +171,8 @@ bool stay_log_add(struct stay_log *log, const struct event *event)
         apply_reversal(log, &added, event->text);
     if (added.ends == STAY_AT_CHECK_OUT || added.ends == STAY_AT_RESET)
         join_periods(log, &added);
-    if (!ARRAY_RESERVE(log->event, log->events, log->event_capacity))
+    if (!ARRAY_RESERVE(log->event, log->events, log->event_capacity) ||
+        (added.is_call && !link_to_call(log, event, &added)))
         return false;
     log->event[log->events++] = added;
     return true;
@@ -149,5 +183,33 @@ void stay_log_clear(struct stay_log *log)
     free(log->event);
     free(log->note);
     free(log->own_id);
+    stay_calls_clear(&log->calls);
     *log = (struct stay_log){0};
+}
+
+/* ---- searching ---- */
+
+bool stay_event_is_within(const struct stay_event *e, const char *name,
+                          struct stay_interval in)
+{
+    return e->time_ms > in.after_ms && e->time_ms < in.before_ms &&
+           strcmp(e->name, name) == 0;
+}
+
+const struct stay_event *stay_log_find(const struct stay_log *log,
+                                       enum stay_wanted wanted, const char *name,
+                                       struct stay_interval in)
+{
+    const struct stay_event *found = NULL;
+
+    for (size_t i = 0; i < log->events; i++) {
+        const struct stay_event *e = &log->event[i];
+
+        if ((wanted == STAY_LAST_CALL ? e->is_call : e->ends != STAY_AT_LOG) &&
+            stay_event_is_within(e, name, in) &&
+            (found == NULL ||
+             (e->time_ms < found->time_ms) == (wanted == STAY_FIRST_END)))
+            found = e;
+    }
+    return found;
 }

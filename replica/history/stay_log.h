@@ -3,7 +3,7 @@
 #ifndef REPLICA_HISTORY_STAY_LOG_H
 #define REPLICA_HISTORY_STAY_LOG_H
 #include "common/rules/stay_note.h"
-#include "replica/history/event.h"
+#include "replica/history/stay_calls.h"
 
 enum stay_start { STAY_AT_LOG, STAY_AT_CHECK_OUT, STAY_AT_RESET, STAY_AT_DELETION };
 
@@ -13,6 +13,8 @@ struct stay_event {
     int64_t amount;
     struct id id;
     bool is_call, has_max;
+    struct stay_call *call; /* NULL unless is_call */
+    size_t earlier_event;   /* of that call: 1 + its index, or 0 */
     /* How it ends a stay by the rule of version 0.6.0, which stored no notes. STAY_AT_LOG if it
      * does not, or has been undone. */
     enum stay_start ends;
@@ -28,8 +30,11 @@ struct stay_log {
     size_t notes, note_capacity;
     struct id *own_id; /* of the notes' corrections */
     size_t own_ids, own_id_capacity;
-    /* The current total of minutes without a period. The reader of the log sets it. */
+    struct stay_calls calls;
+    /* The reader of the log sets these from the phone's current totals without a period: */
     int64_t minutes_balance;
+    char capped_quota[NAME_MAX_BYTES +
+                      1]; /* the billed quota if it has a maximum, or "" */
 };
 
 /* Both return false if out of memory. Events that do not concern stays are ignored. */
@@ -42,5 +47,19 @@ void stay_log_clear(struct stay_log *log);
 bool stay_log_is_own_correction(const struct stay_log *log, const struct event *event);
 /* Returns the quota's period, as in struct event. */
 uint64_t stay_log_period(const struct stay_quota *quota);
+
+/* The times strictly between these two. */
+struct stay_interval {
+    uint64_t after_ms, before_ms;
+};
+
+bool stay_event_is_within(const struct stay_event *e, const char *name,
+                          struct stay_interval in);
+
+enum stay_wanted { STAY_LAST_END, STAY_FIRST_END, STAY_LAST_CALL };
+/* Returns NULL if the quota `name` has no such event. */
+const struct stay_event *stay_log_find(const struct stay_log *log,
+                                       enum stay_wanted wanted, const char *name,
+                                       struct stay_interval in);
 
 #endif

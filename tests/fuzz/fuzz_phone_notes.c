@@ -38,7 +38,8 @@ static void check_round_trips(struct msg_text value)
     (void)stay_choice_parse(text, true, UINT64_C(1900000000000), &choice);
 }
 
-/* A line such as "minutes op=1 at=5 desk: reset" changes a quota. Any other is a stay note. */
+/* A line such as "minutes op=1 at=5 desk: reset" changes a quota, and a bar in it starts the
+ * tag. Any other line is a stay note. */
 static bool add_line(struct stay_log *log, struct msg_text line)
 {
     const struct slice name = phone_note_field(line, "");
@@ -50,7 +51,12 @@ static bool add_line(struct stay_log *log, struct msg_text line)
                           .counted_ms = block.stamp_ms};
 
     if (phone_note_field(line, "op=").len > 0) {
+        const size_t tag = slice_find((struct slice){line.bytes, line.len}, "|") + 1;
+
+        if (tag < line.len)
+            event.text = (struct msg_text){line.bytes + tag, (uint8_t)(line.len - tag)};
         event.kind = EVENT_QUOTA;
+        event.period = event_period_per(slice_equals(name, "minutes") ? "month" : "none");
         event.name = (struct msg_text){name.at, (uint8_t)name.len};
         event.change =
             (enum event_change)(phone_note_number(line, "op=") % (EVENT_RESET + 1));
@@ -82,6 +88,8 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
         json_t *json = stay_json(&stay, (struct stay_viewer){.may_see = NULL});
 
         assert(json != NULL && stay.until_ms == until_ms && stay.from_ms < until_ms);
+        assert(stay.to_bill >= 0 && stay.to_bill <= stay.minutes &&
+               stay.to_bill >= stay.minutes - stay.prepaid);
         json_decref(json);
         until_ms = stay.from_ms;
     } while (stay_previous(&log, &stay));

@@ -12,6 +12,7 @@
 #include "replica/output/json_get.h"
 #include "replica/phones/check_out.h"
 #include "replica/phones/phone_directory.h"
+#include "replica/phones/phone_verdict.h"
 
 extern const struct control_request control_history_request;
 
@@ -139,13 +140,36 @@ static json_t *kept_json(const struct phone_request *r, const struct stay_note *
     return kept;
 }
 
+/* Returns true if the node knows the phone only from this check-out. The stored state decides that,
+ * so a retry gets the warning too. */
+static bool was_unknown(const struct phone_request *r, const struct stay_note *note)
+{
+    struct phone_facts facts = r->facts;
+
+    for (enum stay_total total = 0; total < STAY_TOTALS; total++)
+        if (note->amount[total] != 0)
+            return false;
+    facts.stay = (struct stay_note){.state = STAY_NONE};
+    return note->state == STAY_CLOSED && note->from_ms == 0 && !note->resets &&
+           phone_is_unknown(&facts);
+}
+
+static json_t *status_json(const struct phone_request *r, const struct stay_note *note)
+{
+    if (r->view->about.ask.steps->flags == SKIPPED_CORRECTIONS)
+        return phone_request_done(
+            r, "ignored",
+            "Some totals may not have been corrected, because the check-out is too old. Check them, and correct them if necessary.");
+    if (was_unknown(r, note))
+        return phone_request_done(
+            r, "unknown_phone",
+            "The node did not know this phone. Check its spelling, and undo the check-out if you meant another one.");
+    return phone_request_done(r, NULL, NULL);
+}
+
 static json_t *result_json(const struct phone_request *r, const struct stay_note *note)
 {
-    json_t *response = phone_request_done(
-        r, "ignored",
-        r->view->about.ask.steps->flags == SKIPPED_CORRECTIONS
-            ? "Some totals may not have been corrected, because the check-out is too old. Check them, and correct them if necessary."
-            : NULL);
+    json_t *response = status_json(r, note);
 
     if (note->state == STAY_NONE ||
         json_object_update_new(

@@ -123,6 +123,8 @@ enum err stay_query_run(const struct event_selection *selection,
                             &result->log, &completeness);
 
     result->log.minutes_balance = json_get_number(stored, "minutes_balance");
+    if (json_get_true(stored, "has_max"))
+        memcpy(result->log.capped_quota, billed.name, sizeof billed.name);
     /* The stored note outlasts its entry in the log. */
     if (err == ERR_OK && note.state != STAY_NONE &&
         !stay_log_add_note(&result->log, &note))

@@ -16,7 +16,7 @@ from support.faulty import FAULTY, Orders
 from support.front_desk import BOSS
 from support.harness import LONG, eventually, free_port
 from support.http_api import api_settings, request
-from support.phones import dial_out
+from support.itemized_calls import dial_itemized
 from support.shifted_clock import DAY, ShiftedClock
 
 REASONS = "paid", "check-out", "reset", "set to 0", "undo", "late: check-out"
@@ -27,13 +27,14 @@ RECEIPTS = 31 * DAY
 @dataclasses.dataclass
 class Room:
     name: str
-    # The calls of each stay, as (minutes, was prepaid). The open stay is the last one.
+    # The calls of each stay, as (counted minutes, was prepaid). The open stay is the last one.
     stays: list = dataclasses.field(default_factory=lambda: [[]])
     totals: collections.Counter = dataclasses.field(default_factory=collections.Counter)
     cleared: dict | None = None  # what an undo restores, if there is a check-out to undo
     cleared_at: int = 0
+    last_minutes: int = 0
     prepaid: bool = False
-    cap: str = "unlimited"
+    cap: str = "unlimited"  # "" if the room counts no monthly minutes
 
     def nonzero_totals(self):
         return {name: amount for name, amount in self.totals.items() if amount}
@@ -85,14 +86,18 @@ class Hotel(Cluster):
     # ---- events ----
 
     def call(self, node, room):
-        minutes = random.randint(1, 30)
+        # These calls take no time. Two of the same length could pass for the legs of one call.
+        minutes = random.choice([each for each in range(1, 31) if each != room.last_minutes])
         rules = {"MONTHLY_MINUTES": room.cap, "MONTHLY_CALLS": "9999", "PREPAID": room.name if room.prepaid else "9"}
-        may_call = ((room.cap == "unlimited" or room.totals["minutes"] < int(room.cap))
+        may_call = ((room.cap in ("", "unlimited") or room.totals["minutes"] < int(room.cap))
                     and (not room.prepaid or room.totals["prepaid"] < 0))
-        self.assertEqual(dial_out(node, room.name, rules, minutes) == "allowed", may_call)
+        self.assertEqual(dial_itemized(node, room.name, rules, minutes) == "allowed", may_call)
         if may_call:
+            room.last_minutes = minutes
+            room.totals.update(outbound=1, prepaid=minutes * room.prepaid)
+        if may_call and room.cap:
             room.stays[-1].append((minutes, room.prepaid))
-            room.totals.update(minutes=minutes, outbound=1, prepaid=minutes * room.prepaid)
+            room.totals.update(minutes=minutes)
             self.months[room.name, self.month()] += minutes
 
     def correct(self, node, room, name, amount):
@@ -113,6 +118,11 @@ class Hotel(Cluster):
 
     def change_rules(self, _node, room):
         room.prepaid, room.cap = not room.prepaid, random.choice(["40", "500", "unlimited"])
+
+    def spend_credit_without_minutes(self, node, room):
+        self.correct(node, room, "prepaid", -60)
+        for room.prepaid, room.cap in (True, ""), (False, "unlimited"):
+            self.call(node, room)
 
     def pass_days(self, _node, _room):
         month = self.month()
@@ -182,7 +192,7 @@ class Hotel(Cluster):
         for node, room in zip(self.members, self.rooms):
             self.check_out(node, room)
         counts = {self.call: 60, self.top_up: 15, self.reset: 10, self.change_rules: 10, self.pass_days: 4,
-                  self.check_out: 12, self.undo: 6, self.crash: 4}
+                  self.check_out: 12, self.undo: 6, self.crash: 4, self.spend_credit_without_minutes: 4}
         events = list(collections.Counter(counts).elements()) * (5 if LONG else 1)
         for event in random.sample(events, len(events)):
             self.run_event(event)

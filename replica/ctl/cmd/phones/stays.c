@@ -98,9 +98,6 @@ static enum ctl_exit end_stay(struct ctl *ctl, const json_t *phone)
         ctl_complain(
             "this has only completed the interrupted %s. To end the current stay, run the command again",
             unfinished);
-    else if (code == CTL_OK && strcmp(state, "unknown") == 0)
-        ctl_complain(
-            "warning: the node had no totals or calls of this phone: check its spelling with tallyctl phones");
     else if (code == CTL_OK && !ctl->json && strcmp(state, "locked") == 0)
         puts("lock         the phone stays locked until tallyctl unlock");
     else if (code == CTL_UNREACHABLE && ctl->node.running && !only_finishes)

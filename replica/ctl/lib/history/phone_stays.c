@@ -51,6 +51,10 @@ static void print_range(const struct stay *stay)
 
 void phone_stay_print(const struct stay *stay)
 {
+    static const char *const kinds[STAY_KINDS] = {[STAY_KIND_USAGE] = "the usage",
+                                                  [STAY_KIND_TOP_UP] = "an unused top-up",
+                                                  [STAY_KIND_CREDIT] = "a credit",
+                                                  [STAY_KIND_DEBT] = "a debt"};
     const bool has_own_quota = stay_quota_is_own(&stay->end.quota);
     const char *caveat = stay->is_incomplete ? "; the log may lack some" : "";
 
@@ -61,15 +65,16 @@ void phone_stay_print(const struct stay *stay)
     if (!has_own_quota || stay->minutes != 0)
         printf("minutes      %" PRId64 " used, %" PRId64 " prepaid, %" PRId64
                " to bill%s\n",
-               stay->minutes, stay->prepaid, stay_minutes_to_bill(stay), caveat);
+               stay->minutes, stay->prepaid, stay->to_bill, caveat);
+    if (stay->to_bill > 0 && stay->to_bill != stay->minutes - stay->prepaid)
+        puts("             credit paid only for the calls that used it");
     for (enum stay_total total = 0; total < STAY_TOTALS; total++) {
         const struct stay_quota quota = stay_total_quota(&stay->end.quota, total);
         const int32_t amount = stay->end.amount[total];
 
         if (amount != 0)
-            printf("cleared      %s: %s %" PRId32 "\n", quota.name,
-                   amount < 0 ? "a credit of" : "a total of",
-                   amount < 0 ? -amount : amount);
+            printf("cleared      %s: %s of %" PRId32 "\n", quota.name,
+                   kinds[stay->cleared_as[total]], amount < 0 ? -amount : amount);
     }
 }
 

@@ -1,0 +1,47 @@
+/* replica/history/stay_bill.h: Decides what a guest owes for a stay, and what is refunded. tallyctl
+ * and the console only print these results. No I/O. */
+#ifndef REPLICA_HISTORY_STAY_BILL_H
+#define REPLICA_HISTORY_STAY_BILL_H
+#include "replica/history/stay_log.h"
+
+enum stay_kind {
+    STAY_KIND_USAGE,
+    STAY_KIND_TOP_UP, /* unused, and not refunded */
+    STAY_KIND_CREDIT, /* to refund */
+    STAY_KIND_DEBT,   /* to collect, in addition to the minutes to bill */
+    STAY_KINDS
+};
+extern const char *const stay_kind_names[STAY_KINDS];
+
+/* Returns what a nonzero total means for the guest. `period` is as in listings, and `has_max` says
+ * that the total's calls have a maximum above 0. */
+enum stay_kind stay_kind_of(const char *quota, const char *period, bool has_max,
+                            int64_t amount);
+
+#define STAY_OPEN UINT64_MAX
+
+/* It has the counts that were logged in (from_ms, until_ms]. */
+struct stay {
+    uint64_t from_ms,
+        until_ms; /* 0 with STAY_AT_LOG, and STAY_OPEN for the current stay */
+    enum stay_start began;
+    bool follows_note;
+    struct stay_note end; /* the check-out. If that has no note, only `quota` is set. */
+    int64_t minutes, prepaid; /* what its calls have used, and taken from the credit */
+    int64_t used;             /* what they have counted in end.quota */
+    int64_t to_bill;          /* the minutes that the credit has not paid for */
+    enum stay_kind cleared_as[STAY_TOTALS]; /* the kind of each end.amount */
+    struct stay_quota credit;               /* from which its calls are prepaid */
+    /* The time of its last possible check-out by version 0.6.0, or 0, and the minutes to bill after it. */
+    uint64_t cleared_ms;
+    int64_t to_bill_since_cleared;
+    bool is_incomplete; /* set by the reader of the log */
+};
+
+struct stay_interval stay_interval_of(const struct stay *stay);
+/* Sets the members from `minutes` to `credit`, given the stay's range and its check-out. */
+void stay_add_up(const struct stay_log *log, struct stay *stay);
+/* Returns what the check-out has cleared in the quota's total without a period. */
+int32_t stay_closing_balance(const struct stay *stay, const char *name);
+
+#endif

@@ -1,0 +1,18 @@
+"""Calls through the outbound rules whose counts name their call, as those of the include file do."""
+
+import uuid
+from unittest import mock
+
+from support import phones
+from support.harness import call
+
+
+def dial_itemized(node, phone, settings, minutes):
+    """Works like dial_out(), and adds call-details to each count."""
+    details = f"call-details={60 * minutes}//{uuid.uuid4()}"
+
+    def send(target, verb, args):
+        return call(target, verb, (*args, details) if verb == "count" else args)
+
+    with mock.patch.object(phones, "call", send):
+        return phones.dial_out(node, phone, settings, minutes)
