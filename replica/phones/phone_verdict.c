@@ -183,6 +183,7 @@ struct phone_verdict phone_verdict_of(const struct phone_facts *facts, uint64_t 
         v.state = refusal_cause_name(CAUSE_LOCKED);
         append(v.summary, "Locked since ");
         append_time(v.summary, facts->locked_ms, now_ms);
+        append(v.summary, " for toll fraud");
         if (has_no_fraud_cap)
             append(
                 v.summary,
@@ -202,9 +203,10 @@ struct phone_verdict phone_verdict_of(const struct phone_facts *facts, uint64_t 
     } else if (facts->refusals > 0) {
         append(v.summary, "Last refused at ");
         append_time(v.summary, facts->refusal[0].time_ms, now_ms);
-    } else if (phone_is_unknown(facts)) {
-        v.state = "unknown";
-        append(v.summary, "No totals, and no recent refusals at this node");
+    } else if (facts->terms.at_ms == 0 && facts->balances + facts->calls == 0) {
+        if (phone_is_unknown(facts))
+            v.state = "unknown";
+        append(v.summary, "No calls recorded");
     } else {
         append(v.summary, "No recent refusals at this node");
     }

@@ -2,26 +2,27 @@
 import {HISTORY_TIMEOUT_MS, may, newIdempotencyKey, problemType, request} from "./api.js";
 import {$, confirmAction, element, formatTime, notifyWritten, offerUndo, plural, setText, urlOptions,
         viewUrl} from "./dom.js";
-import {PREPAID_QUOTA} from "./quota_totals.js";
 import {amountFormat, fetchStay, staySheet} from "./stay_sheet.js";
 
 /**
  * @typedef {import("./phone.js").Phone} Phone
- * @typedef {{name: string, period: string, amount: number | null, resets: boolean}} Total
+ * @typedef {{name: string, period: string, amount: number | null, kind: string | null, resets: boolean}} Total
  * @typedef {{n: number, since_ms: number | null, quota: string, unfinished: "check-out" | "undo" | null,
  *            may_check_out: boolean, may_undo: boolean, totals: Total[]}} OpenStay
  * @typedef {{phone: Phone, statements: import("./stay_sheet.js").StayStatements, calls: number}} Preview
  */
 
+/** @type {Record<string, string>} */
+const KINDS = {credit: "a credit", debt: "a debt", "top-up": "an unused top-up", usage: "the usage"};
+
+/** A room whose totals have expired is unknown too, but the log has its calls. @param {Preview} preview */
+const isUnknown = ({phone, statements}) => phone.state === "unknown" && !statements.stay.used;
+
 /** @param {Total} total @param {Preview} preview */
-function totalText({name, period, amount}, {phone, statements}) {
+function totalText({name, kind, amount}, {phone, statements}) {
     if (amount === null)
         return `the total in ${name}`;
-    const size = amountFormat(statements.parts, phone)(Math.abs(amount), name);
-
-    if (period === "none" && (name === PREPAID_QUOTA || amount < 0))
-        return `a ${amount < 0 ? "credit" : "debt"} of ${size}`;
-    return amount < 0 ? `an unused top-up of ${size}` : `the usage of ${size}`;
+    return `${KINDS[kind]} of ${amountFormat(statements.parts, phone)(Math.abs(amount), name)}`;
 }
 
 /** @param {Total[]} totals @param {Preview} preview */
@@ -46,7 +47,8 @@ function warningsOf(preview) {
     const {phone, calls} = preview, kept = phone.stay.totals.filter(total => !total.resets);
     const cause = kept.some(total => may("write", total.name)) ? "this check-out cannot" : "your token may not";
 
-    return [calls > 0 && `The phone has ${plural(calls, "call")} in progress. A call is counted when it ends, ` +
+    return [isUnknown(preview) && `The node does not know ${phone.phone}. Unless it is a new room, check its spelling.`,
+            calls > 0 && `The phone has ${plural(calls, "call")} in progress. A call is counted when it ends, ` +
                 "so wait until then, or the next guest pays for it.",
             kept.length > 0 && `The next guest starts with ${totalsText(kept, preview)}, which ${cause} reset.`,
     ].filter(Boolean);
@@ -64,10 +66,13 @@ async function fetchPreview(of) {
 
 /** @param {HTMLElement} details @param {Preview} preview */
 function showPreview(details, preview) {
+    const isDoubtful = preview.calls > 0 || isUnknown(preview);
+
+    $("#confirm").classList.add("has-sheet");
     details.replaceChildren(staySheet(preview.statements, preview.phone),
                             ...warningsOf(preview).map(text => element("p", {className: "banner"}, text)));
     setText($("#confirm-text"), consequence(preview));
-    Object.assign($("#confirm-submit"), {textContent: preview.calls > 0 ? "Check out anyway" : "Check out",
+    Object.assign($("#confirm-submit"), {textContent: isDoubtful ? "Check out anyway" : "Check out",
                                          disabled: Boolean(preview.statements.stay.refusal)});
 }
 

@@ -4,6 +4,25 @@ import {mayHistory, sentence} from "./api.js";
 const NOTICE_MS = 6000, UNDO_MS = 30000;
 let noticeTimer = 0;
 
+// Firefox before 119 does not reflect these properties in attributes, on which styles and screen readers depend.
+for (const property of ["role", "ariaCurrent", "ariaHidden", "ariaLabel", "ariaSelected"]) {
+    const attribute = property.replace("aria", "aria-").toLowerCase();
+
+    if (!(property in Element.prototype))
+        Object.defineProperty(Element.prototype, property, {
+            get() {
+                return this.getAttribute(attribute);
+            },
+            /** @param {string | null} value */
+            set(value) {
+                if (value === null)
+                    this.removeAttribute(attribute);
+                else
+                    this.setAttribute(attribute, value);
+            },
+        });
+}
+
 /** @param {string} selector @param {ParentNode} parent @returns {any} */
 export const $ = (selector, parent = document) => parent.querySelector(selector);
 
@@ -52,12 +71,18 @@ export function periodText(period) {
 /** @param {import("./api.js").Item} item */
 export const describe = item => item.of ? `${item.of} in ${item.name}` : item.name;
 
+/** @param {string} text */
+function showNotice(text) {
+    $("#toast").hidden = text === "";
+    $("#notice").textContent = text;
+}
+
 /** @param {string} text @param {number} durationMs */
 export function notify(text, durationMs = NOTICE_MS) {
     clearTimeout(noticeTimer);
-    $("#notice").textContent = text;
+    showNotice(text);
     $("#undo").hidden = true;
-    noticeTimer = setTimeout(() => $("#notice").replaceChildren(), durationMs);
+    noticeTimer = setTimeout(() => showNotice(""), durationMs);
 }
 
 /**
@@ -176,11 +201,11 @@ export function openDialog(dialog, action) {
     const opener = $(":focus");
 
     showError(dialog, "");
-    // The browser cannot return the focus to a row that was replaced while the dialog was open.
+    // The browser cannot return the focus to a button that was replaced or hidden while the dialog was open.
     dialog.onclose = () => {
         const buttons = [...document.querySelectorAll("li button")];
-        if (opener && !opener.isConnected && !$("dialog[open]") && !$("#console :focus"))
-            /** @type {HTMLElement} */ (buttons.find(each => each.ariaLabel === opener.ariaLabel) ||
+        if (opener && opener.offsetParent === null && !$("dialog[open]") && !$("#console :focus"))
+            /** @type {HTMLElement} */ (buttons.find(each => each.ariaLabel && each.ariaLabel === opener.ariaLabel) ||
                                         $("section:not([hidden]) h2")).focus();
     };
     $(".cancel", dialog).onclick = () => dialog.close();
@@ -225,6 +250,7 @@ export const refresh = () => void dispatchEvent(new Event("refresh"));
 export function confirmAction(verb, noun, text, action, details) {
     $("#confirm-title").textContent = `${verb} ${noun}?`;
     $("#confirm-details").replaceChildren(...details ? [details] : []);
+    $("#confirm").classList.remove("has-sheet");
     $("#confirm-text").textContent = text;
     Object.assign($("#confirm-submit"), {textContent: verb, disabled: false});
     openDialog($("#confirm"), action);
@@ -282,5 +308,8 @@ export function renderRows(section, items, createRow) {
 }
 
 /** @param {HTMLElement} section @param {number} index */
-export const focusRow = (section, index) =>
-    ($(`li:nth-child(${index + 1}) button`, section) || $("h2", section)).focus();
+export function focusRow(section, index) {
+    const row = `li:nth-child(${index + 1})`;
+
+    ($(`${row} button`, section) || $(`${row} a`, section) || $("h2", section.closest("section"))).focus();
+}

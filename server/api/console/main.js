@@ -68,12 +68,15 @@ async function showView(isPoll = false) {
     if ($("#console").hidden || isWaiting)
         return;
     const {signal} = loading = new AbortController();
+    const losesFocus = section.hidden && $("section :focus");
     for (const each of VIEWS) {
         $(`#${each.name}-view`).hidden = each !== view;
         // A view keeps its old numbers until it has been loaded again.
         if (each !== view)
             $(`#${each.name}-view`).classList.add("stale");
     }
+    if (losesFocus)
+        $("h2", section).focus({preventScroll: true});
     for (const link of document.querySelectorAll("header nav a"))
         link.ariaCurrent = link.getAttribute("href") === `#${tab}` ? "page" : null;
     section.classList.add("loading"); // Its rows and buttons may still move.

@@ -159,6 +159,13 @@ function showPhone(phone) {
     setText($("#phone-refusals > .hint"), `${refusals.length > 0 ? "The latest" : "None"} ${scope}`);
 }
 
+/** Lock and Unlock take each other's place. @param {HTMLElement} button It has just been hidden. */
+function moveFocusFrom(button) {
+    const pair = [$("#phone-lock"), $("#phone-unlock")];
+
+    (pair.includes(button) && pair.find(each => !each.hidden) || $("h2", section)).focus();
+}
+
 /** @param {AbortSignal} signal @param {boolean} isPoll */
 export async function loadPhone(signal, isPoll) {
     const {of = ""} = urlOptions(), content = $("#phone");
@@ -171,8 +178,11 @@ export async function loadPhone(signal, isPoll) {
     }
     const phone = await request("GET", "phone", {phone: of});
     signal.throwIfAborted();
+    const focused = $("button:focus", content);
     showPhone(phone);
     showStay(of, phone.stay);
+    if (focused && focused.hidden)
+        moveFocusFrom(focused);
     if (!isPoll || content.hidden || content.dataset.stay !== String(phone.stay.since_ms))
         loadStatement(phone); // Reading the log may take a while, so the page does not wait for it.
     content.dataset.stay = phone.stay.since_ms;

@@ -1,7 +1,7 @@
 // The list of the phones that the outbound rules know, each with the node's verdict.
 import {list} from "./api.js";
 import {$, plural, renderRows, setText} from "./dom.js";
-import {findPhones, phoneRow} from "./phone_search.js";
+import {findPhones, openOnEnter, phoneRow, sortPhones} from "./phone_search.js";
 import {SearchForm} from "./search.js";
 
 const PAGE_MAX = 100;
@@ -14,7 +14,7 @@ async function listPhones(signal) {
 
     for await (const phone of list("phones", {only, limit: Math.min(wanted + 1, PAGE_MAX)}, signal)) {
         if (matches.length === wanted)
-            return {matches, more: true, hint: `The first ${plural(wanted, "phone")}`};
+            return {matches, more: true, hint: `The first ${plural(wanted, "phone")}. Others may belong between them.`};
         matches.push(phone);
     }
     return {matches, hint: matches.length > 0 ? plural(matches.length, "phone")
@@ -28,8 +28,10 @@ export async function loadPhones(signal) {
     const {matches, hint, more} = await (text ? findPhones(text) : listPhones(signal));
 
     signal.throwIfAborted();
-    renderRows(section, matches, phoneRow);
+    renderRows(section, text ? matches : sortPhones(matches), phoneRow);
     select.disabled = Boolean(text); // A search covers all phones and callers.
     moreButton.hidden = !more;
     setText($(".summary", section), hint);
 }
+
+openOnEnter(form.input);

@@ -4,8 +4,10 @@ import {$, element, phoneLink, renderRows, setText, viewUrl} from "./dom.js";
 import {TYPING_MS, callerOf, searchTerms} from "./search.js";
 
 /** @typedef {{phone: string, state: string, summary: string}} Match */
+/** @typedef {{matches: Match[], hint: string, target?: Match}} Found Enter opens `target`. */
 
 const form = $("#phone-search"), input = $("input", form), results = $("#phone-results");
+const collator = new Intl.Collator([], {numeric: true});
 let timer = 0;
 
 /** @param {Match} match */
@@ -14,20 +16,49 @@ export const phoneRow = ({phone, state, summary}) => element("li", {}, element(
     element("p", {className: "usage"}, element("bdi", {className: "key"}, phoneLink(phone)),
             element("span", {}, summary))));
 
-/** @param {string} text @returns {Promise<{matches: Match[], hint: string}>} */
-export async function findPhones(text) {
-    const pages = await Promise.all([...searchTerms(callerOf(text) || text)]
-        .map(search => request("GET", "phones", {search})));
-    const matches = [...new Map(pages.flatMap(page => page.phones).map(each => [each.phone, each])).values()];
+/** Puts 101 before 1001. @param {Match[]} matches */
+export const sortPhones = matches => [...matches].sort((a, b) => collator.compare(a.phone, b.phone));
 
-    // Its page still has the statements of earlier months, and takes a first payment.
-    if (matches.length === 0)
-        matches.push({phone: callerOf(text) || text, state: "unknown",
-                      summary: "No balance or refusal that you may see"});
-    return {matches, hint: pages.some(page => page.more) ? "There may be more. Type the whole number or name." : ""};
+/** Returns the match that is the text in any spelling. @param {string} text @param {Match[]} matches */
+async function findTyped(text, matches) {
+    const exact = matches.find(each => each.phone === text);
+
+    if (exact || matches.length === 0)
+        return exact;
+    // Only the node knows which spellings are the same number.
+    const {phone} = await request("GET", "phone", {phone: text});
+    const inAnyCase = matches.filter(each => each.phone.toLowerCase() === phone.toLowerCase());
+    return inAnyCase.length === 1 ? inAnyCase[0] : undefined;
 }
 
-/** Shows the matches for the text in the field, and returns them. It returns none if the text has changed since. */
+/** @param {string} text @returns {Promise<Found>} */
+export async function findPhones(text) {
+    const key = callerOf(text) || text;
+    const pages = await Promise.all([...searchTerms(key)].map(search => request("GET", "phones", {search})));
+    const found = sortPhones([...new Map(pages.flatMap(page => page.phones).map(each => [each.phone, each])).values()]);
+    const hint = pages.some(page => page.more) ? "There may be more. Type the whole number or name." : "";
+    const typed = await findTyped(key, found);
+
+    if (typed)
+        return {matches: [typed, ...found.filter(each => each !== typed)], hint, target: typed};
+    // Its page still has the statements of earlier months, and takes a first payment.
+    const offered = {phone: key, state: "unknown", summary: "No balance or refusal that you may see"};
+    return {matches: [...found, offered], hint, target: found.length === 0 ? offered : undefined};
+}
+
+/** Opens the typed phone when a search is submitted. @param {HTMLInputElement} field */
+export function openOnEnter(field) {
+    field.form.addEventListener("submit", async () => {
+        const text = field.value.trim(), page = location.hash;
+        // The list of results reports a failure.
+        const found = text && await findPhones(text).catch(() => null);
+
+        if (found && found.target && text === field.value.trim() && page === location.hash)
+            location.assign(viewUrl("phone", {of: found.target.phone}));
+    });
+}
+
+/** Shows the matches for the text in the field. */
 export async function searchPhones() {
     const text = input.value.trim();
 
@@ -35,21 +66,18 @@ export async function searchPhones() {
     const {matches, hint} = !text ? {matches: [], hint: ""}
         : await findPhones(text).catch(error => ({matches: [], hint: error.message}));
     if (text !== input.value.trim())
-        return [];
+        return;
     results.hidden = !text;
     renderRows(results, matches, phoneRow);
     setText($("#phone-results > .hint"), hint);
-    return matches;
 }
 
 input.oninput = () => {
     clearTimeout(timer);
     timer = setTimeout(searchPhones, TYPING_MS);
 };
-form.onsubmit = async (/** @type {Event} */ event) => {
+form.onsubmit = (/** @type {Event} */ event) => {
     event.preventDefault();
-    const [first, second] = await searchPhones();
-
-    if (first && (!second || first.phone === input.value.trim()))
-        location.hash = viewUrl("phone", {of: first.phone});
+    searchPhones();
 };
+openOnEnter(input);

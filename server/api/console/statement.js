@@ -5,7 +5,7 @@ import {isMonth, monthBefore, monthOptions} from "./billing.js";
 import {$, element, refresh, setOptions, showError, urlOptions, viewUrl} from "./dom.js";
 import {LOCK_QUOTA, MINUTES_QUOTA, PREPAID_QUOTA, UNITS} from "./quota_totals.js";
 import {downloadStatement, fetchStatement, statementSheet, timeFormat} from "./statement_sheet.js";
-import {downloadStay, fetchStay, staySheet} from "./stay_sheet.js";
+import {downloadStay, fetchStay, staySheet, staySummary} from "./stay_sheet.js";
 
 /** @typedef {import("./statement_sheet.js").Choice} Choice @typedef {import("./phone.js").Phone} Phone */
 
@@ -13,6 +13,7 @@ const THIS_STAY = ["this", "This stay"];
 const STAY_ID_DIGITS = 13;
 
 const panel = $("#statement"), form = $("form", panel), fields = form.elements, sheet = $("#statement-sheet");
+const bill = $("#phone-bill");
 let loading = new AbortController();
 
 /** Returns "" if the token may see none of the quotas by which a phone is billed. @param {Phone} phone */
@@ -65,8 +66,20 @@ function showControls(choice, names) {
 
 /** @param {string} text */
 function showPlaceholder(text) {
+    bill.hidden = true;
     $("#statement-print").disabled = $("#statement-download").disabled = true;
     sheet.replaceChildren(element("p", {className: "hint"}, text));
+}
+
+/**
+ * Repeats the amounts of the latest check-out below the phone's buttons, because the statement is far down the page.
+ * @param {import("./stay_sheet.js").StayStatements} statements @param {Phone} phone
+ */
+function showBill(statements, phone) {
+    bill.hidden = false;
+    bill.replaceChildren(element("h3", {}, "Last stay"), ...staySummary(statements, phone));
+    if (!panel.contains(document.activeElement))
+        bill.scrollIntoView({block: "nearest"});
 }
 
 /** @param {Phone} phone @param {Choice} choice @param {AbortSignal} signal */
@@ -77,6 +90,8 @@ async function showSheet(phone, choice, signal) {
     fields.period.hidden = true;
     sheet.replaceChildren(choice.stay ? staySheet(statement, phone)
         : statementSheet(statement, choice, phone, fields.period));
+    if (choice.stay && phone.stay.since_ms && statement.stay.until_ms === phone.stay.since_ms)
+        showBill(statement, phone);
     $("#statement-print").disabled = $("#statement-download").disabled = false;
     $("#statement-download").onclick = () => (choice.stay ? downloadStay : downloadStatement)(statement, choice);
 }

@@ -1,5 +1,5 @@
 // Reads the statements of a guest's stay, and lays them out as one sheet. The node decides where a stay begins and
-// ends, and how many minutes are to be billed.
+// ends, how many minutes are to be billed, and which totals are credit or debt.
 import {mayHistory, sentence} from "./api.js";
 import {gapsText, isIncomplete, rowsOfOnePeriod} from "./billing.js";
 import {element} from "./dom.js";
@@ -10,8 +10,8 @@ import {callsTable, correctionsTable, downloadStatement, fetchStatement, sheetHe
 /**
  * @typedef {{id: string, from_ms: number | null, until_ms: number | null, by: string | null, quota: string,
  *            began: string, minutes: number | null, prepaid: number | null, to_bill: number | null,
- *            cleared: Record<string, number>, incomplete: boolean, credit_quota: string,
- *            closing_balance: number | null, warning?: string, refusal?: string}} Stay Stay in openapi.json.
+ *            used: number | null, cleared: Record<string, number>, cleared_as: Record<string, string>,
+ *            incomplete: boolean, credit_quota: string, warning?: string, refusal?: string}} Stay Stay in openapi.json.
  * @typedef {import("./statement_sheet.js").Statement & {name: string, stay: Stay}} Part The statement of one quota.
  * @typedef {{stay: Stay, parts: Part[]}} StayStatements
  * @typedef {import("./phone.js").Phone} Phone
@@ -24,6 +24,8 @@ const BEGINNINGS = {
     deletion: "This stay begins where the phone's total was deleted.",
     log: "The log has no earlier check-out, so this stay begins where the log does.",
 };
+/** @type {Record<string, string>} The kinds of totals that are settled with the guest. */
+const BALANCES = {credit: "Credit", debt: "Debt"};
 /** @type {Record<string, string[]>} The captions of a quota's calls and of its corrections. */
 const CAPTIONS = {
     __proto__: null,
@@ -60,9 +62,11 @@ const callsOf = part => part.rows.filter(row => row.type === "call");
 
 /** Returns true for minutes whose calls were all paid from credit. @param {Part} part @param {Part[]} parts */
 function repeatsCredit(part, parts) {
-    const ids = (/** @type {Part} */ each) => callsOf(each).map(call => [call.call_id, call.amount]).join();
+    const {name, stay} = part;
 
-    return part.name === MINUTES_QUOTA && parts.some(each => each.name === PREPAID_QUOTA && ids(each) === ids(part));
+    return name === MINUTES_QUOTA && stay.to_bill === 0 && stay.minutes === stay.prepaid &&
+        stay.credit_quota === PREPAID_QUOTA &&
+        parts.some(each => each.name === PREPAID_QUOTA && callsOf(each).length === callsOf(part).length);
 }
 
 /** @param {Part[]} parts @param {string} name */
@@ -82,17 +86,40 @@ export const amountFormat = (parts, phone) =>
 function sumsOf({stay, parts}, phone) {
     const isOpen = stay.until_ms === null, when = isOpen ? "now" : "at check-out";
     const credit = stay.credit_quota, format = amountFormat(parts, phone);
-    const totals = isOpen ? phone.stay.totals.filter(total => total.period === "none")
-        : [{name: credit, amount: stay.closing_balance}];
-    // A debt in minutes is already the amount to bill.
-    const balances = totals.filter(({name, amount}) =>
-        name === credit && (amount < 0 || (amount > 0 && name !== MINUTES_QUOTA)));
+    const totals = isOpen ? phone.stay.totals.filter(total => total.resets || total.name === credit)
+        : Object.entries(stay.cleared).map(([name, amount]) => ({name, amount, kind: stay.cleared_as[name]}));
 
     return [...stay.prepaid ? [["Paid from credit", format(stay.prepaid, credit)]] : [],
-            ...balances.map(({name, amount}) =>
-                [`${amount < 0 ? "Credit" : "Debt"} ${when}`, format(Math.abs(amount), name)]),
+            ...totals.filter(({kind}) => kind in BALANCES).map(({name, amount, kind}) =>
+                [`${BALANCES[kind]} ${when}`, format(Math.abs(amount), name)]),
             ...stay.to_bill || (stay.to_bill === 0 && stay.quota === MINUTES_QUOTA && credit !== MINUTES_QUOTA)
                 ? [["To bill", format(stay.to_bill, MINUTES_QUOTA)]] : []];
+}
+
+/** @param {string[][]} sums */
+const sumsList = sums => element("dl", {}, ...sums.map(([label, amount]) =>
+    element("div", {}, element("dt", {}, label), element("dd", {}, amount))));
+
+/** @param {StayStatements} statements */
+function warningsBanner({stay, parts}) {
+    const warnings = new Set([
+        stay.refusal && sentence(stay.refusal),
+        stay.to_bill && !mayHistory(MINUTES_QUOTA) &&
+            `The calls to bill are not listed, because your token lacks the right history on ${MINUTES_QUOTA}.`,
+        stay.incomplete && "The log no longer has the start of this stay, so its first calls may be missing.",
+        stay.warning,
+        ...parts.map(part => gapsText(part, "statement"))]);
+
+    return element("p", {className: "banner"}, [...warnings].filter(Boolean).join(" "));
+}
+
+/** Returns a sheet's amounts and warnings, without its calls. @param {StayStatements} statements @param {Phone} phone */
+export function staySummary(statements, phone) {
+    const {stay, parts} = statements, sums = sumsOf(statements, phone);
+
+    if (sums.length === 0 && stay.used !== null)
+        sums.push(["Used", amountFormat(parts, phone)(stay.used, stay.quota)]);
+    return [sumsList(sums), warningsBanner(statements)];
 }
 
 /** @param {StayStatements} statements @param {Phone} phone */
@@ -101,13 +128,6 @@ export function staySheet({stay, parts}, phone) {
     const captions = (/** @type {string} */ name) => name === MINUTES_QUOTA && name === stay.credit_quota
         ? [CAPTIONS[name][0], CAPTIONS[PREPAID_QUOTA][1]]
         : CAPTIONS[name] || [`Calls in ${name}`, `Corrections of ${name}`];
-    const warnings = new Set([
-        stay.refusal && sentence(stay.refusal),
-        stay.to_bill && !mayHistory(MINUTES_QUOTA) &&
-            `The calls to bill are not listed, because your token lacks the right history on ${MINUTES_QUOTA}.`,
-        stay.incomplete && "The log no longer has the start of this stay, so its first calls may be missing.",
-        stay.warning,
-        ...parts.map(part => gapsText(part, "statement"))]);
     const remarks = [!stay.incomplete && BEGINNINGS[stay.began],
                      stay.until_ms === null ? "Not checked out yet." : stay.by && `Checked out by ${stay.by}.`];
 
@@ -115,9 +135,8 @@ export function staySheet({stay, parts}, phone) {
         "div", {className: "sheet"},
         sheetHeading(phone.phone, "one stay", {...parts[0], since_ms: stay.from_ms || parts[0].since_ms},
                      remarks.filter(Boolean).join(" ")),
-        element("p", {className: "banner"}, [...warnings].filter(Boolean).join(" ")),
-        element("dl", {}, ...sumsOf({stay, parts}, phone).map(([label, amount]) =>
-            element("div", {}, element("dt", {}, label), element("dd", {}, amount)))),
+        warningsBanner({stay, parts}),
+        sumsList(sumsOf({stay, parts}, phone)),
         stay.refusal || stay.to_bill || parts.some(part => callsOf(part).length > 0) ? ""
             : element("p", {}, "The log has no calls in this stay."),
         ...parts.filter(part => !repeatsCredit(part, parts))

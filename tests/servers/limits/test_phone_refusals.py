@@ -26,7 +26,7 @@ class Verdict(ServerTest):
                          (state, summary, top_up))
 
     def test_the_maximum_is_that_of_the_latest_count_or_refusal(self):
-        self.assert_verdict("unknown", "No totals, and no recent refusals at this node", None)
+        self.assert_verdict("unknown", "No calls recorded", None)
         self.count("toll-fraud,of=204,for=1h,rolling=yes,max=2")
         self.count("outbound,of=204,per=month,max=2")
         self.assert_verdict("ok", "1 call left", "outbound")
@@ -70,7 +70,7 @@ class Verdict(ServerTest):
         call(self.server, "get", ("toll-fraud", "of=204", "for=3650d"))
         self.server.ctl("get", "toll-fraud", "--of", "204", "--for", "3650d")
         self.assertEqual(causes(self.server, "204"), ["locked", "fraud-cap"])
-        self.assertRegex(describe(self.server, "204")["summary"], r"^Locked since \d\d:\d\d$")
+        self.assertRegex(describe(self.server, "204")["summary"], r"^Locked since \d\d:\d\d for toll fraud$")
 
     def test_a_wait_that_then_connects_is_no_refusal(self):
         def attempt(channel):

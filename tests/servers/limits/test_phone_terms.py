@@ -103,4 +103,4 @@ class Terms(ServerTest):
         lock(self.server, "204")
         eventually(is_reported, 20, "a call is later than the lock")
         self.dial("locked", FRAUD_CAP="9,for=1h")
-        self.assert_verdict("locked", r"^Locked since \d\d:\d\d$", None)
+        self.assert_verdict("locked", r"^Locked since \d\d:\d\d for toll fraud$", None)

@@ -26,7 +26,7 @@ class PhoneSettings(HotelConsoleTest):
         self.window.act('#phones-view [value="locked"]', "click")
         self.wait_keys("302")
         self.fill("#phones-view input", "35")
-        self.wait_keys("335", "350", "351", "352")
+        self.wait_keys("335", "350", "351", "352", "35")
 
         lock(self.server, "302")
         self.go("overview")
@@ -82,7 +82,7 @@ class PhoneSettings(HotelConsoleTest):
         self.wait_text("#phone-notices", "not known yet")
         lock(self.server, "401")
         self.go("phone?of=402")
-        self.wait_text("#phone-summary", "No totals")
+        self.wait_text("#phone-summary", "No calls recorded")
         self.click("#phone-allowance")
         self.window.press("60" + ENTER)
         self.wait_text("#allowance .primary", "Set anyway")

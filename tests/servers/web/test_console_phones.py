@@ -64,7 +64,7 @@ class Phones(SupervisorTest):
         self.check_both_layouts("refused")
         self.click('[href="#overview"]')
         self.fill("#phone-search input", "33")
-        self.wait("#phone-results .key", lambda texts: texts == ["338"])
+        self.wait("#phone-results .key", lambda texts: texts == ["338", "33"])
         self.click("#phone-results a")
         self.wait_text("#phone-summary", "No credit")
         self.wait_text("#phone-refusals", "at this node (test), since Mar 8")
@@ -77,7 +77,7 @@ class Phones(SupervisorTest):
 
         self.click('[href="#overview"]')
         self.fill("#phone-search input", "400" + ENTER)  # The node has never heard of this phone.
-        self.wait_text("#phone-summary", "No totals")
+        self.wait_text("#phone-summary", "No calls recorded")
         self.click("#phone-top-up")
         self.wait("#new-key", bool)
         self.window.press("prepaid" + TAB + TAB + "Never" + TAB + TAB + ENTER)
