@@ -38,12 +38,13 @@ from reports import reports, year
 from rivals import BENCH, WORK, Redis
 from sizes import sizes
 from soak import soak
+from stays import stays
 from support.harness import BIN
 from page_viewers import viewers
 
 PARTS = {"calls": closed_loop, "arrivals": arrivals, "memory": memory, "counts": durable, "counters": counters,
          "recovery": recovery, "growth": growth, "past": past, "cluster": replication, "finals": finals,
-         "phones": phone_list,
+         "phones": phone_list, "stays": stays,
          "notes": notes, "limits": limits, "quotas": quotas, "pages": viewers, "http": http_counts,
          "mixed": http_mixed, "rules": outbound_rules, "log": request_log, "metered": metered_log,
          "consoles": consoles, "contention": contention, "replace": replace, "lists": lists, "sizes": sizes,
