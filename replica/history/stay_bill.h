@@ -36,6 +36,8 @@ struct stay {
     uint64_t cleared_ms;
     int64_t to_bill_since_cleared;
     bool is_incomplete; /* set by the reader of the log */
+    bool
+        is_arriving; /* It is incomplete, but the node is still fetching older history. */
 };
 
 struct stay_interval stay_interval_of(const struct stay *stay);

@@ -126,7 +126,7 @@ json_t *stay_json(const struct stay *stay, struct stay_viewer viewer)
     char warning[STAY_WARNING_SIZE];
 
     return json_pack(
-        "{s:o, s:o, s:o, s:s?, s:s, s:s, s:o, s:o, s:o, s:o, s:o, s:o, s:b, s:s, s:o, s:s*, s:s*}",
+        "{s:o, s:o, s:o, s:s?, s:s, s:s, s:o, s:o, s:o, s:o, s:o, s:o, s:b, s:b, s:s, s:o, s:s*, s:s*}",
         "id", is_open ? json_string("this") : json_sprintf("%" PRIu64, stay->until_ms),
         "from_ms", number_if(stay->from_ms != 0, (int64_t)stay->from_ms), "until_ms",
         number_if(!is_open, (int64_t)stay->until_ms), "by",
@@ -136,8 +136,9 @@ json_t *stay_json(const struct stay *stay, struct stay_viewer viewer)
         number_if(sees_minutes, stay->to_bill), "used",
         number_if(sees_billed, stay->used), "cleared",
         stay_cleared_json(&stay->end, viewer), "cleared_as",
-        cleared_as_json(stay, viewer), "incomplete", stay->is_incomplete, "credit_quota",
-        stay->credit.name, "closing_balance",
+        cleared_as_json(stay, viewer), "incomplete", stay->is_incomplete,
+        "history_arriving", stay->is_arriving, "credit_quota", stay->credit.name,
+        "closing_balance",
         number_if(sees_credit && stay->end.state != STAY_NONE,
                   stay_closing_balance(stay, stay->credit.name)),
         "warning",

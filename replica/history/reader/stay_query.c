@@ -41,14 +41,17 @@ static bool is_chosen(struct stay_choice choice, const struct stay *stay)
     return choice.kind != STAY_CHOICE_TIME || choice.time_ms > stay->from_ms;
 }
 
-static bool lacks_usage(const struct completeness *c, const struct stay *stay)
+static void mark_incomplete(const struct completeness *c, struct stay *stay)
 {
-    for (size_t i = 0; i < c->count; i++)
-        if (c->shortfall[i].cause != SHORTFALL_DOWN &&
-            c->shortfall[i].since_ms <= stay->until_ms &&
-            c->shortfall[i].until_ms > stay->from_ms)
-            return true;
-    return c->log.missing_until_ms > stay->from_ms;
+    stay->is_incomplete = c->log.missing_until_ms > stay->from_ms;
+    for (size_t i = 0; i < c->count; i++) {
+        const struct shortfall *s = &c->shortfall[i];
+
+        if (s->since_ms <= stay->until_ms && s->until_ms > stay->from_ms) {
+            stay->is_incomplete |= s->cause != SHORTFALL_DOWN;
+            stay->is_arriving |= s->cause == SHORTFALL_FETCHING;
+        }
+    }
 }
 
 static enum err choose(struct stay stay, struct stay_choice choice,
@@ -59,7 +62,7 @@ static enum err choose(struct stay stay, struct stay_choice choice,
             continue;
         if (!ARRAY_RESERVE(result->stay, result->count, result->capacity))
             return ERR_MEMORY;
-        stay.is_incomplete = lacks_usage(c, &stay);
+        mark_incomplete(c, &stay);
         result->stay[result->count++] = stay;
     } while ((choice.kind == STAY_CHOICE_ALL || result->count == 0) &&
              stay_previous(&result->log, &stay));

@@ -11,7 +11,8 @@ import {callsTable, correctionsTable, downloadStatement, fetchStatement, sheetHe
  * @typedef {{id: string, from_ms: number | null, until_ms: number | null, by: string | null, quota: string,
  *            began: string, minutes: number | null, prepaid: number | null, to_bill: number | null,
  *            used: number | null, cleared: Record<string, number>, cleared_as: Record<string, string>,
- *            incomplete: boolean, credit_quota: string, warning?: string, refusal?: string}} Stay Stay in openapi.json.
+ *            incomplete: boolean, history_arriving: boolean, credit_quota: string,
+ *            warning?: string, refusal?: string}} Stay Stay in openapi.json.
  * @typedef {import("./statement_sheet.js").Statement & {name: string, stay: Stay}} Part The statement of one quota.
  * @typedef {{stay: Stay, parts: Part[]}} StayStatements
  * @typedef {import("./phone.js").Phone} Phone
@@ -106,7 +107,9 @@ function warningsBanner({stay, parts}) {
         stay.refusal && sentence(stay.refusal),
         stay.to_bill && !mayHistory(MINUTES_QUOTA) &&
             `The calls to bill are not listed, because your token lacks the right history on ${MINUTES_QUOTA}.`,
-        stay.incomplete && "The log no longer has the start of this stay, so its first calls may be missing.",
+        stay.history_arriving
+            ? "The amount may be too low, because older history is still arriving. Open this stay again later."
+            : stay.incomplete && "The log no longer has the start of this stay, so its first calls may be missing.",
         stay.warning,
         ...parts.map(part => gapsText(part, "statement"))]);
 

@@ -82,6 +82,9 @@ void phone_stay_warn(const struct stay *stay)
 {
     char text[STAY_WARNING_SIZE];
 
+    if (stay->is_arriving)
+        ctl_complain(
+            "warning: older history is still arriving, so the bill may be too low: print the stay again later");
     if (stay_warning(stay, true, text) != NULL)
         ctl_complain("warning: %s", text);
 }

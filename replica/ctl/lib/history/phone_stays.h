@@ -9,7 +9,7 @@ enum ctl_exit phone_stays_read(struct ctl *ctl, const char *phone,
                                struct stay_choice choice, struct stay_result *result);
 /* Prints the stay's range, its minutes, and what its check-out has cleared, as lines of text. */
 void phone_stay_print(const struct stay *stay);
-/* Prints the stay's warning, if any, to standard error. */
+/* Prints the stay's warnings, if any, to standard error. */
 void phone_stay_warn(const struct stay *stay);
 
 #endif
