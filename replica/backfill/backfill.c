@@ -19,6 +19,7 @@ void backfill_free(struct backfill *b)
         free(b->partner[i].chunk.start);
     skips_clear(&b->skips);
     streams_clear(&b->survey.snapshot.streams);
+    streams_clear(&b->survey.earlier.streams);
     catalog_clear(&b->survey.catalog);
     free(b->store.file);
     free(b->receiver.chunk.start);
@@ -77,11 +78,8 @@ static void follow_peers(struct backfill *b, const struct backfill_view *view)
 
 void backfill_set_view(struct backfill *b, const struct backfill_view *view)
 {
-    if (view->adoptions != b->view.adoptions) {
-        survey_request(&b->survey, true);
-        b->survey.is_current = false;
-        b->survey.retry = (struct retry){0};
-    }
+    if (view->adoptions != b->view.adoptions)
+        survey_note_adoption(&b->survey);
     if (view->keep.erase != b->view.keep.erase ||
         view->keep.max_age_ms != b->view.keep.max_age_ms)
         backfill_reset_sources(b);

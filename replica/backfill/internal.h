@@ -38,6 +38,7 @@ struct survey {
     bool has_failed;
     struct retry retry;
     struct backfill_snapshot snapshot;
+    struct backfill_snapshot earlier; /* the last one before the latest adoption */
     struct catalog catalog;
     struct disk *log;
     struct history_start start; /* of that view of the log */
@@ -142,6 +143,8 @@ void chunk_store_cut_chain(struct backfill *b, struct chunk_name name);
 /* ---- survey.c ---- */
 
 uint64_t survey_turn(struct backfill *b);
+/* Requests the survey that follows an adoption. */
+void survey_note_adoption(struct survey *s);
 /* Brings the catalog up to the present end of the log, and back to its start if `whole_log`. */
 void survey_request(struct survey *s, bool whole_log);
 

@@ -75,6 +75,18 @@ static bool pass_ranges(struct planner *p, const struct block_ranges *held)
     return true;
 }
 
+static bool pass_ends(struct planner *p, const struct streams *streams)
+{
+    for (const struct stream *s = streams->table; s != NULL; s = s->hh.next) {
+        const struct position *end = &s->end.position;
+
+        if (!pass_range(p, &(struct block_range){end->stream, end->number, end->number,
+                                                 s->end.hash}))
+            return false;
+    }
+    return true;
+}
+
 static bool pass_adoption(struct planner *p, struct skips *skips,
                           const struct extent *extent, uint64_t wall_ms)
 {
@@ -94,7 +106,8 @@ static bool pass_adoption(struct planner *p, struct skips *skips,
 }
 
 enum err plan_update(struct skips *skips, const struct catalog *catalog,
-                     const struct streams *streams, uint64_t wall_ms)
+                     const struct backfill_snapshot *earlier,
+                     const struct backfill_snapshot *now, uint64_t wall_ms)
 {
     struct planner p = {0};
     bool all_found, ok = true;
@@ -104,16 +117,14 @@ enum err plan_update(struct skips *skips, const struct catalog *catalog,
     for (size_t i = 0; ok && i < catalog->count; i++) {
         const struct extent *extent = &catalog->extent[i];
 
-        ok = (!extent->adopts || pass_adoption(&p, skips, extent, wall_ms)) &&
+        if (extent->adopts && earlier != NULL && extent->lsn >= earlier->lsn) {
+            ok = pass_ends(&p, &earlier->streams);
+            earlier = NULL;
+        }
+        ok = ok && (!extent->adopts || pass_adoption(&p, skips, extent, wall_ms)) &&
              pass_ranges(&p, &extent->blocks);
     }
-    for (const struct stream *s = streams->table; ok && s != NULL; s = s->hh.next) {
-        const struct position *end = &s->end.position;
-
-        ok = MUTANT(fetch_forget_ended) ||
-             pass_range(&p, &(struct block_range){end->stream, end->number, end->number,
-                                                  s->end.hash});
-    }
+    ok = ok && (MUTANT(fetch_forget_ended) || pass_ends(&p, &now->streams));
     for (size_t i = kept; ok && i < skips->count; i++)
         ok = skip_rewind(&skips->skip[i], 0) == ERR_OK;
     if (!ok)

@@ -10,9 +10,11 @@
 /* Returns true if the skips from the catalog's start on are exactly its adoptions. */
 bool plan_is_current(const struct skips *skips, const struct catalog *catalog);
 /* Replaces the skips from the first difference on. The catalog must cover all of the log up to the
- * snapshot with these streams.
+ * snapshot `now`. An `earlier` one, which may be empty, tells the blocks that have expired from those
+ * that a later adoption has skipped; without it, the skip has both.
  * Errors: ERR_MEMORY; the list then has none of the new skips */
 enum err plan_update(struct skips *skips, const struct catalog *catalog,
-                     const struct streams *streams, uint64_t wall_ms);
+                     const struct backfill_snapshot *earlier,
+                     const struct backfill_snapshot *now, uint64_t wall_ms);
 
 #endif

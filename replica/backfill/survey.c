@@ -17,6 +17,18 @@ void survey_request(struct survey *s, bool whole_log)
     s->phase = SURVEY_DUE;
 }
 
+void survey_note_adoption(struct survey *s)
+{
+    if (s->snapshot.streams.count > 0) {
+        streams_clear(&s->earlier.streams);
+        s->earlier = s->snapshot;
+        s->snapshot = (struct backfill_snapshot){0};
+    }
+    s->is_current = false;
+    s->retry = (struct retry){0};
+    survey_request(s, true);
+}
+
 static enum err open_log(struct backfill *b)
 {
     struct survey *s = &b->survey;
@@ -53,6 +65,8 @@ static enum err begin(struct backfill *b)
     err = b->host.snapshot(b->host.arg, &s->snapshot);
     if (err == ERR_OK)
         err = open_log(b);
+    else
+        streams_clear(&s->snapshot.streams);
     if (err == ERR_OK)
         s->phase = SURVEY_SCANNING;
     return err;
@@ -84,7 +98,8 @@ static enum err finish(struct backfill *b)
         return ERR_OK;
     }
     if (has_changed) {
-        err = plan_update(&b->skips, &s->catalog, &s->snapshot.streams, b->now.wall_ms);
+        err = plan_update(&b->skips, &s->catalog, &s->earlier, &s->snapshot,
+                          b->now.wall_ms);
         backfill_reset_sources(b);
         s->is_unsaved = true;
     }

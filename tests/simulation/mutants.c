@@ -21,6 +21,7 @@ static const char *const of_fetch[] = {FETCH_MUTANTS(MUTANT_TEXT)};
 static const uint64_t noticed_by[MUTANT_COUNT] = {
     [MUTANT_fetch_plan_from_tail] = 13,
     [MUTANT_fetch_estimate_start] = 21,
+    [MUTANT_fetch_query_once] = 215,
     [MUTANT_fetch_never_announce] = 42,
     [MUTANT_fetch_keep_damaged] = 78,
     [MUTANT_skip_header] = 6,
