@@ -38,6 +38,9 @@ class WithAsterisk(ServerTest):
         self.addCleanup(pbx.close)
         write(pbx.folder, extensions="[globals]\n#include globals_custom.conf\n#include extensions_custom.conf\n",
               modules=read(pbx.folder, "modules.conf") + "".join(f"load = {name}.so\n" for name in modules), **files)
+        # By default, Asterisk discards messages while 1,000 are queued.
+        write(pbx.folder, cli="",
+              logger="[general]\nlogger_queue_limit = 1000000\n[logfiles]\nfull => warning,error,verbose(5)\n")
         pbx.start()
         self.calls = ObservedCalls(pbx)
 
@@ -45,6 +48,7 @@ class WithAsterisk(ServerTest):
         """Waits for the calls to end, and returns the last sound of each, without prompts."""
         self.calls.wait_ended(calls)
         self.calls.outcomes(calls)
+        self.assertFalse("Discarding new messages" in self.pbx.log(), "Asterisk's log is incomplete")
         return ["".join(call.sounds[-1:]) for call in calls]
 
 
@@ -115,7 +119,7 @@ class Programs(OnAPair):
 
     def test_a_shift_has_exactly_the_five_callers_who_were_thanked(self):
         self.open("programs.conf", "shifts.py", "shifts.py")
-        calls = self.through_a_kill(lambda index: self.dial(index, f"314410{index % 3}", 300 + index), 24)
+        calls = self.through_a_kill(lambda index: self.dial(index, f"31441031{index % 3}", 300 + index), 24)
         ledger = {}
         for _ in range(4):  # Callers who are asked to try later do so.
             ledger.update(zip((call.label for call in calls), self.heard(calls)))
@@ -148,7 +152,7 @@ class Programs(OnAPair):
     def test_while_a_node_stays_down(self):
         self.open("programs.conf")
         for program, expected in (("caller_number.py", {31440: "digits/1"}), ("caller_number.c", {31440: "digits/2"}),
-                                  ("shifts.py", {3144101: LATER}), ("callbacks.py", {31442: THANKS, 31443: LATER})):
+                                  ("shifts.py", {314410314: LATER}), ("callbacks.py", {31442: THANKS, 31443: LATER})):
             self.load("programs.conf", program, program)
             with self.node_down():
                 for number, sound in expected.items():
