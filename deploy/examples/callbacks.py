@@ -1,7 +1,6 @@
 """A callback queue. The URL's path /add queues the caller, and /take sets ${customer} to the oldest number."""
 
 import contextlib
-import re
 import time
 import uuid
 
@@ -11,13 +10,12 @@ LEASE_SECONDS = 300
 
 
 def add(call: Call, node: Node) -> None:
-    number = call.env["agi_callerid"]
     # An agent will dial this, so it must not be an extension, a feature code or an emergency number.
-    if not re.fullmatch(r"\+?[0-9]{7,17}", number):
+    if len(call.caller) < 7:
         call.play("im-sorry")
         return
     key = f"at-{time.time():.3f}-{uuid.uuid4().hex}"  # Notes are listed in the order of their keys.
-    response = node.request({"do": "remember", "name": "callback", "of": key, "value": number})
+    response = node.request({"do": "remember", "name": "callback", "of": key, "value": call.caller})
     if response["status"] == "DENIED":
         raise Failed(response["error"])
     call.play("auth-thankyou")

@@ -1,6 +1,7 @@
 """applications.md shows the code of deploy/examples, and that code copes with lost responses."""
 
 import glob
+import io
 import json
 import os
 import re
@@ -42,6 +43,23 @@ class Page(unittest.TestCase):
                 self.assertIn(block.text, "".join(map(text_of, files)))
 
 
+class Calls(unittest.TestCase):
+    def call(self, caller_id, responses=""):
+        return tally.Call(io.BytesIO(f"agi_callerid: {caller_id}\n\n{responses}".encode()), io.BytesIO())
+
+    def test_a_withheld_number_is_empty(self):
+        for number in "unknown", "anonymous", "0000000000", "+266696687", "201&PJSIP/1":
+            self.assertEqual(self.call(number).caller, "")
+        self.assertEqual(self.call("+4930555").caller, "+4930555")
+
+    def test_variables_and_keys_are_returned_and_a_missing_sound_is_logged(self):
+        call = self.call("201", "200 result=1 (Jo (desk))\n200 result=0\n200 result=07 (timeout)\n200 result=-1\n")
+        self.assertEqual([call.get("name"), call.get("unset"), call.run("GET DATA", "beep")], ["Jo (desk)", "", "07"])
+        with self.assertLogs() as logs, self.assertRaises(tally.Hangup):
+            call.play("my-typo")
+        self.assertIn("my-typo", logs.output[0])
+
+
 class Programs(ServerTest):
     def setUp(self):
         super().setUp()
@@ -76,6 +94,18 @@ class Programs(ServerTest):
             self.client.update("record", "a", add)
         self.assertEqual(LossyNode(self.client.path, crash_and_compete).update("record", "a", add)["sum"], 1)
         self.assertEqual(self.client.update("record", "a", add)["sum"], 3)
+
+    def test_a_retry_that_gives_a_seat_back_spares_its_next_owner(self):
+        self.client.replace("seat", "row-7", "", "201")
+        lossy = LossyNode(self.client.path, lambda: self.client.replace("seat", "row-7", "", "202"))
+        self.assertTrue(lossy.replace("seat", "row-7", "201", ""))
+        self.assertEqual(self.client.request({"do": "recall", "name": "seat", "of": "row-7"})["value"], "202")
+
+    def test_a_record_expires_and_must_be_changed_in_place(self):
+        self.client.update("record", "a", dict.clear, ttl="1d")
+        with self.assertRaisesRegex(TypeError, "in place"):
+            self.client.update("record", "a", lambda record: {**record, "lost": 1})
+        self.assertGreater(self.client.request({"do": "notes", "name": "record"})["notes"][0]["ends_ms"], 0)
 
     def test_a_record_that_is_too_long_is_refused(self):
         with self.assertRaisesRegex(tally.Failed, "255"):
