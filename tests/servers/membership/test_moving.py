@@ -43,7 +43,7 @@ class Moving(JoinTest):
         return node
 
     def with_old_calls(self):
-        """Returns a node with 100 minutes in a retained segment, which a new peer does not get."""
+        """Returns a node with 100 minutes in a retained segment, which a new peer has to fetch."""
         node = self.installed(1).start()
         talk(node, 100)
         rows = Path(self.folder, "rows.csv")
@@ -90,7 +90,7 @@ class Moving(JoinTest):
         self.assertConsecutiveFinal([newest, peer], 3)
 
     def test_join_and_remove_say_when_history_begins_and_the_removed_node_keeps_the_rest(self):
-        old, new = self.with_old_calls(), self.machine(2)
+        old, new = self.with_old_calls(), self.machine(2, more="[log]\nkeep-size = 0")  # It fetches no history.
         since = re.search(r"history only since (.*?)\. Run", new.join(old.invite()[0]))[1]
         talk(old, 20)
         eventually(lambda: "120" in new.ctl("quotas", "minutes").stdout, 30, "the call is replicated")
