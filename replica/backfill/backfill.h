@@ -31,7 +31,7 @@ struct backfill_files {
     /* Deletes a file, after copying it to the archive if `archive` is set. */
     enum err (*remove)(void *arg, const char *name, bool archive);
     uint64_t (*free_space)(void *arg);
-    /* Fills an empty list with the node's gaps from restores and joins. */
+    /* Fills an empty list with the node's gaps from restores, joins and removals. */
     enum err (*read_gaps)(void *arg, struct gap_list *gaps);
 };
 

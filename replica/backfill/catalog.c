@@ -27,12 +27,14 @@ static bool is_signed_by(const struct catalog_pass *pass, const struct block_hea
 static void note_date(const struct catalog_pass *pass, const struct block_head *head)
 {
     struct catalog *c = pass->catalog;
+    const bool is_own = is_signed_by(pass, head, &pass->host->key);
 
-    if (c->first_own_ms == 0 && is_signed_by(pass, head, &pass->host->key))
+    if (!is_own)
+        c->last_peer_ms = head->stamp_ms;
+    else if (c->first_own_ms == 0)
         c->first_own_ms = head->stamp_ms;
     if (!c->has_undated ||
-        !(is_signed_by(pass, head, &pass->host->key) ||
-          is_signed_by(pass, head, &c->maker) || MUTANT(fetch_date_by_backlog)))
+        !(is_own || is_signed_by(pass, head, &c->maker) || MUTANT(fetch_date_by_backlog)))
         return;
     for (size_t i = 0; i < c->count; i++)
         if (c->extent[i].adopts && c->extent[i].adopted_ms == 0)
@@ -51,7 +53,8 @@ static struct extent *begin_extent(struct catalog *c, const struct wal_frame *fr
                                           .lsn = frame->lsn,
                                           .end_lsn = frame->lsn,
                                           .adopts = frame_is_adoption(frame),
-                                          .check = frame->check};
+                                          .check = frame->check,
+                                          .synced_ms = c->last_peer_ms};
     return &c->extent[c->count++];
 }
 

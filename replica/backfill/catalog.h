@@ -15,6 +15,7 @@ struct extent {
     bool adopts;
     uint64_t check;      /* of the first frame */
     uint64_t adopted_ms; /* as in struct skip; 0 if no later block tells */
+    uint64_t synced_ms;  /* as in struct skip */
 };
 
 /* Zero-initialize it, and set `segment` to the one at which to begin. */
@@ -26,6 +27,7 @@ struct catalog {
     struct wal_mark segment_begin; /* zero until a frame of that segment has been read */
     uint64_t damaged_segment;      /* the latest that had unreadable frames, or 0 */
     uint64_t first_own_ms;         /* the date of the node's first own block, or 0 */
+    uint64_t last_peer_ms;         /* the date of the last block of another node, or 0 */
     bool has_undated;              /* an adoption awaits its adopted_ms */
     struct public_key maker;       /* of the checkpoint that was adopted last */
 };

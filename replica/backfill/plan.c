@@ -100,6 +100,7 @@ static bool pass_adoption(struct planner *p, struct skips *skips,
     p->skip = &skips->skip[skips->count++];
     *p->skip = (struct skip){.lsn = extent->lsn,
                              .check = extent->check,
+                             .synced_ms = extent->synced_ms,
                              .adopted_ms =
                                  extent->adopted_ms != 0 ? extent->adopted_ms : wall_ms};
     return true;

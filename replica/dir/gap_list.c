@@ -195,7 +195,7 @@ static bool has_same_gaps(const struct chunk *a, const struct chunk *b)
 }
 
 /* A line that this version cannot read may concern any usage in the skip. */
-enum err gap_list_add_fetched(struct gap_list *list, const struct skip *skip)
+static enum err parse_chunks(struct gap_list *list, const struct skip *skip)
 {
     const struct gap unknown = gap_of_all(GAP_RESTORE, 0, skip->adopted_ms);
     enum err err = ERR_OK;
@@ -208,6 +208,20 @@ enum err gap_list_add_fetched(struct gap_list *list, const struct skip *skip)
         if (err == ERR_MALFORMED)
             err = gap_list_add(list, &unknown);
     }
+    return err;
+}
+
+enum err gap_list_add_fetched(struct gap_list *list, const struct skip *skip)
+{
+    const uint64_t since_ms = skip_since_ms(skip);
+    struct gap_list sent = {0};
+    enum err err = parse_chunks(&sent, skip);
+
+    for (size_t i = 0; i < sent.count && err == ERR_OK; i++)
+        if (sent.gap[i].until_ms > since_ms &&
+            sent.gap[i].since_ms <= skip_until_ms(skip))
+            err = gap_list_add(list, &sent.gap[i]);
+    gap_list_clear(&sent);
     return err;
 }
 

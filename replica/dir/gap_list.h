@@ -72,7 +72,7 @@ void gap_list_clear(struct gap_list *list);
  * Errors: ERR_MALFORMED  a line is invalid; all other lines were added
  *         ERR_MEMORY */
 enum err gap_list_parse(struct gap_list *list, const char *text, size_t len);
-/* Adds the gaps that came with the chunks of a skip. Errors: ERR_MEMORY */
+/* Adds the gaps that came with the chunks of a skip, and that concern its time. Errors: ERR_MEMORY */
 enum err gap_list_add_fetched(struct gap_list *list, const struct skip *skip);
 /* Writes at most GAP_LIST_TEXT_MAX bytes. */
 void gap_list_format(const struct gap_list *list, struct writer *w);

@@ -18,6 +18,7 @@ static enum err decode_skip(struct skips *skips, struct reader *r)
     skip = &skips->skip[skips->count++];
     *skip = (struct skip){.lsn = read_u64(r)};
     skip->check = read_u64(r);
+    skip->synced_ms = read_u64(r);
     skip->adopted_ms = read_u64(r);
     if (skips->count > 1 && skip->lsn <= skip[-1].lsn)
         return ERR_CORRUPT;
@@ -59,6 +60,7 @@ struct writer skips_encode(const struct skips *skips)
     for (size_t i = 0; i < skips->count; i++) {
         write_u64(&w, skips->skip[i].lsn);
         write_u64(&w, skips->skip[i].check);
+        write_u64(&w, skips->skip[i].synced_ms);
         write_u64(&w, skips->skip[i].adopted_ms);
         block_ranges_encode(&skips->skip[i].blocks, RANGES_WITH_HASHES, &w);
     }
@@ -204,19 +206,30 @@ enum err skip_read_chunk(const struct skip *skip, size_t index, struct disk *dis
     return err;
 }
 
+/* A new node can receive a recent stream before the checkpoint that has the older ones. */
+uint64_t skip_since_ms(const struct skip *skip)
+{
+    for (size_t i = 0; i < skip->chunks; i++)
+        if (skip->chunk[i].blocks.count > 0 && skip->chunk[i].oldest_ms < skip->synced_ms)
+            return 0;
+    return block_ranges_size(&skip->missing) == 0 ? skip->synced_ms : 0;
+}
+
 uint64_t skip_chain_date_ms(const struct skip *skip)
 {
     return skip->chunks > 0 ? skip->chunk[skip->chunks - 1].missing_until_ms
                             : CHUNK_DATE_UNKNOWN;
 }
 
+/* The clock may have been behind at the adoption, as after a rollback. */
+uint64_t skip_until_ms(const struct skip *skip)
+{
+    return max_u64(skip->adopted_ms, skip->chunks > 0 ? skip->chunk[0].newest_ms : 0);
+}
+
 uint64_t skip_missing_until_ms(const struct skip *skip)
 {
-    /* The clock may have been behind at the adoption, as after a rollback. */
-    const uint64_t end_ms =
-        max_u64(skip->adopted_ms, skip->chunks > 0 ? skip->chunk[0].newest_ms : 0);
-
     if (block_ranges_size(&skip->missing) == 0)
         return 0;
-    return max_u64(1, min_u64(skip_chain_date_ms(skip), end_ms));
+    return max_u64(1, min_u64(skip_chain_date_ms(skip), skip_until_ms(skip)));
 }

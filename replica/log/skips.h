@@ -12,8 +12,9 @@
 
 /* Times are in milliseconds since 1970. */
 struct skip {
-    uint64_t lsn, check;        /* of the frame with the BLOCK_ADOPTED record */
-    uint64_t adopted_ms;        /* no skipped block is dated later */
+    uint64_t lsn, check; /* of the frame with the BLOCK_ADOPTED record */
+    uint64_t synced_ms;  /* the date of the last peer's block before the record, or 0 */
+    uint64_t adopted_ms; /* no skipped block is dated later */
     struct block_ranges blocks; /* each with the hash of its last block */
 
     /* The chain, which skip_rewind() initializes. */
@@ -63,6 +64,10 @@ enum err skip_read_chunk(const struct skip *skip, size_t index, struct disk *dis
                          wal_frame_fn *fn, void *arg);
 /* Returns the last chunk's missing_until_ms, which may be CHUNK_DATE_UNKNOWN. */
 uint64_t skip_chain_date_ms(const struct skip *skip);
+/* Returns the time up to which the log is known to lack none of the skip's blocks, or 0. */
+uint64_t skip_since_ms(const struct skip *skip);
+/* Returns the time from which it lacks none either. */
+uint64_t skip_until_ms(const struct skip *skip);
 /* Returns the latest date that a missing block can have, or 0 if none is missing. */
 uint64_t skip_missing_until_ms(const struct skip *skip);
 

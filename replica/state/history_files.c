@@ -114,15 +114,16 @@ static uint64_t free_space(void *arg)
                                          : UINT64_MAX;
 }
 
-/* A node's downtime says nothing about the calls that its log has. */
+/* Of the outages, only that of a removed peer concerns the whole cluster. */
 static enum err read_gaps(void *arg, struct gap_list *gaps)
 {
     const enum err err = gap_file_load(GAPS_FILE, gaps);
-    size_t i;
 
     (void)arg;
-    while ((i = gap_list_find(gaps, GAP_DOWN)) < gaps->count)
-        gap_list_remove(gaps, i);
+    for (size_t i = gaps->count; i-- > 0;)
+        if (gaps->gap[i].cause == GAP_DOWN &&
+            outage_reason_of(&gaps->gap[i]) != OUTAGE_PEER_REMOVED)
+            gap_list_remove(gaps, i);
     return err;
 }
 

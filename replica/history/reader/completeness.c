@@ -372,7 +372,7 @@ void shortfall_describe(const struct shortfall *shortfall, bool name_peer,
         snprintf(interval, sizeof interval, "from %s to %s", since, until);
         snprintf(unsent, sizeof unsent, "took after %s", since);
     }
-    if (shortfall->is_fetched) {
+    if (shortfall->is_fetched && shortfall->cause != SHORTFALL_DOWN) {
         snprintf(
             message, size,
             "usage %s is missing from the history that this node has fetched: another node %s",
