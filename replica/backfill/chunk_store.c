@@ -227,6 +227,18 @@ static bool has_expired(const struct backfill *b, const struct stored_file *file
             (file->newest_ms != 0 && file->newest_ms <= backfill_expiry_ms(b, now_ms)));
 }
 
+/* Returns true if the file's skip is complete without it, as after a fetch that replaced it. */
+static bool is_superseded(const struct backfill *b, struct chunk_name name)
+{
+    for (size_t i = 0; b->survey.is_current && i < b->skips.count; i++) {
+        const struct skip *skip = &b->skips.skip[i];
+
+        if (skip->lsn == name.lsn)
+            return name.index >= skip->chunks && block_ranges_size(&skip->missing) == 0;
+    }
+    return false;
+}
+
 /* Free space limits only what a fetch adds. Once they are there, files stay as segments do. */
 static bool is_over_limit(const struct backfill *b)
 {
@@ -242,7 +254,7 @@ static size_t choose_victim(const struct backfill *b)
     size_t oldest = 0;
 
     for (size_t i = 0; i < store->count; i++) {
-        if (has_expired(b, &store->file[i]))
+        if (has_expired(b, &store->file[i]) || is_superseded(b, store->file[i].name))
             return i;
         if (chunk_name_is_older(store->file[i].name, store->file[oldest].name))
             oldest = i;

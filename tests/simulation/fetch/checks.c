@@ -199,6 +199,16 @@ static void check_skip(const struct skip *skip, const struct reading all[MACHINE
     }
 }
 
+static void reject_leftover(void *arg, const char *name)
+{
+    const struct skip *skip = arg;
+    struct chunk_name parts;
+
+    if (chunk_name_parse(name, &parts) && parts.lsn == skip->lsn &&
+        parts.index >= skip->chunks)
+        broken("%s remains although its skip is complete without it", name);
+}
+
 void check_complete(struct world *w)
 {
     struct reading *all = must_alloc(calloc(MACHINES, sizeof *all));
@@ -221,6 +231,8 @@ void check_complete(struct world *w)
             (void)skip_rewind(skip, intact);
             if (skip->lsn < start.lsn)
                 continue;
+            if (block_ranges_size(&skip->missing) == 0)
+                (void)m->now.disk->ops->list(m->now.disk, reject_leftover, skip);
             w->figure[DECLARED_BLOCKS] += block_ranges_size(&skip->missing);
             if (!m->view.keep.erase &&
                 skip_missing_until_ms(skip) > (start.segment > 1 ? start.ms : 0))

@@ -131,12 +131,12 @@ static void damage_file(struct machine *m)
     (void)disk_listing_read(m->now.disk, &listing);
     name = listing.names[rng_below(rng, listing.count)];
     if (chunk_name_parse(name, &parts) || strcmp(name, SKIPS_FILE) == 0) {
+        m->had_damage = true;
         memory_disk_bytes(m->now.disk, name, &size);
         if (rng_chance(rng, 1, 2)) {
             memory_disk_delete(m->now.disk, name);
         } else {
             memory_disk_flip(m->now.disk, name, rng_below(rng, size));
-            m->had_damage = true;
             restart(m);
         }
     }
