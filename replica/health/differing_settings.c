@@ -84,8 +84,9 @@ void differing_settings_find(const json_t *status, setting_difference_fn *fn, vo
     const struct setting settings[] = {
         {"country", "country",
          ADVICE(
-             "A national number then misses list entries and quotas from other nodes. Set "
-             "country in [node] of each tally.conf to its site's calling code, and run: ",
+             "The nodes then read a national number differently, so it can miss list entries "
+             "and quotas. Unless the sites are in different countries, set the same country "
+             "in [node] of each tally.conf, and run: ",
              RELOAD, ""),
          format_country},
         {"utc_offsets", "the time zone",

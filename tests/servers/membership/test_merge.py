@@ -172,7 +172,7 @@ class Choice(MergeTest):
         office, branch = self.sites()
         office.use("other", "201", 1)
         self.clock.elapse(2 * DAY)
-        self.join(branch, office, "--add")
+        self.assertIn("lists barred (1 entry)", self.join(branch, office, "--add"))
         wait_in_sync(office, branch)
         self.assertEqual((bill(office), bill(office, "--since", "1d")), ((60, 4), (0, 0)))
         for command in "report other", "statement minutes --of 201", "check-out 201", "stays 201":

@@ -90,6 +90,8 @@ void ctl_cluster_print_history_after_removal(struct ctl *ctl);
 bool ctl_cluster_has_own_data(struct ctl *ctl);
 /* Prints what the node holds, and what --merge, --add and --drop do with it. */
 void ctl_cluster_explain_options(struct ctl *ctl, const json_t *status);
+/* Names the lists and switches that --add and --drop set aside. */
+void ctl_cluster_warn_of_lists(struct ctl *ctl);
 
 /* ---- join_warnings.c ---- */
 

@@ -114,8 +114,10 @@ static const char *inspect_roster(struct join *j)
 /* A node that is catching up cannot list its quotas. */
 static void warn_of_losses(const struct join *j)
 {
-    if (j->has_blocks && !j->merge && !json_get_true(j->status, "catching_up"))
+    if (j->has_blocks && !j->merge && !json_get_true(j->status, "catching_up")) {
+        ctl_cluster_warn_of_lists(j->ctl);
         ctl_cluster_warn_of_losses(j->ctl);
+    }
 }
 
 static enum ctl_exit require_option(const struct join *j)

@@ -140,6 +140,27 @@ static bool add_notes(void *arg, const json_t *first)
     return true;
 }
 
+static void find_notes(struct ctl *ctl, struct holdings *h)
+{
+    h->sizes = json_object();
+    (void)listing_each(ctl, "lists", NULL, add_size, h->sizes);
+    (void)listing_each_of(ctl, json_pack("{s:s, s:b}", "do", "notes", "distinct", 1),
+                          add_notes, h);
+    json_decref(h->sizes);
+}
+
+void ctl_cluster_warn_of_lists(struct ctl *ctl)
+{
+    struct holdings h = {0};
+
+    find_notes(ctl, &h);
+    if (*h.lists.text != '\0' || *h.switches.text != '\0')
+        ctl_complain(
+            "warning: without --merge, the cluster's notes replace this node's:");
+    print_line("lists", &h.lists);
+    print_line("switches", &h.switches);
+}
+
 static void print_counters(struct ctl *ctl)
 {
     struct ctl_cluster_totals totals = {0};
@@ -152,17 +173,14 @@ static void print_counters(struct ctl *ctl)
 
 static void print_holdings(struct ctl *ctl)
 {
-    struct holdings h = {.sizes = json_object()};
+    struct holdings h = {0};
     char since[CTL_TIME_SIZE];
     uint64_t first_ms = 0;
 
     (void)listing_each_of(ctl, ctl_cluster_phones_request(), add_phone, &h.phones);
-    (void)listing_each(ctl, "lists", NULL, add_size, h.sizes);
-    (void)listing_each_of(ctl, json_pack("{s:s, s:b}", "do", "notes", "distinct", 1),
-                          add_notes, &h);
+    find_notes(ctl, &h);
     (void)listing_each_of(ctl, json_pack("{s:s, s:b}", "do", "limits", "distinct", 1),
                           add_quota, &h.quotas);
-    json_decref(h.sizes);
     print_line("phones", &h.phones);
     print_line("lists", &h.lists);
     print_line("switches", &h.switches);

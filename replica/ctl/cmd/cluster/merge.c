@@ -238,6 +238,16 @@ static void merge_bills(struct merge *m)
 
 /* ---- a log that is not merged ---- */
 
+static void warn_of_losses(struct former_log *log)
+{
+    ctl_cluster_warn_of_losses(&log->ctl);
+    ctl_complain(
+        "warning: the lists, locks and credit in %s/ are not in force. If another "
+        "site has a phone of the same name, rename this site's first, and carry "
+        "its data over under the new name",
+        log->dir);
+}
+
 static void call_off_merge(struct merge *m, const struct former_history *history)
 {
     struct merge_writer *w = &m->writer;
@@ -262,7 +272,7 @@ static void call_off_merge(struct merge *m, const struct former_history *history
             "lacks stay in %s/ in the state directory",
             w->log->dir);
     else
-        ctl_cluster_warn_of_losses(&w->log->ctl);
+        warn_of_losses(w->log);
     if (m->plan != MERGE_PLAN_DROP && !w->failed)
         w->failed = !former_log_set_marker(w->log, CLUSTER_JOIN_MERGE_MARKER, false);
 }

@@ -41,6 +41,12 @@ static bool is_equivalent(enum phone_note note, struct msg_text a, struct msg_te
     return first.state == second.state && first.max == second.max;
 }
 
+static struct msg_text first_word(struct msg_text value)
+{
+    value.len = (uint8_t)slice_find((struct slice){value.bytes, value.len}, " ");
+    return value;
+}
+
 /* Returns true if this node's value is to be written. */
 static bool compare(struct walk *walk, const struct msg_request *r,
                     struct msg_text clusters, struct msg_text own)
@@ -59,6 +65,10 @@ static bool compare(struct walk *walk, const struct msg_request *r,
         ctl_complain("warning: phone %s stays locked, although one side had unlocked it",
                      key);
         return phone_setting_parse(own).state == SETTING_ON;
+    }
+    if (phone_note_is_setting(note)) {
+        clusters = first_word(clusters);
+        own = first_word(own);
     }
     ctl_complain("warning: %.*s%s%s stays \"%.*s\"; this node had \"%.*s\"", r->name_len,
                  r->name, *key != '\0' ? " of " : "", key, clusters.len, clusters.bytes,
