@@ -7,7 +7,7 @@ import shutil
 from pathlib import Path
 
 from support.full_disk import FullDiskTest
-from support.harness import ROOT, call, eventually, free_port, run
+from support.harness import ROOT, TALLYCTL, call, eventually, free_port, run
 from support.http_api import api_settings, request, token, wait_serving
 from support.merging_sites import BARRED_NUMBER, MergeTest, bill, credit, dial, import_list, reconfigure, rows
 from support.phones import dial_out, lock
@@ -56,6 +56,7 @@ class Contents(MergeTest):
         self.assertEqual(branch.ctl("report", "tickets", check=False).returncode, 4)
         self.assertRegex(branch.ctl("status").stdout, r"before join  merged-\w+/ in the state directory")
         self.assertFalse(os.path.exists(branch.file("old")))
+        self.assertIn("nothing to resume", self.join(branch, None, "--merge", code=2))
 
         wait_serving(port)
         report = request(port, "GET", "/v1/reports/minutes?by=month", secret="secret-of-all").json
@@ -177,6 +178,9 @@ class Choice(MergeTest):
         self.assertEqual((bill(office), bill(office, "--since", "1d")), ((60, 4), (0, 0)))
         for command in "report other", "statement minutes --of 201", "check-out 201", "stays 201":
             self.assertNotIn("missing", office.ctl(*command.split()).stderr)
+        # The manual's loop for credit takes its id from this key, and that of 0.7.0 from the node's.
+        self.assertEqual(run(TALLYCTL, "-d", branch.file("old"), "key", "--fingerprint").stdout,
+                         branch.ctl("key", "--fingerprint").stdout)
         self.assertIn("cannot be merged later", self.join(branch, office, "--merge"))
         self.assertEqual((credit(office), dial(office, "403", 1, BARRED_NUMBER)), (0, "allowed"))
         command, = re.findall(r"tallyctl (forget .*)", office.ctl("report", "minutes", check=False).stderr)
@@ -279,6 +283,12 @@ class Alone(MergeTest):
         self.assertEqual((dial(branch, "401", 5), branch.hear()), ("allowed", (1, "PROVISIONAL")))
         self.assertEqual((bill(branch), bill(office)), ((125, 0), (120, 0)))
         branch.ctl("status")
+
+        branch.ctl("forget", "barred", "--of", "0900*")
+        invitation, = office.invite()
+        self.assertIn("deletions", self.join(branch, None, invitation, "--merge", code=1))
+        self.join(branch, None, invitation, "--drop")
+        self.assertEnforced(branch)
 
 
 class Settings(MergeTest):

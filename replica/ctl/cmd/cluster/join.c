@@ -11,12 +11,14 @@
 #include "common/base/clock.h"
 #include "replica/cluster/join.h"
 #include "replica/ctl/cmd/cluster/cluster.h"
+#include "replica/ctl/lib/disk_space.h"
 #include "replica/dir/key.h"
 #include "replica/health/verdict_nodes.h"
 
 enum {
     POLL_MS = 100,
     CONNECT_MS = 15000, /* timeout for the node to connect to a peer */
+    SWITCH_MS = 300000, /* timeout for it to set its log aside before that */
     /* Timeout for FINAL numbers and working etcd members, after the node has caught
      * up. */
     SETTLE_MS = 45000,
@@ -44,6 +46,11 @@ struct join {
     struct join_response response;
 };
 
+static const json_t *node_list(const json_t *status)
+{
+    return json_object_get(json_object_get(status, "nodes"), "list");
+}
+
 /* ---- reading the token ---- */
 
 static enum ctl_exit read_token(struct join *j)
@@ -62,6 +69,9 @@ static enum ctl_exit read_token(struct join *j)
         ;
     if (invitation_read_token(line, &j->token) == ERR_OK)
         return CTL_OK;
+    if (j->merge && words->arg_count == 1 && node_list(j->status) != NULL &&
+        !json_get_true(json_object_get(j->status, "nodes"), "to_merge"))
+        ctl_complain("this node has no unfinished merge, so there is nothing to resume");
     ctl_complain(
         line[strspn(line, " \r\n")] == '\0'
             ? "join needs a token: run tallyctl cluster invite on a node of the cluster"
@@ -71,11 +81,6 @@ static enum ctl_exit read_token(struct join *j)
 }
 
 /* ---- the node's state before the join ---- */
-
-static const json_t *node_list(const json_t *status)
-{
-    return json_object_get(json_object_get(status, "nodes"), "list");
-}
 
 #define REMOVED           "this node was removed, which it has only now learned"
 #define REMOVED_NEXT_STEP "run this command again, with --add and a new join token"
@@ -334,6 +339,19 @@ static bool can_reach_all_members(const struct join *j)
     return true;
 }
 
+/* A former member's log is replicated, not merged. After a time alone, that would apply its
+ * deletions at every site, whereas --merge promises that the cluster keeps its values. */
+static bool is_back_from_running_alone(const struct join *j)
+{
+    if (!j->new_key || j->without_counts || j->has_roster)
+        return false;
+    ctl_complain(
+        "this machine left this cluster and has run alone, so it cannot be merged. "
+        "--add applies all its changes at every site, including any deletions of "
+        "other sites' lists and credit. --drop sets them aside");
+    return true;
+}
+
 /* ---- switching the local node over ---- */
 
 static void warn_about_nat(const struct join *j)
@@ -405,17 +423,30 @@ static bool is_connected(const struct join *j, const json_t *status)
            json_get_number(json_object_get(status, "peers"), "connected") > 0;
 }
 
+/* The node saves and reloads its state before it switches, which takes long with millions of notes.
+ * On a full disk, it waits for the operator instead. */
+static bool is_switching(void)
+{
+    struct disk_space space;
+
+    return cluster_join_is_staged() && disk_space_read(&space) && space.free > 0;
+}
+
 /* Waits until the node is connected to a peer and has caught up. Catching up with a large
  * cluster takes time, so the timeout is extended meanwhile. */
 static enum ctl_exit wait_until_caught_up(struct join *j, json_t **status)
 {
-    uint64_t deadline_ms = clock_mono_ms() + CONNECT_MS;
+    const uint64_t start_ms = clock_mono_ms();
+    uint64_t deadline_ms = start_ms + CONNECT_MS;
 
     do {
+        const bool was_switching =
+            is_switching() && clock_mono_ms() < start_ms + SWITCH_MS;
+
         poll_status(j, status);
         if (is_connected(j, *status) && !json_get_true(*status, "joining"))
             return CTL_OK;
-        if (is_connected(j, *status) && json_get_true(*status, "joining"))
+        if (was_switching || is_connected(j, *status))
             deadline_ms = clock_mono_ms() + CONNECT_MS;
         if (ctl_node_refresh(&j->ctl->node) != ERR_OK || !j->ctl->node.running)
             break;
@@ -581,7 +612,9 @@ static void print_joined(const struct join *j, const json_t *status,
     }
     puts(".");
     if (j->new_key && !j->without_counts)
-        puts("It has kept its log, and delivers the counts that only it had.");
+        puts(
+            "It has kept its log, and delivers the counts that only it had.\n"
+            "Any changes and deletions of notes and quotas that it made meanwhile now apply at every site.");
     if (added->counters > 0)
         printf("Its own counts (%" PRId64 " in %" PRIu64 " counter%s) were added.\n",
                added->sum, added->counters, added->counters == 1 ? "" : "s");
@@ -646,7 +679,7 @@ static enum ctl_exit enter_cluster(struct join *j)
         code = negotiate_admission(j);
     if (code != CTL_OK)
         return code;
-    if (!can_reach_inviter(j) ||
+    if ((j->merge && is_back_from_running_alone(j)) || !can_reach_inviter(j) ||
         (j->merge && j->without_counts && j->has_blocks && !can_reach_all_members(j)))
         return CTL_FAILED;
     warn_about_nat(j);
