@@ -6,6 +6,7 @@
  *   {"do": "add-gaps", "gaps": TEXT}
  *       Adds lines to the file `gaps`, which only the state process may write. */
 #include <fcntl.h>
+#include <stdio.h>
 #include <string.h>
 
 #include "common/rules/phone_terms.h"
@@ -15,6 +16,7 @@
 #include "replica/dir/gap_files.h"
 #include "replica/dir/state_dir.h"
 #include "replica/output/json_get.h"
+#include "replica/phones/phone_directory.h"
 #include "replica/phones/phone_store.h"
 
 static bool is_known_elsewhere(const struct phone_store *store)
@@ -39,19 +41,33 @@ static bool is_known_elsewhere(const struct phone_store *store)
     return false;
 }
 
+/* Locks and allowances ignore case, so "Desk" and "desk" would share them. */
+static bool is_shared(const struct control_view *view, struct msg_text phone)
+{
+    struct phone_scope scope = phone_request_scope(view);
+    struct phone_directory directory;
+    char key[OF_MAX_BYTES + 1], other[OF_MAX_BYTES + 1];
+
+    if (is_known_elsewhere(&(struct phone_store){view->core, phone, scope.country}))
+        return true;
+    snprintf(key, sizeof key, "%.*s", phone.len, phone.bytes);
+    phone_scope_fill(&scope);
+    phone_directory_open(&directory, &scope, PHONES_OF_RULES);
+    return phone_directory_find_other_case(&directory, key, other) &&
+           is_known_elsewhere(
+               &(struct phone_store){view->core, phone_text(other), scope.country});
+}
+
 static json_t *do_shared_phone(const struct control_view *view, const json_t *json)
 {
     char key[OF_MAX_BYTES];
-    const struct phone_store store = {
-        .core = view->core,
-        .phone = phone_request_parse_key(json_get_text(json, "phone", ""), key),
-        .country = phone_request_scope(view).country};
+    const struct msg_text phone =
+        phone_request_parse_key(json_get_text(json, "phone", ""), key);
     json_t *unavailable = control_begin_read(view);
 
     if (unavailable != NULL)
         return unavailable;
-    return json_pack("{s:b}", "shared",
-                     store.phone.len > 0 && is_known_elsewhere(&store));
+    return json_pack("{s:b}", "shared", phone.len > 0 && is_shared(view, phone));
 }
 
 static json_t *do_add_gaps(const struct control_view *view, const json_t *json)

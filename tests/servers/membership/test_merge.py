@@ -147,6 +147,13 @@ class Choice(MergeTest):
         self.assertEqual((bill(branch)[1], rows(office, "notes barred"), credit(office)), (4, [], 0))
         return office, branch
 
+    def test_names_that_differ_only_in_case_are_one_phone_because_they_share_a_lock(self):
+        office, branch = self.site("office"), self.site("branch")
+        for node, phone in (office, "Reception"), (office, "desk"), (branch, "Desk"):
+            dial(node, phone)
+        branch.ctl("lock", "reception", "--force")
+        self.assertRegex(self.join(branch, office, "--merge", code=1), "a phone Desk.*a phone reception")
+
     def test_force_unites_phones_of_one_name(self):
         office, branch = self.stopped_by_shared_phone()
         dial(branch, "401", 2)

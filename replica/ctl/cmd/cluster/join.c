@@ -569,8 +569,8 @@ static void compare_nodes(struct join *j, json_t **status, bool has_merged)
 
 static void print_merged(const struct merge_counts *merged)
 {
-    printf("Merged %" PRIu64 " note%s, %" PRIu64 " total%s of quotas and %" PRIu64
-           " line%s of bills.\n",
+    printf("Merged %" PRIu64 " note%s, %" PRIu64 " quota total%s and %" PRIu64
+           " billing record%s.\n",
            merged->notes, ctl_plural(merged->notes), merged->totals,
            ctl_plural(merged->totals), merged->entries, ctl_plural(merged->entries));
 }
