@@ -18,6 +18,7 @@ from counts import durable
 from dialplan_requests import dialplan_requests
 from figures import Report
 from final_numbers import finals
+from history_fetch import history_fetch
 from http_counts import http_counts, http_mixed
 from imports import lists, replace
 from large_state import large_state
@@ -44,7 +45,7 @@ from page_viewers import viewers
 
 PARTS = {"calls": closed_loop, "arrivals": arrivals, "memory": memory, "counts": durable, "counters": counters,
          "recovery": recovery, "growth": growth, "past": past, "cluster": replication, "finals": finals,
-         "phones": phone_list, "stays": stays,
+         "phones": phone_list, "stays": stays, "fetch": history_fetch,
          "notes": notes, "limits": limits, "quotas": quotas, "pages": viewers, "http": http_counts,
          "mixed": http_mixed, "rules": outbound_rules, "log": request_log, "metered": metered_log,
          "consoles": consoles, "contention": contention, "replace": replace, "lists": lists, "sizes": sizes,
@@ -92,7 +93,7 @@ def options_of(words):
             parser.error(f"no part {part}; there are {', '.join(PARTS)}")
     if not options.parts:
         options.parts = [part for part in PARTS
-                         if part not in ("lists", "lifecycle", "metered", "sizes", "soak", "year")]
+                         if part not in ("fetch", "lists", "lifecycle", "metered", "sizes", "soak", "year")]
     if options.soak and "soak" not in options.parts:
         options.parts.append("soak")
     if "soak" in options.parts and not options.soak:

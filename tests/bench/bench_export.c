@@ -4,13 +4,14 @@
  * would take a minute to compute.
  *
  *   bench_export TALLYCTL [SECONDS]
- *   bench_export --write counter|quota|meter|limit EVENTS [DAYS SEGMENT_MIB]
+ *   bench_export --write counter|quota|meter|limit|bulk EVENTS [DAYS SEGMENT_MIB]
  *
  * SECONDS is the interval between calls (default 1). Prints one line of JSON with the
  * line count and export time for a day at the start, middle and end of the month.
  *
  * With --write, it only makes the current directory the state directory of such a month.
  * A meter is a quota whose counts have a call's details, and no maximum.
+ * Bulk is a counter whose blocks are padded with notes, and have real signatures for peers.
  * All events have the name "calls". A quota has 100 keys, and a call at a limit is two
  * events. With DAYS, the log has that many days, and ends at the last midnight in UTC. */
 #include <errno.h>
@@ -59,12 +60,12 @@ static double now_s(void)
 /* ---- log generation ---- */
 
 /* A node that starts checks the signatures of checkpoints, but not those of its own blocks. */
-static bool is_checkpointing;
+static bool is_checkpointing, is_bulk;
 
 static void fake_sign(uint8_t signature[SIGNATURE_BYTES], const struct hash *hash,
                       const struct key_pair *key)
 {
-    if (is_checkpointing) {
+    if (is_checkpointing || is_bulk) {
         crypto_real.sign(signature, hash, key);
         return;
     }
@@ -175,6 +176,24 @@ static void acquire_or_release(struct msg_request *request, uint64_t number)
     request->max = CONCURRENT_CALLS;
 }
 
+static void pad_block(struct node *node, struct node_time now, uint64_t number)
+{
+    static const char keys[] = "abcdefghijklmnop";
+    char value[241];
+    struct msg_request request = {.verb = VERB_REMEMBER,
+                                  .name = "padding",
+                                  .name_len = 7,
+                                  .text = {value, sizeof value - 1},
+                                  .heard = node_position(node)};
+
+    snprintf(value, sizeof value, "%0240" PRIu64, number);
+    for (const char *key = keys; *key != '\0'; key++) {
+        request.of = (struct msg_text){key, 1};
+        randombytes_buf(&request.id, sizeof request.id);
+        check(node_count(node, &request, 1, now), "remember");
+    }
+}
+
 static void send_request(struct node *node, struct node_time now,
                          const struct month *month, uint64_t number)
 {
@@ -187,6 +206,8 @@ static void send_request(struct node *node, struct node_time now,
     randombytes_buf(&request.id, sizeof request.id);
     month->describe(&request, number);
     check(node_count(node, &request, 1, now), "count");
+    if (is_bulk)
+        pad_block(node, now, number);
     check(node_commit(node, now), "commit");
     finish_maintenance(node, now);
 }
@@ -288,6 +309,7 @@ static int write_month(char **words, uint64_t start_ms)
                           : strcmp(words[0], "limit") == 0 ? acquire_or_release
                                                            : count_counter};
 
+    is_bulk = strcmp(words[0], "bulk") == 0;
     if (words[2] != NULL) {
         month.days = strtoull(words[2], NULL, 10);
         month.segment_mib = strtoull(words[3], NULL, 10);

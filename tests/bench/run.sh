@@ -35,6 +35,8 @@
 #                      year       one day, and the last 20 events, of a year's log against that day alone; writes 4 GiB,
 #                                 and runs only if it is named
 #                      cluster    three nodes beside one: throughput, delay, catch-up, CPU at rest
+#                      fetch      a new node fetches 1 GiB of history against 100 MiB: CPU time, extra memory, and p99 of
+#                                 calls; writes 2 GiB, and runs only if it is named
 #                      finals     three nodes that get FINAL numbers from etcd, beside a client that only asks etcd
 #                      notes      a read beside one of a counter, a million of them, and how late another node has them
 #                      limits     a place beside a count, at one node and at three; how many round trips and syncs it takes
