@@ -37,11 +37,11 @@ static const struct {
         {"text", "a key that is text in a list of phone numbers",
          "it matches no caller: remove any words, and add the country code in the file or with --prepend"},
     [FINDING_SEPARATOR] =
-        {"separator", "a key that seems to include the next field",
-         "it matches no extension: separate the fields of every line with a tab, or confirm with --keys as-is"},
+        {"separator", "a cell that seems to include the next field",
+         "separate the fields of every line with a tab so that calls find the keys, or confirm with --keys as-is"},
     [FINDING_DECIMAL] =
-        {"decimal", "a whole number with decimal places as its key",
-         "it matches no extension: remove the decimal places, or confirm with --keys as-is"},
+        {"decimal", "a key that ends in .0 or the like",
+         "remove the decimal places so that calls find the keys, or confirm with --keys as-is"},
     [FINDING_NORMALIZED] = {"normalized",
                             "a key that the node still reads as a phone number", ""},
     [FINDING_SPELLING] =

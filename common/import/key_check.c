@@ -181,6 +181,18 @@ static enum finding_kind kind_of_extension(struct slice key)
                : FINDING_NONE;
 }
 
+/* Finds "Smith, John|201", which has been split at its comma. */
+static void check_split_name(const struct notes_file_row *row, struct findings *findings)
+{
+    const struct slice cell = csv_cell(&row->cells, 1);
+    const size_t bar = slice_find(cell, "|");
+
+    if (bar > 0 && bar + 1 < cell.len && key_shape_is_name(row->of) &&
+        key_shape_is_name((struct slice){cell.at, bar}) &&
+        key_shape_is_number(slice_trim(slice_from(cell, bar + 1))))
+        findings_add(findings, FINDING_SEPARATOR, row->line, cell);
+}
+
 /* The node normalizes whatever looks like a phone number, even with keys=as-is. That is expected
  * of a key with a +. */
 static void check_normalized(const struct notes_file_row *row, struct slice stored,
@@ -232,6 +244,8 @@ void key_check_add(struct key_check *check, const struct notes_file *file,
         findings_add(findings, kind, row->line, row->of);
     if (kind == FINDING_TEXT || kind == FINDING_RANGE)
         findings_add(findings, kind_of_extension(row->of), row->line, row->of);
+    if (shape == KEY_SHAPE_WORD && row->cells.used > 1)
+        check_split_name(row, findings);
     if (shape != KEY_SHAPE_PREFIX && plan->notes[note].value_len == 0 &&
         import_keys_are(file->options, "as-is"))
         check_normalized(row, plan_key(plan, &plan->notes[note]), findings);
@@ -442,7 +456,7 @@ bool key_check_finish(struct key_check *check, const struct notes_file *file,
         found[FINDING_DECIMAL].count = 0;
     /* Area codes can look exactly like extensions, so this states a fact and makes no guess. */
     if (is_mostly_short && count_short_numbers(findings) == 0 && !is_update && !as_is &&
-        !options->prefixes)
+        !options->prefixes && found[FINDING_DECIMAL].count == 0)
         findings->remark =
             "Most keys are short numbers, which match only whole. If they are dialing codes, "
             "use --prefixes to match the numbers that start with them.";

@@ -56,15 +56,17 @@ class NotesImport(Cluster):
         for data, key, warning in ((b"201|Smith, John\n202|Doe, Jane\n203|Reception\n", "201|Smith", b"next field"),
                                    (b"201 | Smith, John\n202 | Doe, Jane\n", "201 | Smith", b"next field"),
                                    (b"201,John\n202,Jane\n203;Reception\n", "203;Reception", b"next field"),
+                                   (b"Smith, John|201\nDoe, Jane|202\n", "Smith", b"next field"),
                                    (b"201=John\n202=Jane\n", "201=John", b"next field"),
-                                   (b"Room,Name\n201.0,John\n202.0,Jane\n", "201.0", b"whole number"),
-                                   (b"Room;Name\n201,00;John\n202,00;Jane\n", "201,00", b"whole number"),
-                                   (b"201,John\n202,Jane\n12345.0,Bar\n", "12345.0", b"whole number")):
+                                   (b"Room,Name\n201.0,John\n202.0,Jane\n", "201.0", b"decimal places"),
+                                   (b"Room;Name\n201,00;John\n202,00;Jane\n", "201,00", b"decimal places"),
+                                   (b"201,John\n202,Jane\n12345.0,Bar\n", "12345.0", b"decimal places")):
             with self.subTest(key=key):
                 self.assertEqual(self.load(node, data, "--keys", "as-is").stderr, b"")
                 done = self.load(node, data, "--yes")
                 self.assertEqual((done.returncode, done.stderr.count(warning)), (0, 1), done.stderr)
                 self.assertIn(key, self.notes(node))
+                self.assertFalse(warning == b"decimal places" and b"--prefixes" in done.stdout)
         self.assertEqual(self.load(node, b"2.01,a\n08:00,b\n10.0.0.1,c\nsales|de,d\n").stderr, b"")
 
     def test_keys_as_is_warns_of_new_keys_that_the_node_normalizes(self):
