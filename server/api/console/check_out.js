@@ -2,6 +2,7 @@
 import {HISTORY_TIMEOUT_MS, may, newIdempotencyKey, problemType, request} from "./api.js";
 import {$, confirmAction, element, formatTime, notifyWritten, offerUndo, plural, setText, urlOptions,
         viewUrl} from "./dom.js";
+import {revealBill} from "./statement.js";
 import {amountFormat, fetchStay, staySheet} from "./stay_sheet.js";
 
 /**
@@ -81,8 +82,10 @@ function showPreview(details, preview) {
  * @param {string} of @param {string} stay @param {string} [name] A quota.
  */
 function selectStay(of, stay, name) {
-    if (location.hash.startsWith("#phone?") && urlOptions().of === of)
-        location.replace(viewUrl("phone", {of, name, stay}));
+    if (!location.hash.startsWith("#phone?") || urlOptions().of !== of)
+        return;
+    revealBill(stay);
+    location.replace(viewUrl("phone", {of, name, stay}));
 }
 
 /** @param {string} of @param {number} n The number of the check-out. */

@@ -42,7 +42,7 @@ export async function findPhones(text) {
     if (typed)
         return {matches: [typed, ...found.filter(each => each !== typed)], hint, target: typed};
     // Its page still has the statements of earlier months, and takes a first payment.
-    const offered = {phone: key, state: "unknown", summary: "No balance or refusal that you may see"};
+    const offered = {phone: key, state: "unknown", summary: "Not found; open it as typed"};
     return {matches: [...found, offered], hint, target: found.length === 0 ? offered : undefined};
 }
 

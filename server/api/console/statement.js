@@ -15,6 +15,12 @@ const STAY_ID_DIGITS = 13;
 const panel = $("#statement"), form = $("form", panel), fields = form.elements, sheet = $("#statement-sheet");
 const bill = $("#phone-bill");
 let loading = new AbortController();
+let stayToReveal = "";
+
+/** Scrolls a stay's amounts into view when they are next shown. @param {string} stay Its id. */
+export function revealBill(stay) {
+    stayToReveal = stay;
+}
 
 /** Returns "" if the token may see none of the quotas by which a phone is billed. @param {Phone} phone */
 const defaultQuota = ({stay}) => [stay.quota, MINUTES_QUOTA, PREPAID_QUOTA].find(mayHistory) || "";
@@ -78,8 +84,9 @@ function showPlaceholder(text) {
 function showBill(statements, phone) {
     bill.hidden = false;
     bill.replaceChildren(element("h3", {}, "Last stay"), ...staySummary(statements, phone));
-    if (!panel.contains(document.activeElement))
+    if (statements.stay.id === stayToReveal)
         bill.scrollIntoView({block: "nearest"});
+    stayToReveal = "";
 }
 
 /** @param {Phone} phone @param {Choice} choice @param {AbortSignal} signal */

@@ -21,11 +21,11 @@ class StayBills(FrontDesk):
 
     def test_a_total_has_one_kind_before_and_after_its_check_out(self):
         cases = (("201", "minutes", "month", 10, "top-up", "an unused top-up of 20", 10),
-                 ("202", "minutes", "month", 50, "usage", "the usage of 20", 50),
+                 ("202", "minutes", "month", 50, "usage", "usage of 20", 50),
                  ("301", "prepaid", "none", 10, "credit", "a credit of 20", 0),
                  ("302", "prepaid", "none", 50, "debt", "a debt of 20", 0),
                  ("401", "minutes", "none", 10, "credit", "a credit of 20", 0),
-                 ("402", "minutes", "none", 50, "usage", "the usage of 20", 20))
+                 ("402", "minutes", "none", 50, "usage", "usage of 20", 20))
         for phone, name, per, used, kind, words, to_bill in cases:
             self.correct(phone, name, -30, "paid", per=per)
             call(self.server, "count", (name, f"of={phone}", f"per={per}", f"by={used}"))

@@ -34,7 +34,7 @@ class Desk(HotelConsoleTest):
 
     def test_the_amounts_are_in_view_after_a_check_out(self):
         self.visit("phone?of=302")
-        for size in PHONE, DESKTOP:
+        for size in (PHONE[0], 600), DESKTOP:
             self.window.resize(*size, False)
             self.talk(7)
             self.pay(3, f"paid at {size[0]}")
@@ -49,6 +49,11 @@ class Desk(HotelConsoleTest):
                         bottom < document.querySelector("#toast").getBoundingClientRect().top;
                 })"""))
             self.check_layout("checked-out")
+        self.window.run("document.querySelector('#phone-bill').scrollIntoView = () => { window.scrolled = true };"
+                        "document.querySelector('#statement dl').remove();"
+                        "document.querySelector('#statement form').requestSubmit()")
+        self.wait("#statement dl", bool)
+        self.assertIsNone(self.window.run("return window.scrolled"))  # Only a check-out scrolls.
         self.click("#phone-undo-check-out")
         self.confirm("")
         self.wait_text("#statement", "Not checked out yet")

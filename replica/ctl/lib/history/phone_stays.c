@@ -51,7 +51,7 @@ static void print_range(const struct stay *stay)
 
 void phone_stay_print(const struct stay *stay)
 {
-    static const char *const kinds[STAY_KINDS] = {[STAY_KIND_USAGE] = "the usage",
+    static const char *const kinds[STAY_KINDS] = {[STAY_KIND_USAGE] = "usage",
                                                   [STAY_KIND_TOP_UP] = "an unused top-up",
                                                   [STAY_KIND_CREDIT] = "a credit",
                                                   [STAY_KIND_DEBT] = "a debt"};
