@@ -26,6 +26,7 @@ from lifecycle import lifecycle
 from log_scaling import growth
 from log_sizes import metered_log, request_log
 from limits import limits
+from merges import merges
 from minutes import minutes
 from notes import notes
 from outbound_rules import outbound_rules
@@ -45,7 +46,7 @@ from page_viewers import viewers
 
 PARTS = {"calls": closed_loop, "arrivals": arrivals, "memory": memory, "counts": durable, "counters": counters,
          "recovery": recovery, "growth": growth, "past": past, "cluster": replication, "finals": finals,
-         "phones": phone_list, "stays": stays, "fetch": history_fetch,
+         "phones": phone_list, "merge": merges, "stays": stays, "fetch": history_fetch,
          "notes": notes, "limits": limits, "quotas": quotas, "pages": viewers, "http": http_counts,
          "mixed": http_mixed, "rules": outbound_rules, "log": request_log, "metered": metered_log,
          "consoles": consoles, "contention": contention, "replace": replace, "lists": lists, "sizes": sizes,

@@ -52,6 +52,7 @@
 #                      history    ten consoles on a month of a million events: the first page's CPU, and p99 of calls
 #                      contention eight clients of three nodes increment one note by compare-and-set
 #                      replace    import a million lines, then --replace with 1 % changed: CPU time, peak memory and log
+#                      merge      cluster join --merge of a million notes against 100,000, during calls
 #                      lists      import, replace, export and delete ten million numbers against one million, during
 #                                 calls; needs 4 GiB of memory, and runs only if it is named
 #                      state      a million notes beside Redis: CPU time and memory of import, checkpoint, restart, backup
