@@ -26,4 +26,6 @@ void backfill_reset_sources(struct backfill *b)
 {
     for (size_t i = 0; i < b->view.peers; i++)
         b->partner[i].exhausted_lsn = 0;
+    /* A late NOTHING about an older skip would also count for the newer ones. */
+    b->receiver.is_active = false;
 }

@@ -83,6 +83,7 @@ struct reading {
     struct skips skips;
     const struct skip *skip; /* whose chunks are being read, or NULL */
     bool has[STREAMS][STREAM_BLOCKS + 1];
+    bool ends_at_damage; /* as a node does when it fetches or sends; a report reads on */
     unsigned last[STREAMS];
     /* A report declares a gap for an adoption without a skip, and for an unreadable chunk. */
     bool has_unknown_gap;
@@ -124,6 +125,9 @@ static enum err read_frame(void *arg, const struct wal_frame *frame)
         return read_block(r, frame);
     }
     (void)skip_load_chain(skip, disk);
+    for (size_t i = 0; r->ends_at_damage && i < skip->chunks; i++)
+        if (skip_read_chunk(skip, i, disk, NULL, NULL) != ERR_OK)
+            (void)skip_rewind(skip, i);
     r->skip = skip;
     for (size_t i = skip->chunks; i-- > 0;)
         r->has_unknown_gap |= skip_read_chunk(skip, i, disk, read_block, r) != ERR_OK;
@@ -131,12 +135,12 @@ static enum err read_frame(void *arg, const struct wal_frame *frame)
     return ERR_OK;
 }
 
-static void read_history(const struct machine *m, struct reading *r)
+static void read_history(const struct machine *m, bool ends_at_damage, struct reading *r)
 {
     struct segment_frames frames = {.number = wal_first(m->wal) / WAL_SEGMENT_MIN,
                                     .limit_lsn = wal_mark(m->wal).lsn};
 
-    *r = (struct reading){.machine = m};
+    *r = (struct reading){.machine = m, .ends_at_damage = ends_at_damage};
     (void)skips_load(&r->skips, m->now.disk);
     while (frames.next_lsn < frames.limit_lsn) {
         frames.number++;
@@ -167,7 +171,7 @@ void check_history(const struct machine *m)
     const struct history_start start = history_start_find(m->now.disk);
     struct reading r;
 
-    read_history(m, &r);
+    read_history(m, false, &r);
     for (unsigned stream = 0; stream < m->world->streams; stream++) {
         for (unsigned number = 1; number <= m->now.held[stream]; number++) {
             const uint64_t stamp_ms = m->world->stream[stream].block[number].stamp_ms;
@@ -214,7 +218,7 @@ void check_complete(struct world *w)
     struct reading *all = must_alloc(calloc(MACHINES, sizeof *all));
 
     for (size_t i = 0; i < MACHINES; i++)
-        read_history(&w->machine[i], &all[i]);
+        read_history(&w->machine[i], true, &all[i]);
     for (size_t i = 0; i < MACHINES; i++) {
         const struct machine *m = &w->machine[i];
         const struct history_start start = history_start_find(m->now.disk);
@@ -223,22 +227,17 @@ void check_complete(struct world *w)
             broken("machine %zu never finishes", i);
         for (size_t s = 0; s < all[i].skips.count; s++) {
             struct skip *skip = &all[i].skips.skip[s];
-            size_t intact = 0;
 
-            while (intact < skip->chunks &&
-                   skip_read_chunk(skip, intact, m->now.disk, NULL, NULL) == ERR_OK)
-                intact++;
-            (void)skip_rewind(skip, intact);
             if (skip->lsn < start.lsn)
                 continue;
             if (block_ranges_size(&skip->missing) == 0)
                 (void)m->now.disk->ops->list(m->now.disk, reject_leftover, skip);
             w->figure[DECLARED_BLOCKS] += block_ranges_size(&skip->missing);
-            if (!m->view.keep.erase &&
+            if (!m->view.keep.erase && !m->never_fetches &&
                 skip_missing_until_ms(skip) > (start.segment > 1 ? start.ms : 0))
                 check_skip(skip, all);
         }
-        if (all[i].has_unknown_gap && !m->had_damage)
+        if (all[i].has_unknown_gap)
             broken("machine %zu has not recorded a skip", i);
         skips_clear(&all[i].skips);
     }

@@ -152,6 +152,8 @@ static void change_conditions(struct machine *m, bool is_calm)
     m->view.keep.max_bytes = !is_calm && rng_chance(rng, 1, 5)
                                  ? rng_below(rng, UINT64_C(3) * RETAINED_BYTES)
                                  : AMPLE_BYTES;
+    if (m->never_fetches)
+        m->view.keep.max_bytes = 0;
     m->free_bytes = !is_calm && rng_chance(rng, 1, 8)
                         ? rng_below(rng, 2) * (BACKFILL_RESERVE_BYTES + 20000)
                         : AMPLE_BYTES;
@@ -255,8 +257,11 @@ static void run(const struct sim_options *options, struct sim_result *result)
     trace_begin(options->seed, &w->now.mono_ms, options->verbose);
     mutants_set(options->mutant);
     rng_seed(&w->rng, options->seed, 26);
-    for (size_t i = 0; i < MACHINES; i++)
+    for (size_t i = 0; i < MACHINES; i++) {
+        /* One machine must then combine what the others have. */
+        w->machine[i].never_fetches = i > 0 && options->seed % 4 == 0;
         set_up(w, &w->machine[i]);
+    }
     while (w->now.wall_ms < START_MS + options->length_ms) {
         for (uint64_t events = rng_between(&w->rng, 1, 8); events > 0; events--) {
             w->now.wall_ms += rng_below(&w->rng, DAY_MS / 2);
