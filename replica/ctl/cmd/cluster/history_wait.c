@@ -10,25 +10,56 @@
 enum {
     POLL_MS = 100,
     PROGRESS_MS = 2000, /* interval between progress messages */
+    OFFER_MS = 2000,    /* for a node that has reconnected to offer its history again */
     STALL_MS = 30 * 1000,
     UNATTENDED_MS = 5 * 60 * 1000,
 };
 
-static bool may_get_more(const json_t *status, const json_t *names)
+static bool is_listed(const json_t *names, const json_t *name)
+{
+    for (size_t i = 0; i < json_array_size(names); i++)
+        if (json_equal(json_array_get(names, i), name))
+            return true;
+    return false;
+}
+
+static bool has_source(const json_t *status, const json_t *names)
 {
     const json_t *sources = json_object_get(history_fetch_of(status), "sources");
 
-    for (size_t i = 0; i < json_array_size(sources); i++)
-        for (size_t j = 0; j < json_array_size(names); j++)
-            if (json_equal(json_array_get(sources, i), json_array_get(names, j)))
-                return true;
+    for (size_t i = 0; i < json_array_size(names); i++)
+        if (is_listed(sources, json_array_get(names, i)))
+            return true;
     return false;
+}
+
+static bool has_disconnected(const json_t *status, const json_t *names)
+{
+    const json_t *list = json_object_get(json_object_get(status, "nodes"), "list"), *node;
+    size_t i;
+
+    json_array_foreach(list, i, node)
+    {
+        if (!json_get_true(node, "connected") &&
+            is_listed(names, json_object_get(node, "name")))
+            return true;
+    }
+    return false;
+}
+
+/* A source that loses its link during the wait may return. *until_ms is 0 at first. */
+static bool may_get_more(const json_t *status, const json_t *names, uint64_t now_ms,
+                         uint64_t *until_ms)
+{
+    if (has_source(status, names) || (*until_ms != 0 && has_disconnected(status, names)))
+        *until_ms = now_ms + OFFER_MS;
+    return now_ms < *until_ms && history_fetch_state(status) != BACKFILL_COMPLETE;
 }
 
 enum ctl_exit history_wait_for(struct ctl *ctl, const json_t *names, bool has_terminal)
 {
     const uint64_t begun_ms = clock_mono_ms();
-    uint64_t progress_ms = begun_ms, printed_ms = begun_ms, last_steps = 0;
+    uint64_t progress_ms = begun_ms, printed_ms = begun_ms, last_steps = 0, until_ms = 0;
     enum ctl_exit code;
     json_t *status;
 
@@ -37,7 +68,7 @@ enum ctl_exit history_wait_for(struct ctl *ctl, const json_t *names, bool has_te
                        steps = json_get_unsigned(history_fetch_of(status), "steps"),
                        missing =
                            json_get_unsigned(history_fetch_of(status), "missing_blocks");
-        const bool waits = may_get_more(status, names);
+        const bool waits = may_get_more(status, names, now_ms, &until_ms);
 
         json_decref(status);
         if (!waits)
