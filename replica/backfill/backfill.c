@@ -10,6 +10,7 @@ struct backfill *backfill_new(const struct backfill_host *host, uint64_t seed)
         return NULL;
     b->host = *host;
     b->receiver.id = seed;
+    b->generation = (uint32_t)seed;
     return b;
 }
 
@@ -33,18 +34,19 @@ static bool is_same_peer(const struct history_peer *a, const struct history_peer
     return memcmp(&a->config.key, &b->config.key, sizeof a->config.key) == 0 &&
            strcmp(a->config.name, b->config.name) == 0 &&
            a->offer.generation == b->offer.generation &&
-           a->offer.erases == b->offer.erases;
+           a->offer.erases == b->offer.erases &&
+           a->offer.knows_loss == b->offer.knows_loss;
 }
 
 bool backfill_view_equal(const struct backfill_view *a, const struct backfill_view *b)
 {
-    bool equal = a->keep.max_bytes == b->keep.max_bytes &&
-                 a->keep.max_age_ms == b->keep.max_age_ms &&
-                 a->keep.erase == b->keep.erase &&
-                 a->retained_bytes == b->retained_bytes && a->first_lsn == b->first_lsn &&
-                 a->confirmed_ms == b->confirmed_ms && a->adoptions == b->adoptions &&
-                 a->is_settled == b->is_settled &&
-                 a->has_recorded_gaps == b->has_recorded_gaps && a->peers == b->peers;
+    bool equal =
+        a->keep.max_bytes == b->keep.max_bytes &&
+        a->keep.max_age_ms == b->keep.max_age_ms && a->keep.erase == b->keep.erase &&
+        a->retained_bytes == b->retained_bytes && a->first_lsn == b->first_lsn &&
+        a->confirmed_ms == b->confirmed_ms && a->adoptions == b->adoptions &&
+        a->is_settled == b->is_settled && a->has_recorded_gaps == b->has_recorded_gaps &&
+        a->has_restore_gap == b->has_restore_gap && a->peers == b->peers;
 
     for (size_t i = 0; equal && i < a->peers; i++)
         equal = is_same_peer(&a->peer[i], &b->peer[i]);
@@ -126,9 +128,18 @@ void backfill_receive(struct backfill *b, const struct public_key *from,
 
 /* ---- the status ---- */
 
-uint64_t backfill_generation(const struct backfill *b)
+struct history_offer backfill_offer(const struct backfill *b)
 {
-    return b->generation;
+    struct history_offer offer = {.generation = b->generation,
+                                  .erases = b->view.keep.erase};
+    struct gap_list gaps = {0};
+
+    for (size_t i = 0; i < b->skips.count; i++)
+        (void)gap_list_add_fetched(&gaps, &b->skips.skip[i]);
+    offer.knows_loss =
+        b->view.has_restore_gap || gap_list_find(&gaps, GAP_RESTORE) < gaps.count;
+    gap_list_clear(&gaps);
+    return offer;
 }
 
 /* Most clusters have expired their oldest blocks, so those that the node would not keep anyway do not

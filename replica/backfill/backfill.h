@@ -55,7 +55,8 @@ struct backfill_view {
     uint64_t confirmed_ms;   /* see log/clock_guard.h; needed only with keep.erase */
     uint64_t adoptions;      /* changes when the node has adopted a checkpoint */
     bool is_settled;         /* the node has joined, and is not adopting a checkpoint */
-    bool has_recorded_gaps;  /* those of its last join and restore */
+    bool has_restore_gap;
+    bool has_recorded_gaps;              /* those of its last join and restore */
     struct history_peer peer[PEERS_MAX]; /* the connected members that serve history */
     size_t peers;
 };
@@ -80,7 +81,6 @@ struct backfill_status backfill_status(const struct backfill *b);
 /* Marks a status as outdated. Every peer may then be a source. */
 void backfill_status_set_checking(struct backfill_status *status,
                                   const struct backfill_view *view);
-/* Returns a number that grows when the node has gained history that peers may want. */
-uint64_t backfill_generation(const struct backfill *b);
+struct history_offer backfill_offer(const struct backfill *b);
 
 #endif

@@ -66,6 +66,7 @@ struct partner {
     struct retry retry;
     /* As a receiver: the chunk that it is fetching. */
     uint64_t id, heard_ms;
+    bool has_requested_survey;
     struct writer chunk;
 };
 
@@ -94,7 +95,8 @@ struct backfill {
     struct survey survey;
     struct chunk_store store;
     struct receiver receiver;
-    uint64_t steps, generation;
+    uint64_t steps;
+    uint32_t generation; /* see struct history_offer */
 };
 
 /* Returns true while the log has the skip's record. */

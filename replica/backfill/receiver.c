@@ -263,21 +263,30 @@ void receiver_handle(struct backfill *b, size_t peer,
 
 /* ---- the turn ---- */
 
-/* Prefers the last source, whose order of blocks the chain then keeps. Returns when to try again if
- * it has not begun a transfer. */
+/* A node that joined after a restore has the same blocks as the restored one, but may not know of the
+ * gap. Otherwise the last source comes first, so that the chain keeps its order of blocks. */
+static size_t preferred_source(const struct backfill *b, const struct skip *skip)
+{
+    for (size_t i = 0; skip->chunks == 0 && i < b->view.peers; i++)
+        if (b->view.peer[i].offer.knows_loss)
+            return i;
+    return backfill_find_peer(&b->view, &b->receiver.source);
+}
+
+/* Returns when to try again if it has not begun a transfer. */
 static uint64_t begin_next(struct backfill *b)
 {
-    const size_t last_source = backfill_find_peer(&b->view, &b->receiver.source);
     uint64_t due_ms =
         b->receiver.retry.due_ms > b->now.mono_ms ? b->receiver.retry.due_ms : UINT64_MAX;
 
     for (size_t i = b->skips.count; i-- > 0;) {
         const struct skip *skip = &b->skips.skip[i];
+        const size_t first = preferred_source(b, skip);
 
         if (receiver_state(b, skip) != BACKFILL_FETCHING)
             continue;
         for (size_t tried = 0; tried < b->view.peers; tried++) {
-            const size_t peer = (last_source + tried) % b->view.peers;
+            const size_t peer = (first + tried) % b->view.peers;
 
             if (!receiver_may_query(b, skip, peer))
                 continue;

@@ -35,8 +35,12 @@ prepare_chunk(struct backfill *b, struct partner *partner, struct backfill_query
     if (s->phase != SURVEY_DONE)
         return BACKFILL_SCANNING;
     if (!has_reached(&s->snapshot.streams, &query->wanted)) {
+        /* Only a snapshot that is newer than the request shows that the node is behind. */
+        if (partner->has_requested_survey)
+            return BACKFILL_LATER;
+        partner->has_requested_survey = true;
         survey_request(s, true);
-        return BACKFILL_LATER;
+        return BACKFILL_SCANNING;
     }
     err = selection_encode(b, query, &partner->chunk);
     if (err == ERR_OK)
@@ -51,8 +55,10 @@ void sender_respond(struct backfill *b, size_t peer, struct backfill_message *re
     struct backfill_message response = {
         .type = BACKFILL_LATER, .id = request->id, .offset = request->offset};
 
-    if (partner->id != request->id)
+    if (partner->id != request->id) {
         drop_chunk(partner);
+        partner->has_requested_survey = false;
+    }
     partner->id = request->id;
     partner->heard_ms = b->now.mono_ms;
     if (request->offset < partner->chunk.len)

@@ -5,13 +5,19 @@
 #include "replica/peers/peer.h"
 
 /* The bits of an offer's number. */
-enum { OFFER_SERVES = 1, OFFER_ERASES = 2, OFFER_GENERATION_SHIFT = 32 };
+enum {
+    OFFER_SERVES = 1,
+    OFFER_ERASES = 2,
+    OFFER_KNOWS_LOSS = 4,
+    OFFER_GENERATION_SHIFT = 32
+};
 
 void history_link_offer(struct peers *p, struct history_offer offer,
                         struct history_handler handler)
 {
     p->history_offer = (uint64_t)offer.generation << OFFER_GENERATION_SHIFT |
-                       OFFER_SERVES | (offer.erases ? OFFER_ERASES : 0);
+                       OFFER_SERVES | (offer.erases ? OFFER_ERASES : 0) |
+                       (offer.knows_loss ? OFFER_KNOWS_LOSS : 0);
     p->history_handler = handler;
 }
 
@@ -31,7 +37,8 @@ size_t history_link_peers(const struct peers *p, struct history_peer list[PEERS_
             list[count++] = (struct history_peer){
                 peer->config,
                 {(uint32_t)(peer->history_offer >> OFFER_GENERATION_SHIFT),
-                 (peer->history_offer & OFFER_ERASES) != 0}};
+                 (peer->history_offer & OFFER_ERASES) != 0,
+                 (peer->history_offer & OFFER_KNOWS_LOSS) != 0}};
     }
     return count;
 }

@@ -9,6 +9,7 @@
 struct history_offer {
     uint32_t generation; /* changes when the node may have gained history */
     bool erases;         /* it has erase-history */
+    bool knows_loss;     /* it knows of usage that a restore has lost */
 };
 
 struct history_peer {

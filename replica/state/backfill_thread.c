@@ -28,7 +28,6 @@ struct backfill_thread {
     pthread_t thread;
     uv_async_t *wake; /* wakes the loop */
     int event;        /* an eventfd that wakes the thread */
-    uint32_t first_generation;
     /* Only the thread uses these. */
     struct history_files files;
     struct backfill *backfill;
@@ -41,7 +40,7 @@ struct backfill_thread {
     enum err snapshot_err;
     struct backfill_status status;
     uint64_t status_adoptions; /* of the view from which the status follows */
-    uint64_t generation;
+    struct history_offer offer;
 };
 
 static void enqueue(struct backfill_thread *t, struct queue *queue,
@@ -135,6 +134,7 @@ static bool await_work(struct backfill_thread *t, uint64_t due_ms,
 static void publish(struct backfill_thread *t, uint64_t adoptions)
 {
     const struct backfill_status status = backfill_status(t->backfill);
+    const struct history_offer offer = backfill_offer(t->backfill);
 
     pthread_mutex_lock(&t->mutex);
     if (status.state != t->status.state || status.bytes != t->status.bytes ||
@@ -142,7 +142,7 @@ static void publish(struct backfill_thread *t, uint64_t adoptions)
         uv_async_send(t->wake);
     t->status = status;
     t->status_adoptions = adoptions;
-    t->generation = backfill_generation(t->backfill);
+    t->offer = offer;
     pthread_mutex_unlock(&t->mutex);
 }
 
@@ -200,7 +200,7 @@ void backfill_thread_exchange(struct backfill_thread *t, const struct backfill_v
                               struct node *node, struct peers *peers,
                               struct backfill_status *status)
 {
-    struct history_offer offer = {.erases = view->keep.erase};
+    struct history_offer offer;
     struct queue outbox;
 
     pthread_mutex_lock(&t->mutex);
@@ -216,7 +216,7 @@ void backfill_thread_exchange(struct backfill_thread *t, const struct backfill_v
     *status = t->status;
     if (t->status_adoptions != view->adoptions || status->state == BACKFILL_CHECKING)
         backfill_status_set_checking(status, view);
-    offer.generation = t->first_generation + (uint32_t)t->generation;
+    offer = t->offer;
     queue_move(&outbox, &t->outbox);
     pthread_mutex_unlock(&t->mutex);
 
@@ -254,7 +254,7 @@ struct backfill_thread *backfill_thread_start(const struct public_key *key,
     if (t == NULL)
         return NULL;
     *t = (struct backfill_thread){.wake = wake,
-                                  .first_generation = randombytes_random(),
+
                                   .files.archive = archive,
                                   .mutex = PTHREAD_MUTEX_INITIALIZER,
                                   .status.state = BACKFILL_CHECKING};

@@ -58,6 +58,7 @@ static void make_view(const struct state *s, struct backfill_view *view)
         .confirmed_ms = history.keep.erase ? confirmed_ms - confirmed_ms % 1000 : 0,
         .adoptions = history.adoptions,
         .is_settled = core_is_open(node_core(s->node)) && !history.is_adopting,
+        .has_restore_gap = s->gaps.restored_ms != 0,
         .has_recorded_gaps = !s->gaps.join_unchecked && s->gaps.backup_ms == UINT64_MAX};
     list_members(s, view);
 }

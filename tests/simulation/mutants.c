@@ -19,11 +19,11 @@ static const char *const of_fetch[] = {FETCH_MUTANTS(MUTANT_TEXT)};
 /* Few seeds notice these mutants. The search begins with one that did; if the code has changed since, it continues with
  * similar seeds (see SEED_PERIOD). `sim --mutants` prints the seeds to write here. */
 static const uint64_t noticed_by[MUTANT_COUNT] = {
-    [MUTANT_fetch_plan_from_tail] = 13,
-    [MUTANT_fetch_estimate_start] = 21,
-    [MUTANT_fetch_never_announce] = 42,
-    [MUTANT_fetch_query_once] = 84,
-    [MUTANT_fetch_keep_damaged] = 174,
+    [MUTANT_fetch_plan_from_tail] = 397,
+    [MUTANT_fetch_estimate_start] = 2901,
+    [MUTANT_fetch_never_announce] = 17377,
+    [MUTANT_fetch_query_once] = 10356,
+    [MUTANT_fetch_keep_damaged] = 846,
     [MUTANT_skip_header] = 6,
     [MUTANT_leave_next] = 12,
     [MUTANT_skip_failed_piece] = 9,

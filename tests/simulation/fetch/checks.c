@@ -21,7 +21,7 @@ void check_new_chunk(const struct machine *m, const void *bytes, size_t len)
     if (record_parse(bytes, len, RECORD_CHUNK, &record) != ERR_OK ||
         chunk_decode(&record, &chunk) != ERR_OK)
         broken("a malformed chunk was stored");
-    if (sender->has_gap && chunk.gaps_len == 0)
+    if (sender->view.has_restore_gap && chunk.gaps_len == 0)
         broken("a chunk lacks its sender's gap");
     if (sender->view.keep.erase && !m->view.keep.erase)
         broken("a node that does not erase has got history from one that does");
@@ -42,6 +42,24 @@ static bool is_past_deadline(const struct machine *m, const char *name)
     return is_past;
 }
 
+static bool is_complete_without(const struct machine *m, struct chunk_name name)
+{
+    struct skips skips = {0};
+    bool is_complete = false;
+
+    (void)skips_load(&skips, m->now.disk);
+    for (size_t i = 0; i < skips.count; i++) {
+        struct skip *skip = &skips.skip[i];
+
+        (void)skip_load_chain(skip, m->now.disk);
+        if (skip->lsn == name.lsn)
+            is_complete =
+                skip->chunks <= name.index && block_ranges_size(&skip->missing) == 0;
+    }
+    skips_clear(&skips);
+    return is_complete;
+}
+
 /* While a message is being handled, a new chunk may replace an old one. */
 void check_removal(const struct machine *m, const char *name)
 {
@@ -50,7 +68,7 @@ void check_removal(const struct machine *m, const char *name)
     if (!chunk_name_parse(name, &parts) ||
         (parts.lsn >= m->view.first_lsn && m->world->sender == NULL && !m->had_damage &&
          m->view.keep.max_bytes == AMPLE_BYTES && m->free_bytes == AMPLE_BYTES &&
-         !is_past_deadline(m, name)))
+         !is_past_deadline(m, name) && !is_complete_without(m, parts)))
         broken("%s was deleted without a cause", name);
 }
 

@@ -34,9 +34,7 @@ static void take_turn(struct machine *m)
 
         if (peer != m && !peer->is_cut_off)
             view.peer[view.peers++] = (struct history_peer){
-                {"n", peer->key.public},
-                {peer->first_generation + (uint32_t)backfill_generation(peer->backfill),
-                 peer->view.keep.erase}};
+                {"n", peer->key.public}, backfill_offer(peer->backfill)};
     }
     if (m->world->now.mono_ms < m->due_ms && backfill_view_equal(&view, &m->view))
         return;
@@ -239,7 +237,7 @@ static void set_up(struct world *w, struct machine *m)
                                      .is_settled = true,
                                      .has_recorded_gaps = true};
     m->view.keep.erase = rng_chance(&w->rng, 1, 6);
-    m->has_gap = rng_chance(&w->rng, 1, 4);
+    m->view.has_restore_gap = rng_chance(&w->rng, 1, 4);
     m->is_forger = rng_chance(&w->rng, 1, 10);
     m->stores_start = rng_chance(&w->rng, 2, 3);
     change_conditions(m, true);

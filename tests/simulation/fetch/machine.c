@@ -57,7 +57,8 @@ static enum err read_gaps(void *arg, struct gap_list *gaps)
 {
     const struct gap gap = gap_of_all(GAP_RESTORE, 1, 2);
 
-    return ((struct machine *)arg)->has_gap ? gap_list_add(gaps, &gap) : ERR_OK;
+    return ((struct machine *)arg)->view.has_restore_gap ? gap_list_add(gaps, &gap)
+                                                         : ERR_OK;
 }
 
 static enum err take_snapshot(void *arg, struct backfill_snapshot *snapshot)
@@ -145,7 +146,6 @@ void machine_start(struct machine *m)
     make_segments(m);
     m->stream = STREAMS;
     m->backfill = must_alloc(backfill_new(&host, rng_next(&m->world->rng)));
-    m->first_generation = (uint32_t)rng_next(&m->world->rng);
     m->view.adoptions = 0;
     m->view.first_lsn = wal_first(m->wal);
 }

@@ -42,10 +42,8 @@ struct machine {
     struct backfill *backfill;
     struct backfill_view view;
     uint64_t due_ms;
-    uint32_t first_generation;
     uint64_t free_bytes, clock_error_ms;
     bool is_cut_off;
-    bool has_gap;       /* from a restore */
     bool is_forger;     /* its log has altered copies of some blocks */
     bool stores_start;  /* Otherwise it deletes segments as an older version does. */
     bool never_fetches; /* keep-size is 0 */
