@@ -1,4 +1,4 @@
-"""Tests the data that 0743e2b was the first release to store, in hotel/ of tests/released/state-0743e2b.tar.xz.
+"""Tests the data that 0.7.0 was the first release to store, in hotel/ of tests/released/state-0743e2b.tar.xz.
 
 The node ran from 20 January to 3 February 2026. It was killed during the check-outs of rooms 305 and 306, before and
 after their first correction, and during an undo for room 307. Its backup was made after the first kill."""
