@@ -127,7 +127,8 @@ def changed_data(released: Path, today: Path) -> set[str]:
             if path.suffix == ".md" and examples_in(path) <= examples_in(*current.parent.glob("*.md")):
                 continue
             names.add(path.name)
-            if path.suffix not in (".py", ".md"):
+            # Tests name each module, page or picture that they use, but may read other files by their directory.
+            if path.suffix not in (".py", ".md", ".png", ".svg"):
                 names.update(path.parent.relative_to(released).parts[1:])
     return names
 
