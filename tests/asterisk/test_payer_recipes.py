@@ -16,7 +16,7 @@ from support.phones import lock
 
 GROUP = "680 has ringall N#"
 
-# 680 is a group with call pickup, and 692 a speed dial.
+# 680 is a group with call pickup, and 692 a speed dial. 693 leaves the variable that a group's answer sets.
 FREEPBX_DIALPLAN = """[from-internal-custom]
 exten => 680,1,Gosub(enter-group,s,1(${EXTEN}))
  same => n,Set(__PICKUPMARK=${EXTEN})
@@ -24,6 +24,8 @@ exten => 680,1,Gosub(enter-group,s,1(${EXTEN}))
  same => n,Set(__PICKUPMARK=)
  same => n,Goto(leave-group,${EXTEN},1)
 exten => 692,1,Goto(from-internal,${DB(SPEED/692)},1)
+exten => 693,1,Set(FORWARD_CONTEXT=from-internal)
+ same => n,Dial(PJSIP/104)
 [originate-skipvm]
 exten => _XXX,1,Goto(from-internal,3${EXTEN},1)
 """
@@ -72,6 +74,12 @@ class OnFreepbx(Shared, PathsTest):
         self.rules()
         self.assertPayers({"sim7 calls 3102, 101 picks_up 102, sim7 is_sent_to N": "no-phone",
                            "sim7 calls 3109, 109 answers, sim7 is_sent_to N": REFUSED})
+
+    def test_a_forward_that_was_answered_does_not_pay_for_a_panels_transfer_to_a_pickup_group(self):
+        self.rules()
+        self.assertPayers({
+            f"{GROUP}, 109 has cf 693, sim7 calls 3109, 104 answers, sim7 is_sent_to 680": "no-phone",
+            f"{GROUP}, 102 has cf 0301, sim7 calls 3102, trunk1 is_reached 0301, sim7 is_sent_to 680": "102 no-phone"})
 
     def test_a_panels_transfer_keeps_its_payer_on_the_second_trunk(self):
         self.rules(TALLY_MONTHLY_MINUTES=9)
