@@ -48,6 +48,7 @@ class Dialplans(DoctorTest):
             "include => night" + AT_NIGHT + EMERGENCY + "[night]\nexten => 9,1,Hangup()\n",
             "exten => _911X,1,Goto(emergency,${EXTEN:1},1)\n" + ROUTE.replace("_X.", "_9X."),
             "exten => _X.,1,Goto(on)\n same => n,Hangup()\n same => n(on),Goto(all,${EXTEN},1)\n[all]\n" + EMERGENCY,
+            EMERGENCY + OUTBOUND + "[from-pstn]\nexten => _X.,1,Goto(from-internal,01715550100,1)\n",
             EMERGENCY + OUTBOUND + "[other-site]\nexten => 911,1,Set(__TALLY_EMERGENCY=1)\n"]))
 
     def test_it_cannot_tell_where_a_time_a_switch_or_a_computed_jump_decides(self):

@@ -133,6 +133,11 @@ static enum fate follow(struct call *call, const struct address *a)
             next = UNKNOWN;
         else if (is_jump(&step) && !dialplan_is_tallys(target.context))
             next = follow(call, &target);
+        /* A jump without the dialed number is a forward, as from a trunk's context. */
+        if (next == RULED && dialplan_has(step.arguments, ",") &&
+            !dialplan_has(step.arguments, "${EXTEN") &&
+            !dialplan_has(step.arguments, "${ARG"))
+            return fate;
         if (next == MARKED || (fate != UNKNOWN && next != UNMATCHED))
             fate = next;
         if (next >= RULED || slice_equals(step.application, "Goto"))
@@ -205,7 +210,7 @@ static void report(struct doctor *d, const struct call *call)
         snprintf(
             text, sizeof text,
             "calls to %s in [%s] miss their emergency route%s, because %.*s in [%.*s] takes them: "
-            "make the emergency route the first match of \"dialplan show %s@%s\"",
+            "if phones dial there, make the emergency route the first match of \"dialplan show %s@%s\"",
             number, context, call->fate == RULED ? ", and the rules can refuse them" : "",
             (int)name.len, name.at, (int)owner.len, owner.at, number, context);
     doctor_copy_line(text, sizeof text, text);
