@@ -28,7 +28,8 @@ LEFT_OUT = (
     "test_managed_etcd.py", "test_membership_changes.py", "test_network.py", "test_rot.py",
     "test_etcd_versions.py", "test_random_operations.py",
     "test_merge.py::Obstacles::test_a_full_disk", "test_merge_history.py",
-    "test_fetched_files.py", "test_history_fetch.py::AtRest", "test_history_fetch_faults.py",
+    "test_fetched_files.py", "test_history_fetch.py::AtRest", "test_history_fetch.py::GapsInACluster",
+    "test_history_fetch_faults.py",
     # Tests that build a release before 0.5.0
     "test_downgrade.py::Downgrade::test_the_steps_for_0_2_0",
     "test_request_warnings.py::InCluster::test_a_counter_is_not_closed_while_an_older_node",

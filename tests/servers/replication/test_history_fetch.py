@@ -48,6 +48,8 @@ class Replacement(FetchTest):
                                  sum(entry.minutes for entry in self.ledger))
             lost, survivor = survivor, new
 
+    @pytest.mark.sanitized
+    @pytest.mark.threads
     def test_a_member_that_is_rolled_back_to_an_old_image_bills_its_own_later_calls(self):
         pair = other, node = self.pair()
         self.talk(node)
@@ -136,6 +138,67 @@ class GapsOfTheSource(FetchTest):
         self.assertNotIn("still arriving", eventually(
             lambda: new.fetch()["state"] in ("no_source", "complete") and self.assert_short(new)).warnings)
         self.assertEqual(self.bill(new).calls, self.bill(source).calls)
+
+
+class GapsInACluster(FetchTest):
+    def test_a_rolled_back_node_inherits_no_gap_from_before_its_image(self):
+        node, other = self.machine("first").start(), self.machine("other").start()
+        self.talk(node)
+        self.talk(other)
+        self.ledger.pop()
+        other.join_cluster_of(node, "--drop")
+        self.elapse(DAY, node, other)
+        self.talk(other)
+        self.elapse(HOUR, node, other)
+        image = node.take_image()
+        self.age(other, node)
+        node.roll_back(image)
+        self.wait_fetched(node)
+        self.assertEqual(self.bill(other).code, 4)
+
+    def test_a_replacement_warns_of_the_time_that_the_lost_machine_was_out_of_contact(self):
+        lost, survivor = self.pair()
+        self.age(survivor, lost)
+        lost.kill()
+        self.clock.elapse(DAY)
+        self.wait_fetched(new := self.replace(lost, survivor))
+        self.end_period(survivor, new)
+        self.assertIn("removed was out of contact", self.bill(new).warnings)
+
+    def test_a_newcomer_learns_of_a_restore_that_only_one_of_its_peers_knows(self):
+        restored = self.machine("restored").start()
+        self.talk(restored)
+        backup = restored.back_up("--history", "yes")
+        self.elapse(HOUR, restored)
+        self.talk(restored)
+        self.elapse(HOUR, restored)
+        restored.kill()
+        restored.restore(backup)
+        unaware = self.newcomer(restored.start(), "unaware")
+        self.age(restored, unaware)
+        aware = self.newcomer(restored, "aware")
+        aware.wait_fetch("complete")
+        unaware.ctl("cluster", "remove", restored.name)
+        new = self.newcomer(unaware)
+        new.wait_fetch("complete")
+        self.assertIn("restored from a backup", self.assert_short(new).warnings)
+
+    def test_a_rollback_does_not_cut_the_history_to_that_of_a_peer_that_keeps_less(self):
+        node = self.machine("billing", keep_time="31d").start()
+        other = self.newcomer(node, keep_time="10d")
+        self.talk(node)
+        node.restart()
+        self.age(node, other)
+        self.elapse(20 * DAY, node, other)
+        since = self.clock.now() - DAY
+        self.age(node, other)
+        self.elapse(20 * DAY, node, other)
+        eventually(lambda: len(node.files("*.old")) == 1 and not other.files("*.old"), 30, "segments have expired")
+        image = node.take_image()
+        self.age(other, node)
+        node.roll_back(image)
+        self.wait_complete(node, since)
+        self.assert_short(other, since)
 
 
 class AtRest(FetchTest):

@@ -56,6 +56,16 @@ class SlowLink(FetchTest):
         self.end_period(self.new)
         self.assert_complete(self.new)
 
+    def test_a_removal_waits_through_a_short_loss_of_the_link(self):
+        removal = self.begin_removal()
+        self.net.isolate(self.old.host)
+        self.new.wait_fetch("no_source")
+        self.net.all(rate=0)
+        self.net.isolate(self.old.host, cut=False)
+        output = removal.communicate(timeout=seconds(90))
+        self.assertEqual(removal.returncode, 0, output)
+        self.assert_complete(self.new)
+
     def test_a_forced_removal_does_not_wait(self):
         self.assertNotIn("Waiting for history", self.new.ctl("cluster", "remove", self.old.name, "--force").stderr)
         self.new.wait_fetch("no_source")
