@@ -10,6 +10,10 @@
 /* Returns true for these two names. The APIs do not list them, or a supervisor could take them for
  * the site's own lists and delete them. */
 bool join_note_is_internal(const char *name, size_t len);
+/* Returns true for the note and the quota that only a join may write, and only tallyctl may forget.
+ * ADDED_POSITIONS_NOTE is not among them, because released versions let clients write it. */
+bool join_name_is_reserved(const char *name, size_t len);
+#define JOIN_NAME_RESERVED "this name is reserved for tallyctl cluster join"
 
 /* Marks the random id of a note that a merge copies, as opposed to one that somebody changes. */
 void join_note_mark_copy(struct id *id);

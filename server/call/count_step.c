@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "common/request/call_details.h"
+#include "common/request/join_notes.h"
 #include "common/request/warning.h"
 #include "server/call/interpolate.h"
 #include "server/call/last_error_text.h"
@@ -220,6 +221,11 @@ bool count_step_build_count(struct call *call, const struct script_step *step,
         !check_combination(call, step, unix_s, request) ||
         !call_voter_apply_once(call, step, unix_s, request))
         return false;
+    if (join_name_is_reserved(request->name, request->name_len)) {
+        call_error_set(call, "%.*s: " JOIN_NAME_RESERVED, request->name_len,
+                       request->name);
+        return false;
+    }
     if (request->wait_ms > max_wait_ms) {
         request->wait_ms = max_wait_ms;
         warning_report(WARNING_IGNORED, request->name, request->name_len,

@@ -2,6 +2,7 @@
 
 #include <string.h>
 
+#include "common/request/join_notes.h"
 #include "server/call/interpolate.h"
 #include "server/call/last_error_text.h"
 #include "server/call/voter_id_args.h"
@@ -23,6 +24,10 @@ static bool parse_name(struct call *call, struct agi_text name, struct msg_reque
     if (name.len > 0 && name.len <= sizeof get->name) {
         memcpy(get->name, name.at, name.len);
         get->name_len = (uint8_t)name.len;
+    }
+    if (join_name_is_reserved(get->name, get->name_len)) {
+        call_error_set(call, "%.*s: " JOIN_NAME_RESERVED, get->name_len, get->name);
+        return false;
     }
     expanded = *get;
     if (expand_name(call, 0, &expanded))

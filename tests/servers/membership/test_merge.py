@@ -276,6 +276,30 @@ class Obstacles(MergeTest, FullDiskTest):
         self.assertResumes(office, branch, 14000)
 
 
+class ReservedNames(MergeTest):
+    def test_clients_cannot_write_the_records_of_a_merge(self):
+        port = free_port()
+        office = self.site("office", api_settings(port))
+        wait_serving(port)
+        dial(office, "201")
+        gap = "lost since=1 until=9999999999999 quota=* node=x"
+        for verb, name in (("remember", f"tally.unmerged={gap}"), ("forget", "tally.unmerged"),
+                           ("count", "tally.merging"), ("forget", "tally.merging")):
+            self.assertEqual(call(office, verb, (name, "of=a")).variables["TALLY_STATUS"], "ERROR", (verb, name))
+        for method, path, body in (("PUT", "notes/tally.unmerged/a", {"value": gap}),
+                                   ("DELETE", "notes/tally.unmerged/a", None),
+                                   ("DELETE", "quotas/tally.merging/a", None)):
+            self.assertIn("is reserved", str(request(port, method, f"/v1/{path}", body).json), (method, path))
+        self.assertEqual(bill(office), (1, 0))
+
+    def test_an_export_omits_the_note_that_an_import_would_refuse(self):
+        office, branch = self.sites()
+        self.join(branch, office, "--add")
+        self.assertTrue(rows(branch, "notes tally.unmerged"))
+        exported = branch.ctl("notes", "--format", "csv").stdout
+        self.assertEqual(set(re.findall(r"tally\.\w+", exported)), {"tally.joined"})
+
+
 class Alone(MergeTest):
     def test_the_manual_lets_a_removed_node_continue_alone_with_the_data_of_all_sites(self):
         office, branch = self.sites()

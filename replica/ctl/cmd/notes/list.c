@@ -4,6 +4,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "common/request/join_notes.h"
 #include "common/request/msg.h"
 #include "common/request/note_validation.h"
 #include "common/rules/phone_notes.h"
@@ -55,7 +56,8 @@ static bool print_note(void *arg, const json_t *note)
     const bool is_export = table->format == TABLE_CSV || table->format == TABLE_EXCEL;
 
     /* An import would refuse the reserved names, so no pattern exports them. */
-    if (note_filter_hides(is_export ? NULL : listing->pattern, phone_text(name)))
+    if (note_filter_hides(is_export ? NULL : listing->pattern, phone_text(name)) ||
+        (is_export && join_name_is_reserved(name, strlen(name))))
         return true;
     /* An export has the stored bytes, so that importing it restores them. */
     if (hex != NULL && is_export &&
@@ -117,6 +119,9 @@ static enum ctl_exit notes_run(struct ctl *ctl)
         phone_note_named(name, strlen(name)) != PHONE_NOTES)
         return ctl_usage_error("%s is reserved, so exports omit it: use tallyctl phones",
                                name);
+    if (name != NULL && format != NULL && !ctl->json &&
+        join_name_is_reserved(name, strlen(name)))
+        return ctl_usage_error("%s is reserved, so exports omit it", name);
     return list_notes(ctl, name);
 }
 
