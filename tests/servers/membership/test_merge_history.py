@@ -54,6 +54,14 @@ class History(MergeTest):
         for node in office, successor:
             self.wait_bill(node, (120, 0))
 
+    def test_a_phone_is_shared_although_only_the_history_to_fetch_has_it(self):
+        office, branch = self.site("office"), self.site("branch")
+        office.use("minutes", "401", 5)
+        self.clock.elapse(30 * DAY)
+        retire_log(office)
+        branch.use("minutes", "401", 40)
+        self.assertIn("have a phone 401", self.join(branch, office, "--merge", code=1))
+
     def test_after_add_a_node_that_fetches_from_the_joined_one_is_like_any_other(self):
         office, branch = self.sites()
         self.join(branch, office, "--add")

@@ -143,6 +143,14 @@ bool former_log_read(struct former_log *log, event_fn *fn, void *arg)
     return read_events(log, fn, arg, NULL);
 }
 
+void former_log_advise_on_damage(const struct former_log *log)
+{
+    ctl_complain(
+        "if a segment in %s/log is damaged, replace its .old file from a backup, "
+        "or move that file away to merge only the later calls",
+        log->dir);
+}
+
 /* ---- the survey ---- */
 
 struct survey {

@@ -31,6 +31,8 @@ bool former_log_set_marker(const struct former_log *log, const char *name, bool 
  * between two runs. During `fn`, the working directory is log->dir. Returns false after an error,
  * or if `fn` has. */
 bool former_log_read(struct former_log *log, event_fn *fn, void *arg);
+/* Prints how a merge can continue after the events could not be read. */
+void former_log_advise_on_damage(const struct former_log *log);
 
 /* When each name has events, as gap_list_extend() collects that. */
 struct former_history {

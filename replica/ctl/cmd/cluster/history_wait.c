@@ -33,6 +33,7 @@ static bool has_source(const json_t *status, const json_t *names)
     return false;
 }
 
+/* If `names` is NULL, any peer counts. */
 static bool has_disconnected(const json_t *status, const json_t *names)
 {
     const json_t *list = json_object_get(json_object_get(status, "nodes"), "list"), *node;
@@ -41,7 +42,8 @@ static bool has_disconnected(const json_t *status, const json_t *names)
     json_array_foreach(list, i, node)
     {
         if (!json_get_true(node, "connected") &&
-            is_listed(names, json_object_get(node, "name")))
+            (names != NULL ? is_listed(names, json_object_get(node, "name"))
+                           : !json_get_true(node, "self")))
             return true;
     }
     return false;
@@ -54,6 +56,15 @@ static bool may_get_more(const json_t *status, const json_t *names, uint64_t now
     if (has_source(status, names) || (*until_ms != 0 && has_disconnected(status, names)))
         *until_ms = now_ms + OFFER_MS;
     return now_ms < *until_ms && history_fetch_state(status) != BACKFILL_COMPLETE;
+}
+
+static void print_progress(uint64_t missing)
+{
+    if (missing > 0)
+        fprintf(stderr, "Waiting for history: at most %" PRIu64 " block%s left.\n",
+                missing, ctl_plural(missing));
+    else
+        fputs("Waiting for history: checking what this node lacks.\n", stderr);
 }
 
 enum ctl_exit history_wait_for(struct ctl *ctl, const json_t *names, bool has_terminal)
@@ -84,12 +95,48 @@ enum ctl_exit history_wait_for(struct ctl *ctl, const json_t *names, bool has_te
         }
         if (now_ms - printed_ms >= PROGRESS_MS) {
             printed_ms = now_ms;
-            if (missing > 0)
-                fprintf(stderr,
-                        "Waiting for history: at most %" PRIu64 " block%s left.\n",
-                        missing, ctl_plural(missing));
-            else
-                fputs("Waiting for history: checking what this node lacks.\n", stderr);
+            print_progress(missing);
+        }
+        poll(NULL, 0, POLL_MS);
+    }
+    return code;
+}
+
+static bool is_pending(const json_t *status)
+{
+    const enum backfill_state state = history_fetch_state(status);
+
+    return backfill_is_arriving(state) || state == BACKFILL_FAILED ||
+           (state == BACKFILL_NO_SOURCE && has_disconnected(status, NULL));
+}
+
+enum ctl_exit history_wait_for_merge(struct ctl *ctl)
+{
+    uint64_t progress_ms = clock_mono_ms(), printed_ms = progress_ms, last_steps = 0;
+    enum ctl_exit code;
+    json_t *status;
+
+    while ((code = ctl_request(ctl, ctl_plain_request("status"), &status)) == CTL_OK) {
+        const json_t *fetch = history_fetch_of(status);
+        const uint64_t now_ms = clock_mono_ms(),
+                       steps = json_get_unsigned(fetch, "steps");
+        const bool waits = is_pending(status);
+
+        if (steps != last_steps && history_fetch_state(status) != BACKFILL_FAILED)
+            progress_ms = now_ms;
+        last_steps = steps;
+        if (waits && now_ms - printed_ms >= PROGRESS_MS) {
+            printed_ms = now_ms;
+            print_progress(json_get_unsigned(fetch, "missing_blocks"));
+        }
+        json_decref(status);
+        if (!waits)
+            break;
+        if (now_ms - progress_ms >= STALL_MS) {
+            ctl_complain(
+                "cannot compare the phones, because the cluster's history has stopped "
+                "arriving: see tallyctl status. To merge without it, add --force");
+            return CTL_FAILED;
         }
         poll(NULL, 0, POLL_MS);
     }

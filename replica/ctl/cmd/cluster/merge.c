@@ -1,15 +1,17 @@
 #include "replica/ctl/cmd/cluster/merge.h"
 
 #include <inttypes.h>
+#include <limits.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 
 #include "common/base/clock.h"
-#include "common/request/phone_lock.h"
 #include "replica/core/quota_export.h"
 #include "replica/ctl/cmd/cluster/added_positions.h"
 #include "replica/ctl/cmd/cluster/merge_gaps.h"
 #include "replica/ctl/cmd/cluster/merge_notes.h"
+#include "replica/ctl/cmd/cluster/shared_phones.h"
 #include "replica/ctl/lib/client/paged_entry_listing.h"
 #include "replica/dir/state_dir.h"
 #include "replica/history/carried_event.h"
@@ -62,23 +64,30 @@ static bool check_inherited_claim(void *arg, const json_t *note)
     return true;
 }
 
-static bool check_phone(void *arg, const json_t *item)
-{
-    struct merge *m = arg;
-    const char *phone = json_get_text(item, "phone", "");
-    json_t *response;
+/* The cluster's latest check-out begins the open stay, so it must follow the calls of both sites. */
+#define CHECK_OUT_RULE                                                                  \
+    "A room that has had its own guests at each site is billed wrongly, unless it is\n" \
+    "checked out before the merge, first at this site and then in the cluster.\n"
 
-    if (strcmp(phone, PHONE_NONE) == 0)
-        return true;
-    m->writer.failed |=
-        ctl_request(m->ctl, json_pack("{s:s, s:s}", "do", "shared-phone", "phone", phone),
-                    &response) != CTL_OK;
-    if (json_get_true(response, "shared")) {
-        ctl_complain("both sides have a phone %s", phone);
-        m->awaits_decision = m->ctl->cmdline->option[CTL_OPT_FORCE] == NULL;
-    }
-    json_decref(response);
-    return !m->writer.failed;
+static void print_choices(const struct former_log *log)
+{
+    char path[PATH_MAX];
+
+    ctl_complain(
+        "this node has joined, but nothing is merged yet, so its lists, locks and "
+        "credit are not in force");
+    fprintf(
+        stderr,
+        "If each name is the same phone at both sites, unite their totals and bills:\n"
+        "    " CLUSTER_JOIN_MERGE_COMMAND " --force\n"
+        "Otherwise bring only the counters, and rename the phones of one site:\n"
+        "    tallyctl cluster join --add\n" CHECK_OUT_RULE
+        "Now that this node has joined, do that as follows, while the room makes no calls:\n"
+        "    tallyctl -d %s stays PHONE  # bill this site's open stay\n"
+        "    tallyctl check-out PHONE  # bill the cluster's\n"
+        "    " CLUSTER_JOIN_MERGE_COMMAND " --force\n"
+        "    tallyctl check-out PHONE  # clear this site's totals and credit\n",
+        realpath(log->dir, path) != NULL ? path : log->dir);
 }
 
 /* A merge cannot be undone, and only the operator knows whether two phones 201 are one. */
@@ -87,19 +96,20 @@ static enum ctl_exit check_new_merge(struct merge *m)
     struct ctl *former = &m->writer.log->ctl;
     enum ctl_exit code =
         listing_each(former, "notes", ADDED_POSITIONS_NOTE, check_inherited_claim, m);
+    size_t shared = 0;
 
     if (code == CTL_OK && m->plan == MERGE_PLAN_MERGE)
-        code = listing_each_of(former, ctl_cluster_phones_request(), check_phone, m);
-    if (code != CTL_OK || !m->awaits_decision)
+        code = shared_phones_find(m->ctl, m->writer.status, m->writer.log, &shared);
+    if (code != CTL_OK || shared == 0)
         return code;
-    ctl_complain(
-        "this node has joined, but nothing is merged yet, so its lists, locks and "
-        "credit are not in force");
-    fputs("If each name is the same phone at both sites, unite their totals and bills:\n"
-          "    " CLUSTER_JOIN_MERGE_COMMAND " --force\n"
-          "Otherwise bring only the counters, and rename the phones of one site:\n"
-          "    tallyctl cluster join --add\n",
-          stderr);
+    if (m->ctl->cmdline->option[CTL_OPT_FORCE] != NULL) {
+        ctl_complain(
+            "warning: the stays of these phones are united.\n" CHECK_OUT_RULE
+            "If it was not, correct its next bill: see \"Shared rooms\" in cluster.md");
+        return CTL_OK;
+    }
+    m->awaits_decision = true;
+    print_choices(m->writer.log);
     return CTL_FAILED;
 }
 
@@ -207,10 +217,7 @@ static void merge_bills(struct merge *m)
     uint64_t last;
 
     if (!former_log_survey(w->log, NULL, &history)) {
-        ctl_complain(
-            "if a segment in %s/log is damaged, replace its .old file from a backup, "
-            "or move that file away to merge only the later calls",
-            w->log->dir);
+        former_log_advise_on_damage(w->log);
         w->failed = true;
     }
     m->counts.entries = fix_event_count(m, history.billed_events);
