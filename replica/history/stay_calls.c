@@ -6,9 +6,6 @@
 #include "common/rules/quota_names.h"
 #include "replica/history/table_hash.h"
 
-/* The legs of a call are answered and hung up together, but each is timed and counted separately. */
-enum { LEG_GAP_MS = 1000, LEG_DIFFERENCE_S = 1 };
-
 struct hashed_call {
     struct stay_call call;
     UT_hash_handle hh;
@@ -35,27 +32,32 @@ static struct stay_call *find_or_add(struct stay_calls *calls, struct slice id)
     return &item->call;
 }
 
-static uint64_t distance(uint64_t a, uint64_t b)
+/* Returns whether two counts may be the credit and the minutes of the same conversation. */
+static bool may_be_pair(const struct stay_count *a, const struct stay_count *b)
 {
-    return max_u64(a, b) - min_u64(a, b);
+    return a->call != NULL && a->is_minutes != b->is_minutes &&
+           a->start_ms <= b->end_ms && b->start_ms <= a->end_ms;
 }
 
 static void mark_legs(struct stay_calls *calls, struct stay_call *call,
-                      const struct event *count, uint32_t seconds)
+                      const struct event *event, uint32_t seconds)
 {
-    const bool is_minutes =
-        slice_equals((struct slice){count->name.bytes, count->name.len}, MINUTES_QUOTA);
-    const bool is_pair = calls->last.call != NULL &&
-                         calls->last.is_minutes != is_minutes &&
-                         distance(calls->last.time_ms, count->counted_ms) <= LEG_GAP_MS &&
-                         distance(calls->last.seconds, seconds) <= LEG_DIFFERENCE_S;
+    const uint64_t duration_ms = max_u64(seconds, 1) * 1000;
+    const struct stay_count count = {
+        .call = call,
+        .start_ms = event->counted_ms - min_u64(duration_ms, event->counted_ms),
+        .end_ms = event->counted_ms,
+        .is_minutes = slice_equals((struct slice){event->name.bytes, event->name.len}, MINUTES_QUOTA)};
 
-    if (is_pair && calls->last.call != call)
-        calls->last.call->may_be_leg = call->may_be_leg = true;
-    calls->last.call = is_pair && calls->last.call == call ? NULL : call;
-    calls->last.time_ms = count->counted_ms;
-    calls->last.seconds = seconds;
-    calls->last.is_minutes = is_minutes;
+    for (size_t i = 0; i < STAY_UNMATCHED_MAX; i++)
+        if (calls->unmatched[i].call == call && may_be_pair(&calls->unmatched[i], &count)) {
+            calls->unmatched[i].call = NULL;
+            return;
+        }
+    for (size_t i = 0; i < STAY_UNMATCHED_MAX; i++)
+        if (may_be_pair(&calls->unmatched[i], &count))
+            calls->unmatched[i].call->may_be_leg = call->may_be_leg = true;
+    calls->unmatched[calls->next_slot++ % STAY_UNMATCHED_MAX] = count;
 }
 
 struct stay_call *stay_calls_add(struct stay_calls *calls, const struct event *count)
@@ -74,7 +76,7 @@ struct stay_call *stay_calls_add(struct stay_calls *calls, const struct event *c
 
 void stay_calls_separate(struct stay_calls *calls)
 {
-    calls->last.call = NULL;
+    memset(calls->unmatched, 0, sizeof calls->unmatched);
 }
 
 void stay_calls_clear(struct stay_calls *calls)

@@ -13,17 +13,22 @@ struct stay_call {
     struct stay_call *next;
 };
 
+enum { STAY_UNMATCHED_MAX = 16 };
+
+/* A count of credit or minutes, and the time that it covers. */
+struct stay_count {
+    struct stay_call *call; /* NULL in an empty slot */
+    uint64_t start_ms, end_ms;
+    bool is_minutes;
+};
+
 /* Zero-initialize it. */
 struct stay_calls {
     struct stay_call *list;
     struct hashed_call *table;
-    /* The latest count with an id. `call` is NULL if the next count cannot be its other leg. */
-    struct {
-        struct stay_call *call;
-        uint64_t time_ms;
-        uint32_t seconds;
-        bool is_minutes;
-    } last;
+    /* A ring of the latest counts that have an id, and no count of the other kind with that id. */
+    struct stay_count unmatched[STAY_UNMATCHED_MAX];
+    size_t next_slot;
 };
 
 /* Returns the call of the next count in the log, or NULL if out of memory. */
