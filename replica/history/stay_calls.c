@@ -47,10 +47,12 @@ static void mark_legs(struct stay_calls *calls, struct stay_call *call,
         .call = call,
         .start_ms = event->counted_ms - min_u64(duration_ms, event->counted_ms),
         .end_ms = event->counted_ms,
-        .is_minutes = slice_equals((struct slice){event->name.bytes, event->name.len}, MINUTES_QUOTA)};
+        .is_minutes = slice_equals((struct slice){event->name.bytes, event->name.len},
+                                   MINUTES_QUOTA)};
 
     for (size_t i = 0; i < STAY_UNMATCHED_MAX; i++)
-        if (calls->unmatched[i].call == call && may_be_pair(&calls->unmatched[i], &count)) {
+        if (calls->unmatched[i].call == call &&
+            may_be_pair(&calls->unmatched[i], &count)) {
             calls->unmatched[i].call = NULL;
             return;
         }
