@@ -1,6 +1,7 @@
 """Benchmark for a guest's bill: its cost must grow only in proportion to the calls of the stay."""
 
 import json
+import time
 
 from figures import Report, Series
 from imports import run_tallyctl
@@ -8,17 +9,18 @@ from processes import Failed
 from rivals import Tally
 from support.api_client import Program
 
-BATCH = 30  # calls whose counts are outstanding together
-# The calls take turns: billed, prepaid, and prepaid without minutes.
+BATCH = 20  # calls whose counts are outstanding together
+# A third of the calls are of each kind: billed, prepaid, and prepaid without minutes.
 METERS = ({"minutes": "month"}, {"minutes": "month", "prepaid": "none"}, {"prepaid": "none"})
 
 
-def add_calls(node: Tally, calls: int) -> None:
+def add_calls(node: Tally, calls: range, meters: dict[str, str]) -> None:
+    time.sleep(1.5)  # Calls of different kinds that overlap in time could be the legs of one call.
     with Program(f"{node.state}/ipc/control") as program:
-        for first in range(0, calls, BATCH):
+        for first in range(0, len(calls), BATCH):
             requests = [{"do": "count", "counter": name, "of": "201", "per": per, "id": str(call),
-                         "tag": f"{10 + call % len(METERS) * 10}s id=1798800000.{call}"}
-                        for call in range(first, first + BATCH) for name, per in METERS[call % len(METERS)].items()]
+                         "tag": f"1s id=1798800000.{call}"}
+                        for call in calls[first:first + BATCH] for name, per in meters.items()]
             for request in requests:
                 program.begin(request)
             responses = [program.answer()[1] for _ in requests]
@@ -40,7 +42,8 @@ def stays(report: Report, settings) -> None:
     long, short = Series(), Series()
     with Tally() as node:
         for series, count in (short, calls), (long, 10 * calls):
-            add_calls(node, count)  # The ids of the first calls repeat, so those count once.
+            for kind, meters in enumerate(METERS):  # The ids of the first calls repeat, so those count once.
+                add_calls(node, range(kind, count, len(METERS)), meters)
             for _ in range(settings.rounds):
                 series.add(bill_cpu_ms(node, count))
     report.row("stays", f"the bill of a stay with {10 * calls:,} calls: CPU time", long, short, f"{calls:,} calls:",
