@@ -36,7 +36,7 @@ struct skips {
 /* Decodes into an empty list, with empty chains. The list stays empty after an error.
  * Errors: ERR_CORRUPT, ERR_MEMORY */
 enum err skips_decode(struct skips *skips, struct reader payload);
-/* The same for SKIPS_FILE. Errors: as record_load() */
+/* Reads SKIPS_FILE into an empty list. Errors: as record_load() */
 enum err skips_load(struct skips *skips, struct disk *disk);
 /* Returns the contents of SKIPS_FILE. The caller frees the writer's buffer. */
 struct writer skips_encode(const struct skips *skips);

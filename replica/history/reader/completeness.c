@@ -84,7 +84,7 @@ static void add_present_outage(struct check *c)
     add_gap(c, &gap);
 }
 
-/* For such a gap, the note decides at all other nodes, whoever has sent their history. */
+/* Returns true if UNMERGED_NOTE declares this gap. The note then overrides a fetched copy of it. */
 static bool has_note(const struct check *c, const struct gap *gap)
 {
     return gap->cause == GAP_JOIN && event_kind_bit(gap->kind) == 1U << EVENT_QUOTA &&
