@@ -39,7 +39,7 @@ class Member(Measured):
         return self.status()["history"]["fetch"]
 
     def wait_fetch(self, *states: str) -> None:
-        eventually(lambda: time.sleep(0.2) or self.fetch()["state"] in states, 1800, f"the fetch is in {states}")
+        eventually(lambda: self.fetch()["state"] in states, 1800, f"the fetch is in {states}")
 
     def discard_history(self) -> None:
         self.keep("0")
