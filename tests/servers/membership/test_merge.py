@@ -290,6 +290,7 @@ class ReservedNames(MergeTest):
                                    ("DELETE", "notes/tally.unmerged/a", None),
                                    ("DELETE", "quotas/tally.merging/a", None)):
             self.assertIn("is reserved", str(request(port, method, f"/v1/{path}", body).json), (method, path))
+        self.assertEqual(call(office, "remember", (f"Tally.Unmerged={gap}", "of=a")).variables["TALLY_STATUS"], "FINAL")
         self.assertEqual(bill(office), (1, 0))
 
     def test_an_export_omits_the_note_that_an_import_would_refuse(self):
