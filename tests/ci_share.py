@@ -55,6 +55,7 @@ KEPT = (
     "test_join_failures.py::QuorumLoss::test_after_a_total_power_failure",
     "test_limits_cluster.py::Nodes::test_a_dead_node_makes_grants_provisional",
     "test_limits_cluster.py::Nodes::test_concurrent_callers_on_all_nodes",
+    "test_merge_history.py::History::test_a_bill_warns",
     "test_merge_history.py::History::test_a_former_member",
     "test_merge_history.py::History::test_a_phone_is_shared",
     "test_managed_etcd.py::Voters::test_three_nodes_that_become_two",

@@ -32,10 +32,12 @@ struct stay {
     int64_t to_bill;          /* the minutes that the credit has not paid for */
     enum stay_kind cleared_as[STAY_TOTALS]; /* the kind of each end.amount */
     struct stay_quota credit;               /* from which its calls are prepaid */
-    /* The time of its last possible check-out by version 0.6.0, or 0, and the minutes to bill after it. */
+    /* The time of its last possible check-out by version 0.6.0 or at a merged site, or 0, and the
+     * minutes to bill after it. */
     uint64_t cleared_ms;
     int64_t to_bill_since_cleared;
-    bool is_incomplete; /* set by the reader of the log */
+    uint64_t unbilled_ms; /* see stay_merged_find_unbilled() */
+    bool is_incomplete;   /* set by the reader of the log */
     bool
         is_arriving; /* It is incomplete, but the node is still fetching older history. */
 };

@@ -94,6 +94,8 @@ void stay_legacy_find_check_out(const struct stay_log *log, struct stay *stay)
              first_call_ms = UINT64_MAX;
     struct stay rest = *stay;
 
+    if (log->merged_check_out_ms < stay->until_ms)
+        rest.from_ms = max_u64(rest.from_ms, log->merged_check_out_ms);
     for (size_t i = 0; i < log->notes; i++)
         first_note_ms = min_u64(first_note_ms, log->note[i].at_ms);
     for (size_t i = 0; i < log->events; i++) {

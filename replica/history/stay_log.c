@@ -52,6 +52,9 @@ static bool add_note_event(struct stay_log *log, const struct event *event)
             return true;
         note.at_ms = event_time_ms(event);
         note.from_ms = stay_note_open_ms(&log->note[log->notes - 1]);
+    } else if (event->is_carried || note.at_ms == log->merged_check_out_ms) {
+        /* The check-out may also be undone after the merge. */
+        log->merged_check_out_ms = stay_note_open_ms(&note);
     }
     return stay_log_add_note(log, &note);
 }
@@ -166,6 +169,8 @@ bool stay_log_add(struct stay_log *log, const struct event *event)
     if (event->kind != EVENT_QUOTA || stay_log_is_own_correction(log, event))
         return true;
     snprintf(added.name, sizeof added.name, "%.*s", event->name.len, event->name.bytes);
+    if (event->is_carried)
+        added.merged_ms = event->block->stamp_ms;
     if (event->change == EVENT_CORRECT &&
         memmem(event->text.bytes, event->text.len, ": undo", strlen(": undo")) != NULL)
         apply_reversal(log, &added, event->text);

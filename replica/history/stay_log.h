@@ -10,6 +10,7 @@ enum stay_start { STAY_AT_LOG, STAY_AT_CHECK_OUT, STAY_AT_RESET, STAY_AT_DELETIO
 /* A change of one of the phone's quotas. */
 struct stay_event {
     uint64_t time_ms, period;
+    uint64_t merged_ms; /* when a merge brought it from another log, or 0 */
     int64_t amount;
     struct id id;
     bool is_call, has_max;
@@ -31,6 +32,7 @@ struct stay_log {
     struct id *own_id; /* of the notes' corrections */
     size_t own_ids, own_id_capacity;
     struct stay_calls calls;
+    uint64_t merged_check_out_ms; /* a merged log's last one that is in effect, or 0 */
     /* The reader of the log sets these from the phone's current totals without a period: */
     int64_t minutes_balance;
     char capped_quota[NAME_MAX_BYTES +

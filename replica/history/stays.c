@@ -5,26 +5,36 @@
 
 #include "common/rules/quota_names.h"
 #include "replica/history/stay_legacy.h"
+#include "replica/history/stay_merged.h"
 #include "replica/output/out.h"
 
 const char *stay_warning(const struct stay *stay, bool with_minutes,
                          char text[STAY_WARNING_SIZE])
 {
     char time[CTL_TIME_SIZE];
-    int len;
+    int len = 0;
 
-    if (stay->cleared_ms == 0)
-        return NULL;
-    ctl_format_clock(stay->cleared_ms, time);
-    len = snprintf(text, STAY_WARNING_SIZE,
-                   "A total was cleared on %.19s, which did not end this stay. "
-                   "If a guest left then, the earlier calls do not belong on this bill.",
-                   time);
-    if (with_minutes && stay->to_bill > 0)
-        snprintf(text + len, (size_t)(STAY_WARNING_SIZE - len),
-                 " Minutes to bill since then: %" PRId64 " of %" PRId64 ".",
-                 stay->to_bill_since_cleared, stay->to_bill);
-    return text;
+    if (stay->cleared_ms != 0) {
+        ctl_format_clock(stay->cleared_ms, time);
+        len = snprintf(
+            text, STAY_WARNING_SIZE,
+            "A total was cleared on %.19s, which did not end this stay. "
+            "If a guest left then, the earlier calls do not belong on this bill.",
+            time);
+        if (with_minutes && stay->to_bill > 0)
+            len += snprintf(text + len, (size_t)(STAY_WARNING_SIZE - len),
+                            " Minutes to bill since then: %" PRId64 " of %" PRId64 ".",
+                            stay->to_bill_since_cleared, stay->to_bill);
+    }
+    if (stay->unbilled_ms != 0) {
+        ctl_format_clock(stay->unbilled_ms, time);
+        len += snprintf(
+            text + len, (size_t)(STAY_WARNING_SIZE - len),
+            "%sA merge has added another site's calls to earlier stays, from %.19s on. "
+            "They may be on no bill: compare those stays with their bills.",
+            len > 0 ? " " : "", time);
+    }
+    return len > 0 ? text : NULL;
 }
 
 /* ---- the chain ---- */
@@ -38,6 +48,7 @@ static struct stay complete(const struct stay_log *log, struct stay stay)
         stay.began = STAY_AT_CHECK_OUT;
     stay_add_up(log, &stay);
     stay_legacy_find_check_out(log, &stay);
+    stay.unbilled_ms = stay_merged_find_unbilled(log, &stay);
     return stay;
 }
 

@@ -6,6 +6,7 @@
 #include "common/base/array.h"
 #include "common/conf/datetime.h"
 #include "common/text/decimal.h"
+#include "replica/history/stay_merged.h"
 #include "replica/output/json_get.h"
 
 enum { MS_DIGITS = 13 }; /* of a time between 2001 and 2286 */
@@ -122,9 +123,14 @@ enum err stay_query_run(const struct event_selection *selection,
     const struct stay_quota billed = stay_quota_of(json_get_text(stored, "quota", ""),
                                                    json_get_text(stored, "period", ""));
     struct completeness completeness = {0};
-    enum err err = read_log(selection, node, earliest_needed_ms(&note, choice),
-                            &result->log, &completeness);
+    const uint64_t since_ms = earliest_needed_ms(&note, choice);
+    enum err err = read_log(selection, node, since_ms, &result->log, &completeness);
 
+    if (err == ERR_OK && stay_merged_needs_whole_log(&result->log, since_ms)) {
+        stay_log_clear(&result->log);
+        completeness_clear(&completeness);
+        err = read_log(selection, node, 0, &result->log, &completeness);
+    }
     result->log.minutes_balance = json_get_number(stored, "minutes_balance");
     if (json_get_true(stored, "has_max"))
         memcpy(result->log.capped_quota, billed.name, sizeof billed.name);

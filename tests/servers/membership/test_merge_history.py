@@ -62,6 +62,18 @@ class History(MergeTest):
         branch.use("minutes", "401", 40)
         self.assertIn("have a phone 401", self.join(branch, office, "--merge", code=1))
 
+    def test_a_bill_warns_of_unbilled_calls_long_before_a_merged_check_out(self):
+        office, branch = self.site("office"), self.site("branch")
+        office.use("minutes", "401", 5)
+        for _ in range(2):
+            retire_log(office)
+            self.clock.elapse(2 * DAY)
+        branch.use("minutes", "401", 40)
+        branch.ctl("check-out", "401")
+        self.join(branch, office, "--merge", "--force")
+        wait_in_sync(office, branch)
+        self.assertIn("on no bill", office.ctl("check-out", "401").stderr)
+
     def test_after_add_a_node_that_fetches_from_the_joined_one_is_like_any_other(self):
         office, branch = self.sites()
         self.join(branch, office, "--add")

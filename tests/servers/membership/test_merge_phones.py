@@ -9,6 +9,7 @@ from support.shifted_clock import DAY
 from support.timed_nodes import wait_in_sync
 
 ORDER = "first at this site and then in the cluster"
+OUT = "check-out"
 
 
 def owed(node, phone):
@@ -57,7 +58,32 @@ class SharedPhones(MergeTest):
         self.check_out(office, 30)
         said = self.join(branch, office, "--merge", "--force")
         self.assertNextGuestsStartAtZero(office, branch)
-        self.assertIn(ORDER, said)
+        self.assertIn(f"unless it is checked out before the merge, {ORDER}", said)
+        self.assertEqual(office.ctl("check-out", "401").stderr, "")
+
+    def test_the_next_bill_warns_of_calls_that_a_forced_merge_bills_twice_or_not_at_all(self):
+        office, branch = self.site("office"), self.site("branch")
+        # Each step is a call of so many minutes, or a check-out.
+        rooms = {"401": ([(branch, 7), (office, 30), (office, OUT)], "on no bill"),
+                 "402": ([(office, 30), (branch, 9), (branch, OUT)], "on no bill"),
+                 "403": ([(office, 1), (office, OUT), (branch, 9), (branch, OUT), (office, 30)], "then: 30 of 39"),
+                 "404": ([(office, 1), (office, OUT), (office, 30), (branch, 7)], "^$"),
+                 "406": ([(branch, 9), (branch, OUT), (branch, 7)], "^$"),
+                 "407": ([(branch, 9), (branch, OUT), (branch, 7), (branch, OUT)], "^$")}
+        for phone, (steps, _) in rooms.items():
+            for node, step in steps:
+                if step == OUT:
+                    node.ctl("check-out", phone)
+                else:
+                    dial(node, phone, step)
+        self.join(branch, office, "--merge", "--force")
+        wait_in_sync(office, branch)
+        office.ctl("check-out", "407", "--undo")
+        for phone, (_, warning) in rooms.items():
+            self.assertRegex(rows(office, f"stays {phone}")[0].get("warning", ""), warning, phone)
+            self.assertRegex(office.ctl("check-out", phone).stderr, warning, phone)
+            dial(office, phone)
+            self.assertEqual(office.ctl("check-out", phone).stderr, "", phone)
 
     def test_the_steps_that_a_stopped_merge_prints_bill_each_guest_once(self):
         office, branch = self.occupied_rooms()

@@ -103,9 +103,11 @@ static enum ctl_exit check_new_merge(struct merge *m)
     if (code != CTL_OK || shared == 0)
         return code;
     if (m->ctl->cmdline->option[CTL_OPT_FORCE] != NULL) {
-        ctl_complain(
-            "warning: the stays of these phones are united.\n" CHECK_OUT_RULE
-            "If it was not, correct its next bill: see \"Shared rooms\" in cluster.md");
+        ctl_complain("warning: the stays of these phones are united");
+        fputs(
+            CHECK_OUT_RULE
+            "If it was not, correct its next bill: see \"Shared rooms\" in cluster.md.\n",
+            stderr);
         return CTL_OK;
     }
     m->awaits_decision = true;
