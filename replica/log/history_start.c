@@ -146,12 +146,17 @@ void skipped_history_add(struct skipped_history *skipped, const struct skip *ski
         skipped->oldest_ms = earlier(skipped->oldest_ms, skip->chunk[i].oldest_ms);
 }
 
+uint64_t history_oldest_ms(struct history_start start, struct skipped_history skipped)
+{
+    return earlier(start.ms, skipped.oldest_ms);
+}
+
 uint64_t history_start_with(struct history_start start, struct skipped_history skipped)
 {
     if (start.segment > 1)
         return max_u64(start.ms, skipped.missing_until_ms);
     return skipped.missing_until_ms != 0 ? skipped.missing_until_ms
-                                         : earlier(start.ms, skipped.oldest_ms);
+                                         : history_oldest_ms(start, skipped);
 }
 
 uint64_t history_start_ms(struct disk *disk)

@@ -27,6 +27,8 @@ struct skipped_history {
 };
 void skipped_history_add(struct skipped_history *skipped, const struct skip *skip);
 
+/* Returns the time from which the node has any history, or 0 if it has none. */
+uint64_t history_oldest_ms(struct history_start start, struct skipped_history skipped);
 /* Returns the time from which the history is complete, or 0 if there is no history. */
 uint64_t history_start_with(struct history_start start, struct skipped_history skipped);
 /* The same, with both arguments read from a read-only disk. */

@@ -181,11 +181,15 @@ static json_t *status_archive(void)
 static json_t *status_history(struct node *node, const struct backfill_status *backfill)
 {
     const struct node_history h = node_history(node);
-    const uint64_t start_ms =
-        backfill != NULL ? history_start_with(h.start, backfill->skipped) : h.start.ms;
+    const struct skipped_history skipped =
+        backfill != NULL ? backfill->skipped : (struct skipped_history){0};
+    const uint64_t start_ms = history_start_with(h.start, skipped),
+                   oldest_ms = history_oldest_ms(h.start, skipped);
 
-    return json_pack("{s:o, s:o, s:o, s:o, s:s?, s:o, s:b, s:o*}", "start_ms",
-                     start_ms != 0 ? control_json_u64(start_ms) : json_null(), "bytes",
+    return json_pack("{s:o, s:o, s:o, s:o, s:o, s:s?, s:o, s:b, s:o*}", "start_ms",
+                     start_ms != 0 ? control_json_u64(start_ms) : json_null(),
+                     "oldest_ms",
+                     oldest_ms != 0 ? control_json_u64(oldest_ms) : json_null(), "bytes",
                      control_json_u64(h.retained_bytes), "keep_ms",
                      control_json_u64(h.keep.max_age_ms), "keep_bytes",
                      control_json_u64(h.keep.max_bytes), "cut_short",

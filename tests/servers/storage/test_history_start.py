@@ -79,3 +79,15 @@ class HistoryStart(FetchTest):
             node.restart()
             self.assert_short(node, lost)
             self.assert_complete(node, kept)
+
+    def test_a_hole_in_the_history_does_not_inflate_the_estimate_of_its_growth(self):
+        node = self.machine("pbx-1", keep_size="16m").start()
+        peer = self.newcomer(node, "pbx-2", keep_size="0")
+        self.age(node, peer)
+        self.elapse(30 * DAY, node, peer)
+        image = node.take_image()
+        self.age(peer, node)
+        node.roll_back(image)
+        node.wait_fetch("no_source")
+        self.assertGreater(node.status()["history"]["start_ms"] / 1000, self.clock.now() - DAY)
+        self.assertNotIn("of log a day", node.ctl("status").stdout)
