@@ -366,6 +366,8 @@
     X(stay_outlast_month, "a late step corrects the next month's total")         \
     X(stay_outlast_receipts, "a step is repeated after its receipt has expired") \
     X(stay_begin_at_undone, "a stay begins at a check-out that was undone")      \
+    X(carry_again, "a merge's repeated item is carried again")                   \
+    X(carry_overtake, "a merge's item is carried before its lost predecessor")   \
     X(stay_end_by_clock, "a stay ends before its start if the clock goes back")
 
 #define FETCH_MUTANTS(X)                                                               \

@@ -1,12 +1,14 @@
 /* tests/simulation/node/stays.c: Simulates a year of one hotel room (`sim --stays`). Several desks
  * check it out and undo that, and their steps interleave with each other and with calls, payments,
  * power losses, pauses of days and a clock that goes back. Whenever nothing is unfinished, the totals
- * must equal those of a model in which a check-out is atomic. */
+ * must equal those of a model in which a check-out is atomic. In the end, a merge adds another
+ * log's totals to the room. */
 #include <inttypes.h>
 #include <stdio.h>
 #include <string.h>
 
 #include "replica/core/capacity.h"
+#include "replica/core/quotas/quota_carry.h"
 #include "replica/phones/check_out.h"
 #include "tests/simulation/broken.h"
 #include "tests/simulation/kind.h"
@@ -326,6 +328,56 @@ static void run_event(struct room *r)
                    stored_total(r, total), r->total[total]);
 }
 
+/* ---- a merge ---- */
+
+enum { MERGED_ITEMS = 20 };
+
+/* Item N of the merged log adds N to the room's total. It is not durable yet. */
+static void send_item(struct room *r, int64_t item)
+{
+    const struct phone_store store = store_of(r);
+    const struct quota_value sum = {.type = QUOTA_ENDLESS, .amount = item};
+    char text[QUOTA_VALUE_MAX];
+    struct msg_request carry = {.verb = VERB_CARRY,
+                                .heard = node_position(r->node),
+                                .name_len = (uint8_t)strlen(billed.name),
+                                .text = {text, quota_value_write(&sum, NULL, text)},
+                                .old = phone_text("log"),
+                                .max = item,
+                                .amount = 1};
+
+    memcpy(carry.name, billed.name, carry.name_len);
+    r->config.random(&carry.id, sizeof carry.id);
+    carry = phone_store_keyed(&store, carry);
+    (void)node_count(r->node, &carry, 0, r->now);
+}
+
+/* Each batch may repeat items, lose some, and end in a power loss. */
+static void merge_totals(struct room *r)
+{
+    const int64_t before = stored_total(r, STAY_CREDIT);
+
+    for (int64_t cursor = 0; cursor < MERGED_ITEMS;) {
+        struct phone_store store;
+
+        for (int64_t item = cursor - 1; item <= cursor + 4; item++)
+            if (item > 0 && rng_chance(&r->rng, 3, 4))
+                send_item(r, item);
+        if (rng_chance(&r->rng, 1, 3)) {
+            lose_power(r);
+            start(r);
+        }
+        settle(r);
+        store = store_of(r);
+        store.phone = phone_text("log");
+        cursor =
+            phone_store_total(&store, (struct stay_quota){CARRY_CURSOR_QUOTA, PER_NONE});
+        if (stored_total(r, STAY_CREDIT) != before + cursor * (cursor + 1) / 2)
+            broken("the first %" PRId64 " items of a merge have added %" PRId64, cursor,
+                   stored_total(r, STAY_CREDIT) - before);
+    }
+}
+
 /* ---- capacity ---- */
 
 static bool try_user_note(struct room *r, unsigned number)
@@ -372,6 +424,7 @@ static void run(const struct sim_options *options, struct sim_result *result)
     start(&r);
     while (r.now.wall_ms < START_MS + options->length_ms)
         run_event(&r);
+    merge_totals(&r);
     if (options->seed % FULL_NODE_PERIOD == 1)
         lock_full_node(&r);
     lose_power(&r);
