@@ -116,6 +116,13 @@ class Modules(DoctorTest):
         self.load_requested()
         self.assertEqual(self.refusal("105"), NO_MINUTES)
 
+    def test_the_hangup_handler_of_minutes_ends_although_functions_are_missing(self):
+        self.restart(SIP_MODULES + ["app_exec.so", "app_stack.so", "app_verbose.so"])
+        self.use("[ended]\nexten => s,1,Set(TALLY_METERS=1)\n same => n,Gosub(tally-minutes,audit,done)\n"
+                 " same => n,Log(WARNING,the handler has returned)\n")
+        self.ami.action("Originate", Channel="Local/s@ended", Application="NoOp", Async="yes")
+        eventually(lambda: self.office.log_lines("the handler has returned", self.log_start), 10, "the handler returns")
+
     def restart_as_doctor_says(self, **settings):
         """The rules count seconds in place of minutes."""
         text = read(ROOT, "deploy", "asterisk", BASE_INCLUDE)
