@@ -1,33 +1,55 @@
 #include "replica/ctl/cmd/doctor/dial_pattern.h"
 
 #include <assert.h>
+#include <ctype.h>
 #include <stdio.h>
 #include <string.h>
 
 #include "common/text/decimal.h"
 
-enum { ANY_KEY = (1 << (sizeof DIAL_KEYS - 1)) - 1 };
+/* Removes one key, or a class such as [2-46], from a text that is not empty, and returns it without
+ * its brackets. */
+static struct slice take_class(struct slice *text)
+{
+    const size_t end = text->at[0] == '[' ? slice_find(*text, "]") : 0;
+    const struct slice members = {text->at + (end > 0), end > 0 ? end - 1 : 1};
 
-static uint16_t key_range(char first, char last)
+    *text = slice_from(*text, end + (end < text->len));
+    return members;
+}
+
+static bool class_has(struct slice members, char c)
+{
+    for (size_t first = 0, last; first < members.len; first = last + 1) {
+        last =
+            first + 2 < members.len && members.at[first + 1] == '-' ? first + 2 : first;
+        if (c >= members.at[first] && c <= members.at[last])
+            return true;
+    }
+    return false;
+}
+
+/* Like take_class(), for an extension's name, in which a wildcard stands for a class. */
+static struct slice take_position(struct slice *name, bool has_wildcards)
+{
+    const int c = has_wildcards ? toupper((unsigned char)name->at[0]) : 0;
+    const char *range = c == 'X'   ? "0-9"
+                        : c == 'Z' ? "1-9"
+                        : c == 'N' ? "2-9"
+                        : c == '.' ? DIAL_KEYS
+                                   : NULL;
+    const struct slice members = take_class(name);
+
+    return range != NULL ? (struct slice){range, strlen(range)} : members;
+}
+
+static uint16_t keys_of(struct slice members)
 {
     uint16_t keys = 0;
 
     for (size_t i = 0; DIAL_KEYS[i] != '\0'; i++)
-        if (DIAL_KEYS[i] >= first && DIAL_KEYS[i] <= last)
+        if (class_has(members, DIAL_KEYS[i]))
             keys |= (uint16_t)(1U << i);
-    return keys;
-}
-
-/* Removes one key, or a class such as [2-46], from a text that is not empty. */
-static uint16_t take_keys(struct slice *text)
-{
-    const size_t end = text->at[0] == '[' ? slice_find(*text, "]") : 0;
-    uint16_t keys = key_range(text->at[0], text->at[0]);
-
-    for (size_t i = 1; i < end; i++)
-        keys |= key_range(text->at[i],
-                          text->at[i + 2 < end && text->at[i + 1] == '-' ? i + 2 : i]);
-    *text = slice_from(*text, end + (end < text->len));
     return keys;
 }
 
@@ -39,22 +61,19 @@ static bool append(struct dial_pattern *pattern, uint16_t keys)
     return true;
 }
 
-static uint16_t wildcard_keys(char c)
+bool dial_extension_matches(struct slice name, const char *number)
 {
-    switch (c) {
-    case 'X':
-    case 'x':
-        return key_range('0', '9');
-    case 'Z':
-    case 'z':
-        return key_range('1', '9');
-    case 'N':
-    case 'n':
-        return key_range('2', '9');
-    case '.':
-        return ANY_KEY;
-    default:
-        return 0;
+    const bool has_wildcards = slice_starts_with(name, "_");
+
+    for (name = slice_from(name, has_wildcards);; number++) {
+        name = slice_from(name, slice_span(name, "-"));
+        number += strspn(number, "-");
+        if (name.len == 0)
+            return *number == '\0';
+        if (has_wildcards && (name.at[0] == '.' || name.at[0] == '!'))
+            return name.at[0] == '!' || *number != '\0';
+        if (*number == '\0' || !class_has(take_position(&name, has_wildcards), *number))
+            return false;
     }
 }
 
@@ -65,7 +84,7 @@ bool dial_pattern_parse(struct slice name, struct dial_pattern *pattern)
     *pattern = (struct dial_pattern){.len = 0};
     for (name = slice_from(name, has_wildcards); name.len > 0 && !pattern->is_open;) {
         const char c = name.at[0];
-        const uint16_t keys = take_keys(&name) | (has_wildcards ? wildcard_keys(c) : 0);
+        const uint16_t keys = keys_of(take_position(&name, has_wildcards));
 
         pattern->is_open = has_wildcards && (c == '.' || c == '!');
         if (c != '-' && c != '!' && !append(pattern, keys))
@@ -79,7 +98,7 @@ bool dial_pattern_parse_regex(struct slice regex, struct dial_pattern *pattern)
     *pattern = (struct dial_pattern){.len = 0};
     while (regex.len > 0 && regex.at[0] != '+') {
         regex = slice_from(regex, slice_span(regex, "\\"));
-        if (regex.len == 0 || !append(pattern, take_keys(&regex)))
+        if (regex.len == 0 || !append(pattern, keys_of(take_class(&regex))))
             return false;
     }
     pattern->is_open = regex.len > 0;
@@ -89,7 +108,7 @@ bool dial_pattern_parse_regex(struct slice regex, struct dial_pattern *pattern)
 bool dial_pattern_matches(const struct dial_pattern *pattern, const char *number)
 {
     for (size_t i = 0; i < pattern->len; i++)
-        if ((pattern->keys[i] & key_range(number[i], number[i])) == 0)
+        if ((pattern->keys[i] & keys_of((struct slice){&number[i], 1})) == 0)
             return false;
     return pattern->is_open || number[pattern->len] == '\0';
 }
@@ -110,7 +129,8 @@ void dial_pattern_sample(const struct dial_pattern *pattern, size_t len,
     for (size_t i = 0; i < len; i++) {
         const char *key = "5234678910+*#";
 
-        while (i < pattern->len && (pattern->keys[i] & key_range(*key, *key)) == 0)
+        while (i < pattern->len &&
+               (pattern->keys[i] & keys_of((struct slice){key, 1})) == 0)
             key++;
         number[i] = *key;
     }

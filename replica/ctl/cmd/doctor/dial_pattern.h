@@ -16,6 +16,8 @@ struct dial_pattern {
     bool is_open; /* Any further keys may follow. */
 };
 
+/* Returns true if the extension `name` takes the number, which may also be a word, such as "s". */
+bool dial_extension_matches(struct slice name, const char *number);
 /* Parses the name of an extension, such as 911 or _1NXX. Returns false if no phone can dial it. */
 bool dial_pattern_parse(struct slice name, struct dial_pattern *pattern);
 /* Parses the regular expression that FreePBX makes of a pattern, without its anchors. */

@@ -4,7 +4,9 @@
 #include <stdio.h>
 #include <stdlib.h>
 
+#include "common/base/array.h"
 #include "common/text/name.h"
+#include "replica/ctl/cmd/doctor/dial_pattern.h"
 #include "replica/output/json_get.h"
 
 #define SHOW "dialplan show "
@@ -38,8 +40,10 @@ struct listing dialplan_read(struct dialplan_console *console, const char *forma
     va_start(arguments, format);
     vsnprintf(address, sizeof command - strlen(SHOW), format, arguments);
     va_end(arguments);
-    /* The address must be one word, or Asterisk would list something else. */
-    if (strchr("@", *address) == NULL && strpbrk(address, " \"\r\n") == NULL)
+    /* An address that is sent must be one word, or Asterisk would list something else. */
+    if (strchr("@", *address) == NULL &&
+        (strpbrk(address, " \"\r\n") == NULL ||
+         json_object_get(console->cache, command) != NULL))
         l.rest = console_output(console, command);
     listing_next(&l, LISTING_CONTEXT);
     return (struct listing){.rest = l.line};
@@ -130,24 +134,48 @@ bool dialplan_leads_to(struct dialplan_console *console, const char *from, const
 }
 
 static void add_includes(struct dialplan_console *console, json_t *found,
-                         const char *context, bool is_timed)
+                         const char *context, bool is_timed, bool omits_timed)
 {
     char name[DIALPLAN_NAME_SIZE];
 
-    if (json_object_get(found, context) != NULL ||
+    if ((is_timed && omits_timed) || json_object_get(found, context) != NULL ||
         json_object_set_new_nocheck(found, context, json_boolean(is_timed)) != 0)
         return;
     for (struct listing l = dialplan_read(console, "%s", context);
          listing_next(&l, LISTING_INCLUDE);)
-        add_includes(console, found, dialplan_copy(name, l.name), l.is_conditional);
+        add_includes(console, found, dialplan_copy(name, l.name), l.is_conditional,
+                     omits_timed);
 }
 
 json_t *dialplan_includes(struct dialplan_console *console, const char *context)
 {
     json_t *found = json_object();
 
-    add_includes(console, found, context, false);
+    add_includes(console, found, context, false, false);
     return found;
+}
+
+/* Asterisk has this list as "dialplan show NUMBER@CONTEXT". But that command walks every path
+ * through contexts that include each other, and no call advances meanwhile. */
+struct dialplan_matches dialplan_match(struct dialplan_console *console,
+                                       const char *number, const char *context)
+{
+    json_t *included = json_object(), *unused;
+    struct dialplan_matches matches = {0};
+    size_t capacity = 0;
+    const char *name;
+
+    add_includes(console, included, context, false, true);
+    json_object_foreach(included, name, unused)
+    {
+        for (struct listing l = dialplan_read(console, "%s", name);
+             listing_next(&l, LISTING_EXTENSION);)
+            if (dial_extension_matches(l.name, number) &&
+                ARRAY_RESERVE(matches.extensions, matches.count, capacity))
+                matches.extensions[matches.count++] = l;
+    }
+    json_decref(included);
+    return matches;
 }
 
 /* The prefix would not suffice, because administrators use it too, as in [tally-routes]. */

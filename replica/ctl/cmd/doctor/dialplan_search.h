@@ -33,6 +33,15 @@ bool dialplan_leads_to(struct dialplan_console *console, const char *from,
 /* Returns a new object whose keys are the context and all that it includes, in the order in which
  * Asterisk searches them. A value is true if the include that names the context has a time. */
 json_t *dialplan_includes(struct dialplan_console *console, const char *context);
+
+struct dialplan_matches {
+    struct listing *extensions; /* in Asterisk's order; the caller frees the array */
+    size_t count;
+};
+/* Finds the extensions that match a number in a context and in its includes without a time. */
+struct dialplan_matches dialplan_match(struct dialplan_console *console,
+                                       const char *number, const char *context);
+
 /* Returns true for the name of a context of the include files. */
 bool dialplan_is_tallys(const char *context);
 

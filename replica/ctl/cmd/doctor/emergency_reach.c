@@ -1,6 +1,6 @@
 /* replica/ctl/cmd/doctor/emergency_reach.c: Checks that calls to the emergency numbers reach their
- * routes, in a dialplan that the administrator wrote. Asterisk itself lists the matches of each
- * number. Source of their precedence: Asterisk main/pbx.c, pbx_find_extension(). */
+ * routes, in a dialplan that the administrator wrote. Asterisk lists a context's extensions in the
+ * order of their precedence. Source: Asterisk main/pbx.c, pbx_find_extension(). */
 #include <stdlib.h>
 
 #include "replica/ctl/cmd/doctor/emergency.h"
@@ -69,7 +69,7 @@ static bool may_divert(const struct listing *step)
            slice_starts_with(listing_runs(step, "Dial"), "Local/");
 }
 
-/* Returns true if a switch or a timed include, which Asterisk's list of matches omits, can take the
+/* Returns true if a switch or a timed include, which dialplan_match() omits, can take the
  * number before the context `matched` does. */
 static bool may_be_preceded(struct dialplan_console *console, const struct address *a,
                             struct slice matched)
@@ -81,46 +81,52 @@ static bool may_be_preceded(struct dialplan_console *console, const struct addre
     json_object_foreach(included, name, is_timed)
     {
         struct listing switches = dialplan_read(console, "%s", name);
+        struct dialplan_matches timed = {0};
 
         if (found || slice_equals(matched, name))
             break;
-        found = listing_next(&switches, LISTING_SWITCH) ||
-                (json_is_true(is_timed) &&
-                 *dialplan_read(console, "%s@%s", a->number, name).rest != '\0');
+        if (json_is_true(is_timed))
+            timed = dialplan_match(console, a->number, name);
+        found = timed.count > 0 || listing_next(&switches, LISTING_SWITCH);
+        free(timed.extensions);
     }
     json_decref(included);
     return found;
 }
 
 /* Asterisk searches all matching extensions again for each priority. 0 stands for the label. */
-static bool find_step(const struct call *call, const struct address *a,
-                      unsigned long priority, struct listing *step)
+static bool find_step(const struct call *call, struct dialplan_matches matches,
+                      unsigned long priority, const char *label, struct listing *step)
 {
-    *step = dialplan_read(call->console, "%s@%s", a->number, a->context);
-    while (listing_next(step, LISTING_STEP))
-        if ((!step->is_conditional || call->has_caller_id) &&
-            (priority > 0 ? step->priority == priority
-                          : slice_equals(step->label, a->priority)))
-            return true;
+    for (size_t i = 0; i < matches.count; i++)
+        for (*step = matches.extensions[i]; listing_next_step(step);)
+            if ((!step->is_conditional || call->has_caller_id) &&
+                (priority > 0 ? step->priority == priority
+                              : slice_equals(step->label, label)))
+                return true;
     *step = (struct listing){.context.at = "", .name.at = ""};
     return false;
 }
 
 static enum fate follow(struct call *call, const struct address *a)
 {
+    const struct dialplan_matches matches =
+        dialplan_match(call->console, a->number, a->context);
     struct listing step;
     /* The listing omits the label of an extension's first step. */
-    const bool exists = find_step(call, a, strtoul(a->priority, NULL, 10), &step) ||
-                        find_step(call, a, 1, &step);
+    const bool exists =
+        find_step(call, matches, strtoul(a->priority, NULL, 10), a->priority, &step) ||
+        find_step(call, matches, 1, "", &step);
     enum fate fate = exists ? UNMARKED : UNMATCHED;
 
     if (call->jumps++ == 0)
         call->first = step;
     if (call->jumps > JUMPS_MAX || may_be_preceded(call->console, a, step.context))
-        return UNKNOWN;
-    for (bool more = exists; more && !slice_equals(step.application, "Return") &&
-                             !slice_equals(step.application, "Hangup");
-         more = find_step(call, a, step.priority + 1UL, &step)) {
+        fate = UNKNOWN;
+    for (bool more = fate == UNMARKED;
+         more && !slice_equals(step.application, "Return") &&
+         !slice_equals(step.application, "Hangup");
+         more = find_step(call, matches, step.priority + 1UL, "", &step)) {
         struct address target = *a;
         enum fate next = UNMARKED;
 
@@ -137,26 +143,23 @@ static enum fate follow(struct call *call, const struct address *a)
         if (next == RULED && dialplan_has(step.arguments, ",") &&
             !dialplan_has(step.arguments, "${EXTEN") &&
             !dialplan_has(step.arguments, "${ARG"))
-            return fate;
+            break;
         if (next == MARKED || (fate != UNKNOWN && next != UNMATCHED))
             fate = next;
         if (next >= RULED || slice_equals(step.application, "Goto"))
             break;
     }
+    free(matches.extensions);
     return fate;
 }
 
 static bool has_marking_extension(struct dialplan_console *console,
                                   const struct address *a)
 {
-    struct dial_pattern pattern;
-
     for (struct listing step = dialplan_read(console, "%s", a->context);
          listing_next(&step, LISTING_STEP);)
         if (listing_sets(&step, EMERGENCY_MARK) &&
-            (slice_equals(step.name, a->number) ||
-             (dial_pattern_parse(step.name, &pattern) &&
-              dial_pattern_matches(&pattern, a->number))))
+            dial_extension_matches(step.name, a->number))
             return true;
     return false;
 }
