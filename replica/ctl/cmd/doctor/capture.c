@@ -59,3 +59,10 @@ const char *doctor_after_prefix(const char *text, const char *prefix)
     }
     return NULL;
 }
+
+unsigned long doctor_number_after(const char *text, const char *label)
+{
+    const char *found = strstr(text, label);
+
+    return found != NULL ? strtoul(found + strlen(label), NULL, 10) : 0;
+}

@@ -42,6 +42,8 @@ void doctor_copy_slice(char *to, size_t size, struct slice text);
 /* Returns the rest of the first line that begins with `prefix`, ignoring indentation, or
  * NULL. */
 const char *doctor_after_prefix(const char *text, const char *prefix);
+/* Returns 0 if the label is missing, or if a word such as "Unlimited" follows it. */
+unsigned long doctor_number_after(const char *text, const char *label);
 
 /* replica/ctl/cmd/doctor/disk.c: the state directory and its disk. */
 void doctor_directory(struct doctor *d);
@@ -69,6 +71,8 @@ void doctor_asterisk(struct doctor *d);
 /* replica/ctl/cmd/doctor/number_list.c: reports under `check` if the notes `name` have numbers
  * that calls cannot match. Returns false if the node has no such notes. */
 bool doctor_number_list(struct doctor *d, const char *check, const char *name);
+/* Returns true if the node can list these notes. Prints no error. */
+bool doctor_can_list(struct doctor *d, const char *name);
 /* Returns true if the list has the number or a prefix of it. Both return false without a node. */
 bool doctor_list_matches(struct doctor *d, const char *name, const char *number);
 /* Returns true if the list has a national entry that is longer than an area code. */

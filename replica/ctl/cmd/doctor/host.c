@@ -44,14 +44,11 @@ void doctor_clock(struct doctor *d)
 /* The soft limit of a process; 0 where it cannot be read. */
 static uint64_t limit_of(pid_t pid)
 {
-    static const char label[] = "Max open files";
     char path[64], text[4096];
-    const char *line;
 
     snprintf(path, sizeof path, "/proc/%d/limits", (int)pid);
     small_file_read_text(path, text, sizeof text);
-    line = strstr(text, label);
-    return line != NULL ? strtoull(line + strlen(label), NULL, 10) : 0;
+    return doctor_number_after(text, "Max open files");
 }
 
 void doctor_descriptors(struct doctor *d)

@@ -69,6 +69,13 @@ static bool find_key(struct doctor *d, const char *name,
     return listed;
 }
 
+bool doctor_can_list(struct doctor *d, const char *name)
+{
+    bool is_empty, found;
+
+    return d->status != NULL && find_key(d, name, NULL, &is_empty, &found);
+}
+
 bool doctor_number_list(struct doctor *d, const char *check, const char *name)
 {
     bool is_empty, found;

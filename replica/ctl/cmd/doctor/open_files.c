@@ -1,8 +1,5 @@
 #include "replica/ctl/cmd/doctor/open_files.h"
 
-#include <stdlib.h>
-#include <string.h>
-
 enum {
     /* Two SIP channels with their RTP, and a guard, hold 13. Requests briefly need more.
      * tests/asterisk/test_shared_caps.py checks it. */
@@ -11,18 +8,11 @@ enum {
     SUGGESTED_FILES = 8192,
 };
 
-/* Returns 0 if the setting is missing or is a word, such as "Unlimited" or "Not set". */
-static unsigned long number_after(const char *settings, const char *label)
-{
-    const char *found = strstr(settings, label);
-
-    return found != NULL ? strtoul(found + strlen(label), NULL, 10) : 0;
-}
-
 void doctor_open_files(struct doctor *d, const char *settings)
 {
-    const unsigned long files = number_after(settings, "Maximum open file handles:"),
-                        max_calls = number_after(settings, "Maximum calls:"),
+    const unsigned long files =
+                            doctor_number_after(settings, "Maximum open file handles:"),
+                        max_calls = doctor_number_after(settings, "Maximum calls:"),
                         calls = files / FILES_PER_CALL;
 
     if (files == 0 || calls >= EXPECTED_CALLS || (max_calls > 0 && calls >= max_calls))

@@ -177,18 +177,17 @@ static void check_endpoint(void *owner, struct slice name)
     const struct inspection *in = owner;
     const char *variable = rules_setting_specs[in->setting].variable;
     const struct slice endpoint = asterisk_find_endpoint(in->endpoints, name);
-    const size_t size = name.len < SHOWN_MAX ? name.len + 1 : SHOWN_MAX;
     char shown[SHOWN_MAX], actual[SHOWN_MAX];
 
     if (slice_equals(name, PHONE_NONE))
         return;
-    doctor_copy_line(shown, size, name.at);
+    doctor_copy_slice(shown, sizeof shown, name);
     if (endpoint.at == NULL) {
         doctor_warn(in->doctor, RULES_CHECK,
                     "%s names the phone %s, which is no PJSIP endpoint of this PBX",
                     variable, shown);
     } else if (memcmp(endpoint.at, name.at, name.len) != 0) {
-        doctor_copy_line(actual, size, endpoint.at);
+        doctor_copy_slice(actual, sizeof actual, endpoint);
         doctor_warn(
             in->doctor, RULES_CHECK,
             "%s names the phone %s, but its endpoint is %s: top-ups need that spelling",

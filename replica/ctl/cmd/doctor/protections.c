@@ -18,14 +18,6 @@ static bool read_proc(pid_t pid, const char *name, char text[TEXT_MAX])
     return small_file_read_text(path, text, TEXT_MAX);
 }
 
-/* Returns the number after `label` in /proc/PID/status, or -1 if there is none. */
-static long status_number(const char *status, const char *label)
-{
-    const char *at = strstr(status, label);
-
-    return at != NULL ? strtol(at + strlen(label), NULL, 10) : -1;
-}
-
 static void check_seccomp(struct doctor *d)
 {
     /* Linux counts the filters from 5.9 on. Workers inherit those of the master. */
@@ -35,9 +27,9 @@ static void check_seccomp(struct doctor *d)
     if (!read_proc(d->processes.master, "status", master) ||
         !read_proc(d->processes.worker, "status", worker))
         return;
-    if (status_number(worker, count) >= 0
-            ? status_number(worker, count) > status_number(master, count)
-            : status_number(worker, "\nSeccomp:") > 0)
+    if (strstr(worker, count) != NULL
+            ? doctor_number_after(worker, count) > doctor_number_after(master, count)
+            : doctor_number_after(worker, "\nSeccomp:") > 0)
         doctor_say(d, "seccomp", NULL, "workers cannot open files or run programs");
     else
         doctor_warn(d, "seccomp",

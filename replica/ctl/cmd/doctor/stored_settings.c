@@ -2,7 +2,6 @@
 
 #include "common/rules/phone_notes.h"
 #include "common/rules/quota_names.h"
-#include "replica/ctl/lib/client/paged_entry_listing.h"
 #include "replica/ctl/lib/client/phone_settings.h"
 
 static const struct stored_kind {
@@ -44,26 +43,14 @@ static void warn_if_stored(struct doctor *d, const json_t *stored,
                     obstacle.cause, obstacle.remedy);
 }
 
-/* A node that is still catching up cannot list notes. The check "serving" reports that, and the
- * listing would print a second error beside doctor's output. */
-static bool can_list_notes(struct doctor *d)
-{
-    json_t *page = NULL;
-    const bool listed =
-        d->status != NULL &&
-        ctl_node_try_request(
-            &d->ctl->node,
-            listing_request("notes", phone_note_names[PHONE_NOTE_LOCK], NULL),
-            CTL_TIMEOUT_MS, &page) == ERR_OK;
-
-    json_decref(page);
-    return listed;
-}
-
 void stored_settings_check(struct doctor *d, const struct slice value[RULES_SETTINGS],
                            struct rules_obstacle obstacle)
 {
-    json_t *stored = can_list_notes(d) ? ctl_list_phone_settings(d->ctl) : NULL;
+    /* A node that is still catching up cannot list notes. The check "serving" reports that, and
+     * the listing would print a second error beside doctor's output. */
+    json_t *stored = doctor_can_list(d, phone_note_names[PHONE_NOTE_LOCK])
+                         ? ctl_list_phone_settings(d->ctl)
+                         : NULL;
 
     for (size_t i = 0; i < sizeof kinds / sizeof *kinds; i++) {
         const struct stored_kind *kind = &kinds[i];
