@@ -26,7 +26,8 @@ static void check_space(struct doctor *d, const json_t *history, uint64_t per_da
 
     if (!disk_space_read(&space))
         return;
-    available = space.free + json_get_unsigned(history, "bytes");
+    available = space.free + json_get_unsigned(history, "bytes") +
+                json_get_unsigned(json_object_get(history, "fetch"), "bytes");
     if (available >= needed)
         return;
     ctl_format_size(needed - available, missing);
