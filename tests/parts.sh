@@ -137,7 +137,7 @@ part_format() { # clang-format, and the syntax of shell scripts
 part_build() { # gcc and sanitized clang builds without warnings, a debug build with an added component, and the layering check
     build_component
     build asan || :
-    in_tier ci || build tsan tallyd tallyctl agicall || :
+    in_tier ci || build tsan tallyd tallyctl agicall fake_clock || :
     build release || return 0
     [ "$TALLY_AFTER_QUICK" = yes ] || run_ctest layers release -L '^layers$'
 }
@@ -195,7 +195,7 @@ part_dialplans() { # the last release's Asterisk tests of outbound calls, with t
 
 part_sanitized() { # real servers with ASan and UBSan, and their threads with TSan; with --long, all with both
     for preset in asan $(in_tier ci || echo tsan); do
-        build "$preset" tallyd tallyctl agicall || continue
+        build "$preset" tallyd tallyctl agicall fake_clock || continue
         if [ "$TALLY_LONG" = 1 ]; then
             selected='sanitized or threads'
         elif [ "$preset" = asan ]; then
