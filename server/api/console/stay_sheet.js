@@ -111,7 +111,8 @@ function warningsBanner({stay, parts}) {
             ? "The amount may be too low, because older history is still arriving. Open this stay again later."
             : stay.incomplete && "The log no longer has the start of this stay, so its first calls may be missing.",
         stay.warning,
-        ...parts.map(part => gapsText(part, "statement"))]);
+        // The statement's own advice, to try again later, could be taken to mean the check-out.
+        ...stay.history_arriving ? [] : parts.map(part => gapsText(part, "statement"))]);
 
     return element("p", {className: "banner"}, [...warnings].filter(Boolean).join(" "));
 }
