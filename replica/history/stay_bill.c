@@ -119,28 +119,57 @@ static uint64_t excess(uint64_t a, uint64_t b)
     return a > b ? a - b : 0;
 }
 
-/* Returns the credit that certainly paid for none of the minutes. A call's credit pays for its own
- * minutes, and a count without an id may belong to any call. */
+/* Returns the call's amounts, and adds up its counts in `counts`, including withdrawn ones. */
+static struct usage usage_of(const struct stay_log *log, const struct stay_call *call,
+                             struct meter minutes, struct meter credit,
+                             struct usage *counts)
+{
+    struct usage sum = {0};
+
+    for (size_t n = call->last_event; n != 0; n = log->event[n - 1].earlier_event) {
+        const struct stay_event *e = &log->event[n - 1];
+        const struct usage amount = {amount_in(minutes, e), amount_in(credit, e)};
+
+        sum.minutes += amount.minutes;
+        sum.credit += amount.credit;
+        counts->minutes += (int64_t)amount.minutes > 0;
+        counts->credit += (int64_t)amount.credit > 0;
+    }
+    return sum;
+}
+
+/* Returns the credit that certainly paid for none of the minutes.
+ *
+ * Invariant: credit pays for all minutes that may be of the same conversation, whatever the order
+ * of its counts and whatever other quotas it uses. A call whose counts pair up is settled alone. Any
+ * other may be one leg of a call through a Local channel, so those that overlap are settled as a
+ * group. A count without an id may belong to any call. */
 static uint64_t unmatched_credit(const struct stay_log *log, struct meter minutes,
                                  struct meter credit)
 {
-    struct usage without_id = {0}, legs = {0};
-    uint64_t surplus = 0;
+    struct usage group = {0};
+    struct stay_span span = {0};
+    uint64_t surplus = 0, minutes_without_id = 0;
 
     for (const struct stay_call *call = log->calls.list; call != NULL;
          call = call->next) {
-        struct usage own = {0};
-        struct usage *sum = *call->id == '\0'  ? &without_id
-                            : call->may_be_leg ? &legs
-                                               : &own;
+        struct usage counts = {0};
+        const struct usage own = usage_of(log, call, minutes, credit, &counts);
 
-        for (size_t n = call->last_event; n != 0; n = log->event[n - 1].earlier_event) {
-            sum->minutes += amount_in(minutes, &log->event[n - 1]);
-            sum->credit += amount_in(credit, &log->event[n - 1]);
+        if (*call->id == '\0') {
+            minutes_without_id = own.minutes;
+        } else if (counts.credit == counts.minutes) {
+            surplus += excess(own.credit, own.minutes);
+        } else if (stay_span_merge(&span, call->span)) {
+            group.minutes += own.minutes;
+            group.credit += own.credit;
+        } else {
+            surplus += excess(group.credit, group.minutes);
+            group = own;
+            span = call->span;
         }
-        surplus += excess(own.credit, own.minutes);
     }
-    return excess(surplus + excess(legs.credit, legs.minutes), without_id.minutes);
+    return excess(surplus + excess(group.credit, group.minutes), minutes_without_id);
 }
 
 /* ---- accounts ---- */

@@ -1,9 +1,9 @@
 #include "replica/history/stay_calls.h"
 
 #include <stdlib.h>
+#include <utlist.h>
 
 #include "common/base/minmax.h"
-#include "common/rules/quota_names.h"
 #include "replica/history/table_hash.h"
 
 struct hashed_call {
@@ -27,39 +27,38 @@ static struct stay_call *find_or_add(struct stay_calls *calls, struct slice id)
         free(item);
         return NULL;
     }
+    item->call.span =
+        (struct stay_span){.start_ms = UINT64_MAX, .first_terms = calls->terms};
     item->call.next = calls->list;
     calls->list = &item->call;
     return &item->call;
 }
 
-/* Returns whether two counts may be the credit and the minutes of the same conversation. */
-static bool may_be_pair(const struct stay_count *a, const struct stay_count *b)
+static void extend(struct stay_span *span, struct stay_span other)
 {
-    return a->call != NULL && a->is_minutes != b->is_minutes &&
-           a->start_ms <= b->end_ms && b->start_ms <= a->end_ms;
+    span->start_ms = min_u64(span->start_ms, other.start_ms);
+    span->end_ms = max_u64(span->end_ms, other.end_ms);
+    span->first_terms = min_u64(span->first_terms, other.first_terms);
+    span->last_terms = max_u64(span->last_terms, other.last_terms);
 }
 
-static void mark_legs(struct stay_calls *calls, struct stay_call *call,
-                      const struct event *event, uint32_t seconds)
+bool stay_span_merge(struct stay_span *span, struct stay_span other)
 {
-    const uint64_t duration_ms = max_u64(seconds, 1) * 1000;
-    const struct stay_count count = {
-        .call = call,
-        .start_ms = event->counted_ms - min_u64(duration_ms, event->counted_ms),
-        .end_ms = event->counted_ms,
-        .is_minutes = slice_equals((struct slice){event->name.bytes, event->name.len},
-                                   MINUTES_QUOTA)};
+    if (other.start_ms > span->end_ms || span->start_ms > other.end_ms ||
+        other.first_terms > span->last_terms || span->first_terms > other.last_terms)
+        return false;
+    extend(span, other);
+    return true;
+}
 
-    for (size_t i = 0; i < STAY_UNMATCHED_MAX; i++)
-        if (calls->unmatched[i].call == call &&
-            may_be_pair(&calls->unmatched[i], &count)) {
-            calls->unmatched[i].call = NULL;
-            return;
-        }
-    for (size_t i = 0; i < STAY_UNMATCHED_MAX; i++)
-        if (may_be_pair(&calls->unmatched[i], &count))
-            calls->unmatched[i].call->may_be_leg = call->may_be_leg = true;
-    calls->unmatched[calls->next_slot++ % STAY_UNMATCHED_MAX] = count;
+/* A call is counted when it ends. */
+static struct stay_span span_of(const struct event *count, uint32_t seconds,
+                                uint64_t terms)
+{
+    const uint64_t duration_ms = min_u64(max_u64(seconds, 1) * 1000, count->counted_ms);
+
+    return (struct stay_span){count->counted_ms - duration_ms, count->counted_ms, terms,
+                              terms};
 }
 
 struct stay_call *stay_calls_add(struct stay_calls *calls, const struct event *count)
@@ -72,13 +71,25 @@ struct stay_call *stay_calls_add(struct stay_calls *calls, const struct event *c
         return find_or_add(calls, (struct slice){"", 0});
     call = find_or_add(calls, call_details_id_end(&details));
     if (call != NULL)
-        mark_legs(calls, call, count, details.seconds);
+        extend(&call->span, span_of(count, details.seconds, calls->terms));
     return call;
 }
 
 void stay_calls_separate(struct stay_calls *calls)
 {
-    memset(calls->unmatched, 0, sizeof calls->unmatched);
+    calls->terms++;
+}
+
+static int compare_starts(const struct stay_call *a, const struct stay_call *b)
+{
+    if (a->span.first_terms != b->span.first_terms)
+        return a->span.first_terms < b->span.first_terms ? -1 : 1;
+    return (a->span.start_ms > b->span.start_ms) - (a->span.start_ms < b->span.start_ms);
+}
+
+void stay_calls_sort(struct stay_calls *calls)
+{
+    LL_SORT(calls->list, compare_starts);
 }
 
 void stay_calls_clear(struct stay_calls *calls)

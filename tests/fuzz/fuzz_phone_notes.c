@@ -83,6 +83,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
         stored = stay_note_parse(line);
         rest = slice_from(rest, len + (len < rest.len));
     }
+    stay_calls_sort(&log.calls);
     stay = stay_open(&log, &stored, &stored.quota);
     do {
         json_t *json = stay_json(&stay, (struct stay_viewer){.may_see = NULL});

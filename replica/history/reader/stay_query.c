@@ -111,6 +111,7 @@ static enum err read_log(const struct event_selection *selection,
                                          .log = history_extent(q.history)},
             completeness);
     event_query_close(&q);
+    stay_calls_sort(&log->calls);
     return err;
 }
 

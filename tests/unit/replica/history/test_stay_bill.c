@@ -117,6 +117,27 @@ static const struct table {
      0,
      {CREDIT(200000, 3, "170//a"), CREDIT(200001, 1, "50//b"),
       MINUTES(200002, 3, "170//c"), MINUTES(200003, 1, "50//d")}},
+    {"a leg's count in another quota is not its credit",
+     0,
+     0,
+     {MINUTES(200000, 3, "170//b"),
+      {200001, "daily", "day", 3, "170//b", 120},
+      CREDIT(200002, 3, "170//a")}},
+    {"a peer's old call may be logged between two legs",
+     2,
+     0,
+     {CREDIT(900000, 3, "170//a"), MINUTES(200000, 2, "99//c"),
+      MINUTES(900001, 3, "170//b")}},
+    {"the credit of two legs pays for no later call",
+     2,
+     0,
+     {CREDIT(200000, 3, "170//a"), MINUTES(200001, 1, "50//b"),
+      CREDIT(900000, 1, "50//c"), MINUTES(900001, 3, "170//d")}},
+    {"a call that is paid in full does not connect two others",
+     2,
+     0,
+     {CREDIT(200000, 3, "180//a"), MINUTES(400000, 2, "99//b"),
+      CREDIT(410000, 5, "300//c"), MINUTES(410001, 5, "300//c")}},
     {"successive calls are not legs",
      2,
      0,
@@ -161,6 +182,7 @@ Test(stay_bill, each_table_of_events_gives_its_bills)
         for (size_t i = 0; i < ROWS_MAX && t->row[i].name != NULL; i++)
             add_row(&log, &t->row[i]);
         cr_assert(stay_log_add_note(&log, &note));
+        stay_calls_sort(&log.calls);
         stay = stay_open(&log, &note, &note.quota);
         cr_expect_eq(stay.to_bill, t->open, "%s: open %" PRId64, t->name, stay.to_bill);
         cr_assert(stay_previous(&log, &stay));
