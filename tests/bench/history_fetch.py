@@ -20,9 +20,9 @@ RATE = 100  # calls per second
 
 
 class Member(Measured):
-    def __init__(self, name: str, keep_size: str) -> None:
+    def __init__(self, name: str, keep_size: str, calls: int) -> None:
         self.name, self.keep_size, self.peer_port = name, keep_size, free_port(4)
-        super().__init__(new_folder(name))
+        super().__init__(new_folder(f"{name}-{calls}"))
 
     def write_conf(self, *_: object) -> None:
         with open(self.conf, "w", encoding="utf-8") as file:
@@ -50,7 +50,7 @@ class Member(Measured):
 @contextmanager
 def joined_pair(calls: int) -> Iterator[tuple[Member, Member]]:
     """Yields a node with so many calls, and one that has joined it but fetches nothing yet."""
-    pair = sender, receiver = Member("sender", "4g"), Member("receiver", "0")
+    pair = sender, receiver = Member("sender", "4g", calls), Member("receiver", "0", calls)
     try:
         os.mkdir(sender.state, 0o700)
         subprocess.run([os.path.join(BIN, "bench_export"), "--write", "bulk", str(calls)], cwd=sender.state,
@@ -123,15 +123,14 @@ def report_costs(report: Report, series: dict[int, dict[tuple[str, str], Series]
 def history_fetch(report: Report, settings) -> None:
     small, large = (100, 1024) if settings.full else (30, 300)
     series = {size: defaultdict(Series) for size in (small, large)}
-    for size in small, large:
-        report.say(f"writing {size:,} MiB of history")
-        with joined_pair(size * CALLS_PER_MIB) as (sender, receiver):
-            for number in range(settings.few_rounds):
+    report.say(f"writing {small:,} and {large:,} MiB of history")
+    with joined_pair(small * CALLS_PER_MIB) as small_pair, joined_pair(large * CALLS_PER_MIB) as large_pair:
+        for number in range(settings.few_rounds):
+            for size, (sender, receiver) in (small, small_pair), (large, large_pair):
                 report.say(f"fetching {size:,} MiB, round {number + 1} of {settings.few_rounds}")
                 for figure, value in cost_of_fetch(sender, receiver).items():
                     series[size][figure].add(value)
                 measure(BIN, receiver.state, "report calls --since 40d", "amount", size * CALLS_PER_MIB)
                 receiver.discard_history()
-            if size == large:
-                report_costs(report, series)
-                delay_of_calls(report, settings, sender, receiver)
+        report_costs(report, series)
+        delay_of_calls(report, settings, *large_pair)
