@@ -2,7 +2,7 @@
 # Installs missing packages, builds Tally and runs its tests. See tests/README.md.
 #
 #   sh tests/run.sh                 the quick tier: about 5 minutes, and needs no root (also: --quick)
-#   sh tests/run.sh --all           the full suite: up to an hour, as root
+#   sh tests/run.sh --all           the full suite: about an hour, as root
 #   sh tests/run.sh --long          the full suite with fresh seeds, fuzzing, latency bounds and other platforms: hours
 #   sh tests/run.sh --rest          what --all adds to the quick tier; the summary includes the preceding quick run
 #   sh tests/run.sh --ci            CI's share of --rest
