@@ -66,6 +66,7 @@ LAYERS = {
     "replica/etcd_warden": REPLICA,
     **stack(REPLICA + SCRIPT, CTL + ("replica/ctl",)),
     **dict.fromkeys(COMMANDS, REPLICA + SCRIPT + CTL),
+    **stack(REPLICA + SCRIPT + CTL, under("replica/ctl/cmd", "cluster/former_log cluster")),
     "replica/ctl/cmd/doctor": (*REPLICA, *SCRIPT, *CTL, "replica/ctl/cmd/top"),
     **stack((*REPLICA, *STATE, "replica/etcd_warden", *SCRIPT, "server/watcher", "server/call"), SERVER),
     **stack(COMMON, ("server/agicall/fake_asterisk", "server/agicall")),

@@ -12,12 +12,6 @@ enum ctl_exit ctl_cluster_invite(struct ctl *ctl, const json_t *status);
 enum ctl_exit ctl_cluster_join(struct ctl *ctl, const json_t *status);
 enum ctl_exit ctl_cluster_remove(struct ctl *ctl, const json_t *status);
 
-/* Returns the request for the first page of `tallyctl phones`. */
-static inline json_t *ctl_cluster_phones_request(void)
-{
-    return json_pack("{s:s, s:s}", "do", "phones", "only", "rules");
-}
-
 /* ---- host_prerequisites.c: the local machine ---- */
 
 /* Determines the address at which other nodes reach this one. Uses the first of:
@@ -54,53 +48,11 @@ bool ctl_cluster_request_join(int fd, const struct invitation_token *token,
                               const uint8_t *request, size_t len,
                               struct join_response *response);
 
-/* ---- carry_pre_join_totals.c: counts from before the join ---- */
-
-struct merge_counts {
-    uint64_t notes, totals,
-        entries;          /* of the whole merge; the entries are those of bills */
-    uint64_t differences; /* the notes that this run has named */
-};
-struct ctl_cluster_totals {
-    uint64_t counters;
-    int64_t sum; /* sum of the counters' totals; INT64_MAX on overflow */
-    /* This run has completed a merge; it has found that the cluster had merged the log. */
-    bool has_merged, was_merged;
-    struct merge_counts merged;
-};
-enum ctl_exit ctl_cluster_sum_totals(struct ctl *ctl, struct ctl_cluster_totals *totals);
-/* Adds to the cluster's totals those that the node counted before `cluster join --add`,
- * from the logs that the join archived (cluster/join.h), except for what the cluster has
- * already (added_positions.h). After --merge, it also merges them (merge.h). Safe to run
- * again after an interruption. */
-enum ctl_exit ctl_cluster_add_totals(struct ctl *ctl, const json_t *status,
-                                     struct ctl_cluster_totals *added);
-
 /* ---- history_reach.c ---- */
 
 /* These print from when the local node has history, and where older calls can be billed.
  * With --json, they use stderr. */
 void ctl_cluster_print_history_after_join(struct ctl *ctl);
 void ctl_cluster_print_history_after_removal(struct ctl *ctl);
-
-/* ---- join_holdings.c ---- */
-
-/* Returns false if the node has never stored anything but the terms of phones. This reads the
- * log, because a node without totals can still hold last month's bill. */
-bool ctl_cluster_has_own_data(struct ctl *ctl);
-/* Prints what the node holds, and what --merge, --add and --drop do with it. */
-void ctl_cluster_explain_options(struct ctl *ctl, const json_t *status);
-/* Names the lists and switches that --add and --drop set aside. */
-void ctl_cluster_warn_of_lists(struct ctl *ctl);
-
-/* ---- join_warnings.c ---- */
-
-/* Names the node's prepaid credit, locks, allowances and open stays, which --add and --drop
- * do not carry over. */
-void ctl_cluster_warn_of_losses(struct ctl *ctl);
-/* Warns if the nodes differ in their country or time zone. */
-void ctl_cluster_warn_of_settings(const json_t *status);
-/* Names the nodes whose reports do not show merged calls. */
-void ctl_cluster_warn_of_older_nodes(const json_t *status);
 
 #endif

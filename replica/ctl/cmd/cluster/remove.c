@@ -12,7 +12,7 @@
 #include "common/base/clock.h"
 #include "common/base/minmax.h"
 #include "replica/ctl/cmd/cluster/cluster.h"
-#include "replica/ctl/cmd/cluster/history_wait.h"
+#include "replica/ctl/lib/history/history_wait.h"
 
 enum {
     POLL_MS = 50,

@@ -1,4 +1,4 @@
-#include "replica/ctl/cmd/cluster/history_wait.h"
+#include "replica/ctl/lib/history/history_wait.h"
 
 #include <inttypes.h>
 #include <poll.h>

@@ -1,4 +1,4 @@
-#include "replica/ctl/cmd/cluster/former_log.h"
+#include "replica/ctl/cmd/cluster/former_log/former_log.h"
 
 #include <errno.h>
 #include <fcntl.h>

@@ -1,10 +1,10 @@
-/* replica/ctl/cmd/cluster/merge_gaps.h: Declares the history of a former log that the cluster does
+/* replica/ctl/cmd/cluster/former_log/merge_gaps.h: Declares the history of a former log that the cluster does
  * not get. All nodes learn of missing bills (replica/history/unmerged.h), and the local node also
  * of the rest (replica/dir/gap_files.h). Each function may be repeated, and sets w->failed after
  * printing an error. */
-#ifndef REPLICA_CTL_CMD_CLUSTER_MERGE_GAPS_H
-#define REPLICA_CTL_CMD_CLUSTER_MERGE_GAPS_H
-#include "replica/ctl/cmd/cluster/merge_writer.h"
+#ifndef REPLICA_CTL_CMD_CLUSTER_FORMER_LOG_MERGE_GAPS_H
+#define REPLICA_CTL_CMD_CLUSTER_FORMER_LOG_MERGE_GAPS_H
+#include "replica/ctl/cmd/cluster/former_log/merge_writer.h"
 
 /* Makes all bills up to now incomplete. */
 void merge_gaps_begin(struct merge_writer *w);

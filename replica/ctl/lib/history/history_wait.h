@@ -1,7 +1,7 @@
-/* replica/ctl/cmd/cluster/history_wait.h: Lets a removal or a merge wait for the history that this
+/* replica/ctl/lib/history/history_wait.h: Lets a removal or a merge wait for the history that this
  * node is still fetching. */
-#ifndef REPLICA_CTL_CMD_CLUSTER_HISTORY_WAIT_H
-#define REPLICA_CTL_CMD_CLUSTER_HISTORY_WAIT_H
+#ifndef REPLICA_CTL_LIB_HISTORY_HISTORY_WAIT_H
+#define REPLICA_CTL_LIB_HISTORY_HISTORY_WAIT_H
 #include "replica/ctl/lib/ctl.h"
 
 /* Returns when none of the nodes in the array `names` can send more, or when the fetch has stalled.

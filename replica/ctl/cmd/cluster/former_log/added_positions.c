@@ -1,4 +1,4 @@
-#include "replica/ctl/cmd/cluster/added_positions.h"
+#include "replica/ctl/cmd/cluster/former_log/added_positions.h"
 
 #include <inttypes.h>
 #include <poll.h>

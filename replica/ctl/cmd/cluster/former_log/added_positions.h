@@ -1,12 +1,12 @@
-/* replica/ctl/cmd/cluster/added_positions.h: Records which blocks of other clusters' logs
+/* replica/ctl/cmd/cluster/former_log/added_positions.h: Records which blocks of other clusters' logs
  * `tallyctl cluster join --add` has added to this cluster's totals, so that nodes which
  * share a history add it only once.
  *
  * The record is a set of notes named ADDED_POSITIONS_NOTE: one per stream, whose key is
  * the stream's id and whose value is the number of the last block added. One more note
  * serves as a lock. Every function prints its own errors. */
-#ifndef REPLICA_CTL_CMD_CLUSTER_ADDED_POSITIONS_H
-#define REPLICA_CTL_CMD_CLUSTER_ADDED_POSITIONS_H
+#ifndef REPLICA_CTL_CMD_CLUSTER_FORMER_LOG_ADDED_POSITIONS_H
+#define REPLICA_CTL_CMD_CLUSTER_FORMER_LOG_ADDED_POSITIONS_H
 #include "common/request/join_notes.h"
 #include "replica/block/streams.h"
 #include "replica/ctl/lib/ctl.h"

@@ -1,4 +1,4 @@
-/* replica/ctl/cmd/cluster/join_holdings.c: Says what a machine holds before it joins, and what
+/* replica/ctl/cmd/cluster/former_log/join_holdings.c: Says what a machine holds before it joins, and what
  * each option of `tallyctl cluster join` does with that. */
 #include <inttypes.h>
 #include <stdarg.h>
@@ -7,7 +7,9 @@
 
 #include "common/request/join_notes.h"
 #include "common/rules/phone_notes.h"
-#include "replica/ctl/cmd/cluster/cluster.h"
+#include "replica/ctl/cmd/cluster/former_log/carry_totals.h"
+#include "replica/ctl/cmd/cluster/former_log/join_holdings.h"
+#include "replica/ctl/cmd/cluster/former_log/join_warnings.h"
 #include "replica/ctl/lib/client/paged_entry_listing.h"
 #include "replica/ctl/lib/history/history.h"
 #include "replica/history/reader/event_query.h"

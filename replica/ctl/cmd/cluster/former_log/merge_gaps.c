@@ -1,4 +1,4 @@
-#include "replica/ctl/cmd/cluster/merge_gaps.h"
+#include "replica/ctl/cmd/cluster/former_log/merge_gaps.h"
 
 #include <stdio.h>
 #include <string.h>

@@ -1,4 +1,4 @@
-#include "replica/ctl/cmd/cluster/merge.h"
+#include "replica/ctl/cmd/cluster/former_log/merge.h"
 
 #include <inttypes.h>
 #include <limits.h>
@@ -8,10 +8,11 @@
 
 #include "common/base/clock.h"
 #include "replica/core/quota_export.h"
-#include "replica/ctl/cmd/cluster/added_positions.h"
-#include "replica/ctl/cmd/cluster/merge_gaps.h"
-#include "replica/ctl/cmd/cluster/merge_notes.h"
-#include "replica/ctl/cmd/cluster/shared_phones.h"
+#include "replica/ctl/cmd/cluster/former_log/added_positions.h"
+#include "replica/ctl/cmd/cluster/former_log/join_warnings.h"
+#include "replica/ctl/cmd/cluster/former_log/merge_gaps.h"
+#include "replica/ctl/cmd/cluster/former_log/merge_notes.h"
+#include "replica/ctl/cmd/cluster/former_log/shared_phones.h"
 #include "replica/ctl/lib/client/paged_entry_listing.h"
 #include "replica/dir/state_dir.h"
 #include "replica/history/carried_event.h"

@@ -1,11 +1,11 @@
-/* replica/ctl/cmd/cluster/merge_writer.h: Sends the contents of a former log to the running node
+/* replica/ctl/cmd/cluster/former_log/merge_writer.h: Sends the contents of a former log to the running node
  * in batches, numbers them for the cursor (common/request/carry_msg.h), and shows the progress.
  *
  * The first failure is printed and sets `failed`. Nothing is sent after that. */
-#ifndef REPLICA_CTL_CMD_CLUSTER_MERGE_WRITER_H
-#define REPLICA_CTL_CMD_CLUSTER_MERGE_WRITER_H
+#ifndef REPLICA_CTL_CMD_CLUSTER_FORMER_LOG_MERGE_WRITER_H
+#define REPLICA_CTL_CMD_CLUSTER_FORMER_LOG_MERGE_WRITER_H
 #include "common/rules/phone_notes.h"
-#include "replica/ctl/cmd/cluster/former_log.h"
+#include "replica/ctl/cmd/cluster/former_log/former_log.h"
 #include "replica/ctl/lib/client/batch.h"
 
 enum { MERGE_BATCH_MAX = 512 };

@@ -1,13 +1,13 @@
-/* replica/ctl/cmd/cluster/merge.h: Brings the notes, quotas and bills of a former log into the
+/* replica/ctl/cmd/cluster/former_log/merge.h: Brings the notes, quotas and bills of a former log into the
  * cluster, or declares that they stay behind. Every function prints its own errors, and the whole
  * sequence can be repeated after an interruption at any point.
  *
  * Totals and deleted notes cannot be split by block, so of all logs that share a history, at most
  * one is merged. That one records a claim under the id of its former cluster. */
-#ifndef REPLICA_CTL_CMD_CLUSTER_MERGE_H
-#define REPLICA_CTL_CMD_CLUSTER_MERGE_H
-#include "replica/ctl/cmd/cluster/cluster.h"
-#include "replica/ctl/cmd/cluster/merge_writer.h"
+#ifndef REPLICA_CTL_CMD_CLUSTER_FORMER_LOG_MERGE_H
+#define REPLICA_CTL_CMD_CLUSTER_FORMER_LOG_MERGE_H
+#include "replica/ctl/cmd/cluster/former_log/carry_totals.h"
+#include "replica/ctl/cmd/cluster/former_log/merge_writer.h"
 
 enum merge_plan {
     MERGE_PLAN_MERGE,

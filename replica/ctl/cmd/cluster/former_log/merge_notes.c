@@ -1,4 +1,4 @@
-#include "replica/ctl/cmd/cluster/merge_notes.h"
+#include "replica/ctl/cmd/cluster/former_log/merge_notes.h"
 
 #include <string.h>
 
@@ -6,7 +6,7 @@
 #include "common/request/key.h"
 #include "common/rules/phone_setting.h"
 #include "replica/block/component.h"
-#include "replica/ctl/cmd/cluster/added_positions.h"
+#include "replica/ctl/cmd/cluster/former_log/added_positions.h"
 #include "replica/history/note_filter.h"
 
 enum { SHORT_LIST_MAX = 5000 };

@@ -1,4 +1,4 @@
-/* replica/ctl/cmd/cluster/carry_pre_join_totals.c: Sums the totals that a node counted before it
+/* replica/ctl/cmd/cluster/former_log/carry_totals.c: Sums the totals that a node counted before it
  * joined a cluster, and adds them to the cluster's totals for `tallyctl cluster join
  * --add` and `--merge`. */
 #include <inttypes.h>
@@ -8,9 +8,9 @@
 #include "common/base/small_file.h"
 #include "replica/cluster/cluster_state_files.h"
 #include "replica/cluster/join.h"
-#include "replica/ctl/cmd/cluster/added_positions.h"
-#include "replica/ctl/cmd/cluster/cluster.h"
-#include "replica/ctl/cmd/cluster/merge.h"
+#include "replica/ctl/cmd/cluster/former_log/added_positions.h"
+#include "replica/ctl/cmd/cluster/former_log/carry_totals.h"
+#include "replica/ctl/cmd/cluster/former_log/merge.h"
 #include "replica/ctl/lib/client/batch.h"
 #include "replica/ctl/lib/client/total_correction.h"
 #include "replica/dir/state_dir.h"

@@ -1,4 +1,4 @@
-#include "replica/ctl/cmd/cluster/shared_phones.h"
+#include "replica/ctl/cmd/cluster/former_log/shared_phones.h"
 
 #include <string.h>
 
@@ -6,10 +6,10 @@
 #include "common/request/phone_lock.h"
 #include "common/rules/phone_notes.h"
 #include "common/rules/phone_terms.h"
-#include "replica/ctl/cmd/cluster/cluster.h"
-#include "replica/ctl/cmd/cluster/history_wait.h"
+#include "replica/ctl/cmd/cluster/former_log/join_holdings.h"
 #include "replica/ctl/lib/client/paged_entry_listing.h"
 #include "replica/ctl/lib/history/history.h"
+#include "replica/ctl/lib/history/history_wait.h"
 #include "replica/history/carried_event.h"
 #include "replica/history/reader/event_query.h"
 

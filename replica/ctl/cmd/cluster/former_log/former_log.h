@@ -1,8 +1,8 @@
-/* replica/ctl/cmd/cluster/former_log.h: Reads the state and the history that a join has set aside
+/* replica/ctl/cmd/cluster/former_log/former_log.h: Reads the state and the history that a join has set aside
  * (replica/cluster/join.h). The working directory must be the node's state directory. Every
  * function prints its own errors. */
-#ifndef REPLICA_CTL_CMD_CLUSTER_FORMER_LOG_H
-#define REPLICA_CTL_CMD_CLUSTER_FORMER_LOG_H
+#ifndef REPLICA_CTL_CMD_CLUSTER_FORMER_LOG_FORMER_LOG_H
+#define REPLICA_CTL_CMD_CLUSTER_FORMER_LOG_FORMER_LOG_H
 #include "replica/cluster/join.h"
 #include "replica/ctl/lib/ctl.h"
 #include "replica/dir/gap_list.h"

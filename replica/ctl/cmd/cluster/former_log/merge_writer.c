@@ -1,4 +1,4 @@
-#include "replica/ctl/cmd/cluster/merge_writer.h"
+#include "replica/ctl/cmd/cluster/former_log/merge_writer.h"
 
 #include <assert.h>
 #include <fcntl.h>

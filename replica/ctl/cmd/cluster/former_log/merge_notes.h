@@ -1,10 +1,10 @@
-/* replica/ctl/cmd/cluster/merge_notes.h: Copies the notes of a former log that the cluster lacks,
+/* replica/ctl/cmd/cluster/former_log/merge_notes.h: Copies the notes of a former log that the cluster lacks,
  * with their expiry. A note that both have keeps the cluster's value, except that a phone's lock
  * on either side stays. Each difference is printed. */
-#ifndef REPLICA_CTL_CMD_CLUSTER_MERGE_NOTES_H
-#define REPLICA_CTL_CMD_CLUSTER_MERGE_NOTES_H
-#include "replica/ctl/cmd/cluster/cluster.h"
-#include "replica/ctl/cmd/cluster/merge_writer.h"
+#ifndef REPLICA_CTL_CMD_CLUSTER_FORMER_LOG_MERGE_NOTES_H
+#define REPLICA_CTL_CMD_CLUSTER_FORMER_LOG_MERGE_NOTES_H
+#include "replica/ctl/cmd/cluster/former_log/carry_totals.h"
+#include "replica/ctl/cmd/cluster/former_log/merge_writer.h"
 
 /* Long lists are merged separately, so that they delay no lock and no credit. */
 enum merge_notes_part { MERGE_SHORT_LISTS, MERGE_LONG_LISTS };

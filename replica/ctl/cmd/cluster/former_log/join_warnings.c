@@ -1,10 +1,10 @@
-/* replica/ctl/cmd/cluster/join_warnings.c: Warns of the prepaid credit, and of the phones'
+/* replica/ctl/cmd/cluster/former_log/join_warnings.c: Warns of the prepaid credit, and of the phones'
  * locks, allowances and stays, that a join sets aside, and of nodes that differ. */
 #include <inttypes.h>
 #include <stdio.h>
 #include <string.h>
 
-#include "replica/ctl/cmd/cluster/cluster.h"
+#include "replica/ctl/cmd/cluster/former_log/join_warnings.h"
 #include "replica/ctl/lib/client/locked_phones.h"
 #include "replica/ctl/lib/client/paged_entry_listing.h"
 #include "replica/ctl/lib/client/phone_settings.h"
