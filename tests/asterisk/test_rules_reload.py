@@ -10,9 +10,9 @@ from support.asterisk.pbx import BASE_INCLUDE, FREEPBX_INCLUDE, OVERRIDE_INCLUDE
 from support.asterisk.rules_office import PlainOffice, RulesTest
 from support.asterisk.softphones import OK, UNAVAILABLE
 from support.harness import ROOT, eventually
-from support.releases import WITH_RULES, WITH_STAYS
+from support.releases import WITH_MERGES, WITH_STAYS
 
-OLDER, OLD, NEW = released(WITH_RULES, ""), released(WITH_STAYS, ""), os.path.join(ROOT, "deploy", "asterisk")
+OLDER, OLD, NEW = released(WITH_STAYS, ""), released(WITH_MERGES, ""), os.path.join(ROOT, "deploy", "asterisk")
 PREPAID, CREDIT = [str(phone) for phone in range(101, 107)], 8
 
 

@@ -2,7 +2,7 @@
 
 from typing import NamedTuple
 
-LAST_RELEASE = "0743e2b"
+LAST_RELEASE = "36e4992"
 
 FILES = [
     # tallyctl
@@ -31,10 +31,12 @@ FILES = [
     "test_prepaid_beside_caps.py", "test_upgrade_locks.py", "test_waiting_commands.py",
     "test_phone_settings.py", "test_phones_at_capacity.py", "test_join_phone_settings.py",
     # stays
-    "test_check_out_slips.py", "test_hotel.py", "test_stays.py",
+    "test_check_out_slips.py", "test_hotel.py", "test_stays.py", "test_stay_bills.py",
+    # merges
+    "test_merge.py", "test_merge_phones.py",
     # the front desk
     "test_console_front_desk.py", "test_console_phones.py", "test_console_undo.py", "test_console_phone_settings.py",
-    "test_console_stays.py",
+    "test_console_stays.py", "test_console_desk_usability.py",
     # the guard's requests
     "test_call_leases.py", "test_meter_durations.py", "test_time_left.py",
 ]
@@ -43,7 +45,7 @@ FILES = [
 LONG_FILES = ["test_agicall.py", "test_backup.py", "test_backup_rotation.py", "test_clock_and_erasure.py",
               "test_ctl_doctor.py", "test_ctl_fsck.py", "test_ctl_status.py", "test_dated_names.py",
               "test_import_properties.py", "test_metrics.py", "test_restore_dated.py", "test_retention.py",
-              "test_watch.py", "test_backup_history.py"]
+              "test_watch.py", "test_backup_history.py", "test_history_fetch.py", "test_history_start.py"]
 
 # Only long runs include these tests of FILES. They need load, large data, precise timing or the build of a release.
 # Each entry is a prefix of FILE::CLASS::TEST.
@@ -75,6 +77,7 @@ LONG_TESTS = [
     "test_limits.py::Places::test_slots_survive_a_restart",
     "test_limits.py::Quotas::test_each_key_has_its_own_quota_which_resets_after_its_period",
     "test_listen.py::Listen::test_a_removed_address_refuses_callers",
+    "test_merge.py::Obstacles::test_a_full_disk",
     "test_notes.py::Notes::test_tallyctl_resends_a_conditional_write",
     "test_notes_import.py::NotesImport::test_a_file_may_exceed_64_mib_but_not_the_stated_limits",
     "test_notes_import.py::NotesImport::test_an_interrupted_",
@@ -88,15 +91,17 @@ LONG_TESTS = [
     "test_tally_agi.py::TallyAgi::test_agistatus_is_failure_if_no_node_can_be_reached",
     "test_tally_agi.py::TallyAgi::test_the_next_node_takes_the_call_if_the_first_one_is_down",
     "test_tallyctl.py::Tallyctl::test_the_log_of_a_node_under_load",
-    # These build 0.5.0.
+    # These build 0.5.0, 0.6.0 or 0.7.0.
     "test_call_leases.py::WithAnOlderPeer",
-    "test_ctl_report_outages.py::Outages::test_a_long_freeze_is_a_gap",
+    "test_ctl_report_outages.py::Outages::test_0_5_0_",
     "test_ctl_report_outages.py::Removals::test_an_outage_and_a_membership_that_end_during_a_downgrade",
     "test_ctl_statement.py::Upgrade",
+    "test_merge.py::Contents::test_a_peer_of_0_7_0",
     "test_outbound_rules.py::OnAsterisk::test_node_of_the_last_release",
     "test_outbound_rules.py::OnFreepbx::test_node_of_the_last_release",
     "test_payments.py::TwoNodes::test_each_interface_keeps_the_ids_of_the_last_release",
     "test_phone_locks.py::Locks::test_a_lock_of_the_last_release",
+    "test_warning_tone.py::Releases::test_a_node_that_predates_the_tone",
 ]
 
 # Minutes, the guard, the outbound rules and their recipes
@@ -105,7 +110,7 @@ ASTERISK_TESTS = [
     "test_unwanted_calls.py", "test_minutes_guard.py", "test_minutes_totals.py", "test_outbound_rules.py",
     "test_phone_page.py", "test_prepaid_routes.py", "test_rules_with_limits.py", "test_shared_caps.py",
     "test_bypasses.py", "test_emergency_rule.py", "test_guard_faults.py", "test_manual_locks.py", "test_payer.py",
-    "test_rules_in_routes.py", "test_warning_tone.py",
+    "test_rules_in_routes.py", "test_warning_tone.py", "test_listening.py", "test_payer_recipes.py",
     "test_recipes.py::Recipes::test_full_trunk_or_customer_limit_blocks_dialling_until_a_call_ends",
     "test_recipes.py::Recipes::test_monthly_quota_of_the_quotas_page_blocks_only_the_phone_that_used_it_up",
     "test_recipes.py::Recipes::test_sim_card_is_used_until_its_minutes_run_out_and_partial_minutes_round_up",

@@ -18,7 +18,8 @@ WITH_NOTE_LOCKS = "ce8e61776a12d39ed2eb41c27c3952f394952f2a"  # the first releas
 WITH_REPORTS = "7d2c6066480d232f1caf88dbd2a4469d11d12e44"  # the first release with reports
 WITH_MINUTES = "d5495a8b574b1638c751c56645c3334ccd39b2ac"  # 0.5.0, the first release that meters calls
 WITH_RULES = "3df1536259265caf39cfad98a82c4d6a9892c855"  # 0.6.0, the first release with tally-rules
-WITH_STAYS = "0743e2b8699a661d8788d613d2bc148890970564"  # the first release with stays
+WITH_STAYS = "0743e2b8699a661d8788d613d2bc148890970564"  # 0.7.0, the first release with stays
+WITH_MERGES = "36e4992ea3953d452af26412d50073c243ed06de"  # 0.8.0, the first release with join --merge
 
 
 def programs_of(release, names=("tallyd", "tallyctl")):

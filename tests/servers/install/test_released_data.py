@@ -22,7 +22,11 @@ cluster-d5495a8     as cluster-ce8e617
 state-3df1536       as state-7d2c606 without its nightly backups, and with the nodes of test_released_phones.py
 cluster-3df1536     as cluster-ce8e617
 state-0743e2b       as state-7d2c606 without its nightly backups, and with the node of test_released_stays.py
-cluster-0743e2b     as cluster-ce8e617, with manual locks, an allowance and a check-out"""
+cluster-0743e2b     as cluster-ce8e617, with manual locks, an allowance and a check-out
+state-36e4992       as state-0743e2b, with a node that took a call every five seconds on 3 February 2026 until 12:13 UTC,
+                    and compacted its quotas once on each side of its last checkpoint
+cluster-36e4992     as cluster-0743e2b
+fetched-, merged-   see test_released_fetches.py and test_released_merges.py"""
 
 import calendar
 import json
@@ -220,6 +224,10 @@ class ReleasedNotesAndQuotas(ServerTest):
         self.assert_archived_node_is_kept("0743e2b", [("ended", "anna", 4), ("budget", None, 9),
                                                       ("attempts", "anna", 1), ("talk", "anna", 7)])
 
+    def test_a_node_of_0_8_0_keeps_the_same_data(self):
+        self.assert_archived_node_is_kept("36e4992", [("ended", "anna", 4), ("budget", None, 9),
+                                                      ("attempts", "anna", 1), ("talk", "anna", 7)])
+
     def assert_archived_node_is_kept(self, release, more_quotas):
         node = self.released_node(release).start()
         self.assertEqual(in_use(node, "dialed"), 2)
@@ -245,6 +253,9 @@ class ReleasedNotesAndQuotas(ServerTest):
     def test_calendar_quotas_of_0_7_0_keep_their_periods(self):
         self.assert_calendar_periods_are_kept("0743e2b")
 
+    def test_calendar_quotas_of_0_8_0_keep_their_periods(self):
+        self.assert_calendar_periods_are_kept("36e4992")
+
     def assert_calendar_periods_are_kept(self, release):
         node = self.released_node(release, "calendar")
         StoppedClock(node, calendar.timegm((2026, 1, 14, 12, 5, 0)))
@@ -267,6 +278,9 @@ class ReleasedNotesAndQuotas(ServerTest):
 
     def test_irregular_phone_numbers_of_0_7_0_are_found_in_both_forms(self):
         self.assert_irregular_numbers_are_found("0743e2b")
+
+    def test_irregular_phone_numbers_of_0_8_0_are_found_in_both_forms(self):
+        self.assert_irregular_numbers_are_found("36e4992")
 
     def assert_irregular_numbers_are_found(self, release):
         node = self.released_node(release, "argentina", 54).start()
@@ -291,6 +305,10 @@ class ReleasedNotesAndQuotas(ServerTest):
         node = restore_backup(self.released_node("0743e2b")).start()
         self.assertEqual((notes_of(node), node.total("jan-tickets")), (self.BACKED_UP, 28))
 
+    def test_a_backup_of_0_8_0_is_restored(self):
+        node = restore_backup(self.released_node("36e4992")).start()
+        self.assertEqual((notes_of(node), node.total("jan-tickets")), (self.BACKED_UP, 28))
+
     def test_a_backup_of_0_3_0_is_restored(self):
         node = restore_backup(self.released_node("ce8e617")).start()
         self.assertEqual((notes_of(node), ask(node, "poll-1").status), (self.BACKED_UP, "DENIED"))
@@ -298,6 +316,15 @@ class ReleasedNotesAndQuotas(ServerTest):
     def test_a_backup_of_0_2_0_is_restored(self):
         node = restore_backup(self.released_node("e9fd1fd")).start()
         self.assertEqual((notes_of(node), node.total("tickets")), (self.BACKED_UP, 4990))
+
+    def test_quotas_that_0_8_0_compacted_keep_their_totals_and_ids(self):
+        node = self.released_node("36e4992", "compacted")
+        StoppedClock(node, calendar.timegm((2026, 2, 3, 12, 14, 0)))
+        node.start()
+        retry = ask(node, "minutes", "of=202", "per=month", "by=3", "id=m8-155-1")
+        self.assertEqual((retry.repeat, retry.number), (True, 156))
+        self.assertEqual(quotas_of(node), [("minutes", "200", 52), ("minutes", "201", 104), ("minutes", "202", 156)])
+        node.ctl("verify")
 
     def test_released_logs_are_reported(self):
         for release, node, name, code, expected in (
@@ -490,6 +517,9 @@ class ReleasedJoinedCluster(JoinTest):
     def test_a_cluster_of_0_7_0_keeps_its_data_and_releases_its_locks(self):
         self.assert_locks_are_released("0743e2b", ("attempts", "anna", 2), ("talk", "anna", 8), ("prepaid", "403", 0))
 
+    def test_a_cluster_of_0_8_0_keeps_its_data_and_releases_its_locks(self):
+        self.assert_locks_are_released("36e4992", ("attempts", "anna", 2), ("talk", "anna", 8), ("prepaid", "403", 0))
+
     def assert_locks_are_released(self, release, *more_quotas):
         self.assert_cluster_continues(release, *more_quotas)
         for node in self.nodes:
@@ -512,6 +542,9 @@ class ReleasedJoinedCluster(JoinTest):
 
     def test_a_proof_of_admission_of_0_7_0_is_accepted(self):
         self.assert_admission_is_accepted("0743e2b")
+
+    def test_a_proof_of_admission_of_0_8_0_is_accepted(self):
+        self.assert_admission_is_accepted("36e4992")
 
     def assert_admission_is_accepted(self, release):
         self.start_nodes(release, {"absent": "127.0.0.16", "newcomer": "127.0.0.17"}, "[etcd]\nendpoint = none")

@@ -1,4 +1,4 @@
-"""Tests the data that 0.7.0 was the first release to store, in hotel/ of tests/released/state-0743e2b.tar.xz.
+"""Tests the data that 0.7.0 was the first release to store, in hotel/ of tests/released/state-*.tar.xz.
 
 The node ran from 20 January to 3 February 2026. It was killed during the check-outs of rooms 305 and 306, before and
 after their first correction, and during an undo for room 307. Its backup was made after the first kill."""
@@ -13,9 +13,11 @@ from support.stopped_clock import StoppedClock
 
 
 class ReleasedStays(ServerTest):
+    release = "0743e2b"
+
     def setUp(self):
         super().setUp()
-        shutil.unpack_archive(os.path.join(ROOT, "tests", "released", "state-0743e2b.tar.xz"), self.folder)
+        shutil.unpack_archive(os.path.join(ROOT, "tests", "released", f"state-{self.release}.tar.xz"), self.folder)
         self.hotel = self.node("hotel", node="country = 49", log="keep-time = 36500d")
 
     def start(self, month, day):
@@ -55,3 +57,7 @@ class ReleasedStays(ServerTest):
         self.assertIn("205", self.column("phones --locked", "phone"))
         stays = self.hotel.ctl("--json", "stays", "301", check=False).stdout.splitlines()
         self.assertEqual([json.loads(line)["to_bill"] for line in stays], [1, 18, 5, 0])
+
+
+class StaysOf080(ReleasedStays):
+    release = "36e4992"

@@ -4,7 +4,7 @@ import re
 import unittest
 from pathlib import Path
 
-from ci_share import BUILD_0_5_0, KEPT, LEFT_OUT, runs_in_ci
+from ci_share import BUILD_OLDER_RELEASES, KEPT, LEFT_OUT, runs_in_ci
 from support.harness import ROOT
 
 
@@ -24,12 +24,13 @@ class CiShare(unittest.TestCase):
         tests = defined_in("**/test_*.py")
         self.assertEqual([entry for entry in LEFT_OUT + KEPT if not any(each.startswith(entry) for each in tests)], [])
 
-    def test_all_tests_of_asterisk_money_and_released_data_run_unless_they_build_0_5_0(self):
+    def test_all_tests_of_asterisk_money_and_released_data_run_unless_they_build_an_older_release(self):
         money = [test for test in defined_in("servers/*/test_*.py")
                  if re.search("bill|credit|payment|prepaid|statement|minutes|phone", test)]
         for tests in defined_in("asterisk/test_*.py"), money, defined_in("servers/*/test_released_*.py"):
             self.assertGreater(len(tests), 40)
-            self.assertEqual([test for test in tests if not runs_in_ci(test) and not test.startswith(BUILD_0_5_0)], [])
+            left_out = [test for test in tests if not runs_in_ci(test)]
+            self.assertEqual([test for test in left_out if not test.startswith(BUILD_OLDER_RELEASES)], [])
 
     def test_a_test_runs_from_each_file_in_the_table_of_guarantees(self):
         page = Path(ROOT, "tests", "README.md").read_text(encoding="utf-8")
