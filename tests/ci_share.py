@@ -4,23 +4,31 @@ Each entry is a prefix of FILE::CLASS::TEST. A test runs unless it is in LEFT_OU
 
 import pytest
 
-# These are the only tests of Asterisk and money that CI leaves out. It does test the data and include files of 0.5.0.
-BUILD_0_5_0 = (
+# These build 0.5.0, 0.6.0 or 0.7.0, and are the only tests of Asterisk and money that CI leaves out.
+# It does test the data and include files of those releases.
+BUILD_OLDER_RELEASES = (
     "test_backup_history.py::Billing::test_0_5_0_",
     "test_call_leases.py::WithAnOlderPeer",
     "test_ctl_report_outages.py::Outages::test_0_5_0_",
     "test_ctl_report_outages.py::Removals::test_an_outage_and_a_membership_that_end_during_a_downgrade",
     "test_ctl_statement.py::Upgrade",
     "test_downgrade.py::Downgrade::test_the_steps_for_0_5_0",
+    "test_downgrade.py::Downgrade::test_the_steps_for_0_6_0",
+    "test_downgrade.py::Downgrade::test_the_steps_for_0_7_0",
+    "test_fetch_beside_release.py",
+    "test_history_start.py::HistoryStart::test_a_start_that_is_stale",
+    "test_merge.py::Contents::test_a_peer_of_0_7_0",
     "test_minutes_upgrade.py::Releases::test_a_released_node",
     "test_outbound_rules.py::OnAsterisk::test_node_of_the_last_release",
     "test_outbound_rules.py::OnFreepbx::test_node_of_the_last_release",
     "test_payments.py::TwoNodes::test_each_interface_keeps_the_ids_of_the_last_release",
     "test_phone_locks.py::Locks::test_a_lock_of_the_last_release",
+    "test_phones_beside_release.py",
+    "test_warning_tone.py::Releases::test_a_node_that_predates_the_tone",
 )
 
 LEFT_OUT = (
-    *BUILD_0_5_0,
+    *BUILD_OLDER_RELEASES,
     # Slow tests of clusters and storage
     "test_backup.py::InACluster", "test_backup.py::Restore::test_killed_at_any_moment", "test_backup.py::UnderLoad",
     "test_clone.py", "test_ctl_fsck.py::Fsck::test_verify_finds", "test_ctl_fsck.py::Fsck::test_what_it_says_of_each",
@@ -64,7 +72,7 @@ KEPT = (
     "test_network.py::Network::test_nodes_that_are_apart_count_on",
     "test_network.py::Wire",
     "test_rot.py::Rot::test_a_peer_gets_a_checkpoint",
-    "test_upgrade.py::MidCall::test_a_rolling_upgrade_from_0_7_0",
+    "test_upgrade.py::MidCall::test_a_rolling_upgrade_from_0_8_0",
 )
 
 
