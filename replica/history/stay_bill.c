@@ -77,99 +77,73 @@ static struct meter meter_of(const struct stay *stay, const struct stay_quota *q
     return (struct meter){quota->name, stay_log_period(quota), stay_interval_of(stay)};
 }
 
-/* A withdrawal is in two's complement, so that a faulty log cannot overflow a sum. */
-static uint64_t amount_in(struct meter meter, const struct stay_event *e)
+enum counts { ALL_COUNTS, COUNTS_WITHOUT_ID };
+
+static uint64_t sum_counts(const struct stay_log *log, struct meter meter,
+                           enum counts counts)
 {
-    return e->is_call && e->period == meter.period &&
-                   stay_event_is_within(e, meter.name, meter.in)
-               ? (uint64_t)e->amount
-               : 0;
+    uint64_t sum = 0; /* It wraps around, so that a faulty log cannot overflow it. */
+
+    for (size_t i = 0; i < log->events; i++) {
+        const struct stay_event *e = &log->event[i];
+
+        if (e->is_call && e->period == meter.period &&
+            (counts == ALL_COUNTS || *e->call_id == '\0') &&
+            stay_event_is_within(e, meter.name, meter.in))
+            sum += (uint64_t)e->amount;
+    }
+    return (int64_t)sum > 0 ? min_u64(sum, TOTAL_MAX) : 0;
 }
 
-static int64_t sum_calls(const struct stay_log *log, struct meter meter)
+/* Counts without an id cannot be told from those of the same call in another period, so only one
+ * period's are billed. If the meter's own has no usage, that is the last call's. */
+static struct meter meter_without_id(const struct stay_log *log, struct meter meter)
 {
-    uint64_t sum = 0;
-
-    for (size_t i = 0; i < log->events; i++)
-        sum += amount_in(meter, &log->event[i]);
-    return (int64_t)min_u64(sum, TOTAL_MAX);
-}
-
-/* A call may count in several periods. If the quota's own has no usage, the last call's is used. */
-static struct meter usage_meter(const struct stay_log *log, const struct stay *stay,
-                                const struct stay_quota *quota)
-{
-    struct meter meter = meter_of(stay, quota);
     const struct stay_event *last =
         stay_log_find(log, STAY_LAST_CALL, meter.name, meter.in);
 
-    if (last != NULL && sum_calls(log, meter) == 0)
+    if (last != NULL && sum_counts(log, meter, ALL_COUNTS) == 0)
         meter.period = last->period;
     return meter;
 }
 
-/* ---- credit ---- */
-
 struct usage {
-    uint64_t minutes, credit;
+    uint64_t used, paid;
 };
 
-static uint64_t excess(uint64_t a, uint64_t b)
+/* Adds up the calls that are both in the stay and in the range usage.in. `credit` may be NULL. A count
+ * without an id may be of any call, so such credit pays for any usage, and any credit for such usage. */
+static struct usage add_up_calls(const struct stay_log *log, const struct stay *stay,
+                                 struct meter usage, const struct stay_quota *credit)
 {
-    return a > b ? a - b : 0;
+    const struct stay_calls_query query = {usage.name,
+                                           credit != NULL ? credit->name : NULL,
+                                           stay_interval_of(stay), usage.in};
+    const struct stay_calls_sums calls = stay_calls_add_up(log, &query);
+    uint64_t without_id, used, paid;
+
+    usage.in =
+        (struct stay_interval){max_u64(query.stay.after_ms, query.range.after_ms),
+                               min_u64(query.stay.before_ms, query.range.before_ms)};
+    without_id = sum_counts(log, usage, COUNTS_WITHOUT_ID);
+    used = min_u64(calls.used + without_id, TOTAL_MAX);
+    paid = calls.paid + min_u64(calls.spare_credit, without_id);
+    if (credit != NULL)
+        paid += sum_counts(
+            log, (struct meter){credit->name, stay_log_period(credit), usage.in},
+            COUNTS_WITHOUT_ID);
+    return (struct usage){used, min_u64(paid, used)};
 }
 
-/* Returns the call's amounts, and adds up its counts in `counts`, including withdrawn ones. */
-static struct usage usage_of(const struct stay_log *log, const struct stay_call *call,
-                             struct meter minutes, struct meter credit,
-                             struct usage *counts)
+/* Adds up a whole stay. */
+static struct usage usage_of(const struct stay_log *log, const struct stay *stay,
+                             const struct stay_quota *quota,
+                             const struct stay_quota *credit)
 {
-    struct usage sum = {0};
+    struct meter meter = meter_without_id(log, meter_of(stay, quota));
 
-    for (size_t n = call->last_event; n != 0; n = log->event[n - 1].earlier_event) {
-        const struct stay_event *e = &log->event[n - 1];
-        const struct usage amount = {amount_in(minutes, e), amount_in(credit, e)};
-
-        sum.minutes += amount.minutes;
-        sum.credit += amount.credit;
-        counts->minutes += (int64_t)amount.minutes > 0;
-        counts->credit += (int64_t)amount.credit > 0;
-    }
-    return sum;
-}
-
-/* Returns the credit that certainly paid for none of the minutes.
- *
- * Invariant: credit pays for all minutes that may be of the same conversation, whatever the order
- * of its counts and whatever other quotas it uses. A call whose counts pair up is settled alone. Any
- * other may be one leg of a call through a Local channel, so those that overlap are settled as a
- * group. A count without an id may belong to any call. */
-static uint64_t unmatched_credit(const struct stay_log *log, struct meter minutes,
-                                 struct meter credit)
-{
-    struct usage group = {0};
-    struct stay_span span = {0};
-    uint64_t surplus = 0, minutes_without_id = 0;
-
-    for (const struct stay_call *call = log->calls.list; call != NULL;
-         call = call->next) {
-        struct usage counts = {0};
-        const struct usage own = usage_of(log, call, minutes, credit, &counts);
-
-        if (*call->id == '\0') {
-            minutes_without_id = own.minutes;
-        } else if (counts.credit == counts.minutes) {
-            surplus += excess(own.credit, own.minutes);
-        } else if (stay_span_merge(&span, call->span)) {
-            group.minutes += own.minutes;
-            group.credit += own.credit;
-        } else {
-            surplus += excess(group.credit, group.minutes);
-            group = own;
-            span = call->span;
-        }
-    }
-    return excess(surplus + excess(group.credit, group.minutes), minutes_without_id);
+    meter.in = (struct stay_interval){0, UINT64_MAX};
+    return add_up_calls(log, stay, meter, credit);
 }
 
 /* ---- accounts ---- */
@@ -213,7 +187,7 @@ static bool read_account(const struct stay_log *log, const struct stay *stay,
     return true;
 }
 
-/* ---- the bill ---- */
+/* ---- a stay ---- */
 
 void stay_add_up(const struct stay_log *log, struct stay *stay)
 {
@@ -221,26 +195,99 @@ void stay_add_up(const struct stay_log *log, struct stay *stay)
                             billed_minutes =
                                 stay_total_quota(&stay->end.quota, STAY_MINUTES),
                             account = stay_quota_of(MINUTES_QUOTA, "none");
-    const struct meter minutes = usage_meter(log, stay, &billed_minutes);
-    const int64_t charged = sum_calls(log, meter_of(stay, &account));
+    const bool is_billed_by_minutes = strcmp(stay->end.quota.name, MINUTES_QUOTA) == 0;
+    const int64_t charged =
+        (int64_t)sum_counts(log, meter_of(stay, &account), ALL_COUNTS);
     int64_t balance = 0;
     const bool may_be_account = read_account(log, stay, &balance);
-    uint64_t unmatched = 0;
+    struct usage minutes;
 
-    stay->minutes = sum_calls(log, minutes);
-    stay->used = sum_calls(log, usage_meter(log, stay, &stay->end.quota));
-    if (strcmp(stay->end.quota.name, MINUTES_QUOTA) == 0 && may_be_account &&
-        balance < charged) {
+    stay->credit = own.per == PER_NONE ? own : stay_quota_of(PREPAID_QUOTA, "none");
+    minutes = usage_of(log, stay, &billed_minutes, &stay->credit);
+    stay->prepaid = (int64_t)sum_counts(log, meter_of(stay, &stay->credit), ALL_COUNTS);
+    if (is_billed_by_minutes && may_be_account && balance < charged) {
         stay->credit = account;
         stay->prepaid = balance > 0 ? charged - balance : charged;
-    } else {
-        stay->credit = own.per == PER_NONE ? own : stay_quota_of(PREPAID_QUOTA, "none");
-        stay->prepaid = sum_calls(log, meter_of(stay, &stay->credit));
-        /* An account is settled as a whole, and not call by call. */
-        if (!may_be_account || charged == 0)
-            unmatched = unmatched_credit(log, minutes, meter_of(stay, &stay->credit));
     }
-    stay->to_bill = (int64_t)excess((uint64_t)stay->minutes,
-                                    excess((uint64_t)stay->prepaid, unmatched));
+    /* An account is settled as a whole, and not call by call. */
+    if (may_be_account && charged != 0)
+        minutes.paid = minutes.used;
+    stay->minutes = stay->used = (int64_t)minutes.used;
+    stay->to_bill =
+        stay->minutes - (int64_t)min_u64(minutes.paid, (uint64_t)stay->prepaid);
+    if (!is_billed_by_minutes)
+        stay->used = (int64_t)usage_of(log, stay, &stay->end.quota, NULL).used;
     classify_cleared(log, stay);
+}
+
+/* ---- a range of time ---- */
+
+/* Returns true for a count in a total without a period or a maximum: of credit, or of an account. */
+static bool is_unbounded_count(const struct stay_event *e, struct stay_interval range)
+{
+    return e->is_call && e->amount > 0 && !e->has_max &&
+           e->period == stay_log_period(&(struct stay_quota){.per = PER_NONE}) &&
+           stay_interval_has(range, e->time_ms);
+}
+
+/* As in a stay, `prepaid` takes precedence over a site's own credit. */
+static struct stay_quota choose_credit(const struct stay_log *log, const char *own,
+                                       struct stay_interval range)
+{
+    const bool uses_own =
+        *own != '\0' && stay_log_find(log, STAY_LAST_CALL, PREPAID_QUOTA, range) == NULL;
+
+    return stay_quota_of(uses_own ? own : PREPAID_QUOTA, "none");
+}
+
+static void find_doubts(const struct stay_log *log, struct stay_interval range,
+                        struct range_bill *bill)
+{
+    for (size_t i = 0; bill->to_bill > 0 && i < log->events; i++) {
+        const struct stay_event *e = &log->event[i];
+
+        if (!is_unbounded_count(e, range) || strcmp(e->name, bill->credit.name) == 0)
+            continue;
+        if (strcmp(e->name, MINUTES_QUOTA) == 0)
+            bill->has_account = true;
+        else
+            memcpy(bill->other_credit, e->name, sizeof e->name);
+    }
+}
+
+/* Adds the calls of a stay that are in the range, which is minutes.in. */
+static void add_stay(const struct stay_log *log, struct stay stay, struct meter minutes,
+                     struct range_bill *bill)
+{
+    const struct usage usage = add_up_calls(log, &stay, minutes, &bill->credit);
+
+    bill->minutes = (int64_t)min_u64((uint64_t)bill->minutes + usage.used, TOTAL_MAX);
+    bill->to_bill =
+        (int64_t)min_u64((uint64_t)bill->to_bill + usage.used - usage.paid, TOTAL_MAX);
+}
+
+struct range_bill stay_add_up_range(const struct stay_log *log, const char *own_credit,
+                                    struct stay_interval range)
+{
+    const struct stay_quota monthly = stay_quota_of(MINUTES_QUOTA, "per=month");
+    const struct meter minutes = meter_without_id(
+        log, (struct meter){MINUTES_QUOTA, stay_log_period(&monthly), range});
+    struct range_bill bill = {.credit = choose_credit(log, own_credit, range)};
+    struct stay stay = {.until_ms = STAY_OPEN};
+
+    /* Credit does not cross a check-out, so this follows the chain of notes, from the last one. */
+    if (log->notes > 0)
+        stay.from_ms = stay_note_open_ms(&log->note[log->notes - 1]);
+    for (size_t i = log->notes; i-- > 0;) {
+        const struct stay_note *note = &log->note[i];
+
+        if (note->at_ms != stay.from_ms || !stay_note_is_in_effect(note))
+            continue;
+        add_stay(log, stay, minutes, &bill);
+        stay = (struct stay){.from_ms = note->from_ms, .until_ms = note->at_ms};
+    }
+    stay.from_ms = 0;
+    add_stay(log, stay, minutes, &bill);
+    find_doubts(log, range, &bill);
+    return bill;
 }

@@ -1,8 +1,8 @@
-/* replica/history/stay_bill.h: Decides what a guest owes for a stay, and what is refunded. tallyctl
- * and the console only print these results. No I/O. */
+/* replica/history/stay_bill.h: Decides what a guest owes for a stay or a month, and what is refunded.
+ * tallyctl and the console only print these results. No I/O. */
 #ifndef REPLICA_HISTORY_STAY_BILL_H
 #define REPLICA_HISTORY_STAY_BILL_H
-#include "replica/history/stay_log.h"
+#include "replica/history/stay_calls.h"
 
 enum stay_kind {
     STAY_KIND_USAGE,
@@ -47,5 +47,19 @@ struct stay_interval stay_interval_of(const struct stay *stay);
 void stay_add_up(const struct stay_log *log, struct stay *stay);
 /* Returns what the check-out has cleared in the quota's total without a period. */
 int32_t stay_closing_balance(const struct stay *stay, const char *name);
+
+/* A phone's calls in a range of time. Credit has paid for the minutes that are not to bill. */
+struct range_bill {
+    int64_t minutes, to_bill;
+    struct stay_quota credit;
+    /* Why some of the minutes to bill may have been paid for: */
+    bool has_account;
+    char other_credit[NAME_MAX_BYTES + 1]; /* a further quota that may be credit, or "" */
+};
+
+/* `own_credit` is a site's own quota in which the phone is known to have had credit, or "". The log
+ * must also have the events just outside the range, because a call's counts can be on both sides. */
+struct range_bill stay_add_up_range(const struct stay_log *log, const char *own_credit,
+                                    struct stay_interval range);
 
 #endif

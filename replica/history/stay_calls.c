@@ -1,105 +1,394 @@
+/* A call has at most one count in each period of a quota, so the counts of one period after another
+ * are paired with the calls found so far, and then those of the credit. An id alone does not identify
+ * a call: successive calls from one channel share it, and the legs of a Local channel do not. */
 #include "replica/history/stay_calls.h"
 
 #include <stdlib.h>
-#include <utlist.h>
+#include <string.h>
 
 #include "common/base/minmax.h"
-#include "replica/history/table_hash.h"
+#include "replica/core/quotas/quota_record.h"
 
-struct hashed_call {
-    struct stay_call call;
-    UT_hash_handle hh;
+/* A count, which comes to stand for its call as others are paired with it. */
+struct stay_call {
+    const struct stay_event *count;
+    uint64_t first_ms; /* of the call's counts */
+    uint64_t terms;
+    uint64_t amount, paid; /* Of credit, `paid` is the part that has paid for a call. */
+    uint32_t round;        /* in which it was last paired; each period has one */
+    bool is_credit;
 };
 
-static struct stay_call *find_or_add(struct stay_calls *calls, struct slice id)
-{
-    struct hashed_call *item;
+struct calls {
+    struct stay_call *at;
+    size_t count;
+};
 
-    HASH_FIND(hh, calls->table, id.at, (unsigned)id.len, item);
-    if (item != NULL)
-        return &item->call;
-    item = calloc(1, sizeof *item);
-    if (item == NULL)
-        return NULL;
-    memcpy(item->call.id, id.at, id.len);
-    HASH_ADD_KEYPTR(hh, calls->table, item->call.id, (unsigned)id.len, item);
-    if (item->hh.tbl == NULL) {
-        free(item);
-        return NULL;
+enum { CREDIT_ROUND = 1, FIRST_PERIOD_ROUND };
+
+static int order_of(uint64_t a, uint64_t b)
+{
+    return (a > b) - (a < b);
+}
+
+/* A call is counted when it ends, and its length is rounded up to seconds. */
+static uint64_t length_ms(const struct stay_call *call)
+{
+    return max_u64(call->count->seconds, 1) * 1000;
+}
+
+static uint64_t before_end_ms(const struct stay_call *call, uint64_t ms)
+{
+    return call->count->time_ms - min_u64(ms, call->count->time_ms);
+}
+
+static uint64_t start_ms(const struct stay_call *call)
+{
+    return before_end_ms(call, length_ms(call));
+}
+
+static void swap(struct stay_call *a, struct stay_call *b)
+{
+    const struct stay_call first = *a;
+
+    *a = *b;
+    *b = first;
+}
+
+static void sort(struct calls calls, int (*compare)(const void *, const void *))
+{
+    qsort(calls.at, calls.count, sizeof *calls.at, compare);
+}
+
+/* ---- pairing ---- */
+
+/* Says when two counts are of the same call. */
+struct rule {
+    bool same_id;       /* otherwise they must have the same terms */
+    uint32_t tolerance; /* by which their lengths may differ, in seconds */
+    bool may_be_late; /* otherwise the middle of the shorter must be within the longer */
+};
+
+static const struct rule same_channel = {.same_id = true,
+                                         .tolerance = 2,
+                                         .may_be_late = true},
+                         equal_legs = {.tolerance = 2},
+                         late_leg = {.tolerance = 2, .may_be_late = true},
+                         /* One leg may be answered while the other still rings. */
+    unequal_legs = {.tolerance = 59};
+
+static int compare_keys(const struct rule *rule, const struct stay_call *a,
+                        const struct stay_call *b)
+{
+    return rule->same_id ? strcmp(a->count->call_id, b->count->call_id)
+                         : order_of(a->terms, b->terms);
+}
+
+static int compare_for_rule(const void *left, const void *right, void *rule)
+{
+    const struct stay_call *a = left, *b = right;
+    int order = compare_keys(rule, a, b);
+
+    if (order == 0)
+        order = order_of(a->count->seconds, b->count->seconds);
+    if (order == 0)
+        order = order_of(a->count->time_ms, b->count->time_ms);
+    return order != 0 ? order : memcmp(&a->count->id, &b->count->id, sizeof a->count->id);
+}
+
+/* Returns 0 if the two match and `a` is `longer` seconds longer. Otherwise the result says which
+ * comes first in the order of compare_for_rule(). */
+static int compare_to_pair(const struct rule *rule, int64_t longer,
+                           const struct stay_call *a, const struct stay_call *b)
+{
+    const int64_t difference = (int64_t)a->count->seconds - b->count->seconds;
+    const uint64_t a_ms = before_end_ms(a, length_ms(a) / 2),
+                   b_ms = before_end_ms(b, length_ms(b) / 2),
+                   reach_ms = rule->may_be_late ? STAY_LATE_COUNT_MS
+                                                : max_u64(length_ms(a), length_ms(b)) / 2;
+    const int order = compare_keys(rule, a, b);
+
+    if (order != 0)
+        return order;
+    if (difference != longer)
+        return difference < longer ? -1 : 1;
+    return (a_ms > b_ms + reach_ms) - (b_ms > a_ms + reach_ms);
+}
+
+static void pay(struct stay_call *call, struct stay_call *credit)
+{
+    const uint64_t amount =
+        min_u64(call->amount - call->paid, credit->amount - credit->paid);
+
+    call->paid += amount;
+    credit->paid += amount;
+}
+
+static void join(struct stay_call *call, struct stay_call *count, uint32_t round)
+{
+    call->round = count->round = round;
+    if (count->is_credit) {
+        pay(call, count);
+        return;
     }
-    item->call.span =
-        (struct stay_span){.start_ms = UINT64_MAX, .first_terms = calls->terms};
-    item->call.next = calls->list;
-    calls->list = &item->call;
-    return &item->call;
+    call->first_ms = min_u64(call->first_ms, count->first_ms);
+    if (call->amount == 0) /* Its count was withdrawn. */
+        call->amount = count->amount;
 }
 
-static void extend(struct stay_span *span, struct stay_span other)
+/* Moves the unpaired calls that are near the interval to the front, and returns them in order. */
+static struct calls candidates(struct calls calls, struct rule rule, uint32_t round,
+                               struct stay_interval near)
 {
-    span->start_ms = min_u64(span->start_ms, other.start_ms);
-    span->end_ms = max_u64(span->end_ms, other.end_ms);
-    span->first_terms = min_u64(span->first_terms, other.first_terms);
-    span->last_terms = max_u64(span->last_terms, other.last_terms);
+    struct calls found = {calls.at, 0};
+
+    for (struct stay_call *call = calls.at; call < calls.at + calls.count; call++)
+        if (call->round != round &&
+            call->count->time_ms + STAY_LATE_COUNT_MS >= near.after_ms &&
+            before_end_ms(call, length_ms(call) + STAY_LATE_COUNT_MS) <= near.before_ms)
+            swap(call, &found.at[found.count++]);
+    qsort_r(found.at, found.count, sizeof *found.at, compare_for_rule, &rule);
+    return found;
 }
 
-bool stay_span_merge(struct stay_span *span, struct stay_span other)
+static void merge_join(struct calls calls, struct calls counts, const struct rule *rule,
+                       uint32_t round, int64_t longer)
 {
-    if (other.start_ms > span->end_ms || span->start_ms > other.end_ms ||
-        other.first_terms > span->last_terms || span->first_terms > other.last_terms)
-        return false;
-    extend(span, other);
-    return true;
-}
+    for (size_t i = 0, k = 0; i < calls.count && k < counts.count;) {
+        struct stay_call *call = &calls.at[i], *count = &counts.at[k];
+        const int order = call->round == round ? -1
+                          : count->round == round
+                              ? 1
+                              : compare_to_pair(rule, longer, call, count);
 
-/* A call is counted when it ends. */
-static struct stay_span span_of(const struct event *count, uint32_t seconds,
-                                uint64_t terms)
-{
-    const uint64_t duration_ms = min_u64(max_u64(seconds, 1) * 1000, count->counted_ms);
-
-    return (struct stay_span){count->counted_ms - duration_ms, count->counted_ms, terms,
-                              terms};
-}
-
-struct stay_call *stay_calls_add(struct stay_calls *calls, const struct event *count)
-{
-    struct call_details details;
-    struct stay_call *call;
-
-    if (!call_details_parse(count->text.bytes, count->text.len, &details) ||
-        details.call_id.len == 0)
-        return find_or_add(calls, (struct slice){"", 0});
-    call = find_or_add(calls, call_details_id_end(&details));
-    if (call != NULL)
-        extend(&call->span, span_of(count, details.seconds, calls->terms));
-    return call;
-}
-
-void stay_calls_separate(struct stay_calls *calls)
-{
-    calls->terms++;
-}
-
-static int compare_starts(const struct stay_call *a, const struct stay_call *b)
-{
-    if (a->span.first_terms != b->span.first_terms)
-        return a->span.first_terms < b->span.first_terms ? -1 : 1;
-    return (a->span.start_ms > b->span.start_ms) - (a->span.start_ms < b->span.start_ms);
-}
-
-void stay_calls_sort(struct stay_calls *calls)
-{
-    LL_SORT(calls->list, compare_starts);
-}
-
-void stay_calls_clear(struct stay_calls *calls)
-{
-    struct hashed_call *item = calls->table, *next;
-
-    HASH_CLEAR(hh, calls->table);
-    for (; item != NULL; item = next) {
-        next = item->hh.next;
-        free(item);
+        if (order == 0)
+            join(call, count, round);
+        i += order <= 0;
+        k += order >= 0;
     }
-    *calls = (struct stay_calls){0};
+}
+
+/* Pairs each count with at most one call, closest lengths first. It reorders both arrays. */
+static void pair(struct calls calls, struct calls counts, struct rule rule,
+                 uint32_t round)
+{
+    struct stay_interval near = {UINT64_MAX, 0};
+
+    counts = candidates(counts, rule, round, (struct stay_interval){0, UINT64_MAX});
+    if (counts.count == 0)
+        return;
+    for (size_t i = 0; i < counts.count; i++)
+        near =
+            (struct stay_interval){min_u64(near.after_ms, start_ms(&counts.at[i])),
+                                   max_u64(near.before_ms, counts.at[i].count->time_ms)};
+    calls = candidates(calls, rule, round, near);
+    merge_join(calls, counts, &rule, round, 0);
+    for (int64_t longer = 1; longer <= rule.tolerance; longer++) {
+        merge_join(calls, counts, &rule, round, longer);
+        merge_join(calls, counts, &rule, round, -longer);
+    }
+}
+
+/* ---- usage ---- */
+
+static struct stay_call call_of(const struct stay_event *count)
+{
+    return (struct stay_call){.count = count,
+                              .first_ms = count->time_ms,
+                              .terms = count->terms,
+                              .amount = count->amount > 0 ? (uint64_t)count->amount : 0};
+}
+
+static uint64_t rank_of_period(const struct stay_call *call)
+{
+    return call->count->period == QUOTA_CALENDAR + CALENDAR_MONTH
+               ? 0
+               : call->count->period + 1;
+}
+
+static int compare_periods(const void *a, const void *b)
+{
+    return order_of(rank_of_period(a), rank_of_period(b));
+}
+
+/* Includes the counts just outside the stay, because a check-out can come between those of one
+ * channel. They get other terms, so that no other rule takes two guests' calls for one. */
+static struct calls find_counts(const struct stay_log *log,
+                                const struct stay_calls_query *q)
+{
+    const struct stay_interval near = stay_interval_widen(q->stay, STAY_LATE_COUNT_MS);
+    struct calls counts = {log->work, 0};
+
+    for (size_t i = 0; i < log->events; i++) {
+        const struct stay_event *e = &log->event[i];
+
+        if (*e->call_id == '\0' || !stay_event_is_within(e, q->usage, near))
+            continue;
+        counts.at[counts.count] = call_of(e);
+        if (!stay_interval_has(q->stay, e->time_ms))
+            counts.at[counts.count].terms = UINT64_MAX;
+        counts.count++;
+    }
+    return counts;
+}
+
+/* Replaces the counts with their calls. */
+static struct calls join_periods(struct calls counts)
+{
+    struct calls calls = {counts.at, 0};
+    uint32_t round = FIRST_PERIOD_ROUND;
+
+    sort(counts, compare_periods);
+    for (size_t next = 0; next < counts.count; round++) {
+        struct calls period = {&counts.at[next], 0};
+
+        for (; next < counts.count && compare_periods(period.at, &counts.at[next]) == 0;
+             next++)
+            period.count++;
+        if (calls.count > 0) {
+            pair(calls, period, same_channel, round);
+            pair(calls, period, unequal_legs, round);
+        }
+        for (size_t i = 0; i < period.count; i++)
+            if (period.at[i].round != round)
+                calls.at[calls.count++] = period.at[i];
+    }
+    return calls;
+}
+
+static struct calls find_calls(const struct stay_log *log,
+                               const struct stay_calls_query *q)
+{
+    const struct calls near = join_periods(find_counts(log, q));
+    struct calls calls = {near.at, 0};
+
+    for (size_t i = 0; i < near.count; i++)
+        if (stay_interval_has(q->stay, near.at[i].first_ms))
+            calls.at[calls.count++] = near.at[i];
+    return calls;
+}
+
+/* ---- credit ---- */
+
+/* The result follows the calls in the work space. */
+static struct calls find_credit(const struct stay_log *log,
+                                const struct stay_calls_query *q, struct calls calls)
+{
+    struct calls credit = {calls.at + calls.count, 0};
+
+    for (size_t i = 0; q->credit != NULL && i < log->events; i++) {
+        const struct stay_event *e = &log->event[i];
+
+        if (*e->call_id == '\0' || e->period != QUOTA_ENDLESS ||
+            !stay_event_is_within(e, q->credit, q->stay))
+            continue;
+        credit.at[credit.count] = call_of(e);
+        credit.at[credit.count++].is_credit = true;
+    }
+    return credit;
+}
+
+static int compare_starts(const void *left, const void *right)
+{
+    const struct stay_call *a = left, *b = right;
+    int order = order_of(a->round == CREDIT_ROUND, b->round == CREDIT_ROUND);
+
+    if (order == 0)
+        order = order_of(a->terms, b->terms);
+    if (order == 0)
+        order = order_of(start_ms(a), start_ms(b));
+    return order != 0 ? order : memcmp(&a->count->id, &b->count->id, sizeof a->count->id);
+}
+
+static int compare_kinds(const void *left, const void *right)
+{
+    const struct stay_call *a = left, *b = right;
+
+    return order_of(a->is_credit, b->is_credit);
+}
+
+/* Returns the first call, and the unpaired ones that overlap it, directly or through each other.
+ * Successive calls seem to overlap by up to a second, because their lengths are rounded up. */
+static struct calls first_group(struct calls sorted)
+{
+    struct calls group = {sorted.at, 1};
+
+    for (uint64_t end_ms = sorted.at->count->time_ms; group.count < sorted.count;
+         group.count++) {
+        const struct stay_call *next = &sorted.at[group.count];
+
+        if (next->round == CREDIT_ROUND || next->terms != sorted.at->terms ||
+            start_ms(next) + min_u64(length_ms(next) / 2, 1000) > end_ms)
+            break;
+        end_ms = max_u64(end_ms, next->count->time_ms);
+    }
+    return group;
+}
+
+static void settle_group(struct calls group)
+{
+    const struct stay_call *end = group.at + group.count;
+
+    for (struct stay_call *call = group.at, *credit = group.at;
+         call < end && credit < end;)
+        if (call->is_credit || call->paid == call->amount)
+            call++;
+        else if (!credit->is_credit || credit->paid == credit->amount)
+            credit++;
+        else
+            join(call, credit, CREDIT_ROUND);
+}
+
+/* A leg that counts credit may span several that count usage, or the reverse. So the credit that is
+ * still unpaired pays for all unpaired calls that overlap it. */
+static void settle_overlapping(struct calls calls, struct calls credit)
+{
+    const struct calls all = {calls.at, calls.count + credit.count};
+
+    sort(all, compare_starts);
+    for (struct calls rest = all; rest.count > 0 && rest.at->round != CREDIT_ROUND;) {
+        const struct calls group = first_group(rest);
+
+        settle_group(group);
+        rest = (struct calls){rest.at + group.count, rest.count - group.count};
+    }
+    sort(all, compare_kinds);
+}
+
+/* ---- sums ---- */
+
+bool stay_calls_prepare(struct stay_log *log)
+{
+    free(log->work);
+    log->work = calloc(log->events + 1, sizeof *log->work);
+    return log->work != NULL;
+}
+
+struct stay_calls_sums stay_calls_add_up(const struct stay_log *log,
+                                         const struct stay_calls_query *query)
+{
+    const struct calls calls = find_calls(log, query),
+                       credit = find_credit(log, query, calls);
+    struct stay_calls_sums sums = {0};
+
+    /* The more certain rules come first. */
+    if (credit.count > 0) {
+        pair(calls, credit, same_channel, CREDIT_ROUND);
+        pair(calls, credit, equal_legs, CREDIT_ROUND);
+        settle_overlapping(calls, credit);
+        pair(calls, credit, late_leg, CREDIT_ROUND);
+    }
+    for (size_t i = 0; i < calls.count + credit.count; i++) {
+        const struct stay_call *call = &calls.at[i];
+
+        if (!stay_interval_has(query->range, call->count->time_ms))
+            continue;
+        if (call->is_credit) {
+            sums.spare_credit += call->amount - call->paid;
+        } else {
+            sums.used += call->amount;
+            sums.paid += call->paid;
+        }
+    }
+    return sums;
 }

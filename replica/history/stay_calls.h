@@ -1,40 +1,37 @@
-/* replica/history/stay_calls.h: Groups a phone's counts by the call id in their tags. No I/O. */
+/* replica/history/stay_calls.h: Decides which of a phone's counts are of the same call. No I/O.
+ *
+ * Invariant: a call's usage is added up once, in whichever periods it was counted, and credit pays
+ * only for the call that used it. The result depends on the log alone: not on current totals, on the
+ * present time, or on the order in which the counts arrived. */
 #ifndef REPLICA_HISTORY_STAY_CALLS_H
 #define REPLICA_HISTORY_STAY_CALLS_H
-#include "common/request/call_details.h"
-#include "replica/history/event.h"
+#include "replica/history/stay_log.h"
 
-/* The time that some counts cover, and the versions of the phone's terms at the first and last one. */
-struct stay_span {
-    uint64_t start_ms, end_ms;
-    uint64_t first_terms, last_terms;
+/* The include file retries a count for nine minutes (deploy/asterisk/src/count.conf). */
+enum { STAY_LATE_COUNT_MS = 10 * 60 * 1000 };
+
+struct stay_calls_query {
+    const char *usage; /* the quota to add up */
+    const char
+        *credit; /* another quota, whose total without a period pays for it, or NULL */
+    /* A call belongs to the stay of its earliest count of usage. Only that stay's credit pays. */
+    struct stay_interval stay;
+    /* Of those calls, only the ones in this range are added up, with the credit that paid for them.
+     * A call's time and amount are those of its monthly count, if it has one, as in a report. */
+    struct stay_interval range;
 };
 
-/* If the two overlap in both time and terms, extends `span` to include `other` and returns true. */
-bool stay_span_merge(struct stay_span *span, struct stay_span other);
-
-/* Successive calls from one channel have the same id, and so are one item. */
-struct stay_call {
-    char id[CALL_ID_KEPT_BYTES + 1]; /* "" for all counts without an id */
-    struct stay_span span;
-    size_t last_event; /* 1 + an index into stay_log.event, or 0 */
-    struct stay_call *next;
+struct stay_calls_sums {
+    uint64_t used, paid;
+    uint64_t
+        spare_credit; /* was used in the range, but paid for none of the stay's calls */
 };
 
-/* Zero-initialize it. */
-struct stay_calls {
-    struct stay_call *list;
-    struct hashed_call *table;
-    uint64_t terms; /* the current version */
-};
-
-/* Returns the call of the next count in the log, or NULL if out of memory. */
-struct stay_call *stay_calls_add(struct stay_calls *calls, const struct event *count);
-/* Records that a new call has begun under other terms since the last count. */
-void stay_calls_separate(struct stay_calls *calls);
-/* Orders the list by terms and start time, so that overlapping calls are adjacent. Call this after
- * the last count, and before a stay is added up. */
-void stay_calls_sort(struct stay_calls *calls);
-void stay_calls_clear(struct stay_calls *calls);
+/* Allocates the log's work space. Call this after the last event, and before a stay is added up.
+ * Returns false if out of memory. */
+bool stay_calls_prepare(struct stay_log *log);
+/* Ignores counts without a call id. */
+struct stay_calls_sums stay_calls_add_up(const struct stay_log *log,
+                                         const struct stay_calls_query *query);
 
 #endif

@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "common/base/array.h"
+#include "common/base/minmax.h"
 #include "replica/core/quotas/quota_internal.h"
 
 /* ---- notes ---- */
@@ -119,33 +120,31 @@ static void join_periods(struct stay_log *log, const struct stay_event *last)
     }
 }
 
-/* A withdrawal has no tag, so it gets the call of its count, which closely precedes it. */
-static struct stay_call *find_withdrawn_call(const struct stay_log *log,
-                                             const struct stay_event *withdrawal)
+/* A count closely precedes its withdrawal. Returns false if the log lacks it. */
+static bool withdraw(struct stay_log *log, const struct stay_event *withdrawal)
 {
     for (size_t i = log->events; i-- > 0;) {
-        const struct stay_event *e = &log->event[i];
+        struct stay_event *e = &log->event[i];
 
         if (e->is_call && id_equal(&e->id, &withdrawal->id) &&
-            strcmp(e->name, withdrawal->name) == 0)
-            return e->call;
+            e->period == withdrawal->period && strcmp(e->name, withdrawal->name) == 0) {
+            e->amount = 0;
+            return true;
+        }
     }
-    return NULL;
+    return false;
 }
 
-/* Links the event that is about to be appended to its call. Returns false if out of memory. */
-static bool link_to_call(struct stay_log *log, const struct event *event,
-                         struct stay_event *added)
+static void read_call_details(const struct event *count, struct stay_event *added)
 {
-    if (event->change == EVENT_WITHDRAW)
-        added->call = find_withdrawn_call(log, added);
-    if (added->call == NULL)
-        added->call = stay_calls_add(&log->calls, event);
-    if (added->call == NULL)
-        return false;
-    added->earlier_event = added->call->last_event;
-    added->call->last_event = log->events + 1;
-    return true;
+    struct call_details details;
+    struct slice id;
+
+    if (!call_details_parse(count->text.bytes, count->text.len, &details))
+        return;
+    id = call_details_id_end(&details);
+    memcpy(added->call_id, id.at, id.len);
+    added->seconds = details.seconds;
 }
 
 bool stay_log_add(struct stay_log *log, const struct event *event)
@@ -154,6 +153,7 @@ bool stay_log_add(struct stay_log *log, const struct event *event)
                                .period = event->period,
                                .amount = event->amount,
                                .id = event->id,
+                               .terms = log->terms,
                                .is_call = event->change == EVENT_COUNT ||
                                           event->change == EVENT_WITHDRAW,
                                .has_max = event->max > 0,
@@ -165,7 +165,7 @@ bool stay_log_add(struct stay_log *log, const struct event *event)
     /* The outbound rules store changed terms when a call begins. */
     if (event->kind == EVENT_NOTE &&
         phone_note_named(event->name.bytes, event->name.len) == PHONE_NOTE_TERMS)
-        stay_calls_separate(&log->calls);
+        log->terms++;
     if (event->kind != EVENT_QUOTA || stay_log_is_own_correction(log, event))
         return true;
     snprintf(added.name, sizeof added.name, "%.*s", event->name.len, event->name.bytes);
@@ -176,8 +176,11 @@ bool stay_log_add(struct stay_log *log, const struct event *event)
         apply_reversal(log, &added, event->text);
     if (added.ends == STAY_AT_CHECK_OUT || added.ends == STAY_AT_RESET)
         join_periods(log, &added);
-    if (!ARRAY_RESERVE(log->event, log->events, log->event_capacity) ||
-        (added.is_call && !link_to_call(log, event, &added)))
+    if (event->change == EVENT_WITHDRAW && withdraw(log, &added))
+        return true;
+    if (event->change == EVENT_COUNT)
+        read_call_details(event, &added);
+    if (!ARRAY_RESERVE(log->event, log->events, log->event_capacity))
         return false;
     log->event[log->events++] = added;
     return true;
@@ -188,17 +191,22 @@ void stay_log_clear(struct stay_log *log)
     free(log->event);
     free(log->note);
     free(log->own_id);
-    stay_calls_clear(&log->calls);
+    free(log->work);
     *log = (struct stay_log){0};
 }
 
 /* ---- searching ---- */
 
+struct stay_interval stay_interval_widen(struct stay_interval in, uint64_t ms)
+{
+    return (struct stay_interval){in.after_ms - min_u64(ms, in.after_ms),
+                                  in.before_ms + min_u64(ms, UINT64_MAX - in.before_ms)};
+}
+
 bool stay_event_is_within(const struct stay_event *e, const char *name,
                           struct stay_interval in)
 {
-    return e->time_ms > in.after_ms && e->time_ms < in.before_ms &&
-           strcmp(e->name, name) == 0;
+    return stay_interval_has(in, e->time_ms) && strcmp(e->name, name) == 0;
 }
 
 const struct stay_event *stay_log_find(const struct stay_log *log,

@@ -2,8 +2,9 @@
  * (stays.h). No I/O. */
 #ifndef REPLICA_HISTORY_STAY_LOG_H
 #define REPLICA_HISTORY_STAY_LOG_H
+#include "common/request/call_details.h"
 #include "common/rules/stay_note.h"
-#include "replica/history/stay_calls.h"
+#include "replica/history/event.h"
 
 enum stay_start { STAY_AT_LOG, STAY_AT_CHECK_OUT, STAY_AT_RESET, STAY_AT_DELETION };
 
@@ -11,15 +12,16 @@ enum stay_start { STAY_AT_LOG, STAY_AT_CHECK_OUT, STAY_AT_RESET, STAY_AT_DELETIO
 struct stay_event {
     uint64_t time_ms, period;
     uint64_t merged_ms; /* when a merge brought it from another log, or 0 */
-    int64_t amount;
+    int64_t amount;     /* 0 if the count was withdrawn */
     struct id id;
-    bool is_call, has_max;
-    struct stay_call *call; /* NULL unless is_call */
-    size_t earlier_event;   /* of that call: 1 + its index, or 0 */
+    uint32_t terms;   /* the version of the phone's terms under which it was logged */
+    uint32_t seconds; /* the length of its call */
     /* How it ends a stay by the rule of version 0.6.0, which stored no notes. STAY_AT_LOG if it
      * does not, or has been undone. */
     enum stay_start ends;
+    bool is_call, has_max;
     char name[NAME_MAX_BYTES + 1];
+    char call_id[CALL_ID_KEPT_BYTES + 1]; /* "" unless it is a count with an id */
 };
 
 /* Zero-initialize it. All arrays are in log order. */
@@ -31,7 +33,8 @@ struct stay_log {
     size_t notes, note_capacity;
     struct id *own_id; /* of the notes' corrections */
     size_t own_ids, own_id_capacity;
-    struct stay_calls calls;
+    uint32_t terms;               /* the current version */
+    struct stay_call *work;       /* see stay_calls_prepare() */
     uint64_t merged_check_out_ms; /* a merged log's last one that is in effect, or 0 */
     /* The reader of the log sets these from the phone's current totals without a period: */
     int64_t minutes_balance;
@@ -55,6 +58,13 @@ struct stay_interval {
     uint64_t after_ms, before_ms;
 };
 
+static inline bool stay_interval_has(struct stay_interval in, uint64_t ms)
+{
+    return ms > in.after_ms && ms < in.before_ms;
+}
+
+/* Extends the interval by `ms` at each end. */
+struct stay_interval stay_interval_widen(struct stay_interval in, uint64_t ms);
 bool stay_event_is_within(const struct stay_event *e, const char *name,
                           struct stay_interval in);
 

@@ -76,7 +76,7 @@ bool stay_previous(const struct stay_log *log, struct stay *stay)
 
 /* ---- JSON ---- */
 
-static bool sees(struct stay_viewer viewer, const char *quota)
+bool stay_viewer_sees(struct stay_viewer viewer, const char *quota)
 {
     return viewer.may_see == NULL || viewer.may_see(viewer.arg, quota);
 }
@@ -93,7 +93,7 @@ json_t *stay_cleared_json(const struct stay_note *note, struct stay_viewer viewe
     for (enum stay_total total = 0; total < STAY_TOTALS; total++) {
         const struct stay_quota quota = stay_total_quota(&note->quota, total);
 
-        if (note->amount[total] != 0 && sees(viewer, quota.name) &&
+        if (note->amount[total] != 0 && stay_viewer_sees(viewer, quota.name) &&
             json_object_set_new(cleared, quota.name, json_integer(note->amount[total])) !=
                 0) {
             json_decref(cleared);
@@ -131,9 +131,9 @@ json_t *stay_json(const struct stay *stay, struct stay_viewer viewer)
         "The stay has minutes to bill, which this token may not see. It needs read and history on " MINUTES_QUOTA
         " in tally.conf.";
     const bool is_open = stay->until_ms == STAY_OPEN,
-               sees_minutes = sees(viewer, MINUTES_QUOTA),
-               sees_credit = sees(viewer, stay->credit.name),
-               sees_billed = sees(viewer, stay->end.quota.name);
+               sees_minutes = stay_viewer_sees(viewer, MINUTES_QUOTA),
+               sees_credit = stay_viewer_sees(viewer, stay->credit.name),
+               sees_billed = stay_viewer_sees(viewer, stay->end.quota.name);
     char warning[STAY_WARNING_SIZE];
 
     return json_pack(

@@ -26,6 +26,8 @@ struct stay_viewer {
     const void *arg;
 };
 
+bool stay_viewer_sees(struct stay_viewer viewer, const char *quota);
+
 /* Returns the amount that the check-out has set to 0 in each quota. */
 json_t *stay_cleared_json(const struct stay_note *note, struct stay_viewer viewer);
 /* See Stay in server/api/openapi.json. */

@@ -2,6 +2,7 @@
  * choice of a stay. A formatted note must read back the same. The lines also form a log, whose stays
  * must follow each other without a gap. */
 #include <assert.h>
+#include <stdlib.h>
 #include <string.h>
 
 #include "common/base/minmax.h"
@@ -56,7 +57,9 @@ static bool add_line(struct stay_log *log, struct msg_text line)
         if (tag < line.len)
             event.text = (struct msg_text){line.bytes + tag, (uint8_t)(line.len - tag)};
         event.kind = EVENT_QUOTA;
-        event.period = event_period_per(slice_equals(name, "minutes") ? "month" : "none");
+        event.period = event_period_per(phone_note_field(line, "weekly=").len > 0 ? "week"
+                                        : slice_equals(name, "minutes") ? "month"
+                                                                        : "none");
         event.name = (struct msg_text){name.at, (uint8_t)name.len};
         event.change =
             (enum event_change)(phone_note_number(line, "op=") % (EVENT_RESET + 1));
@@ -72,6 +75,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     struct stay_note stored = stay_note_parse(phone_text(""));
     struct stay_log log = {0};
     uint64_t until_ms = STAY_OPEN;
+    struct range_bill month;
     struct stay stay;
 
     for (size_t i = 0; i < LINES_MAX && rest.len > 0; i++) {
@@ -83,7 +87,10 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
         stored = stay_note_parse(line);
         rest = slice_from(rest, len + (len < rest.len));
     }
-    stay_calls_sort(&log.calls);
+    if (!stay_calls_prepare(&log))
+        abort();
+    month = stay_add_up_range(&log, "", (struct stay_interval){0, UINT64_MAX});
+    assert(month.to_bill >= 0 && month.to_bill <= month.minutes);
     stay = stay_open(&log, &stored, &stored.quota);
     do {
         json_t *json = stay_json(&stay, (struct stay_viewer){.may_see = NULL});

@@ -111,8 +111,7 @@ static enum err read_log(const struct event_selection *selection,
                                          .log = history_extent(q.history)},
             completeness);
     event_query_close(&q);
-    stay_calls_sort(&log->calls);
-    return err;
+    return err == ERR_OK && !stay_calls_prepare(log) ? ERR_MEMORY : err;
 }
 
 enum err stay_query_run(const struct event_selection *selection,

@@ -24,6 +24,10 @@ struct row {
     {                                             \
         ms, "prepaid", "none", amount, details, 0 \
     }
+#define WEEKLY(ms, amount, details)               \
+    {                                             \
+        ms, "minutes", "week", amount, details, 0 \
+    }
 #define NEW_TERMS(ms)                     \
     {                                     \
         ms, "TALLY_terms", NULL, 0, "", 0 \
@@ -88,11 +92,11 @@ static const struct table {
     {"ids that are cut differently match",
      2,
      0,
-     {MINUTES(1, 3, "180/" LONG_NUMBER "/" LONG_ID "1"),
-      CREDIT(900000, 3, "180//" LONG_ID "1"), CREDIT(1900000, 1, "9//" LONG_ID "2"),
+     {MINUTES(1, 3, "180/" LONG_NUMBER "/" LONG_ID "1"), NEW_TERMS(2),
+      CREDIT(500000, 3, "180//" LONG_ID "1"), CREDIT(1900000, 1, "9//" LONG_ID "2"),
       MINUTES(2900000, 2, "99/" LONG_NUMBER "/" LONG_ID "3")}},
-    {"calls with one id are subtracted",
-     2,
+    {"credit pays for no later call with its id",
+     5,
      0,
      {CREDIT(1, 3, "180//a"), MINUTES(900000, 5, "299//a"), CREDIT(1900000, 1, "9//b")}},
     {"credit without an id pays for any call",
@@ -157,6 +161,106 @@ static const struct table {
      {CREDIT(1, 3, "180//a"),
       MINUTES(900000, 2, "99//b"),
       {900001, "minutes", "day", 2, "99//b", 0}}},
+    {"calls in different periods are all billed",
+     50,
+     0,
+     {MINUTES(3000000, 40, "2400//a"), WEEKLY(3000001, 5, "300//b"),
+      WEEKLY(3400000, 5, "300//c")}},
+    {"separate calls of one length in different periods are both billed",
+     2,
+     0,
+     {MINUTES(200000, 1, "20//a"), WEEKLY(260000, 1, "20//b")}},
+    {"legs in different periods are billed once",
+     3,
+     0,
+     {MINUTES(200000, 3, "150//a"), WEEKLY(205000, 3, "175//b")}},
+    {"a call has one leg in each period",
+     6,
+     0,
+     {MINUTES(200000, 3, "170//a"), WEEKLY(200001, 3, "170//b"),
+      WEEKLY(200002, 3, "171//c")}},
+    {"credit pays for legs in different periods",
+     2,
+     0,
+     {WEEKLY(200000, 3, "175//a"), CREDIT(200001, 3, "175//a"),
+      MINUTES(200002, 3, "150//b"), WEEKLY(900000, 2, "99//c")}},
+    {"the monthly count decides a call's minutes",
+     1,
+     0,
+     {WEEKLY(200000, 2, "61//a"), MINUTES(200001, 1, "60//a")}},
+    {"a late count in another period is not billed again",
+     3,
+     0,
+     {MINUTES(200000, 3, "170//a"), WEEKLY(740000, 3, "171//a")}},
+    {"a call whose periods a check-out separates is billed to its own guest",
+     3,
+     0,
+     {WEEKLY(CHECK_OUT_MS, 3, "170//a"), MINUTES(CHECK_OUT_MS + 9000, 3, "170//a")}},
+    {"two guests' calls are not legs",
+     3,
+     3,
+     {WEEKLY(CHECK_OUT_MS, 3, "170//a"), MINUTES(CHECK_OUT_MS + 9, 3, "170//b")}},
+    {"successive calls with one id are billed in each period",
+     10,
+     0,
+     {MINUTES(500000, 7, "420//a"), WEEKLY(690000, 3, "180//a")}},
+    {"rounded lengths do not make successive calls one",
+     10,
+     0,
+     {MINUTES(500000, 7, "7//a"), WEEKLY(502100, 3, "3//a")}},
+    {"rounded lengths do not let credit pay for the next call",
+     10,
+     0,
+     {CREDIT(500000, 3, "3//a"), MINUTES(509100, 10, "10//a")}},
+    {"successive calls with one id and length each count",
+     6,
+     0,
+     {MINUTES(200000, 3, "170//a"), WEEKLY(200001, 3, "170//a"),
+      MINUTES(400000, 3, "170//a"), WEEKLY(400001, 3, "170//a")}},
+    {"credit pays for its late leg",
+     0,
+     0,
+     {CREDIT(200000, 1, "3//a"), MINUTES(740000, 1, "5//b")}},
+    {"late credit pays for its leg",
+     0,
+     0,
+     {MINUTES(200000, 1, "4//b"), CREDIT(740000, 1, "3//a")}},
+    {"credit pays for no call of another length eight minutes later",
+     1,
+     0,
+     {CREDIT(200000, 1, "30//a"), MINUTES(680000, 1, "33//b")}},
+    {"credit pays for no call after the last retry",
+     1,
+     0,
+     {CREDIT(200000, 1, "30//a"), MINUTES(800001, 1, "30//b")}},
+    {"credit pays for no late call under other terms",
+     1,
+     0,
+     {CREDIT(200000, 1, "30//a"), NEW_TERMS(300000), MINUTES(400000, 1, "30//b")}},
+    {"credit pays for one late leg",
+     1,
+     0,
+     {CREDIT(200000, 1, "30//a"), MINUTES(300000, 1, "30//b"),
+      MINUTES(400000, 1, "30//c")}},
+    {"a late leg may overlap another call",
+     0,
+     0,
+     {CREDIT(200000, 2, "99//a"), CREDIT(500000, 1, "30//c"), MINUTES(500001, 1, "30//d"),
+      MINUTES(500002, 2, "99//b")}},
+    {"overlapping legs take precedence over a late one",
+     0,
+     0,
+     {CREDIT(200000, 1, "40//a"), MINUTES(200001, 1, "30//b"), CREDIT(400000, 1, "50//c"),
+      MINUTES(400001, 1, "40//d")}},
+    {"a leg with credit pays for all calls within it",
+     0,
+     0,
+     {MINUTES(140000, 2, "110//b"), MINUTES(199999, 1, "50//c"),
+      CREDIT(200000, 3, "170//a")}},
+    {"counts without an id are billed in one period",
+     7,
+     0,
+     {MINUTES(1, 3, ""), WEEKLY(2, 3, ""), WEEKLY(900000, 4, "200//a")}},
     {"an account is subtracted as a whole",
      2,
      0,
@@ -167,29 +271,125 @@ static const struct table {
      {CREDIT(1, 3, "180//a"), {900000, "minutes", "none", 5, "299//b", 60}}},
 };
 
+enum { TABLES = sizeof tables / sizeof *tables };
+
+static const struct stay_note check_out = {
+    .state = STAY_CLOSED, .n = 1, .at_ms = CHECK_OUT_MS, .quota = {"minutes", PER_MONTH}};
+
+static struct stay_log log_of(const struct table *t, bool reversed)
+{
+    struct stay_log log = {0};
+
+    for (size_t i = 0; i < ROWS_MAX; i++) {
+        const struct row *row = &t->row[reversed ? ROWS_MAX - 1 - i : i];
+
+        if (row->name != NULL)
+            add_row(&log, row);
+    }
+    cr_assert(stay_log_add_note(&log, &check_out));
+    cr_assert(stay_calls_prepare(&log));
+    return log;
+}
+
+static bool has_row(const struct table *t, bool (*matches)(const struct row *))
+{
+    for (size_t i = 0; i < ROWS_MAX && t->row[i].name != NULL; i++)
+        if (matches(&t->row[i]))
+            return true;
+    return false;
+}
+
+static bool is_withdrawal(const struct row *row)
+{
+    return row->amount < 0;
+}
+
+static bool lacks_id(const struct row *row)
+{
+    return row->amount > 0 &&
+           (*row->details == '\0' || strrchr(row->details, '/')[1] == '\0');
+}
+
+static bool is_account(const struct row *row)
+{
+    return strcmp(row->name, "minutes") == 0 && strcmp(row->per, "none") == 0 &&
+           row->max == 0;
+}
+
+static void expect_bills(const struct table *t, bool reversed, uint8_t billed_per)
+{
+    struct stay_log log = log_of(t, reversed);
+    struct stay stay;
+
+    log.note[0].quota.per = billed_per;
+    stay = stay_open(&log, &check_out, &log.note[0].quota);
+    cr_expect_eq(stay.to_bill, t->open, "%s: open %" PRId64, t->name, stay.to_bill);
+    cr_assert(stay_previous(&log, &stay));
+    cr_expect_eq(stay.to_bill, t->closed, "%s: closed %" PRId64, t->name, stay.to_bill);
+    stay_log_clear(&log);
+}
+
 Test(stay_bill, each_table_of_events_gives_its_bills)
 {
-    const struct stay_note note = {.state = STAY_CLOSED,
-                                   .n = 1,
-                                   .at_ms = CHECK_OUT_MS,
-                                   .quota = {"minutes", PER_MONTH}};
+    for (const struct table *t = tables; t < tables + TABLES; t++)
+        expect_bills(t, false, PER_MONTH);
+}
 
-    for (const struct table *t = tables; t < tables + sizeof tables / sizeof *tables;
-         t++) {
-        struct stay_log log = {0};
-        struct stay stay;
+Test(stay_bill, a_bill_does_not_depend_on_the_order_of_the_counts)
+{
+    for (const struct table *t = tables; t < tables + TABLES; t++)
+        if (!has_row(t, is_withdrawal))
+            expect_bills(t, true, PER_MONTH);
+}
 
-        for (size_t i = 0; i < ROWS_MAX && t->row[i].name != NULL; i++)
-            add_row(&log, &t->row[i]);
-        cr_assert(stay_log_add_note(&log, &note));
-        stay_calls_sort(&log.calls);
-        stay = stay_open(&log, &note, &note.quota);
-        cr_expect_eq(stay.to_bill, t->open, "%s: open %" PRId64, t->name, stay.to_bill);
-        cr_assert(stay_previous(&log, &stay));
-        cr_expect_eq(stay.to_bill, t->closed, "%s: closed %" PRId64, t->name,
-                     stay.to_bill);
+Test(stay_bill, a_bill_of_calls_with_ids_does_not_depend_on_the_period_that_is_cleared)
+{
+    for (const struct table *t = tables; t < tables + TABLES; t++)
+        if (!has_row(t, lacks_id))
+            expect_bills(t, false, PER_WEEK);
+}
+
+Test(stay_bill, two_months_add_up_to_the_stays_wherever_the_first_one_ends)
+{
+    for (const struct table *t = tables; t < tables + TABLES; t++) {
+        struct stay_log log = log_of(t, false);
+
+        for (size_t i = 0; i < ROWS_MAX && !has_row(t, lacks_id); i++) {
+            const uint64_t last_ms = t->row[i].time_ms;
+            const struct range_bill first = stay_add_up_range(
+                                        &log, "", (struct stay_interval){0, last_ms + 1}),
+                                    second = stay_add_up_range(
+                                        &log, "",
+                                        (struct stay_interval){last_ms, UINT64_MAX});
+
+            cr_expect_eq(first.has_account || second.has_account, has_row(t, is_account),
+                         "%s", t->name);
+            cr_expect(has_row(t, is_account) ||
+                          first.to_bill + second.to_bill == t->closed + t->open,
+                      "%s: %" PRId64 " and %" PRId64, t->name, first.to_bill,
+                      second.to_bill);
+        }
         stay_log_clear(&log);
     }
+}
+
+/* The payments were made before the log begins. */
+Test(stay_bill, an_account_is_billed_its_stored_balance)
+{
+    const struct table t = {
+        .row = {{200000, "minutes", "none", 9, "540//a", 0},
+                {CHECK_OUT_MS + 900000, "minutes", "none", 7, "420//b", 0}}};
+    struct stay_log log = log_of(&t, false);
+    struct stay stay;
+
+    log.minutes_balance = 2;
+    log.note[0].quota.per = PER_NONE;
+    log.note[0].amount[STAY_MINUTES] = 4;
+    stay = stay_open(&log, &check_out, &log.note[0].quota);
+    cr_expect(stay.prepaid == 5 && stay.to_bill == 2);
+    cr_assert(stay_previous(&log, &stay));
+    cr_expect(stay.prepaid == 5 && stay.to_bill == 4);
+    stay_log_clear(&log);
 }
 
 Test(stay_bill, only_a_total_of_payments_is_credit_or_debt)
