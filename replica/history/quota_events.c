@@ -169,6 +169,7 @@ static void emit_count(struct decoder *d, const struct op *op,
     event->amount = value->amount;
     event->max = value->max;
     event->period = value->type;
+    event->had_credit = value->number < value->amount;
     event->ends_ms = (uint64_t)op->value;
     decoder_deliver(d, event);
 }

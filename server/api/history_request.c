@@ -3,6 +3,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "common/rules/quota_names.h"
 #include "common/text/decimal.h"
 #include "replica/dir/gap_files.h"
 #include "replica/output/json_get.h"
@@ -16,7 +17,7 @@ enum {
 
 static const char failed_error[] =
     "the history process has failed, or has exceeded its time or memory: try again with a "
-    "shorter range, or use tallyctl report or log";
+    "shorter range, or use tallyctl report, bill or log";
 
 enum err history_request_open_queue(struct job_queue *queue, const struct conf *conf)
 {
@@ -41,6 +42,9 @@ json_t *history_request_authorization(const json_t *call)
     const char *request = json_get_text(call, "do", "");
     json_t *phone = NULL;
 
+    if (strcmp(request, "bill") == 0)
+        return json_pack("{s:s, s:O, s:s}", "do", "history", "token",
+                         json_object_get(call, "token"), "name", MINUTES_QUOTA);
     if (strcmp(request, "stays") == 0)
         phone = json_object_get(call, "phone");
     else if (strcmp(request, "statement") == 0 && json_object_get(call, "stay") != NULL)

@@ -34,6 +34,7 @@ static const struct route {
     {"POST", "/v1/imports", NAME, API_IMPORT, "import", VERB_RECALL, NULL},
     {"GET", "/v1/reports", NAME, API_HISTORY, "report", VERB_RECALL, NULL},
     {"GET", "/v1/statements", NAME, API_HISTORY, "statement", VERB_RECALL, NULL},
+    {"GET", "/v1/bill", NONE, API_HISTORY, "bill", VERBS, NULL},
     {"GET", "/v1/events", NONE, API_HISTORY, "events", VERBS, NULL},
     {"GET", "/v1/today", NONE, API_TODAY, "today", VERBS, NULL},
     {"GET", "/v1/limits", NONE, API_LISTING, "limits", VERBS, "slots"},

@@ -5,6 +5,7 @@
 
 #include "replica/output/json_get.h"
 #include "replica/output/json_text.h"
+#include "server/history/bill_response.h"
 #include "server/history/events_response.h"
 #include "server/history/report_response.h"
 #include "server/history/statement_response.h"
@@ -23,6 +24,8 @@ static json_t *respond(struct history_context *c, json_t *options)
         return history_today_response(c);
     if (c->query.is_stays)
         return history_stays_response(c);
+    if (c->query.is_bill)
+        return history_bill_response(c);
     if (c->query.is_statement)
         return history_statement_response(c);
     return c->query.is_report ? history_report_response(c) : history_events_response(c);

@@ -146,15 +146,16 @@ static const char *parse_kind(struct history_query *query, const char *text)
                : "expected counter, quota or limit";
 }
 
+static bool is_bill_option(const char *name)
+{
+    return strcmp(name, "of") == 0 || strcmp(name, "since") == 0 ||
+           strcmp(name, "until") == 0 || strcmp(name, "month") == 0;
+}
+
 static bool is_statement_option(const char *name)
 {
-    static const char *const options[] = {"name",  "of",  "since", "until",
-                                          "month", "per", "for",   "stay"};
-
-    for (size_t i = 0; i < sizeof options / sizeof *options; i++)
-        if (strcmp(name, options[i]) == 0)
-            return true;
-    return false;
+    return is_bill_option(name) || strcmp(name, "name") == 0 ||
+           strcmp(name, "per") == 0 || strcmp(name, "for") == 0;
 }
 
 static const char *parse_option(const struct parser *p, const char *name,
@@ -175,6 +176,8 @@ static const char *parse_option(const struct parser *p, const char *name,
                    : STAY_CHOICE_EXPECTED;
     if (query->is_statement && !is_statement_option(name))
         return "no such option: expected of, since, until, month, stay, per or for";
+    if (query->is_bill && !is_bill_option(name))
+        return "no such option: expected of, since, until or month";
     if (strcmp(name, "month") == 0 && query->is_report)
         return parse_month(p, text);
     if (strcmp(name, "name") == 0) {
@@ -216,19 +219,22 @@ bool history_query_parse(struct history_query *query, json_t *options, unsigned 
     const char *request = json_get_text(options, "do", ""), *name;
     const bool is_today = strcmp(request, "today") == 0;
     const bool is_statement = strcmp(request, "statement") == 0;
+    const bool is_bill = strcmp(request, "bill") == 0;
     const bool is_review = strcmp(request, "check-out") == 0;
     const json_t *value;
 
-    *query = (struct history_query){
-        .is_report = is_today || is_statement || strcmp(request, "report") == 0,
-        .is_today = is_today,
-        .is_statement = is_statement,
-        .is_stays = is_review || strcmp(request, "stays") == 0,
-        .is_review = is_review,
-        .until_ms = now_ms + 1,
-        .by = CALENDAR_DAY,
-        .limit = HISTORY_EVENTS_MAX,
-        .before.lsn = UINT64_MAX};
+    *query =
+        (struct history_query){.is_report = is_today || is_statement || is_bill ||
+                                            strcmp(request, "report") == 0,
+                               .is_today = is_today,
+                               .is_statement = is_statement,
+                               .is_bill = is_bill,
+                               .is_stays = is_review || strcmp(request, "stays") == 0,
+                               .is_review = is_review,
+                               .until_ms = now_ms + 1,
+                               .by = is_bill ? CALENDAR_MONTH : CALENDAR_DAY,
+                               .limit = HISTORY_EVENTS_MAX,
+                               .before.lsn = UINT64_MAX};
     json_object_foreach(options, name, value)
     {
         const char *expected = parse_option(&parser, name, value);

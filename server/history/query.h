@@ -1,4 +1,4 @@
-/* server/history/query.h: Parses the options of GET /v1/reports/NAME, /v1/statements/NAME,
+/* server/history/query.h: Parses the options of GET /v1/reports/NAME, /v1/statements/NAME, /v1/bill,
  * /v1/phone/stays, /v1/events and /v1/today (server/api/openapi.json). No I/O except for loading the time zone. */
 #ifndef SERVER_HISTORY_QUERY_H
 #define SERVER_HISTORY_QUERY_H
@@ -33,6 +33,7 @@ struct history_query {
     bool is_report;
     bool is_today;           /* a report of all names, which takes no options */
     bool is_statement;       /* an itemized report of a quota */
+    bool is_bill;            /* a report of the minutes to bill */
     bool is_stays;           /* the stays of the phone in `keys` */
     bool is_review;          /* of a check-out: only the open stay */
     struct stay_choice stay; /* of a statement; STAY_CHOICE_ALL if it has none */

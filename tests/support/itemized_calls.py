@@ -16,3 +16,11 @@ def dial_itemized(node, phone, settings, minutes):
 
     with mock.patch.object(phones, "call", send):
         return phones.dial_out(node, phone, settings, minutes)
+
+
+def meter(node, phone, minutes, *quotas):
+    """Counts one channel's call in each quota, such as "minutes,per=week", as tally-minutes does."""
+    details = f"call-details={60 * minutes}//{uuid.uuid4()}"
+    for quota in quotas:
+        result = call(node, "count", (*quota.split(","), f"of={phone}", f"by={minutes}", details))
+        assert result.variables["TALLY_STATUS"] == "FINAL", result.variables

@@ -347,6 +347,8 @@ class Json(Cluster):
         for command in "check-out 302", "check-out 302 --undo", "forget minutes --of 302":
             node.ctl(*command.split())
         self.ask("stays", node, "stays", "302")
+        run(AGICALL, node.url("count"), "minutes", "of=303")
+        self.ask("bill", node, "bill")
         self.ask("count", node, "count", "entry-1", "--once", "4930123456", "--vote", "entries")
         self.ask("votes", node, "votes")
         self.ask("votes", node, "votes", "entries")

@@ -1,9 +1,10 @@
-"""Runs a hotel on two nodes, and compares every stay with a ledger. TALLY_SEED selects the history."""
+"""Runs hotels, and compares every stay and month with a ledger. TALLY_SEED selects the history."""
 
 import calendar
 import collections
 import dataclasses
 import http.client
+import json
 import os
 import random
 import signal
@@ -13,10 +14,10 @@ import pytest
 
 from support.cluster import Cluster
 from support.faulty import FAULTY, Orders
-from support.front_desk import BOSS
-from support.harness import LONG, eventually, free_port
+from support.front_desk import BOSS, wait_for_terms
+from support.harness import LONG, ServerTest, eventually, free_port
 from support.http_api import api_settings, request
-from support.itemized_calls import dial_itemized
+from support.itemized_calls import dial_itemized, meter
 from support.shifted_clock import DAY, ShiftedClock
 
 REASONS = "paid", "check-out", "reset", "set to 0", "undo", "late: check-out"
@@ -187,6 +188,10 @@ class Hotel(Cluster):
             self.assertEqual([row["amount"] for row in rows], [self.months[room.name, month]])
             billed += rows[0]["amount"]
         self.assertEqual(sum(stay["minutes"] for stay in stays), billed)
+        totals = [self.http(node, "GET", f"bill?of={room.name}&month={month}")["total"]
+                  for name, month in self.months if name == room.name]
+        for member in "minutes", "to_bill":
+            self.assertEqual(sum(total[member] for total in totals), sum(stay[member] for stay in stays))
 
     def test_every_call_is_in_exactly_one_stay(self):
         for node, room in zip(self.members, self.rooms):
@@ -224,3 +229,92 @@ class Hotel(Cluster):
                              2 * [room.totals["minutes"]])
             rows = self.http(node, "GET", f"statements/minutes?of={room.name}&stay=last")["rows"]
             self.assertNotIn("correction", [row["type"] for row in rows])
+
+
+class HotelWithOwnRoutes(ServerTest):
+    """Its routes count minutes in different periods, and its calls take time."""
+
+    MONTH, WEEK, DAYS = "minutes,per=month", "minutes,per=week,soft-max=9999", "minutes,for=3d"
+
+    def setUp(self):
+        super().setUp()
+        self.pbx = self.node(workers=1, log="keep-time = 3650d")
+        self.clock = ShiftedClock(self.pbx, calendar.timegm((2037, 1, 29, 6, 0, 0)))
+        self.pbx.start()
+        self.rooms = [Room("201"), Room("Suite")]
+        self.months = collections.defaultdict(collections.Counter)
+
+    def rows(self, *command):
+        return [json.loads(line) for line in self.pbx.ctl("--json", *command).stdout.splitlines()]
+
+    def month(self):
+        return time.strftime("%Y-%m", time.gmtime(self.clock.now()))
+
+    # ---- routes: each counts a call that has just ended ----
+
+    def national(self, room, minutes):
+        rules = {"MONTHLY_MINUTES": "unlimited", "PREPAID": room.name if room.prepaid else "9"}
+        self.assertEqual(dial_itemized(self.pbx, room.name, rules, minutes), "allowed")
+        wait_for_terms(self.pbx, room.name, prepaid="yes" if room.prepaid else "no")
+
+    def own_route(self, room, minutes):
+        quotas = random.sample([self.MONTH, self.WEEK, self.DAYS], random.randint(1, 3)) + ["prepaid"] * room.prepaid
+        meter(self.pbx, room.name, minutes, *random.sample(quotas, len(quotas)))
+
+    def local_channel(self, room, minutes):
+        outer, inner = random.sample([self.MONTH, self.WEEK, self.DAYS], 2)
+        meter(self.pbx, room.name, minutes, inner)
+        meter(self.pbx, room.name, minutes, outer, *["prepaid"] * room.prepaid)
+
+    def late_leg(self, room, minutes):
+        if room.prepaid:
+            meter(self.pbx, room.name, minutes, "prepaid")
+            self.wait(random.randint(1, 540))
+        meter(self.pbx, room.name, minutes, random.choice([self.MONTH, self.WEEK]))
+
+    # ---- events ----
+
+    def wait(self, seconds):
+        """Skips the seconds before midnight, in which the month of the next count would be uncertain."""
+        self.clock.elapse(seconds)
+        if -self.clock.now() % DAY < 30:
+            self.clock.elapse(30)
+
+    def call(self, room):
+        minutes = random.randint(1, 4)
+        if room.prepaid:
+            self.pbx.ctl("add", "prepaid", "-5", "--of", room.name, "--per", "none", "--reason", "paid")
+        self.wait(60 * minutes + random.randint(2, 600))
+        random.choice([self.national, self.own_route, self.local_channel, self.late_leg])(room, minutes)
+        room.stays[-1].append((minutes, room.prepaid))
+        self.months[room.name, self.month()].update(minutes=minutes, to_bill=minutes * (not room.prepaid))
+
+    def change_rules(self, room):
+        room.prepaid = not room.prepaid
+
+    def check_out(self, room):
+        self.pbx.ctl("check-out", room.name, "--id", str(len(room.stays)))
+        room.stays.append([])
+        self.check_stays(room)
+
+    def pass_days(self, _room):
+        self.wait(random.randint(1, 12) * DAY)
+        for room in self.rooms:
+            self.check_stays(room)
+
+    def check_stays(self, room):
+        self.assertEqual([(stay["minutes"], stay["to_bill"]) for stay in self.rows("stays", room.name)][::-1],
+                         [(sum(minutes for minutes, _ in calls), sum(minutes for minutes, paid in calls if not paid))
+                          for calls in room.stays])
+
+    def test_no_bill_falls_as_time_passes_and_the_months_add_up_to_the_stays(self):
+        counts = {self.call: 100, self.change_rules: 14, self.check_out: 10, self.pass_days: 14}
+        events = list(collections.Counter(counts).elements()) * (5 if LONG else 1)
+        for event in [*random.sample(events, len(events)), self.pass_days]:
+            room = random.choice(self.rooms)
+            print(event.__name__, room)
+            event(room)
+        billed = {(row["of"], month): collections.Counter(minutes=row["minutes"], to_bill=row["to_bill"])
+                  for month in {month for _, month in self.months}
+                  for row in self.rows("bill", "--month", month, "--utc") if row["type"] == "phone"}
+        self.assertEqual(billed, self.months)

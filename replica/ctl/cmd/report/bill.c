@@ -1,0 +1,99 @@
+/* replica/ctl/cmd/report/bill.c: The command tallyctl bill, which lists the minutes that each phone
+ * has used, prepaid and yet to pay. */
+#include "common/rules/quota_names.h"
+#include "replica/ctl/cmd/report/report_args.h"
+#include "replica/ctl/lib/history/gap_warnings.h"
+#include "replica/history/reader/bill_query.h"
+#include "replica/output/json_get.h"
+
+static const struct table_layout layout = {
+    .column = {{"type", "type", TABLE_WORD},
+               {"of", "of", TABLE_KEY},
+               {"minutes", "minutes", TABLE_NUMBER},
+               {"prepaid", "prepaid", TABLE_NUMBER},
+               {"to_bill", "to_bill", TABLE_NUMBER}},
+};
+
+static void add_row(struct table *table, const char *type, json_t *sums)
+{
+    json_t *row = json_pack("{s:s}", "type", type);
+
+    if (json_object_update(row, sums) != 0) {
+        json_decref(row);
+        row = NULL;
+    }
+    table_add_new(table, row);
+}
+
+static void print(const json_t *bill, enum table_format format)
+{
+    const json_t *rows = json_object_get(bill, "rows");
+    struct table table;
+    json_t *row;
+    size_t i;
+
+    if (json_array_size(rows) == 0)
+        ctl_complain("the log has no matching calls in the quota " MINUTES_QUOTA
+                     ": to bill another quota, use tallyctl report");
+    table_begin(&table, &layout, table_is_text(format) ? TABLE_ALIGNED : format);
+    for (i = 0; i < json_array_size(rows) && !ctl_out_broken(); i++)
+        add_row(&table, "phone", json_array_get(rows, i));
+    add_row(&table, "total", json_object_get(bill, "total"));
+    table_end(&table);
+    json_array_foreach(rows, i, row)
+    {
+        if (json_object_get(row, "warning") != NULL)
+            ctl_complain("warning: %s", json_get_text(row, "warning", ""));
+    }
+}
+
+static enum ctl_exit print_result(const struct ctl *ctl,
+                                  const struct history_filter *filter,
+                                  const struct bill_result *result)
+{
+    json_t *bill =
+        phone_bills_json(&result->bills, (struct stay_viewer){.may_see = NULL});
+
+    if (bill == NULL) {
+        ctl_complain("out of memory");
+        return CTL_FAILED;
+    }
+    print(bill, ctl->format);
+    json_decref(bill);
+    return gap_warnings_for_report(ctl, filter, &result->report);
+}
+
+static enum ctl_exit bill_run(struct ctl *ctl)
+{
+    struct report_options options = {.by = CALENDAR_MONTH};
+    struct history_node node = {.peers = NULL};
+    struct bill_result result = {0};
+    enum ctl_exit code = report_args_parse(ctl, &options);
+
+    if (code == CTL_OK)
+        code = history_get_node(ctl, &node);
+    if (code == CTL_OK)
+        code = bill_query_run(&options.selection, &node, 0, &result) == ERR_OK
+                   ? print_result(ctl, &options.selection.options.filter, &result)
+                   : CTL_FAILED;
+    bill_result_clear(&result);
+    json_decref(node.peers);
+    return code;
+}
+
+const struct ctl_command ctl_bill_command = {
+    .name = "bill",
+    .summary = "list each phone's minutes: used, prepaid and to bill",
+    .description =
+        "Counts each call once, and subtracts the minutes that credit has paid for. It\n"
+        "includes the calls of stays that a check-out has already billed. TIME is as for\n"
+        "log. If usage is missing, it exits with status 4.\n\n"
+        "Example: last month's bill, for a spreadsheet\n"
+        "  tallyctl bill --month last --format excel\n",
+    .option = {{CTL_OPT_OF, "only this phone"},
+               {CTL_OPT_SINCE, "only calls at or after TIME"},
+               {CTL_OPT_UNTIL, "only calls before TIME"},
+               {CTL_OPT_MONTH, "only calls in a month, such as 2026-11 or last"},
+               {CTL_OPT_FORMAT, CTL_FORMAT_HELP}},
+    .run = bill_run,
+};

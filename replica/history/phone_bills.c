@@ -1,0 +1,184 @@
+#include "replica/history/phone_bills.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "common/rules/quota_names.h"
+#include "replica/core/quotas/quota_record.h"
+#include "replica/history/table_hash.h"
+
+struct phone_bill {
+    struct stay_log log;                 /* until the bills are finished */
+    char own_credit[NAME_MAX_BYTES + 1]; /* see stay_add_up_range() */
+    struct range_bill bill;
+    UT_hash_handle hh;
+    char key[];
+};
+
+/* ---- collecting ---- */
+
+static bool is_named(const struct event *event, const char *name)
+{
+    return slice_equals((struct slice){event->name.bytes, event->name.len}, name);
+}
+
+static bool is_of_rules(const struct event *event)
+{
+    return is_named(event, MINUTES_QUOTA) || is_named(event, PREPAID_QUOTA);
+}
+
+static bool may_affect_bill(const struct phone_bills *bills, const struct event *event)
+{
+    if (event->kind == EVENT_NOTE)
+        return is_named(event, phone_note_names[PHONE_NOTE_STAY]) ||
+               is_named(event, phone_note_names[PHONE_NOTE_TERMS]);
+    return (event->change == EVENT_COUNT || event->change == EVENT_WITHDRAW) &&
+           stay_interval_has(bills->context, event->counted_ms) &&
+           (is_of_rules(event) || (event->period == QUOTA_ENDLESS && event->max == 0));
+}
+
+/* Other quotas may have a key for each of millions of callers, which must take no memory. */
+static bool is_of_phone(const struct event *event)
+{
+    struct call_details details;
+
+    return event->kind == EVENT_NOTE || is_of_rules(event) || event->had_credit ||
+           call_details_parse(event->text.bytes, event->text.len, &details);
+}
+
+/* Returns NULL if out of memory. */
+static struct phone_bill *add_phone(struct phone_bills *bills, struct msg_text key)
+{
+    struct phone_bill *phone = calloc(1, sizeof *phone + key.len + 1);
+
+    if (phone == NULL)
+        return NULL;
+    memcpy(phone->key, key.bytes, key.len);
+    HASH_ADD_KEYPTR(hh, bills->table, phone->key, key.len, phone);
+    if (phone->hh.tbl != NULL)
+        return phone;
+    free(phone);
+    return NULL;
+}
+
+bool phone_bills_add(struct phone_bills *bills, const struct event *event)
+{
+    struct phone_bill *phone;
+
+    if (!may_affect_bill(bills, event))
+        return true;
+    HASH_FIND(hh, bills->table, event->of.bytes, event->of.len, phone);
+    if (phone == NULL && !is_of_phone(event))
+        return true;
+    if (phone == NULL && (phone = add_phone(bills, event->of)) == NULL)
+        return false;
+    /* The node recognizes a site's own credit by a negative total, too. */
+    if (event->had_credit && !is_of_rules(event))
+        snprintf(phone->own_credit, sizeof phone->own_credit, "%.*s", event->name.len,
+                 event->name.bytes);
+    return stay_log_add(&phone->log, event);
+}
+
+static int compare_keys(const struct phone_bill *a, const struct phone_bill *b)
+{
+    return strcmp(a->key, b->key);
+}
+
+bool phone_bills_finish(struct phone_bills *bills)
+{
+    for (struct phone_bill *phone = bills->table; phone != NULL; phone = phone->hh.next) {
+        if (!stay_calls_prepare(&phone->log))
+            return false;
+        phone->bill = stay_add_up_range(&phone->log, phone->own_credit, bills->range);
+        stay_log_clear(&phone->log);
+    }
+    HASH_SORT(bills->table, compare_keys);
+    return true;
+}
+
+size_t phone_bills_count(const struct phone_bills *bills)
+{
+    return HASH_COUNT(bills->table);
+}
+
+void phone_bills_clear(struct phone_bills *bills)
+{
+    struct phone_bill *phone = bills->table, *next;
+
+    HASH_CLEAR(hh, bills->table);
+    for (; phone != NULL; phone = next) {
+        next = phone->hh.next;
+        stay_log_clear(&phone->log);
+        free(phone);
+    }
+}
+
+/* ---- JSON ---- */
+
+static json_t *sums_json(json_t *of, int64_t minutes, int64_t to_bill, bool sees_credit)
+{
+    return json_pack("{s:O*, s:I, s:o, s:I}", "of", of, "minutes", (json_int_t)minutes,
+                     "prepaid",
+                     sees_credit ? json_integer(minutes - to_bill) : json_null(),
+                     "to_bill", (json_int_t)to_bill);
+}
+
+static json_t *warning_json(const struct range_bill *bill, const char *phone,
+                            struct stay_viewer viewer)
+{
+    if (bill->has_account)
+        return json_sprintf(
+            "%s has an account in " MINUTES_QUOTA
+            ", whose payments this bill does not subtract. Bill its stays instead.",
+            phone);
+    return json_sprintf(
+        "%s also counted in %s, which has no period. If that is credit, this bill includes minutes that it has paid for.",
+        phone,
+        stay_viewer_sees(viewer, bill->other_credit) ? bill->other_credit
+                                                     : "another quota");
+}
+
+static json_t *row_json(const struct phone_bill *phone, struct stay_viewer viewer)
+{
+    const struct range_bill *bill = &phone->bill;
+    json_t *of = event_key_json((struct msg_text){phone->key, (uint8_t)phone->hh.keylen});
+    json_t *row = of != NULL || phone->hh.keylen == 0
+                      ? sums_json(of, bill->minutes, bill->to_bill,
+                                  stay_viewer_sees(viewer, bill->credit.name))
+                      : NULL;
+
+    if ((bill->has_account || *bill->other_credit != '\0') &&
+        json_object_set_new(
+            row, "warning",
+            warning_json(bill, of != NULL ? json_string_value(of) : "The empty key",
+                         viewer)) != 0) {
+        json_decref(row);
+        row = NULL;
+    }
+    json_decref(of);
+    return row;
+}
+
+json_t *phone_bills_json(const struct phone_bills *bills, struct stay_viewer viewer)
+{
+    uint64_t minutes = 0, to_bill = 0; /* A faulty log may make them wrap around. */
+    json_t *rows = json_array();
+    bool sees_credit = true;
+
+    for (const struct phone_bill *phone = bills->table; phone != NULL;
+         phone = phone->hh.next) {
+        if (phone->bill.minutes == 0)
+            continue;
+        if (json_array_append_new(rows, row_json(phone, viewer)) != 0) {
+            json_decref(rows);
+            return NULL;
+        }
+        minutes += (uint64_t)phone->bill.minutes;
+        to_bill += (uint64_t)phone->bill.to_bill;
+        sees_credit &= stay_viewer_sees(viewer, phone->bill.credit.name);
+    }
+    return json_pack("{s:o, s:o}", "rows", rows, "total",
+                     sums_json(NULL, (int64_t)(minutes & INT64_MAX),
+                               (int64_t)(to_bill & INT64_MAX), sees_credit));
+}

@@ -1,0 +1,26 @@
+/* replica/history/phone_bills.h: Collects the counts of all phones for a range of time, and lists
+ * what stay_bill.h decides for each. No I/O. */
+#ifndef REPLICA_HISTORY_PHONE_BILLS_H
+#define REPLICA_HISTORY_PHONE_BILLS_H
+#include "replica/history/stays.h"
+
+/* Zero-initialize it, and set the first two members. */
+struct phone_bills {
+    struct stay_interval range;
+    struct stay_interval
+        context; /* includes the range; the counts outside it are ignored */
+    struct phone_bill *table;
+};
+
+/* Add all events of quotas and notes, in log order. Both return false if out of memory. */
+bool phone_bills_add(struct phone_bills *bills, const struct event *event);
+/* Adds up the bills, and sorts them by key. */
+bool phone_bills_finish(struct phone_bills *bills);
+/* Returns the number of phones, including those without minutes, which have no row. */
+size_t phone_bills_count(const struct phone_bills *bills);
+/* Returns {"rows", "total"} of finished bills (see Bill in server/api/openapi.json), or NULL if out
+ * of memory. The viewer must be allowed to see the minutes. */
+json_t *phone_bills_json(const struct phone_bills *bills, struct stay_viewer viewer);
+void phone_bills_clear(struct phone_bills *bills);
+
+#endif

@@ -1,0 +1,95 @@
+#include "replica/history/reader/bill_query.h"
+
+#include <assert.h>
+
+#include "common/rules/quota_names.h"
+#include "replica/history/seek.h"
+
+static_assert((int)STAY_LATE_COUNT_MS <= (int)HISTORY_SKEW_MS,
+              "the reader delivers a call's counts on both sides of the range's ends");
+
+struct collector {
+    struct bill_result *result;
+    size_t max_phones;
+};
+
+static bool collect(void *arg, const struct event *event)
+{
+    const struct collector *c = arg;
+    struct bill_result *result = c->result;
+
+    if (!phone_bills_add(&result->bills, event))
+        return false;
+    result->report.too_many_rows =
+        c->max_phones > 0 && phone_bills_count(&result->bills) > c->max_phones;
+    return !result->report.too_many_rows;
+}
+
+static enum err check_completeness(const struct event_query *q,
+                                   const struct history_node *node,
+                                   struct report_result *report)
+{
+    const struct history_span span = history_default_span(q->history);
+    const struct history_extent *log = history_extent(q->history);
+
+    report->has_peers = history_has_several_nodes(q->history);
+    return completeness_check(
+        &(struct completeness_query){
+            .since_ms = span.since_ms,
+            .until_ms = span.until_ms,
+            .kinds = 1U << EVENT_QUOTA,
+            .names = {.name = MINUTES_QUOTA, .keys = q->names.keys},
+            .node = node,
+            .log = log,
+            .cluster_log_end_ms = report->has_peers ? log->last_ms : 0},
+        &report->completeness);
+}
+
+static enum err read_bills(struct event_query *q, const struct history_node *node,
+                           struct bill_result *result)
+{
+    const struct history_span span = history_default_span(q->history);
+    struct phone_bills *bills = &result->bills;
+    enum err err;
+
+    bills->range =
+        (struct stay_interval){span.since_ms - (span.since_ms > 0), span.until_ms};
+    bills->context = stay_interval_widen(bills->range, HISTORY_SKEW_MS);
+    err = event_query_read(q, &node->range);
+    if (err != ERR_OK || result->report.too_many_rows)
+        return err;
+    if (!q->stopped && phone_bills_finish(bills) &&
+        check_completeness(q, node, &result->report) == ERR_OK)
+        return ERR_OK;
+    history_host_error(&q->options.host, "out of memory");
+    return ERR_MEMORY;
+}
+
+enum err bill_query_run(const struct event_selection *selection,
+                        const struct history_node *node, size_t max_phones,
+                        struct bill_result *result)
+{
+    struct collector c = {result, max_phones};
+    struct event_query q = {.options = selection->options,
+                            .kinds = 1U << EVENT_QUOTA | 1U << EVENT_NOTE,
+                            .names.keys = selection->names.keys,
+                            .unfiltered = true,
+                            .fn = collect,
+                            .arg = &c};
+    enum err err;
+
+    *result = (struct bill_result){0};
+    q.options.filter.has_since = true; /* Without a start, the range is all time. */
+    q.options.use_fetched = true;
+    err = event_query_open(&q);
+    if (err == ERR_OK)
+        err = read_bills(&q, node, result);
+    event_query_close(&q);
+    return err;
+}
+
+void bill_result_clear(struct bill_result *result)
+{
+    phone_bills_clear(&result->bills);
+    report_result_clear(&result->report);
+}

@@ -1,0 +1,72 @@
+#include "server/history/bill_response.h"
+
+#include <stdlib.h>
+#include <string.h>
+
+#include "replica/history/reader/bill_query.h"
+#include "server/history/report_response.h"
+#include "server/history/rights.h"
+
+enum { PHONES_MAX = 50000 };
+
+#define WAY_OUT "select a phone with \"of\", shorten the range, or use tallyctl bill"
+
+static bool may_see(const void *rights, const char *quota)
+{
+    return history_rights_allow(rights, quota, strlen(quota));
+}
+
+/* Returns NULL if out of memory. */
+static json_t *bills_json(const struct history_context *c,
+                          const struct phone_bills *bills)
+{
+    struct conf_tokens *rights = calloc(1, sizeof *rights);
+    json_t *json;
+
+    if (rights == NULL)
+        return NULL;
+    history_rights_load(rights, c->node);
+    json = phone_bills_json(bills, (struct stay_viewer){may_see, rights});
+    free(rights);
+    return json;
+}
+
+static json_t *out_of_memory(struct history_context *c)
+{
+    return history_context_fail(c, 503, "the bill has exceeded its memory: " WAY_OUT);
+}
+
+static json_t *respond(struct history_context *c, const struct bill_result *result)
+{
+    const struct completeness *completeness = &result->report.completeness;
+    json_t *response =
+        history_report_calendar(c, history_context_since_ms(c, &completeness->log));
+
+    if (response == NULL)
+        return NULL;
+    if (json_object_update_new(response, bills_json(c, &result->bills)) == 0)
+        return history_context_finish(c, completeness, response);
+    json_decref(response);
+    return out_of_memory(c);
+}
+
+json_t *history_bill_response(struct history_context *c)
+{
+    const struct event_selection selection = history_context_selection(c);
+    const struct history_node node = history_context_node(c);
+    struct bill_result result;
+    const enum err err = bill_query_run(&selection, &node, PHONES_MAX, &result);
+    json_t *response;
+
+    if (err == ERR_MEMORY)
+        response = out_of_memory(c);
+    else if (err != ERR_OK)
+        response = history_context_read_failed(c, err);
+    else if (result.report.too_many_rows)
+        response = history_context_fail(c, 503,
+                                        "the bill has more than 50,000 phones: " WAY_OUT);
+    else
+        response = respond(c, &result);
+    bill_result_clear(&result);
+    return response;
+}

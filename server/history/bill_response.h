@@ -1,0 +1,9 @@
+/* server/history/bill_response.h: Runs GET /v1/bill. */
+#ifndef SERVER_HISTORY_BILL_RESPONSE_H
+#define SERVER_HISTORY_BILL_RESPONSE_H
+#include "server/history/context.h"
+
+/* Returns the response, or NULL with the cause in *c. */
+json_t *history_bill_response(struct history_context *c);
+
+#endif
