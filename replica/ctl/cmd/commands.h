@@ -30,6 +30,7 @@
     X(export)                \
     X(report)                \
     X(statement)             \
+    X(bill)                  \
     X(checkpoint)            \
     X(backup)                \
     X(restore)               \

@@ -304,7 +304,7 @@ OTHER_COMMAND_OPTIONS = {
     "log": "node tag since until month limit follow from format all kind name", "limits": "format",
     "quotas": "format", "phone": "minutes calls force", "locks": "format run", "unlock": "",
     "phones": "locked format", "lock": "force", "check-out": "undo force id", "stays": "format",
-    "statement": "of per for since until month stay format",
+    "statement": "of per for since until month stay format", "bill": "of since until month format",
     "report": "by of per for kind since until month sum format",
     "notes": "format import key-column value-column expiry-column prefixes replace yes "
              "extra-keys date-order prepend keys max-delete sheet encoding",
@@ -316,6 +316,7 @@ OTHER_ROUTES = {"GET /v1/reports/{name}", "GET /v1/events", "GET /v1/usage", "PO
                 "GET /v1/revisions/{name}", "GET /v1/phones", "GET /v1/phone", "GET /v1/locks", "GET /v1/refusals",
                 "PUT /v1/phone/lock", "DELETE /v1/phone/lock", "PUT /v1/phone/allowances/{name}", "GET /v1/phone/stays",
                 "DELETE /v1/phone/allowances/{name}", "POST /v1/phone/check-out", "POST /v1/phone/check-out/undo",
+                "GET /v1/bill",
                 "POST /v1/keys", "POST /v1/imports/{name}", "GET /v1/status", "GET /v1/token", "GET /v1/openapi.json"}
 
 
