@@ -3,6 +3,7 @@
 #include <assert.h>
 #include <inttypes.h>
 #include <stdio.h>
+#include <string.h>
 
 #include "common/request/phone_lock.h"
 #include "common/rules/quota_names.h"
@@ -48,6 +49,7 @@ struct phone_terms phone_terms_parse(struct msg_text value)
         snprintf(prefix, sizeof prefix, "%s=", term_specs[term].field);
         terms.value[term] = parse_term(phone_note_field(value, prefix));
     }
+    (void)site_prefix_parse(phone_note_field(value, "site="), terms.site);
     return terms;
 }
 
@@ -65,7 +67,8 @@ struct msg_text phone_terms_format(const struct phone_terms *terms,
                                 term_specs[term].field,
                                 value < 0 ? phone_terms_word(value) : max);
     }
-    snprintf(text + len, PHONE_NOTE_SIZE - len, "at=%" PRIu64, terms->at_ms);
+    snprintf(text + len, PHONE_NOTE_SIZE - len, "at=%" PRIu64 "%s%s", terms->at_ms,
+             terms->site[0] != '\0' ? " site=" : "", terms->site);
     return phone_text(text);
 }
 
@@ -77,15 +80,17 @@ static int64_t term_of(struct rules_allowance allowance)
 }
 
 bool phone_terms_update(struct phone_terms *terms, const struct rules_plan *plan,
-                        const bool is_set[RULES_SETTINGS], uint64_t now_ms)
+                        const bool is_set[RULES_SETTINGS], const char *site,
+                        uint64_t now_ms)
 {
     const int64_t current[TERMS] = {[TERM_MINUTES] = term_of(plan->minutes),
                                     [TERM_CALLS] = term_of(plan->calls),
                                     [TERM_PREPAID] = plan->prepaid ? TERM_YES : TERM_NO,
                                     [TERM_FRAUD] =
                                         plan->checks_locks ? TERM_YES : TERM_NO};
-    bool has_changed = terms->at_ms == 0;
+    bool has_changed = terms->at_ms == 0 || strcmp(terms->site, site) != 0;
 
+    snprintf(terms->site, sizeof terms->site, "%s", site);
     for (enum term term = 0; term < TERMS; term++) {
         if (term != TERM_FRAUD && terms->value[term] == TERM_UNSET &&
             !is_set[term_specs[term].setting])

@@ -6,6 +6,7 @@
 #ifndef COMMON_RULES_PHONE_TERMS_H
 #define COMMON_RULES_PHONE_TERMS_H
 #include "common/rules/phone_setting.h"
+#include "common/rules/site_prefix.h"
 
 enum term {
     TERM_MINUTES = ALLOWANCE_MINUTES,
@@ -33,6 +34,7 @@ enum {
 struct phone_terms {
     int64_t value[TERMS];
     uint64_t at_ms; /* the time of the last change, or 0 if the phone has no terms */
+    char site[SITE_PREFIX_SIZE]; /* the prefix of the PBX, or "" */
 };
 
 /* Returns the word for one of the values above. */
@@ -44,9 +46,10 @@ struct msg_text phone_terms_format(const struct phone_terms *terms,
                                    char text[PHONE_NOTE_SIZE]);
 
 /* Updates stored terms with the plan that the globals give. is_set[] says which of them are not
- * empty. Returns true if the terms have changed. */
+ * empty, and `site` is a valid prefix or "". Returns true if the terms have changed. */
 bool phone_terms_update(struct phone_terms *terms, const struct rules_plan *plan,
-                        const bool is_set[RULES_SETTINGS], uint64_t now_ms);
+                        const bool is_set[RULES_SETTINGS], const char *site,
+                        uint64_t now_ms);
 struct rules_allowance phone_terms_allowance(const struct phone_terms *terms,
                                              enum allowance allowance);
 

@@ -6,6 +6,7 @@
 #include "common/conf/value.h"
 #include "common/request/phone_lock.h"
 #include "common/request/verb.h"
+#include "common/rules/site_prefix.h"
 #include "common/text/decimal.h"
 
 const struct rules_setting_spec rules_setting_specs[RULES_SETTINGS] = {
@@ -52,13 +53,23 @@ static size_t name_length(struct slice text)
     return len;
 }
 
-/* Passes a name to the query's callback. Returns true if it is the wanted one. */
+static bool is_same_name(struct slice a, struct slice b)
+{
+    return a.len == b.len && strncasecmp(a.at, b.at, a.len) == 0;
+}
+
+enum name_kind { PHONES, ROUTES };
+
+/* Passes a name to the query's callback. Returns true if it names the query's phone or route. */
 static bool visit_name(const struct rules_query *query, struct slice name,
-                       struct slice wanted)
+                       enum name_kind kind)
 {
     if (query->on_name != NULL)
         query->on_name(query->owner, name);
-    return name.len == wanted.len && strncasecmp(name.at, wanted.at, name.len) == 0;
+    if (kind == ROUTES)
+        return is_same_name(name, query->route);
+    return is_same_name(name, query->phone) ||
+           is_same_name(name, site_prefix_strip(query->site, query->phone));
 }
 
 static bool is_yes(struct slice word)
@@ -124,9 +135,9 @@ static bool looks_like_range(struct slice name)
            memcmp(name.at, name.at + len + 1, len) < 0;
 }
 
-/* Sets *found if the list has the wanted name, even if the list is invalid. */
+/* Sets *found if the list has the query's name, even if the list is invalid. */
 static bool parse_names(struct slice list, const struct rules_query *query,
-                        struct slice wanted, bool *found)
+                        enum name_kind kind, bool *found)
 {
     /* These words would be valid names, but are meant as a switch. */
     bool valid = !is_yes(list) && !is_no(list) && !slice_equals(list, "all") &&
@@ -142,12 +153,12 @@ static bool parse_names(struct slice list, const struct rules_query *query,
             continue;
         }
         has_name = true;
-        *found |= visit_name(query, name, wanted);
+        *found |= visit_name(query, name, kind);
         /* As in version 0.5.0, a range is reported, and only its ends apply. */
         if (looks_like_range(name)) {
             valid = false;
-            *found |= visit_name(query, (struct slice){name.at, name.len / 2}, wanted);
-            *found |= visit_name(query, slice_from(name, name.len / 2 + 1), wanted);
+            *found |= visit_name(query, (struct slice){name.at, name.len / 2}, kind);
+            *found |= visit_name(query, slice_from(name, name.len / 2 + 1), kind);
         }
         list = slice_from(list, name.len);
     }
@@ -191,7 +202,7 @@ static bool parse_monthly(struct slice list, const struct rules_query *query,
         } else if (entry.key.len == 0 || name_length(entry.key) < entry.key.len ||
                    looks_like_range(entry.key)) {
             return false;
-        } else if (visit_name(query, entry.key, query->phone)) {
+        } else if (visit_name(query, entry.key, PHONES)) {
             own = allowance;
         }
     }
@@ -229,7 +240,7 @@ static bool parse_fraud_cap(struct slice list, const struct rules_query *query,
                                   : in_routes && cap.has_max;
         has_routes |= in_routes;
         if (in_routes)
-            valid = parse_names(entry.value, query, query->route, &cap.counts);
+            valid = parse_names(entry.value, query, ROUTES, &cap.counts);
         else if (!entry.has_key || slice_equals(entry.key, "max"))
             valid = !cap.has_max && parse_maximum(entry.value, &cap);
         else
@@ -279,12 +290,12 @@ bool rules_setting_parse(enum rules_setting setting, struct slice value,
     case RULES_MONTHLY_MINUTES:
         return parse_monthly(value, query, &plan->minutes);
     case RULES_PREPAID:
-        return parse_names(value, query, query->phone, &plan->prepaid);
+        return parse_names(value, query, PHONES, &plan->prepaid);
     case RULES_FRAUD_CAP:
         plan->checks_locks = true;
         return parse_fraud_cap(value, query, plan);
     case RULES_FREE_ROUTES:
-        return parse_names(value, query, query->route, &plan->is_free);
+        return parse_names(value, query, ROUTES, &plan->is_free);
     case RULES_BILL_NUMBERS:
         return parse_switch(only_word(value), &plan->bills_numbers);
     case RULES_SETTINGS:

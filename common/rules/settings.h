@@ -44,6 +44,8 @@ struct rules_plan {
 
 struct rules_query {
     struct slice phone, route; /* either may be empty */
+    /* The PBX's prefix (site_prefix.h), or empty. A setting names a phone with or without it. */
+    struct slice site;
     /* Called for each phone or route that a setting names; may be NULL. */
     void (*on_name)(void *owner, struct slice name);
     void *owner;

@@ -9,7 +9,7 @@ from pathlib import Path
 
 COMMENT = re.compile(r"\s*(?<!\\);.*")
 DEFINITION = re.compile(r"#define ([A-Z][A-Z0-9_]*) +(.+)")
-CONSTANT = re.compile(r"\{\{([^{}]*)\}\}")
+CONSTANT = re.compile(r"\{\{([^{}]*?)(?:\((\w+)\))?\}\}")
 LEADING_OPERATOR = re.compile(r"([-+*/&|=<>:]|!=) ")
 
 
@@ -38,7 +38,7 @@ def unwrap(source: Path) -> list[tuple[str, str]]:
 
 def expand(text: str, constants: dict[str, str], location: str) -> str:
     try:
-        text = CONSTANT.sub(lambda found: constants[found[1]], text)
+        text = CONSTANT.sub(lambda found: constants[found[1]].replace("%1", found[2] or "%1"), text)
     except KeyError as name:
         raise SourceError(f"{location}: unknown constant {name}") from None
     if "{{" in text:

@@ -26,6 +26,7 @@ struct rules_request {
     bool reads_singly, has_warned;
     enum { TERMS_DONE, TERMS_UNREAD, TERMS_READ } terms_step;
     struct phone_terms terms;
+    char site[SITE_PREFIX_SIZE]; /* for the terms */
     struct msg_request terms_request;
     char terms_key[OF_MAX_BYTES];
     char text[TEXT_SIZE]; /* the current expression, warning or result */
@@ -70,6 +71,19 @@ static bool is_check(const struct call *call)
     return call->script == &rules_check_request.script;
 }
 
+/* An invalid prefix is in the keys nonetheless, so the settings are still matched without it. */
+static void parse_site(struct rules_request *r, const struct agi_env *env)
+{
+    r->query.site = find_argument(env, "site=");
+    if (r->query.site.len > 0 && !site_prefix_parse(r->query.site, r->site))
+        warning_report(WARNING_IGNORED, SITE_PREFIX_SETTING, strlen(SITE_PREFIX_SETTING),
+                       "this setting in Asterisk's dialplan is invalid: write %s",
+                       SITE_PREFIX_EXPECTED);
+    /* All sites share the terms of calls without a phone. */
+    if (slice_equals(r->query.phone, PHONE_NONE))
+        r->site[0] = '\0';
+}
+
 static bool parse(struct call *call, void *state, const struct agi_env *env)
 {
     struct rules_request *r = state;
@@ -77,6 +91,7 @@ static bool parse(struct call *call, void *state, const struct agi_env *env)
 
     r->query.phone = find_argument(env, "phone=");
     r->query.route = find_argument(env, "route=");
+    parse_site(r, env);
     add_phone(facts, r->query.phone);
     if (facts->phones == 0) {
         call_error_set(call, "%s needs phone= with the name of a phone",
@@ -178,7 +193,8 @@ static const struct msg_request *next_terms_request(struct rules_request *r,
         return &r->terms_request;
     }
     r->terms_step = TERMS_DONE;
-    if (!phone_terms_update(&r->terms, &ruling->plan, r->is_set, (uint64_t)unix_s * 1000))
+    if (!phone_terms_update(&r->terms, &ruling->plan, r->is_set, r->site,
+                            (uint64_t)unix_s * 1000))
         return NULL;
     r->terms_request.verb = VERB_REMEMBER;
     r->terms_request.text = phone_terms_format(&r->terms, r->text);
@@ -239,6 +255,8 @@ static void set_results(struct call *call, struct rules_request *r)
                          allowed ? "allowed" : refusal_cause_name(ruling->cause));
     if (!allowed || !is_check(call))
         return;
+    if (r->query.site.len > 0)
+        internal_request_set(call, "TALLY_KNOWS_SITE", "1");
     if (ruling->plan.checks_locks || is_metered(&ruling->plan))
         set_lock(call, r);
     if (!ruling->plan.is_free)

@@ -1,9 +1,10 @@
 /* server/call/rules_request.h: The requests with which the include files apply the outbound
  * rules (common/rules/ruling.h). No I/O.
  *
- *     @check,phone=PAYER,others=PHONE&PHONE,route=ROUTE,dialed=NUMBER,sent=NUMBER
- *     @charge,phone=PAYER,route=ROUTE,dialed=NUMBER
+ *     @check,phone=PAYER,site=PREFIX,others=PHONE&PHONE,route=ROUTE,dialed=NUMBER,sent=NUMBER
+ *     @charge,phone=PAYER,site=PREFIX,route=ROUTE,dialed=NUMBER
  *
+ * The phones already have the prefix of site= (common/rules/site_prefix.h).
  * Only phone= is required. Unknown arguments are ignored, so that later include files can add
  * some. Both requests read the settings from the channel, and set TALLY_RULING to `allowed` or
  * to the cause of the refusal. If @check allows the call, it also sets those of these that apply:
@@ -14,6 +15,7 @@
  *     TALLY_CREDIT     1 if the call needs prepaid credit
  *     TALLY_ITEMIZED   1 if the meters store the dialed number
  *     TALLY_COUNTED    1 if @charge has nothing to count
+ *     TALLY_KNOWS_SITE 1 if the request has site=, which version 0.8.0 ignores
  *
  * @check also stores the payer's terms (common/rules/phone_terms.h) if they have changed. */
 #ifndef SERVER_CALL_RULES_REQUEST_H

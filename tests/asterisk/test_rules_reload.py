@@ -19,36 +19,37 @@ PREPAID, CREDIT = [str(phone) for phone in range(101, 107)], 8
 class Reloads:
     """Route 0 fails over from trunk1 to trunk2, and the rules count seconds."""
 
-    def load(self, directory):
+    def load(self, directory, site=""):
         text = "".join(read(directory, name) for name in self.includes)
         write(self.folder, seconds=text.replace("(${ARG1},of=", "(${ARG1},unit=second,of="))
         self.use(includes=[os.path.join(self.folder, "seconds.conf")], **self.options(directory),
                  TALLY_PREPAID=",".join(PREPAID), TALLY_MONTHLY_CALLS=9, TALLY_MONTHLY_MINUTES=900,
-                 TALLY_FRAUD_CAP="9,for=1h", TALLY_WARNING_TONE=3)
+                 TALLY_FRAUD_CAP="9,for=1h", TALLY_WARNING_TONE=3, TALLY_SITE=site)
 
     def rings(self, phone):
         self.office.ringing.add(number := number_on(0))
         self.office[phone].call(number)
         return self.office["trunk1"].gets(number)
 
-    def assertCallsSurvive(self, before, after):
-        office = self.office
-        self.load(before)
-        for phone in PREPAID:
+    def assertCallsSurvive(self, before, after, site=""):
+        """A call keeps the name with which it began, and released files ignore the prefix."""
+        office, keys = self.office, [(site if before == NEW else "") + phone for phone in PREPAID]
+        self.load(before, site)
+        for phone in keys:
             self.node_.ctl("add", "prepaid", f"-{CREDIT}", "--of", phone, "--reason", "payment")
         ringing, failing = [self.rings("101"), office.ringing_outward("102", number_on(0))], self.rings("103")
         talking = [office.transferred_outward("104", number_on(0)), office.forwarded("105", number_on(0)),
                    office.direct("106", number_on(0))]
 
-        self.load(after)
+        self.load(after, site)
         office.ringing.clear()
         for call in ringing:
             call.respond(OK)
         failing.respond(UNAVAILABLE)
-        calls = dict(zip(PREPAID, [*ringing, office.answered(failing.number), *talking], strict=True))
+        calls = dict(zip(keys, [*ringing, office.answered(failing.number), *talking], strict=True))
         for call in calls.values():
             call.wait_ended()
-        self.assertBilled(outbound=dict.fromkeys(PREPAID, 1))
+        self.assertBilled(outbound=dict.fromkeys(keys, 1))
         for quota in "prepaid", "minutes":
             billed = reported(self.node_, quota)
             for phone, call in calls.items():
@@ -80,6 +81,14 @@ class Reloads:
 
     def test_downgrade_keeps_a_count_that_is_being_retried(self):
         self.assertRetriedCountSurvives(NEW, OLD)
+
+    @pytest.mark.long
+    def test_upgrade_with_a_prefix_keeps_calls_that_ring_talk_or_fail_over(self):
+        self.assertCallsSurvive(OLD, NEW, "b-")
+
+    @pytest.mark.long
+    def test_downgrade_with_a_prefix_keeps_calls_that_ring_talk_or_fail_over(self):
+        self.assertCallsSurvive(NEW, OLD, "b-")
 
     @pytest.mark.long
     def test_upgrade_that_skips_a_release_keeps_calls_that_ring_talk_or_fail_over(self):

@@ -3,6 +3,7 @@
 #include <assert.h>
 
 #include "common/rules/settings.h"
+#include "common/rules/site_prefix.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 
@@ -34,6 +35,12 @@ static void check_setting(enum rules_setting s, struct slice value)
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
+    char prefix[SITE_PREFIX_SIZE];
+    const bool is_prefix =
+        site_prefix_parse((struct slice){(const char *)data, size}, prefix);
+
+    assert(is_prefix == site_prefix_valid(prefix));
+    assert(strlen(prefix) == (is_prefix ? size : 0));
     for (enum rules_setting s = 0; s < RULES_SETTINGS; s++)
         check_setting(s, (struct slice){(const char *)data, size});
     return 0;

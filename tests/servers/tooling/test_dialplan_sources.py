@@ -65,6 +65,11 @@ class Script(unittest.TestCase):
         self.assertEqual(self.output.read_text(), "; Kept\nexten => s,1,GotoIf($[a\\; & b]?x:y)\n"
                                                   " same => n,NoOp(${A_${FILTER(0-9,${ARG1})}})\n")
 
+    def test_a_constant_takes_a_word_and_can_pass_its_own_on(self):
+        self.write("main.conf.in", "#define A ${%1}+%1\n#define B {{A}}!\nexten => s,1,NoOp({{A(X)}} {{B(Y)}})\n")
+        self.assertEqual(join(self.directory), (0, ""))
+        self.assertEqual(self.output.read_text(), "exten => s,1,NoOp(${X}+X ${Y}+Y!)\n")
+
     def test_check_reports_a_stale_file_and_leaves_it_unchanged(self):
         self.write("main.conf.in", "[new]\n")
         self.output.write_text("[old]\n")

@@ -124,3 +124,27 @@ Test(rules_settings, an_invalid_fraud_cap_counts_nothing_and_lifts_no_lock)
                       plan.checks_locks,
                   "%s", *value);
 }
+
+Test(rules_settings,
+     a_site_names_its_phones_with_or_without_the_prefix_but_routes_exactly)
+{
+    const struct rules_query query = {
+        .phone = {"b-201", 5}, .route = {"b-201", 5}, .site = {"b-", 2}};
+    static const struct {
+        const char *name;
+        bool is_phone, is_route;
+    } cases[] = {{"201", true, false},
+                 {"B-201", true, true},
+                 {"c-201", false, false},
+                 {"b-b-201", false, false}};
+
+    for (size_t i = 0; i < sizeof cases / sizeof *cases; i++) {
+        const struct slice value = {cases[i].name, strlen(cases[i].name)};
+
+        plan = (struct rules_plan){0};
+        cr_expect(rules_setting_parse(RULES_PREPAID, value, &query, &plan));
+        cr_expect(rules_setting_parse(RULES_FREE_ROUTES, value, &query, &plan));
+        cr_expect_eq(plan.prepaid, cases[i].is_phone, "%s", cases[i].name);
+        cr_expect_eq(plan.is_free, cases[i].is_route, "%s", cases[i].name);
+    }
+}
