@@ -79,7 +79,7 @@ struct event_selection history_context_selection(struct history_context *c)
     const struct history_query *query = &c->query;
 
     return (struct event_selection){
-        .options = {.host = {c, report_problem, find_archive, find_key},
+        .options = {.host = {c, report_problem, find_archive, find_key, 0},
                     .filter = {.has_since = true,
                                .since_ms = query->since_ms,
                                .has_until = query->has_until,
@@ -100,16 +100,11 @@ struct history_node history_context_node(const struct history_context *c)
                                  .fetching = json_get_true(c->node, "fetching")};
 }
 
-static void ignore_problem(void *arg, enum history_problem problem, const char *message)
-{
-    (void)arg, (void)problem, (void)message;
-}
-
 void history_context_prepare_lookup(struct history_context *c, struct event_query *events,
                                     enum event_kind kind)
 {
     event_query_select(events, history_context_selection(c));
-    events->options.host.report = ignore_problem;
+    events->options.host.muted = HISTORY_PROBLEM_ANY;
     events->options.filter = (struct history_filter){.has_since = true};
     events->options.checks_whole_range = false;
     events->kinds = 1U << kind;
@@ -121,8 +116,10 @@ void history_context_prepare_lookup(struct history_context *c, struct event_quer
  * covered either, although no block is missing: the node did not count then. */
 static uint64_t complete_since_ms(const struct history_extent *h)
 {
-    if (h->missing_until_ms != 0)
-        return h->missing_until_ms + 1;
+    const uint64_t ms = completeness_since_ms(h, FOR_COVERAGE);
+
+    if (ms != 0)
+        return ms;
     return h->log_start_ms != 0 ? min_u64(h->first_ms, h->log_start_ms) : h->first_ms;
 }
 
@@ -142,26 +139,13 @@ static json_t *range_json(uint64_t since_ms, uint64_t until_ms)
 
 /* Adds a warning with the part of the range that the shortfall affects. */
 static bool warn_of_shortfall(struct history_context *c,
-
                               const struct shortfall *shortfall)
 {
-    static const char *const types[] = {[SHORTFALL_DOWN] = "node_down",
-                                        [SHORTFALL_JOIN] = "lost_in_join",
-                                        [SHORTFALL_MERGING] = "unmerged",
-                                        [SHORTFALL_UNMERGED] = "unmerged",
-                                        [SHORTFALL_RESTORE] = "lost_in_restore",
-                                        [SHORTFALL_PEER_DISCONNECTED] =
-                                            "peer_disconnected",
-                                        [SHORTFALL_PEER_AHEAD] = "catching_up",
-                                        [SHORTFALL_CATCHING_UP] = "catching_up",
-                                        [SHORTFALL_FETCHING] = "catching_up",
-                                        [SHORTFALL_STOPPED] = "peer_disconnected",
-                                        [SHORTFALL_UNREADABLE] = "log_damaged"};
     char message[SHORTFALL_MESSAGE_SIZE];
     json_t *warning;
 
     shortfall_describe(shortfall, false, message);
-    warning = add_warning(c, types[shortfall->cause], message);
+    warning = add_warning(c, shortfall_rules[shortfall->cause].type, message);
     if (shortfall->reason != OUTAGE_NONE &&
         json_object_set_new(warning, "reason",
                             json_string(outage_reason_name(shortfall->reason))) != 0)
@@ -198,8 +182,12 @@ json_t *history_context_finish(struct history_context *c,
                                const struct completeness *completeness, json_t *response)
 {
     const uint64_t since_ms = history_context_since_ms(c, &completeness->log);
+    const bool lacks =
+        completeness_lacks(completeness, FOR_REPORT, 0, c->query.until_ms - 1);
 
     if (json_object_update_new(response, range_json(since_ms, c->query.until_ms)) == 0 &&
+        (!c->query.is_report ||
+         json_object_set_new(response, "incomplete", json_boolean(lacks)) == 0) &&
         json_object_set_new(response, "covered", covered_json(c, completeness)) == 0 &&
         (json_array_size(c->warnings) == 0 ||
          json_object_set(response, "warnings", c->warnings) == 0))

@@ -1,5 +1,6 @@
 #include "replica/history/reader/completeness.h"
 
+#include <assert.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -276,12 +277,42 @@ void completeness_clear(struct completeness *result)
     *result = (struct completeness){0};
 }
 
-bool completeness_lacks_usage(const struct completeness *result)
+const struct shortfall_rule shortfall_rules[SHORTFALL_CAUSES] = {
+    [SHORTFALL_LOG_MISSING] = {"log_incomplete", FOR_BILLS | FOR_EXPORT_SINCE | FOR_JOIN},
+    [SHORTFALL_LOG_UNREADABLE] = {"log_damaged", FOR_REPORT | FOR_EXPORTS},
+    [SHORTFALL_DOWN] = {"node_down", FOR_COVERAGE},
+    [SHORTFALL_JOIN] = {"lost_in_join", FOR_BILLS},
+    [SHORTFALL_MERGING] = {"unmerged", FOR_BILLS},
+    [SHORTFALL_UNMERGED] = {"unmerged", FOR_BILLS},
+    [SHORTFALL_RESTORE] = {"lost_in_restore", FOR_BILLS},
+    [SHORTFALL_PEER_DISCONNECTED] = {"peer_disconnected", FOR_BILLS},
+    [SHORTFALL_PEER_AHEAD] = {"catching_up", FOR_BILLS},
+    [SHORTFALL_CATCHING_UP] = {"catching_up", FOR_BILLS},
+    [SHORTFALL_FETCHING] = {"catching_up", FOR_BILLS | FOR_RETRY},
+    [SHORTFALL_STOPPED] = {"peer_disconnected", FOR_BILLS},
+    [SHORTFALL_UNREADABLE] = {"log_damaged", FOR_BILLS}};
+
+uint64_t completeness_since_ms(const struct history_extent *log, enum consumer consumer)
 {
-    for (size_t i = 0; i < result->count; i++)
-        if (result->shortfall[i].cause != SHORTFALL_DOWN)
+    const unsigned unreadable = shortfall_rules[SHORTFALL_LOG_UNREADABLE].consumers,
+                   missing = shortfall_rules[SHORTFALL_LOG_MISSING].consumers;
+
+    if (log->has_unreadable && (unreadable & consumer))
+        return UINT64_MAX;
+    return log->missing_until_ms && (missing & consumer) ? log->missing_until_ms + 1 : 0;
+}
+
+bool completeness_lacks(const struct completeness *result, enum consumer consumer,
+                        uint64_t first_ms, uint64_t last_ms)
+{
+    for (size_t i = 0; i < result->count; i++) {
+        const struct shortfall *s = &result->shortfall[i];
+
+        if ((shortfall_rules[s->cause].consumers & consumer) && s->since_ms <= last_ms &&
+            s->until_ms > first_ms)
             return true;
-    return result->log.incomplete;
+    }
+    return completeness_since_ms(&result->log, consumer) > first_ms;
 }
 
 bool completeness_next_covered(const struct completeness *result, uint64_t end_ms,
@@ -291,6 +322,8 @@ bool completeness_next_covered(const struct completeness *result, uint64_t end_m
     for (size_t i = 0; i < result->count; i++) {
         const struct shortfall *shortfall = &result->shortfall[i];
 
+        if ((shortfall_rules[shortfall->cause].consumers & FOR_COVERAGE) == 0)
+            continue;
         if (shortfall->since_ms > *since_ms) {
             *until_ms = min_u64(end_ms, shortfall->since_ms);
             break;
@@ -427,7 +460,8 @@ void shortfall_describe(const struct shortfall *shortfall, bool name_peer,
         snprintf(message, size,
                  "the node is stopped: any calls that its peers %s are missing", unsent);
         break;
-    case SHORTFALL_UNREADABLE:
+    default:
+        assert(shortfall->cause == SHORTFALL_UNREADABLE);
         snprintf(message, size,
                  "the file " GAPS_FILE
                  " in the state directory is damaged or unreadable, "

@@ -1,7 +1,6 @@
-/* replica/history/reader/completeness.h: Decides what a range of a node's history lacks,
- * for tallyctl and the HTTP API alike. The reader reports the blocks that are missing from
- * the log; this adds what never reached it. The working directory must be the state
- * directory or a backup. */
+/* replica/history/reader/completeness.h: Decides what a range of a node's history lacks, and
+ * whether a result counts as complete, for tallyctl and the HTTP API alike. The working directory
+ * must be the state directory or a backup. */
 #ifndef REPLICA_HISTORY_READER_COMPLETENESS_H
 #define REPLICA_HISTORY_READER_COMPLETENESS_H
 #include <jansson.h>
@@ -34,7 +33,10 @@ struct completeness_query {
 };
 
 enum shortfall_cause {
-    SHORTFALL_DOWN, /* the only cause for which usage is not known to be missing */
+    /* The reader warns of the first two itself, so the list of a result omits them. */
+    SHORTFALL_LOG_MISSING,    /* blocks are expired, unfetched or in a damaged segment */
+    SHORTFALL_LOG_UNREADABLE, /* a file of the log, whose dates may be unknown */
+    SHORTFALL_DOWN,           /* calls may have passed unrecorded */
     SHORTFALL_JOIN,
     SHORTFALL_MERGING,  /* this node's own merge is unfinished */
     SHORTFALL_UNMERGED, /* see unmerged.h */
@@ -45,7 +47,25 @@ enum shortfall_cause {
     SHORTFALL_FETCHING,   /* explains a gap in the log */
     SHORTFALL_STOPPED,    /* the peers of a stopped node may have counted on */
     SHORTFALL_UNREADABLE, /* the gaps file is damaged */
+    SHORTFALL_CAUSES
 };
+
+enum consumer {
+    FOR_REPORT = 1 << 0, /* the exit code of a report, and "incomplete" in the API */
+    FOR_STAY = 1 << 1,   /* "incomplete" of a stay */
+    FOR_RETRY = 1 << 2,  /* "history_arriving" of a stay */
+    FOR_EXPORT = 1 << 3, /* the exit code of export and log without --since */
+    FOR_EXPORT_SINCE = 1 << 4, /* their exit code with --since */
+    FOR_COVERAGE = 1 << 5,     /* "covered" in the API */
+    FOR_JOIN = 1 << 6,         /* the reach of the history in cluster join and remove */
+    FOR_BILLS = FOR_REPORT | FOR_STAY | FOR_COVERAGE,
+    FOR_EXPORTS = FOR_EXPORT | FOR_EXPORT_SINCE,
+};
+
+extern const struct shortfall_rule {
+    const char *type;   /* of the API's warning */
+    unsigned consumers; /* those whose result the cause makes incomplete */
+} shortfall_rules[SHORTFALL_CAUSES];
 
 /* An interval that overlaps the range. It is not cut to the range. */
 struct shortfall {
@@ -69,8 +89,11 @@ enum err completeness_check(const struct completeness_query *query,
                             struct completeness *result);
 void completeness_clear(struct completeness *result);
 
-/* Returns true if usage is known to be missing, from the log or before it. */
-bool completeness_lacks_usage(const struct completeness *result);
+/* Returns true if the consumer lacks usage from first_ms up to and including last_ms. */
+bool completeness_lacks(const struct completeness *result, enum consumer consumer,
+                        uint64_t first_ms, uint64_t last_ms);
+/* Returns the time from which the log lacks no block: 0 if it is whole, UINT64_MAX if unknown. */
+uint64_t completeness_since_ms(const struct history_extent *log, enum consumer consumer);
 /* Finds the first interval within [*since_ms, end_ms) that has no shortfall, and stores it in
  * *since_ms and *until_ms. Returns false if there is none. */
 bool completeness_next_covered(const struct completeness *result, uint64_t end_ms,

@@ -8,6 +8,7 @@
 
 #include "common/base/array.h"
 #include "common/base/minmax.h"
+#include "replica/history/reader/completeness.h"
 
 /* ---- the events of a block ---- */
 
@@ -154,4 +155,12 @@ void event_query_rewind(struct event_query *q, struct history_span span)
     q->replayed = false;
     q->doubtful_ms = 0;
     history_rewind(q->history, span);
+}
+
+bool event_query_lacks_blocks(const struct event_query *q)
+{
+    const enum consumer consumer =
+        q->options.filter.has_since ? FOR_EXPORT_SINCE : FOR_EXPORT;
+
+    return completeness_since_ms(history_extent(q->history), consumer) != 0;
 }

@@ -52,5 +52,7 @@ enum err event_query_read_into(struct event_query *q, const struct history_range
                                event_fn *fn, void *arg);
 /* Makes the next read start over; see history_rewind(). */
 void event_query_rewind(struct event_query *q, struct history_span span);
+/* Returns true if blocks that the filter may select were missing or unreadable. */
+bool event_query_lacks_blocks(const struct event_query *q);
 
 #endif

@@ -11,5 +11,6 @@ void history_host_error(const struct history_host *host, const char *format, ...
     va_start(args, format);
     vsnprintf(message, sizeof message, format, args);
     va_end(args);
-    host->report(host->arg, HISTORY_PROBLEM_ERROR, message);
+    if ((host->muted & HISTORY_PROBLEM_ERROR) == 0)
+        host->report(host->arg, HISTORY_PROBLEM_ERROR, message);
 }

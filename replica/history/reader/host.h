@@ -8,8 +8,9 @@
 #include "replica/block/crypto.h"
 
 enum history_problem {
-    HISTORY_PROBLEM_GAP,   /* the log does not reach back far enough */
-    HISTORY_PROBLEM_ERROR, /* something is damaged or cannot be read */
+    HISTORY_PROBLEM_GAP = 1,   /* the log does not reach back far enough */
+    HISTORY_PROBLEM_ERROR = 2, /* something is damaged or cannot be read */
+    HISTORY_PROBLEM_ANY = HISTORY_PROBLEM_GAP | HISTORY_PROBLEM_ERROR,
 };
 
 struct history_host {
@@ -19,6 +20,7 @@ struct history_host {
     void (*find_archive)(void *arg, char dir[PATH_MAX]);
     /* Gets the node's public key. Returns false if it is unknown. */
     bool (*find_key)(void *arg, struct public_key *key);
+    unsigned muted; /* the problems for which `report` is not called */
 };
 
 /* Formats a message, and reports it as HISTORY_PROBLEM_ERROR. */

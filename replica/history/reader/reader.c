@@ -326,7 +326,7 @@ static void report_damage(struct history *h, const struct wal_end *end, uint64_t
                        "%s/%s is unreadable from byte %" PRIu64
                        ": later counts in this file are missing",
                        dir, file, end->offset);
-    h->extent.incomplete = true;
+    h->extent.has_unreadable = true;
     h->extent.missing_until_ms = max_u64(h->extent.missing_until_ms, until_ms);
 }
 

@@ -101,8 +101,8 @@ enum history_position history_check_position(struct history *h,
 /* ---- what has been read ---- */
 
 struct history_extent {
-    /* Requested records are missing, and a warning was reported. */
-    bool incomplete;
+    /* Only completeness.h interprets these two. */
+    bool has_unreadable; /* a file or the archive could not be read */
     uint64_t
         missing_until_ms; /* the end of the latest gap or damage; 0 if there is none */
     /* The earliest and the latest date of the blocks read: UINT64_MAX and 0 if there were none.

@@ -69,7 +69,7 @@ static void report_unread(struct history *h, const struct skip *skip, size_t ind
         "the history in %s is unreadable: delete that file, and the node fetches it "
         "again if a peer has it",
         name);
-    h->extent.incomplete = true;
+    h->extent.has_unreadable = true;
 }
 
 enum err reader_read_skip(struct history *h, const struct skip *skip,

@@ -33,8 +33,8 @@ void reader_report_gap(struct history *h, uint64_t ms)
     snprintf(message, sizeof message,
              "output is complete from %s onward: the log no longer has all older %s",
              when, options->subject);
-    options->host.report(options->host.arg, HISTORY_PROBLEM_GAP, message);
-    h->extent.incomplete = h->extent.incomplete || options->filter.has_since;
+    if ((options->host.muted & HISTORY_PROBLEM_GAP) == 0)
+        options->host.report(options->host.arg, HISTORY_PROBLEM_GAP, message);
 }
 
 /* Reports what is missing before an index that has all available segments. */
@@ -49,7 +49,7 @@ static void report_start(struct history *h, const struct history_seek_index *ind
         return;
     h->start_checked = true;
     if (history_archive_add(&h->options.host, h->disk, false) != HISTORY_ARCHIVE_COMPLETE)
-        h->extent.incomplete = true;
+        h->extent.has_unreadable = true;
     if (lsn > WAL_SEGMENT_HEADER && (filter->has_since || h->span.max_segments == 0))
         reader_report_gap(h, ms != 0 ? ms : clock_wall_ms());
 }

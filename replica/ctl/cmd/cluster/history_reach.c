@@ -11,17 +11,8 @@
 /* Bounds the search for gaps. Of an even longer log, only the start is checked as well. */
 enum { SEGMENTS_SCANNED = 64 };
 
-enum reach { REACH_UNKNOWN, REACH_COMPLETE, REACH_PARTIAL };
-
 static const char HAS_ALL_HISTORY[] =
     "This node has the cluster's history from the beginning.\n";
-
-static void print_error(void *arg, enum history_problem problem, const char *message)
-{
-    (void)arg;
-    if (problem == HISTORY_PROBLEM_ERROR)
-        ctl_complain("%s", message);
-}
 
 static bool skip_block(void *arg, const struct history_block *block)
 {
@@ -29,34 +20,27 @@ static bool skip_block(void *arg, const struct history_block *block)
     return true;
 }
 
-/* Reads the log as a report does, so that both name the same time. `since` is valid only
- * with REACH_PARTIAL. An error has been printed with REACH_UNKNOWN. */
-static enum reach find_reach(struct ctl *ctl, char since[CTL_TIME_SIZE])
+/* Reads the log as a report does, so that both name the same time. Returns UINT64_MAX after printing
+ * an error, and otherwise the result of completeness_since_ms(), which it formats in `since`. */
+static uint64_t find_reach(struct ctl *ctl, char since[CTL_TIME_SIZE])
 {
-    struct history_options options = {.host = history_host_of(ctl),
-                                      .filter.has_since = true,
-                                      .use_archive = true,
-                                      .use_fetched = true,
-                                      .checks_whole_range = true,
-                                      .subject = "counts"};
-    enum reach reach = REACH_UNKNOWN;
+    struct history_options options = history_whole_log(ctl, HISTORY_PROBLEM_GAP);
+    uint64_t since_ms = UINT64_MAX;
     struct history_range range;
     struct history *history;
 
-    options.host.report = print_error;
+    options.checks_whole_range = true;
     if (history_get_range(ctl, &range) != CTL_OK ||
         history_open(&options, &history) != ERR_OK)
-        return REACH_UNKNOWN;
+        return UINT64_MAX;
     history_rewind(history, (struct history_span){.until_ms = UINT64_MAX,
                                                   .max_segments = SEGMENTS_SCANNED});
     if (history_read(history, &range, skip_block, NULL) == ERR_OK) {
-        const uint64_t gap_end_ms = history_extent(history)->missing_until_ms;
-
-        ctl_format_clock(gap_end_ms + 1, since);
-        reach = gap_end_ms != 0 ? REACH_PARTIAL : REACH_COMPLETE;
+        since_ms = completeness_since_ms(history_extent(history), FOR_JOIN);
+        ctl_format_clock(since_ms, since);
     }
     history_close(history);
-    return reach;
+    return since_ms;
 }
 
 /* Returns the node's status once it knows what it lacks, or after a second; NULL after an error. */
@@ -80,15 +64,16 @@ void ctl_cluster_print_history_after_join(struct ctl *ctl)
     json_t *status = await_check(ctl), *notice = history_fetch_notice(status);
     FILE *out = ctl->json ? stderr : stdout;
     char since[CTL_TIME_SIZE];
-    const enum reach reach = history_fetch_state(status) == BACKFILL_FETCHING
-                                 ? REACH_PARTIAL
-                                 : find_reach(ctl, since);
+    const bool is_fetching = history_fetch_state(status) == BACKFILL_FETCHING;
+    const uint64_t since_ms = is_fetching ? UINT64_MAX : find_reach(ctl, since);
+    const bool is_partial = since_ms != 0 && since_ms != UINT64_MAX;
 
-    if (reach == REACH_PARTIAL && backfill_is_arriving(history_fetch_state(status))) {
+    if (is_fetching ||
+        (is_partial && backfill_is_arriving(history_fetch_state(status)))) {
         fputs(
             "This node has all totals. Older history is still arriving: tallyctl status shows its progress.\n",
             out);
-    } else if (reach == REACH_PARTIAL) {
+    } else if (is_partial) {
         fprintf(
             out,
             "This node has all totals, but history only since %s.\n"
@@ -98,7 +83,7 @@ void ctl_cluster_print_history_after_join(struct ctl *ctl)
         if (notice != NULL)
             fprintf(out, "Cause: %s.\nRemedy: %s\n", json_get_text(notice, "what", ""),
                     json_get_text(notice, "do", ""));
-    } else if (reach == REACH_COMPLETE && !ctl->json) {
+    } else if (since_ms == 0 && !ctl->json) {
         fputs(HAS_ALL_HISTORY, stdout);
     }
     json_decref(notice);
@@ -108,12 +93,12 @@ void ctl_cluster_print_history_after_join(struct ctl *ctl)
 void ctl_cluster_print_history_after_removal(struct ctl *ctl)
 {
     char since[CTL_TIME_SIZE];
-    const enum reach reach = find_reach(ctl, since);
+    const uint64_t since_ms = find_reach(ctl, since);
     FILE *out = ctl->json ? stderr : stdout;
 
-    if (reach == REACH_COMPLETE)
+    if (since_ms == 0)
         fputs(HAS_ALL_HISTORY, out);
-    else if (reach == REACH_PARTIAL)
+    else if (since_ms != UINT64_MAX)
         fprintf(
             out,
             "This node has history since %s. A removed node may have older calls. To "

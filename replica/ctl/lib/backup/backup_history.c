@@ -189,17 +189,12 @@ static void put_encoded(struct transfer *t, const char *name, struct writer w)
     free(w.start);
 }
 
-static void ignore_problem(void *arg, enum history_problem problem, const char *message)
-{
-    (void)arg, (void)problem, (void)message;
-}
-
 static void date_start(struct transfer *t, uint64_t released_ms)
 {
     struct stream_table table = {0};
 
     (void)stream_table_load(&table, t->disk,
-                            &(struct history_host){.report = ignore_problem});
+                            &(struct history_host){.muted = HISTORY_PROBLEM_ANY});
     put_encoded(
         t, HISTORY_START_FILE,
         history_start_encode(t->disk, t->oldest_number, released_ms,

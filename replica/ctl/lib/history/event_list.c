@@ -113,7 +113,8 @@ static enum ctl_exit print_events(struct listing *l)
         print_warnings(l->ctl, &l->query);
     if (code == CTL_OK && l->follows)
         code = follow(l);
-    return history_exit_code(l->query.history, list->end(list->arg, code));
+    code = list->end(list->arg, code);
+    return code == CTL_OK && event_query_lacks_blocks(&l->query) ? CTL_INCOMPLETE : code;
 }
 
 /* ---- options ---- */

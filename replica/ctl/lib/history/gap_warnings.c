@@ -55,7 +55,9 @@ enum ctl_exit gap_warnings_for_report(const struct ctl *ctl,
     if (!ctl->node.running)
         warn_of_log_end(filter, result->completeness.log.last_ms, result->has_peers);
     print(&result->completeness, true);
-    return completeness_lacks_usage(&result->completeness) ? CTL_INCOMPLETE : CTL_OK;
+    return completeness_lacks(&result->completeness, FOR_REPORT, 0, UINT64_MAX)
+               ? CTL_INCOMPLETE
+               : CTL_OK;
 }
 
 void gap_warnings_for_listing(struct ctl *ctl, const struct event_query *q,

@@ -46,14 +46,19 @@ static bool find_key(void *arg, struct public_key *key)
 
 struct history_host history_host_of(struct ctl *ctl)
 {
-    return (struct history_host){ctl, print_problem, find_archive, find_key};
+    return (struct history_host){ctl, print_problem, find_archive, find_key, 0};
 }
 
 /* ---- reading ---- */
 
-enum ctl_exit history_exit_code(const struct history *h, enum ctl_exit code)
+struct history_options history_whole_log(struct ctl *ctl, unsigned muted)
 {
-    return code == CTL_OK && history_extent(h)->incomplete ? CTL_INCOMPLETE : code;
+    return (struct history_options){
+        .host = {ctl, print_problem, find_archive, find_key, muted},
+        .filter.has_since = true,
+        .use_archive = true,
+        .use_fetched = true,
+        .subject = "counts"};
 }
 
 enum ctl_exit history_get_range(struct ctl *ctl, struct history_range *range)

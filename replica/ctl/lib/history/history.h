@@ -6,13 +6,12 @@
 #include "replica/history/reader/completeness.h"
 
 struct history_host history_host_of(struct ctl *ctl);
+/* Returns the options that read all history, and print no problem that is `muted`. */
+struct history_options history_whole_log(struct ctl *ctl, unsigned muted);
 /* Gets the part of the log that is safe to read, which on a stopped node is all of it. */
 enum ctl_exit history_get_range(struct ctl *ctl, struct history_range *range);
 /* Gets the range and the state of the peers. The caller must json_decref() node->peers. */
 enum ctl_exit history_get_node(struct ctl *ctl, struct history_node *node);
-/* Returns the exit code for a command that has finished reading: CTL_INCOMPLETE if `code`
- * is CTL_OK but requested counts were missing, otherwise `code`. */
-enum ctl_exit history_exit_code(const struct history *h, enum ctl_exit code);
 
 /* Buffer size for a log position as text: "LSN-CHECKSUM", both in hexadecimal, as --from
  * accepts it. */

@@ -166,7 +166,7 @@ static uint64_t read_counts(struct history_filter filter, enum ctl_exit expected
     cr_assert_eq(event_query_open(&query), ERR_OK);
     cr_assert_eq(history_get_range(&ctl, &range), CTL_OK);
     cr_expect_eq(event_query_read(&query, &range), ERR_OK);
-    code = history_exit_code(query.history, CTL_OK);
+    code = event_query_lacks_blocks(&query) ? CTL_INCOMPLETE : CTL_OK;
     cr_expect_eq(code, expected, "%d, not %d", code, expected);
     event_query_close(&query);
     return seen;
