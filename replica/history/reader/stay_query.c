@@ -42,19 +42,6 @@ static bool is_chosen(struct stay_choice choice, const struct stay *stay)
     return choice.kind != STAY_CHOICE_TIME || choice.time_ms > stay->from_ms;
 }
 
-static void mark_incomplete(const struct completeness *c, struct stay *stay)
-{
-    stay->is_incomplete = c->log.missing_until_ms > stay->from_ms;
-    for (size_t i = 0; i < c->count; i++) {
-        const struct shortfall *s = &c->shortfall[i];
-
-        if (s->since_ms <= stay->until_ms && s->until_ms > stay->from_ms) {
-            stay->is_incomplete |= s->cause != SHORTFALL_DOWN;
-            stay->is_arriving |= s->cause == SHORTFALL_FETCHING;
-        }
-    }
-}
-
 static enum err choose(struct stay stay, struct stay_choice choice,
                        const struct completeness *c, struct stay_result *result)
 {
@@ -63,7 +50,10 @@ static enum err choose(struct stay stay, struct stay_choice choice,
             continue;
         if (!ARRAY_RESERVE(result->stay, result->count, result->capacity))
             return ERR_MEMORY;
-        mark_incomplete(c, &stay);
+        stay.is_incomplete =
+            completeness_lacks(c, FOR_STAY, stay.from_ms + 1, stay.until_ms);
+        stay.is_arriving =
+            completeness_lacks(c, FOR_RETRY, stay.from_ms + 1, stay.until_ms);
         result->stay[result->count++] = stay;
     } while ((choice.kind == STAY_CHOICE_ALL || result->count == 0) &&
              stay_previous(&result->log, &stay));
@@ -73,12 +63,6 @@ static enum err choose(struct stay stay, struct stay_choice choice,
 static bool collect(void *log, const struct event *event)
 {
     return stay_log_add(log, event);
-}
-
-/* A gap may be outside the chosen stays. Each stay says whether it is incomplete. */
-static void ignore_gap(void *arg, enum history_problem problem, const char *message)
-{
-    (void)arg, (void)problem, (void)message;
 }
 
 static enum err read_log(const struct event_selection *selection,
@@ -94,7 +78,8 @@ static enum err read_log(const struct event_selection *selection,
     enum err err;
 
     q.options.filter = (struct history_filter){.has_since = true, .since_ms = since_ms};
-    q.options.host.report = ignore_gap;
+    /* A gap may be outside the chosen stays. Each stay says whether it is incomplete. */
+    q.options.host.muted = HISTORY_PROBLEM_ANY;
     q.options.use_fetched = true;
     err = event_query_open(&q);
     if (err == ERR_OK)

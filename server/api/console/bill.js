@@ -1,7 +1,7 @@
 // The bill of a quota: what each phone or caller used in a calendar month. The URL holds what is shown, as in
 // #bill?name=outbound&month=2026-11.
 import {HISTORY_TIMEOUT_MS, mayHistory, request} from "./api.js";
-import {NO_CREDIT, gapsText, isIncomplete, isMonth, monthBefore, monthOptions, monthText,
+import {NO_CREDIT, gapsText, isMonth, monthBefore, monthOptions, monthText,
         rowsOfOnePeriod} from "./billing.js";
 import {downloadForSpreadsheet, spreadsheetCell} from "./csv.js";
 import {$, element, phoneLink, refresh, setOptions, setText, urlOptions, viewUrl} from "./dom.js";
@@ -40,7 +40,7 @@ function showBill(report, name, month, period) {
     const rows = rowsOfOnePeriod(report.rows, period, periodField).map(row => ({...NO_CREDIT, ...row}));
     const sum = (/** @type {keyof Sums} */ member) => rows.reduce((total, row) => total + row[member], 0);
     const isOngoing = report.until_ms < report.intervals[report.intervals.length - 1];
-    const remark = [isIncomplete(report) && "incomplete", isOngoing && "so far"].filter(Boolean).join(", ");
+    const remark = [report.incomplete && "incomplete", isOngoing && "so far"].filter(Boolean).join(", ");
 
     setText($("#bill-gaps"), gapsText(report, "bill"));
     setText($("#bill h3"), `${name}, ${monthText(month)}${remark && ` (${remark})`}`);

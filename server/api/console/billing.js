@@ -41,13 +41,7 @@ export function rowsOfOnePeriod(all, wanted, menu) {
     return all.filter(row => !row.period || row.period === period);
 }
 
-/**
- * An outage alone does not mean that usage is missing: tallyctl report then exits with 0 too.
- * @param {{warnings?: {type: string}[]}} response
- */
-export const isIncomplete = ({warnings = []}) => warnings.some(warning => warning.type !== "node_down");
-
-/** @param {Parameters<typeof gapTexts>[0]} response @param {"bill" | "statement"} noun */
+/** @param {Parameters<typeof gapTexts>[0] & {incomplete: boolean}} response @param {"bill" | "statement"} noun */
 export const gapsText = (response, noun) =>
-    [isIncomplete(response) && `This ${noun} is incomplete.`, ...gapTexts(response), ...warningsOf(response)]
+    [response.incomplete && `This ${noun} is incomplete.`, ...gapTexts(response), ...warningsOf(response)]
         .filter(Boolean).join(" ");

@@ -1,6 +1,6 @@
 // Reads a phone's statement, and lays it out for the screen, for paper and for a spreadsheet.
 import {HISTORY_TIMEOUT_MS, request} from "./api.js";
-import {NO_CREDIT, gapsText, isIncomplete, rowsOfOnePeriod} from "./billing.js";
+import {NO_CREDIT, gapsText, rowsOfOnePeriod} from "./billing.js";
 import {downloadForSpreadsheet, spreadsheetCell} from "./csv.js";
 import {element, plural} from "./dom.js";
 import {PREPAID_QUOTA, UNITS} from "./quota_totals.js";
@@ -142,7 +142,7 @@ export function statementSheet(statement, {of, name, period}, phone, periodMenu)
 }
 
 /** @param {Statement} statement @param {Choice} choice */
-export function downloadStatement(statement, {of, name, period}, incomplete = isIncomplete(statement)) {
+export function downloadStatement(statement, {of, name, period}, incomplete = statement.incomplete) {
     /** @param {string | number} value */
     const cell = (value = "") => typeof value === "number" ? value : spreadsheetCell(value);
     const lines = rowsOfOnePeriod(statement.rows, period).map(row => [

@@ -1,7 +1,7 @@
 // Reads the statements of a guest's stay, and lays them out as one sheet. The node decides where a stay begins and
 // ends, how many minutes are to be billed, and which totals are credit or debt.
 import {mayHistory, sentence} from "./api.js";
-import {gapsText, isIncomplete, rowsOfOnePeriod} from "./billing.js";
+import {gapsText, rowsOfOnePeriod} from "./billing.js";
 import {element} from "./dom.js";
 import {MINUTES_QUOTA, PREPAID_QUOTA, inUnits} from "./quota_totals.js";
 import {callsTable, correctionsTable, downloadStatement, fetchStatement, sheetHeading, timeFormat,
@@ -166,5 +166,5 @@ function rowsWithCheckOut({name, rows, stay}) {
 export function downloadStay({stay, parts}, choice) {
     const part = parts.find(each => each.name === choice.name);
 
-    downloadStatement({...part, rows: rowsWithCheckOut(part)}, choice, stay.incomplete || isIncomplete(part));
+    downloadStatement({...part, rows: rowsWithCheckOut(part)}, choice, stay.incomplete || part.incomplete);
 }

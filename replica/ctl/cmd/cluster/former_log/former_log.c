@@ -92,9 +92,8 @@ bool former_log_set_marker(const struct former_log *log, const char *name, bool 
 
 static void print_damage(void *arg, enum history_problem problem, const char *message)
 {
-    (void)arg;
-    if (problem == HISTORY_PROBLEM_ERROR)
-        ctl_complain("in the log from before the join: %s", message);
+    (void)arg, (void)problem;
+    ctl_complain("in the log from before the join: %s", message);
 }
 
 /* Returns false if out of memory. */
@@ -102,11 +101,10 @@ static bool copy_extent(const struct history_extent *extent,
                         struct former_history *history)
 {
     const struct gap_list *gaps = extent->fetched_gaps;
+    const uint64_t since_ms = completeness_since_ms(extent, FOR_JOIN);
 
-    if (extent->missing_until_ms != 0)
-        history->missing_until_ms = extent->missing_until_ms + 1;
-    else if (!extent->incomplete)
-        history->missing_until_ms = 0;
+    if (since_ms != 0 || completeness_since_ms(extent, FOR_REPORT) == 0)
+        history->missing_until_ms = since_ms;
     for (size_t i = 0; gaps != NULL && i < gaps->count; i++)
         if (gap_list_add(&history->lost, &gaps->gap[i]) != ERR_OK) {
             ctl_complain("out of memory");
@@ -119,11 +117,7 @@ static bool copy_extent(const struct history_extent *extent,
 static bool read_events(struct former_log *log, event_fn *fn, void *arg,
                         struct former_history *history)
 {
-    struct event_query q = {.options = {.host = history_host_of(&log->ctl),
-                                        .filter.has_since = true,
-                                        .use_archive = true,
-                                        .use_fetched = true,
-                                        .subject = "counts"},
+    struct event_query q = {.options = history_whole_log(&log->ctl, HISTORY_PROBLEM_GAP),
                             .unfiltered = true,
                             .fn = fn,
                             .arg = arg};

@@ -18,11 +18,6 @@ enum { LINE_MAX_BYTES = 600 };
 
 /* ---- the log ---- */
 
-static void ignore_problem(void *arg, enum history_problem problem, const char *message)
-{
-    (void)arg, (void)problem, (void)message;
-}
-
 static bool stop_unless_terms(void *first_ms, const struct event *event)
 {
     if (event->kind == EVENT_NOTE &&
@@ -36,20 +31,15 @@ static bool stop_unless_terms(void *first_ms, const struct event *event)
  * another event. */
 static bool find_own_data(struct ctl *ctl, uint64_t *first_ms)
 {
-    struct event_query q = {.options = {.host = history_host_of(ctl),
-                                        .filter.has_since = true,
-                                        .use_archive = true,
-                                        .use_fetched = true,
-                                        .subject = "counts"},
+    struct event_query q = {.options = history_whole_log(ctl, HISTORY_PROBLEM_ANY),
                             .fn = stop_unless_terms};
     struct history_range range;
     bool found;
 
     q.arg = first_ms;
-    q.options.host.report = ignore_problem;
     found = history_get_range(ctl, &range) != CTL_OK || event_query_open(&q) != ERR_OK ||
             event_query_read(&q, &range) != ERR_OK || q.stopped ||
-            history_extent(q.history)->incomplete;
+            event_query_lacks_blocks(&q);
     event_query_close(&q);
     return found;
 }

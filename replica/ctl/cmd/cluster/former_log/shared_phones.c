@@ -101,20 +101,9 @@ static bool add_cluster_event(void *arg, const struct event *event)
            add(s, s->billed, normalize(s, event->of, phone));
 }
 
-static void print_error(void *arg, enum history_problem problem, const char *message)
-{
-    (void)arg;
-    if (problem == HISTORY_PROBLEM_ERROR)
-        ctl_complain("%s", message);
-}
-
 static bool read_cluster(struct search *s)
 {
-    struct event_query q = {.options = {.host = history_host_of(s->ctl),
-                                        .filter.has_since = true,
-                                        .use_archive = true,
-                                        .use_fetched = true,
-                                        .subject = "counts"},
+    struct event_query q = {.options = history_whole_log(s->ctl, HISTORY_PROBLEM_GAP),
                             .kinds = 1U << EVENT_QUOTA | 1U << EVENT_NOTE,
                             .unfiltered = true,
                             .fn = add_cluster_event,
@@ -126,12 +115,11 @@ static bool read_cluster(struct search *s)
          history_wait_for_merge(s->ctl) != CTL_OK) ||
         history_get_range(s->ctl, &range) != CTL_OK)
         return false;
-    q.options.host.report = print_error;
     /* Without the key, all events count as the cluster's. */
     (void)q.options.host.find_key(s->ctl, &s->own_key);
     ok = event_query_open(&q) == ERR_OK && event_query_read(&q, &range) == ERR_OK &&
          !q.stopped;
-    if (ok && history_extent(q.history)->incomplete)
+    if (ok && event_query_lacks_blocks(&q))
         ctl_complain(
             "warning: this node lacks part of the cluster's history, so phones that "
             "occur only in that part were not compared");
