@@ -50,10 +50,10 @@ static void report_problem(void *arg, enum history_problem problem, const char *
     struct history_context *c = arg;
 
     if (problem == HISTORY_PROBLEM_ERROR) {
-        add_warning(c, "log_damaged", message);
+        add_warning(c, shortfall_rules[SHORTFALL_LOG_UNREADABLE].type, message);
         history_context_fail(c, 503, message);
     } else if (c->query.has_since || c->query.is_report) {
-        add_warning(c, "log_incomplete", message);
+        add_warning(c, shortfall_rules[SHORTFALL_LOG_MISSING].type, message);
     }
 }
 

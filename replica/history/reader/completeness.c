@@ -279,17 +279,18 @@ void completeness_clear(struct completeness *result)
 
 const struct shortfall_rule shortfall_rules[SHORTFALL_CAUSES] = {
     [SHORTFALL_LOG_MISSING] = {"log_incomplete", FOR_BILLS | FOR_EXPORT_SINCE | FOR_JOIN},
-    [SHORTFALL_LOG_UNREADABLE] = {"log_damaged", FOR_REPORT | FOR_EXPORTS},
+    [SHORTFALL_LOG_UNREADABLE] = {"log_damaged",
+                                  FOR_REPORT | FOR_EXPORT | FOR_EXPORT_SINCE},
     [SHORTFALL_DOWN] = {"node_down", FOR_COVERAGE},
     [SHORTFALL_JOIN] = {"lost_in_join", FOR_BILLS},
     [SHORTFALL_MERGING] = {"unmerged", FOR_BILLS},
     [SHORTFALL_UNMERGED] = {"unmerged", FOR_BILLS},
     [SHORTFALL_RESTORE] = {"lost_in_restore", FOR_BILLS},
-    [SHORTFALL_PEER_DISCONNECTED] = {"peer_disconnected", FOR_BILLS},
-    [SHORTFALL_PEER_AHEAD] = {"catching_up", FOR_BILLS},
+    [SHORTFALL_PEER_DISCONNECTED] = {"peer_disconnected", FOR_BILLS | FOR_BACKUP},
+    [SHORTFALL_PEER_AHEAD] = {"catching_up", FOR_BILLS | FOR_BACKUP},
     [SHORTFALL_CATCHING_UP] = {"catching_up", FOR_BILLS},
     [SHORTFALL_FETCHING] = {"catching_up", FOR_BILLS | FOR_RETRY},
-    [SHORTFALL_STOPPED] = {"peer_disconnected", FOR_BILLS},
+    [SHORTFALL_STOPPED] = {"peer_disconnected", FOR_BILLS | FOR_BACKUP},
     [SHORTFALL_UNREADABLE] = {"log_damaged", FOR_BILLS}};
 
 uint64_t completeness_since_ms(const struct history_extent *log, enum consumer consumer)

@@ -58,8 +58,8 @@ enum consumer {
     FOR_EXPORT_SINCE = 1 << 4, /* their exit code with --since */
     FOR_COVERAGE = 1 << 5,     /* "covered" in the API */
     FOR_JOIN = 1 << 6,         /* the reach of the history in cluster join and remove */
+    FOR_BACKUP = 1 << 7, /* the time up to which a backup has the counts of all peers */
     FOR_BILLS = FOR_REPORT | FOR_STAY | FOR_COVERAGE,
-    FOR_EXPORTS = FOR_EXPORT | FOR_EXPORT_SINCE,
 };
 
 extern const struct shortfall_rule {

@@ -42,9 +42,7 @@ uint64_t backup_gaps_synced_ms(struct ctl *ctl, uint64_t made_ms)
     for (size_t i = 0; i < result.count; i++) {
         const struct shortfall *s = &result.shortfall[i];
 
-        if (s->since_ms != 0 &&
-            (s->cause == SHORTFALL_PEER_DISCONNECTED ||
-             s->cause == SHORTFALL_PEER_AHEAD || s->cause == SHORTFALL_STOPPED))
+        if (s->since_ms != 0 && (shortfall_rules[s->cause].consumers & FOR_BACKUP))
             synced_ms = min_u64(synced_ms, s->since_ms);
     }
     completeness_clear(&result);

@@ -4,28 +4,28 @@
 
 #include "replica/history/reader/completeness.h"
 
-enum { SINCE_MS = 1000, UNTIL_MS = 2000, CONSUMERS = 7 };
+enum { SINCE_MS = 1000, UNTIL_MS = 2000, CONSUMERS = 8 };
 
 static const enum consumer consumers[CONSUMERS] = {
     FOR_REPORT,       FOR_STAY,     FOR_RETRY, FOR_EXPORT,
-    FOR_EXPORT_SINCE, FOR_COVERAGE, FOR_JOIN};
+    FOR_EXPORT_SINCE, FOR_COVERAGE, FOR_JOIN,  FOR_BACKUP};
 
 /* Each row has an x in the column of each consumer that the cause makes incomplete. */
 static const char *const verdicts[SHORTFALL_CAUSES] = {
     // clang-format off
-    [SHORTFALL_LOG_MISSING]       = "xx..xxx",
-    [SHORTFALL_LOG_UNREADABLE]    = "x..xx..",
-    [SHORTFALL_DOWN]              = ".....x.",
-    [SHORTFALL_JOIN]              = "xx...x.",
-    [SHORTFALL_MERGING]           = "xx...x.",
-    [SHORTFALL_UNMERGED]          = "xx...x.",
-    [SHORTFALL_RESTORE]           = "xx...x.",
-    [SHORTFALL_PEER_DISCONNECTED] = "xx...x.",
-    [SHORTFALL_PEER_AHEAD]        = "xx...x.",
-    [SHORTFALL_CATCHING_UP]       = "xx...x.",
-    [SHORTFALL_FETCHING]          = "xxx..x.",
-    [SHORTFALL_STOPPED]           = "xx...x.",
-    [SHORTFALL_UNREADABLE]        = "xx...x.",
+    [SHORTFALL_LOG_MISSING]       = "xx..xxx.",
+    [SHORTFALL_LOG_UNREADABLE]    = "x..xx...",
+    [SHORTFALL_DOWN]              = ".....x..",
+    [SHORTFALL_JOIN]              = "xx...x..",
+    [SHORTFALL_MERGING]           = "xx...x..",
+    [SHORTFALL_UNMERGED]          = "xx...x..",
+    [SHORTFALL_RESTORE]           = "xx...x..",
+    [SHORTFALL_PEER_DISCONNECTED] = "xx...x.x",
+    [SHORTFALL_PEER_AHEAD]        = "xx...x.x",
+    [SHORTFALL_CATCHING_UP]       = "xx...x..",
+    [SHORTFALL_FETCHING]          = "xxx..x..",
+    [SHORTFALL_STOPPED]           = "xx...x.x",
+    [SHORTFALL_UNREADABLE]        = "xx...x..",
     // clang-format on
 };
 
