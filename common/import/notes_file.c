@@ -284,11 +284,29 @@ static bool has_nul(const struct notes_file_row *row)
 static const char several_error[] =
     "is more than a number: use --keys phone to store each number, or put the same separator between key and value on every line";
 
+static const char star_error[] =
+    "is a pattern, which cannot be stored: write a prefix, such as 0900*. If it is an extension, use --keys as-is";
+
+/* Returns true for 0003*002, which is either a wildcard or a tenant's extension. */
+static bool has_stars_between_digits(struct slice key)
+{
+    return slice_span(key, SLICE_DIGITS "*") == key.len && slice_has_any(key, "*") &&
+           key.at[key.len - 1] != '*';
+}
+
+static bool is_invalid_key(const struct notes_file *r, struct slice key)
+{
+    return key_shape_check(key) != NULL &&
+           !(has_stars_between_digits(key) && import_keys_are(r->options, "as-is"));
+}
+
 static void reject_invalid_key(const struct notes_file *r, struct notes_file_row *row)
 {
     row->numbers = key_cell_count(row->of, r->options->country);
     list_row_reject_key(row, row->numbers == KEY_CELL_SEVERAL ? several_error
-                                                              : key_shape_check(row->of));
+                             : has_stars_between_digits(row->of)
+                                 ? star_error
+                                 : key_shape_check(row->of));
 }
 
 static void validate_row(const struct notes_file *r, struct notes_file_row *row)
@@ -301,7 +319,7 @@ static void validate_row(const struct notes_file *r, struct notes_file_row *row)
         return;
     else if (row->name.len == 0)
         row->error = "there is no name";
-    else if (!is_verbatim(r, &row->cells) && key_shape_check(row->of) != NULL)
+    else if (!is_verbatim(r, &row->cells) && is_invalid_key(r, row->of))
         reject_invalid_key(r, row);
     else if (row->value.len == 0)
         list_row_reject(row, FINDING_NO_VALUE, "there is no value");

@@ -3,6 +3,7 @@
 #include <string.h>
 
 #include "common/base/minmax.h"
+#include "common/import/decode/sql.h"
 #include "common/text/slice.h"
 
 static const char
@@ -121,6 +122,8 @@ const char *file_type_check(const char *text, size_t len)
     if (slice_starts_with(start, "<!") || slice_starts_with(start, "<?") ||
         starts_with_tag(start))
         return is_phone_book(start) ? phone_book : download;
+    if (sql_is_script(start))
+        return query;
     if (is_json(start))
         return "JSON: import a CSV file. If it was downloaded, the server may have sent an "
                "error";

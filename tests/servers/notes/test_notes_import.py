@@ -157,6 +157,28 @@ class NotesImport(Cluster):
         self.assertRegex(done.stdout, rb"line 1 is a prefix.*\nline 2 .* is a pattern.*\nline 3 .* is a range")
         self.assertEqual(node.ctl("recall", "list", "--of", "+499001234567", "--match", "prefix").stdout, "1\n")
 
+    def test_an_extension_with_a_star_is_stored_once_it_is_confirmed(self):
+        node = self.node(scripts="").start()
+        for header in b"", b"extension,name\n":
+            data = header + b"0003*001,Anna\n0003*002,Ben\n"
+            refused = self.load(node, data)
+            self.assertEqual(refused.returncode, 1)
+            self.assertIn(b"--keys as-is", refused.stdout + refused.stderr)
+            done = self.load(node, data, "--keys", "as-is", "--yes")
+            self.assertEqual((done.returncode, done.stderr), (0, b""))
+            self.assertEqual(self.notes(node), {"0003*001": "Anna", "0003*002": "Ben"})
+            self.assertIn('list "Ben"', run(AGICALL, "--callerid", "0003*002", node.url("recall"), "list",
+                                            "of=agi_callerid").stdout)
+            self.assertEqual(self.load(node, b"0900**\n0900%\n", "--keys", "as-is", "--yes").returncode, 1)
+            node.ctl("forget", "list", "--all", "--yes")
+
+    def test_sql_is_refused_as_a_whole(self):
+        node = self.node(scripts="").start()
+        dump = b"SET NAMES utf8;\n\nINSERT INTO `b` (`number`, `reason`) VALUES\n" + b"('2125550100', 'spam'),\n" * 9
+        done = self.load(node, dump, "--yes")
+        self.assertEqual((done.returncode, self.notes(node)), (1, {}))
+        self.assertIn(b"export the rows as CSV", done.stderr)
+
     def test_an_export_of_any_keys_and_values_imports_as_the_same_notes(self):
         node = self.node(scripts="").start()
 

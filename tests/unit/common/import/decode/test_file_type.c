@@ -36,3 +36,40 @@ Test(file_type, keys_that_start_like_such_a_file_are_accepted)
     for (size_t i = 0; i < sizeof lists / sizeof *lists; i++)
         cr_expect_null(file_type_check(lists[i], strlen(lists[i])), "%s", lists[i]);
 }
+
+Test(file_type, sql_is_recognized_whichever_tool_wrote_it)
+{
+    static const char *const scripts[] = {
+        "-- phpMyAdmin SQL Dump\n\nSET time_zone = \"+00:00\";\nCREATE TABLE `b` (\n  `n` text\n);",
+        "-- 19\" rack\nSET NAMES utf8;\ninsert  into `call log`(`n`,`r`) values ('1','a');",
+        "/*\n 2027-01-03\n*/\r\nLOCK TABLES b WRITE;\r\nINSERT IGNORE INTO b (n)\r\nVALUES\r\n('1');",
+        "/*!40101 SET NAMES utf8 */;\nREPLACE INTO `b` (`n`) VALUES\n\t('1');",
+        "\xef\xbb\xbfUSE [pbx]\nGO\nINSERT [dbo].[b] ([n]) VALUES (N'1')\nGO\n",
+        "--\nSET row_security = off;\nCOPY public.b (n, r) FROM stdin;\n2125550100\tspam\n\\.\n",
+        "REM INSERTING into B\nSET DEFINE OFF;\nInsert into B (N) values ('1');",
+        "BEGIN;\nINSERT OR REPLACE INTO \"b\" VALUES('1');",
+        "create table if not exists b(n text);",
+        "START TRANSACTION;\nUPDATE `b` SET `n` = '1' WHERE `id` = 1;",
+        "MERGE INTO b AS t\nUSING (SELECT '1') AS s",
+    };
+
+    for (size_t i = 0; i < sizeof scripts / sizeof *scripts; i++) {
+        const char *what = file_type_check(scripts[i], strlen(scripts[i]));
+
+        cr_expect(what != NULL && strstr(what, "SQL dump") != NULL, "%s", scripts[i]);
+    }
+}
+
+Test(file_type, a_list_may_have_words_and_values_of_sql)
+{
+    static const char *const lists[] = {
+        "Insert coin,1\nUpdate phone set,2\nCreate table 4 (terrace),3\nReplace all values,4\n",
+        "name,query\nadd,INSERT INTO b VALUES (1)\n",
+        "name,query\nadd,\"BEGIN;\nINSERT INTO b VALUES (1);\"\n",
+        "-- blocked\n2125550100\nINSERT INTO b VALUES (1);\n",
+        "/* never closed\nINSERT",
+    };
+
+    for (size_t i = 0; i < sizeof lists / sizeof *lists; i++)
+        cr_expect_null(file_type_check(lists[i], strlen(lists[i])), "%s", lists[i]);
+}
