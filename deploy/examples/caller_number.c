@@ -15,20 +15,30 @@
 
 enum { RETRY_SECONDS = 10 }; /* This bridges a restart of the node. */
 
+static double now_seconds(void)
+{
+    struct timespec now;
+
+    clock_gettime(CLOCK_MONOTONIC, &now);
+    return (double)now.tv_sec + (double)now.tv_nsec / 1e9;
+}
+
 /* Makes one attempt, in nng's REQ protocol. Returns the response, or NULL. */
-static json_t *send_once(const char *path, const char *text)
+static json_t *send_once(const char *path, const char *text, time_t seconds)
 {
     /* The greeting, the type of message, its length in 64 bits, and a request number. */
     unsigned char header[21] = {0, 'S', 'P', 0, 0, 0x30, [8] = 1, [17] = 0x80};
     const uint32_t length = htonl((uint32_t)strlen(text) + 4);
-    const struct timeval timeout = {.tv_sec = RETRY_SECONDS};
+    const struct timeval timeout = {.tv_sec = seconds};
     struct sockaddr_un address = {.sun_family = AF_UNIX};
     const int node = socket(AF_UNIX, SOCK_STREAM, 0);
     json_t *response = NULL;
 
     memcpy(header + 13, &length, sizeof length);
     snprintf(address.sun_path, sizeof address.sun_path, "%s", path);
-    if (setsockopt(node, SOL_SOCKET, SO_RCVTIMEO, &timeout, sizeof timeout) == 0 &&
+    /* connect() waits too, once the backlog of a frozen node is full. */
+    if (setsockopt(node, SOL_SOCKET, SO_SNDTIMEO, &timeout, sizeof timeout) == 0 &&
+        setsockopt(node, SOL_SOCKET, SO_RCVTIMEO, &timeout, sizeof timeout) == 0 &&
         connect(node, (struct sockaddr *)&address, sizeof address) == 0 &&
         write(node, header, sizeof header) > 0 && dprintf(node, "%s", text) > 0 &&
         recv(node, header, sizeof header, MSG_WAITALL) == sizeof header)
@@ -40,12 +50,14 @@ static json_t *send_once(const char *path, const char *text)
 /* Retries after temporary errors. Returns the last response, or NULL with errno set. */
 static json_t *request(const char *path, const char *text)
 {
-    for (const time_t deadline = time(NULL) + RETRY_SECONDS;; usleep(200000)) {
-        json_t *response = send_once(path, text);
+    for (const double deadline = now_seconds() + RETRY_SECONDS;; usleep(200000)) {
+        /* Round up, because a timeout of 0 means none. */
+        const time_t left = (time_t)(deadline - now_seconds());
+        json_t *response = send_once(path, text, left > 0 ? left + 1 : 1);
         const char *type = response != NULL ? "" : "unavailable";
 
         json_unpack(response, "{s:s}", "type", &type);
-        if (time(NULL) > deadline ||
+        if (now_seconds() >= deadline ||
             (strcmp(type, "unavailable") != 0 && strcmp(type, "unknown_outcome") != 0))
             return response;
         json_decref(response);

@@ -42,6 +42,12 @@ class Page(unittest.TestCase):
             if block.kind != "lua":  # tests/asterisk runs that one.
                 self.assertIn(block.text, "".join(map(text_of, files)))
 
+    def test_the_unit_runs_the_installed_program_as_the_page_starts_it(self):
+        page, unit = text_of(PAGE), text_of("deploy/examples/caller-number.service")
+        folder, command = re.search(r"install .* -t (\S+)", page)[1], re.search(r"python3 (.*) &", page)[1]
+        self.assertIn(f"ExecStart=/usr/bin/python3 {folder}/{command}\n", unit)
+        self.assertIn("SupplementaryGroups=" + re.search(r"group = (.*\n)", page)[1], unit)
+
 
 class Calls(unittest.TestCase):
     def call(self, caller_id, responses=""):
@@ -58,6 +64,38 @@ class Calls(unittest.TestCase):
         with self.assertLogs() as logs, self.assertRaises(tally.Hangup):
             call.play("my-typo")
         self.assertIn("my-typo", logs.output[0])
+
+    def test_only_a_failure_on_a_live_channel_is_a_warning(self):
+        for command, then, level in (("STREAM FILE", "200 result=6\n", "WARNING"), ("STREAM FILE", "HANGUP\n", "INFO"),
+                                     ("GET DATA", "511 Command Not Permitted\n", "INFO"),
+                                     ("EXEC", "200 result=6\n", "INFO")):
+            with self.assertLogs() as logs, self.assertRaises(tally.Hangup):
+                self.call("201", f"200 result=-1\n{then}").run(command, "x")
+            self.assertEqual([record.levelname for record in logs.records], [level], then)
+
+    def test_after_a_hangup_each_variable_has_its_own_value_and_other_commands_raise(self):
+        for responses in "200 result=-1\nHANGUP\n", "HANGUP\n200 result=-1\n":
+            call = self.call("201", f"{responses}200 result=1 (ANSWER)\n200 result=1 (7)\n200 result=1\n511 No\n")
+            self.assertRaises(tally.Hangup, call.run, "EXEC", "Dial", "PJSIP/202")
+            self.assertEqual([call.get("DIALSTATUS"), call.get("ANSWEREDTIME")], ["ANSWER", "7"])
+            self.assertRaises(tally.Hangup, call.run, "SET VARIABLE", "customer", "1")
+            self.assertRaises(tally.Hangup, call.play, "beep")
+
+    def test_a_usage_text_does_not_shift_later_results(self):
+        call = self.call("201", "520-Invalid command syntax.\nText\n520 End of proper usage.\n200 result=1 (12)\n")
+        self.assertRaisesRegex(ValueError, "syntax", call.run, "SAY NUMBER")
+        self.assertEqual(call.get("room"), "12")
+
+    def test_a_caller_hears_that_a_program_has_failed(self):
+        for error, sound in ((KeyError("x"), "please-try-call-later"), (tally.TooLarge("x"), "im-sorry"),
+                             (ConnectionRefusedError("its database"), "please-try-call-later")):
+            def application(call, node):
+                raise error
+            call = self.call("201", "200 result=0\n")
+            with self.assertLogs(level="ERROR") as logs:
+                tally._serve_call(application, call, None)
+            self.assertEqual(call.writer.getvalue().decode(), f'STREAM FILE "{sound}" ""\n')
+            self.assertEqual("Traceback" in logs.output[0], sound != "im-sorry")
 
 
 class Programs(ServerTest):
@@ -107,9 +145,38 @@ class Programs(ServerTest):
             self.client.update("record", "a", lambda record: {**record, "lost": 1})
         self.assertGreater(self.client.request({"do": "notes", "name": "record"})["notes"][0]["ends_ms"], 0)
 
-    def test_a_record_that_is_too_long_is_refused(self):
-        with self.assertRaisesRegex(tally.Failed, "255"):
-            self.client.update("record", "a", lambda record: record.update(text=255 * "x"))
+    def test_a_record_holds_255_bytes_of_utf_8(self):
+        text = "\x7f\x85\u2028\nx" + "ü" * 109
+        self.client.update("record", "a", lambda record: record.update(text=text))
+        stored = self.client.request({"do": "recall", "name": "record", "of": "a"})["value"]
+        self.assertEqual((len(stored.encode()), json.loads(stored)["text"]), (255, text))
+        with self.assertRaisesRegex(tally.TooLarge, "256 bytes.* 255"):
+            self.client.update("record", "a", lambda record: record.update(text=text + "x"))
+
+    def test_an_unchanged_record_keeps_its_version_and_its_escapes(self):
+        stored = '{"name":"J\\u00fcrgen","version":4}'
+        self.client.replace("record", "a", "", stored)
+        self.assertEqual(self.client.update("record", "a", lambda _: None, ttl="1d"), {"name": "Jürgen", "version": 4})
+        note, = self.client.request({"do": "notes", "name": "record"})["notes"]
+        self.assertEqual(note["value"], stored)
+        self.assertGreater(note["ends_ms"], 0)
+
+    def test_an_unchanged_record_is_returned_only_if_it_is_current(self):
+        def change_behind_its_back(record):
+            if record["version"] == 1:
+                self.client.update("record", "a", lambda other: other.update(taken=True))
+        self.client.update("record", "a", dict.clear)
+        self.assertEqual(self.client.update("record", "a", change_behind_its_back), {"version": 2, "taken": True})
+
+    def test_the_c_program_does_not_retry_once_its_ten_seconds_are_over(self):
+        with socket.socket(socket.AF_UNIX) as frozen:
+            frozen.bind(os.path.join(self.server.folder, "frozen"))
+            frozen.listen()
+            port = start_example(self, "caller_number.c", self.server, "frozen")
+            self.assertIn("please-try-call-later", self.agicall(port))
+            frozen.setblocking(False)
+            frozen.accept()[0].close()
+            self.assertRaises(BlockingIOError, frozen.accept)
 
     def test_a_customer_whose_agent_hung_up_returns_after_the_lease(self):
         port = start_example(self, "callbacks.py", self.server)
