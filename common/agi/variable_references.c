@@ -114,14 +114,27 @@ struct agi_var agi_var_resolve(const char *option, const struct agi_text *value)
     return var;
 }
 
+static bool names_a_channel(const char *name)
+{
+    const enum agi_name variable = agi_name_find(name, strlen(name));
+
+    return variable == AGI_UNIQUEID || variable == AGI_CHANNEL ||
+           variable == AGI_THREADID;
+}
+
 void agi_var_format_error(const struct agi_var *var, const char *option,
                           const struct agi_text *value, char error[AGI_VAR_ERROR_SIZE])
 {
-    snprintf(error, AGI_VAR_ERROR_SIZE, "%s=%.*s: %s%s%s%s", option, (int)value->len,
+    char advice[sizeof "; " AGI_VAR_ID_ADVICE] = "";
+
+    if (var->suggestion != NULL && strcasecmp(option, "id") == 0 &&
+        names_a_channel(var->suggestion))
+        snprintf(advice, sizeof advice, "; " AGI_VAR_ID_ADVICE);
+    else if (var->suggestion != NULL)
+        snprintf(advice, sizeof advice, "; did you mean agi_%s?", var->suggestion);
+    snprintf(error, AGI_VAR_ERROR_SIZE, "%s=%.*s: %s%s", option, (int)value->len,
              value->at,
              var->kind == AGI_VAR_CONSTANT ? "this is the same for all callers"
                                            : "Asterisk sends no such variable",
-             var->suggestion != NULL ? "; did you mean agi_" : "",
-             var->suggestion != NULL ? var->suggestion : "",
-             var->suggestion != NULL ? "?" : "");
+             advice);
 }

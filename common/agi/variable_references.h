@@ -32,6 +32,11 @@ struct agi_var agi_var_resolve(const char *option, const struct agi_text *value)
 
 enum { AGI_VAR_ERROR_SIZE = 192 };
 
+/* The advice for an invalid id=. No AGI variable will do: two Asterisks can have the same
+ * unique ids and channel names. */
+#define AGI_VAR_ID_ADVICE \
+    "expected a value that is unique across all Asterisks: see Retries in dialplan.md"
+
 /* Formats a NUL-terminated error message for AGI_VAR_UNKNOWN or AGI_VAR_CONSTANT. */
 void agi_var_format_error(const struct agi_var *var, const char *option,
                           const struct agi_text *value, char error[AGI_VAR_ERROR_SIZE]);

@@ -2,6 +2,7 @@
 
 #include <string.h>
 
+#include "common/agi/variable_references.h"
 #include "common/request/key.h"
 #include "common/text/phone.h"
 #include "server/call/interpolate.h"
@@ -168,12 +169,11 @@ static bool expand_key(struct call *call, const struct key_scope *scope,
                 ? VOTER_ANONYMOUS
                 : read_key(call, scope, text, unix_s, &quoted, names);
     if (*kind == VOTER_CONSTANT) {
-        call_error_set(
-            call,
-            "%s=%.*s: this is the same for all callers; expected a variable, such as "
-            "%s=%s",
-            scope->option, CALL_ERROR_QUOTE(&quoted), scope->option,
-            scope->use == VOTER_ONCE ? "agi_callerid" : "agi_uniqueid");
+        call_error_set(call, "%s=%.*s: this is the same for all callers; %s",
+                       scope->option, CALL_ERROR_QUOTE(&quoted),
+                       scope->use == VOTER_ONCE
+                           ? "expected a variable, such as once=agi_callerid"
+                           : AGI_VAR_ID_ADVICE);
         return false;
     }
     if (*kind == VOTER_ANONYMOUS && quoted.len == 0 && text->count == 1 &&

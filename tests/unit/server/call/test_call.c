@@ -841,7 +841,8 @@ Test(environment, a_variable_that_asterisk_does_not_send_refuses_the_call_and_sa
         {"once=agi_arg_128", "once=agi_arg_128: Asterisk sends no such variable"},
         {"once=agi_phone", "once=agi_phone: Asterisk sends no such variable"},
         {"id=agi_uniqeid",
-         "id=agi_uniqeid: Asterisk sends no such variable; did you mean agi_uniqueid?"},
+         "id=agi_uniqeid: Asterisk sends no such variable; "
+         "expected a value that is unique across all Asterisks: see Retries in dialplan.md"},
         {"tag=agi_calerid",
          "tag=agi_calerid: Asterisk sends no such variable; did you mean agi_callerid?"},
     };
@@ -926,11 +927,12 @@ Test(arguments, what_is_the_same_for_all_callers_refuses_the_call_and_says_so)
     static const struct {
         const char *argument, *why;
     } cases[] = {
-        {"id=UNIQUEID", "id=UNIQUEID: this is the same for all callers; did you mean "
-                        "agi_uniqueid?"},
+        {"id=UNIQUEID",
+         "id=UNIQUEID: this is the same for all callers; "
+         "expected a value that is unique across all Asterisks: see Retries in dialplan.md"},
         {"id=CALL_ID",
-         "id=CALL_ID: this is the same for all callers; expected a variable, "
-         "such as id=agi_uniqueid"},
+         "id=CALL_ID: this is the same for all callers; "
+         "expected a value that is unique across all Asterisks: see Retries in dialplan.md"},
         {"once=yes",
          "once=yes: this is the same for all callers; expected a variable, such "
          "as once=agi_callerid"},
