@@ -37,7 +37,8 @@ enum limit_mode {
 /* `amount` of a VERB_WATCH. The id begins with the tag. A watcher's id continues with
  * random bytes, which distinguish it from other watchers of the tag. */
 enum watch_op {
-    /* The response's number is an enum watch_state. */
+    /* The response's number is an enum watch_state. `text` is the address to which a
+     * watcher connects, for `tallyctl status`; workers up to 0.8.0 leave it empty. */
     WATCH_GET_STATE = 1,
     WATCH_OPEN_FAILED,
     /* The response has a page of holders. `max` is the cursor: 0, or the number of the

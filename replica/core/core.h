@@ -285,6 +285,7 @@ enum slot_method {
 struct core_asterisk {
     uint8_t address[16]; /* IPv6, or IPv4-mapped */
     enum slot_method method;
+    char watcher_address[80]; /* at which the watcher did not arrive, or "" */
 };
 enum { CORE_ASTERISKS_MAX = 64 };
 /* Lists the addresses from which calls have most recently requested slots at this node,

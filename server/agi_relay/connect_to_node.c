@@ -111,6 +111,22 @@ const char *relay_node_address(const struct conf *conf, size_t i)
     return i < conf->listen_count ? conf->listen[i].text : NULL;
 }
 
+void relay_reached_address(int node, char host[RELAY_HOST_SIZE])
+{
+    struct sockaddr_storage peer = {.ss_family = AF_UNIX};
+    socklen_t len = sizeof peer;
+    char ip[INET6_ADDRSTRLEN], port[sizeof "65535"];
+
+    if (getpeername(node, (struct sockaddr *)&peer, &len) != 0 ||
+        peer.ss_family == AF_UNIX ||
+        getnameinfo((struct sockaddr *)&peer, len, ip, sizeof ip, port, sizeof port,
+                    NI_NUMERICHOST | NI_NUMERICSERV) != 0)
+        snprintf(host, RELAY_HOST_SIZE, "localhost");
+    else
+        snprintf(host, RELAY_HOST_SIZE, peer.ss_family == AF_INET6 ? "[%s]:%s" : "%s:%s",
+                 ip, port);
+}
+
 bool relay_was_refused(int node)
 {
     enum { STEP_MS = 10 };

@@ -21,6 +21,12 @@ const char *relay_node_address(const struct conf *conf, size_t i);
  * standard error. */
 int relay_connect(const char *address);
 
+/* Writes the address that the socket is connected to, as IP:PORT, or "localhost" for a UNIX
+ * socket. The node tells its watcher to connect there: behind NAT, it cannot know that
+ * address itself, and a host name could lead to another node. */
+enum { RELAY_HOST_SIZE = 80 };
+void relay_reached_address(int node, char host[RELAY_HOST_SIZE]);
+
 /* Returns true if the node closed the connection without reading everything sent to it.
  * Call this after read() has returned 0. The node's kernel resets such a connection and
  * never acknowledges the remaining data; this waits up to RELAY_CONNECT_TIMEOUT_MS for

@@ -5,8 +5,9 @@
 
 #include "common/agi/agi.h"
 
-static const char network[] = "agi_network: yes\n", script[] = "agi_network_script: ",
-                  request[] = "agi_request: agi://localhost/", argument[] = "agi_arg_";
+static const char network[] = "agi_network: yes\n",
+                  script[] = "agi_network_script: ", request[] = "agi_request: agi://",
+                  argument[] = "agi_arg_";
 
 enum { ARGUMENT_MAX = sizeof "agi_arg_18446744073709551615: \n" };
 
@@ -20,7 +21,8 @@ size_t greeting_end(const char *text, size_t len)
 
 size_t greeting_size(size_t len, const struct greeting_args *args)
 {
-    size_t size = len + sizeof network + sizeof script + sizeof request + 2;
+    size_t size =
+        len + sizeof network + sizeof script + sizeof request + strlen(args->host) + 3;
 
     for (size_t i = 0; i < args->count; i++)
         size += 2 * strlen(args->words[i]) + ARGUMENT_MAX;
@@ -63,7 +65,8 @@ static char *put_request(char *out, const struct greeting_args *args)
     out = put(out, network);
     if (*path != '\0')
         out = put_word(put(out, script), path);
-    return put_word(put(out, request), path);
+    out = put(put(put(out, request), args->host), "/");
+    return put_word(out, path);
 }
 
 size_t greeting_write(const char *text, size_t len, const struct greeting_args *args,

@@ -13,6 +13,7 @@
 struct greeting_args {
     char *const *words;
     size_t count;
+    const char *host; /* for the URL: the node's HOST:PORT, or "localhost" */
 };
 
 /* Returns the length of the AGI environment in `text`, including the empty line that ends

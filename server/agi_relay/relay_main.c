@@ -65,44 +65,45 @@ static size_t read_some(int fd, char *bytes, size_t size)
 
 /* ---- Greeting ---- */
 
-/* Reads Asterisk's AGI environment from standard input. Returns its length, or 0 if no
- * complete one arrived. *len is the total number of bytes in `text`, which may include
- * data that followed the environment. */
-static size_t read_greeting(char text[GREETING_MAX], size_t *len)
-{
-    size_t end = 0, got = 1;
-
-    *len = 0;
-    while (end == 0 && got > 0 && *len < GREETING_MAX) {
-        got = read_some(STDIN_FILENO, text + *len, GREETING_MAX - *len);
-        *len += got;
-        end = greeting_end(text, *len);
-    }
-    return end;
-}
-
-/* The first bytes to send to a node. */
-struct greeting {
-    char *text; /* NULL if Asterisk sent no environment, or allocation failed */
-    size_t len;
-    bool has_extra; /* `text` includes data that followed the environment */
+/* What Asterisk has written to standard input before any command. */
+struct environment {
+    char text[GREETING_MAX];
+    size_t end; /* length of the AGI environment */
+    size_t len; /* length of `text`, which may have data after the environment */
 };
 
-static struct greeting make_greeting(const struct greeting_args *args)
+/* Returns false if no complete environment arrives. */
+static bool read_environment(struct environment *env)
 {
-    char *text = malloc(GREETING_MAX);
-    size_t len = 0, end = text != NULL ? read_greeting(text, &len) : 0;
-    struct greeting g = {.has_extra = len > end};
+    size_t got = 1;
 
-    if (end > 0)
-        g.text = malloc(greeting_size(end, args) + len - end);
-    if (g.text != NULL) {
-        g.len = greeting_write(text, end, args, g.text);
-        memcpy(g.text + g.len, text + end, len - end);
-        g.len += len - end;
+    while (env->end == 0 && got > 0 && env->len < GREETING_MAX) {
+        got = read_some(STDIN_FILENO, env->text + env->len, GREETING_MAX - env->len);
+        env->len += got;
+        env->end = greeting_end(env->text, env->len);
     }
+    return env->end > 0;
+}
+
+/* Sends the greeting, and any data that followed the environment. */
+static bool send_greeting(int node, const struct environment *env,
+                          struct greeting_args args)
+{
+    const size_t extra = env->len - env->end;
+    char host[RELAY_HOST_SIZE], *text;
+    size_t len;
+    bool sent;
+
+    relay_reached_address(node, host);
+    args.host = host;
+    text = malloc(greeting_size(env->end, &args) + extra);
+    if (text == NULL)
+        return false;
+    len = greeting_write(env->text, env->end, &args, text);
+    memcpy(text + len, env->text + env->end, extra);
+    sent = write_all(node, text, len + extra);
     free(text);
-    return g;
+    return sent;
 }
 
 /* ---- Relay ---- */
@@ -181,10 +182,11 @@ static void relay(struct relay *r)
  * greeting; only then can another node take over without counting twice. A node that
  * reads the greeting and closes silently may have counted, since a script need not send
  * any command. */
-static bool offer_call(struct relay *r, const struct greeting *greeting)
+static bool offer_call(struct relay *r, const struct environment *env,
+                       const struct greeting_args *args)
 {
-    r->sent_extra = greeting->has_extra;
-    if (!write_all(r->node, greeting->text, greeting->len))
+    r->sent_extra = env->len > env->end;
+    if (!send_greeting(r->node, env, *args))
         return false;
     while (!r->responded && !r->done)
         relay(r);
@@ -194,7 +196,7 @@ static bool offer_call(struct relay *r, const struct greeting *greeting)
 
 /* Offers the call to each configured node in turn. Returns true once one accepts it. */
 static bool find_node(struct relay *r, const struct conf *conf,
-                      const struct greeting *greeting)
+                      const struct environment *env, const struct greeting_args *args)
 {
     const char *address;
 
@@ -203,7 +205,7 @@ static bool find_node(struct relay *r, const struct conf *conf,
         r->node = relay_connect(address);
         if (r->node < 0)
             continue;
-        if (offer_call(r, greeting))
+        if (offer_call(r, env, args))
             return true;
         close(r->node);
         fprintf(stderr,
@@ -248,12 +250,13 @@ static bool read_conf(const char *path, bool explicit_path, struct conf **conf)
 
 int main(int argc, char **argv)
 {
-    struct greeting_args args = {argv + 1, argc > 1 ? (size_t)argc - 1 : 0};
+    static struct environment env;
+    struct greeting_args args = {.words = argv + 1,
+                                 .count = argc > 1 ? (size_t)argc - 1 : 0};
     const char *path = NULL;
     bool explicit_path = args.count > 1 && strcmp(args.words[0], "-c") == 0;
     bool help = args.count > 0 && strcmp(args.words[0], "--help") == 0;
     struct relay r = {0};
-    struct greeting greeting;
     struct conf *conf;
     bool found;
 
@@ -271,9 +274,7 @@ int main(int argc, char **argv)
     if (r.signals < 0 ||
         !read_conf(conf_path_or_default(path), conf_path_chosen(path) != NULL, &conf))
         return EXIT_NO_NODE;
-    greeting = make_greeting(&args);
-    found = greeting.text != NULL && find_node(&r, conf, &greeting);
-    free(greeting.text);
+    found = read_environment(&env) && find_node(&r, conf, &env, &args);
     conf_free(conf);
     while (found && !r.done)
         relay(&r);

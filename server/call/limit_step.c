@@ -31,7 +31,7 @@ static bool text_equals(const struct agi_text *text, const char *word)
 
 /* Copies the host and port that Asterisk dialled, which also work through NAT. Leaves
  * `host` empty for hagi://, which may lead to any node, and for "localhost", which
- * tally-agi reports wherever the node is. */
+ * tally-agi reports for a UNIX socket, and up to 0.8.0 wherever the node is. */
 static void copy_dialled_host(const struct agi_text *url, char host[WATCHER_HOST_SIZE])
 {
     static const char scheme[] = "agi://",
@@ -327,9 +327,11 @@ static bool finish_opening(struct call *call, enum step_next *next)
     limit->is_watched = result == WATCHER_PRESENT;
     limit->no_watcher = !limit->is_watched;
     if (result == WATCHER_FAILED && status_has_number(call->status)) {
-        call_error_set(call,
-                       "the watcher did not arrive, so this Asterisk uses GOSUB for a "
-                       "minute: see Asterisk's log and tallyctl doctor");
+        call_error_set(
+            call,
+            "the watcher did not arrive at %s, so this Asterisk uses GOSUB for "
+            "a minute: see Asterisk's log and tallyctl doctor",
+            limit->link.host);
         call->error_to_log = true;
     }
     if (limit->is_watched || !gosub_fails(call, next))

@@ -305,6 +305,9 @@ static const struct msg_request *build_request(struct watcher *w, enum watch_op 
     w->request.amount = (int32_t)op;
     w->request.max = w->cursor;
     w->request.text = (struct msg_text){w->buffer, (uint8_t)hashes.len};
+    if (op == WATCH_GET_STATE || op == WATCH_OPEN_FAILED)
+        w->request.text =
+            (struct msg_text){w->link->host, (uint8_t)strlen(w->link->host)};
     return &w->request;
 }
 

@@ -24,7 +24,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
     enum { ARGS_MAX = 8 };
     char *argv[ARGS_MAX], *copy = malloc(size + 1), *rest = copy, *out;
-    struct greeting_args args = {argv, 0};
+    struct greeting_args args = {argv, 0, "[2001:db8::7]:4573"};
     size_t end, len;
 
     assert(copy != NULL);

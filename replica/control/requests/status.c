@@ -362,10 +362,11 @@ static json_t *json_asterisks(const struct core *core)
 
         memcpy(&address, a->address, sizeof address);
         value_ip_format(&address, text);
-        json_array_append_new(list,
-                              json_pack("{s:s, s:s, s:s?}", "address", text, "method",
-                                        a->method == SLOT_WATCHER ? "watcher" : "gosub",
-                                        "reason", reasons[a->method]));
+        json_array_append_new(
+            list, json_pack("{s:s, s:s, s:s?, s:s?}", "address", text, "method",
+                            a->method == SLOT_WATCHER ? "watcher" : "gosub", "reason",
+                            reasons[a->method], "watcher_address",
+                            a->watcher_address[0] != '\0' ? a->watcher_address : NULL));
     }
     return list;
 }

@@ -42,6 +42,9 @@ static void record_method(const struct core *core, const struct msg_request *req
     }
     *found = (struct asterisk_row){.shown.method = method, .used_ms = core_now(core) + 1};
     memcpy(found->shown.address, request->old.bytes, WATCH_ADDRESS_BYTES);
+    if (method == SLOT_GOSUB_NO_WATCHER && request->text.len > 0 &&
+        request->text.len < sizeof found->shown.watcher_address)
+        memcpy(found->shown.watcher_address, request->text.bytes, request->text.len);
 }
 
 void watchers_note_limit(const struct core *core, const struct msg_request *request)

@@ -13,15 +13,21 @@
 /* Prints how the calls of one Asterisk hold their slots. */
 static void print_asterisk(FILE *to, const char *label, const json_t *asterisk)
 {
-    const char *reason = json_get_text(asterisk, "reason", "");
+    const char *reason = json_get_text(asterisk, "reason", ""),
+               *failed = json_get_text(asterisk, "watcher_address", "this node");
+    char missing[256];
 
+    snprintf(
+        missing, sizeof missing,
+        "GOSUB: its watcher did not arrive at %s; see Asterisk's log and tallyctl doctor",
+        failed);
     fprintf(
         to, "%s%s holds slots with %s\n", label, json_get_text(asterisk, "address", ""),
         reason[0] == '\0' ? "the watcher"
         : strcmp(reason, "no-include") == 0
             ? "GOSUB: include extensions_tally.conf to use the watcher"
         : strcmp(reason, "no-watcher") == 0
-            ? "GOSUB: its watcher did not arrive; see Asterisk's log and tallyctl doctor"
+            ? missing
             : "GOSUB: the watcher needs func_global, func_logic and a TCP connection");
 }
 

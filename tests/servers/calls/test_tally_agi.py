@@ -105,6 +105,15 @@ class TallyAgi(ServerTest):
         self.assertEqual(call.end(), (0, ""))
         node.wait_log("warn: a UNIX socket: there is no script 'nosuch'", 10)
 
+    def test_the_node_learns_the_address_at_which_it_was_reached(self):
+        script = "[script url]\nstep = set-variable url ${request}\n"
+        node = self.node("tcp", scripts=script).start()
+        for address, host in ((f"localhost:{node.port}", f"127.0.0.1:{node.port}"),
+                              (self.node_at_socket(script).socket, "localhost")):
+            call = PipeCall("-c", self.conf(f"127.0.0.1:{free_port()}", address), "url")
+            self.assertIn(f"agi://{host}/url", call.play()[0])
+            self.assertEqual(call.end()[0], 0)
+
     def test_the_next_node_takes_the_call_if_the_first_one_is_down(self):
         node = self.node().start()
         down = f"127.0.0.1:{free_port()}"

@@ -17,7 +17,7 @@ static const char from_asterisk[] = "agi_request: tally-agi\n"
 static void build_greeting(const char *text, char *const *argv, size_t count, char *out,
                            size_t size)
 {
-    const struct greeting_args args = {argv, count};
+    const struct greeting_args args = {argv, count, "192.0.2.7:4573"};
     size_t len = greeting_end(text, strlen(text));
 
     cr_assert_leq(greeting_size(len, &args), size);
@@ -39,7 +39,7 @@ Test(greeting, the_script_becomes_the_url_path_and_the_arguments_are_renumbered)
     build_greeting(from_asterisk, argv, 3, out, sizeof out);
     cr_assert_str_eq(out, "agi_network: yes\n"
                           "agi_network_script: hits\n"
-                          "agi_request: agi://localhost/hits\n"
+                          "agi_request: agi://192.0.2.7:4573/hits\n"
                           "agi_channel: SIP/a-1\n"
                           "agi_calleridname: Bo\n"
                           "agi_threadid: 7\n"
