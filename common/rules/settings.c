@@ -271,6 +271,11 @@ static bool parse_switch(struct slice word, bool *on)
     return *on || is_no(word) || slice_equals(word, "0");
 }
 
+struct slice rules_setting_unpadded(struct slice value)
+{
+    return unpadded(value);
+}
+
 bool rules_setting_is_empty(struct slice value)
 {
     return unpadded(value).len == 0;

@@ -51,6 +51,8 @@ struct rules_query {
     void *owner;
 };
 
+/* Returns the value without the quotes and spaces around it. */
+struct slice rules_setting_unpadded(struct slice value);
 /* Returns true if the value turns its setting off. */
 bool rules_setting_is_empty(struct slice value);
 

@@ -2,6 +2,7 @@
 
 #include <assert.h>
 #include <stdio.h>
+#include <string.h>
 
 #include "common/rules/quota_names.h"
 
@@ -51,6 +52,33 @@ static const char *explain_fraud_lock(const struct phone_terms *terms)
                : NULL;
 }
 
+#define NOT_LISTED \
+    "The credit is not in force, because TALLY_PREPAID did not list the phone at its last call. "
+
+/* The globals of a PBX with a prefix name its phones without it. */
+static bool explain_credit(const struct phone_facts *facts, char message[NOTICE_SIZE])
+{
+    const char *site = facts->terms.site;
+    const struct slice local =
+        site_prefix_strip((struct slice){site, strlen(site)},
+                          (struct slice){facts->key, strlen(facts->key)});
+
+    if (!phone_has_credit(facts) || facts->terms.value[TERM_PREPAID] != TERM_NO)
+        return false;
+    if (*site == '\0')
+        snprintf(
+            message, NOTICE_SIZE,
+            NOT_LISTED
+            "Add the phone to that global in Asterisk, unless that has been done since.");
+    else
+        snprintf(
+            message, NOTICE_SIZE,
+            NOT_LISTED
+            "Add %.*s to that global on the PBX with TALLY_SITE=%s, unless that has been done since.",
+            (int)local.len, local.at, site);
+    return true;
+}
+
 bool phone_notice(const struct phone_facts *facts, enum notice_topic topic,
                   char message[NOTICE_SIZE])
 {
@@ -58,17 +86,14 @@ bool phone_notice(const struct phone_facts *facts, enum notice_topic topic,
 
     if (topic == NOTICE_MINUTES || topic == NOTICE_CALLS)
         return explain_allowance(facts, (enum allowance)topic, message);
+    if (topic == NOTICE_CREDIT)
+        return explain_credit(facts, message);
     if (topic == NOTICE_FRAUD_LOCK && facts->locked_ms != 0)
         text = explain_fraud_lock(&facts->terms);
     else if (topic == NOTICE_MANUAL_LOCK && facts->manual_lock.state == SETTING_ON &&
              facts->terms.at_ms == 0)
         text = NOT_KNOWN(
             "lock") "It applies if Asterisk sets any rule, such as TALLY_MONTHLY_MINUTES=unlimited, but not on routes that only call tally-minutes.";
-    else if (topic == NOTICE_CREDIT && phone_has_credit(facts) &&
-             facts->terms.value[TERM_PREPAID] == TERM_NO)
-        text =
-            "The credit is not in force, because TALLY_PREPAID did not list the phone at its last call. "
-            "Add the phone to that global in Asterisk, unless that has been done since.";
     if (text != NULL)
         snprintf(message, NOTICE_SIZE, "%s", text);
     return text != NULL;

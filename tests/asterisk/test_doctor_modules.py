@@ -8,7 +8,7 @@ import pytest
 
 from support.asterisk.doctor_office import DoctorTest
 from support.asterisk.metered_office import number_on, reported
-from support.asterisk.pbx import BASE_INCLUDE, CONFIGS, FREEPBX_INCLUDE, OVERRIDE_INCLUDE, read, write
+from support.asterisk.pbx import BASE_INCLUDE, CONFIGS, FREEPBX_INCLUDE, FREEPBX_OPTIONS, OVERRIDE_INCLUDE, read, write
 from support.asterisk.received_audio import ReceivedAudio
 from support.asterisk.rules_office import NO_MINUTES, PlainOffice
 from support.harness import ROOT, eventually
@@ -115,6 +115,16 @@ class Modules(DoctorTest):
         self.assertRegex(self.findings("modules"), "^warn .*: func_sorcery.so$")
         self.load_requested()
         self.assertEqual(self.refusal("105"), NO_MINUTES)
+
+    def test_codec_ulaw_is_requested_only_while_asterisk_transmits_silence(self):
+        self.use(update=NO_RULES)
+        self.assertRegex(self.findings("modules"), "warn .* with transmit_silence, .*: codec_ulaw.so")
+        options = read(folder := self.office.pbx.folder, "asterisk.conf")
+        self.addCleanup(write, folder, asterisk=options)
+        write(folder, asterisk=options.replace(FREEPBX_OPTIONS, ""))
+        self.restart(SIP_MODULES)
+        self.use(update=NO_RULES)
+        self.assertNotIn("codec_ulaw.so", self.requested())
 
     def test_the_hangup_handler_of_minutes_ends_although_functions_are_missing(self):
         self.restart(SIP_MODULES + ["app_exec.so", "app_stack.so", "app_verbose.so"])

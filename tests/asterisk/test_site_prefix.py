@@ -12,7 +12,7 @@ from support.harness import eventually
 from support.releases import WITH_MERGES, programs_of
 
 HOME, UNAVAILABLE = "0305550100", "please-try-call-later"
-NO_SETTINGS = dict.fromkeys("MONTHLY_CALLS MONTHLY_MINUTES PREPAID FRAUD_CAP FREE_ROUTES WARNING_TONE".split(), "")
+NO_SETTINGS = dict.fromkeys("MONTHLY_CALLS MONTHLY_MINUTES PREPAID FRAUD_CAP FREE_ROUTES".split(), "")
 # 51N dials N for the payer B-102, 52N for the other site's 102, and 53N through a Local channel without a payer.
 # 54N has a meter of its own.
 PAYERS = """[from-internal-custom]
@@ -168,6 +168,12 @@ class OnAsterisk(Shared, RulesTest):
         self.assertEqual([self.outcome(phone, f"53{HOME}") for phone in ("101", "102", "103")],
                          [NO_MINUTES, NO_MINUTES, OK])
         self.assertBilled(minutes={"no-phone": 1})
+
+    def test_the_advice_about_unused_credit_has_the_name_for_the_setting(self):
+        self.rules(PREPAID="102")
+        self.pay("b-101")
+        self.assertEqual(self.outcome("101"), OK)
+        self.assertIn("Add 101 to that global on the PBX with TALLY_SITE=b-,", self.node_.ctl("phone", "b-101").stdout)
 
     def test_own_meters_and_requests_get_the_key(self):
         self.rules()

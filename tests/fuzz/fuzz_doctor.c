@@ -14,6 +14,7 @@
 #include "replica/ctl/cmd/doctor/modules.h"
 #include "replica/ctl/cmd/doctor/open_files.h"
 #include "replica/ctl/cmd/doctor/outbound_rules.h"
+#include "replica/ctl/cmd/doctor/site_prefix.h"
 #include "replica/ctl/cmd/doctor/tone.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
@@ -59,6 +60,7 @@ static void check_rules(const char *globals)
     struct doctor d = {.lines = json_array()};
 
     doctor_trunks(&d, globals, &console);
+    doctor_check_site_prefix(&d, globals, "", &console);
     doctor_rule_phones(&d, globals, globals);
     assert(json_array_size(d.lines) == 0 || strcasestr(globals, "TALLY") != NULL);
     doctor_open_files(&d, globals);
@@ -114,6 +116,7 @@ static void check_modules(const char *listing)
     struct modules m = {.doctor = &d, .listing = listing};
 
     modules_warn_of_others(&m, &used);
+    modules_warn_for_silence(&m, &used, listing);
     assert(!d.ill);
     modules_check_agi(&m);
     (void)modules_check_watcher(&m);

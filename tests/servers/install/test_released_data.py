@@ -23,7 +23,7 @@ state-3df1536       as state-7d2c606 without its nightly backups, and with the n
 cluster-3df1536     as cluster-ce8e617
 state-0743e2b       as state-7d2c606 without its nightly backups, and with the node of test_released_stays.py
 cluster-0743e2b     as cluster-ce8e617, with manual locks, an allowance and a check-out
-state-36e4992       as state-0743e2b, with a node that took a call every five seconds on 3 February 2026 until 12:13 UTC,
+state-36e4992       as state-0743e2b, with a node that took calls on 3 February 2026 until 12:13 UTC,
                     and compacted its quotas once on each side of its last checkpoint
 cluster-36e4992     as cluster-0743e2b
 fetched-, merged-   see test_released_fetches.py and test_released_merges.py"""

@@ -14,6 +14,7 @@
 #include "replica/ctl/cmd/doctor/open_files.h"
 #include "replica/ctl/cmd/doctor/outbound_rules.h"
 #include "replica/ctl/cmd/doctor/rules_dialplan.h"
+#include "replica/ctl/cmd/doctor/site_prefix.h"
 #include "replica/ctl/cmd/doctor/tone.h"
 
 #define INCLUDE_FILE    "/etc/tally/extensions_tally.conf"
@@ -192,10 +193,13 @@ static void check_features(struct doctor *d, struct dialplan_console *console,
     modules_check_subroutines(modules, console);
     modules_check_rules(modules, &used);
     modules_warn_of_others(modules, &used);
+    modules_warn_for_silence(modules, &used,
+                             console_output(console, "core show settings"));
     if (doctor_trunks(d, globals, console))
         doctor_hidden_hooks(d, configs, console);
     else if (used.rules.any)
         doctor_rule_phones(d, globals, console_output(console, "pjsip list endpoints"));
+    doctor_check_site_prefix(d, globals, configs, console);
     tone_check(d, globals, console);
     if (used.rules.any || used.minutes) {
         emergency_check_globals(d, globals);

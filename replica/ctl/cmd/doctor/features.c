@@ -22,9 +22,11 @@ void features_add_step(void *owner, const struct config_setting *setting)
 
 struct features features_find(const char *globals, const char *configs, bool freepbx)
 {
-    struct features used = {.rules = outbound_rules_set(globals),
-                            .freepbx = freepbx,
-                            .tone = tone_is_on(globals)};
+    struct features used = {
+        .rules = outbound_rules_set(globals),
+        .freepbx = freepbx,
+        .watcher = doctor_after_prefix(globals, "TALLY_WATCHER=yes\n") != NULL,
+        .tone = tone_is_on(globals)};
 
     config_visit_all(configs, features_add_step, &used);
     used.minutes |= used.rules.metered || used.rules.locks;

@@ -9,6 +9,7 @@ struct features {
     struct outbound_rules rules;
     bool freepbx;     /* The include file for FreePBX is loaded. */
     bool subroutines; /* Calls run any of Tally's subroutines. */
+    bool watcher;     /* Limits use the watcher. */
     bool minutes;     /* Calls get a meter or a guard. */
     bool tone;        /* A tone precedes a cut-off. */
     bool payer;       /* A route runs tally-phone, itself or through tally-rules. */

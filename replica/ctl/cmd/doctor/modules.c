@@ -47,6 +47,8 @@ static const char *const tone_modules[] = {"app_chanspy", "app_playback", "func_
 static const char *const default_format[] = {"format_gsm", "codec_gsm", NULL};
 static const char *const default_timer[] = {"res_timing_timerfd", NULL};
 static const char *const default_codecs[] = {"codec_alaw", "codec_ulaw", NULL};
+/* Asterisk generates silence as signed linear audio, and Tally's extra channels use ulaw. */
+static const char *const silence_codec[] = {"codec_ulaw", NULL};
 
 enum { FILE_NAME_SIZE = 64 };
 
@@ -186,6 +188,14 @@ void modules_warn_of_others(struct modules *m, const struct features *used)
     if (used->tone)
         warn_of_missing(m, tone_modules, "the warning tone");
     warn_of_audio(m, used);
+}
+
+void modules_warn_for_silence(struct modules *m, const struct features *used,
+                              const char *settings)
+{
+    if ((used->watcher || used->subroutines) &&
+        doctor_after_prefix(settings, "Transmit silence during rec: Enabled") != NULL)
+        warn_of_missing(m, silence_codec, "Tally's extra channels with transmit_silence");
 }
 
 void modules_warn_for_marked_endpoints(struct modules *m)

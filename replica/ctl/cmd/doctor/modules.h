@@ -25,6 +25,10 @@ void modules_check_rules(struct modules *m, const struct features *used);
 
 /* Warns of every other module that the features need. Call it after those above. */
 void modules_warn_of_others(struct modules *m, const struct features *used);
+/* Warns of the codec that extra channels need if Asterisk transmits silence. `settings` is the
+ * output of "core show settings". */
+void modules_warn_for_silence(struct modules *m, const struct features *used,
+                              const char *settings);
 /* Warns of the module that the rules need if a PJSIP endpoint sets TALLY_EMERGENCY. */
 void modules_warn_for_marked_endpoints(struct modules *m);
 

@@ -4,10 +4,12 @@
 #include <stdlib.h>
 
 #include "common/request/phone_lock.h"
+#include "common/rules/site_prefix.h"
 #include "common/rules/warning_tone.h"
 #include "replica/ctl/cmd/doctor/bypasses.h"
 #include "replica/ctl/cmd/doctor/emergency.h"
 #include "replica/ctl/cmd/doctor/rules_dialplan.h"
+#include "replica/ctl/cmd/doctor/site_prefix.h"
 #include "replica/ctl/cmd/doctor/stored_settings.h"
 #include "replica/ctl/lib/client/locked_phones.h"
 
@@ -152,6 +154,11 @@ static void check_no_phone(const struct inspection *in, const char *rest)
                     rules_setting_specs[in->setting].variable);
 }
 
+static struct slice local_name(const struct inspection *in, struct slice name)
+{
+    return site_prefix_strip(doctor_site_prefix(in->globals), name);
+}
+
 /* The setting may be shared with another PBX that has the extension, so a missing one is only a
  * warning. */
 static void check_name(void *owner, struct slice name)
@@ -164,7 +171,8 @@ static void check_name(void *owner, struct slice name)
         check_route(in, name, shown);
     else if (in->setting != RULES_PREPAID && slice_equals(name, PHONE_NONE))
         check_no_phone(in, name.at + name.len);
-    else if (in->is_freepbx && !freepbx_has_extension(in->console, name) &&
+    else if (in->is_freepbx &&
+             !freepbx_has_extension(in->console, local_name(in, name)) &&
              !in->console->failed)
         doctor_warn(in->doctor, RULES_CHECK,
                     "%s names the extension %s, which this PBX does not have",
@@ -176,12 +184,16 @@ static void check_endpoint(void *owner, struct slice name)
 {
     const struct inspection *in = owner;
     const char *variable = rules_setting_specs[in->setting].variable;
-    const struct slice endpoint = asterisk_find_endpoint(in->endpoints, name);
+    struct slice endpoint = asterisk_find_endpoint(in->endpoints, name);
     char shown[SHOWN_MAX], actual[SHOWN_MAX];
 
     if (slice_equals(name, PHONE_NONE))
         return;
     doctor_copy_slice(shown, sizeof shown, name);
+    if (endpoint.at == NULL) {
+        name = local_name(in, name);
+        endpoint = asterisk_find_endpoint(in->endpoints, name);
+    }
     if (endpoint.at == NULL) {
         doctor_warn(in->doctor, RULES_CHECK,
                     "%s names the phone %s, which is no PJSIP endpoint of this PBX",
@@ -197,7 +209,7 @@ static void check_endpoint(void *owner, struct slice name)
 
 void doctor_rule_phones(struct doctor *d, const char *globals, const char *endpoints)
 {
-    struct inspection in = {.doctor = d, .endpoints = endpoints};
+    struct inspection in = {.doctor = d, .globals = globals, .endpoints = endpoints};
     const struct rules_query query = {.on_name = check_endpoint, .owner = &in};
     struct rules_plan plan = {0};
 
