@@ -38,11 +38,15 @@ if [ "$(getconf GNU_LIBC_VERSION 2>/dev/null)" = "glibc 2.36" ]; then # Debian 1
     apache_libraries="libapr1 libaprutil1"
     sipp_libraries="libgsl27 libpcap0.8 libsctp1"
     haproxy_libraries="liblua5.3-0 libopentracing-c-wrapper0"
+    keepalived_libraries="libglib2.0-0 libnl-genl-3-200 libsnmp40"
+    kamailio_libraries="libpcre3 libreadline8"
 else # Debian 13
     php=php8.4-cli
     apache_libraries="libapr1t64 libaprutil1t64"
     sipp_libraries="libgsl28 libpcap0.8t64 libsctp1 libwolfssl42t64"
     haproxy_libraries="liblua5.4-0 libopentracing-c-wrapper0t64"
+    keepalived_libraries="libglib2.0-0t64 libkmod2 libnl-genl-3-200 libsnmp40t64"
+    kamailio_libraries="libreadline8t64"
 fi
 # Tests of upgrades build earlier releases, which need libraries that this one does not.
 release_libraries="libinih-dev"
@@ -50,7 +54,7 @@ release_libraries="libinih-dev"
 # the browser; chroots and booted machines; the package. Without dbus-x11, Chromium would pull in the system bus and
 # systemd, which add users.
 test_packages="$quick_packages git $release_libraries $redis_libraries $php_libraries $sipp_libraries $apache_libraries
-    $haproxy_libraries
+    $haproxy_libraries $keepalived_libraries $kamailio_libraries
     clang libclang-rt-dev lld llvm
     clang-format clang-tidy shellcheck python3-flake8 eslint
     python3-hypothesis python3-phonenumbers python3-openpyxl tmux nng-utils etcd-client openssl curl libjson-validator-perl
@@ -59,7 +63,8 @@ test_packages="$quick_packages git $release_libraries $redis_libraries $php_libr
     mmdebstrap debian-archive-keyring libsystemd-shared
     $package_packages lintian"
 # These are unpacked instead of installed. tests/support/harness.py puts them on PATH.
-test_servers="apache2-bin etcd-server nginx prometheus redis-tools $php systemd-container sip-tester haproxy"
+test_servers="apache2-bin etcd-server nginx prometheus redis-tools $php systemd-container sip-tester haproxy
+    keepalived kamailio"
 
 # Containers with their network and DNS, a machine of another architecture, and the portable RPM.
 long_packages="podman podman-compose netavark aardvark-dns iptables runc qemu-system-arm cpio rpm rpmlint"
